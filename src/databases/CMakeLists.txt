@@ -2,8 +2,9 @@
 trivet_library(
   NAME databases
   SOURCES commit_spans.cc database.cc database_set.cc database_transaction.cc
-          databases.cc decision_format.cc recovery.cc recovery_problems.cc
-          resource_database.cc sql_markers.cc sql_session.cc
+          databases.cc decision_format.cc decision_rule.cc decisions.cc
+          receipt_audit.cc recovery.cc recovery_problems.cc
+          resource_database.cc sql_markers.cc sql_session.cc survey.cc
   HEADERS adapters/databases
   PUBLIC_DEPS trivet::txn
   PRIVATE_DEPS absl::cleanup absl::cord)

@@ -8,7 +8,6 @@
 #define TRIVET_SRC_DATABASES_ASSUMPTIONS_H_
 
 #include <chrono>
-#include <cstddef>
 #include <cstdint>
 
 #include "absl/time/time.h"
@@ -18,16 +17,24 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
-// Database::Expire deletes a row this long after its `finished` time. Beyond
-// it, the table has no evidence of an abort or of a span, and a branch of that
-// span without a decision waits for the operator.
+// Database::Expire of every release deletes a row this long after its
+// `finished` time. A row gets another retention through an earlier or later
+// time. An ended span's end row has this one. Beyond it, a fail-over of the
+// commit point makes that span's deleted commits read as aborts.
 inline constexpr std::chrono::seconds kDecisionRetention =
     std::chrono::hours(24);
 
-// A commit's row stays this long after all its branches have committed. Beyond
-// it, recovery cannot commit a branch that a lagging replica has prepared
-// again. It aborts that branch, unless the span's end row or BranchHistory
-// shows that the branch had ended.
+// The rows of a span that never ends stay this long, and so does an abort whose
+// rollback may not be durable. Beyond it, a branch that no process has
+// recovered waits for the operator.
+inline constexpr std::chrono::seconds kLongRetention =
+    std::chrono::hours(40 * 24);
+static_assert(kLongRetention > std::chrono::hours(31 * 24),
+              "a monthly job must find the rows of its last run");
+
+// A finished commit's row stays this long after its span has ended. Beyond it,
+// a branch that a lagging replica has prepared again waits for the operator,
+// and one that the replica lacks goes unnoticed.
 inline constexpr std::chrono::seconds kForgottenRetention(60);
 static_assert(kForgottenRetention < kDecisionRetention);
 
@@ -41,31 +48,12 @@ inline constexpr int64_t kForgottenAgeSeconds =
 inline constexpr std::chrono::hours kExpiryPauseMax(1);
 static_assert(kExpiryPauseMax > kForgottenRetention);
 
-// A span is due to end this long after its first transaction. If its end row
-// is later than kForgottenRetention, a deleted commit reads as an abort
-// meanwhile.
-inline constexpr std::chrono::seconds kSpanLength(45);
-static_assert(kSpanLength < kForgottenRetention,
-              "a span must end before its first decision is deleted");
-
 // An unused span is due after this long, and any span serves for at most this
 // long after it was due. If its begin row expired first, recovery could not
 // abort its transactions.
 inline constexpr std::chrono::hours kIdleSpanLength(1);
 static_assert(2 * kIdleSpanLength < kDecisionRetention,
               "a span's begin row must outlast the span");
-
-// Ending a span costs a write for each transaction that may still be prepared.
-// Beyond this many, the span gets no end row, so its deleted commits read as
-// aborts if a restore prepares their branches again.
-inline constexpr size_t kOpenInSpanMax = 16;
-
-// A branch is listed at most this long after its age has begun to count. Beyond
-// it, BranchHistory can take a new branch for one that had ended. It also
-// overlooks a returned branch from this long before the last listing.
-inline constexpr absl::Duration kTimeToPrepare = absl::Seconds(10);
-static_assert(kTimeToPrepare < absl::Seconds(kForgottenRetention.count()),
-              "an overlooked branch must still have its decision");
 
 // ExpiryClock gains at most this fraction on real time, and this fraction of
 // the retention at each start. After a step of the database's clock, a request

@@ -4,20 +4,17 @@
 
 #include <algorithm>
 #include <chrono>
-#include <cstdint>
-#include <set>
 #include <string>
 #include <utility>
 #include <vector>
 
+#include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
-#include "absl/status/statusor.h"
-#include "absl/strings/str_cat.h"
 #include "src/databases/assumptions.h"
-#include "src/databases/database_set.h"
 #include "src/databases/decision_format.h"
+#include "src/databases/decisions.h"
+#include "src/databases/recovery_clock.h"
 #include "src/internal/mutex_lock.h"
-#include "src/internal/quoted.h"
 #include "src/internal/status.h"
 #include "trivet/adapters/databases/database.h"
 #include "trivet/txn/transaction.h"
@@ -27,65 +24,13 @@ TRIVET_NAMESPACE_BEGIN
 namespace internal {
 namespace {
 
-absl::StatusOr<bool> HasRow(Database* database, const TxnId& id) {
-  const auto rows = database->ReadDecisions(&id);
-  if (!rows.ok()) return rows.status();
-  return !rows->empty();
-}
-
-// Says why a missing row proves nothing, or returns "".
-absl::StatusOr<std::string> DoubtAbout(Database* database, const TxnId& id) {
-  const absl::StatusOr<bool> ended = HasRow(database, EndRow(id.coordinator));
-  if (!ended.ok()) return ended.status();
-  if (*ended) return "it had ended, and its decision was deleted";
-  const absl::StatusOr<bool> begun = HasRow(database, BeginRow(id.coordinator));
-  if (!begun.ok()) return begun.status();
-  if (*begun) return "";
-  // What a fail-over has lost does not come back.
-  const absl::StatusOr<uint64_t> generation = database->ReadGeneration();
-  if (!generation.ok()) return generation.status();
-  if (*generation != GenerationOf(id)) return "";
-  return "trivet_decision has lost the rows of its time: the table was emptied "
-         "or restored, or they have expired after a day";
-}
-
-// Gives each open transaction a row first, so that recovery still aborts it.
-absl::Status WriteEndRow(Database* database, const std::string& span,
-                         const std::vector<TxnId>& open) {
-  std::set<std::string> checked;
-  for (const TxnId& id : open) {
-    absl::Status status = CheckMaySettle(database, id, &checked);
-    if (status.ok()) status = SettleIn(database, id).status();
-    if (!status.ok()) return status;
-  }
-  return database->Settle(EndRow(span)).status();
-}
+// From its first transaction. A crash leaves its rows for kLongRetention.
+constexpr std::chrono::seconds kSpanLength(45);
 
 }  // namespace
 
-absl::Status CheckMaySettle(Database* commit_point, const TxnId& id,
-                            std::set<std::string>* open) {
-  if (!HasSpan(id) || !Decides(*commit_point, id) ||
-      (open != nullptr && open->count(id.coordinator) > 0))
-    return absl::OkStatus();
-  const absl::StatusOr<std::string> doubt = DoubtAbout(commit_point, id);
-  if (!doubt.ok()) return doubt.status();
-  if (doubt->empty()) {
-    if (open != nullptr) open->insert(id.coordinator);
-    return absl::OkStatus();
-  }
-  const absl::StatusOr<bool> is_decided = HasRow(commit_point, id);
-  if (!is_decided.ok() || *is_decided) return is_decided.status();
-  return absl::FailedPreconditionError(absl::StrCat(
-      commit_point->display_name(), " cannot tell the outcome of ",
-      Quoted(id.ToString(), 200), ", because ", *doubt,
-      ". Put the current data back, or wait if a server is replaying its log. "
-      "Otherwise run `trivet txn resolve` without this database: commit if a "
-      "database has the transaction's changes, and else abort"));
-}
-
-std::string CommitSpans::Enter(Database* commit_point, Clock::time_point now) {
-  std::string stem = Stem(commit_point);
+TxnId CommitSpans::Enter(Database* commit_point, RecoveryTime now) {
+  const std::string stem = Stem(commit_point);
   // If the database cannot prepare, as with SQLite, the caller's branch may
   // hold the lock that a write needs.
   for (bool may_begin = commit_point->can_prepare();; may_begin = false) {
@@ -97,26 +42,89 @@ std::string CommitSpans::Enter(Database* commit_point, Clock::time_point now) {
         if (!std::exchange(span->is_used, true))
           span->due = std::min(span->due, now + kSpanLength);
         ++span->running;
-        return current.name;
+        return *in_progress_.insert({current.name, {0, ++sequence_}}).first;
       }
-      if (!may_begin || now < current.next_try) return stem;
+      if (!may_begin || now < current.next_try)
+        return *in_progress_.insert({stem, {0, ++sequence_}}).first;
       current.next_try = now + kSpanLength;
     }
     Begin(commit_point, now).IgnoreError();  // Tend repeats and reports it.
   }
 }
 
-void CommitSpans::Leave(Database* commit_point, const TxnId& id, bool is_open) {
+void CommitSpans::Leave(Database* commit_point, const TxnId& id,
+                        CommitEnding ending) {
   const MutexLock lock(&mu_);
   tended_.insert(commit_point);
-  const auto found = spans_.find(id.coordinator);
-  if (found == spans_.end()) return;
-  Span& span = found->second;
-  --span.running;
-  if (is_open && span.open.size() <= kOpenInSpanMax) span.open.push_back(id);
+  for (const Database* const database : ending.prepared)
+    prepares_[database] = std::max(prepares_[database], id.number.sequence);
+  if (ending.kind == CommitEnding::kCommitted)
+    return unmarked_[commit_point].push_back(id);
+  Span* const span = Remove(id);
+  if (span == nullptr) return;
+  if (ending.kind == CommitEnding::kOpen) {
+    span->open.push_back(id);
+  } else if (!ending.prepared.empty()) {
+    span->rollbacks.push_back({id, std::move(ending.prepared), sequence_});
+  }
 }
 
-absl::Status CommitSpans::Tend(Database* commit_point, Clock::time_point now) {
+CommitSpans::Span* CommitSpans::Remove(const TxnId& id) {
+  in_progress_.erase(id);
+  const auto found = spans_.find(id.coordinator);
+  if (found == spans_.end()) return nullptr;
+  --found->second.running;
+  return &found->second;
+}
+
+bool CommitSpans::IsInProgress(const TxnId& id) {
+  const MutexLock lock(&mu_);
+  return in_progress_.count(id) > 0;
+}
+
+CommitSpans::Prepares CommitSpans::prepares() {
+  const MutexLock lock(&mu_);
+  return prepares_;
+}
+
+void CommitSpans::ConfirmRollbacks(
+    const Prepares& prepares,
+    absl::FunctionRef<bool(const Database*, const TxnId&)> is_gone) {
+  const MutexLock lock(&mu_);
+  for (auto& [name, span] : spans_) {
+    for (Rollback& rollback : span.rollbacks) {
+      const auto is_durable = [&](const Database* database) {
+        const auto latest = prepares.find(database);
+        const bool has_synced =
+            latest != prepares.end() && latest->second > rollback.last_sequence;
+        return has_synced && is_gone(database, rollback.id);
+      };
+      auto& left = rollback.unconfirmed;
+      left.erase(std::remove_if(left.begin(), left.end(), is_durable),
+                 left.end());
+    }
+  }
+}
+
+void CommitSpans::MarkCommits(Database* commit_point) {
+  std::vector<TxnId> kept;
+  std::vector<TxnId> forgotten;  // No end of a span would release these rows.
+  {
+    const MutexLock lock(&mu_);
+    for (TxnId& id : std::exchange(unmarked_[commit_point], {})) {
+      Span* const span = Remove(id);
+      if (span != nullptr) span->commits.push_back(id.number);
+      (span != nullptr ? kept : forgotten).push_back(std::move(id));
+    }
+  }
+  if (absl::IsUnimplemented(
+          RetainAll(commit_point, kept, Database::RowRetention::kLong)))
+    forgotten.insert(forgotten.end(), kept.begin(), kept.end());
+  if (!forgotten.empty()) commit_point->Forget(forgotten).IgnoreError();
+}
+
+absl::Status CommitSpans::Tend(Database* commit_point, RecoveryTime now,
+                               bool may_end) {
   const std::string stem = Stem(commit_point);
   bool is_due = false;
   {
@@ -125,7 +133,7 @@ absl::Status CommitSpans::Tend(Database* commit_point, Clock::time_point now) {
     is_due = Find(commit_point, stem, now) == nullptr;
   }
   absl::Status status = is_due ? Begin(commit_point, now) : absl::OkStatus();
-  status.Update(EndEarlier(commit_point));
+  if (may_end) status.Update(EndEarlier(commit_point));
   return WithContext(
       "cannot record this process's progress in trivet_decision, so a restore "
       "could go unnoticed",
@@ -133,6 +141,7 @@ absl::Status CommitSpans::Tend(Database* commit_point, Clock::time_point now) {
 }
 
 void CommitSpans::Close(Database* commit_point) {
+  MarkCommits(commit_point);
   {
     const MutexLock lock(&mu_);
     current_[commit_point] = {};
@@ -147,14 +156,14 @@ std::string CommitSpans::Stem(Database* commit_point) const {
 
 CommitSpans::Span* CommitSpans::Find(Database* commit_point,
                                      const std::string& stem,
-                                     Clock::time_point due_min) {
+                                     RecoveryTime due_min) {
   const auto found = spans_.find(current_[commit_point].name);
   if (found == spans_.end()) return nullptr;
   Span& span = found->second;
   return span.stem == stem && span.due >= due_min ? &span : nullptr;
 }
 
-absl::Status CommitSpans::Begin(Database* commit_point, Clock::time_point now) {
+absl::Status CommitSpans::Begin(Database* commit_point, RecoveryTime now) {
   const std::string stem = Stem(commit_point);
   std::string name;
   {
@@ -181,15 +190,43 @@ absl::Status CommitSpans::EndEarlier(Database* commit_point) {
   }
   absl::Status status;
   for (const auto& [name, span] : earlier) {
-    if (span.is_used && span.open.size() <= kOpenInSpanMax) {
-      absl::Status written = WriteEndRow(commit_point, name, span.open);
-      if (absl::IsUnavailable(written)) return written;
-      status.Update(written);
-    }
+    absl::Status ended = End(name, span);
+    if (absl::IsUnavailable(ended)) return ended;
+    status.Update(ended);
     const MutexLock lock(&mu_);
     spans_.erase(name);
   }
   return status;
+}
+
+absl::Status CommitSpans::WriteEnd(const std::string& name, const Span& span) {
+  std::vector<TxnId> aborts = span.open;
+  for (const Rollback& one : span.rollbacks) aborts.push_back(one.id);
+  for (const auto& row : SettleAll(span.commit_point, aborts)) {
+    if (!row.ok()) return row.status();
+  }
+  return span.commit_point->Settle(EndRow(name)).status();
+}
+
+// If a retention cannot be shortened, those rows only stay longer.
+absl::Status CommitSpans::End(const std::string& name, const Span& span) {
+  if (span.is_used) {
+    if (absl::Status ended = WriteEnd(name, span); !ended.ok()) return ended;
+  }
+  std::vector<TxnId> needless = {BeginRow(name)};
+  for (const TxnNumber number : span.commits)
+    needless.push_back({name, number});
+  for (const Rollback& rollback : span.rollbacks) {
+    if (rollback.unconfirmed.empty()) needless.push_back(rollback.id);
+  }
+  const absl::Status released =
+      RetainAll(span.commit_point, needless, Database::RowRetention::kMinute);
+  // The begin row must not outlast the end row.
+  if (released.ok() && span.is_used) {
+    RetainAll(span.commit_point, {EndRow(name)}, Database::RowRetention::kDay)
+        .IgnoreError();
+  }
+  return absl::OkStatus();
 }
 
 }  // namespace internal

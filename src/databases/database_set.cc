@@ -3,11 +3,9 @@
 #include "src/databases/database_set.h"
 
 #include <algorithm>
-#include <cstdint>
 #include <string>
 
 #include "absl/status/status.h"
-#include "absl/status/statusor.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "src/databases/decision_format.h"
@@ -44,32 +42,6 @@ bool MayHoldDecision(const Database& database, const TxnId& id) {
           absl::StartsWith(CommitPointOf(id), database.id() + "-"));
 }
 
-absl::StatusOr<Database::DecisionRow> SettleIn(Database* database,
-                                               const TxnId& id) {
-  const absl::StatusOr<uint64_t> generation =
-      GenerationOf(id) == 0 ? uint64_t{0} : database->ReadGeneration();
-  if (!generation.ok()) return generation.status();
-  const bool is_former = *generation != 0 && *generation < GenerationOf(id);
-  if (Decides(*database, id) && !is_former) return database->Settle(id);
-  // A row that has moved with its table is still the decision.
-  const auto rows = database->ReadDecisions(&id);
-  if (!rows.ok()) return rows.status();
-  if (!rows->empty()) return database->Settle(id);
-  if (is_former) {
-    return absl::UnavailableError(
-        database->display_name() +
-        " is a former primary, and the transaction was decided on a later one; "
-        "make that reachable and this one read-only, or, if it is lost, use "
-        "trivet txn resolve");
-  }
-  return absl::FailedPreconditionError(absl::StrCat(
-      database->display_name(), " has the decision table ",
-      database->decision_table_id(), ", but the transaction is decided in ",
-      CommitPointOf(id),
-      ": in another schema, or in the original of this copied or moved file; "
-      "start the service that uses that one, or use trivet txn resolve"));
-}
-
 absl::Status DatabaseSet::Admit(Database* database) {
   if (std::find(all_.begin(), all_.end(), database) == all_.end()) {
     return absl::InvalidArgumentError(
@@ -88,6 +60,13 @@ absl::Status DatabaseSet::Admit(Database* database) {
   const MutexLock lock(&mu_);
   const Database* const owner = admitted_.emplace(id, database).first->second;
   return owner == database ? absl::OkStatus() : SameId(*owner, *database);
+}
+
+bool DatabaseSet::IsAdmitted(const Database* database) {
+  const MutexLock lock(&mu_);
+  return std::any_of(
+      admitted_.begin(), admitted_.end(),
+      [database](const auto& entry) { return entry.second == database; });
 }
 
 Database* DatabaseSet::Find(const std::string& id) {

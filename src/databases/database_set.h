@@ -14,7 +14,6 @@
 
 #include "absl/base/thread_annotations.h"
 #include "absl/status/status.h"
-#include "absl/status/statusor.h"
 #include "absl/synchronization/mutex.h"
 #include "trivet/adapters/databases/database.h"
 #include "trivet/config.h"
@@ -32,11 +31,6 @@ TRIVET_EXPORT bool Decides(const Database& database, const TxnId& id);
 // Also true if `id` names another table of `database` or of a copy of it.
 TRIVET_EXPORT bool MayHoldDecision(const Database& database, const TxnId& id);
 
-// Database::Settle, unless that would abort a transaction of another table.
-// REQUIRES: MayHoldDecision, or the database has the row.
-absl::StatusOr<Database::DecisionRow> SettleIn(Database* database,
-                                               const TxnId& id);
-
 class DatabaseSet {
  public:
   explicit DatabaseSet(std::vector<Database*> all) : all_(std::move(all)) {}
@@ -47,6 +41,8 @@ class DatabaseSet {
   // succeeded once. kInvalidArgument: it is no member, or its id is invalid or
   // taken.
   absl::Status Admit(Database* database);
+
+  bool IsAdmitted(const Database* database);
 
   // These search the admitted databases, and return null if none fits.
   Database* Find(const std::string& id);

@@ -15,6 +15,7 @@
 #include "src/databases/commit_spans.h"
 #include "src/databases/databases_impl.h"
 #include "src/databases/decision_format.h"
+#include "src/databases/decisions.h"
 #include "src/databases/retry_cause.h"
 #include "src/internal/fork_generation.h"
 #include "src/internal/invariant.h"
@@ -60,9 +61,12 @@ class DatabaseTransaction::Impl : public internal::ForkGuard {
     const bool finished =
         outcome_.decision.has_value() && Finish(*outcome_.decision);
     // While any branch is prepared, a missing row would abort it.
-    const bool forget = finished && outcome_.decision == Decision::kCommit;
-    all_.EndCommit(commit_point->database, outcome_, forget,
-                   /*is_open=*/!finished || may_be_prepared_);
+    if (finished && !may_be_prepared_) {
+      ending_.kind = outcome_.decision == Decision::kCommit
+                         ? internal::CommitEnding::kCommitted
+                         : internal::CommitEnding::kAborted;
+    }
+    all_.EndCommit(commit_point->database, outcome_, std::move(ending_));
     return outcome_;
   }
 
@@ -138,13 +142,12 @@ class DatabaseTransaction::Impl : public internal::ForkGuard {
       const absl::StatusOr<std::string> receipt = member.branch->AwaitPrepare();
       if (!receipt.ok()) {
         Blame(member, receipt.status());
-        const RetryCause cause = internal::RetryCauseOf(receipt.status());
-        if (cause == RetryCause::kNone || cause == RetryCause::kUnavailable)
-          may_be_prepared_ = true;
+        may_be_prepared_ |= internal::MayHavePrepared(receipt.status());
       } else if (!receipt->empty()) {
         TRIVET_INVARIANT(internal::IsDatabaseWord(*receipt),
                          "REQUIRES: a valid receipt");
         receipts_[member.database->id()] = *receipt;
+        ending_.prepared.push_back(member.database);
       }
     }
     return outcome_.reason.empty();
@@ -154,10 +157,7 @@ class DatabaseTransaction::Impl : public internal::ForkGuard {
     absl::Status status = commit_point.branch->CommitWithDecision(
         outcome_.id, internal::EncodeParts(receipts_));
     if (absl::IsUnavailable(status)) {
-      const absl::Status known =
-          internal::CheckMaySettle(commit_point.database, outcome_.id);
-      const auto row =
-          known.ok() ? commit_point.database->Settle(outcome_.id) : known;
+      const auto row = internal::SettleOne(commit_point.database, outcome_.id);
       if (!row.ok()) outcome_.decision.reset();
       if (row.ok() && row->parts.has_value()) status = absl::OkStatus();
     }
@@ -217,6 +217,7 @@ class DatabaseTransaction::Impl : public internal::ForkGuard {
   absl::Status error_;
   absl::Status loss_;
   Outcome outcome_;
+  internal::CommitEnding ending_;
   bool may_be_prepared_ = false;  // A member that has given no receipt.
   internal::Receipts receipts_;   // Of the prepared members.
 };

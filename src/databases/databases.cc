@@ -3,9 +3,7 @@
 #include "trivet/adapters/databases/databases.h"
 
 #include <algorithm>
-#include <map>
 #include <optional>
-#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -18,13 +16,17 @@
 #include "src/databases/database_set.h"
 #include "src/databases/databases_impl.h"
 #include "src/databases/decision_format.h"
+#include "src/databases/decisions.h"
 #include "src/databases/recovery.h"
+#include "src/databases/recovery_clock.h"
 #include "src/databases/recovery_problems.h"
+#include "src/databases/survey.h"
 #include "src/internal/argument_checks.h"
 #include "src/internal/default_log.h"
 #include "src/internal/fork_generation.h"
 #include "src/internal/invariant.h"
 #include "src/internal/mutex_lock.h"
+#include "src/internal/plain_mutex.h"
 #include "src/internal/problem_log.h"
 #include "src/internal/quoted.h"
 #include "trivet/adapters/databases/database.h"
@@ -35,10 +37,18 @@
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 
+const internal::RecoverySources*& internal::RecoverySourcesOfThisThread() {
+  thread_local const RecoverySources* sources = nullptr;
+  return sources;
+}
+
 Databases::Impl::Impl(const std::vector<Database*>& databases,
                       DatabasesOptions options)
-    : databases_(databases),
-      recovery_(&databases_, options.patience),
+    : sources_(internal::RecoverySourcesOfThisThread() != nullptr
+                   ? *internal::RecoverySourcesOfThisThread()
+                   : internal::RecoverySources()),
+      databases_(databases),
+      recovery_(&databases_, options.patience, sources_.now),
       log_(internal::WithDefaultLog(options).event_log, "databases", "") {
   invalid_ = internal::CheckDuration(
       "DatabasesOptions.recovery_interval", options.recovery_interval,
@@ -70,8 +80,6 @@ Databases::Impl::~Impl() {
     stopping_ = true;
   }
   thread_.Join();
-  const internal::MutexLock lock(&recovery_mu_);
-  DeleteRows();
   for (Database* const database : databases_.all()) spans_.Close(database);
 }
 
@@ -89,18 +97,13 @@ bool Databases::Impl::HasUnfitTable(const Database* database) {
 }
 
 TxnId Databases::Impl::StartCommit(Database& commit_point) {
-  std::string coordinator =
-      spans_.Enter(&commit_point, internal::CommitSpans::Clock::now());
-  const internal::MutexLock lock(&mu_);
-  return *committing_.insert({std::move(coordinator), {0, ++sequence_}}).first;
+  return spans_.Enter(&commit_point, Now());
 }
 
 void Databases::Impl::EndCommit(Database* commit_point, const Outcome& outcome,
-                                bool forget, bool is_open) {
-  spans_.Leave(commit_point, outcome.id, is_open);
+                                internal::CommitEnding ending) {
+  spans_.Leave(commit_point, outcome.id, std::move(ending));
   const internal::MutexLock lock(&mu_);
-  committing_.erase(outcome.id);
-  if (forget) to_forget_.insert(outcome.id);
   if (outcome.decision.has_value()) {
     ++(outcome.decision == Decision::kCommit ? counters_.commits
                                              : counters_.aborts);
@@ -112,53 +115,59 @@ void Databases::Impl::EndCommit(Database* commit_point, const Outcome& outcome,
 
 bool Databases::Impl::HasReported(const TxnId& id) {
   const internal::MutexLock lock(&mu_);
-  return internal::IsOfProcess(id, process_) && unknown_.count(id) == 0;
+  return internal::IsOfProcess(id, sources_.process) && unknown_.count(id) == 0;
 }
 
 void Databases::Impl::Run(absl::Duration interval) {
-  constexpr absl::Duration kDeleteEvery = absl::Milliseconds(250);
-  const absl::Duration step = std::min(interval, kDeleteEvery);
-  for (absl::Duration due;; due -= step) {
-    if (due <= absl::ZeroDuration()) {
+  constexpr absl::Duration kMarkEvery = absl::Milliseconds(250);
+  // A row that two runs see counts as abandoned.
+  constexpr absl::Duration kPauseMin = absl::Seconds(1);
+  const absl::Duration step = std::min(interval, kMarkEvery);
+  internal::RecoveryTime ended = Now();
+  absl::Duration pause;
+  while (true) {
+    if (const internal::RecoveryTime began = Now();
+        absl::FromChrono(began - ended) >= pause) {
       Recover().IgnoreError();  // Health reports it.
-      due = interval;
+      ended = Now();
+      const internal::PlainLock lock(&recovery_mu_);
+      pause = std::max(std::min(interval, kPauseMin),
+                       std::min(interval, recovery_.survey().next_due()) -
+                           absl::FromChrono(ended - began));
     } else {
-      const internal::MutexLock lock(&recovery_mu_);
-      DeleteRows();
+      const internal::PlainLock lock(&recovery_mu_);
+      MarkCommits();
     }
     const internal::MutexLock lock(&mu_);
     if (mu_.AwaitWithTimeout(absl::Condition(&stopping_), step)) return;
   }
 }
 
-// If a deletion fails, recovery finds the rows later.
-void Databases::Impl::DeleteRows() {
-  std::set<TxnId> all;
-  {
-    const internal::MutexLock lock(&mu_);
-    all.swap(to_forget_);
-  }
-  std::map<std::string, std::vector<TxnId>> by_database;
-  for (const TxnId& id : all)
-    by_database[internal::CommitPointOf(id)].push_back(id);
-  for (const auto& [name, ids] : by_database)
-    databases_.FindCommitPoint(ids.front())->Forget(ids).IgnoreError();
+void Databases::Impl::MarkCommits() {
+  for (Database* const database : databases_.all())
+    spans_.MarkCommits(database);
 }
 
 absl::Status Databases::Impl::Recover() {
-  const internal::MutexLock running(&recovery_mu_);
-  DeleteRows();
+  const internal::PlainLock running(&recovery_mu_);
+  MarkCommits();
+  const internal::CommitSpans::Prepares prepares = spans_.prepares();
   bool is_cut_short = false;
   auto findings = recovery_.Run([&](const TxnId& id) {
+    if (spans_.IsInProgress(id)) return true;
     const internal::MutexLock lock(&mu_);
-    is_cut_short = stopping_;
-    return stopping_ || committing_.count(id) > 0 || to_forget_.count(id) > 0;
+    // The first run is the only one of a short job.
+    is_cut_short = stopping_ && has_recovered_;
+    return is_cut_short;
   });
-  for (Database* const database : databases_.all()) {
-    if (recovery_.HasReached(database))
-      findings.status.health.Update(
-          spans_.Tend(database, internal::CommitSpans::Clock::now()));
-  }
+  const internal::Survey& survey = recovery_.survey();
+  spans_.ConfirmRollbacks(prepares,
+                          [&](const Database* database, const TxnId& id) {
+                            return survey.IsGone(database, id);
+                          });
+  for (Database* const database : survey.reached())
+    findings.status.health.Update(
+        spans_.Tend(database, Now(), recovery_.may_delete_rows()));
   // A run that the destructor cuts short would seem to end the problems.
   if (!is_cut_short) {
     log_.Update(
@@ -168,14 +177,32 @@ absl::Status Databases::Impl::Recover() {
   const internal::MutexLock lock(&mu_);
   findings_ = std::move(findings);
   counters_.recovered += findings_.recovered;
+  has_recovered_ = true;
   unfit_.clear();
   return findings_.status.health;
 }
 
+// A database that was opened lazily has no id until it has answered.
+absl::Status Databases::Impl::CheckAllHaveAnswered() {
+  for (const Database* const database : databases_.all()) {
+    if (!databases_.IsAdmitted(database))
+      return absl::UnavailableError(database->display_name() +
+                                    " has not answered yet");
+  }
+  return absl::OkStatus();
+}
+
 internal::DatabaseRecovery::Findings Databases::Impl::findings() {
   if (!CheckUsable().ok()) return {{CheckUsable(), {}}, {}, {}, {}};
-  const internal::MutexLock lock(&mu_);
-  return findings_;
+  constexpr absl::Duration kFirstAnswer = absl::Seconds(2);
+  const bool waits = thread_.joinable() && !CheckAllHaveAnswered().ok();
+  {
+    const internal::MutexLock lock(&mu_);
+    if (waits)
+      mu_.AwaitWithTimeout(absl::Condition(&has_recovered_), kFirstAnswer);
+    if (has_recovered_) return findings_;
+  }
+  return {{CheckAllHaveAnswered(), {}}, {}, {}, {}};
 }
 
 DatabaseCounters Databases::Impl::counters() {
@@ -210,8 +237,7 @@ absl::StatusOr<std::optional<Decision>> Databases::OutcomeOf(const TxnId& id) {
     return absl::NotFoundError("Commit has already reported the decision of " +
                                name);
   }
-  const absl::Status known = internal::CheckMaySettle(commit_point, id);
-  const auto row = known.ok() ? internal::SettleIn(commit_point, id) : known;
+  const auto row = internal::SettleOne(commit_point, id);
   if (absl::IsUnavailable(row.status())) return std::nullopt;
   if (!row.ok()) return row.status();
   return row->parts.has_value() ? Decision::kCommit : Decision::kAbort;
@@ -232,8 +258,7 @@ std::vector<std::string> Databases::Stuck() const {
 }
 DatabasesStatus Databases::Status() const {
   internal::DatabaseRecovery::Findings findings = impl_->findings();
-  const absl::Duration elapsed = absl::FromChrono(
-      internal::DatabaseRecovery::Clock::now() - findings.time);
+  const absl::Duration elapsed = absl::FromChrono(impl_->Now() - findings.time);
   for (auto& branch : findings.status.unfinished) branch.age += elapsed;
   return std::move(findings.status);
 }

@@ -7,7 +7,6 @@
 #ifndef TRIVET_SRC_DATABASES_DATABASES_IMPL_H_
 #define TRIVET_SRC_DATABASES_DATABASES_IMPL_H_
 
-#include <cstdint>
 #include <set>
 #include <string>
 #include <vector>
@@ -19,9 +18,10 @@
 #include "src/databases/commit_spans.h"
 #include "src/databases/database_set.h"
 #include "src/databases/recovery.h"
+#include "src/databases/recovery_clock.h"
 #include "src/internal/fork_generation.h"
+#include "src/internal/plain_mutex.h"
 #include "src/internal/problem_log.h"
-#include "src/internal/random.h"
 #include "src/io/background_thread.h"
 #include "trivet/adapters/databases/database.h"
 #include "trivet/adapters/databases/databases.h"
@@ -47,39 +47,37 @@ class Databases::Impl : public internal::ForkGuard {
   absl::Status CheckDecisionTable(Database* database);
   bool HasUnfitTable(const Database* database);
 
-  // Recovery skips a transaction between these calls. `forget` has its row
-  // deleted in the background. `is_open`: a branch may still be prepared.
+  // Recovery skips a transaction between these calls.
   TxnId StartCommit(Database& commit_point);
-  void EndCommit(Database* commit_point, const Outcome& outcome, bool forget,
-                 bool is_open);
-
+  void EndCommit(Database* commit_point, const Outcome& outcome,
+                 internal::CommitEnding ending);
   bool HasReported(const TxnId& id);
   absl::Status Recover();
   internal::DatabaseRecovery::Findings findings();
   DatabaseCounters counters();
+  internal::RecoveryTime Now() const { return sources_.now(); }
 
  private:
   void Run(absl::Duration interval);
-  void DeleteRows() ABSL_EXCLUSIVE_LOCKS_REQUIRED(recovery_mu_);
+  void MarkCommits() ABSL_EXCLUSIVE_LOCKS_REQUIRED(recovery_mu_);
+  absl::Status CheckAllHaveAnswered();
 
-  const std::string process_ = internal::UniqueId();
+  const internal::RecoverySources sources_;
   internal::DatabaseSet databases_;
-  internal::CommitSpans spans_{process_};
+  internal::CommitSpans spans_{sources_.process};
   absl::Status invalid_;
 
-  // Also held while rows are deleted, so that a scan's rows outlast its run.
-  absl::Mutex recovery_mu_;
+  // Also held while rows are marked, so that a scan's rows outlast its run.
+  internal::PlainMutex recovery_mu_;
   internal::DatabaseRecovery recovery_ ABSL_GUARDED_BY(recovery_mu_);
   internal::ProblemLog log_ ABSL_GUARDED_BY(recovery_mu_);
 
   absl::Mutex mu_;
-  uint64_t sequence_ ABSL_GUARDED_BY(mu_) = 0;
-  std::set<TxnId> committing_ ABSL_GUARDED_BY(mu_);
   std::set<const Database*> unfit_ ABSL_GUARDED_BY(mu_);
   std::set<TxnId> unknown_ ABSL_GUARDED_BY(mu_);
-  std::set<TxnId> to_forget_ ABSL_GUARDED_BY(mu_);
   internal::DatabaseRecovery::Findings findings_ ABSL_GUARDED_BY(mu_);
   DatabaseCounters counters_ ABSL_GUARDED_BY(mu_);
+  bool has_recovered_ ABSL_GUARDED_BY(mu_) = false;
   bool stopping_ ABSL_GUARDED_BY(mu_) = false;
   internal::BackgroundThread thread_;
 };

@@ -5,24 +5,21 @@
 #include <algorithm>
 #include <chrono>
 #include <cstddef>
-#include <iterator>
+#include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
 
-#include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "absl/strings/str_cat.h"
-#include "absl/time/time.h"
 #include "src/databases/assumptions.h"
-#include "src/databases/branch_history.h"
-#include "src/databases/commit_spans.h"
-#include "src/databases/database_set.h"
 #include "src/databases/decision_format.h"
-#include "src/databases/retry_cause.h"
-#include "src/internal/quoted.h"
+#include "src/databases/decisions.h"
+#include "src/databases/receipt_audit.h"
+#include "src/databases/recovery_clock.h"
+#include "src/databases/survey.h"
 #include "trivet/adapters/databases/database.h"
 #include "trivet/txn/transaction.h"
 
@@ -30,217 +27,239 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
-DatabaseRecovery::Findings DatabaseRecovery::Run(
-    absl::FunctionRef<bool(const TxnId&)> skip) {
-  Scan();
-  absl::Status& health = findings_.status.health;
-  // Prepared branches keep rows locked, so they come first. The others get
-  // limited time, because more may have become due meanwhile.
-  constexpr std::chrono::seconds kTimeForOthers(5);
-  std::vector<std::pair<const TxnId, Sighting>*> due;
-  for (auto& entry : sightings_) {
-    if (entry.second.is_due) due.push_back(&entry);
-  }
-  std::stable_partition(due.begin(), due.end(), [](const auto* entry) {
-    return !entry->second.prepared.empty();
-  });
-  Clock::time_point end = Clock::time_point::max();
-  for (auto* const entry : due) {
-    auto& [id, sighting] = *entry;
-    if (sighting.prepared.empty())
-      end = std::min(end, Clock::now() + kTimeForOthers);
-    if (skip(id)) continue;
-    if (Clock::now() > end && sighting.lost.empty()) {
-      const absl::Status later = absl::UnavailableError(
-          "recovery ran out of time before it had checked all decisions; its "
-          "next run goes on");
-      Report(id, Unfinished::kUnapplied, sighting.row_in, later);
-      health.Update(later);
-      continue;
-    }
-    const size_t lost_before = findings_.lost.size();
-    const absl::Status status = Recover(id, &sighting);
-    health.Update(status);
-    if (status.ok()) {
-      ++findings_.recovered;
-    } else if (findings_.lost.size() == lost_before) {
-      findings_.stuck.push_back(id.ToString());
-    }
-  }
-  // A database that is down may return as a replica that lags, and then needs
-  // the latest decisions.
-  if (unreachable_.empty()) all_reached_at_ = findings_.time;
-  if (!unreachable_.empty() &&
-      findings_.time < all_reached_at_ + kExpiryPauseMax)
-    return findings_;
-  for (Database* const database : databases_.all()) {
-    if (HasReached(database)) health.Update(database->Expire());
-  }
+DatabaseRecovery::Findings DatabaseRecovery::Run(Skip skip) {
+  findings_ = {};
+  findings_.time = now_();
+  findings_.status.health = survey_.Take(findings_.time);
+  RecoverDue(skip);
+  Audit();
+  const bool has_checked_all =
+      survey_.reached().size() == databases_.all().size() &&
+      !audit_.NeedsRows();
+  if (has_checked_all) all_checked_at_ = findings_.time;
+  may_delete_rows_ =
+      has_checked_all || findings_.time >= all_checked_at_ + kExpiryPauseMax;
+  if (!may_delete_rows_) return findings_;
+  for (Database* const database : survey_.reached())
+    findings_.status.health.Update(database->Expire());
   return findings_;
 }
 
-void DatabaseRecovery::Scan() {
-  const Clock::time_point now = Clock::now();
-  previous_.merge(std::exchange(sightings_, {}));
-  for (auto& [id, sighting] : previous_)
-    sighting.age += absl::FromChrono(now - findings_.time);
-  findings_ = {};
-  findings_.time = now;
-  unreachable_.clear();
-  open_spans_.clear();
-  for (Database* const database : databases_.all())
-    findings_.status.health.Update(ScanOne(database));
-  // After an error, a transaction that was not seen may still be unfinished.
-  for (auto at = previous_.begin(); at != previous_.end();) {
-    const bool is_hidden =
-        !findings_.status.health.ok() && sightings_.count(at->first) == 0;
-    at = is_hidden && at->second.is_due ? std::next(at) : previous_.erase(at);
+// Prepared branches keep rows locked, so they come first. The others get
+// limited time, because more may have become due meanwhile.
+void DatabaseRecovery::RecoverDue(Skip skip) {
+  constexpr std::chrono::seconds kTimeForOthers(5);
+  constexpr ptrdiff_t kBatch = 160;
+  std::vector<TxnId> prepared;
+  std::vector<TxnId> others;
+  for (auto& [id, sighting] : survey_.sightings()) {
+    if (sighting.is_due)
+      (sighting.prepared.empty() ? others : prepared).push_back(id);
   }
-}
-
-absl::Status DatabaseRecovery::ScanOne(Database* database) {
-  const absl::Status admitted = databases_.Admit(database);
-  const Clock::time_point asked = Clock::now();
-  const auto prepared = admitted.ok() ? database->ListPrepared() : admitted;
-  // The server measured the ages before this.
-  const Clock::time_point answered = Clock::now();
-  BranchHistory& history = histories_[database];
-  if (prepared.ok()) {
-    history.OnListed(asked, answered, database->generation(), *prepared);
-  } else {
-    history.OnGap();
-  }
-  // If only the list is locked, the receipts in the decisions still work.
-  if (!prepared.ok() &&
-      RetryCauseOf(prepared.status()) != RetryCause::kLockTimeout)
-    return unreachable_[database] = prepared.status();
-  for (const Database::PreparedBranch& branch :
-       prepared.value_or(std::vector<Database::PreparedBranch>())) {
-    if (CommitPointOf(branch.id).empty()) continue;  // Not of this protocol.
-    // A negative age means that the server's clock was set back.
-    if (absl::AbsDuration(branch.age.value_or(patience_)) < patience_) continue;
-    Sighting& sighting = See(branch.id);
-    sighting.age = std::max(sighting.age, branch.age.value_or(sighting.age));
-    sighting.prepared[database->id()] = "";
-    sighting.is_due = true;
-    if (history.HasReturned(branch, answered))
-      sighting.returned_in = database->display_name();
-  }
-  const auto rows = database->ReadDecisions(nullptr);
-  if (!rows.ok()) return rows.status();
-  for (const Database::DecisionRow& row : *rows) {
-    Sighting& sighting = See(row.id);
-    sighting.row_in = database->id();
-    // A live process deletes its rows soon, so a new one gets one more round.
-    const auto before = previous_.find(row.id);
-    if (before != previous_.end() && !before->second.row_in.empty())
-      sighting.is_due = true;
-  }
-  return prepared.status();
-}
-
-DatabaseRecovery::Sighting& DatabaseRecovery::See(const TxnId& id) {
-  const auto [at, is_new] = sightings_.try_emplace(id);
-  if (const auto before = previous_.find(id);
-      is_new && before != previous_.end()) {
-    at->second.age = before->second.age;
-    at->second.lost = before->second.lost;
-  }
-  return at->second;
-}
-
-absl::Status DatabaseRecovery::Recover(const TxnId& id, Sighting* sighting) {
-  // For an error that concerns the decision and not one branch.
-  const auto fail = [&](const absl::Status& error) {
-    for (const auto& [name, receipt] : sighting->prepared)
-      Report(id, Unfinished::kInDoubt, name, error);
-    if (sighting->prepared.empty())
-      Report(id, Unfinished::kUnapplied, sighting->row_in, error);
-    return error;
+  ForEachBatch(
+      prepared, [&](const auto& batch) { Recover(batch, skip); }, kBatch);
+  const RecoveryTime end = now_() + kTimeForOthers;
+  const absl::Status later = absl::UnavailableError(
+      "recovery ran out of time before it had checked all decisions; its next "
+      "run goes on");
+  const auto recover_in_time = [&](const std::vector<TxnId>& batch) {
+    if (now_() <= end) return Recover(batch, skip);
+    for (const TxnId& id : batch) {
+      const Sighting& sighting = survey_.sightings().at(id);
+      for (const auto& [name, loss] : sighting.lost)
+        Report(id, Unfinished::kMixed, name, loss);
+      if (sighting.lost.empty() && !skip(id))
+        Report(id, Unfinished::kUnapplied, sighting.row_in, later);
+    }
   };
-  Database* commit_point = databases_.FindCommitPoint(id);
-  // A dump gives a PostgreSQL database a new id, and takes its rows along.
-  if (commit_point == nullptr) commit_point = databases_.Find(sighting->row_in);
-  absl::Status status = CheckReachable(commit_point, CommitPointOf(id));
-  if (status.ok()) status = CheckHasDecision(commit_point, id, *sighting);
-  if (status.ok() && sighting->row_in.empty())
-    status = CheckMaySettle(commit_point, id, &open_spans_);
-  if (!status.ok()) return fail(status);
-  const absl::StatusOr<Database::DecisionRow> row = SettleIn(commit_point, id);
-  if (!row.ok()) return fail(row.status());
-  const std::optional<std::string>& parts = row->parts;
-  if (!parts.has_value())
-    return Finish(id, Decision::kAbort, sighting->prepared, sighting);
-  absl::StatusOr<Receipts> branches = DecodeParts(*parts);
-  if (!branches.ok()) return fail(branches.status());
-  branches->insert(sighting->prepared.begin(), sighting->prepared.end());
-  status = Finish(id, Decision::kCommit, *branches, sighting);
-  if (!status.ok()) return status;
-  // The row stays, because a caller that lost its reply may still ask for it.
-  status = commit_point->MarkFinished(id);
-  if (!status.ok())
-    Report(id, Unfinished::kUnapplied, commit_point->id(), status);
-  return status;
+  ForEachBatch(others, recover_in_time, kBatch);
 }
 
-absl::Status DatabaseRecovery::CheckHasDecision(
-    Database* commit_point, const TxnId& id, const Sighting& sighting) const {
-  if (sighting.returned_in.empty()) return absl::OkStatus();
-  const auto rows = commit_point->ReadDecisions(&id);
-  if (!rows.ok() || !rows->empty()) return rows.status();
-  return absl::FailedPreconditionError(absl::StrCat(
-      sighting.returned_in, ": the branch of ", Quoted(id.ToString(), 200),
-      " had ended, and is prepared again after a restore or a fail-over. Its "
-      "decision was deleted. If the server is replaying its log, wait. "
-      "Otherwise commit the branch by hand if the other databases have the "
-      "transaction's changes, and else roll it back"));
-}
-
-absl::Status DatabaseRecovery::Finish(const TxnId& id, Decision decision,
-                                      const Receipts& branches,
-                                      Sighting* sighting) {
-  absl::Status result;
-  for (const auto& [name, receipt] : branches) {
-    if (sighting->prepared.count(name) > 0) sighting->lost.erase(name);
-    Database* const database = databases_.Find(name);
-    const auto known = sighting->lost.find(name);
-    absl::Status status = known != sighting->lost.end()
-                              ? known->second
-                              : CheckReachable(database, name);
-    if (status.ok()) {
-      status = database->Finish(id, decision, receipt);
-      if (absl::IsDataLoss(status)) sighting->lost[name] = status;
-    }
-    if (sighting->lost.count(name) > 0) {
-      findings_.lost.push_back({id, name, std::string(status.message())});
-      Report(id, Unfinished::kMixed, name, status);
-    } else if (!status.ok()) {
-      Report(id, Unfinished::kUnapplied, name, status);
-    }
-    result.Update(status);
+void DatabaseRecovery::Recover(const std::vector<TxnId>& ids, Skip skip) {
+  std::vector<Job> jobs;
+  for (const TxnId& id : ids) {
+    if (skip(id)) continue;
+    Job& job = jobs.emplace_back(
+        Job{id, &survey_.sightings().at(id), databases_.FindCommitPoint(id)});
+    // A dump gives a PostgreSQL database a new id, and takes its rows along.
+    if (job.commit_point == nullptr)
+      job.commit_point = databases_.Find(job.sighting->row_in);
+    const absl::Status reached =
+        survey_.CheckReached(job.commit_point, CommitPointOf(id));
+    if (!reached.ok()) FailDecision(&job, reached);
   }
-  return result;
+  for (Database* const database : survey_.reached()) Decide(database, &jobs);
+  std::set<std::string> names;
+  for (const Job& job : jobs) {
+    for (const auto& [name, receipt] : job.branches) names.insert(name);
+  }
+  for (const std::string& name : names) Finish(name, &jobs);
+  for (Database* const database : survey_.reached())
+    MarkFinished(database, &jobs);
+  for (const Job& job : jobs) {
+    if (job.status.ok()) {
+      if (job.decision == Decision::kCommit || !job.branches.empty())
+        ++findings_.recovered;
+    } else if (!job.is_mixed) {
+      findings_.stuck.push_back(job.id.ToString());
+    }
+  }
 }
 
-absl::Status DatabaseRecovery::CheckReachable(Database* database,
-                                              const std::string& id) const {
-  if (const auto down = unreachable_.find(database); down != unreachable_.end())
-    return down->second;
-  if (database != nullptr) return absl::OkStatus();
-  return absl::NotFoundError(absl::StrCat(
-      "an unfinished transaction involves the database ", Quoted(id, 200),
-      ", which this process has not reached; start it or add it to Databases, "
-      "or, if it is lost or has a new id after a dump or pg_upgrade, use "
-      "trivet txn resolve"));
+void DatabaseRecovery::Decide(Database* commit_point, std::vector<Job>* jobs) {
+  std::vector<Job*> own;
+  std::vector<TxnId> ids;
+  for (Job& job : *jobs) {
+    if (job.commit_point != commit_point) continue;
+    own.push_back(&job);
+    ids.push_back(job.id);
+  }
+  const auto rows = SettleAll(commit_point, ids);
+  std::vector<Job*> doubted;
+  for (size_t i = 0; i < own.size(); ++i) {
+    if (absl::IsFailedPrecondition(rows[i].status())) doubted.push_back(own[i]);
+  }
+  DropEndedBranches(doubted);
+  for (size_t i = 0; i < own.size(); ++i) {
+    Job& job = *own[i];
+    const Receipts& prepared = job.sighting->prepared;
+    if (!rows[i].ok()) {
+      if (!prepared.empty() || !absl::IsFailedPrecondition(rows[i].status()))
+        FailDecision(&job, rows[i].status());
+      continue;
+    }
+    const std::optional<std::string>& parts = rows[i]->parts;
+    absl::StatusOr<Receipts> branches =
+        parts ? DecodeParts(*parts) : Receipts();
+    if (!branches.ok()) {
+      FailDecision(&job, branches.status());
+      continue;
+    }
+    job.decision = parts ? Decision::kCommit : Decision::kAbort;
+    job.branches = *std::move(branches);
+    job.branches.insert(prepared.begin(), prepared.end());
+  }
+}
+
+// If this process was paused since its survey, a transaction may have ended
+// meanwhile, and its decision may have expired. So only a new list confirms a
+// doubt.
+void DatabaseRecovery::DropEndedBranches(const std::vector<Job*>& jobs) {
+  if (jobs.empty()) return;
+  for (Database* const database : survey_.reached()) {
+    const auto list = database->ListPrepared();
+    findings_.status.health.Update(list.status());
+    for (Job* const job : jobs) {
+      if (!list.ok() ||
+          std::none_of(list->begin(), list->end(), [job](const auto& branch) {
+            return branch.id == job->id;
+          }))
+        job->sighting->prepared.erase(database->id());
+    }
+  }
+}
+
+void DatabaseRecovery::Finish(const std::string& name, std::vector<Job>* jobs) {
+  Database* const database = databases_.Find(name);
+  const absl::Status reached = survey_.CheckReached(database, name);
+  std::vector<Job*> asked;
+  std::vector<Database::BranchToFinish> branches;
+  for (Job& job : *jobs) {
+    if (job.branches.count(name) == 0) continue;
+    std::map<std::string, absl::Status>& lost = job.sighting->lost;
+    if (job.sighting->prepared.count(name) > 0) lost.erase(name);
+    if (lost.count(name) > 0 || !reached.ok()) {
+      FailBranch(&job, name, lost.count(name) > 0 ? lost[name] : reached);
+      continue;
+    }
+    asked.push_back(&job);
+    branches.push_back({job.id, job.decision, job.branches[name],
+                        !survey_.IsGone(database, job.id)});
+  }
+  if (asked.empty()) return;
+  const std::vector<absl::Status> results =
+      database->FinishBranchBatch(branches);
+  for (size_t i = 0; i < asked.size(); ++i) {
+    if (absl::IsDataLoss(results.at(i)))
+      asked[i]->sighting->lost[name] = results[i];
+    if (!results[i].ok()) FailBranch(asked[i], name, results[i]);
+  }
+}
+
+// The rows stay, because their span may never end, and a caller that lost its
+// reply may still ask.
+void DatabaseRecovery::MarkFinished(Database* commit_point,
+                                    std::vector<Job>* jobs) {
+  std::vector<Job*> own;
+  std::vector<TxnId> ids;
+  for (Job& job : *jobs) {
+    if (job.commit_point != commit_point || job.decision != Decision::kCommit ||
+        !job.status.ok())
+      continue;
+    own.push_back(&job);
+    ids.push_back(job.id);
+  }
+  const absl::Status all =
+      RetainAll(commit_point, ids, Database::RowRetention::kLong);
+  for (Job* const job : own) {
+    const absl::Status status =
+        absl::IsUnimplemented(all) ? commit_point->MarkFinished(job->id) : all;
+    if (!status.ok()) FailBranch(job, commit_point->id(), status);
+  }
+}
+
+// A commit with a lost branch becomes unfinished again. Its row then stays, and
+// other processes and the tool show it too.
+void DatabaseRecovery::Audit() {
+  std::vector<ReceiptAudit::Loss> losses;
+  const absl::Status status =
+      audit_.Continue(survey_.reached(), survey_.tables(), now_, &losses);
+  std::map<std::string, std::vector<TxnId>> by_table;
+  for (const ReceiptAudit::Loss& loss : losses) {
+    Sighting& sighting = survey_.sightings()[loss.id];
+    if (!sighting.lost.emplace(loss.database, loss.error).second) continue;
+    sighting.row_in = loss.commit_point->id();
+    sighting.is_due = true;
+    by_table[sighting.row_in].push_back(loss.id);
+    Report(loss.id, Unfinished::kMixed, loss.database, loss.error);
+  }
+  findings_.status.health.Update(status);
+  for (const auto& [name, ids] : by_table) {
+    findings_.status.health.Update(RetainAll(
+        databases_.Find(name), ids, Database::RowRetention::kUnfinished));
+    // That may have failed, or the commit's own process may yet finish the row.
+    audit_.Repeat();
+  }
+}
+
+// For an error that concerns the decision and not one branch.
+void DatabaseRecovery::FailDecision(Job* job, const absl::Status& error) {
+  job->status = error;
+  for (const auto& [name, receipt] : job->sighting->prepared)
+    Report(job->id, Unfinished::kInDoubt, name, error);
+  if (job->sighting->prepared.empty())
+    Report(job->id, Unfinished::kUnapplied, job->sighting->row_in, error);
+}
+
+void DatabaseRecovery::FailBranch(Job* job, const std::string& name,
+                                  const absl::Status& error) {
+  const bool is_lost = job->sighting->lost.count(name) > 0;
+  job->status.Update(error);
+  job->is_mixed |= is_lost;
+  Report(job->id, is_lost ? Unfinished::kMixed : Unfinished::kUnapplied, name,
+         error);
 }
 
 void DatabaseRecovery::Report(const TxnId& id, Unfinished::State state,
                               const std::string& database,
                               const absl::Status& error) {
   const Database* const known = databases_.Find(database);
+  findings_.status.health.Update(error);
   findings_.status.unfinished.push_back(
       {id, state, known == nullptr ? database : known->display_name(),
-       sightings_.at(id).age, error});
+       survey_.sightings().at(id).age, error});
+  if (state == Unfinished::kMixed)
+    findings_.lost.push_back({id, database, std::string(error.message())});
 }
 
 }  // namespace internal

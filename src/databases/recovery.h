@@ -8,19 +8,19 @@
 #ifndef TRIVET_SRC_DATABASES_RECOVERY_H_
 #define TRIVET_SRC_DATABASES_RECOVERY_H_
 
-#include <chrono>
 #include <cstdint>
-#include <map>
-#include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "absl/time/time.h"
-#include "src/databases/branch_history.h"
 #include "src/databases/database_set.h"
 #include "src/databases/decision_format.h"
+#include "src/databases/receipt_audit.h"
+#include "src/databases/recovery_clock.h"
+#include "src/databases/survey.h"
 #include "trivet/adapters/databases/database.h"
 #include "trivet/adapters/databases/databases.h"
 #include "trivet/config.h"
@@ -32,65 +32,63 @@ namespace internal {
 
 class DatabaseRecovery {
  public:
-  using Clock = std::chrono::steady_clock;
-
   struct Findings {
     DatabasesStatus status;  // With the first error, and the ages at `time`.
-    Clock::time_point time;
+    RecoveryTime time;
     std::vector<LostBranch> lost;
     std::vector<std::string> stuck;
     uint64_t recovered = 0;
   };
+  using Skip = absl::FunctionRef<bool(const TxnId&)>;
 
   // `databases` must outlive this.
-  DatabaseRecovery(DatabaseSet* databases, absl::Duration patience)
-      : databases_(*databases), patience_(patience) {}
+  DatabaseRecovery(DatabaseSet* databases, absl::Duration patience,
+                   RecoveryClock now)
+      : databases_(*databases),
+        now_(std::move(now)),
+        survey_(databases, patience) {}
 
   // Leaves a transaction alone if `skip` returns true.
-  Findings Run(absl::FunctionRef<bool(const TxnId&)> skip);
+  Findings Run(Skip skip);
 
-  // Whether the database has answered in the last run.
-  bool HasReached(const Database* database) const {
-    return unreachable_.count(database) == 0;
-  }
+  // These describe the last run. A database that is down may return as a
+  // replica that lags, and then needs the latest decisions.
+  const Survey& survey() const { return survey_; }
+  bool may_delete_rows() const { return may_delete_rows_; }
 
  private:
   using Unfinished = DatabasesStatus::UnfinishedBranch;
 
-  struct Sighting {
-    absl::Duration age;
-    Receipts prepared;   // The databases that list it as old enough.
-    std::string row_in;  // The database that has its unfinished commit.
-    bool is_due = false;
-    std::string returned_in;  // A database in which it had already ended.
-    // By database. The evidence in the database may not last.
-    std::map<std::string, absl::Status> lost;
+  // One transaction of a batch.
+  struct Job {
+    TxnId id;
+    Sighting* sighting;
+    Database* commit_point = nullptr;
+    Decision decision = Decision::kAbort;
+    Receipts branches = {};  // Those to finish, once the decision is known.
+    absl::Status status = {};
+    bool is_mixed = false;
   };
 
-  void Scan();
-  absl::Status ScanOne(Database* database);
-  Sighting& See(const TxnId& id);
-  absl::Status Recover(const TxnId& id, Sighting* sighting);
-  absl::Status CheckHasDecision(Database* commit_point, const TxnId& id,
-                                const Sighting& sighting) const;
-  absl::Status Finish(const TxnId& id, Decision decision,
-                      const Receipts& branches, Sighting* sighting);
-  absl::Status CheckReachable(Database* database, const std::string& id) const;
+  void RecoverDue(Skip skip);
+  void Recover(const std::vector<TxnId>& ids, Skip skip);
+  void Decide(Database* commit_point, std::vector<Job>* jobs);
+  void DropEndedBranches(const std::vector<Job*>& jobs);
+  void Finish(const std::string& name, std::vector<Job>* jobs);
+  void MarkFinished(Database* commit_point, std::vector<Job>* jobs);
+  void Audit();
+  void FailDecision(Job* job, const absl::Status& error);
+  void FailBranch(Job* job, const std::string& name, const absl::Status& error);
   void Report(const TxnId& id, Unfinished::State state,
               const std::string& database, const absl::Status& error);
 
   DatabaseSet& databases_;
-  const absl::Duration patience_;
-  std::map<TxnId, Sighting> previous_;  // With ages as of the current run.
-
-  std::map<const Database*, BranchHistory> histories_;
-  Clock::time_point all_reached_at_ = Clock::now();
-
-  // Of the current run.
-  std::map<TxnId, Sighting> sightings_;
-  Findings findings_;
-  std::map<const Database*, absl::Status> unreachable_;
-  std::set<std::string> open_spans_;
+  const RecoveryClock now_;
+  Survey survey_;
+  ReceiptAudit audit_;
+  RecoveryTime all_checked_at_ = now_();
+  bool may_delete_rows_ = false;
+  Findings findings_;  // Of the current run.
 };
 
 }  // namespace internal

@@ -114,7 +114,7 @@ class ResourceDatabase::Part final : public DatabaseBranch {
     if (vote->kind == Vote::kNo) {
       absl::Status no = absl::AbortedError(vote->reason);
       if (!vote->is_refusal) no.SetPayload(internal::kNoRefusalPayload, {});
-      return no;
+      return internal::NeverPrepared(std::move(no));
     }
     return vote->kind == Vote::kYes ? "w" + absl::WebSafeBase64Escape(work_)
                                     : "";

@@ -40,6 +40,21 @@ inline bool MaySucceedLater(const absl::Status& error) {
          error.GetPayload(kNoRefusalPayload).has_value();
 }
 
+// Marks an error of AwaitPrepare whose branch never was, and never will be,
+// prepared. Its abort then needs no row.
+inline constexpr char kNotPreparedPayload[] = "trivet/not-prepared";
+
+inline absl::Status NeverPrepared(absl::Status error) {
+  error.SetPayload(kNotPreparedPayload, absl::Cord());
+  return error;
+}
+
+inline bool MayHavePrepared(const absl::Status& error) {
+  const RetryCause cause = RetryCauseOf(error);
+  return (cause == RetryCause::kNone || cause == RetryCause::kUnavailable) &&
+         !error.GetPayload(kNotPreparedPayload).has_value();
+}
+
 }  // namespace internal
 TRIVET_NAMESPACE_END
 }  // namespace trivet

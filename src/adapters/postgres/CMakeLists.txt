@@ -21,6 +21,7 @@ trivet_library(
               database/postgres_database.cc
               database/postgres_decision_table.cc
               resource/postgres_fenced_connection.cc
+              database/postgres_finish.cc
               database/postgres_inventory.cc
               database/postgres_own_connection.cc
               database/postgres_receipt.cc

@@ -100,6 +100,38 @@ QueryReply PostgresQuery::RunWith(
   return reply;
 }
 
+std::vector<QueryReply> PostgresQuery::RunEach(
+    const std::vector<std::string>& statements, bool may_pipeline) {
+  const bool is_pipeline = may_pipeline && statements.size() > 1 &&
+                           PQenterPipelineMode(connection_) != 0;
+  sent_ = is_pipeline;
+  for (const std::string& sql : statements) {
+    sent_ = sent_ &&
+            PQsendQueryParams(connection_, sql.c_str(), 0, nullptr, nullptr,
+                              nullptr, nullptr, 0) != 0 &&
+            PQpipelineSync(connection_) != 0;
+  }
+  std::vector<QueryReply> replies;
+  for (const std::string& sql : statements) {
+    deadline_ = PollLoop::Now() + timeout_;
+    QueryReply& reply = replies.emplace_back(is_pipeline ? Await() : Run(sql));
+    if (is_pipeline && !reply.lost && !AwaitPipelineSync()) {
+      reply.lost = true;
+      reply.status =
+          absl::UnavailableError("the connection broke inside a pipeline");
+    }
+    if (reply.lost) return replies;
+  }
+  if (is_pipeline) PQexitPipelineMode(connection_);
+  return replies;
+}
+
+bool PostgresQuery::AwaitPipelineSync() {
+  if (!AwaitResult()) return false;
+  const PostgresResult result(PQgetResult(connection_));
+  return PQresultStatus(result.get()) == PGRES_PIPELINE_SYNC;
+}
+
 // Returns false at the deadline.
 bool PostgresQuery::AwaitResult() {
   while (PQisBusy(connection_) != 0) {

@@ -85,6 +85,12 @@ class PostgresQuery {
     return Await();
   }
 
+  // Runs each statement as a transaction of its own, with its own time-out.
+  // Returns the replies up to the first that is `lost`; close the connection
+  // then.
+  std::vector<QueryReply> RunEach(const std::vector<std::string>& statements,
+                                  bool may_pipeline);
+
   // Runs the one statement that `send` gives to libpq. Passes its rows to
   // `read`, and not to the reply.
   QueryReply RunWith(absl::FunctionRef<int(PGconn*)> send,
@@ -99,6 +105,7 @@ class PostgresQuery {
 
  private:
   bool AwaitResult();
+  bool AwaitPipelineSync();
   void ReadResults(QueryReply* reply);
 
   PGconn* const connection_;

@@ -17,6 +17,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "absl/strings/str_replace.h"
 #include "absl/strings/substitute.h"
 #include "absl/synchronization/mutex.h"
@@ -25,7 +26,9 @@
 #include "src/adapters/sqlite/connection_count.h"
 #include "src/adapters/sqlite/file_checks.h"
 #include "src/databases/assumptions.h"
+#include "src/databases/decisions.h"
 #include "src/databases/retry_cause.h"
+#include "src/databases/row_retention.h"
 #include "src/internal/fork_generation.h"
 #include "src/internal/mutex_lock.h"
 #include "src/internal/quoted.h"
@@ -50,9 +53,10 @@ INSERT INTO trivet_identity SELECT lower(hex(randomblob(16))), 0
 // The counter forces a write, and with it a sync. A process that died in its
 // COMMIT may have left a row that is visible but not yet durable.
 constexpr char kSettleInSqlite[] = R"sql(
-INSERT OR IGNORE INTO trivet_decision VALUES ($0, NULL, strftime('%s'));
+INSERT OR IGNORE INTO trivet_decision SELECT column1, NULL, strftime('%s') + $1
+  FROM (VALUES $0);
 UPDATE trivet_identity SET settled = settled + 1;
-SELECT txn, parts FROM trivet_decision WHERE txn = $0)sql";
+SELECT txn, parts FROM trivet_decision WHERE txn IN (VALUES $0))sql";
 
 // Compiling these shows that the tables have their columns and key.
 constexpr char kCheckTables[] = R"sql(
@@ -92,7 +96,14 @@ std::string TextLiteral(const std::string& text) {
   return "'" + absl::StrReplaceAll(text, {{"'", "''"}}) + "'";
 }
 
-// Deletions that did not get the write lock. The next commit has it.
+// For a VALUES clause.
+std::string IdRows(const std::vector<TxnId>& txns) {
+  return absl::StrJoin(txns, ",", [](std::string* sql, const TxnId& txn) {
+    absl::StrAppend(sql, "(", TextLiteral(txn.ToString()), ")");
+  });
+}
+
+// Updates that did not get the write lock. The next commit has it.
 class DeferredSql {
  public:
   void Add(const std::string& sql) {
@@ -224,34 +235,61 @@ class SqliteDatabaseImpl final : public SqliteDatabase, ForkGuard {
   std::string decision_table_id() const override { return table_id_; }
 
   absl::StatusOr<DecisionRow> Settle(const TxnId& txn) override {
-    const auto rows = Write(
-        "EXTRA", absl::Substitute(kSettleInSqlite, TextLiteral(txn.ToString())),
-        /*has_priority=*/true);
-    if (!rows.ok()) return rows.status();
-    if (rows->size() == 1) return DecisionRow{txn, rows->front().second};
-    return absl::DataLossError(file_ + ": trivet_decision did not keep a row");
+    return SettleDecisionBatch({txn}).front();
+  }
+
+  std::vector<absl::StatusOr<DecisionRow>> SettleDecisionBatch(
+      const std::vector<TxnId>& txns) override {
+    return InOrderOf(
+        txns,
+        DecisionsIn(Write(
+            "EXTRA",
+            absl::Substitute(kSettleInSqlite, IdRows(txns), FinishedOffset()),
+            /*has_priority=*/true)),
+        absl::DataLossError(file_ + ": trivet_decision did not keep a row"));
   }
 
   absl::StatusOr<std::vector<DecisionRow>> ReadDecisions(
       const TxnId* only) override {
-    const auto rows =
-        Query("SELECT txn, parts FROM trivet_decision WHERE " +
-              (only == nullptr ? "finished IS NULL"
-                               : "txn = " + TextLiteral(only->ToString())));
-    if (!rows.ok()) return rows.status();
-    std::vector<DecisionRow> decisions;
-    for (const auto& [text, parts] : *rows) {
-      if (const auto txn = TxnId::Parse(text); txn.ok())
-        decisions.push_back({*txn, parts});
-    }
-    return decisions;
+    return only == nullptr ? ReadWhere("finished IS NULL")
+                           : ReadDecisionBatch({*only});
+  }
+
+  absl::StatusOr<std::vector<DecisionRow>> ReadDecisionBatch(
+      const std::vector<TxnId>& txns) override {
+    return ReadWhere("txn IN (VALUES " + IdRows(txns) + ")");
+  }
+
+  absl::StatusOr<std::vector<DecisionRow>> ReadCommitsAfter(
+      const TxnId* after) override {
+    return ReadWhere(absl::StrCat(
+        "parts IS NOT NULL AND finished IS NOT ", INT64_MAX, " AND txn > ",
+        TextLiteral(after == nullptr ? "" : after->ToString()),
+        " ORDER BY txn LIMIT ", kCommitsPerPage));
   }
 
   absl::Status MarkFinished(const TxnId& txn) override {
-    return WriteLazily(
-        "UPDATE trivet_decision SET finished = strftime('%s') WHERE txn = " +
-            TextLiteral(txn.ToString()),
-        /*has_priority=*/true);
+    return SetRowRetention({txn}, RowRetention::kLong);
+  }
+
+  absl::Status SetRowRetention(const std::vector<TxnId>& txns,
+                               RowRetention retention) override {
+    const std::string sql = absl::StrCat(
+        "UPDATE main.trivet_decision SET finished = ",
+        retention == RowRetention::kUnfinished
+            ? "NULL"
+            : absl::StrCat("strftime('%s') + ", FinishedOffset(retention)),
+        " WHERE finished ",
+        retention == RowRetention::kLong ? "IS NULL"
+                                         : absl::StrCat("< ", INT64_MAX),
+        " AND txn IN (VALUES ", IdRows(txns), ")");
+    if (retention != RowRetention::kLong)
+      return WriteLazily(deferred_.Take() + sql, /*has_priority=*/true);
+    // This comes several times a second, so it must not delay commits.
+    absl::Status status = WriteLazily(sql);
+    if (!absl::IsUnavailable(status)) return status;
+    deferred_.Add(sql);
+    return absl::OkStatus();
   }
 
   absl::Status KeepDecision(const TxnId& txn) override {
@@ -286,6 +324,23 @@ class SqliteDatabaseImpl final : public SqliteDatabase, ForkGuard {
   }
 
  private:
+  static absl::StatusOr<std::vector<DecisionRow>> DecisionsIn(
+      const absl::StatusOr<TextRows>& rows) {
+    if (!rows.ok()) return rows.status();
+    std::vector<DecisionRow> decisions;
+    for (const auto& [text, parts] : *rows) {
+      if (const auto txn = TxnId::Parse(text); txn.ok())
+        decisions.push_back({*txn, parts});
+    }
+    return decisions;
+  }
+
+  absl::StatusOr<std::vector<DecisionRow>> ReadWhere(
+      const std::string& condition) {
+    return DecisionsIn(
+        Query("SELECT txn, parts FROM trivet_decision WHERE " + condition));
+  }
+
   bool LacksIdentityTable() {
     const auto tables =
         Query("SELECT name FROM sqlite_master WHERE name = 'trivet_identity'");

@@ -7,6 +7,7 @@
 #include <chrono>
 #include <cstdint>
 #include <fstream>
+#include <map>
 #include <optional>
 #include <set>
 #include <string>
@@ -16,6 +17,9 @@
 #include "absl/status/statusor.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "src/databases/decision_format.h"
+#include "src/databases/decisions.h"
+#include "src/databases/recovery_clock.h"
 #include "trivet/adapters/databases/database.h"
 #include "trivet/txn/transaction.h"
 
@@ -23,6 +27,8 @@ namespace trivet {
 namespace commit_spans_test {
 namespace {
 
+using Ending = internal::CommitEnding;
+using Retention = Database::RowRetention;
 using ::std::chrono::hours;
 using ::std::chrono::seconds;
 using ::testing::AllOf;
@@ -51,6 +57,13 @@ struct Table : Database {
                                     {*only, std::nullopt});
   }
 
+  absl::Status SetRowRetention(const std::vector<TxnId>& txns,
+                               RowRetention retention) override {
+    for (const TxnId& txn : txns) retentions[txn] = retention;
+    return absl::OkStatus();
+  }
+
+  std::map<TxnId, RowRetention> retentions;
   const std::string name = "pg.7001.5-public";
   bool prepares = true;
   uint64_t promotions = 2;
@@ -60,24 +73,25 @@ struct Table : Database {
 };
 
 struct CommitSpansTest : ::testing::Test {
-  TxnId Enter() { return {spans.Enter(&table, now), {0, ++sequence}}; }
-  TxnId Commit(bool is_open = false) {
+  TxnId Enter() { return spans.Enter(&table, now); }
+  TxnId Commit(Ending::Kind kind = Ending::kCommitted) {
     TxnId id = Enter();
-    spans.Leave(&table, id, is_open);
+    spans.Leave(&table, id, {kind, {&table}});
+    spans.MarkCommits(&table);
     return id;
   }
   void TendAfter(seconds time) {
     EXPECT_EQ(spans.Tend(&table, now += time), absl::OkStatus());
   }
-  std::string Verdict(const TxnId& id) {
-    return internal::CheckMaySettle(&table, id).ToString();
+  std::string Verdict(const TxnId& id) const {
+    Table copy = table;
+    copy.error = absl::OkStatus();
+    return internal::SettleOne(&copy, id).status().ToString();
   }
 
   Table table;
   internal::CommitSpans spans{"ffffffffffffff0123456789abcdef01"};
-  internal::CommitSpans::Clock::time_point now =
-      internal::CommitSpans::Clock::now();
-  uint64_t sequence = 6;
+  internal::RecoveryTime now;
 };
 
 TEST_F(CommitSpansTest, WritesAndReadsTheGoldenRows) {
@@ -86,6 +100,7 @@ TEST_F(CommitSpansTest, WritesAndReadsTheGoldenRows) {
   std::string begin;
   std::string end;
   ASSERT_TRUE(golden >> id >> begin >> end);
+  for (int i = 0; i < 6; ++i) Commit();
   EXPECT_EQ(Commit().ToString(), id);
   spans.Close(&table);
   EXPECT_THAT(table.rows, ElementsAre(begin, end));
@@ -109,7 +124,7 @@ TEST_F(CommitSpansTest, ASpanEndsWithinAMinuteButAfterItsTransactions) {
   const TxnId later = Commit();
   EXPECT_NE(later.coordinator, first.coordinator);
   EXPECT_EQ(Verdict(first), "OK");
-  spans.Leave(&table, slow, /*is_open=*/false);
+  spans.Leave(&table, slow, {Ending::kAborted});
   TendAfter(seconds(5));
   EXPECT_THAT(Verdict(first), HasSubstr("it had ended"));
   EXPECT_EQ(Verdict(later), "OK");
@@ -132,21 +147,40 @@ TEST_F(CommitSpansTest, ASpanThatNobodyTendsIsReplacedBeforeItsRowExpires) {
 }
 
 TEST_F(CommitSpansTest, ABranchThatMayBePreparedCanStillBeAborted) {
-  const TxnId open = Commit(/*is_open=*/true);
+  const TxnId open = Commit(Ending::kOpen);
   spans.Close(&table);
   EXPECT_THAT(table.rows, Contains(open.ToString()));
   EXPECT_EQ(Verdict(open), "OK");
 
   std::vector<TxnId> many(100);
-  for (TxnId& id : many) id = Commit(/*is_open=*/true);
-  table.writes = 0;
+  for (TxnId& id : many) id = Commit(Ending::kOpen);
+  const TxnId committed = Commit();
   spans.Close(&table);
-  EXPECT_EQ(table.writes, 0);
+  EXPECT_THAT(Verdict(committed), HasSubstr("it had ended"));
   for (const TxnId& id : many) EXPECT_EQ(Verdict(id), "OK");
 }
 
+TEST_F(CommitSpansTest, AnEndedSpanKeepsOnlyTheRowsThatMayBeNeeded) {
+  const TxnId durable = Commit(Ending::kAborted);
+  const TxnId commit = Commit();
+  const TxnId latest = Commit(Ending::kAborted);
+  spans.ConfirmRollbacks(spans.prepares(),
+                         [](const Database*, const TxnId&) { return true; });
+  ASSERT_TRUE(spans.Tend(&table, now += hours(1), /*may_end=*/false).ok());
+  EXPECT_EQ(table.retentions,
+            (std::map<TxnId, Retention>{{commit, Retention::kLong}}));
+  TendAfter(seconds(5));
+  EXPECT_EQ(Verdict(latest), "OK");
+  EXPECT_EQ(table.retentions,
+            (std::map<TxnId, Retention>{
+                {durable, Retention::kMinute},
+                {commit, Retention::kMinute},
+                {internal::BeginRow(commit.coordinator), Retention::kMinute},
+                {internal::EndRow(commit.coordinator), Retention::kDay}}));
+}
+
 TEST_F(CommitSpansTest, ATableThatWentBackGetsNoAbortFromTheEndOfASpan) {
-  Commit(/*is_open=*/true);
+  Commit(Ending::kOpen);
   table.rows.clear();
   spans.Close(&table);
   EXPECT_THAT(table.rows, IsEmpty());
@@ -181,7 +215,7 @@ TEST_F(CommitSpansTest, RecoveryReportsASpanThatCannotBeginOrEnd) {
   table.error = absl::OkStatus();
   const TxnId slow = Enter();
   TendAfter(seconds(5));
-  spans.Leave(&table, slow, /*is_open=*/false);
+  spans.Leave(&table, slow, {Ending::kAborted});
   table.error = absl::UnavailableError("no standby");
   EXPECT_THAT(error(), HasSubstr("no standby"));
   table.error = absl::OkStatus();

@@ -11,6 +11,7 @@
 #define TRIVET_ADAPTERS_DATABASES_DATABASE_H_
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -107,7 +108,7 @@ class TRIVET_EXPORT Database {
       const TxnId* only);
 
   // These need not be durable. Expire deletes aborts and finished commits after
-  // a day, except those that an open transaction could still overturn.
+  // a day or more, except those that an open transaction could still overturn.
   // Forget may delete at once. The built-in stores leave that to the first
   // Expire after a minute, for the sake of replicas that lag.
   virtual absl::Status MarkFinished(const TxnId& txn);
@@ -123,6 +124,58 @@ class TRIVET_EXPORT Database {
   // first returns the latest known value at once, and the second asks.
   virtual uint64_t generation() { return 0; }
   virtual absl::StatusOr<uint64_t> ReadGeneration() { return generation(); }
+
+  // --- Batches ---------------------------------------------------------------
+  // Each gets 1 to 500 different transactions. The defaults make one call for
+  // each, so override them if the database is far away.
+
+  // ReadDecisions for each id, in this order or in one snapshot.
+  virtual absl::StatusOr<std::vector<DecisionRow>> ReadDecisionBatch(
+      const std::vector<TxnId>& txns);
+
+  // These return the results of Settle and Finish, in the order of the input.
+  virtual std::vector<absl::StatusOr<DecisionRow>> SettleDecisionBatch(
+      const std::vector<TxnId>& txns);
+  // The arguments of one Finish.
+  struct BranchToFinish {
+    TxnId id;
+    Decision decision = Decision::kAbort;
+    std::string receipt;
+    bool is_listed = true;  // False: it has probably ended already.
+  };
+  virtual std::vector<absl::Status> FinishBranchBatch(
+      const std::vector<BranchToFinish>& branches);
+
+  // Sets when Expire deletes these rows. It need not be durable, and never
+  // changes a row of KeepDecision. If a database implements it, Settle and
+  // MarkFinished must keep their rows as kLong does. The default is
+  // kUnimplemented, and a crashed process must then be recovered within a day.
+  enum class RowRetention {
+    kLong,  // After 40 days. It applies only to unfinished commits.
+    kDay,   // This and the others apply only to all other rows.
+    kMinute,
+    kUnfinished,  // Makes a commit unfinished again.
+  };
+  virtual absl::Status SetRowRetention(const std::vector<TxnId>& txns,
+                                       RowRetention retention);
+
+  // --- Commits that a fail-over has lost -------------------------------------
+  // With the defaults, only the loss of an unfinished commit is noticed.
+
+  // As the commit point: returns the next few thousand commits in a fixed
+  // order, finished or not, except those of KeepDecision. `after` is the last
+  // one of the previous call, or null. Returns none at the end.
+  virtual absl::StatusOr<std::vector<DecisionRow>> ReadCommitsAfter(
+      const TxnId* after);
+
+  // As a branch: returns a text that changes whenever the server is restarted
+  // or replaced. It is empty if FindLostReceipts is not implemented.
+  virtual absl::StatusOr<std::string> ReadServerRun();
+
+  // Returns the receipts whose branches are neither prepared nor committed,
+  // each with an error of the code kDataLoss. Changes no data.
+  virtual absl::StatusOr<std::map<std::string, absl::Status>> FindLostReceipts(
+      const std::vector<std::string>& receipts);
 };
 
 TRIVET_NAMESPACE_END

@@ -38,7 +38,8 @@ TRIVET_NAMESPACE_BEGIN
 
 // The timing of recovery, and its log.
 struct DatabasesOptions {
-  // Recovery runs at the start and then this often, at least 1 ms apart. If
+  // Recovery runs at the start and then this often, at least 1 ms apart, and
+  // also when a prepared branch becomes older than `patience`. If
   // infinite, there is no thread and you call Recover.
   absl::Duration recovery_interval = absl::Seconds(5);
 
@@ -98,16 +99,16 @@ class TRIVET_EXPORT Databases {
   explicit Databases(const std::vector<Database*>& databases,
                      DatabasesOptions options = {});
 
-  // Waits for the current step of recovery, and then records in each commit
-  // point that its transactions have ended. REQUIRES: no DatabaseTransaction
-  // uses this.
+  // Waits for the first run of recovery, or for a later run's current step, and
+  // then records in each commit point that its transactions have ended.
+  // REQUIRES: no DatabaseTransaction uses this.
   ~Databases();
 
   Databases(const Databases&) = delete;
   Databases& operator=(const Databases&) = delete;
 
   // Settles a transaction whose Outcome had no decision. Returns nullopt while
-  // its commit point is unreachable. Ask within a day, and only about such
+  // its commit point is unreachable. Ask within 40 days, and only about such
   // transactions: a commit whose row is gone may read as an abort.
   //   kInvalidArgument  The commit point is not one of these databases.
   //   kNotFound         Commit has already reported its decision.
@@ -120,7 +121,9 @@ class TRIVET_EXPORT Databases {
 
   // The findings of the latest recovery; alert on all three. Stuck lists the
   // ids of transactions that it could not finish, because a database is down or
-  // is not one of these. Their rows stay locked.
+  // is not one of these. Their rows stay locked. Until a database that was
+  // opened lazily has answered, Health is kUnavailable; during the first run of
+  // recovery, these wait up to 2 s for that.
   absl::Status Health() const;
   std::vector<LostBranch> Lost() const;
   std::vector<std::string> Stuck() const;

@@ -111,14 +111,15 @@ class PostgresBranch final : public DatabaseBranch {
   absl::StatusOr<std::string> AwaitPrepare() override {
     const QueryReply reply = query_.Await();
     if (reply.sqlstate == kDivisionByZero && reply.rows.empty()) {
-      return absl::AbortedError(absl::StrCat(
+      return NeverPrepared(absl::AbortedError(absl::StrCat(
           "the current role is not ", Quoted(database_.user),
           ", so trivet could not finish the branch; run RESET ROLE before "
-          "Commit"));
+          "Commit")));
     }
-    if (reply.lost || !reply.sqlstate.empty()) return ErrorOf(reply);
+    if (reply.lost) return ErrorOf(reply);
+    if (!reply.sqlstate.empty()) return NeverPrepared(ErrorOf(reply));
     // PREPARE can also answer ROLLBACK, without an error.
-    if (reply.tag != "PREPARE TRANSACTION") return EndedEarly();
+    if (reply.tag != "PREPARE TRANSACTION") return NeverPrepared(EndedEarly());
     absl::Status status = reply.Value(2) == mark_ ? reply.status : EndedEarly();
     if (status.ok() && reply.Value(5) != "1") status = OnOtherServer();
     if (status.ok() && MayMissCancel(reply))

@@ -6,6 +6,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <set>
 #include <string>
@@ -22,6 +23,7 @@
 #include "absl/time/time.h"
 #include "src/adapters/postgres/database/postgres_branch.h"
 #include "src/adapters/postgres/database/postgres_decision_table.h"
+#include "src/adapters/postgres/database/postgres_finish.h"
 #include "src/adapters/postgres/database/postgres_inventory.h"
 #include "src/adapters/postgres/database/postgres_own_connection.h"
 #include "src/adapters/postgres/database/postgres_receipt.h"
@@ -29,7 +31,6 @@
 #include "src/adapters/postgres/postgres_query.h"
 #include "src/adapters/postgres/postgres_target.h"
 #include "src/internal/mutex_lock.h"
-#include "src/internal/quoted.h"
 #include "trivet/adapters/databases/database.h"
 #include "trivet/adapters/databases/databases.h"
 #include "trivet/adapters/postgres/postgres_options.h"
@@ -82,19 +83,29 @@ class PostgresDatabaseImpl final : public PostgresDatabase {
 
   absl::Status Finish(const TxnId& txn, Decision decision,
                       const std::string& receipt) override {
+    return FinishBranchBatch({{txn, decision, receipt}}).front();
+  }
+  std::vector<absl::Status> FinishBranchBatch(
+      const std::vector<BranchToFinish>& branches) override {
+    return FinishPostgresBranches(own_.get(), branches);
+  }
+
+  absl::StatusOr<std::string> ReadServerRun() override {
+    const QueryReply reply =
+        own_->Read("SELECT extract(epoch FROM pg_postmaster_start_time())");
+    if (!reply.status.ok()) return reply.status;
+    return reply.Value(0);
+  }
+  absl::StatusOr<std::map<std::string, absl::Status>> FindLostReceipts(
+      const std::vector<std::string>& receipts) override {
     if (absl::Status known = EnsureId(); !known.ok()) return known;
-    const std::string sql = FinishSql(own_->identity(), txn, decision);
-    QueryReply reply = own_->RunDurably(sql);
-    if (reply.sqlstate == "42501") reply = FinishAsOwner(txn, sql);
-    const bool is_gone = reply.sqlstate == "42704";
-    if (!reply.status.ok() && !is_gone) return reply.status;
-    if (decision == Decision::kAbort) return absl::OkStatus();
-    if (is_gone && !receipt.empty()) {
-      absl::Status committed = CheckCommitted(own_.get(), receipt);
-      if (!committed.ok()) return committed;
+    const auto uncommitted = FindUncommitted(own_.get(), receipts);
+    if (!uncommitted.ok()) return uncommitted.status();
+    std::map<std::string, absl::Status> lost;
+    for (const auto& entry : *uncommitted) {
+      if (absl::IsDataLoss(entry.second)) lost.insert(entry);
     }
-    // Otherwise a fail-over could revive the branch after its row is deleted.
-    return own_->AwaitStandbys();
+    return lost;
   }
 
   std::string decision_table_id() const override { return table_.id(); }
@@ -109,7 +120,26 @@ class PostgresDatabaseImpl final : public PostgresDatabase {
     return table_.Read(only);
   }
   absl::Status MarkFinished(const TxnId& txn) override {
-    return table_.MarkFinished(txn);
+    return table_.SetRetention({txn}, RowRetention::kLong);
+  }
+  std::vector<absl::StatusOr<DecisionRow>> SettleDecisionBatch(
+      const std::vector<TxnId>& txns) override {
+    if (txns.size() == 1 || !EnsureId().ok())
+      return Database::SettleDecisionBatch(txns);
+    own_->FollowAddress(/*is_urgent=*/false);
+    return table_.SettleBatch(txns);
+  }
+  absl::StatusOr<std::vector<DecisionRow>> ReadDecisionBatch(
+      const std::vector<TxnId>& txns) override {
+    return table_.ReadBatch(txns);
+  }
+  absl::StatusOr<std::vector<DecisionRow>> ReadCommitsAfter(
+      const TxnId* after) override {
+    return table_.ReadCommitsAfter(after);
+  }
+  absl::Status SetRowRetention(const std::vector<TxnId>& txns,
+                               RowRetention retention) override {
+    return table_.SetRetention(txns, retention);
   }
   absl::Status KeepDecision(const TxnId& txn) override {
     return table_.Keep(txn);
@@ -169,27 +199,6 @@ class PostgresDatabaseImpl final : public PostgresDatabase {
     if (sessions_.size() >= kSessionsMax) sessions_.clear();
     if (status.ok()) sessions_.insert(session);
     return status;
-  }
-
-  // Only its owner or a superuser may finish a branch, but a member of the
-  // owner's role may become the owner.
-  QueryReply FinishAsOwner(const TxnId& txn, const std::string& sql) {
-    const PostgresIdentity& me = own_->identity();
-    QueryReply reply = own_->Read(
-        "SELECT owner, pg_has_role(owner, 'MEMBER') FROM pg_prepared_xacts "
-        "WHERE gid = " +
-        SqlLiteral(GidPrefix(me) + txn.ToString()));
-    if (!reply.status.ok()) return reply;
-    if (reply.rows.empty())
-      return own_->RunDurably(sql);  // Finished meanwhile.
-    if (reply.Value(1) == "t" && !me.is_pooled)
-      return own_->RunDurablyAs(reply.Value(0), sql);
-    reply.status = absl::PermissionDeniedError(absl::StrCat(
-        me.name, ": the prepared branch belongs to the role ",
-        Quoted(reply.Value(0)), "; grant that role to ", Quoted(me.user),
-        me.is_pooled ? " and connect without a pooler" : "",
-        ", or run trivet txn resolve as that role or as a superuser"));
-    return reply;
   }
 
   const std::shared_ptr<PostgresOwnConnection> own_;

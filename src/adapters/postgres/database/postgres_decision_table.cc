@@ -2,6 +2,7 @@
 
 #include "src/adapters/postgres/database/postgres_decision_table.h"
 
+#include <algorithm>
 #include <optional>
 #include <string>
 #include <vector>
@@ -9,11 +10,14 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "absl/strings/strip.h"
 #include "absl/strings/substitute.h"
 #include "src/adapters/postgres/postgres_query.h"
 #include "src/databases/assumptions.h"
 #include "src/databases/decision_format.h"
+#include "src/databases/decisions.h"
+#include "src/databases/row_retention.h"
 #include "src/internal/random.h"
 #include "trivet/adapters/databases/database.h"
 #include "trivet/txn/transaction.h"
@@ -26,7 +30,8 @@ namespace {
 // The first row decides. If another transaction has inserted one, the upsert
 // waits until that has committed or aborted.
 constexpr char kSettle[] = R"sql(
-INSERT INTO $0 (txn, finished) VALUES ($1, now())
+INSERT INTO $0 (txn, finished)
+SELECT key, now() + interval '$2 s' FROM unnest(ARRAY[$1]) key ORDER BY key
 ON CONFLICT (txn) DO UPDATE SET txn = excluded.txn
 RETURNING txn, parts IS NOT NULL, parts)sql";
 
@@ -51,6 +56,19 @@ constexpr char kRehearse[] = R"sql(
 $3; INSERT INTO $0 (txn, parts) VALUES ($2, '1'); $4; $5 AND txn = $1;
 SELECT count(*) FROM $0 WHERE (txn = $1 AND parts IS NULL)
   OR (txn = $2 AND parts = '1' AND finished IS NULL))sql";
+
+// Whether the table is only another service's.
+constexpr char kLacksRights[] = R"sql(
+SELECT NOT (has_schema_privilege(n.oid, 'USAGE')
+            AND has_table_privilege(c.oid, 'INSERT, UPDATE, DELETE'))
+FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace
+WHERE nspname = $0 AND relname = 'trivet_decision')sql";
+
+std::string KeysOf(const std::vector<TxnId>& txns) {
+  return absl::StrJoin(txns, ",", [](std::string* sql, const TxnId& txn) {
+    *sql += SqlLiteral(txn.ToString());
+  });
+}
 
 absl::StatusOr<std::vector<Database::DecisionRow>> RowsOf(
     const QueryReply& reply) {
@@ -79,9 +97,7 @@ absl::Status PostgresDecisionTable::Check() {
     const std::string abort = SqlLiteral(stem + "1000000000");
     const std::string commit = SqlLiteral(stem + "2000000000");
     reply = own_.WriteAndRollBack(absl::Substitute(
-        kRehearse, name_, abort, commit,
-        absl::Substitute(kSettle, name_, abort),
-        absl::Substitute(kSettle, name_, commit),
+        kRehearse, name_, abort, commit, SettleSql(abort), SettleSql(commit),
         absl::Substitute(kExpire, name_, kDecisionRetention.count())));
   }
   if (absl::IsUnavailable(reply.status) && reply.sqlstate != "P0001")
@@ -112,11 +128,33 @@ absl::StatusOr<Database::DecisionRow> PostgresDecisionTable::Settle(
 
 absl::StatusOr<Database::DecisionRow> PostgresDecisionTable::SettleHere(
     const TxnId& txn) {
-  const std::string sql =
-      absl::Substitute(kSettle, name_, SqlLiteral(txn.ToString()));
-  const auto rows = RowsOf(own_.WriteDurably(sql));
-  if (!rows.ok()) return rows.status();
-  if (rows->size() == 1) return rows->front();
+  return InOrderOf({txn}, RowsOf(own_.WriteDurably(SettleSql(KeysOf({txn})))),
+                   LostRow())
+      .front();
+}
+
+std::vector<absl::StatusOr<Database::DecisionRow>>
+PostgresDecisionTable::SettleBatch(const std::vector<TxnId>& txns) {
+  const auto names_table = [this](const TxnId& txn) {
+    return CommitPointOf(txn) != own_.identity().id;
+  };
+  if (std::all_of(txns.begin(), txns.end(), names_table)) {
+    const QueryReply reply = own_.WriteDurably(SettleSql(KeysOf(txns)));
+    // One locked row must not keep the others in doubt.
+    if (reply.sqlstate != "55P03" && reply.sqlstate != "40P01")
+      return InOrderOf(txns, RowsOf(reply), LostRow());
+  }
+  std::vector<absl::StatusOr<Row>> rows;
+  rows.reserve(txns.size());
+  for (const TxnId& txn : txns) rows.push_back(Settle(txn));
+  return rows;
+}
+
+std::string PostgresDecisionTable::SettleSql(const std::string& keys) const {
+  return absl::Substitute(kSettle, name_, keys, FinishedOffset());
+}
+
+absl::Status PostgresDecisionTable::LostRow() const {
   return absl::DataLossError(own_.identity().name +
                              ": trivet_decision did not keep a row");
 }
@@ -151,27 +189,60 @@ PostgresDecisionTable::SettleInEverySchema(const TxnId& txn) {
 
 absl::StatusOr<std::vector<Database::DecisionRow>> PostgresDecisionTable::Read(
     const TxnId* only) {
+  return only == nullptr ? ReadWhere("finished IS NULL") : ReadBatch({*only});
+}
+
+absl::StatusOr<std::vector<Database::DecisionRow>>
+PostgresDecisionTable::ReadBatch(const std::vector<TxnId>& txns) {
+  return ReadWhere("txn IN (" + KeysOf(txns) + ")");
+}
+
+absl::StatusOr<std::vector<Database::DecisionRow>>
+PostgresDecisionTable::ReadCommitsAfter(const TxnId* after) {
+  return ReadWhere(absl::StrCat(
+      "parts IS NOT NULL AND finished IS DISTINCT FROM 'infinity' AND txn > ",
+      SqlLiteral(after == nullptr ? "" : after->ToString()),
+      " ORDER BY txn LIMIT ", kCommitsPerPage));
+}
+
+absl::StatusOr<std::vector<Database::DecisionRow>>
+PostgresDecisionTable::ReadWhere(const std::string& condition) {
   const absl::StatusOr<bool> exists = Exists();
   if (!exists.ok()) return exists.status();
   if (!*exists) return std::vector<Row>();
-  return RowsOf(own_.Read(absl::StrCat(
-      "SELECT txn, parts IS NOT NULL, parts FROM ", name_, " WHERE ",
-      only == nullptr ? "finished IS NULL"
-                      : "txn = " + SqlLiteral(only->ToString()))));
+  return RowsOf(
+      own_.Read(absl::StrCat("SELECT txn, parts IS NOT NULL, parts FROM ",
+                             name_, " WHERE ", condition)));
 }
 
-std::string PostgresDecisionTable::SetFinishedSql(const TxnId& txn,
-                                                  const char* time) const {
-  return absl::StrCat("UPDATE ", name_, " SET finished = ", time,
-                      " WHERE txn = ", SqlLiteral(txn.ToString()));
-}
-
-absl::Status PostgresDecisionTable::MarkFinished(const TxnId& txn) {
-  return own_.WriteLazily(SetFinishedSql(txn, "now()")).status;
+// Rows are locked in the order of kSettle, so that the two cannot deadlock.
+absl::Status PostgresDecisionTable::SetRetention(
+    const std::vector<TxnId>& txns, Database::RowRetention retention) {
+  using Retention = Database::RowRetention;
+  return own_
+      .WriteLazily(absl::StrCat(
+          "UPDATE ", name_, " SET finished = ",
+          retention == Retention::kUnfinished
+              ? "NULL"
+              : absl::StrCat("now() + interval '", FinishedOffset(retention),
+                             " s'"),
+          " WHERE txn = ANY (ARRAY(SELECT txn FROM ", name_, " WHERE finished ",
+          retention == Retention::kLong ? "IS NULL" : "< 'infinity'",
+          " AND txn IN (", KeysOf(txns), ") ORDER BY txn FOR UPDATE))"))
+      .status;
 }
 
 absl::Status PostgresDecisionTable::Keep(const TxnId& txn) {
-  return own_.WriteDurably(SetFinishedSql(txn, "'infinity'")).status;
+  return own_
+      .WriteDurably(absl::StrCat(
+          "UPDATE ", name_,
+          " SET finished = 'infinity' WHERE txn = ", KeysOf({txn})))
+      .status;
+}
+
+bool PostgresDecisionTable::LacksRights() {
+  return own_.Read(absl::Substitute(kLacksRights, SqlLiteral(schema_)))
+             .Value(0) == "t";
 }
 
 absl::Status PostgresDecisionTable::Forget(const std::vector<TxnId>& txns) {
@@ -184,7 +255,7 @@ absl::Status PostgresDecisionTable::Forget(const std::vector<TxnId>& txns) {
 }
 
 absl::Status PostgresDecisionTable::Expire() {
-  if (!exists_) return absl::OkStatus();
+  if (!exists_ || (!is_fit_ && LacksRights())) return absl::OkStatus();
   // Recovery calls this in every round, so Health shows an unfit table.
   if (absl::Status fit = Check(); !fit.ok()) return fit;
   return own_

@@ -38,8 +38,12 @@ class PostgresDecisionTable {
 
   absl::Status Check();
   absl::StatusOr<Row> Settle(const TxnId& txn);
+  std::vector<absl::StatusOr<Row>> SettleBatch(const std::vector<TxnId>& txns);
   absl::StatusOr<std::vector<Row>> Read(const TxnId* only);
-  absl::Status MarkFinished(const TxnId& txn);
+  absl::StatusOr<std::vector<Row>> ReadBatch(const std::vector<TxnId>& txns);
+  absl::StatusOr<std::vector<Row>> ReadCommitsAfter(const TxnId* after);
+  absl::Status SetRetention(const std::vector<TxnId>& txns,
+                            Database::RowRetention retention);
   absl::Status Keep(const TxnId& txn);
   absl::Status Forget(const std::vector<TxnId>& txns);
   absl::Status Expire();
@@ -49,7 +53,10 @@ class PostgresDecisionTable {
   absl::Status Unfit(const std::string& why) const;
   absl::StatusOr<Row> SettleHere(const TxnId& txn);
   absl::StatusOr<Row> SettleInEverySchema(const TxnId& txn);
-  std::string SetFinishedSql(const TxnId& txn, const char* time) const;
+  absl::StatusOr<std::vector<Row>> ReadWhere(const std::string& condition);
+  std::string SettleSql(const std::string& keys) const;
+  absl::Status LostRow() const;
+  bool LacksRights();
 
   PostgresOwnConnection& own_;
   const std::string schema_;

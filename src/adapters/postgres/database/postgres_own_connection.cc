@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/match.h"
@@ -143,8 +144,11 @@ absl::Status PostgresOwnConnection::CheckSame(
       "; if it was restored or moved on purpose, restart the service"));
 }
 
+// Under SERIALIZABLE, a scan of the decisions would make commits fail.
 QueryReply PostgresOwnConnection::Read(const std::string& sql) {
-  return Run(LimitLockWaitsSql(target_.answer_timeout) + sql, false);
+  return Run("SET TRANSACTION ISOLATION LEVEL READ COMMITTED; " +
+                 LimitLockWaitsSql(target_.answer_timeout) + sql,
+             false);
 }
 
 // One locked row must not delay the recovery of other transactions for long.
@@ -191,6 +195,27 @@ absl::StatusOr<std::vector<std::string>> PostgresOwnConnection::SchemasWith(
 }
 
 QueryReply PostgresOwnConnection::Run(const std::string& sql, bool is_durable) {
+  return Exchange(is_durable,
+                  [&](PostgresQuery* query) { return query->Run(sql); });
+}
+
+std::vector<QueryReply> PostgresOwnConnection::RunEachDurably(
+    const std::vector<std::string>& statements) {
+  std::vector<QueryReply> replies;
+  const QueryReply last =
+      Exchange(/*is_durable=*/true, [&](PostgresQuery* query) {
+        // PgBouncer before 1.21 can lose the replies of a pipeline.
+        replies =
+            query->RunEach(statements, /*may_pipeline=*/!identity().is_pooled);
+        return replies.back();
+      });
+  for (QueryReply& reply : replies) reply.status = ErrorOf(reply);
+  replies.resize(statements.size(), last);
+  return replies;
+}
+
+QueryReply PostgresOwnConnection::Exchange(
+    bool is_durable, absl::FunctionRef<QueryReply(PostgresQuery*)> ask) {
   QueryReply reply;
   reply.status = CheckNotForked();
   if (!reply.status.ok()) return reply;
@@ -203,7 +228,7 @@ QueryReply PostgresOwnConnection::Run(const std::string& sql, bool is_durable) {
         QueryReply answer;
         if (check_standbys)
           answer = query->Run(CheckStandbysSql(target_.answer_timeout));
-        if (answer.status.ok()) answer = query->Run(sql);
+        if (answer.status.ok()) answer = ask(query);
         answer.status = ErrorOf(answer);
         return answer;
       });

@@ -20,6 +20,7 @@
 #include <vector>
 
 #include "absl/base/thread_annotations.h"
+#include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/synchronization/mutex.h"
@@ -90,6 +91,10 @@ class PostgresOwnConnection : ForkGuard {
   // Runs `sql`, which waits for the standbys, outside a transaction.
   QueryReply RunDurably(const std::string& sql);
 
+  // RunDurably for each statement. Without a pooler, they share a round trip.
+  std::vector<QueryReply> RunEachDurably(
+      const std::vector<std::string>& statements);
+
   // Like RunDurably, but under `role`. REQUIRES: the connection is not pooled,
   // because the role would pass to another client.
   QueryReply RunDurablyAs(const std::string& role, const std::string& sql);
@@ -100,6 +105,8 @@ class PostgresOwnConnection : ForkGuard {
  private:
   std::string Begin() const;
   QueryReply Run(const std::string& sql, bool is_durable);
+  QueryReply Exchange(bool is_durable,
+                      absl::FunctionRef<QueryReply(PostgresQuery*)> ask);
   absl::StatusOr<PostgresTarget::Connection> Connect();
   absl::Status CheckSame(const PostgresIdentity& other) const;
   absl::Status Named(const absl::Status& status) const;

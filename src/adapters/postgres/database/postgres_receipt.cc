@@ -2,14 +2,16 @@
 
 #include "src/adapters/postgres/database/postgres_receipt.h"
 
+#include <algorithm>
 #include <cstddef>
+#include <map>
 #include <string>
 #include <vector>
 
 #include "absl/status/status.h"
+#include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
-#include "absl/strings/str_split.h"
 #include "absl/strings/substitute.h"
 #include "src/adapters/postgres/database/postgres_own_connection.h"
 #include "src/adapters/postgres/postgres_query.h"
@@ -26,37 +28,29 @@ constexpr char kHistoryColumns[] =
     "encode(timestamptz_send(pg_postmaster_start_time()), 'hex'), "
     "encode(timestamptz_send(statement_timestamp()), 'hex')";
 
-// $0 to $3 are LSN, TIMELINE, RUN and TIME. Returns how the branch was lost.
-//
+// $0 has the receipts, and $1 says whether the history has lost one. The status
+// of an xid from the future would be an error, and that of a very old one is
+// NULL.
+constexpr char kCheckReceipts[] = R"sql(
+SELECT * FROM (
+  SELECT receipt, x, CASE WHEN x >= pg_current_xact_id() THEN 'unknown'
+    ELSE pg_xact_status(x) END AS state, $1 AS is_lost
+  FROM unnest(ARRAY[$0]) receipt,
+    LATERAL (SELECT split_part(receipt, '.', 1)::xid8 AS x) xids) checked
+WHERE state <> 'committed' OR is_lost)sql";
+
 // A run of the server inherits the WAL up to the end of its replay. Without a
-// replay, the last checkpoint is at or after that point. If the server was
-// started after the branch and has changed its timeline, its replay may belong
-// to a restart after the promotion, and proves nothing.
-constexpr char kCheckHistory[] = R"sql(
-SELECT CASE
-  WHEN run = $2 THEN ''
-  WHEN coalesce(pg_last_wal_replay_lsn(), checkpoint_lsn) <= $0::pg_lsn
-    THEN 'was lost in a fail-over or restore'
-  WHEN promotions = 0 OR (promotions = 1 AND run < $3 COLLATE "C") THEN ''
-  ELSE 'may have been lost in a fail-over; check whether its changes are there'
-  END
-FROM pg_control_checkpoint(), (SELECT
-  encode(timestamptz_send(pg_postmaster_start_time()), 'hex') AS run,
-  ('x' || left(pg_walfile_name(pg_current_wal_insert_lsn()), 8))::bit(32)::int
-    - ('x' || $1)::bit(32)::int AS promotions) AS server)sql";
+// replay, the last checkpoint is at or after that point.
+constexpr char kIsBeyondHistory[] = R"sql(
+split_part(receipt, '.', 4) <>
+  encode(timestamptz_send(pg_postmaster_start_time()), 'hex')
+AND nullif(replace(split_part(receipt, '.', 2), '-', '/'), '')::pg_lsn >= (
+  SELECT coalesce(pg_last_wal_replay_lsn(), checkpoint_lsn)
+  FROM pg_control_checkpoint()))sql";
 
 absl::Status Lost(const PostgresOwnConnection& own, const std::string& how) {
   return absl::DataLossError(absl::StrCat(
       own.identity().name, ": the prepared branch is gone, and ", how));
-}
-
-absl::Status CheckHistory(PostgresOwnConnection* own,
-                          const std::vector<std::string>& fields) {
-  if (fields.size() == 1) return absl::OkStatus();
-  const QueryReply reply = own->Read(absl::Substitute(
-      kCheckHistory, SqlLiteral(absl::StrReplaceAll(fields[1], {{"-", "/"}})),
-      SqlLiteral(fields[2]), SqlLiteral(fields[3]), SqlLiteral(fields[4])));
-  return reply.Value(0).empty() ? reply.status : Lost(*own, reply.Value(0));
 }
 
 }  // namespace
@@ -78,21 +72,37 @@ std::string ProbeHistorySql() {
          "pg_last_wal_replay_lsn() FROM pg_control_checkpoint()";
 }
 
-absl::Status CheckCommitted(PostgresOwnConnection* own,
-                            const std::string& receipt) {
-  const std::vector<std::string> fields = absl::StrSplit(receipt, '.');
-  if (fields.size() != 1 && fields.size() != 5) {
-    return Lost(*own, absl::StrCat("its receipt ", Quoted(receipt),
-                                   " is damaged or from a newer trivet"));
+absl::StatusOr<std::map<std::string, absl::Status>> FindUncommitted(
+    PostgresOwnConnection* own, const std::vector<std::string>& receipts) {
+  std::map<std::string, absl::Status> found;
+  std::string list;
+  for (const std::string& receipt : receipts) {
+    const auto dots = std::count(receipt.begin(), receipt.end(), '.');
+    if (dots == 0 || dots == 4) {
+      absl::StrAppend(&list, list.empty() ? "" : ",", SqlLiteral(receipt));
+    } else {
+      found[receipt] =
+          Lost(*own, absl::StrCat("its receipt ", Quoted(receipt),
+                                  " is damaged or from a newer trivet"));
+    }
   }
-  const QueryReply reply =
-      own->Read("SELECT pg_xact_status(" + SqlLiteral(fields[0]) + ")");
-  const std::string state =
-      reply.sqlstate == "22023" ? "unknown" : reply.Value(0);
-  // NULL means that the xid is too old to tell.
-  if (!state.empty() && state != "committed")
-    return Lost(*own, absl::StrCat("its xid ", fields[0], " is ", state));
-  return reply.status.ok() ? CheckHistory(own, fields) : reply.status;
+  if (list.empty()) return found;
+  const bool checks_history = own->identity().shows_history;
+  // Its own xid may be that of a lost branch, so it must not commit.
+  const QueryReply reply = own->WriteAndRollBack(absl::Substitute(
+      kCheckReceipts, list, checks_history ? kIsBeyondHistory : "false"));
+  if (!reply.status.ok()) return reply.status;
+  for (const std::vector<std::string>& row : reply.rows) {
+    if (row.size() != 4) continue;
+    const bool is_lost = row[3] == "t";
+    const absl::Status loss =
+        Lost(*own, is_lost ? "was lost in a fail-over or restore"
+                           : absl::StrCat("its xid ", row[1], " is ", row[2]));
+    found[row[0]] = !is_lost && row[2] == "in progress"
+                        ? absl::UnavailableError(loss.message())
+                        : loss;
+  }
+  return found;
 }
 
 }  // namespace internal

@@ -15,9 +15,12 @@
 #define TRIVET_SRC_ADAPTERS_POSTGRES_DATABASE_POSTGRES_RECEIPT_H_
 
 #include <cstddef>
+#include <map>
 #include <string>
+#include <vector>
 
 #include "absl/status/status.h"
+#include "absl/status/statusor.h"
 #include "src/adapters/postgres/database/postgres_own_connection.h"
 #include "src/adapters/postgres/postgres_query.h"
 #include "trivet/config.h"
@@ -33,9 +36,11 @@ std::string ReceiptIn(const QueryReply& reply, size_t first_column);
 // A query that fails unless the server supports version 2.
 std::string ProbeHistorySql();
 
-// kDataLoss: the branch was rolled back, or the server has or may have lost it.
-absl::Status CheckCommitted(PostgresOwnConnection* own,
-                            const std::string& receipt);
+// Returns the receipts whose branches have not committed: with kDataLoss if the
+// branch was rolled back or lost, and with kUnavailable if its xid is in
+// progress.
+absl::StatusOr<std::map<std::string, absl::Status>> FindUncommitted(
+    PostgresOwnConnection* own, const std::vector<std::string>& receipts);
 
 }  // namespace internal
 TRIVET_NAMESPACE_END

@@ -4,7 +4,8 @@ set(deps trivet::postgres trivet::sqlite PostgreSQL::PostgreSQL SQLite3::SQLite3
 trivet_test_objects(two_databases_main SOURCES ${example}/main.cc DEPS ${deps})
 target_compile_definitions(two_databases_main PRIVATE main=ExampleMain)
 trivet_test(NAME database_servers_test
-            SOURCES database_crash_test.cc database_evidence_test.cc
+            SOURCES database_recovery_test.cc
+                    database_crash_test.cc database_evidence_test.cc
                     database_interference_test.cc
                     database_operations_test.cc database_rules_test.cc
                     database_tool_test.cc postgres_resource_test.cc two_servers.cc

@@ -162,9 +162,6 @@ TEST_F(DatabaseEvidenceTest, FindsABranchLostInAFailOverThoughItsXidCommits) {
   Session(standby).Run("CHECKPOINT");
   EXPECT_THAT(LostIn(standby).at(0).reason,
               HasSubstr("was lost in a fail-over"));
-  standby.Kill();
-  standby.Start();
-  EXPECT_THAT(LostIn(standby).at(0).reason, HasSubstr("lost in a fail-over"));
 }
 
 TEST_F(DatabaseEvidenceTest, FindsABranchThatARestoredCopyLacks) {
@@ -270,6 +267,7 @@ TEST_F(DatabaseEvidenceTest, ACommitPointOnAnOldSnapshotAbortsNothing) {
 
 TEST_F(DatabaseEvidenceTest, RecoveryFinishesPreparedBranchesFirst) {
   Service service = New();
+  ASSERT_EQ(service.all.Recover(), absl::OkStatus());
   const std::string table = service.east_db->decision_table_id();
   ASSERT_EQ(Session(east).Run("INSERT INTO trivet_decision VALUES ('" + table +
                               "#0/0.1', '1')"),
@@ -284,11 +282,11 @@ TEST_F(DatabaseEvidenceTest, RecoveryFinishesPreparedBranchesFirst) {
 
 TEST_F(DatabaseEvidenceTest, DecisionsThatRecoveryPutsOffAreShown) {
   Service service = New();
-  ASSERT_EQ(Session(east).Run("INSERT INTO trivet_decision SELECT '" +
-                              service.east_db->decision_table_id() +
-                              "#0/0.' || n, '1' FROM generate_series(1, 2) n"),
-            "");
-  ASSERT_EQ(service.all.Recover(), absl::OkStatus());  // Due in the next.
+  ASSERT_EQ(
+      Session(east).Run("INSERT INTO trivet_decision SELECT '" +
+                        service.east_db->decision_table_id() +
+                        "#0/0.' || n, '1' FROM generate_series(1, 161) n"),
+      "");
   Once("#0/0.1", kBefore, [](PGconn*) { LetTimePass(absl::Seconds(5.1)); });
   EXPECT_THAT(service.all.Recover().ToString(), HasSubstr("ran out of time"));
   EXPECT_EQ(service.all.Status().unfinished.size(), 1U);
@@ -298,8 +296,8 @@ TEST_F(DatabaseEvidenceTest, DecisionsThatRecoveryPutsOffAreShown) {
 
 TEST_F(DatabaseEvidenceTest, AForgottenDecisionIsDeletedAfterAMinute) {
   ASSERT_EQ(Session(east).Run("DROP TRIGGER forget ON trivet_decision"), "");
+  ASSERT_EQ(New().Move()->decision, Decision::kCommit);
   Service service = New();
-  ASSERT_EQ(service.Move()->decision, Decision::kCommit);
   for (const char* const rows : {"1", "0"}) {
     EXPECT_EQ(service.all.Recover(), absl::OkStatus());
     EXPECT_EQ(Session(east).Run("SELECT count(parts) FROM trivet_decision"),

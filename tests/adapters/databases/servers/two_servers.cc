@@ -71,7 +71,7 @@ TwoServers::TwoServers() {
 CREATE FUNCTION forget() RETURNS trigger LANGUAGE plpgsql AS
   'BEGIN DELETE FROM trivet_decision WHERE txn = NEW.txn; RETURN NULL; END';
 CREATE TRIGGER forget AFTER UPDATE ON trivet_decision FOR EACH ROW
-  WHEN (OLD.finished IS NULL AND NEW.finished < now() - interval '23 h')
+  WHEN (NEW.finished < now() - interval '23 h')
   EXECUTE FUNCTION forget())sql"),
             "");
 }

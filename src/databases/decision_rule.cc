@@ -1,0 +1,28 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "src/databases/decision_rule.h"
+
+#include "trivet/txn/transaction.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+
+Ruling RuleOn(const Evidence& evidence) {
+  // A row that has moved with its table is still the decision.
+  if (evidence.row == Decision::kCommit) return Ruling::kCommit;
+  if (evidence.row == Decision::kAbort) return Ruling::kAbort;
+  if (evidence.generation_now != 0 &&
+      evidence.generation_now < evidence.generation_then)
+    return Ruling::kFormerPrimary;
+  if (!evidence.is_own_table) return Ruling::kOtherTable;
+  if (evidence.span == Evidence::kEnded) return Ruling::kDecisionDeleted;
+  if (evidence.span != Evidence::kNoRows) return Ruling::kAbort;
+  // A fail-over that has lost the begin row has lost the commit too.
+  return evidence.generation_now == evidence.generation_then ? Ruling::kRowsLost
+                                                             : Ruling::kAbort;
+}
+
+}  // namespace internal
+TRIVET_NAMESPACE_END
+}  // namespace trivet

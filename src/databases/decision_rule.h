@@ -1,0 +1,48 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The one rule that leads from the rows of a commit point to a decision.
+
+#ifndef TRIVET_SRC_DATABASES_DECISION_RULE_H_
+#define TRIVET_SRC_DATABASES_DECISION_RULE_H_
+
+#include <cstdint>
+#include <optional>
+
+#include "trivet/config.h"
+#include "trivet/txn/transaction.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+
+// What a table of decisions shows about one transaction.
+struct Evidence {
+  std::optional<Decision> row;
+  bool is_own_table = true;  // The id names this table.
+
+  // See commit_spans.h.
+  enum Span { kNoSpan, kNoRows, kBegun, kEnded };
+  Span span = kNoSpan;
+
+  // Database::generation when the transaction began, and now. 0 is unknown.
+  uint64_t generation_then = 0;
+  uint64_t generation_now = 0;
+};
+
+enum class Ruling {
+  kCommit,
+  kAbort,  // It holds once Database::Settle has returned no commit.
+  // With the others, the decision is unknown.
+  kFormerPrimary,
+  kOtherTable,
+  kDecisionDeleted,
+  kRowsLost,
+};
+
+TRIVET_EXPORT Ruling RuleOn(const Evidence& evidence);
+
+}  // namespace internal
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_DATABASES_DECISION_RULE_H_

@@ -1,0 +1,57 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Reads and writes the decisions of any number of transactions, in batches.
+
+#ifndef TRIVET_SRC_DATABASES_DECISIONS_H_
+#define TRIVET_SRC_DATABASES_DECISIONS_H_
+
+#include <algorithm>
+#include <cstddef>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "trivet/adapters/databases/database.h"
+#include "trivet/config.h"
+#include "trivet/txn/transaction.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+
+// Calls `use` with each run of up to `size` items.
+template <typename T, typename Use>
+void ForEachBatch(const std::vector<T>& items, Use use, ptrdiff_t size = 500) {
+  for (auto next = items.begin(); next != items.end();) {
+    const auto first = next;
+    next += std::min(size, items.end() - next);
+    use(std::vector<T>(first, next));
+  }
+}
+
+// Returns the durable decision of each transaction. It inserts an abort where
+// RuleOn allows that. kFailedPrecondition: the table cannot tell.
+// REQUIRES: MayHoldDecision, or `commit_point` has had the row.
+TRIVET_EXPORT std::vector<absl::StatusOr<Database::DecisionRow>> SettleAll(
+    Database* commit_point, const std::vector<TxnId>& ids);
+
+inline absl::StatusOr<Database::DecisionRow> SettleOne(Database* commit_point,
+                                                       const TxnId& id) {
+  return SettleAll(commit_point, {id}).front();
+}
+
+// For Database::SettleDecisionBatch: the row of each id, or else `missing`.
+TRIVET_EXPORT std::vector<absl::StatusOr<Database::DecisionRow>> InOrderOf(
+    const std::vector<TxnId>& ids,
+    const absl::StatusOr<std::vector<Database::DecisionRow>>& rows,
+    const absl::Status& missing);
+
+// Database::SetRowRetention, up to the first error.
+absl::Status RetainAll(Database* commit_point, const std::vector<TxnId>& ids,
+                       Database::RowRetention retention);
+
+}  // namespace internal
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_DATABASES_DECISIONS_H_

@@ -1,0 +1,34 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The only source of time and chance for a Databases.
+
+#ifndef TRIVET_SRC_DATABASES_RECOVERY_CLOCK_H_
+#define TRIVET_SRC_DATABASES_RECOVERY_CLOCK_H_
+
+#include <chrono>
+#include <functional>
+#include <string>
+
+#include "src/internal/random.h"
+#include "trivet/config.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+
+using RecoveryTime = std::chrono::steady_clock::time_point;
+using RecoveryClock = std::function<RecoveryTime()>;
+
+struct RecoverySources {
+  RecoveryClock now = [] { return std::chrono::steady_clock::now(); };
+  std::string process = UniqueId();
+};
+
+// If set, a Databases that this thread constructs copies it. For a simulation.
+TRIVET_EXPORT const RecoverySources*& RecoverySourcesOfThisThread();
+
+}  // namespace internal
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_DATABASES_RECOVERY_CLOCK_H_

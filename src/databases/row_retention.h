@@ -1,0 +1,35 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// How the built-in stores express a Database::RowRetention.
+
+#ifndef TRIVET_SRC_DATABASES_ROW_RETENTION_H_
+#define TRIVET_SRC_DATABASES_ROW_RETENTION_H_
+
+#include <cstdint>
+
+#include "src/databases/assumptions.h"
+#include "trivet/adapters/databases/database.h"
+#include "trivet/config.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+
+// The number of rows that Database::ReadCommitsAfter returns.
+inline constexpr int kCommitsPerPage = 2000;
+
+// A row's `finished` is the current time plus this many seconds.
+// REQUIRES: `retention` is not kUnfinished.
+constexpr int64_t FinishedOffset(
+    Database::RowRetention retention = Database::RowRetention::kLong) {
+  if (retention == Database::RowRetention::kDay) return 0;
+  if (retention == Database::RowRetention::kMinute)
+    return -kForgottenAgeSeconds;
+  return (kLongRetention - kDecisionRetention).count();
+}
+
+}  // namespace internal
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_DATABASES_ROW_RETENTION_H_

@@ -1,0 +1,152 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "src/databases/survey.h"
+
+#include <algorithm>
+#include <iterator>
+#include <set>
+#include <string>
+#include <utility>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/str_cat.h"
+#include "absl/time/time.h"
+#include "src/databases/decision_format.h"
+#include "src/databases/recovery_clock.h"
+#include "src/databases/retry_cause.h"
+#include "src/internal/quoted.h"
+#include "trivet/adapters/databases/database.h"
+#include "trivet/txn/transaction.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+
+absl::Status Survey::Take(RecoveryTime now) {
+  absl::Status status = Scan(now);
+  if (!std::exchange(is_first_, false) || !status.ok() ||
+      std::all_of(sightings_.begin(), sightings_.end(),
+                  [](const auto& entry) { return entry.second.is_due; }))
+    return status;
+  // A short job has no second round, so it looks again at once. A row without a
+  // prepared branch can be finished even beside its live process.
+  status = Scan(now);
+  for (auto& [id, sighting] : sightings_) {
+    if (sighting.prepared.empty() && !HasNoBranchLeft(id, sighting))
+      sighting.is_due = false;
+  }
+  return status;
+}
+
+bool Survey::HasNoBranchLeft(const TxnId& id, const Sighting& sighting) {
+  const absl::StatusOr<Receipts> parts = DecodeParts(sighting.parts);
+  return parts.ok() &&
+         std::all_of(parts->begin(), parts->end(), [&](const auto& part) {
+           return IsGone(databases_.Find(part.first), id);
+         });
+}
+
+absl::Status Survey::Scan(RecoveryTime now) {
+  previous_.merge(std::exchange(sightings_, {}));
+  for (auto& [id, sighting] : previous_)
+    sighting.age += absl::FromChrono(now - time_);
+  time_ = now;
+  reached_.clear();
+  tables_.clear();
+  unreachable_.clear();
+  listed_.clear();
+  next_due_ = absl::InfiniteDuration();
+  absl::Status status;
+  for (Database* const database : databases_.all()) {
+    const absl::Status listed = ScanBranches(database);
+    // If only the list is locked, the receipts in the decisions still work.
+    if (listed.ok() || RetryCauseOf(listed) == RetryCause::kLockTimeout) {
+      reached_.push_back(database);
+      status.Update(ScanRows(database));
+    } else {
+      unreachable_[database] = listed;
+    }
+    status.Update(listed);
+  }
+  // After an error, a transaction that was not seen may still be unfinished.
+  for (auto at = previous_.begin(); at != previous_.end();) {
+    const bool is_hidden = !status.ok() && sightings_.count(at->first) == 0;
+    at = is_hidden && at->second.is_due ? std::next(at) : previous_.erase(at);
+  }
+  return status;
+}
+
+absl::Status Survey::ScanBranches(Database* database) {
+  const absl::Status admitted = databases_.Admit(database);
+  const auto prepared = admitted.ok() ? database->ListPrepared() : admitted;
+  if (!prepared.ok()) return prepared.status();
+  std::set<TxnId>& listed = listed_[database];
+  for (const Database::PreparedBranch& branch : *prepared) {
+    if (CommitPointOf(branch.id).empty()) continue;  // Not of this protocol.
+    listed.insert(branch.id);
+    // A negative age means that the server's clock was set back.
+    const absl::Duration age = branch.age.value_or(patience_);
+    if (absl::AbsDuration(age) < patience_) {
+      next_due_ = std::min(next_due_, patience_ - age);
+      continue;
+    }
+    Sighting& sighting = See(branch.id);
+    sighting.age = std::max(sighting.age, branch.age.value_or(sighting.age));
+    sighting.prepared[database->id()] = "";
+    sighting.is_due = true;
+  }
+  return absl::OkStatus();
+}
+
+absl::Status Survey::ScanRows(Database* database) {
+  const auto rows = database->ReadDecisions(nullptr);
+  // The table is another service's. A commit or a branch that needs it fails.
+  if (absl::IsPermissionDenied(rows.status()) &&
+      once_readable_.count(database) == 0)
+    return absl::OkStatus();
+  if (!rows.ok()) return rows.status();
+  once_readable_.insert(database);
+  tables_.push_back(database);
+  for (const Database::DecisionRow& row : *rows) {
+    Sighting& sighting = See(row.id);
+    sighting.row_in = database->id();
+    sighting.parts = row.parts.value_or("");
+    // A live process finishes its rows soon, so a new one gets one more round.
+    const auto before = previous_.find(row.id);
+    if (before != previous_.end() && !before->second.row_in.empty())
+      sighting.is_due = true;
+  }
+  return absl::OkStatus();
+}
+
+Sighting& Survey::See(const TxnId& id) {
+  const auto [at, is_new] = sightings_.try_emplace(id);
+  if (const auto before = previous_.find(id);
+      is_new && before != previous_.end()) {
+    at->second.age = before->second.age;
+    at->second.lost = before->second.lost;
+  }
+  return at->second;
+}
+
+absl::Status Survey::CheckReached(const Database* database,
+                                  const std::string& id) const {
+  if (const auto down = unreachable_.find(database); down != unreachable_.end())
+    return down->second;
+  if (database != nullptr) return absl::OkStatus();
+  return absl::NotFoundError(absl::StrCat(
+      "an unfinished transaction involves the database ", Quoted(id, 200),
+      ", which this process has not reached; start it or add it to Databases, "
+      "or, if it is lost or has a new id after a dump or pg_upgrade, use "
+      "trivet txn resolve"));
+}
+
+bool Survey::IsGone(const Database* database, const TxnId& id) const {
+  const auto list = listed_.find(database);
+  return list != listed_.end() && list->second.count(id) == 0;
+}
+
+}  // namespace internal
+TRIVET_NAMESPACE_END
+}  // namespace trivet

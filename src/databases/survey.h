@@ -1,0 +1,88 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Survey: what recovery has seen of the unfinished transactions. It writes
+// nothing.
+//
+// Thread safety: thread-compatible.
+
+#ifndef TRIVET_SRC_DATABASES_SURVEY_H_
+#define TRIVET_SRC_DATABASES_SURVEY_H_
+
+#include <map>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/time/time.h"
+#include "src/databases/database_set.h"
+#include "src/databases/decision_format.h"
+#include "src/databases/recovery_clock.h"
+#include "trivet/adapters/databases/database.h"
+#include "trivet/config.h"
+#include "trivet/txn/transaction.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+
+struct Sighting {
+  absl::Duration age;
+  Receipts prepared;   // The databases that list it as old enough.
+  std::string row_in;  // The database that has its unfinished commit.
+  std::string parts;   // Of that row.
+  bool is_due = false;
+  // By database. The evidence in the database may not last.
+  std::map<std::string, absl::Status> lost;
+};
+
+class Survey {
+ public:
+  // `databases` must outlive this.
+  Survey(DatabaseSet* databases, absl::Duration patience)
+      : databases_(*databases), patience_(patience) {}
+
+  // Replaces all of the below. Returns the first error.
+  absl::Status Take(RecoveryTime now);
+
+  std::map<TxnId, Sighting>& sightings() { return sightings_; }
+  const std::vector<Database*>& reached() const { return reached_; }
+  // Those whose decisions it has read.
+  const std::vector<Database*>& tables() const { return tables_; }
+  // Until the next young branch is old enough.
+  absl::Duration next_due() const { return next_due_; }
+
+  // `database` is null if `id` names none of this process.
+  absl::Status CheckReached(const Database* database,
+                            const std::string& id) const;
+
+  // Whether `database` has listed its branches, and `id` was not among them.
+  bool IsGone(const Database* database, const TxnId& id) const;
+
+ private:
+  absl::Status Scan(RecoveryTime now);
+  absl::Status ScanBranches(Database* database);
+  absl::Status ScanRows(Database* database);
+  Sighting& See(const TxnId& id);
+  bool HasNoBranchLeft(const TxnId& id, const Sighting& sighting);
+
+  DatabaseSet& databases_;
+  const absl::Duration patience_;
+  bool is_first_ = true;
+  RecoveryTime time_;
+  std::map<TxnId, Sighting> previous_;  // With ages as of `time_`.
+  std::set<const Database*> once_readable_;
+
+  std::map<TxnId, Sighting> sightings_;
+  std::vector<Database*> reached_;
+  std::vector<Database*> tables_;
+  std::map<const Database*, absl::Status> unreachable_;
+  std::map<const Database*, std::set<TxnId>> listed_;
+  absl::Duration next_due_;
+};
+
+}  // namespace internal
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_DATABASES_SURVEY_H_
