@@ -75,7 +75,7 @@ endfunction()
 
 if(TRIVET_BUILD_MUTANTS AND TARGET trivet_testkit)
   trivet_planted_library(trivet_mutants host ring lock txn shards file memory
-                         testkit)
+                         databases testkit)
 endif()
 if(TRIVET_SERVERS AND TARGET trivet_databases AND TARGET trivet_postgres)
   trivet_planted_library(trivet_database_mutants databases postgres sqlite)

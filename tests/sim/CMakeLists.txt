@@ -5,11 +5,11 @@ set(definitions "")
 set(modules "")
 if(TARGET trivet_txn)
   list(APPEND worlds audit_world.cc file_disk.cc marked_resource.cc order_world.cc
-       request_world.cc sim_database.cc sim_requests.cc txn_plan.cc
+       database_world.cc request_world.cc sim_database.cc sim_requests.cc txn_plan.cc
        txn_process.cc txn_reasons.cc txn_world.cc
        ${PROJECT_SOURCE_DIR}/tests/adapters/file/memory_disk.cc)
   list(APPEND definitions TRIVET_SIM_TXN)
-  list(APPEND modules txn file)
+  list(APPEND modules txn file databases)
 endif()
 if(TARGET trivet_memory)
   list(APPEND worlds lock_process.cc lock_world.cc modes_world.cc once_world.cc
@@ -75,6 +75,7 @@ trivet_sim_sample(keyed_txn txn 200)
 trivet_sim_sample(audited_txn txn 160)
 trivet_sim_sample(ordered_txn txn 160)
 trivet_sim_sample(repeated_txn txn 40)
+trivet_sim_sample(database_txn txn 100)
 trivet_sim_sample(lock lock 400)
 trivet_sim_sample(shared_lock lock 20)
 trivet_sim_sample(queued_lock lock 20)

@@ -92,6 +92,11 @@ constexpr Line kBugs[] = {
     {"deposed_refusal_is_final", "ordered_txn", 5000},
     {"try_outlives_request", "repeated_txn", 5000},
     {"conflict_is_final", "repeated_txn", 5000},
+    {"db_abort_not_recorded", "database_txn", 5000},
+    {"db_rollback_trusted", "database_txn", 5000},
+    {"db_begin_row_lasts_a_day", "database_txn", 5000},
+    {"db_decision_before_begin_row", "database_txn", 5000},
+    {"db_new_server_not_audited", "database_txn", 5000},
     {"file_log_acknowledges_early", "txn_on_files", 5000},
     {"file_log_no_sync_of_new_segment", "txn_on_files", 5000},
     {"file_log_no_directory_sync", "txn_on_files", 5000},
@@ -163,7 +168,7 @@ bool IsThere(std::string_view scenario) {
   if (scenario == "txn" || scenario == "long_txn" || scenario == "torn_txn" ||
       scenario == "txn_on_files" || scenario == "keyed_txn" ||
       scenario == "audited_txn" || scenario == "ordered_txn" ||
-      scenario == "repeated_txn") {
+      scenario == "repeated_txn" || scenario == "database_txn") {
     return true;
   }
 #endif

@@ -37,6 +37,9 @@ History RunOrderHistory(const HistoryOptions& options);
 // RunOnce, through conflicts, overload and new terms.
 History RunRequestHistory(const HistoryOptions& options);
 
+// DatabaseTransaction and its recovery, over weeks.
+History RunDatabaseHistory(const HistoryOptions& options);
+
 // With some of the logs on real files, on simulated disks.
 History RunTxnOnFilesHistory(const HistoryOptions& options);
 
