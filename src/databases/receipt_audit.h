@@ -24,7 +24,7 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
-class ReceiptAudit {
+class TRIVET_EXPORT ReceiptAudit {
  public:
   struct Loss {
     Database* commit_point;

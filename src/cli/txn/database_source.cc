@@ -6,12 +6,15 @@
 #include <set>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
 #include "src/cli/txn/txn_source.h"
 #include "src/databases/database_set.h"
 #include "src/databases/decision_format.h"
+#include "src/databases/receipt_audit.h"
+#include "src/databases/recovery_clock.h"
 #include "trivet/adapters/databases/database.h"
 #include "trivet/txn/transaction.h"
 
@@ -51,6 +54,26 @@ class DatabaseSource final : public TxnSource {
   }
 
   std::string unread() const override { return unread_; }
+
+  Database* database() override { return database_.get(); }
+
+  void FindLosses(const std::vector<Database*>& databases,
+                  TxnReports* reports) override {
+    if (!unread_.empty()) return;
+    std::vector<internal::ReceiptAudit::Loss> losses;
+    // With a clock that stands still, it checks every row.
+    const absl::Status status = internal::ReceiptAudit().Continue(
+        databases, {database_.get()}, [] { return internal::RecoveryTime(); },
+        &losses);
+    if (!status.ok())
+      unread_ =
+          absl::StrCat("the receipts of finished commits; ", status.message());
+    for (const internal::ReceiptAudit::Loss& loss : losses) {
+      commits_.insert(loss.id);
+      (*reports)[loss.id].is_unfinished = true;
+      (*reports)[loss.id].branches[loss.database].state = "lost";
+    }
+  }
 
   absl::Status ReadDecision(const TxnId& id, TxnReport* report) override {
     if (Decides(id)) report->commit_point = database_->display_name();

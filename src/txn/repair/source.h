@@ -23,6 +23,9 @@
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
+
+class Database;
+
 namespace internal::repair {
 
 struct BranchReport {
@@ -79,12 +82,17 @@ class TRIVET_EXPORT TxnSource {
     return absl::OkStatus();
   }
 
+  // Adds the commits of this source that one of `databases` has lost.
+  virtual void FindLosses(const std::vector<Database*>& /*databases*/,
+                          TxnReports*) {}
+
   // Its key in TxnReport::branches.
   virtual std::string name() const = 0;
   virtual std::string display_name() const { return ""; }  // If it differs.
 
   // Null unless the source is of that kind.
   virtual StoredLog* log() { return nullptr; }
+  virtual Database* database() { return nullptr; }
   virtual ResourceData* data() { return nullptr; }
 
   // Whether a commit of `id` would be recorded here.

@@ -124,6 +124,11 @@ absl::StatusOr<TxnReports> Collect(const TxnSources& sources,
   absl::Status status;
   for (const auto& source : sources) status.Update(source->Read(&all));
   if (!status.ok()) return status;
+  std::vector<Database*> databases;
+  for (const auto& source : sources) {
+    if (source->database() != nullptr) databases.push_back(source->database());
+  }
+  for (const auto& source : sources) source->FindLosses(databases, &all);
   if (wanted != nullptr) all.try_emplace(*wanted);
   TxnReports selected;
   for (auto& [id, report] : all) {

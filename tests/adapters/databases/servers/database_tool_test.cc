@@ -100,6 +100,24 @@ TEST_F(DatabaseToolTest, ListsAndResolvesTheBranchesOfOtherRoles) {
   ExpectMoved(0);
 }
 
+TEST_F(DatabaseToolTest, ListsAndGivesUpAFinishedCommitThatAFailOverHasLost) {
+  PostgresServer standby({"max_prepared_transactions=4"});
+  standby.Follow(&west);
+  standby.Kill();
+  Service service = New();
+  const std::string id = service.Move()->id.ToString();
+  ASSERT_TRUE(service.all.Recover().ok());
+  EXPECT_THAT(TxnTool({both}), HasSubstr("0 unfinished"));
+  west.Kill();
+  standby.Start();
+  ASSERT_EQ(Session(standby).Run("SELECT pg_promote()"), "t");
+  const std::vector<std::string> now = {Source(east), Source(standby)};
+  EXPECT_THAT(TxnTool({now}), AllOf(HasSubstr(id), HasSubstr(")  lost")));
+  EXPECT_THAT(TxnTool({now, id, Decision::kCommit}, "commit"),
+              HasSubstr("gives up"));
+  EXPECT_THAT(TxnTool({now}), HasSubstr("0 unfinished"));
+}
+
 TEST_F(DatabaseToolTest, GivesUpALostBranchButCommitsItIfItReturns) {
   CrashBefore("COMMIT PREPARED", [&] { New().Move().IgnoreError(); });
   Service service = New();
