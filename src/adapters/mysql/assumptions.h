@@ -27,6 +27,11 @@ inline constexpr uint64_t kMysqlRetention =
 inline constexpr uint64_t kMysqlTransactionAgeMax = kMysqlRetention / 2;
 static_assert(kMysqlTransactionAgeMax < kMysqlRetention);
 
+// A finished commit's receipt is checked for this many microseconds. The rest
+// of the retention is a margin for a promoted replica whose clock is behind.
+// Beyond that margin, a branch whose row has expired is reported as lost.
+inline constexpr uint64_t kMysqlAuditedAgeMax = kMysqlRetention / 2;
+
 // The server handles a disconnect within this time. Beyond it, MariaDB can
 // answer OK to another connection's XA COMMIT, and yet keep the branch prepared
 // until it restarts; see ReminderOf in mysql_prepared.cc.

@@ -130,15 +130,21 @@ class MysqlBranch final : public DatabaseBranch {
   }
 
   absl::StatusOr<std::string> AwaitPrepare() override {
-    if (!receipt_.ok()) return receipt_;
+    if (!receipt_.ok()) return NeverPrepared(receipt_.status());
     const MysqlReply ended = query_.Await();
     const MysqlReply prepared = AwaitStep();
-    if (!prepared.status.ok())
-      return AbortOf(ended.status.ok() ? prepared : ended);
+    if (!prepared.status.ok()) {
+      const absl::Status error = AbortOf(ended.status.ok() ? prepared : ended);
+      const bool was_not_idle =
+          prepared.error == ER_XAER_RMFAIL || prepared.error == ER_XAER_NOTA;
+      return was_not_idle ? NeverPrepared(error) : error;
+    }
     // A later write waits until the replica has all that is before it.
     if (prepares_without_replica_) {
       const MysqlReply confirmed = own_.Run(kMysqlSync);
-      if (!confirmed.status.ok()) return AbortOf(confirmed);
+      // Any other cause would mean that nothing was prepared.
+      if (!confirmed.status.ok())
+        return WithRetryCause(AbortOf(confirmed), RetryCause::kUnavailable);
     }
     state_ = State::kPrepared;
     return receipt_;

@@ -13,7 +13,9 @@
 #include <optional>
 #include <string>
 #include <utility>
+#include <vector>
 
+#include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/cord.h"
@@ -98,13 +100,33 @@ MysqlReply MysqlConnection::Read(const std::string& sql) {
   return target_->use == MysqlTarget::Use::kReplica ? Exchange(sql) : Run(sql);
 }
 
+MysqlReply MysqlConnection::RunEach(std::vector<std::string> requests,
+                                    std::vector<MysqlReply>* replies) {
+  for (std::string& sql : requests) sql = IfWritable(sql);
+  const auto ask = [&](MysqlQuery& query) {
+    *replies = query.RunEachToEnd(requests);
+    for (MysqlReply& reply : *replies) {
+      if (reply.is_lost || SaysReadOnly(reply)) return reply;
+      reply.status = Unmarked(dialer_.Named(reply.status));
+    }
+    return MysqlReply();
+  };
+  return ExchangeWith(ask, /*sets_transaction=*/false);
+}
+
 MysqlReply MysqlConnection::Exchange(const std::string& sql) {
+  return ExchangeWith([&](MysqlQuery& query) { return query.RunToEnd(sql); },
+                      absl::StrContains(sql, " TRANSACTION"));
+}
+
+MysqlReply MysqlConnection::ExchangeWith(
+    absl::FunctionRef<MysqlReply(MysqlQuery&)> ask, bool sets_transaction) {
   DropIfStale();
   for (int attempt = 0;; ++attempt) {
     if (const absl::Status connected = Connect(); !connected.ok())
       return {connected, 0, true};
-    MysqlReply reply =
-        MysqlQuery(mysql_.get(), timeout_.At(PollLoop::Now())).RunToEnd(sql);
+    MysqlQuery query(mysql_.get(), timeout_.At(PollLoop::Now()));
+    MysqlReply reply = ask(query);
     used_at_ = PollLoop::Now();
     const bool has_not_run = reply.error == ER_WRONG_VALUE_FOR_VAR;
     if (has_not_run) reply.status = ReadOnlyError(target_->use);
@@ -116,7 +138,7 @@ MysqlReply MysqlConnection::Exchange(const std::string& sql) {
       dialer_.AvoidWinner();
       dialer_.Lost(reply.status, used_at_);
     } else if (IsInTransaction(mysql_.get()) ||
-               (!reply.status.ok() && absl::StrContains(sql, " TRANSACTION"))) {
+               (!reply.status.ok() && sets_transaction)) {
       EndTransaction();
     }
     reply.status = dialer_.Named(reply.status);

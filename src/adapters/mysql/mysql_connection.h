@@ -14,7 +14,9 @@
 #include <functional>
 #include <memory>
 #include <string>
+#include <vector>
 
+#include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
@@ -70,6 +72,11 @@ class MysqlConnection {
   // The same for statements that MysqlTarget::Use::kReplica may run anywhere.
   MysqlReply Read(const std::string& sql);
 
+  // Run for each of these idempotent requests, with many in one round trip.
+  // Sets `replies`, unless it returns an error of the whole connection.
+  MysqlReply RunEach(std::vector<std::string> requests,
+                     std::vector<MysqlReply>* replies);
+
   // Both make the next request reconnect. The second does so only if the
   // address now leads to another server, and unless `is_urgent`, it looks at
   // most once a second.
@@ -84,6 +91,8 @@ class MysqlConnection {
 
  private:
   MysqlReply Exchange(const std::string& sql);
+  MysqlReply ExchangeWith(absl::FunctionRef<MysqlReply(MysqlQuery&)> ask,
+                          bool sets_transaction);
   void EndTransaction();
   absl::Status Connect();
   void Try(const Dialer::Winner& server);

@@ -3,8 +3,11 @@
 #include "trivet/adapters/mysql/mysql_database.h"
 
 #include <mysql.h>
+#include <mysqld_error.h>
 
+#include <algorithm>
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -14,16 +17,20 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/substitute.h"
 #include "src/adapters/mysql/mysql_branch.h"
 #include "src/adapters/mysql/mysql_connection.h"
 #include "src/adapters/mysql/mysql_inventory.h"
 #include "src/adapters/mysql/mysql_own_connection.h"
 #include "src/adapters/mysql/mysql_prepared.h"
+#include "src/adapters/mysql/mysql_primary.h"
 #include "src/adapters/mysql/mysql_query.h"
 #include "src/adapters/mysql/mysql_tables.h"
 #include "src/adapters/mysql/mysql_target.h"
-#include "src/databases/assumptions.h"
+#include "src/databases/decisions.h"
 #include "src/databases/inventory.h"
+#include "src/databases/row_retention.h"
+#include "trivet/adapters/databases/database.h"
 #include "trivet/adapters/databases/databases.h"
 #include "trivet/adapters/mysql/mysql_options.h"
 #include "trivet/txn/transaction.h"
@@ -35,6 +42,16 @@ namespace {
 
 constexpr char kSelectDecisions[] =
     "SELECT txn, parts IS NOT NULL, parts FROM trivet_decision WHERE ";
+
+// A page ends after $2 rows or $3 bytes, because parts can hold a Resource's
+// work. It has at least one row.
+constexpr char kSelectCommits[] = R"sql(
+SELECT txn, 1, parts FROM (
+  SELECT txn, SUM(size) OVER (ORDER BY txn) - size AS earlier FROM (
+    SELECT txn, LENGTH(parts) AS size FROM trivet_decision
+    WHERE txn > $0 AND parts IS NOT NULL AND NOT (finished <=> $1)
+    ORDER BY txn LIMIT $2) sizes) sums
+JOIN trivet_decision USING (txn) WHERE earlier < $3)sql";
 
 class MysqlDatabaseImpl final : public MysqlDatabase {
  public:
@@ -62,21 +79,67 @@ class MysqlDatabaseImpl final : public MysqlDatabase {
 
   absl::Status Finish(const TxnId& txn, Decision decision,
                       const std::string& receipt) override {
-    if (absl::Status known = EnsureId(); !known.ok()) return known;
-    return FinishMysqlBranch(own_, txn, decision, receipt);
+    return FinishBranchBatch({{txn, decision, receipt}}).front();
+  }
+  std::vector<absl::Status> FinishBranchBatch(
+      const std::vector<BranchToFinish>& branches) override {
+    const absl::Status known = EnsureId();
+    return known.ok() ? FinishMysqlBranches(own_, branches)
+                      : std::vector<absl::Status>(branches.size(), known);
   }
 
-  // The first row decides. The upsert waits for one that is not yet committed.
-  // A server that has lost the address would lack that row.
+  // The upper bits of UUID_SHORT are the time at which the server started.
+  absl::StatusOr<std::string> ReadServerRun() override {
+    const MysqlReply run = own_.Read(
+        absl::StrCat("SELECT ", kMysqlInstance, ", UUID_SHORT() >> 24"));
+    if (!run.status.ok()) return run.status;
+    return run.Text(0) + "." + run.Text(1);
+  }
+  absl::StatusOr<std::map<std::string, absl::Status>> FindLostReceipts(
+      const std::vector<std::string>& receipts) override {
+    return FindLostMysqlReceipts(own_, receipts);
+  }
+
   absl::StatusOr<DecisionRow> Settle(const TxnId& txn) override {
-    const auto rows = RowsOf(own_.RunAtCurrentAddress(absl::StrCat(
-        "INSERT INTO trivet_decision (txn, finished) VALUES (", KeyOf(txn),
-        ", ", kMysqlNow, ") ON DUPLICATE KEY UPDATE settled = settled + 1; ",
-        kSelectDecisions, "txn = ", KeyOf(txn))));
-    if (!rows.ok()) return rows.status();
-    if (!rows->empty()) return rows->front();
-    return absl::UnavailableError(display_name() +
-                                  ": the decision was deleted meanwhile");
+    return SettleDecisionBatch({txn}).front();
+  }
+
+  // A server that has lost the address would lack the rows.
+  std::vector<absl::StatusOr<DecisionRow>> SettleDecisionBatch(
+      const std::vector<TxnId>& txns) override {
+    const absl::Status deleted = absl::UnavailableError(
+        display_name() + ": the decision was deleted meanwhile");
+    const MysqlReply all = own_.RunAtCurrentAddress(SettleSql(txns));
+    const bool is_locked =
+        all.error == ER_LOCK_WAIT_TIMEOUT || all.error == ER_LOCK_DEADLOCK;
+    if (txns.size() == 1 || !(is_locked || IsTooLarge(all)))
+      return InOrderOf(txns, RowsOf(all), deleted);
+    // One locked row must not keep the others in doubt.
+    std::vector<std::string> requests;
+    requests.reserve(txns.size());
+    for (const TxnId& txn : txns) requests.push_back(SettleSql({txn}));
+    std::vector<absl::StatusOr<DecisionRow>> rows;
+    rows.reserve(txns.size());
+    for (const MysqlReply& one : own_.RunEach(requests))
+      rows.push_back(InOrderOf({txns[rows.size()]}, RowsOf(one), deleted)[0]);
+    return rows;
+  }
+
+  absl::StatusOr<std::vector<DecisionRow>> ReadDecisionBatch(
+      const std::vector<TxnId>& txns) override {
+    const MysqlReply all = own_.Read(
+        absl::StrCat(kSelectDecisions, "txn IN ", MysqlList(SortedKeys(txns))));
+    return IsTooLarge(all) ? Database::ReadDecisionBatch(txns) : RowsOf(all);
+  }
+
+  absl::StatusOr<std::vector<DecisionRow>> ReadCommitsAfter(
+      const TxnId* after) override {
+    MysqlReply page = own_.Read(absl::Substitute(
+        kSelectCommits, after == nullptr ? "''" : KeyOf(*after), INT64_MAX,
+        kCommitsPerPage, MysqlReply::kSizeMax / 4));
+    // Large parts would overflow the server's sort buffer.
+    std::sort(page.rows.begin(), page.rows.end());
+    return RowsOf(page);
   }
 
   absl::StatusOr<std::vector<DecisionRow>> ReadDecisions(
@@ -96,21 +159,31 @@ class MysqlDatabaseImpl final : public MysqlDatabase {
   }
 
   absl::Status MarkFinished(const TxnId& txn) override {
-    return SetFinished(txn, kMysqlNow);
+    return SetRowRetention({txn}, RowRetention::kLong);
+  }
+  absl::Status SetRowRetention(const std::vector<TxnId>& txns,
+                               RowRetention retention) override {
+    return own_.RunForEach(
+        absl::StrCat(
+            "UPDATE trivet_decision SET finished = ", FinishedSql(retention),
+            " WHERE finished ",
+            retention == RowRetention::kLong ? "IS NULL"
+                                             : absl::StrCat("< ", INT64_MAX),
+            " AND txn = "),
+        SortedKeys(txns));
   }
   absl::Status KeepDecision(const TxnId& txn) override {
-    return SetFinished(txn, absl::StrCat(INT64_MAX));
+    return own_
+        .Run(absl::StrCat("UPDATE trivet_decision SET finished = ", INT64_MAX,
+                          " WHERE txn = ", KeyOf(txn)))
+        .status;
   }
 
   absl::Status Forget(const std::vector<TxnId>& txns) override {
-    std::vector<std::string> keys;
-    keys.reserve(txns.size());
-    for (const TxnId& txn : txns) keys.push_back(txn.ToString());
     return own_.RunForEach(
         absl::StrCat("UPDATE trivet_decision SET finished = IFNULL(finished, ",
-                     kMysqlNow, " - ", kForgottenAgeSeconds * 1'000'000,
-                     ") WHERE txn = "),
-        keys);
+                     FinishedSql(RowRetention::kMinute), ") WHERE txn = "),
+        SortedKeys(txns));
   }
 
   absl::Status Expire() override {
@@ -129,11 +202,35 @@ class MysqlDatabaseImpl final : public MysqlDatabase {
     return MysqlBytes(txn.ToString());
   }
 
-  absl::Status SetFinished(const TxnId& txn, const std::string& time) {
-    return own_
-        .Run(absl::StrCat("UPDATE trivet_decision SET finished = ", time,
-                          " WHERE txn = ", KeyOf(txn)))
-        .status;
+  // All writes lock rows in this order, so that they cannot deadlock.
+  static std::vector<std::string> SortedKeys(const std::vector<TxnId>& txns) {
+    std::vector<std::string> keys;
+    keys.reserve(txns.size());
+    for (const TxnId& txn : txns) keys.push_back(txn.ToString());
+    std::sort(keys.begin(), keys.end());
+    return keys;
+  }
+
+  static std::string FinishedSql(RowRetention retention) {
+    if (retention == RowRetention::kUnfinished) return "NULL";
+    return absl::StrCat(kMysqlNow, " + ",
+                        FinishedOffset(retention) * 1'000'000);
+  }
+
+  // The first row decides. The upsert waits for one that is not yet committed.
+  static std::string SettleSql(const std::vector<TxnId>& txns) {
+    const std::vector<std::string> keys = SortedKeys(txns);
+    std::string sql = "INSERT INTO trivet_decision (txn, finished) VALUES ";
+    for (const std::string& key : keys)
+      absl::StrAppend(&sql, "(", MysqlBytes(key), ", ",
+                      FinishedSql(RowRetention::kLong), "),");
+    sql.pop_back();
+    return absl::StrCat(sql, " ON DUPLICATE KEY UPDATE settled = settled + 1; ",
+                        kSelectDecisions, "txn IN ", MysqlList(keys));
+  }
+
+  static bool IsTooLarge(const MysqlReply& reply) {
+    return absl::IsDataLoss(reply.status);
   }
 
   static absl::StatusOr<std::vector<DecisionRow>> RowsOf(

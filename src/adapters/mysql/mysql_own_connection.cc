@@ -134,6 +134,16 @@ MysqlReply MysqlOwnConnection::RunAtCurrentAddress(const std::string& sql) {
   });
 }
 
+std::vector<MysqlReply> MysqlOwnConnection::RunEach(
+    const std::vector<std::string>& requests) {
+  std::vector<MysqlReply> replies;
+  const MysqlReply all = InLane([&](MysqlConnection& mysql) {
+    return mysql.RunEach(requests, &replies);
+  });
+  if (!all.status.ok()) replies.assign(requests.size(), all);
+  return replies;
+}
+
 absl::Status MysqlOwnConnection::CheckIdentity() {
   const auto check = [&](MysqlConnection& mysql) {
     MysqlReply row =

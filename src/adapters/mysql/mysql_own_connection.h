@@ -58,6 +58,7 @@ class MysqlOwnConnection {
   MysqlReply Run(const std::string& sql);
   MysqlReply Read(const std::string& sql);
   MysqlReply RunAtCurrentAddress(const std::string& sql);
+  std::vector<MysqlReply> RunEach(const std::vector<std::string>& requests);
 
   // Fails if trivet_identity has changed.
   absl::Status CheckIdentity();

@@ -9,6 +9,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -34,7 +35,6 @@ namespace internal {
 namespace {
 
 constexpr size_t kWordSize = 32;
-constexpr unsigned kLockedInMysql8 = 3572;
 
 // It shows the rows of prepared branches, even after a crash.
 constexpr char kReadUncommitted[] =
@@ -125,6 +125,122 @@ absl::Status StillPrepared(MysqlOwnConnection& own, const std::string& word,
       "track of it: restart the server"));
 }
 
+std::string WordOf(const std::string& receipt) {
+  return receipt.substr(0, receipt.find('.'));
+}
+
+struct BranchRows {
+  // Whether the receipt's row is absent, although it is younger than `age_max`.
+  bool Lacks(const std::string& receipt, uint64_t age_max) const {
+    const std::pair<std::string, std::string> parts =
+        absl::StrSplit(receipt, '.');
+    uint64_t prepared = 0;
+    return words.count(parts.first) == 0 &&
+           absl::SimpleAtoi(parts.second, &prepared) &&
+           prepared + age_max > now;
+  }
+
+  std::set<std::string> words;
+  uint64_t now = 0;
+};
+
+// It waits for no row. In another index, an uncommitted read could miss a row
+// that is being updated.
+absl::StatusOr<BranchRows> ReadBranchRows(MysqlOwnConnection& own,
+                                          const std::vector<std::string>& words,
+                                          bool with_prepared) {
+  const MysqlReply reply = own.Read(absl::StrCat(
+      with_prepared ? kReadUncommitted : "",
+      "SELECT xid, 0 FROM trivet_branch FORCE INDEX (PRIMARY) WHERE xid IN ",
+      MysqlList(words), " UNION ALL SELECT NULL, ", kMysqlNow));
+  if (!reply.status.ok()) return ErrorOfList(reply);
+  BranchRows rows;
+  for (const std::vector<std::string>& row : reply.rows) {
+    if (!row.front().empty()) {
+      rows.words.insert(row.front());
+    } else if (!absl::SimpleAtoi(row.back(), &rows.now)) {
+      return absl::UnavailableError(own.target().name +
+                                    ": the server's time is invalid");
+    }
+  }
+  return rows;
+}
+
+absl::Status BranchWasLost(const MysqlOwnConnection& own) {
+  return absl::DataLossError(
+      own.target().name +
+      ": the branch should commit, but was rolled back by hand, or lost in a "
+      "fail-over or a restore");
+}
+
+struct Finishing {
+  const Database::BranchToFinish* branch;
+  absl::Status* result;
+  std::string word;
+  bool was_reported_done = false;
+};
+
+// Leaves out a branch that has no receipt and no row, because it has ended.
+std::vector<Finishing> FindWords(
+    MysqlOwnConnection& own,
+    const std::vector<Database::BranchToFinish>& branches,
+    std::vector<absl::Status>& results) {
+  std::vector<std::string> txns;
+  for (const Database::BranchToFinish& branch : branches) {
+    if (branch.receipt.empty()) txns.push_back(branch.id.ToString());
+  }
+  const MysqlReply reply =
+      txns.empty() ? MysqlReply()
+                   : own.Run(absl::StrCat(
+                         kReadUncommitted,
+                         "SELECT txn, xid FROM trivet_branch WHERE txn IN ",
+                         MysqlList(txns)));
+  std::map<std::string, std::string> words;
+  for (const auto& row : reply.rows) words[row.front()] = row.back();
+  std::vector<Finishing> found;
+  for (size_t i = 0; i < branches.size(); ++i) {
+    const Database::BranchToFinish& branch = branches[i];
+    const std::string word = branch.receipt.empty()
+                                 ? words[branch.id.ToString()]
+                                 : WordOf(branch.receipt);
+    if (word.empty()) {
+      results[i] = ErrorOfList(reply);
+    } else {
+      found.push_back({&branch, &results[i], word});
+    }
+  }
+  return found;
+}
+
+// Sets the results of branches that are still prepared or lost. Returns an
+// error that concerns all others.
+absl::Status ConfirmEnded(MysqlOwnConnection& own,
+                          const std::vector<Finishing>& all) {
+  if (all.empty()) return absl::OkStatus();
+  std::vector<std::string> words;
+  words.reserve(all.size());
+  for (const Finishing& one : all) words.push_back(one.word);
+  const auto written = ReadBranchRows(own, words, /*with_prepared=*/true);
+  if (!written.ok()) return written.status();
+  const auto committed = ReadBranchRows(own, words, /*with_prepared=*/false);
+  if (!committed.ok()) return committed.status();
+  std::vector<std::string> reminders;
+  for (const Finishing& one : all) {
+    if (written->words.count(one.word) > committed->words.count(one.word)) {
+      *one.result = StillPrepared(own, one.word, one.was_reported_done);
+    } else if (one.branch->decision == Decision::kCommit &&
+               committed->Lacks(one.branch->receipt, kMysqlRetention)) {
+      *one.result = BranchWasLost(own);
+    } else {
+      reminders.push_back(ReminderOf(one.word));
+    }
+  }
+  if (reminders.empty()) return absl::OkStatus();
+  // The decision may be deleted next, so another's commit must be on disk.
+  const absl::Status synced = own.Run(kMysqlSync).status;
+  return synced.ok() ? own.Delete(kBranchTable, reminders) : synced;
+}
+
 }  // namespace
 
 std::string XaSql(const char* command, const std::string& word,
@@ -162,40 +278,44 @@ absl::StatusOr<std::vector<std::string>> ListMysqlNeighbors(
   return neighbors;
 }
 
-absl::Status FinishMysqlBranch(MysqlOwnConnection& own, const TxnId& txn,
-                               Decision decision, const std::string& receipt) {
-  std::pair<std::string, std::string> parts = absl::StrSplit(receipt, '.');
-  auto& [word, time] = parts;
-  if (receipt.empty()) {
-    const MysqlReply row = own.Run(absl::StrCat(
-        kReadUncommitted, "SELECT xid FROM trivet_branch WHERE txn = ",
-        MysqlBytes(txn.ToString())));
-    if (row.rows.empty()) return row.status;
-    word = row.Text(0);
+std::vector<absl::Status> FinishMysqlBranches(
+    MysqlOwnConnection& own,
+    const std::vector<Database::BranchToFinish>& branches) {
+  std::vector<absl::Status> results(branches.size());
+  const std::vector<Finishing> found = FindWords(own, branches, results);
+  if (found.empty()) return results;
+  std::vector<std::string> commands;
+  commands.reserve(found.size());
+  for (const Finishing& one : found)
+    commands.push_back(
+        XaSql(XaFinish(one.branch->decision), one.word, own.identity()));
+  const std::vector<MysqlReply> replies = own.RunEach(commands);
+  std::vector<Finishing> unsure;
+  for (size_t i = 0; i < found.size(); ++i) {
+    if (IsInconclusive(replies[i])) {
+      unsure.emplace_back(found[i]).was_reported_done = replies[i].status.ok();
+    } else {
+      *found[i].result = replies[i].status;
+    }
   }
-  const MysqlReply finished =
-      own.Run(XaSql(XaFinish(decision), word, own.identity()));
-  if (!IsInconclusive(finished)) return finished.status;
+  const absl::Status confirmed = ConfirmEnded(own, unsure);
+  for (const Finishing& one : unsure) one.result->Update(confirmed);
+  return results;
+}
 
-  const MysqlReply row = own.Run(absl::StrCat(
-      "SELECT COUNT(*), ", kMysqlNow,
-      " FROM trivet_branch WHERE xid = ", MysqlBytes(word),
-      own.is_mariadb() ? " LOCK IN SHARE MODE" : " FOR SHARE", " NOWAIT"));
-  if (row.error == ER_LOCK_WAIT_TIMEOUT || row.error == kLockedInMysql8)
-    return StillPrepared(own, word, finished.status.ok());
-  if (!row.status.ok()) return row.status;
-  uint64_t prepared = 0;
-  if (decision == Decision::kCommit && row.Number(0) == 0 &&
-      absl::SimpleAtoi(time, &prepared) &&
-      prepared + kMysqlRetention > row.Number(1)) {
-    return absl::DataLossError(
-        own.target().name +
-        ": the branch should commit, but was rolled back by hand, or lost in a "
-        "fail-over or a restore");
+absl::StatusOr<std::map<std::string, absl::Status>> FindLostMysqlReceipts(
+    MysqlOwnConnection& own, const std::vector<std::string>& receipts) {
+  std::map<std::string, absl::Status> lost;
+  if (receipts.empty()) return lost;
+  std::vector<std::string> words(receipts.size());
+  std::transform(receipts.begin(), receipts.end(), words.begin(), WordOf);
+  const auto rows = ReadBranchRows(own, words, /*with_prepared=*/true);
+  if (!rows.ok()) return rows.status();
+  for (const std::string& receipt : receipts) {
+    if (rows->Lacks(receipt, kMysqlAuditedAgeMax))
+      lost[receipt] = BranchWasLost(own);
   }
-  // The decision may be deleted next, so another's commit must be on disk.
-  const absl::Status synced = own.Run(kMysqlSync).status;
-  return synced.ok() ? own.Delete(kBranchTable, {ReminderOf(word)}) : synced;
+  return lost;
 }
 
 // No decision names a branch without a row: trivet prepares only after the row.

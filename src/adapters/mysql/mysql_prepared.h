@@ -7,15 +7,16 @@
 // branch ties the word to the transaction. That row also shows what became of
 // the branch:
 //
-//   locked    it is open or prepared
-//   present   it has committed
-//   absent    it was rolled back; or it committed, and the row has expired
+//   uncommitted  it is open or prepared
+//   committed    it has committed
+//   absent       it was rolled back; or it committed, and the row has expired
 //
 // A receipt is "WORD.TIME", with the server's time before the row was written.
 
 #ifndef TRIVET_SRC_ADAPTERS_MYSQL_MYSQL_PREPARED_H_
 #define TRIVET_SRC_ADAPTERS_MYSQL_MYSQL_PREPARED_H_
 
+#include <map>
 #include <string>
 #include <vector>
 
@@ -42,8 +43,11 @@ inline const char* XaFinish(Decision decision) {
 // REQUIRES: own.Identify() has succeeded.
 absl::StatusOr<std::vector<Database::PreparedBranch>> ListMysqlBranches(
     MysqlOwnConnection& own);
-absl::Status FinishMysqlBranch(MysqlOwnConnection& own, const TxnId& txn,
-                               Decision decision, const std::string& receipt);
+std::vector<absl::Status> FinishMysqlBranches(
+    MysqlOwnConnection& own,
+    const std::vector<Database::BranchToFinish>& branches);
+absl::StatusOr<std::map<std::string, absl::Status>> FindLostMysqlReceipts(
+    MysqlOwnConnection& own, const std::vector<std::string>& receipts);
 
 // Returns the server's other databases in which trivet has prepared branches.
 // One that this user cannot see has its id in place of its name.

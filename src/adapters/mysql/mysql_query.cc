@@ -14,6 +14,7 @@
 #include <memory>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "absl/status/status.h"
@@ -106,6 +107,14 @@ absl::Status MysqlError(unsigned error, const std::string& text) {
 
 std::string MysqlBytes(std::string_view bytes) {
   return absl::StrCat("X'", absl::BytesToHexString(Sv(bytes)), "'");
+}
+
+std::string MysqlList(const std::vector<std::string>& values) {
+  std::string list = "(";
+  for (const std::string& value : values)
+    absl::StrAppend(&list, MysqlBytes(value), ",");
+  list.back() = ')';
+  return list;
 }
 
 bool IsInTransaction(MYSQL* connection) {
@@ -204,11 +213,27 @@ MysqlReply MysqlQuery::Await() {
 }
 
 MysqlReply MysqlQuery::RunToEnd(const std::string& sql) {
-  if (mariadb_connection(connection_) == 0) return Run(sql);
-  skips_last_ = true;
-  MysqlReply reply = Run(sql + "; DO 0");
+  return std::move(RunEachToEnd({sql}).front());
+}
+
+std::vector<MysqlReply> MysqlQuery::RunEachToEnd(
+    const std::vector<std::string>& requests) {
+  // They must fit into the socket's buffer, or both sides could wait to write.
+  constexpr size_t kInFlightMax = 64;
+  skips_last_ = mariadb_connection(connection_) != 0;
+  std::vector<MysqlReply> replies;
+  while (replies.size() < requests.size()) {
+    const size_t end = std::min(replies.size() + kInFlightMax, requests.size());
+    for (size_t i = replies.size(); i < end; ++i)
+      Send(skips_last_ ? requests[i] + "; DO 0" : requests[i]);
+    while (replies.size() < end) {
+      replies.push_back(Await());
+      if (replies.back().is_lost)
+        replies.resize(requests.size(), MysqlReply(replies.back()));
+    }
+  }
   skips_last_ = false;
-  return reply;
+  return replies;
 }
 
 bool MysqlQuery::ReadResult(MysqlReply* reply, size_t* size) {

@@ -32,6 +32,9 @@ inline constexpr char kMysqlNow[] =
 // A literal that means `bytes` under every character set and sql_mode.
 TRIVET_EXPORT std::string MysqlBytes(std::string_view bytes);
 
+// Those literals as a list for IN. REQUIRES: `values` is not empty.
+std::string MysqlList(const std::vector<std::string>& values);
+
 // Whether the last reply says that a transaction is open.
 bool IsInTransaction(MYSQL* connection);
 bool HasAutocommit(MYSQL* connection);
@@ -104,6 +107,11 @@ class MysqlQuery {
   // commit whose wait for a replica was killed as done, but it does not run the
   // next statement. So this adds one, and fails if that is not answered.
   MysqlReply RunToEnd(const std::string& sql);
+
+  // RunToEnd for each, with many in one round trip. An error does not stop the
+  // later ones.
+  std::vector<MysqlReply> RunEachToEnd(
+      const std::vector<std::string>& requests);
 
   // Closes the socket. The server keeps a prepared branch, and ends any other.
   void HangUp();
