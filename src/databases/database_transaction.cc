@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 #include <algorithm>
+#include <cstddef>
 #include <memory>
 #include <string>
 #include <utility>
@@ -39,7 +40,25 @@ class DatabaseTransaction::Impl : public internal::ForkGuard {
     if (!error_.ok()) return error_;
     auto branch = begin();
     error_ = branch.status();
-    if (branch.ok()) members_.push_back({database, *std::move(branch)});
+    if (error_.ok() && !begins_all_) error_ = (*branch)->AwaitBegin();
+    if (error_.ok()) members_.push_back({database, *std::move(branch)});
+    return error_;
+  }
+
+  absl::Status BeginAll(const std::vector<BranchStart>& branches,
+                        DatabaseTransaction* txn) {
+    if (IsForked()) return CheckNotForked();
+    TRIVET_INVARIANT(!begins_all_, "REQUIRES: no element calls BeginAll");
+    const size_t first = members_.size();
+    begins_all_ = true;
+    for (const BranchStart& start : branches) {
+      if (error_.ok()) error_.Update(start(txn));
+    }
+    begins_all_ = false;
+    // Also after an error, so that no connection keeps an unread reply.
+    for (size_t i = first; i < members_.size(); ++i)
+      error_.Update(members_[i].branch->AwaitBegin());
+    if (!error_.ok()) members_.clear();
     return error_;
   }
 
@@ -52,6 +71,9 @@ class DatabaseTransaction::Impl : public internal::ForkGuard {
     };
     if (!error_.ok()) return error_;
     absl::StatusOr<Member> commit_point = TakeCommitPoint();
+    if (absl::IsFailedPrecondition(commit_point.status()) &&
+        members_.size() == 1 && CommitAlone(&members_.front()))
+      return outcome_;
     if (!commit_point.ok()) return commit_point.status();
 
     outcome_ = {all_.StartCommit(*commit_point->database), Decision::kAbort,
@@ -69,6 +91,8 @@ class DatabaseTransaction::Impl : public internal::ForkGuard {
     all_.EndCommit(commit_point->database, outcome_, std::move(ending_));
     return outcome_;
   }
+
+  const TxnId& id() const { return outcome_.id; }
 
   // The error of a branch that should have committed, but is gone.
   const absl::Status& loss() const { return loss_; }
@@ -131,6 +155,25 @@ class DatabaseTransaction::Impl : public internal::ForkGuard {
     return absl::FailedPreconditionError(
         "the transaction needs a PostgreSQL, MySQL or SQLite branch to store "
         "its decision");
+  }
+
+  // Returns false if the database cannot do that.
+  bool CommitAlone(Member* member) {
+    const absl::Status status = member->branch->CommitWithoutDecision();
+    if (absl::IsUnimplemented(status)) return false;
+    // The id names no table, because one that is created later would abort it.
+    outcome_ = {{"unrecorded", {0, 1}},
+                status.ok() ? Decision::kCommit : Decision::kAbort,
+                ""};
+    if (absl::IsUnavailable(status)) outcome_.decision.reset();
+    Blame(*member, status);
+    if (!outcome_.decision.has_value())
+      outcome_.reason +=
+          "; without trivet_decision, OutcomeOf cannot tell, so look for its "
+          "changes in the database";
+    End(member);
+    all_.EndCommit(/*commit_point=*/nullptr, outcome_, {});  // It only counts.
+    return true;
   }
 
   // Returns whether all members agreed. Recovery aborts a branch whose reply
@@ -214,6 +257,7 @@ class DatabaseTransaction::Impl : public internal::ForkGuard {
 
   Databases::Impl& all_;
   std::vector<Member> members_;
+  bool begins_all_ = false;
   absl::Status error_;
   absl::Status loss_;
   Outcome outcome_;
@@ -226,6 +270,13 @@ DatabaseTransaction::DatabaseTransaction(Databases* databases)
     : impl_(internal::MakeForkSafe<Impl>(databases->impl_.get())) {}
 
 DatabaseTransaction::~DatabaseTransaction() = default;
+
+absl::Status DatabaseTransaction::BeginAll(
+    const std::vector<BranchStart>& branches) {
+  return impl_->BeginAll(branches, this);
+}
+
+const TxnId& DatabaseTransaction::id() const { return impl_->id(); }
 
 absl::StatusOr<Outcome> DatabaseTransaction::Commit() {
   return impl_->Commit();

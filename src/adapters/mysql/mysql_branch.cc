@@ -15,6 +15,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/substitute.h"
+#include "absl/time/time.h"
 #include "src/adapters/mysql/assumptions.h"
 #include "src/adapters/mysql/libmariadb.h"
 #include "src/adapters/mysql/mysql_connection.h"
@@ -29,12 +30,15 @@
 #include "src/internal/status.h"
 #include "src/io/poll_loop.h"
 #include "trivet/adapters/databases/database.h"
+#include "trivet/host/monotonic_time.h"
 #include "trivet/txn/transaction.h"
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 namespace {
+
+constexpr unsigned kIdleInMysql8 = 4031;
 
 // For an error before the commit, after which the branch cannot have committed.
 absl::Status AbortOf(const MysqlReply& reply) {
@@ -99,23 +103,26 @@ class MysqlBranch final : public DatabaseBranch {
                               has_autocommit_ ? "" : ", autocommit = 0"));
   }
 
-  absl::Status Begin() {
+  void StartBegin() {
     // The variables of an open transaction must stay, so XA START fails first.
-    const bool seems_busy = IsInTransaction(query_.connection());
+    seems_busy_ = IsInTransaction(query_.connection());
     query_.Send(Xa("XA START"));
-    if (!seems_busy) SendLimits();
+    if (!seems_busy_) SendLimits();
+  }
+
+  absl::Status AwaitBegin() override {
     const MysqlReply started = query_.Await();
-    if (seems_busy && started.status.ok()) SendLimits();
+    if (seems_busy_ && started.status.ok()) SendLimits();
     const MysqlReply limited = query_.Await();
     if (started.error == ER_XAER_OUTSIDE || started.error == ER_XAER_RMFAIL ||
         started.error == CR_COMMANDS_OUT_OF_SYNC) {
-      return absl::FailedPreconditionError(
+      return Named(absl::FailedPreconditionError(
           "Begin: the connection has an open transaction or an unread result; "
-          "end it first");
+          "end it first"));
     }
-    if (!started.status.ok()) return started.status;
+    if (!started.status.ok()) return Named(started.status);
     state_ = State::kOpen;
-    return limited.status;
+    return Named(limited.status);
   }
 
   // Even a branch without changes writes its row. MariaDB would forget it.
@@ -183,23 +190,18 @@ class MysqlBranch final : public DatabaseBranch {
     // The former primary would take this transaction for one of its own.
     if (GenerationOf(id) < own_.generation())
       return TryAgainLater("the database has just failed over");
-    query_.Send(Xa("XA END"));
-    // With a binary log, MariaDB answers before InnoDB has this commit on disk,
-    // and a crash leaves it prepared.
-    SendCommit(Xa("XA COMMIT") + " ONE PHASE",
-               is_mariadb_ && has_binary_log_
-                   ? "trivet_decision SET settled = settled + 1 WHERE txn = " +
-                         MysqlBytes(id.ToString())
-                   : "");
-    query_.Await();  // If this failed, the commit fails too.
-    const MysqlReply committed = AwaitCommit();
-    if (committed.status.ok()) {
-      state_ = State::kEnded;
-      return absl::OkStatus();
-    }
-    // Any error may follow the commit. The row decides, once it is unlocked.
-    RollBack().IgnoreError();
-    return absl::UnavailableError(committed.status.message());
+    return CommitInOnePhase(
+        "trivet_decision SET settled = settled + 1 WHERE txn = " +
+        MysqlBytes(id.ToString()));
+  }
+
+  // Recovery would take a row of trivet_branch for a prepared branch's, so this
+  // writes none, and only makes the checks of Insert.
+  absl::Status CommitWithoutDecision() override {
+    const auto checked = RunIfIntact("SELECT 1", " LIMIT 1");
+    if (!checked.ok()) return checked.status();
+    return CommitInOnePhase(
+        "trivet_sync SET writes = writes + 1 WHERE name = 'sync'");
   }
 
   absl::Status RollBack() override {
@@ -216,8 +218,45 @@ class MysqlBranch final : public DatabaseBranch {
  private:
   enum class State { kNew, kOpen, kPrepared, kEnded };
 
+  absl::Status Named(const absl::Status& status) const {
+    return status.ok() ? status
+                       : WithContext(own_.target().name, Unmarked(status));
+  }
+
   std::string Xa(const char* command) const {
     return XaSql(command, word_, database_);
+  }
+
+  absl::Status CommitInOnePhase(const std::string& confirming_update) {
+    query_.Send(Xa("XA END"));
+    // With a binary log, MariaDB answers before InnoDB has this commit on disk,
+    // and a crash leaves it prepared.
+    SendCommit(Xa("XA COMMIT") + " ONE PHASE",
+               is_mariadb_ && has_binary_log_ ? confirming_update : "");
+    const MysqlReply ended = query_.Await();
+    const MysqlReply committed = AwaitCommit();
+    if (committed.status.ok()) {
+      state_ = State::kEnded;
+      return absl::OkStatus();
+    }
+    // This unlocks the decision's row.
+    RollBack().IgnoreError();
+    // After a deadlock both fail. Any other error may follow the commit.
+    if (RetryCauseOf(AbortOf(ended)) == RetryCause::kDeadlock)
+      return AbortOf(ended);
+    return absl::UnavailableError(committed.status.message());
+  }
+
+  // MariaDB closes an idle connection without a message.
+  MysqlReply WithIdleHint(MysqlReply reply) const {
+    if (PollLoop::Now() - began_ < absl::Seconds(60) ||
+        !(reply.is_lost || reply.error == kIdleInMysql8))
+      return reply;
+    return {absl::UnavailableError(absl::StrCat(
+                reply.status.message(),
+                "; Begin limits wait_timeout to 60 s. If this branch must be "
+                "idle for longer, run SET wait_timeout after Begin")),
+            reply.error, true};
   }
 
   void SendLimits() {
@@ -231,6 +270,12 @@ class MysqlBranch final : public DatabaseBranch {
   // failed statement does not doom the transaction, so the replies must be read
   // before the branch is prepared or committed.
   absl::StatusOr<std::string> Insert(const std::string& table_and_values) {
+    return RunIfIntact(absl::StrCat("INSERT INTO ", tables_, table_and_values));
+  }
+
+  // `select` gets a condition that holds only in Begin's transaction.
+  absl::StatusOr<std::string> RunIfIntact(const std::string& select,
+                                          const char* limit = "") {
     // It reads no table, because a prepared branch keeps its tables locked.
     query_.Send(absl::StrCat(
         "SELECT ", kMysqlInstance, ", ", kMysqlNow, ", ", kMysqlIsWritable,
@@ -242,12 +287,11 @@ class MysqlBranch final : public DatabaseBranch {
         " LIMIT 1"));
     // An older transaction could overturn an abort whose row has expired.
     query_.Send(absl::StrCat(
-        "INSERT INTO ", tables_, table_and_values,
-        " FROM DUAL WHERE @trivet_xid = ", MysqlBytes(word_), " AND ",
-        kMysqlNow, " < @trivet_began + ", kMysqlTransactionAgeMax));
+        select, " FROM DUAL WHERE @trivet_xid = ", MysqlBytes(word_), " AND ",
+        kMysqlNow, " < @trivet_began + ", kMysqlTransactionAgeMax, limit));
     const MysqlReply server = query_.Await();
     const MysqlReply row = query_.Await();
-    if (!server.status.ok()) return AbortOf(server);
+    if (!server.status.ok()) return AbortOf(WithIdleHint(server));
     if (server.Number(2) == 0)
       return TryAgainLater("the connection's server is read-only; reconnect");
     if (const absl::Status same = own_.CheckPeer(server.Ascii(0)); !same.ok())
@@ -261,7 +305,7 @@ class MysqlBranch final : public DatabaseBranch {
     if (row.error == ER_DUP_ENTRY)
       return TryAgainLater("the commit took so long that recovery aborted it");
     if (!row.status.ok()) return AbortOf(row);
-    if (row.changed == 0) {
+    if (row.changed == 0 && row.rows.empty()) {
       return absl::AbortedError(
           "the connection was reset after Begin, or the transaction is older "
           "than 12 hours");
@@ -327,6 +371,8 @@ class MysqlBranch final : public DatabaseBranch {
   const std::string word_ = UniqueId();
   MysqlQuery query_;
   State state_ = State::kNew;
+  const MonotonicTime began_ = PollLoop::Now();
+  bool seems_busy_ = false;
   bool has_limits_ = false;  // On the caller's waits.
   bool has_binary_log_ = false;
   bool awaits_replicas_ = false;
@@ -342,13 +388,10 @@ class MysqlBranch final : public DatabaseBranch {
 
 absl::StatusOr<std::unique_ptr<DatabaseBranch>> BeginMysqlBranch(
     MYSQL* connection, MysqlOwnConnection& own) {
-  absl::Status status = CheckCallersConnection(connection);
-  std::unique_ptr<MysqlBranch> branch;
-  if (status.ok()) {
-    branch = std::make_unique<MysqlBranch>(connection, own);
-    status = branch->Begin();
-  }
+  const absl::Status status = CheckCallersConnection(connection);
   if (!status.ok()) return WithContext(own.target().name, Unmarked(status));
+  auto branch = std::make_unique<MysqlBranch>(connection, own);
+  branch->StartBegin();
   return branch;
 }
 

@@ -25,6 +25,7 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
+// Sends the first requests; AwaitBegin must follow.
 // `own` must outlive the branch. REQUIRES: own.Identify() has succeeded.
 absl::StatusOr<std::unique_ptr<DatabaseBranch>> BeginMysqlBranch(
     MYSQL* connection, MysqlOwnConnection& own);

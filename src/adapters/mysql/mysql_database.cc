@@ -100,6 +100,13 @@ class MysqlDatabaseImpl final : public MysqlDatabase {
     return FindLostMysqlReceipts(own_, receipts);
   }
 
+  absl::Status CheckDecisionTable() override {
+    const absl::Status rights = own_.CheckDecisionRights();
+    return absl::IsPermissionDenied(rights)
+               ? absl::FailedPreconditionError(rights.message())
+               : rights;
+  }
+
   absl::StatusOr<DecisionRow> Settle(const TxnId& txn) override {
     return SettleDecisionBatch({txn}).front();
   }
@@ -187,7 +194,9 @@ class MysqlDatabaseImpl final : public MysqlDatabase {
   }
 
   absl::Status Expire() override {
-    absl::Status status = own_.DeleteOld(kDecisionTable, "finished");
+    absl::Status status;
+    if (!absl::IsPermissionDenied(own_.CheckDecisionRights()))
+      status = own_.DeleteOld(kDecisionTable, "finished");
     if (status.ok()) status = ExpireMysqlBranches(own_);
     // Commits fail meanwhile, so Health must say it. Recovery goes on.
     return status.ok() ? own_.CheckDurable() : status;

@@ -19,6 +19,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
+#include "absl/types/span.h"
 #include "src/adapters/mysql/assumptions.h"
 #include "src/adapters/mysql/libmariadb.h"
 #include "src/adapters/mysql/mysql_connection.h"
@@ -60,15 +61,20 @@ absl::Status CheckCanPrepare(MysqlQuery& query) {
       "primary with ordinary replicas");
 }
 
+constexpr const char* kUsesOfCommitPoint[] = {
+    "INSERT INTO trivet_decision (txn) SELECT '' FROM DUAL WHERE 0",
+    "UPDATE trivet_decision SET settled = settled WHERE 0",
+    "DELETE FROM trivet_decision WHERE 0"};
+constexpr const char* kUsesOfBranch[] = {
+    "INSERT INTO trivet_branch SELECT '', '', 0 FROM DUAL WHERE 0",
+    "DELETE FROM trivet_branch WHERE 0", kMysqlSync};
+
 // A missing right must show now, and not first after a crash.
-absl::Status CheckRights(MysqlQuery& query) {
-  for (const char* const sql :
-       {"INSERT INTO trivet_decision (txn) SELECT '' FROM DUAL WHERE 0",
-        "UPDATE trivet_decision SET settled = settled WHERE 0",
-        "DELETE FROM trivet_decision WHERE 0",
-        "INSERT INTO trivet_branch SELECT '', '', 0 FROM DUAL WHERE 0",
-        "DELETE FROM trivet_branch WHERE 0", kMysqlSync}) {
-    const MysqlReply reply = query.Run(sql);
+template <typename Connection>
+absl::Status CheckRights(Connection& connection,
+                         absl::Span<const char* const> uses) {
+  for (const char* const sql : uses) {
+    const MysqlReply reply = connection.Run(sql);
     // The server checks the right before it waits for a locked table.
     if (!reply.status.ok() && reply.error != ER_LOCK_WAIT_TIMEOUT)
       return reply.status;
@@ -85,6 +91,11 @@ absl::Status EnsureTables(MysqlQuery& query, bool creates) {
   if (!id.status.ok()) return id.status;
   for (const MysqlTable* const table : {&kDecisionTable, &kBranchTable}) {
     status = EnsureMysqlTable(query, *table, creates && id.rows.empty());
+    // A user that is only a branch does not see the decisions.
+    if (!status.ok() && table == &kDecisionTable && !id.rows.empty() &&
+        query.Run("SELECT 1 FROM trivet_decision LIMIT 0").error ==
+            ER_TABLEACCESS_DENIED_ERROR)
+      continue;
     if (absl::IsNotFound(status) && !id.rows.empty()) {
       return Permanent(absl::NotFoundError(
           absl::StrCat("the table ", table->name,
@@ -142,6 +153,13 @@ std::vector<MysqlReply> MysqlOwnConnection::RunEach(
   });
   if (!all.status.ok()) replies.assign(requests.size(), all);
   return replies;
+}
+
+absl::Status MysqlOwnConnection::CheckDecisionRights() {
+  if (may_decide_ || !create_) return absl::OkStatus();
+  absl::Status status = CheckRights(*this, kUsesOfCommitPoint);
+  if (status.ok()) may_decide_ = true;
+  return status;
 }
 
 absl::Status MysqlOwnConnection::CheckIdentity() {
@@ -279,7 +297,9 @@ absl::Status MysqlOwnConnection::SetUp(MysqlQuery& query, bool is_durable) {
   // Tables that were there and are missing now must not come back empty.
   const bool creates = create_ && !is_identified_;
   if (status.ok()) status = EnsureTables(query, creates);
-  if (status.ok() && creates) status = CheckRights(query);
+  if (status.ok() && creates) status = CheckRights(query, kUsesOfBranch);
+  if (status.ok() && creates)
+    may_decide_ = CheckRights(query, kUsesOfCommitPoint).ok();
   return status.ok() ? SetUpIdentity(query) : status;
 }
 

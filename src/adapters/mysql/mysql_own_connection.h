@@ -60,6 +60,9 @@ class MysqlOwnConnection {
   MysqlReply RunAtCurrentAddress(const std::string& sql);
   std::vector<MysqlReply> RunEach(const std::vector<std::string>& requests);
 
+  // kPermissionDenied: this user can only be a branch.
+  absl::Status CheckDecisionRights();
+
   // Fails if trivet_identity has changed.
   absl::Status CheckIdentity();
   // Fails if the server did not sync its commits at the last CheckIdentity.
@@ -98,6 +101,7 @@ class MysqlOwnConnection {
   std::atomic<bool> is_identified_{false};
   std::atomic<bool> is_replaced_{false};  // The server has another identity.
   std::atomic<bool> has_lost_write_{false};
+  std::atomic<bool> may_decide_{false};
   std::atomic<bool> is_mariadb_{false};
   std::atomic<bool> is_durable_{true};
   std::atomic<uint64_t> generation_{0};

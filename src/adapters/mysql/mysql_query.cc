@@ -261,10 +261,12 @@ bool MysqlQuery::ReadResult(MysqlReply* reply, size_t* size) {
   return Mariadb().error_number(connection_) == 0;
 }
 
-// The read makes libmariadb notice, so that it does not write to the socket.
+// Reading to the end makes libmariadb notice, even behind unread rows, so that
+// it does not write to the socket.
 void MysqlQuery::HangUp() {
-  if (mariadb_cancel(connection_) == 0)
-    Mariadb().read_query_result(connection_);
+  if (mariadb_cancel(connection_) != 0) return;
+  while (Mariadb().get_socket(connection_) >= 0)
+    mysql_net_read_packet(connection_);
 }
 
 }  // namespace internal

@@ -17,6 +17,7 @@ trivet_library(
           locks/postgres_versioned_store.cc
           postgres_waits.cc
   TXN_SOURCES database/postgres_branch.cc
+              database/postgres_branch_limits.cc
               resource/postgres_resource_statements.cc
               database/postgres_database.cc
               database/postgres_decision_table.cc

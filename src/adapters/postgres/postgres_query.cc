@@ -92,8 +92,13 @@ bool PostgresQuery::HasAnswerWithin(absl::Duration time) const {
 QueryReply PostgresQuery::RunWith(
     absl::FunctionRef<int(PGconn*)> send,
     absl::FunctionRef<void(const PGresult*)> read) {
-  deadline_ = PollLoop::Now() + timeout_;
   sent_ = send(connection_) != 0;
+  return AwaitWith(read);
+}
+
+QueryReply PostgresQuery::AwaitWith(
+    absl::FunctionRef<void(const PGresult*)> read) {
+  deadline_ = PollLoop::Now() + timeout_;
   read_ = &read;
   QueryReply reply = Await();
   read_ = nullptr;
@@ -187,8 +192,12 @@ bool PostgresQuery::SeesWarnings() const {
 void PostgresQuery::Rollback() {
   const PGTransactionStatusType state = PQtransactionStatus(connection_);
   if (state == PQTRANS_INTRANS || state == PQTRANS_INERROR) Run("ROLLBACK");
+  if (state != PQTRANS_ACTIVE) return;
   // The caller left a statement running, so only the socket can end it.
-  if (state == PQTRANS_ACTIVE) shutdown(PQsocket(connection_), SHUT_RDWR);
+  shutdown(PQsocket(connection_), SHUT_RDWR);
+  // PQstatus, which a pool checks, is bad only once libpq has read to the end.
+  while (PQconsumeInput(connection_) != 0) {
+  }
 }
 
 std::string SqlLiteral(std::string_view text) {

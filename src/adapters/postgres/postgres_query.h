@@ -79,6 +79,7 @@ class PostgresQuery {
   // Whether Await would find the start of an answer after this time.
   bool HasAnswerWithin(absl::Duration time) const;
   int backend_pid() const { return PQbackendPID(connection_); }
+  const PGconn* connection() const { return connection_; }
 
   QueryReply Run(const std::string& sql) {
     Send(sql);
@@ -95,6 +96,9 @@ class PostgresQuery {
   // `read`, and not to the reply.
   QueryReply RunWith(absl::FunctionRef<int(PGconn*)> send,
                      absl::FunctionRef<void(const PGresult*)> read);
+
+  // Like Await, but passes all rows to `read`. The time-out starts now.
+  QueryReply AwaitWith(absl::FunctionRef<void(const PGresult*)> read);
 
   // Ends the connection's transaction, if it has one.
   void Rollback();

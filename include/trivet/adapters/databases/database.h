@@ -51,6 +51,17 @@ class TRIVET_EXPORT DatabaseBranch {
   // that is not prepared. An error describes changes that remain, and is added
   // to Outcome::reason. The default leaves the work to the destructor.
   virtual absl::Status RollBack() { return absl::OkStatus(); }
+
+  // Called once, before the other methods. A branch that has only sent its
+  // first request reads the reply here, so that BeginAll takes one round trip.
+  virtual absl::Status AwaitBegin() { return absl::OkStatus(); }
+
+  // Like CommitWithDecision, but writes no row. It is for a transaction's only
+  // branch, if CheckDecisionTable has failed with kFailedPrecondition. With the
+  // default, Commit returns that error.
+  virtual absl::Status CommitWithoutDecision() {
+    return absl::UnimplementedError("this database needs its decision table");
+  }
 };
 
 // A database as recovery sees it, through a connection of its own. The defaults

@@ -19,6 +19,7 @@
 #define TRIVET_ADAPTERS_DATABASES_DATABASES_H_
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -151,6 +152,14 @@ class TRIVET_EXPORT DatabaseTransaction {
   DatabaseTransaction(const DatabaseTransaction&) = delete;
   DatabaseTransaction& operator=(const DatabaseTransaction&) = delete;
 
+  // Adds one branch. The method On of each built-in SQL database returns one.
+  using BranchStart = std::function<absl::Status(DatabaseTransaction*)>;
+
+  // Has the effect of each database's Begin, in this order, but waits for all
+  // servers at once. After an error, which is that of a Begin, every branch has
+  // been rolled back. An element must run no statement of its own.
+  absl::Status BeginAll(const std::vector<BranchStart>& branches);
+
   // Commits all branches or none, and blocks until that is done. OK only if it
   // has committed. After kUnknown it may have; recovery then finishes it one
   // way or the other. After kDataLoss it has committed, but a branch was rolled
@@ -170,8 +179,16 @@ class TRIVET_EXPORT DatabaseTransaction {
   //
   // An error means that everything was rolled back. It is the error of a failed
   // Begin, or kFailedPrecondition: no branch can store the decision, its table
-  // is missing or unfit, or Commit was called before.
+  // is missing or unfit and there are several branches, or Commit was called
+  // before.
   absl::StatusOr<Outcome> Commit();
+
+  // After a commit with an unknown outcome: the id for Databases::OutcomeOf.
+  //
+  // A transaction on one database needs no table of decisions. Without one, it
+  // ends with a plain commit and leaves no record. OutcomeOf then fails with
+  // kInvalidArgument, and only your own data shows the outcome.
+  const TxnId& id() const;
 
   // For implementations of Database. Calls `begin` and keeps its branch.
   //   kInvalidArgument     It has joined already, or is not in Databases.

@@ -58,6 +58,13 @@ class TRIVET_EXPORT MysqlDatabase : public Database {
   //   kUnavailable         The connection is broken.
   virtual absl::Status Begin(st_mysql* connection,
                              DatabaseTransaction* txn) = 0;
+
+  // Begin, as an element for DatabaseTransaction::BeginAll.
+  DatabaseTransaction::BranchStart On(st_mysql* connection) {
+    return [this, connection](DatabaseTransaction* txn) {
+      return Begin(connection, txn);
+    };
+  }
 };
 
 TRIVET_NAMESPACE_END

@@ -49,8 +49,9 @@ class TRIVET_EXPORT PostgresDatabase : public Database {
 
   // Begins a transaction on your `connection` and adds it to `txn`. It has a
   // lock_timeout of about 5 s, which ends deadlocks across databases, and an
-  // idle_in_transaction_session_timeout of 60 s; SET LOCAL changes them. Do not
-  // commit it yourself. Fails like DatabaseTransaction::Join, and with:
+  // idle_in_transaction_session_timeout of 60 s. Shorter settings of the
+  // connection stay, and SET LOCAL changes both. Do not commit it yourself.
+  // Fails like DatabaseTransaction::Join, and with:
   //   kFailedPrecondition  A transaction is open, or the connection has another
   //                        database or user than Open's.
   //   kUnavailable         The connection is broken, or commits are waiting for
@@ -61,6 +62,13 @@ class TRIVET_EXPORT PostgresDatabase : public Database {
   // After an error, that transaction is still yours to roll back. It may run a
   // query, so set the isolation level before you call it.
   virtual absl::Status Adopt(pg_conn* connection, DatabaseTransaction* txn) = 0;
+
+  // Begin, as an element for DatabaseTransaction::BeginAll.
+  DatabaseTransaction::BranchStart On(pg_conn* connection) {
+    return [this, connection](DatabaseTransaction* txn) {
+      return Begin(connection, txn);
+    };
+  }
 };
 
 TRIVET_NAMESPACE_END

@@ -48,6 +48,13 @@ class TRIVET_EXPORT SqliteDatabase : public Database {
   //                        file, or its journal_mode is OFF or MEMORY.
   //   kUnavailable         Another connection holds the write lock.
   virtual absl::Status Begin(sqlite3* connection, DatabaseTransaction* txn) = 0;
+
+  // Begin, as an element for DatabaseTransaction::BeginAll.
+  DatabaseTransaction::BranchStart On(sqlite3* connection) {
+    return [this, connection](DatabaseTransaction* txn) {
+      return Begin(connection, txn);
+    };
+  }
 };
 
 TRIVET_NAMESPACE_END

@@ -4,18 +4,18 @@
 
 #include <libpq-fe.h>
 
-#include <cstdint>
 #include <memory>
 #include <optional>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "absl/strings/cord.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
+#include "src/adapters/postgres/database/postgres_branch_limits.h"
 #include "src/adapters/postgres/database/postgres_own_connection.h"
 #include "src/adapters/postgres/database/postgres_receipt.h"
 #include "src/adapters/postgres/postgres_query.h"
@@ -53,30 +53,26 @@ absl::Status EndedEarly() {
 constexpr char kServerStart[] =
     "extract(epoch FROM pg_postmaster_start_time())::text";
 constexpr char kDivisionByZero[] = "22012";
+constexpr char kIdleTooLong[] = "25P03";
 
-absl::Status ErrorOf(const QueryReply& reply) {
-  if (reply.lost) {
-    return absl::UnavailableError(absl::StrCat(
-        reply.status.message(),
-        reply.timed_out
-            ? "; if deferred checks take that long, run SET CONSTRAINTS ALL "
-              "IMMEDIATE before Commit"
-            : ""));
-  }
+absl::Status StatementError(const QueryReply& reply) {
   if (reply.sqlstate.empty()) return reply.status;
   RetryCause cause = RetryCause::kNone;
   if (reply.sqlstate == "40001") cause = RetryCause::kSerializationFailure;
   if (reply.sqlstate == "40P01") cause = RetryCause::kDeadlock;
   if (reply.sqlstate == "55P03") cause = RetryCause::kLockTimeout;
-  absl::Status error = WithRetryCause(
-      absl::AbortedError(absl::StrCat(reply.status.message(), " (SQLSTATE ",
-                                      reply.sqlstate, ")")),
-      cause);
   // A resource has run out, or an operator has stepped in.
   if (absl::StartsWith(reply.sqlstate, "53") ||
       absl::StartsWith(reply.sqlstate, "57"))
-    error.SetPayload(kNoRefusalPayload, absl::Cord());
-  return error;
+    cause = RetryCause::kUnavailable;
+  return WithRetryCause(
+      absl::AbortedError(absl::StrCat(reply.status.message(), " (SQLSTATE ",
+                                      reply.sqlstate, ")")),
+      cause);
+}
+
+std::string SetMarkSql(const std::string& mark) {
+  return absl::StrCat("SET LOCAL trivet.mark = '", mark, "'");
 }
 
 // trivet.mark is set for one transaction only. If it has changed, a statement
@@ -90,9 +86,29 @@ class PostgresBranch final : public DatabaseBranch {
         timeout_(settings.own->target().answer_timeout),
         instance_(settings.own->view().instance),
         mark_(std::move(mark)),
-        limit_waits_(adopted ? LimitLockWaitsSql(timeout_) : ""),
+        adopted_(adopted),
+        limit_waits_(adopted ? ShortenLockWaitsSql(timeout_) : ""),
         query_(connection, timeout_) {}
   ~PostgresBranch() override { query_.Rollback(); }
+
+  void StartBegin() {
+    guess_ = settings_.limits->Guess(query_.connection());
+    query_.Send("BEGIN; " + PostgresBranchLimits::Sql(guess_) +
+                SetMarkSql(mark_));
+  }
+
+  absl::Status AwaitBegin() override {
+    if (adopted_) return absl::OkStatus();
+    std::vector<std::string> shown;
+    const QueryReply reply = query_.AwaitWith([&](const PGresult* result) {
+      if (const char* const value = PQgetvalue(result, 0, 0))
+        shown.emplace_back(value);
+    });
+    if (!reply.status.ok()) return reply.status;
+    const std::string sql =
+        settings_.limits->Correct(query_.connection(), guess_, shown);
+    return sql.empty() ? absl::OkStatus() : query_.Run(sql).status;
+  }
 
   // Only the role that prepares a branch may finish it, and SET LOCAL ROLE ends
   // with PREPARE. So the division fails under another role.
@@ -129,6 +145,7 @@ class PostgresBranch final : public DatabaseBranch {
       query_.Run(FinishSql(database_, id_, Decision::kAbort));
       return status;
     }
+    settings_.own->NoteStandbys(reply.Value(0));
     ignores_standbys_ = MayMissCancel(reply) ||
                         (!reply.Value(0).empty() && !SessionAwaitsStandbys());
     if (reply.Value(6) != absl::StrCat(query_.backend_pid()))
@@ -171,13 +188,9 @@ class PostgresBranch final : public DatabaseBranch {
       reply = query_.Run("COMMIT; " + BeginDurableSql(timeout_) +
                          DecideSql(key, parts));
     }
-    if (reply.tag == "COMMIT" && !reply.rows.empty()) {
-      // kUnavailable makes the caller settle the row, which waits for standbys.
-      if (reply.unreplicated) return absl::UnavailableError(kNotReplicated);
-      return MayMissCancel(reply)
-                 ? absl::UnavailableError("no standby has confirmed the commit")
-                 : absl::OkStatus();
-    }
+    // kUnavailable makes the caller settle the row, which waits for standbys.
+    if (reply.tag == "COMMIT" && !reply.rows.empty())
+      return CheckReplicated(reply);
     if (reply.sqlstate == kDivisionByZero &&
         !absl::StartsWith(reply.tag, "INSERT"))
       return OnOtherServer();
@@ -196,7 +209,59 @@ class PostgresBranch final : public DatabaseBranch {
     return ErrorOf(reply);
   }
 
+  absl::Status CommitWithoutDecision() override {
+    const PGTransactionStatusType state =
+        PQtransactionStatus(query_.connection());
+    const QueryReply reply = query_.Run(absl::StrCat(
+        limit_waits_, "SELECT ", kStandbysAndMessages, ", ", MakeDurableSql(),
+        ", 1 / (current_setting('trivet.mark', true) IS NOT DISTINCT FROM '",
+        mark_, "')::int; COMMIT"));
+    if (reply.tag == "COMMIT" && !reply.rows.empty()) {
+      if (CheckReplicated(reply).ok()) return absl::OkStatus();
+      // Another server's standbys would prove nothing.
+      const bool is_confirmed = settings_.own->AwaitStandbys().ok() &&
+                                settings_.own->view().instance == instance_;
+      return is_confirmed ? absl::OkStatus() : CheckReplicated(reply);
+    }
+    if (reply.sqlstate == kDivisionByZero && reply.rows.empty())
+      return EndedEarly();
+    if (reply.lost &&
+        (state != PQTRANS_INTRANS || reply.sqlstate == kIdleTooLong)) {
+      return WithRetryCause(absl::AbortedError(ErrorOf(reply).message()),
+                            RetryCause::kUnavailable);
+    }
+    return ErrorOf(reply);
+  }
+
  private:
+  absl::Status ErrorOf(const QueryReply& reply) const {
+    if (!reply.lost) return StatementError(reply);
+    return absl::UnavailableError(
+        absl::StrCat(reply.status.message(), HintForLost(reply)));
+  }
+
+  const char* HintForLost(const QueryReply& reply) const {
+    if (reply.sqlstate == kIdleTooLong && !adopted_) {
+      return "; Begin limits idle_in_transaction_session_timeout to 60 s. If "
+             "this branch must be idle for longer, raise it with SET LOCAL";
+    }
+    if (!reply.timed_out) return "";
+    return settings_.own->has_standbys()
+               ? "; commits wait for a synchronous standby, so check that one "
+                 "is up. If it is, run SET CONSTRAINTS ALL IMMEDIATE before "
+                 "Commit"
+               : "; if deferred checks take that long, run SET CONSTRAINTS ALL "
+                 "IMMEDIATE before Commit";
+  }
+
+  absl::Status CheckReplicated(const QueryReply& commit) const {
+    settings_.own->NoteStandbys(commit.Value(0));
+    if (commit.unreplicated) return absl::UnavailableError(kNotReplicated);
+    return MayMissCancel(commit)
+               ? absl::UnavailableError("no standby has confirmed the commit")
+               : absl::OkStatus();
+  }
+
   // A pooler can change the server under a connection that Begin has checked.
   // The result is 1 or 0.
   std::string IsOwnServerSql() const {
@@ -256,8 +321,10 @@ class PostgresBranch final : public DatabaseBranch {
   const absl::Duration timeout_;
   const std::string instance_;  // Of trivet's own connection.
   const std::string mark_;
+  const bool adopted_;
   const std::string limit_waits_;  // For Adopt; Begin sets a lock_timeout.
   PostgresQuery query_;
+  PostgresBranchLimits::Kept guess_;
   TxnId id_;
   Decision decision_ = Decision::kAbort;
   MonotonicTime prepare_began_;
@@ -280,22 +347,18 @@ std::string FinishSql(const PostgresIdentity& database, const TxnId& id,
 
 absl::StatusOr<std::unique_ptr<DatabaseBranch>> BeginPostgresBranch(
     PGconn* connection, const PostgresBranchSettings& settings, bool adopt) {
-  const uint64_t mark = RandomSeed();
-  // With jitter, one side of a deadlock gives up first and the other succeeds.
-  const std::string begin =
-      adopt ? ""
-            : absl::StrCat(
-                  "BEGIN; SET LOCAL lock_timeout = ", 4500 + mark % 1000,
-                  "; SET LOCAL idle_in_transaction_session_timeout = 60000; ");
-  PostgresQuery query(connection, settings.own->target().answer_timeout);
-  const QueryReply reply =
-      query.Run(absl::StrCat(begin, "SET LOCAL trivet.mark = '", mark, "'"));
-  if (reply.status.ok()) {
-    return std::make_unique<PostgresBranch>(connection, settings,
-                                            absl::StrCat(mark), adopt);
+  const std::string mark = absl::StrCat(RandomSeed());
+  if (adopt) {  // A branch would roll the caller's transaction back on an
+                // error.
+    const QueryReply reply =
+        PostgresQuery(connection, settings.own->target().answer_timeout)
+            .Run(SetMarkSql(mark));
+    if (!reply.status.ok()) return reply.status;
   }
-  if (!adopt) query.Rollback();
-  return reply.status;
+  auto branch =
+      std::make_unique<PostgresBranch>(connection, settings, mark, adopt);
+  if (!adopt) branch->StartBegin();
+  return branch;
 }
 
 }  // namespace internal

@@ -11,6 +11,7 @@
 #include <string>
 
 #include "absl/status/statusor.h"
+#include "src/adapters/postgres/database/postgres_branch_limits.h"
 #include "src/adapters/postgres/database/postgres_own_connection.h"
 #include "trivet/adapters/databases/database.h"
 #include "trivet/config.h"
@@ -31,10 +32,11 @@ std::string FinishSql(const PostgresIdentity& database, const TxnId& id,
 struct PostgresBranchSettings {
   PostgresOwnConnection* own;  // Identified.
   std::string table;           // Qualified and quoted.
+  PostgresBranchLimits* limits;
 };
 
 // Starts a transaction, or marks the open one if `adopt` is set. `settings`
-// must outlive the branch.
+// must outlive the branch. AwaitBegin must follow.
 absl::StatusOr<std::unique_ptr<DatabaseBranch>> BeginPostgresBranch(
     PGconn* connection, const PostgresBranchSettings& settings, bool adopt);
 

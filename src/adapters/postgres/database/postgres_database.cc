@@ -22,6 +22,7 @@
 #include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
 #include "src/adapters/postgres/database/postgres_branch.h"
+#include "src/adapters/postgres/database/postgres_branch_limits.h"
 #include "src/adapters/postgres/database/postgres_decision_table.h"
 #include "src/adapters/postgres/database/postgres_finish.h"
 #include "src/adapters/postgres/database/postgres_inventory.h"
@@ -204,7 +205,8 @@ class PostgresDatabaseImpl final : public PostgresDatabase {
   const std::shared_ptr<PostgresOwnConnection> own_;
   const std::string schema_;
   PostgresDecisionTable table_{own_.get(), schema_};
-  const PostgresBranchSettings settings_{own_.get(), table_.name()};
+  PostgresBranchLimits limits_;
+  const PostgresBranchSettings settings_{own_.get(), table_.name(), &limits_};
   absl::Mutex sessions_mu_;
   std::set<std::string> sessions_ ABSL_GUARDED_BY(sessions_mu_);
 };

@@ -46,7 +46,8 @@ SELECT concat_ws('.', 'pg', system_identifier, d.oid,
            'UTF8')), 'hex'), 16)),
        current_user, d.oid, datname,
        current_setting('max_prepared_transactions') <> '0', pg_backend_pid(),
-       extract(epoch FROM pg_postmaster_start_time())
+       extract(epoch FROM pg_postmaster_start_time()),
+       current_setting('synchronous_standby_names')
 FROM pg_control_system(), pg_database d WHERE datname = current_database())sql";
 
 constexpr char kSchemasWith[] = R"sql(
@@ -90,6 +91,7 @@ absl::Status PostgresOwnConnection::CheckPeer(PGconn* other) {
           .Run(CheckStandbysSql(target_.answer_timeout) + ";" + kIdentify);
   if (!reply.status.ok()) return WithContext(identity().name, reply.status);
   absl::Status status = CheckSame(IdentityIn(reply, other, ServerOf(other)));
+  if (status.ok()) NoteStandbys(reply.Value(7));
   const auto is_same_server = [&] {
     const std::string own = view().instance;
     return own.empty() || own == reply.Value(6);
@@ -137,6 +139,13 @@ absl::Status PostgresOwnConnection::CheckSame(
     const PostgresIdentity& other) const {
   const PostgresIdentity& own = identity();
   if (other.id == own.id && other.user == own.user) return absl::OkStatus();
+  if (other.id == own.id) {
+    return absl::FailedPreconditionError(absl::StrCat(
+        own.name, ": the connection has the role ", Quoted(other.user),
+        ", but recovery runs as ", Quoted(own.user),
+        "; connect as that user, or run RESET ROLE. For another role, run SET "
+        "LOCAL ROLE after Begin, and RESET ROLE before Commit"));
+  }
   return absl::FailedPreconditionError(absl::StrCat(
       "the connection leads to ", other.name, ", id ", other.id, ", as ",
       Quoted(other.user), ", but this PostgresDatabase is ", own.name, ", id ",

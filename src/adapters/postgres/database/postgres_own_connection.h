@@ -74,6 +74,12 @@ class PostgresOwnConnection : ForkGuard {
   // Changes moves(), so that each session is checked again.
   void DistrustPeers() { ++moves_; }
 
+  // Whether the latest session or commit had synchronous_standby_names.
+  bool has_standbys() const { return has_standbys_; }
+  void NoteStandbys(const std::string& names) {
+    has_standbys_ = !names.empty();
+  }
+
   // Reconnects if the address now leads to another server. Unless `is_urgent`,
   // it looks at most once a second.
   void FollowAddress(bool is_urgent);
@@ -117,6 +123,7 @@ class PostgresOwnConnection : ForkGuard {
   PostgresIdentity identity_;  // Constant once `is_identified_` is set.
   std::atomic<bool> is_identified_{false};
 
+  std::atomic<bool> has_standbys_{false};
   std::atomic<uint64_t> moves_{0};
   absl::Mutex view_mu_;  // Never held while a call blocks.
   ServerView view_ ABSL_GUARDED_BY(view_mu_);
