@@ -264,7 +264,8 @@ bool MysqlQuery::ReadResult(MysqlReply* reply, size_t* size) {
 // Reading to the end makes libmariadb notice, even behind unread rows, so that
 // it does not write to the socket.
 void MysqlQuery::HangUp() {
-  if (mariadb_cancel(connection_) != 0) return;
+  mariadb_cancel(connection_);  // Its result is not 0 even if it succeeds.
+  const MysqlDeadline deadline(connection_, timeout_);
   while (Mariadb().get_socket(connection_) >= 0)
     mysql_net_read_packet(connection_);
 }
