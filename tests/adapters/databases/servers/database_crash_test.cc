@@ -102,10 +102,10 @@ struct DatabaseCrashTest : TwoServers, ::testing::WithParamInterface<Fault> {
 
   int Example() const {
     std::string words[] = {"example", "1", UrlOf(east.port()),
-                           UrlOf(west.port())};
+                           UrlOf(west.port()), "0"};  // No retries.
     char* argv[] = {words[0].data(), words[1].data(), words[2].data(),
-                    words[3].data()};
-    return ExampleMain(4, argv);
+                    words[3].data(), words[4].data()};
+    return ExampleMain(5, argv);
   }
 
   // Opens both servers, a SQLite file and a folder, and calls `use`.
