@@ -1,15 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// DatabaseTransaction beside bare libpq two-phase commit, on two servers that
-// sync. The bare form stores no decision, so it cannot recover from a crash.
+// DatabaseTransaction beside hand-written two-phase commit that stores its
+// decision, on two servers that sync.
 // With N clients, latency is N times the printed time per transaction.
 //
 //   database_cost [postgres|mysql]
 
 #include <libpq-fe.h>
 
+#include <atomic>
 #include <memory>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "absl/status/status.h"
@@ -19,7 +21,6 @@
 #include "tests/servers/postgres_server.h"
 #include "trivet/adapters/databases/databases.h"
 #include "trivet/adapters/postgres/postgres_database.h"
-#include "trivet/txn/transaction.h"
 
 namespace trivet {
 namespace bench {
@@ -53,6 +54,16 @@ struct Client {
       Run({at->get()},
           absl::StrCat("UPDATE account SET money = money + 1 WHERE id = ", id));
   }
+
+  // The fewest durable steps that can recover: east commits the decision.
+  void CommitByHand() const {
+    static std::atomic<int> decisions{0};
+    const std::string txn = absl::StrCat("'", ++decisions, "'");
+    Run({west.get()}, "PREPARE TRANSACTION " + txn);
+    Run({east.get()}, "INSERT INTO decision VALUES (" + txn + "); COMMIT");
+    Run({west.get()}, "COMMIT PREPARED " + txn);
+  }
+
   int id;
   Connection east;
   Connection west;
@@ -73,33 +84,53 @@ void Compare() {
   Run({clients[0].east.get(), clients[0].west.get()},
       "CREATE TABLE account (id int PRIMARY KEY, money int); INSERT INTO "
       "account SELECT generate_series(0, 15), 0;"
+      "CREATE TABLE decision (txn text PRIMARY KEY);"
       "CREATE TABLE trivet_decision (txn text PRIMARY KEY, parts text, "
       "finished timestamptz)");
   const auto east_db = PostgresDatabase::Open({UrlOf(east)}).value();
   const auto west_db = PostgresDatabase::Open({UrlOf(west)}).value();
   Databases all({east_db.get(), west_db.get()});
 
-  const Contest::Side bare = Threads(&clients, [](const Client& client) {
-    const std::vector<PGconn*> both = {client.east.get(), client.west.get()};
-    for (PGconn* const connection : both) Run({connection}, "BEGIN");
-    client.Update();
-    Run(both, absl::StrCat("PREPARE TRANSACTION '", client.id, "'"));
-    Run(both, absl::StrCat("COMMIT PREPARED '", client.id, "'"));
-  });
-  const Contest::Side ours = Threads(&clients, [&](const Client& client) {
-    DatabaseTransaction txn(&all);
-    absl::Status begun = east_db->Begin(client.east.get(), &txn);
-    begun.Update(west_db->Begin(client.west.get(), &txn));
-    if (!begun.ok()) Fail(begun);
-    client.Update();
-    const Outcome outcome = txn.Commit().value();
-    if (outcome.decision != Decision::kCommit)
-      Fail(absl::AbortedError(outcome.reason));
-  });
+  const auto by_hand = [&](bool at_once) {
+    return Threads(&clients, [at_once](const Client& client) {
+      if (at_once) {
+        Run({client.east.get(), client.west.get()}, "BEGIN");
+      } else {
+        Run({client.east.get()}, "BEGIN");
+        Run({client.west.get()}, "BEGIN");
+      }
+      client.Update();
+      client.CommitByHand();
+    });
+  };
+  const auto ours = [&](bool at_once) {
+    return Threads(&clients, [&, at_once](const Client& client) {
+      DatabaseTransaction txn(&all);
+      absl::Status status;
+      if (at_once) {
+        status = txn.BeginAll(
+            {east_db->On(client.east.get()), west_db->On(client.west.get())});
+      } else {
+        status = east_db->Begin(client.east.get(), &txn);
+        status.Update(west_db->Begin(client.west.get(), &txn));
+      }
+      if (!status.ok()) Fail(status);
+      client.Update();
+      status = txn.CommitOrError();
+      if (!status.ok()) Fail(status);
+    });
+  };
   // Rounds must be long enough for 16 clients to get out of step, and for the
-  // decision rows to be deleted within them.
-  Hold({{"DatabaseTransaction", "bare libpq", ours, bare, 1, 200},
-        {"DatabaseTransaction", "bare libpq", ours, bare, 16, 640}});
+  // decision rows to be marked within them.
+  std::vector<Contest> contests;
+  for (const bool at_once : {false, true}) {
+    for (const auto& [count, times] : {std::pair(1, 200), {16, 640}}) {
+      contests.push_back({at_once ? "PostgreSQL, BeginAll" : "PostgreSQL",
+                          "by hand", ours(at_once), by_hand(at_once), count,
+                          times});
+    }
+  }
+  Hold(contests);
 }
 
 }  // namespace

@@ -48,15 +48,6 @@ struct MysqlClient {
         absl::StrCat("UPDATE account SET money = money + 1 WHERE id = ", id));
   }
 
-  // It cannot recover from a crash.
-  void WithoutDecision() const {
-    const std::string xid = absl::StrCat(" '", id, "'");
-    OnEach("XA START" + xid);
-    Update();
-    for (const char* const step : {"XA END", "XA PREPARE", "XA COMMIT"})
-      RunOn({east, west}, step + xid);
-  }
-
   // The fewest durable steps that can recover: east commits the decision.
   void WithDecision(int number) const {
     const std::string xid = absl::StrCat(" '", id, "'");
@@ -86,8 +77,6 @@ class MysqlSides {
       clients_.push_back({id, Connect(east_port), Connect(west_port)});
   }
 
-  const Contest::Side bare = Threads(
-      &clients_, [](const MysqlClient& client) { client.WithoutDecision(); });
   const Contest::Side deciding =
       Threads(&clients_, [](const MysqlClient& client) {
         static std::atomic<int> decisions{0};
@@ -98,6 +87,16 @@ class MysqlSides {
         DatabaseTransaction txn(&all_);
         absl::Status status = east_->Begin(client.east, &txn);
         status.Update(west_->Begin(client.west, &txn));
+        if (!status.ok()) Fail(status);
+        client.Update();
+        status = txn.CommitOrError();
+        if (!status.ok()) Fail(status);
+      });
+  const Contest::Side at_once =
+      Threads(&clients_, [this](const MysqlClient& client) {
+        DatabaseTransaction txn(&all_);
+        absl::Status status =
+            txn.BeginAll({east_->On(client.east), west_->On(client.west)});
         if (!status.ok()) Fail(status);
         client.Update();
         status = txn.CommitOrError();
@@ -136,9 +135,7 @@ void CompareOn(MysqlServer::Product product, const char* name) {
   std::vector<Contest> contests;
   for (const auto& [clients, times] : {std::pair(1, 100), {kClients, 320}}) {
     contests.push_back(
-        {name, "hand-written XA", near.ours, near.bare, clients, times});
-    contests.push_back(
-        {name, "with a decision", near.ours, near.deciding, clients, times});
+        {name, "by hand", near.ours, near.deciding, clients, times});
   }
   Hold(contests);
 
@@ -153,9 +150,9 @@ void CompareOn(MysqlServer::Product product, const char* name) {
                               kAdded * kTimes);
   };
   std::printf(
-      "\nRound trips: %.1f by hand, %.1f with a decision, %.1f by trivet.\n\n",
-      round_trips(&MysqlSides::bare), round_trips(&MysqlSides::deciding),
-      round_trips(&MysqlSides::ours));
+      "\nRound trips: %.1f by hand, %.1f by trivet, %.1f with BeginAll.\n\n",
+      round_trips(&MysqlSides::deciding), round_trips(&MysqlSides::ours),
+      round_trips(&MysqlSides::at_once));
 }
 
 }  // namespace
