@@ -47,6 +47,7 @@ fetch_servers() {
   # The last two ignore the conditions of a write, and must be refused.
   conda_forge servers/conda kubernetes-server=1.34 mysql-server=8.4 \
     minio-server=2025.01 garage=2.2.0 seaweedfs=4.09
+  fetch_libpqxx
 }
 
 build_asan() {

@@ -124,3 +124,8 @@ conda_forge() {
     micromamba create -y -p "$folder" --override-channels -c conda-forge "$@"
   echo "$*" >"$folder/packages.txt"
 }
+
+# It uses the system's libpq and libstdc++. Later builds need a newer libstdc++.
+fetch_libpqxx() {
+  conda_forge libpqxx --no-deps libpqxx=7.9.2
+}

@@ -23,6 +23,7 @@ tidy_files() {
 
 configure_tidy() {
   deps $ci_packages libzookeeper-mt-dev "$@"
+  fetch_libpqxx
   configure tidy -DCMAKE_EXPORT_COMPILE_COMMANDS=ON \
     -DCMAKE_CXX_COMPILER=clang++ -DTRIVET_BUILD_MUTANTS=OFF \
     -DTRIVET_SERVERS="$PWD/build/servers" $(network_stores ON)

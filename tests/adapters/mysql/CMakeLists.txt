@@ -12,9 +12,10 @@ if(NOT (TARGET trivet_cli_txn AND TARGET trivet_postgres AND TARGET trivet_sqlit
   return()
 endif()
 trivet_test(NAME mysql_servers_test
-            SOURCES mysql_administration_test.cc
+            SOURCES mysql_administration_test.cc mysql_application_test.cc
                     mysql_and_postgres.cc mysql_crash_test.cc mysql_database_test.cc
                     mysql_guide_test.cc mysql_lease_batch_test.cc mysql_replica_test.cc
+                    mysql_recovery_test.cc
                     mysql_store_test.cc mysql_tool_test.cc unusable_connection_test.cc
                     ../databases/servers/two_servers.cc
             DEPS ${deps} trivet_cli_txn PostgreSQL::PostgreSQL SQLite3::SQLite3
@@ -22,6 +23,9 @@ trivet_test(NAME mysql_servers_test
             LABELS servers TIMEOUT 900
             LONG */MysqlCrashTest.* MysqlGuideTest.* */MysqlAdministrationTest.*/Mysql
                  */MysqlReplicaTest.*/Mysql MysqlMoveTest.* MysqlIdleTest.*
+                 */MysqlRecoveryTest.*/Mysql */MysqlApplicationTest.*/Mysql
+                 *.TheManualsRebuildKeepsAReplicaRunning/*
+                 *.AnIdleBranchsErrorNamesTheLimitOfBegin/*
                  *.APlannedFailOverDuringACommitLosesNothing/Mysql
                  *.APromotedReplicaFinishesItsBranchOrReportsItLost/Mysql)
 target_compile_definitions(mysql_servers_test

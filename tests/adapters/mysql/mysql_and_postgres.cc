@@ -36,8 +36,12 @@ namespace {
 // The tests set it while no other thread sends a statement.
 MysqlHook mysql_hook;
 std::atomic<bool> in_mysql_hook{false};
+std::atomic<int> mysql_round_trips{0};
+thread_local bool has_sent_to_mysql = false;
 
 }  // namespace
+
+int MysqlRoundTrips() { return mysql_round_trips; }
 
 void SetMysqlHook(MysqlHook hook) { mysql_hook = std::move(hook); }
 
@@ -120,10 +124,19 @@ absl::StatusOr<Outcome> Bank::Move(MysqlRole role,
 
 }  // namespace trivet
 
-// Replaces libmariadb's function in this program.
+// These replace libmariadb's functions in this program.
+my_bool mysql_read_query_result(MYSQL* mysql) {
+  static const auto real = reinterpret_cast<decltype(&mysql_read_query_result)>(
+      dlsym(RTLD_NEXT, "mysql_read_query_result"));
+  if (std::exchange(trivet::has_sent_to_mysql, false))
+    ++trivet::mysql_round_trips;
+  return real(mysql);
+}
+
 int mysql_send_query(MYSQL* mysql, const char* q, unsigned long length) {
   static const auto real = reinterpret_cast<decltype(&mysql_send_query)>(
       dlsym(RTLD_NEXT, "mysql_send_query"));
+  trivet::has_sent_to_mysql = true;
   if (trivet::mysql_hook == nullptr || trivet::in_mysql_hook.exchange(true))
     return real(mysql, q, length);
   std::string sql(q, length);

@@ -37,6 +37,9 @@ void SetMysqlHook(MysqlHook hook);
 void BeforeMysql(const char* words,
                  std::function<void(MYSQL*, std::string*)> act);
 
+// How often any thread has sent statements and then read a reply.
+int MysqlRoundTrips();
+
 enum class MysqlRole { kBranch, kCommitPoint };
 
 struct MysqlAndPostgres {

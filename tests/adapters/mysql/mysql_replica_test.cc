@@ -83,14 +83,12 @@ TEST_P(MysqlReplicaTest, HealthShowsThatTheServerHasStoppedSyncing) {
 }
 
 TEST_P(MysqlReplicaTest, RecoveryLeavesABranchThatARestoreReplays) {
-  Bank bank(*this);
-  const Outcome paid = bank.Move().value();
-  ASSERT_EQ(bank.all.Recover(), absl::OkStatus());
+  const Outcome paid = Bank(*this).Move().value();
   // As a minute later.
-  ASSERT_EQ(Session(postgres).Run("DELETE FROM trivet_decision"), "");
-  mysql.Stop();
-  ASSERT_FALSE(bank.all.Recover().ok());
-  mysql.Start();
+  ASSERT_EQ(Session(postgres).Run("DELETE FROM trivet_decision WHERE finished "
+                                  "< now() - interval '23 h'"),
+            "");
+  Bank bank(*this);
   const std::string xid =
       absl::StrCat("'", std::string(32, 'a'), "', '", bank.my_db->id(), "'");
   MysqlSession(mysql).Must(absl::StrCat(
@@ -103,7 +101,7 @@ TEST_P(MysqlReplicaTest, RecoveryLeavesABranchThatARestoreReplays) {
     health = bank.all.Recover();
     return !absl::IsUnavailable(health);
   });
-  EXPECT_THAT(health.ToString(), HasSubstr("is prepared again"));
+  EXPECT_THAT(health.ToString(), HasSubstr("its decision was deleted"));
   Eventually([&] { return Root("XA COMMIT " + xid).empty(); });
   EXPECT_EQ(bank.all.Recover(), absl::OkStatus());
 }

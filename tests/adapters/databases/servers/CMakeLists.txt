@@ -4,14 +4,21 @@ set(deps trivet::postgres trivet::sqlite PostgreSQL::PostgreSQL SQLite3::SQLite3
 trivet_test_objects(two_databases_main SOURCES ${example}/main.cc DEPS ${deps})
 target_compile_definitions(two_databases_main PRIVATE main=ExampleMain)
 trivet_test(NAME database_servers_test
-            SOURCES database_recovery_test.cc
-                    database_crash_test.cc database_evidence_test.cc
-                    database_interference_test.cc
+            SOURCES database_crash_test.cc database_evidence_test.cc
+                    database_application_test.cc database_guide_test.cc
+                    database_interference_test.cc libpqxx_test.cc
+                    database_recovery_test.cc
                     database_operations_test.cc database_rules_test.cc
                     database_tool_test.cc postgres_resource_test.cc two_servers.cc
             DEPS two_databases_main trivet_cli_txn
                  trivet_test_servers ${CMAKE_DL_LIBS}
             LABELS servers TIMEOUT 300 LONG *DatabaseCrashTest.*)
+# `dev.sh stage fetch_servers` installs it. Debian 12's is too old.
+if(NOT LIBPQXX_ROOT)
+  get_filename_component(LIBPQXX_ROOT ${TRIVET_SERVERS}/../libpqxx ABSOLUTE)
+endif()
+target_include_directories(database_servers_test SYSTEM PRIVATE ${LIBPQXX_ROOT}/include)
+target_link_libraries(database_servers_test PRIVATE ${LIBPQXX_ROOT}/lib/libpqxx.so)
 
 if(TARGET trivet_testkit)
   trivet_test(NAME postgres_resource_conformance_test

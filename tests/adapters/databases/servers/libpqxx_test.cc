@@ -1,0 +1,109 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// DatabaseTransaction on the connections of libpqxx, as the guide shows it.
+
+#include <libpq-fe.h>
+
+#include <pqxx/pqxx>  // IWYU pragma: keep
+#include <string>
+
+#include "absl/status/status.h"
+#include "gtest/gtest.h"
+#include "tests/adapters/databases/servers/two_servers.h"
+#include "trivet/adapters/databases/databases.h"
+#include "trivet/adapters/postgres/postgres_database.h"
+
+// NOLINTBEGIN(misc-include-cleaner): libpqxx forbids its inner headers.
+namespace trivet {
+namespace libpqxx_test {
+namespace {
+
+// [transfer]
+struct Link {
+  explicit Link(const std::string& url) : raw(PQconnectdb(url.c_str())) {}
+  PGconn* raw;  // `connection` owns it.
+  pqxx::connection connection = pqxx::connection::seize_raw_connection(raw);
+};
+
+absl::Status Transfer(trivet::Databases& all, trivet::PostgresDatabase& east_db,
+                      Link& east, trivet::PostgresDatabase& west_db,
+                      Link& west) {
+  trivet::DatabaseTransaction txn(&all);
+  absl::Status s = txn.BeginAll({east_db.On(east.raw), west_db.On(west.raw)});
+  if (!s.ok()) return s;
+  pqxx::nontransaction from(east.connection);
+  pqxx::nontransaction to(west.connection);
+  from.exec("UPDATE account SET money = money - 30");
+  to.exec("UPDATE account SET money = money + 30");
+  return txn.CommitOrError();
+}
+// [/transfer]
+
+// [work]
+struct AdoptedWork {
+  explicit AdoptedWork(Link& link) : raw(link.raw), work(link.connection) {}
+  ~AdoptedWork() {
+    if (PQtransactionStatus(raw) == PQTRANS_IDLE) PQclear(PQexec(raw, "BEGIN"));
+  }
+  PGconn* raw;
+  pqxx::work work;
+};
+// [/work]
+
+struct LibpqxxTest : TwoServers {
+  absl::Status Move() {
+    return Transfer(service.all, *service.east_db, from, *service.west_db, to);
+  }
+
+  Service service = New();
+  Link from{UrlOf(east.port())};
+  Link to{UrlOf(west.port())};
+};
+
+TEST_F(LibpqxxTest, CommitsAndAnExceptionRollsBack) {
+  Session(west).Run("ALTER TABLE account ADD CHECK (money < 50)");
+  EXPECT_EQ(Move(), absl::OkStatus());
+  EXPECT_THROW(Move().IgnoreError(), pqxx::check_violation);
+  EXPECT_EQ(PQtransactionStatus(from.raw), PQTRANS_IDLE);
+  EXPECT_EQ(PQtransactionStatus(to.raw), PQTRANS_IDLE);
+  ExpectMoved(30);
+}
+
+TEST_F(LibpqxxTest, AnAdoptedWorkCausesNoWarning) {
+  static int warnings = 0;
+  for (PGconn* const raw : {from.raw, to.raw})
+    PQsetNoticeProcessor(
+        raw, [](void*, const char*) { ++warnings; }, nullptr);
+  for (const bool commits : {false, true}) {
+    AdoptedWork debit(from);
+    AdoptedWork credit(to);
+    DatabaseTransaction txn(&service.all);
+    ASSERT_TRUE(service.east_db->Adopt(from.raw, &txn).ok());
+    ASSERT_TRUE(service.west_db->Adopt(to.raw, &txn).ok());
+    debit.work.exec("UPDATE account SET money = money - 1");
+    credit.work.exec("UPDATE account SET money = money + 1");
+    if (!commits) continue;
+    EXPECT_EQ(txn.CommitOrError(), absl::OkStatus());
+  }
+  EXPECT_EQ(warnings, 0);
+  EXPECT_EQ(Move(), absl::OkStatus());
+  ExpectMoved(31);
+}
+
+TEST_F(LibpqxxTest, AnAbandonedStreamClosesTheConnection) {
+  {
+    DatabaseTransaction txn(&service.all);
+    ASSERT_TRUE(service.east_db->Begin(from.raw, &txn).ok());
+    pqxx::nontransaction reads(from.connection);
+    for (const auto& [n] : reads.stream<int>("SELECT generate_series(1, 9)")) {
+      if (n == 2) break;
+    }
+  }
+  EXPECT_FALSE(from.connection.is_open());
+  EXPECT_TRUE(absl::IsUnavailable(Move()));
+}
+
+}  // namespace
+}  // namespace libpqxx_test
+}  // namespace trivet
+// NOLINTEND(misc-include-cleaner)
