@@ -102,7 +102,8 @@ TxnId Databases::Impl::StartCommit(Database& commit_point) {
 
 void Databases::Impl::EndCommit(Database* commit_point, const Outcome& outcome,
                                 internal::CommitEnding ending) {
-  spans_.Leave(commit_point, outcome.id, std::move(ending));
+  if (commit_point != nullptr)
+    spans_.Leave(commit_point, outcome.id, std::move(ending));
   const internal::MutexLock lock(&mu_);
   if (outcome.decision.has_value()) {
     ++(outcome.decision == Decision::kCommit ? counters_.commits

@@ -47,7 +47,8 @@ class Databases::Impl : public internal::ForkGuard {
   absl::Status CheckDecisionTable(Database* database);
   bool HasUnfitTable(const Database* database);
 
-  // Recovery skips a transaction between these calls.
+  // Recovery skips a transaction between these calls. One that stores no
+  // decision has only the second, with a null `commit_point`.
   TxnId StartCommit(Database& commit_point);
   void EndCommit(Database* commit_point, const Outcome& outcome,
                  internal::CommitEnding ending);

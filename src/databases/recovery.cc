@@ -124,7 +124,11 @@ void DatabaseRecovery::Decide(Database* commit_point, std::vector<Job>* jobs) {
     Job& job = *own[i];
     const Receipts& prepared = job.sighting->prepared;
     if (!rows[i].ok()) {
-      if (!prepared.empty() || !absl::IsFailedPrecondition(rows[i].status()))
+      // The row has expired since the survey, or is another service's.
+      const bool is_out_of_reach =
+          absl::IsFailedPrecondition(rows[i].status()) ||
+          absl::IsPermissionDenied(rows[i].status());
+      if (!prepared.empty() || !is_out_of_reach)
         FailDecision(&job, rows[i].status());
       continue;
     }
@@ -192,13 +196,20 @@ void DatabaseRecovery::MarkFinished(Database* commit_point,
                                     std::vector<Job>* jobs) {
   std::vector<Job*> own;
   std::vector<TxnId> ids;
+  std::vector<TxnId> returned;  // Prepared again, and their rows may expire.
   for (Job& job : *jobs) {
-    if (job.commit_point != commit_point || job.decision != Decision::kCommit ||
-        !job.status.ok())
+    if (job.commit_point != commit_point || job.decision != Decision::kCommit)
       continue;
-    own.push_back(&job);
-    ids.push_back(job.id);
+    if (job.status.ok()) {
+      own.push_back(&job);
+      ids.push_back(job.id);
+    } else if (job.sighting->row_in.empty()) {
+      returned.push_back(job.id);
+    }
   }
+  // These have an error already, and the next run tries again.
+  RetainAll(commit_point, returned, Database::RowRetention::kUnfinished)
+      .IgnoreError();
   const absl::Status all =
       RetainAll(commit_point, ids, Database::RowRetention::kLong);
   for (Job* const job : own) {

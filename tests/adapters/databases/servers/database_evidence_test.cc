@@ -228,6 +228,22 @@ TEST_F(DatabaseEvidenceTest, ABranchThatIsPreparedAgainWithinAMinuteCommits) {
   ExpectMoved(1);
 }
 
+TEST_F(DatabaseEvidenceTest, ABranchThatIsPreparedAgainKeepsItsDecision) {
+  ASSERT_EQ(Session(east).Run("DROP TRIGGER forget ON trivet_decision"), "");
+  CommitAndPrepareAgain();
+  Session(east).Run(
+      "UPDATE trivet_decision SET finished = finished - interval '61 s'");
+  Service service = New();
+  Once("COMMIT PREPARED", kBefore, [&](PGconn*) { west.Kill(); });
+  EXPECT_FALSE(service.all.Recover().ok());
+  west.Start();
+  EXPECT_EQ(Session(east).Run(
+                "SELECT count(*) FROM trivet_decision WHERE finished IS NULL"),
+            "1");
+  Eventually([&] { return service.all.Recover().ok(); });
+  ExpectMoved(1);
+}
+
 TEST_F(DatabaseEvidenceTest, ANewProcessLeavesABranchWhoseDecisionIsDeleted) {
   const TxnId id = CommitAndPrepareAgain();
   Service service = New();

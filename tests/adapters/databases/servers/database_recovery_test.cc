@@ -172,7 +172,8 @@ TEST_F(DatabaseRecoveryTest, ABranchNeedsNoRightsOnAnotherServicesTable) {
   for (const char* const change :
        {"CREATE TABLE trivet_decision (txn text PRIMARY KEY, parts text, "
         "finished timestamptz)",
-        "GRANT SELECT ON trivet_decision TO app",
+        "GRANT SELECT ON trivet_decision TO app; INSERT INTO trivet_decision "
+        "VALUES ('other#1/0.1', '1')",
         "REVOKE ALL ON SCHEMA public FROM PUBLIC"}) {
     CrashBefore("COMMIT PREPARED", [&] { New().Move().IgnoreError(); });
     ASSERT_EQ(Session(west).Run(change), "");
