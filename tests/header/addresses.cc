@@ -138,6 +138,17 @@
 
 // trivet::host
 ADDRESS(AcceptLoss);
+ADDRESS(Database::FindLostReceipts);
+ADDRESS(Database::FinishBranchBatch);
+ADDRESS(Database::ReadCommitsAfter);
+ADDRESS(Database::ReadDecisionBatch);
+ADDRESS(Database::ReadServerRun);
+ADDRESS(Database::SetRowRetention);
+ADDRESS(Database::SettleDecisionBatch);
+ADDRESS(DatabaseBranch::AwaitBegin);
+ADDRESS(DatabaseBranch::CommitWithoutDecision);
+ADDRESS(DatabaseTransaction::BeginAll);
+ADDRESS(DatabaseTransaction::id);
 ADDRESS(ElectedCoordinator::LookUpAsync);
 ADDRESS(ElectedCoordinator::RunOnceWith);
 ADDRESS(ElectedCoordinator::RunOnceWithOrError);
@@ -191,7 +202,9 @@ ADDRESS(LogStoreWrapper::Trim);
 ADDRESS(MonotonicTime::FromOrigin);
 ADDRESS(MonotonicTime::InfiniteFuture);
 ADDRESS(MonotonicTime::InfinitePast);
+ADDRESS(MysqlDatabase::On);
 ADDRESS(Participant::OpenAsync);
+ADDRESS(PostgresDatabase::On);
 ADDRESS(PostgresLockBackend::AcquireWithIntent);
 ADDRESS(ProcessLog);
 ADDRESS(RedirectProcessLog);
@@ -213,6 +226,7 @@ ADDRESS(ResourceWrapper::SafetyWarnings);
 ADDRESS(RestoreCommit);
 ADDRESS(RetireParticipant);
 ADDRESS(SqlSession::context);
+ADDRESS(SqliteDatabase::On);
 ADDRESS(TraceOfBranch);
 ADDRESS(Transport::CheckRoute);
 ADDRESS(Transport::Diagnose);
