@@ -192,7 +192,8 @@ absl::Status CommitSpans::EndEarlier(Database* commit_point) {
   for (const auto& [name, span] : earlier) {
     absl::Status ended = End(name, span);
     if (absl::IsUnavailable(ended)) return ended;
-    status.Update(ended);
+    // If an abort cannot be recorded, the span stays as after a crash.
+    if (!absl::IsFailedPrecondition(ended)) status.Update(ended);
     const MutexLock lock(&mu_);
     spans_.erase(name);
   }

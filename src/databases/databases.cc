@@ -238,7 +238,11 @@ absl::StatusOr<std::optional<Decision>> Databases::OutcomeOf(const TxnId& id) {
     return absl::NotFoundError("Commit has already reported the decision of " +
                                name);
   }
-  const auto row = internal::SettleOne(commit_point, id);
+  auto row = internal::SettleOne(commit_point, id);
+  if (absl::IsFailedPrecondition(row.status())) {
+    impl_->Recover().IgnoreError();  // A prepared branch is more evidence.
+    row = internal::SettleOne(commit_point, id);
+  }
   if (absl::IsUnavailable(row.status())) return std::nullopt;
   if (!row.ok()) return row.status();
   return row->parts.has_value() ? Decision::kCommit : Decision::kAbort;

@@ -17,6 +17,7 @@ Ruling RuleOn(const Evidence& evidence) {
     return Ruling::kFormerPrimary;
   if (!evidence.is_own_table) return Ruling::kOtherTable;
   if (evidence.span == Evidence::kEnded) return Ruling::kDecisionDeleted;
+  if (evidence.may_have_expired) return Ruling::kRowsLost;
   if (evidence.span != Evidence::kNoRows) return Ruling::kAbort;
   // A fail-over that has lost the begin row has lost the commit too.
   return evidence.generation_now == evidence.generation_then ? Ruling::kRowsLost

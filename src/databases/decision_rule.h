@@ -27,6 +27,10 @@ struct Evidence {
   // Database::generation when the transaction began, and now. 0 is unknown.
   uint64_t generation_then = 0;
   uint64_t generation_now = 0;
+
+  // Its span began over a day ago, and no branch is known to be prepared. A
+  // process of 0.8 may then have finished a commit, and deleted its row.
+  bool may_have_expired = false;
 };
 
 enum class Ruling {

@@ -44,8 +44,23 @@ std::vector<TxnId> RowsToRead(const std::vector<TxnId>& ids,
   return wanted;
 }
 
+absl::Status AddAges(Database* database, const std::vector<TxnId>& ids,
+                     std::vector<Evidence>* all) {
+  std::map<std::string, absl::StatusOr<bool>> is_old;  // By span.
+  for (size_t i = 0; i < ids.size(); ++i) {
+    Evidence& evidence = (*all)[i];
+    if (evidence.row.has_value() || evidence.span != Evidence::kBegun) continue;
+    absl::StatusOr<bool>& known = is_old[ids[i].coordinator];
+    if (!known.ok())
+      known = database->HasRowOutlivedADay(BeginRow(ids[i].coordinator));
+    if (!known.ok()) return known.status();
+    evidence.may_have_expired = *known;
+  }
+  return absl::OkStatus();
+}
+
 absl::StatusOr<std::vector<Evidence>> ReadEvidence(
-    Database* database, const std::vector<TxnId>& ids) {
+    Database* database, const std::vector<TxnId>& ids, bool are_unfinished) {
   const bool needs_generation = std::any_of(
       ids.begin(), ids.end(),
       [](const TxnId& id) { return HasSpan(id) || GenerationOf(id) != 0; });
@@ -74,6 +89,9 @@ absl::StatusOr<std::vector<Evidence>> ReadEvidence(
                       ? Evidence::kBegun
                       : Evidence::kNoRows;
   }
+  absl::Status status =
+      are_unfinished ? absl::OkStatus() : AddAges(database, ids, &all);
+  if (!status.ok()) return status;
   return all;
 }
 
@@ -112,12 +130,14 @@ absl::Status ErrorOfRuling(Ruling ruling, const Database& database,
 }  // namespace
 
 std::vector<absl::StatusOr<Database::DecisionRow>> SettleAll(
-    Database* commit_point, const std::vector<TxnId>& ids) {
+    Database* commit_point, const std::vector<TxnId>& ids,
+    bool are_unfinished) {
   constexpr ptrdiff_t kIdsPerRead = 160;  // Each needs up to three rows.
   std::vector<absl::StatusOr<Database::DecisionRow>> results;
   absl::StatusOr<std::vector<Evidence>> evidence = std::vector<Evidence>();
   const auto settle = [&](const std::vector<TxnId>& batch) {
-    if (evidence.ok()) evidence = ReadEvidence(commit_point, batch);
+    if (evidence.ok())
+      evidence = ReadEvidence(commit_point, batch, are_unfinished);
     std::vector<TxnId> known;
     std::vector<size_t> places;
     for (size_t i = 0; i < batch.size(); ++i) {

@@ -31,9 +31,11 @@ void ForEachBatch(const std::vector<T>& items, Use use, ptrdiff_t size = 500) {
 
 // Returns the durable decision of each transaction. It inserts an abort where
 // RuleOn allows that. kFailedPrecondition: the table cannot tell.
+// `are_unfinished`: each has just been seen with a prepared branch or its row.
 // REQUIRES: MayHoldDecision, or `commit_point` has had the row.
 TRIVET_EXPORT std::vector<absl::StatusOr<Database::DecisionRow>> SettleAll(
-    Database* commit_point, const std::vector<TxnId>& ids);
+    Database* commit_point, const std::vector<TxnId>& ids,
+    bool are_unfinished = false);
 
 inline absl::StatusOr<Database::DecisionRow> SettleOne(Database* commit_point,
                                                        const TxnId& id) {

@@ -114,7 +114,7 @@ void DatabaseRecovery::Decide(Database* commit_point, std::vector<Job>* jobs) {
     own.push_back(&job);
     ids.push_back(job.id);
   }
-  const auto rows = SettleAll(commit_point, ids);
+  const auto rows = SettleAll(commit_point, ids, /*are_unfinished=*/true);
   std::vector<Job*> doubted;
   for (size_t i = 0; i < own.size(); ++i) {
     if (absl::IsFailedPrecondition(rows[i].status())) doubted.push_back(own[i]);

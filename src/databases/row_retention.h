@@ -28,6 +28,11 @@ constexpr int64_t FinishedOffset(
   return (kLongRetention - kDecisionRetention).count();
 }
 
+// Database::HasRowOutlivedADay holds if `finished` is in the future, but by at
+// most this many seconds.
+inline constexpr int64_t kOffsetAfterADay =
+    FinishedOffset() - kDecisionRetention.count();
+
 }  // namespace internal
 TRIVET_NAMESPACE_END
 }  // namespace trivet

@@ -490,6 +490,7 @@ ADDRESS(Database::EnsureId);
 ADDRESS(Database::Expire);
 ADDRESS(Database::Finish);
 ADDRESS(Database::Forget);
+ADDRESS(Database::HasRowOutlivedADay);
 ADDRESS(Database::KeepDecision);
 ADDRESS(Database::ListPrepared);
 ADDRESS(Database::MarkFinished);

@@ -170,6 +170,10 @@ class TRIVET_EXPORT Database {
   virtual absl::Status SetRowRetention(const std::vector<TxnId>& txns,
                                        RowRetention retention);
 
+  // Whether the row has had kLong for over a day. Release 0.8 deletes a commit
+  // that it has finished after that time.
+  virtual absl::StatusOr<bool> HasRowOutlivedADay(const TxnId& txn);
+
   // --- Commits that a fail-over has lost -------------------------------------
   // With the defaults, only the loss of an unfinished commit is noticed.
 

@@ -109,12 +109,14 @@ class TRIVET_EXPORT Databases {
   Databases& operator=(const Databases&) = delete;
 
   // Settles a transaction whose Outcome had no decision. Returns nullopt while
-  // its commit point is unreachable. Ask within 40 days, and only about such
+  // its commit point is unreachable. Ask within a month, and only about such
   // transactions: a commit whose row is gone may read as an abort.
   //   kInvalidArgument  The commit point is not one of these databases.
   //   kNotFound         Commit has already reported its decision.
   //   kFailedPrecondition  Another schema or copy of the file decides, or the
   //                     table of decisions has lost the rows of that time.
+  //                     After a day, also for an abort that had prepared no
+  //                     branch.
   absl::StatusOr<std::optional<Decision>> OutcomeOf(const TxnId& id);
 
   // Runs recovery once, on this thread. Returns the first error.

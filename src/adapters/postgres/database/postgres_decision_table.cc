@@ -232,6 +232,15 @@ absl::Status PostgresDecisionTable::SetRetention(
       .status;
 }
 
+absl::StatusOr<bool> PostgresDecisionTable::HasOutlivedADay(const TxnId& txn) {
+  const auto rows = ReadWhere(
+      absl::StrCat("txn = ", KeysOf({txn}),
+                   " AND finished BETWEEN now() AND now() + interval '",
+                   kOffsetAfterADay, " s'"));
+  if (!rows.ok()) return rows.status();
+  return !rows->empty();
+}
+
 absl::Status PostgresDecisionTable::Keep(const TxnId& txn) {
   return own_
       .WriteDurably(absl::StrCat(
