@@ -74,6 +74,10 @@ bool HasSpan(const TxnId& id) {
 TxnId BeginRow(const std::string& span) { return {span + "-begin", {0, 1}}; }
 TxnId EndRow(const std::string& span) { return {span + "-end", {0, 1}}; }
 
+TxnId LossRow(const TxnId& id, const std::string& database) {
+  return {id.coordinator + "-lost." + database, id.number};
+}
+
 std::string EncodeParts(const Receipts& receipts) {
   std::string parts = "1";
   for (const auto& [database, receipt] : receipts) {

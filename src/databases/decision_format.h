@@ -15,6 +15,9 @@
 // In version 4, a hyphen and the number of a span follow either form. The span
 // has two abort rows, TABLE#PROCESS-begin/0.1 and TABLE#PROCESS-end/0.1.
 //
+// A commit whose branch was found lost has the abort row
+// TABLE#PROCESS-lost.DATABASE/0.SEQUENCE.
+//
 // Epoch 0 tells these ids from those of a Coordinator.
 
 #ifndef TRIVET_SRC_DATABASES_DECISION_FORMAT_H_
@@ -56,6 +59,8 @@ TRIVET_EXPORT std::string SpanName(const std::string& stem, uint64_t number);
 TRIVET_EXPORT bool HasSpan(const TxnId& id);
 TRIVET_EXPORT TxnId BeginRow(const std::string& span);
 TRIVET_EXPORT TxnId EndRow(const std::string& span);
+
+TRIVET_EXPORT TxnId LossRow(const TxnId& id, const std::string& database);
 
 TRIVET_EXPORT std::string EncodeParts(const Receipts& receipts);
 

@@ -33,6 +33,7 @@ DatabaseRecovery::Findings DatabaseRecovery::Run(Skip skip) {
   findings_.status.health = survey_.Take(findings_.time);
   RecoverDue(skip);
   Audit();
+  StoreLosses();
   const bool has_checked_all =
       survey_.reached().size() == databases_.all().size() &&
       !audit_.NeedsRows();
@@ -88,7 +89,10 @@ void DatabaseRecovery::Recover(const std::vector<TxnId>& ids, Skip skip) {
         survey_.CheckReached(job.commit_point, CommitPointOf(id));
     if (!reached.ok()) FailDecision(&job, reached);
   }
-  for (Database* const database : survey_.reached()) Decide(database, &jobs);
+  for (Database* const database : survey_.reached()) {
+    Decide(database, &jobs);
+    RecallLosses(database, &jobs);
+  }
   std::set<std::string> names;
   for (const Job& job : jobs) {
     for (const auto& [name, receipt] : job.branches) names.insert(name);
@@ -161,6 +165,54 @@ void DatabaseRecovery::DropEndedBranches(const std::vector<Job*>& jobs) {
         job->sighting->prepared.erase(database->id());
     }
   }
+}
+
+// A server's evidence of a loss may not survive its next restart.
+void DatabaseRecovery::StoreLosses() {
+  for (Database* const table : survey_.tables()) {
+    std::vector<TxnId> rows;
+    for (const auto& [id, sighting] : survey_.sightings()) {
+      for (const auto& [name, loss] : sighting.lost) {
+        if (sighting.row_in == table->id() &&
+            sighting.stored_losses.count(name) == 0)
+          rows.push_back(LossRow(id, name));
+      }
+    }
+    // After an error, the next run finds no row and tries again.
+    ForEachBatch(rows, [table](const auto& batch) {
+      table->SettleDecisionBatch(batch);
+    });
+  }
+}
+
+void DatabaseRecovery::RecallLosses(Database* commit_point,
+                                    std::vector<Job>* jobs) {
+  std::map<TxnId, std::pair<Job*, std::string>> branches;
+  std::vector<TxnId> wanted;
+  for (Job& job : *jobs) {
+    for (const auto& [name, receipt] : job.branches) {
+      if (job.commit_point == commit_point &&
+          job.sighting->prepared.count(name) == 0)
+        branches[wanted.emplace_back(LossRow(job.id, name))] = {&job, name};
+    }
+  }
+  ForEachBatch(wanted, [&](const std::vector<TxnId>& batch) {
+    const auto rows = commit_point->ReadDecisionBatch(batch);
+    for (const TxnId& key : batch) {
+      const auto& [job, name] = branches[key];
+      if (!rows.ok()) {
+        FailBranch(job, commit_point->id(), rows.status());
+      } else if (std::any_of(
+                     rows->begin(), rows->end(),
+                     [&key](const auto& row) { return row.id == key; })) {
+        job->sighting->stored_losses.insert(name);
+        job->sighting->lost.emplace(
+            name,
+            absl::DataLossError(name + ": the branch was lost in a fail-over "
+                                       "or restore, or rolled back by hand"));
+      }
+    }
+  });
 }
 
 void DatabaseRecovery::Finish(const std::string& name, std::vector<Job>* jobs) {

@@ -76,7 +76,9 @@ class DatabaseRecovery {
   void DropEndedBranches(const std::vector<Job*>& jobs);
   void Finish(const std::string& name, std::vector<Job>* jobs);
   void MarkFinished(Database* commit_point, std::vector<Job>* jobs);
+  void RecallLosses(Database* commit_point, std::vector<Job>* jobs);
   void Audit();
+  void StoreLosses();
   void FailDecision(Job* job, const absl::Status& error);
   void FailBranch(Job* job, const std::string& name, const absl::Status& error);
   void Report(const TxnId& id, Unfinished::State state,

@@ -34,6 +34,7 @@ struct Sighting {
   bool is_due = false;
   // By database. The evidence in the database may not last.
   std::map<std::string, absl::Status> lost;
+  std::set<std::string> stored_losses;  // This run has read their LossRow.
 };
 
 class Survey {

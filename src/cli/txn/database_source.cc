@@ -126,8 +126,13 @@ class DatabaseSource final : public TxnSource {
     if (!row.parts.has_value()) return absl::OkStatus();
     const auto parts = internal::DecodeParts(*row.parts);
     if (!parts.ok()) return parts.status();
-    for (const auto& [database, receipt] : *parts)
-      report->branches.try_emplace(database);
+    for (const auto& [database, receipt] : *parts) {
+      auto& branch = report->branches[database];
+      const TxnId key = internal::LossRow(row.id, database);
+      const auto loss = database_->ReadDecisions(&key);
+      if (!loss.ok()) return loss.status();
+      if (!loss->empty() && !branch.is_prepared) branch.state = "lost";
+    }
     return absl::OkStatus();
   }
 

@@ -115,6 +115,16 @@ TEST_F(CommitSpansTest, WritesAndReadsTheGoldenRows) {
   EXPECT_EQ(Verdict(txn), "OK");
 }
 
+TEST(DecisionFormatTest, NamesTheGoldenLossRow) {
+  std::ifstream golden("tests/golden/database_loss_row_v1.txt");
+  std::string id;
+  std::string database;
+  std::string row;
+  ASSERT_TRUE(golden >> id >> database >> row);
+  EXPECT_EQ(internal::LossRow(TxnId::Parse(id).value(), database).ToString(),
+            row);
+}
+
 TEST_F(CommitSpansTest, ASpanEndsWithinAMinuteButAfterItsTransactions) {
   const TxnId first = Commit();
   const TxnId slow = Enter();

@@ -162,6 +162,9 @@ TEST_F(DatabaseEvidenceTest, FindsABranchLostInAFailOverThoughItsXidCommits) {
   Session(standby).Run("CHECKPOINT");
   EXPECT_THAT(LostIn(standby).at(0).reason,
               HasSubstr("was lost in a fail-over"));
+  standby.Kill();
+  standby.Start();
+  EXPECT_THAT(LostIn(standby).at(0).reason, HasSubstr("lost in a fail-over"));
 }
 
 TEST_F(DatabaseEvidenceTest, FindsABranchThatARestoredCopyLacks) {
