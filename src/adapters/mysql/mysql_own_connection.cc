@@ -250,9 +250,11 @@ absl::Status MysqlOwnConnection::DeleteOld(const MysqlTable& table,
       &table == &kBranchTable ? branches_behind_ : decisions_behind_;
   const MonotonicTime end =
       PollLoop::Now() + absl::Milliseconds(250) * (1 + rounds_behind);
-  const std::string select = absl::StrCat(
-      "SELECT ", table.key, " FROM ", table.name, " WHERE ", time_column, " < ",
-      kMysqlNow, " - ", kMysqlRetention, " LIMIT ", kBatch);
+  const std::string select =
+      absl::StrCat("SELECT ", table.key, " FROM ", table.name, " WHERE ",
+                   time_column, " < ", "LEAST(", kMysqlNow, ", ",
+                   &table == &kBranchTable ? kMysqlNewestBranch : kMysqlNow,
+                   ") - ", kMysqlRetention, " LIMIT ", kBatch);
   MysqlReply old = Run(select);
   if (old.rows.empty()) {
     rounds_behind = 0;

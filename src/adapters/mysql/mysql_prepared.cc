@@ -152,7 +152,8 @@ absl::StatusOr<BranchRows> ReadBranchRows(MysqlOwnConnection& own,
   const MysqlReply reply = own.Read(absl::StrCat(
       with_prepared ? kReadUncommitted : "",
       "SELECT xid, 0 FROM trivet_branch FORCE INDEX (PRIMARY) WHERE xid IN ",
-      MysqlList(words), " UNION ALL SELECT NULL, ", kMysqlNow));
+      MysqlList(words), " UNION ALL SELECT NULL, GREATEST(", kMysqlNow, ", ",
+      kMysqlNewestBranch, ")"));
   if (!reply.status.ok()) return ErrorOfList(reply);
   BranchRows rows;
   for (const std::vector<std::string>& row : reply.rows) {

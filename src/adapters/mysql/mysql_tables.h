@@ -65,6 +65,12 @@ inline constexpr MysqlTable kBranchTable = {
     "txn VARBINARY(512) NOT NULL UNIQUE, prepared BIGINT NOT NULL, "
     "INDEX (prepared)"};
 
+// The time of the newest branch. Rows expire only a day before it, so that it
+// shows later what a clock that was ahead may have deleted.
+inline constexpr char kMysqlNewestBranch[] =
+    "(SELECT IFNULL(MAX(prepared), 0) FROM trivet_branch WHERE prepared < "
+    "9223372036854775807)";
+
 // Creates a missing table if `create`, and otherwise returns kNotFound.
 // kUnimplemented: it is not InnoDB, or has another key.
 absl::Status EnsureMysqlTable(MysqlQuery& query, const MysqlTable& table,

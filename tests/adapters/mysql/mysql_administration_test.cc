@@ -277,14 +277,15 @@ TEST_P(MysqlAdministrationTest, OneProcessExpiresOldRows) {
   Bank bank(*this);
   const MysqlSession other(mysql);
   other.Must(
-      "INSERT INTO trivet_branch VALUES ('old', 'old', 1); DO "
+      "INSERT INTO trivet_branch VALUES ('old', 'old', 1), ('new', 'new', "
+      "1e12); DO "
       "GET_LOCK('trivet." +
       bank.my_db->id() + "', 0)");
   EXPECT_EQ(bank.all.Recover(), absl::OkStatus());
-  EXPECT_EQ(Root("SELECT xid FROM trivet_branch"), "old");
+  EXPECT_EQ(Root("SELECT MAX(xid) FROM trivet_branch"), "old");
   other.Must("DO RELEASE_ALL_LOCKS()");
   EXPECT_EQ(bank.all.Recover(), absl::OkStatus());
-  EXPECT_EQ(Root("SELECT xid FROM trivet_branch"), "");
+  EXPECT_EQ(Root("SELECT xid FROM trivet_branch"), "new");
 }
 
 TEST_P(MysqlAdministrationTest, HealthShowsAChangedIdentity) {

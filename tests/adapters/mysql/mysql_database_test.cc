@@ -393,8 +393,9 @@ TEST_P(MysqlDatabaseTest, AnEmptyDiskDecidesNothing) {
   mysql.Start();
   EXPECT_TRUE(Says(before.all.Recover(), Code::kNotFound, {"trivet_identity"}));
   Bank after(*this);
-  EXPECT_TRUE(
-      Says(after.all.Recover(), Code::kNotFound, {"trivet txn resolve"}));
+  after.all.Recover().IgnoreError();
+  EXPECT_TRUE(Says(after.all.Status().unfinished.at(0).last_error,
+                   Code::kNotFound, {"trivet txn resolve"}));
   Eventually([&] { return absl::IsFailedPrecondition(before.all.Recover()); });
   EXPECT_EQ(Session(postgres).Run("SELECT count(*) FROM pg_prepared_xacts"),
             "1");
@@ -418,7 +419,7 @@ TEST_P(MysqlDatabaseTest, ChangesThatCannotRollBackAreReported) {
 
 TEST_P(MysqlDatabaseTest, ExpiryTakesMoreTimeWhileItIsBehind) {
   const Bank bank(*this);
-  ASSERT_EQ(Root("INSERT INTO trivet_branch VALUES ('0', '0', 1)"), "");
+  ASSERT_EQ(Root("INSERT INTO trivet_branch VALUES ('0', '0', 1e12)"), "");
   for (int i = 0; i < 13; ++i) {
     ASSERT_EQ(Root(absl::StrCat(
                   "INSERT INTO trivet_branch SELECT CONCAT(xid, '.', ", i,
@@ -445,7 +446,7 @@ TEST_P(MysqlDatabaseTest, OldRowsExpireWhileABranchIsPrepared) {
   Bank bank(*this);
   for (int i = 0; i < 11; ++i) {
     EXPECT_EQ(
-        Root(i == 0 ? "INSERT INTO trivet_branch VALUES ('0', '0', 1)"
+        Root(i == 0 ? "INSERT INTO trivet_branch VALUES ('0', '0', 1e12)"
                     : absl::StrCat(
                           "INSERT INTO trivet_branch SELECT CONCAT(xid, '.", i,
                           "'), CONCAT(txn, '.", i, "'), 1 FROM trivet_branch")),
@@ -459,7 +460,7 @@ TEST_P(MysqlDatabaseTest, OldRowsExpireWhileABranchIsPrepared) {
       EXPECT_EQ(bank.my_db->Expire(), absl::OkStatus());
   });
   const TxnId id = bank.Move().value().id;
-  EXPECT_EQ(Root("SELECT COUNT(*) FROM trivet_branch"), "1");
+  EXPECT_EQ(Root("SELECT COUNT(*) FROM trivet_branch"), "2");
   EXPECT_EQ(Root("SELECT txn FROM trivet_decision WHERE finished IS NULL"), "");
   EXPECT_EQ(
       bank.my_db->Finish(id, Decision::kCommit, std::string(32, 'a') + ".1"),

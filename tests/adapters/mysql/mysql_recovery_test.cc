@@ -200,6 +200,25 @@ TEST_P(MysqlRecoveryTest, ALaggingFailOverIsReported) {
   }
 }
 
+TEST_P(MysqlRecoveryTest, AClockThatWasAheadCausesNoFalseLoss) {
+  Bank bank(*this);
+  ASSERT_EQ(bank.Move().value().decision, Decision::kCommit);
+  const auto expire_in_two_days = [&] {
+    EXPECT_EQ(Root("UPDATE trivet_branch SET prepared = prepared - 1728e8"),
+              "");
+    EXPECT_EQ(bank.my_db->Expire(), absl::OkStatus());
+    EXPECT_EQ(Root("UPDATE trivet_branch SET prepared = prepared + 1728e8"),
+              "");
+    EXPECT_EQ(Root("SELECT COUNT(*) FROM trivet_branch"), "1");
+    EXPECT_EQ(Bank(*this).all.Recover(), absl::OkStatus());
+  };
+  expire_in_two_days();
+  ASSERT_EQ(Root("INSERT INTO trivet_branch SELECT 'a', 'a', prepared + 1728e8 "
+                 "FROM trivet_branch"),
+            "");
+  expire_in_two_days();
+}
+
 TEST_P(MysqlRecoveryTest, TheManualsRebuildKeepsAReplicaRunning) {
   const MysqlServer replica(GetParam(), WithBinaryLog());
   Follow(replica, mysql);
