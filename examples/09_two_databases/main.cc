@@ -40,7 +40,8 @@ absl::Status Exec(PGconn* db, const char* sql, const char* value) {
   const std::string group = code.substr(0, 2);
   const bool is_conflict = group == "40" || code == "55P03";
   const bool is_outage = PQstatus(db) != CONNECTION_OK || group == "08" ||
-                         group == "53" || group == "57";
+                         group == "53" || group == "57" ||
+                         code == "25006";  // Read-only, as after a switch-over.
   if (is_conflict || is_outage) return absl::AbortedError(PQerrorMessage(db));
   return absl::FailedPreconditionError(PQerrorMessage(db));
 }

@@ -196,7 +196,7 @@ absl::Status Databases::Impl::CheckAllHaveAnswered() {
 internal::DatabaseRecovery::Findings Databases::Impl::findings() {
   if (!CheckUsable().ok()) return {{CheckUsable(), {}}, {}, {}, {}};
   constexpr absl::Duration kFirstAnswer = absl::Seconds(2);
-  const bool waits = thread_.joinable() && !CheckAllHaveAnswered().ok();
+  const bool waits = thread_.joinable();
   {
     const internal::MutexLock lock(&mu_);
     if (waits)

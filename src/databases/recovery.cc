@@ -317,7 +317,10 @@ void DatabaseRecovery::Report(const TxnId& id, Unfinished::State state,
                               const std::string& database,
                               const absl::Status& error) {
   const Database* const known = databases_.Find(database);
-  findings_.status.health.Update(error);
+  // Another service's commit, with a database that only that service has.
+  const bool is_foreign =
+      known == nullptr && survey_.sightings().at(id).prepared.empty();
+  if (!is_foreign) findings_.status.health.Update(error);
   findings_.status.unfinished.push_back(
       {id, state, known == nullptr ? database : known->display_name(),
        survey_.sightings().at(id).age, error});

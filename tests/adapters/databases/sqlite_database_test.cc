@@ -240,7 +240,9 @@ TEST_F(SqliteDatabaseTest, RecoversTheGoldenFile) {
   EXPECT_THAT(resource.prepared(), ElementsAre(foreign));
   EXPECT_EQ(old.Run("SELECT count(*) FROM trivet_decision"),
             "2");  // One expired.
-  EXPECT_THAT(both.Recover().ToString(), HasSubstr("pg.7301234567890123456.5"));
+  EXPECT_EQ(both.Recover(), absl::OkStatus());
+  EXPECT_THAT(both.Status().unfinished.at(0).last_error.ToString(),
+              HasSubstr("pg.7301234567890123456.5"));
 }
 
 // The file is new, so it is a copy of the one that the ids name.

@@ -124,9 +124,10 @@ class TRIVET_EXPORT Databases {
 
   // The findings of the latest recovery; alert on all three. Stuck lists the
   // ids of transactions that it could not finish, because a database is down or
-  // is not one of these. Their rows stay locked. Until a database that was
-  // opened lazily has answered, Health is kUnavailable; during the first run of
-  // recovery, these wait up to 2 s for that.
+  // is not one of these. Their rows may stay locked. Another service's commit
+  // that locks no row in these databases leaves Health OK. These calls wait up
+  // to 2 s for the first run of recovery. Until a database that was opened
+  // lazily has answered, Health is kUnavailable.
   absl::Status Health() const;
   std::vector<LostBranch> Lost() const;
   std::vector<std::string> Stuck() const;

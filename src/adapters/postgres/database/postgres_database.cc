@@ -63,7 +63,7 @@ class PostgresDatabaseImpl final : public PostgresDatabase {
   absl::Status EnsureId() override { return own_->Identify(); }
   const std::string& id() const override { return own_->identity().id; }
   std::string display_name() const override { return own_->identity().name; }
-  bool can_prepare() const override { return own_->identity().can_prepare; }
+  bool can_prepare() const override { return own_->can_prepare(); }
   bool can_decide() const override { return true; }
 
   absl::StatusOr<std::vector<PreparedBranch>> ListPrepared() override {

@@ -47,7 +47,7 @@ SELECT concat_ws('.', 'pg', system_identifier, d.oid,
        current_user, d.oid, datname,
        current_setting('max_prepared_transactions') <> '0', pg_backend_pid(),
        extract(epoch FROM pg_postmaster_start_time()),
-       current_setting('synchronous_standby_names')
+       current_setting('synchronous_standby_names'), pg_is_in_recovery()
 FROM pg_control_system(), pg_database d WHERE datname = current_database())sql";
 
 constexpr char kSchemasWith[] = R"sql(
@@ -91,6 +91,11 @@ absl::Status PostgresOwnConnection::CheckPeer(PGconn* other) {
           .Run(CheckStandbysSql(target_.answer_timeout) + ";" + kIdentify);
   if (!reply.status.ok()) return WithContext(identity().name, reply.status);
   absl::Status status = CheckSame(IdentityIn(reply, other, ServerOf(other)));
+  if (status.ok() && reply.Value(8) == "t") {
+    return absl::UnavailableError(
+        absl::StrCat("the connection leads to a standby of ", identity().name,
+                     ", as during a switch-over; reconnect it to the primary"));
+  }
   if (status.ok()) NoteStandbys(reply.Value(7));
   const auto is_same_server = [&] {
     const std::string own = view().instance;
@@ -261,12 +266,14 @@ absl::StatusOr<PostgresTarget::Connection> PostgresOwnConnection::Connect() {
             .Run(ProbeHistorySql());
     if (probe.lost) return Named(probe.status);
     identity_ = found;
+    can_prepare_ = found.can_prepare;
     identity_.shows_history = probe.status.ok();
     is_identified_ = true;
   }
   // Another database at this address has none of the decisions.
   absl::Status same = CheckSame(found);
   if (!same.ok()) return same;
+  can_prepare_ = found.can_prepare;
   const MutexLock lock(&view_mu_);
   if (view_.instance != reached.instance) ++moves_;
   view_ = std::move(reached);

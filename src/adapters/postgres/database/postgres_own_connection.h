@@ -67,7 +67,8 @@ class PostgresOwnConnection : ForkGuard {
   // other, or if the database is frozen.
   absl::Status CheckCurrent();
 
-  ServerView view();  // Of the latest server.
+  bool can_prepare() const { return can_prepare_; }  // A restart can change it.
+  ServerView view();                                 // Of the latest server.
 
   // Changes whenever this connection reaches another running server.
   uint64_t moves() const { return moves_; }
@@ -124,6 +125,7 @@ class PostgresOwnConnection : ForkGuard {
   std::atomic<bool> is_identified_{false};
 
   std::atomic<bool> has_standbys_{false};
+  std::atomic<bool> can_prepare_{false};
   std::atomic<uint64_t> moves_{0};
   absl::Mutex view_mu_;  // Never held while a call blocks.
   ServerView view_ ABSL_GUARDED_BY(view_mu_);

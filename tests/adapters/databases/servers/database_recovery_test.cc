@@ -120,6 +120,26 @@ TEST_F(DatabaseRecoveryTest, AnOldOutcomeIsRightOrUnknownBesideRelease08) {
               HasSubstr("cannot tell"));
 }
 
+TEST_F(DatabaseRecoveryTest, AConnectionToAStandbyIsWorthARetry) {
+  standby.Follow(&west);
+  Service service = New();
+  const Session stale(UrlOf(standby.port()));
+  DatabaseTransaction txn(&service.all);
+  EXPECT_TRUE(absl::IsUnavailable(service.west_db->Begin(stale.get(), &txn)));
+}
+
+TEST_F(DatabaseRecoveryTest, ARestartedServerMayPrepareFromThenOn) {
+  PostgresServer plain;
+  const auto database =
+      PostgresDatabase::Open({ConnectionTo(plain.port())}).value();
+  EXPECT_FALSE(database->can_prepare());
+  Session(plain).Run("ALTER SYSTEM SET max_prepared_transactions = 4");
+  plain.Kill();
+  plain.Start();
+  Eventually([&] { return database->ListPrepared().ok(); });
+  EXPECT_TRUE(database->can_prepare());
+}
+
 TEST_F(DatabaseRecoveryTest, AClockThatIsAheadAfterARestartRaisesNoDoubt) {
   Service service = New();
   ASSERT_EQ(service.all.Recover(), absl::OkStatus());

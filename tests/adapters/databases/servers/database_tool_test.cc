@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "absl/status/status.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
@@ -124,12 +125,14 @@ TEST_F(DatabaseToolTest, GivesUpALostBranchButCommitsItIfItReturns) {
   west.Kill();
   Databases survivor({service.east_db.get()}, {absl::InfiniteDuration()});
   survivor.Recover().IgnoreError();
-  EXPECT_THAT(survivor.Recover().ToString(), HasSubstr("trivet txn resolve"));
+  EXPECT_EQ(survivor.Recover(), absl::OkStatus());
+  EXPECT_THAT(survivor.Status().unfinished.at(0).last_error.ToString(),
+              HasSubstr("trivet txn resolve"));
   const cli::TxnCommand give_up = {
       {Source(east)}, survivor.Stuck().at(0), Decision::kCommit};
   EXPECT_THAT(TxnTool(give_up, "no"), HasSubstr("not confirmed"));
   EXPECT_THAT(TxnTool(give_up, "commit"), HasSubstr("gives up"));
-  EXPECT_TRUE(survivor.Recover().ok());
+  EXPECT_TRUE(survivor.Recover().ok() && survivor.Stuck().empty());
   EXPECT_EQ(Session(east).Run(
                 "SELECT finished FROM trivet_decision WHERE parts IS NOT NULL"),
             "infinity");
