@@ -43,7 +43,9 @@ absl::Status HostLocks::CheckNodes(const std::vector<std::string>& nodes) {
 absl::Status HostLocks::Open(Executor* executor, Router* router,
                              const HostOptions& options) {
   std::vector<LockBackend*> backends;
-  for (const std::string& node : options.lock_nodes) {
+  std::vector<std::string> nodes = options.lock_nodes;
+  std::sort(nodes.begin(), nodes.end());  // The order breaks a quorum's ties.
+  for (const std::string& node : nodes) {
     const auto added = registers_.try_emplace(
         node, executor, node, [router, to = node](std::string payload) {
           router->SendFrame(Frame::kRegisterRequest, to, std::move(payload));

@@ -19,6 +19,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
+#include "src/adapters/quorum/tie_break.h"
 #include "src/internal/call_gate.h"
 #include "src/internal/fork_generation.h"
 #include "src/internal/mutex_lock.h"
@@ -41,6 +42,7 @@ constexpr size_t kMembersMin = 3;
 constexpr size_t kRoundsMin = 64;
 
 using internal::BackendDestroyedError;
+using internal::TieBreak;
 using Grant = std::optional<LeaseGrant>;
 using Reply = absl::StatusOr<Grant>;
 
@@ -50,8 +52,8 @@ enum class Method { kAcquire, kRenew, kRelease };
 
 // Every call is sent to all members and decided by their replies:
 //
-//   Start -> Broadcast -> OnReply -> Tally -> Decide -> Finish
-//                         OnTimer ------------^
+//   Start -> Broadcast -> OnReply -> Review -> Decide -> Finish
+//                         OnTimer -------------^
 class QuorumLockBackend::Impl
     : public internal::ForkGuard,
       public std::enable_shared_from_this<QuorumLockBackend::Impl> {
@@ -61,7 +63,8 @@ class QuorumLockBackend::Impl
       : executor_(executor),
         members_(std::move(members)),
         majority_(members_.size() / 2 + 1),
-        traits_(traits) {}
+        traits_(traits),
+        is_late_(members_.size()) {}
 
   const LockBackendTraits& traits() const { return traits_; }
   const std::vector<LockBackend*>& members() const { return members_; }
@@ -89,6 +92,8 @@ class QuorumLockBackend::Impl
     // When the majority's grant expires.
     MonotonicTime until = MonotonicTime::InfinitePast();
     MonotonicTime prune_at = MonotonicTime::InfinitePast();
+    // See TieBreak::HoldOff. The next round inherits it.
+    MonotonicTime not_before = MonotonicTime::InfinitePast();
     bool ended = false;
   };
   using RoundPtr = std::shared_ptr<Round>;
@@ -108,6 +113,8 @@ class QuorumLockBackend::Impl
     size_t failed_permanently = 0;
     absl::Duration shortest = absl::InfiniteDuration();
     absl::Status error;  // The first.
+    TieBreak tie;        // Of an Acquire.
+    bool is_held_off = false;
   };
   using CallPtr = std::shared_ptr<Call>;
 
@@ -127,6 +134,10 @@ class QuorumLockBackend::Impl
   void Broadcast(const CallPtr& call);
   void Send(const CallPtr& call, size_t member);
   void OnReply(const CallPtr& call, size_t member, const Reply& reply);
+  void Review(const CallPtr& call);
+  void RunAt(MonotonicTime when, void (Impl::*step)(const CallPtr&),
+             const CallPtr& call);
+  void EndHoldOff(const CallPtr& call);
   std::optional<Reply> Tally(const Call& call, MonotonicTime now) const
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   Decision Decide(const CallPtr& call, Reply reply, MonotonicTime now)
@@ -148,7 +159,8 @@ class QuorumLockBackend::Impl
   std::map<Name, RoundPtr> rounds_ ABSL_GUARDED_BY(mu_);
   size_t rounds_max_ ABSL_GUARDED_BY(mu_) = kRoundsMin;
   std::map<std::pair<MonotonicTime, uint64_t>, CallPtr> waiting_
-      ABSL_GUARDED_BY(mu_);  // By deadline and number.
+      ABSL_GUARDED_BY(mu_);                         // By deadline and number.
+  std::vector<bool> is_late_ ABSL_GUARDED_BY(mu_);  // See TieBreak::Next.
   uint64_t last_call_ ABSL_GUARDED_BY(mu_) = 0;
   MonotonicTime armed_at_ ABSL_GUARDED_BY(mu_) =
       MonotonicTime::InfiniteFuture();
@@ -172,7 +184,11 @@ void QuorumLockBackend::Impl::Start(Method method, const LeaseKey& key,
   if (call == nullptr) {
     std::move(done)(std::nullopt);
   } else {
-    Broadcast(call);
+    if (call->is_held_off) {
+      RunAt(call->sent_at, &Impl::EndHoldOff, call);
+    } else {
+      Broadcast(call);
+    }
     bool decided;
     {
       const internal::MutexLock lock(&mu_);
@@ -202,7 +218,14 @@ QuorumLockBackend::Impl::CallPtr QuorumLockBackend::Impl::RegisterCall(
   call->done = std::move(*done);
   waiting_.emplace(std::pair(deadline, call->number), call);
   ++round->undecided;
-  if (method == Method::kAcquire) ++round->acquires;
+  if (method == Method::kAcquire) {
+    ++round->acquires;
+    call->is_held_off = now < round->not_before &&
+                        round->not_before - now < (deadline - now) / 2;
+    if (call->is_held_off) call->sent_at = round->not_before;
+    call->tie =
+        TieBreak(members_.size(), call->sent_at, std::min(deadline, now + ttl));
+  }
   if (method == Method::kRelease) {
     round->ended = true;
   } else {
@@ -221,8 +244,9 @@ QuorumLockBackend::Impl::RoundPtr QuorumLockBackend::Impl::RoundOf(
   if (method == Method::kRelease) return there ? found->second : nullptr;
   if (there && !found->second->ended) return found->second;
   if (method == Method::kRenew) return nullptr;
-  PruneRounds(now);
   const auto round = std::make_shared<Round>();
+  if (there) round->not_before = found->second->not_before;
+  PruneRounds(now);
   round->name = name;
   round->key = {key.lock, internal::UniqueId(), key.owner};
   round->ttl = ttl;
@@ -288,32 +312,80 @@ void QuorumLockBackend::Impl::OnReply(const CallPtr& call, size_t member,
                                       const Reply& reply) {
   const MonotonicTime now = executor_->Now();
   bool too_late = false;
-  std::optional<Decision> decision;
   {
     const internal::MutexLock lock(&mu_);
+    TieBreak::Answer answer = TieBreak::kFailed;
+    if (reply.ok()) is_late_[member] = false;
     if (!reply.ok()) {
       if (call->failed++ == 0) call->error = reply.status();
       if (internal::IsPermanent(reply.status())) ++call->failed_permanently;
     } else if (const Grant& grant = *reply; !grant.has_value()) {
       ++call->refused;
+      answer = TieBreak::kRefused;
     } else {
       ++call->agreed;
+      answer = TieBreak::kGranted;
       call->shortest = std::min(call->shortest, grant->granted_ttl);
     }
     Round& round = *call->round;
     if (call->method == Method::kAcquire) {
       // An earlier Release may have reached the member before this Acquire.
       too_late = --round.unanswered[member] == 0 && round.ended;
-    }
-    if (!call->decided) {
-      std::optional<Reply> verdict = Tally(*call, now);
-      if (verdict.has_value()) {
-        decision = Decide(call, *std::move(verdict), now);
-      }
+      if (call->tie.Note(member, answer, now)) --call->refused;
     }
   }
   if (too_late) ReleaseOn(call->round, member, now);
-  if (decision.has_value()) Finish(*std::move(decision), now);
+  Review(call);
+}
+
+// Decides the call if it can, and otherwise takes the tie-break's next step.
+void QuorumLockBackend::Impl::Review(const CallPtr& call) {
+  if (!gate_.IsOpen()) return;
+  const MonotonicTime now = executor_->Now();
+  std::optional<Decision> decision;
+  TieBreak::Step step;
+  {
+    const internal::MutexLock lock(&mu_);
+    if (call->decided) return;
+    Round& round = *call->round;
+    std::optional<Reply> verdict = Tally(*call, now);
+    const bool may_be_tied = call->method == Method::kAcquire && !round.ended &&
+                             now >= round.until && call->agreed < majority_ &&
+                             call->failed + majority_ <= members_.size();
+    if (may_be_tied) {
+      step = call->tie.Next(now, verdict.has_value(), &is_late_);
+      if (step.gives_up) {
+        round.not_before = now + call->tie.HoldOff();
+        if (!verdict.has_value())
+          verdict = UnknownOutcome(*call, "gave way to another contender");
+      } else {
+        verdict.reset();
+      }
+    }
+    for (const size_t member : step.ask_again) ++round.unanswered[member];
+    if (verdict.has_value()) decision = Decide(call, *std::move(verdict), now);
+  }
+  if (decision.has_value()) return Finish(*std::move(decision), now);
+  if (step.wake_at < call->deadline) RunAt(step.wake_at, &Impl::Review, call);
+  for (const size_t member : step.ask_again) {
+    if (gate_.IsOpen()) Send(call, member);
+  }
+}
+
+void QuorumLockBackend::Impl::RunAt(MonotonicTime when,
+                                    void (Impl::*step)(const CallPtr&),
+                                    const CallPtr& call) {
+  executor_->PostAt(when, [weak = weak_from_this(), step, call] {
+    const auto self = weak.lock();
+    if (self == nullptr || !self->Enter()) return;
+    (*self.*step)(call);
+    self->gate_.Leave();
+  });
+}
+
+void QuorumLockBackend::Impl::EndHoldOff(const CallPtr& call) {
+  Broadcast(call);
+  Review(call);  // No member was asked if the round has ended meanwhile.
 }
 
 // Returns the call's result, or nullopt if it needs more replies.
@@ -429,10 +501,9 @@ void QuorumLockBackend::Impl::OnTimer(MonotonicTime when) {
         break;
       }
       if (call->decided) continue;  // Another thread is completing it.
-      Reply reply = UnknownOutcome(*call, "no majority agreed in time");
-      if (call->method != Method::kRelease && call->round->ended) {
-        reply = std::nullopt;
-      }
+      Reply reply =
+          Tally(*call, now)
+              .value_or(UnknownOutcome(*call, "no majority agreed in time"));
       decisions.push_back(Decide(call, std::move(reply), now));
     }
   }

@@ -212,6 +212,62 @@ TEST_F(QuorumLockBackendTest, WhatIsDecidedInsideTheCallIsAskedNoFurther) {
   EXPECT_EQ(Count(Op::kAcquire), 3 + 5) << "the more grant, the better";
 }
 
+// --- Ties --------------------------------------------------------------------
+
+constexpr absl::Duration kTrip = absl::Milliseconds(100);
+
+TEST_F(QuorumLockBackendTest, TheFirstLiveMemberWinsATie) {
+  for (const Reply& first : {Granted(), Failed()}) {
+    Make(3);
+    const ToldPtr told = Acquire();
+    executor_.AdvanceBy(kTrip);
+    members_[2]->Answer(Refused());
+    members_[1]->Answer(first.ok() ? Refused() : Granted());
+    members_[0]->Answer(first);
+    executor_.AdvanceBy(kTrip);
+    members_[2]->Answer(Granted());
+    EXPECT_TRUE(told->IsGrant());
+    EXPECT_EQ(Count(Op::kRelease), 0);
+  }
+}
+
+TEST_F(QuorumLockBackendTest, TheLeaderOfATieIsRefusedAHeldLock) {
+  const ToldPtr told = Acquire();
+  executor_.AdvanceBy(kTrip);
+  AnswerAll({Granted(), Refused(), Refused()});
+  AnswerInside(Refused());
+  executor_.AdvanceBy(2 * kTrip);
+  EXPECT_TRUE(told->IsRefusal());
+  EXPECT_EQ(Count(Op::kAcquire), 3 + 4 * 2);
+  EXPECT_EQ(Count(Op::kRelease), 3);
+}
+
+TEST_F(QuorumLockBackendTest, TheLoserOfATieGivesWayDespiteASilentMember) {
+  const ToldPtr told = Acquire();
+  executor_.AdvanceBy(kTrip);
+  AnswerAll({Refused(), Granted()});
+  executor_.AdvanceBy(kPatience / 4 - kTrip);
+  EXPECT_TRUE(told->IsUnknown());
+  EXPECT_EQ(members_[1]->Count(Op::kRelease), 1);
+  AnswerInside(Granted());
+  const ToldPtr again = Acquire();
+  EXPECT_EQ(Count(Op::kAcquire), 3);
+  executor_.AdvanceBy(4 * kTrip);
+  EXPECT_TRUE(again->IsGrant());
+}
+
+TEST_F(QuorumLockBackendTest, ASilentFirstMemberDelaysOnlyOneRefusal) {
+  for (const bool is_first : {true, false}) {
+    const ToldPtr told = Acquire();
+    executor_.AdvanceBy(kTrip);
+    members_[1]->Answer(Refused());
+    members_[2]->Answer(Refused());
+    EXPECT_EQ(told->IsOpen(), is_first);
+    executor_.AdvanceBy(2 * kTrip);
+    EXPECT_TRUE(told->IsRefusal());
+  }
+}
+
 // --- Renewals and releases ---------------------------------------------------
 
 TEST_F(QuorumLockBackendTest, WhatWasNeverAcquiredIsNeitherRenewedNorReleased) {

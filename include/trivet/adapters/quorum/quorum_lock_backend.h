@@ -35,8 +35,11 @@
 //               every FencingGate refuses. To protect data, use a single
 //               backend with fencing.
 //
-// Contenders can split the members between them, so all are refused although
-// the lock has no holder. Retry after a random delay, as LockClient does.
+// If contenders split the members between them, the one with the first member
+// asks the others again while its rivals release them. So list the members in
+// the same order everywhere. Otherwise, or if a rival stalls, all may be
+// refused although the lock has no holder. These repeats can delay a refusal by
+// 150 ms and four requests.
 //
 // Waiters poll, and are served in no particular order. Traits() has the
 // strictest limits of all members. Requests also fail with kInvalidArgument if
