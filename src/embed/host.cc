@@ -122,6 +122,7 @@ class Host::Impl {
   bool Receive(Frame frame);
   bool RunAnswer();
   void RunLastAnswers();
+  void AwaitReleases(size_t stop, bool was_idle);
   void EndStop(size_t stop, absl::Status result);
   Journal& journal() const { return stores_->core->journal(); }
 
@@ -299,19 +300,40 @@ void Host::Impl::Stop(absl::Duration timeout, Done<absl::Status> done) {
   coordinator_->Drain([this, stop] {
     if (is_destroyed_) return;
     participant_->Drain([this, stop] {
-      if (is_destroyed_) return;
-      absl::Status health = participant_->Health();
-      health.Update(coordinator_->Health());
-      EndStop(stop, WithHostRemedy(health));
+      if (!is_destroyed_) AwaitReleases(stop, /*was_idle=*/locks() == nullptr);
     });
   });
   executor_->PostAt(executor_->Now() + timeout, [this, stop, timeout] {
+    const std::string unreleased = locks_.DescribeUnreleased();
+    if (!unreleased.empty()) {
+      return EndStop(stop,
+                     absl::DeadlineExceededError(absl::StrCat(
+                         "locks are left to expire after ",
+                         absl::FormatDuration(timeout), ": ", unreleased)));
+    }
     EndStop(
         stop,
         absl::DeadlineExceededError(absl::StrCat(
             "transactions are unfinished after ", absl::FormatDuration(timeout),
             "; Status() lists them, and the next Open finishes them")));
   });
+}
+
+// It looks twice, because a release may be on its way from the client.
+void Host::Impl::AwaitReleases(size_t stop, bool was_idle) {
+  {
+    const internal::PlainLock lock(&mu_);
+    if (stops_[stop] == nullptr) return;
+  }
+  const bool is_idle = locks_.DescribeUnreleased().empty();
+  if (!is_idle || !was_idle) {
+    return executor_->PostAt(
+        executor_->Now() + absl::Milliseconds(5),
+        [this, stop, is_idle] { AwaitReleases(stop, is_idle); });
+  }
+  absl::Status health = participant_->Health();
+  health.Update(coordinator_->Health());
+  EndStop(stop, WithHostRemedy(health));
 }
 
 void Host::Impl::EndStop(size_t stop, absl::Status result) {

@@ -67,6 +67,16 @@ absl::Status HostLocks::Open(Executor* executor, Router* router,
   return absl::OkStatus();
 }
 
+std::string HostLocks::DescribeUnreleased() {
+  if (client_ != nullptr && client_->Counters().held() > 0)
+    return "a Lease is still held; destroy each one before StopAsync ends";
+  for (auto& [node, registers] : registers_) {
+    if (registers.IsBusy())
+      return "lock node " + internal::Quoted(node) + " has not answered";
+  }
+  return "";
+}
+
 // An earlier process of this node may have had other lock nodes.
 bool HostLocks::Receive(const Frame& frame) {
   const auto found = registers_.find(frame.from);

@@ -46,6 +46,9 @@ class HostLocks {
   // Handles a RegisterReply. Returns false if it is unreadable.
   bool Receive(const Frame& frame);
 
+  // Says what would stay locked if the node ended now. Empty if nothing would.
+  std::string DescribeUnreleased();
+
  private:
   std::map<std::string, RemoteRegisters> registers_;
   std::deque<CasLockBackend> members_;

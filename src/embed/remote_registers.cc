@@ -77,6 +77,7 @@ void RemoteRegisters::Ask(RegisterRequest request, Done<VersionedValue> done) {
   {
     const internal::PlainLock lock(&mu_);
     request.id = ++last_id_;
+    ++unfinished_;
     pending_[request.id] = std::move(done);
     silent_since_ = std::min(silent_since_, now);
     is_silent = now - silent_since_ > kLongSilence;
@@ -91,6 +92,7 @@ void RemoteRegisters::SendUntilAnswered(uint64_t id, std::string payload,
   {
     const internal::PlainLock lock(&mu_);
     if (pending_.count(id) == 0) return;
+    silent_since_ = std::min(silent_since_, executor_->Now());
   }
   if (wait > last_wait) {
     return Finish(
@@ -137,6 +139,14 @@ void RemoteRegisters::Finish(uint64_t id,
     result = internal::WithContext("node " + internal::Quoted(node_),
                                    result.status());
   std::move(done)(std::move(result));
+  const internal::PlainLock lock(&mu_);
+  --unfinished_;
+}
+
+bool RemoteRegisters::IsBusy() {
+  const MonotonicTime now = executor_->Now();
+  const internal::PlainLock lock(&mu_);
+  return unfinished_ > 0 && silent_since_ >= now - kLongSilence;
 }
 
 bool ServeRegisters(StoredRegisters* registers, std::string_view payload,

@@ -47,6 +47,9 @@ class RemoteRegisters final : public VersionedStore {
   // Returns false if `payload` is not a RegisterReply.
   bool Receive(std::string_view payload);
 
+  // Whether a call is unfinished, and the node has not been silent for long.
+  bool IsBusy();
+
  private:
   void Ask(RegisterRequest request, Done<VersionedValue> done);
   void SendUntilAnswered(uint64_t id, std::string payload, absl::Duration wait,
@@ -58,6 +61,8 @@ class RemoteRegisters final : public VersionedStore {
   const SendPayload send_;
   internal::PlainMutex mu_;
   uint64_t last_id_ ABSL_GUARDED_BY(mu_);
+  // Unlike pending_, it includes a callback, which may make the next call.
+  int unfinished_ ABSL_GUARDED_BY(mu_) = 0;
   // The first request since the last answer.
   MonotonicTime silent_since_ ABSL_GUARDED_BY(mu_) =
       MonotonicTime::InfiniteFuture();

@@ -405,6 +405,27 @@ TEST(HostLocksTest, ACutOffHolderIsReplacedOnlyAfterItsLeaseHasEnded) {
   EXPECT_FALSE(first.CheckHeld().ok());
 }
 
+TEST(HostLocksTest, StopWaitsForLeasesAndTheirReleases) {
+  Cluster nodes;
+  nodes.options.lock_nodes = {"c"};
+  nodes.options.locks.lease.ttl = absl::Hours(1);
+  nodes.OpenAll();
+  Awaiter<absl::Status> stopped;
+  {
+    Awaiter<absl::StatusOr<std::optional<Lease>>> turn;
+    nodes["a"].locks()->LockAtMostEveryAsync("daily", absl::Hours(24),
+                                             kPatience, turn.Done());
+    EXPECT_TRUE(nodes.Await(turn).ok());  // Its record is no Lease.
+    const Lease lease = TakeLock(nodes, "a", kPatience).value();
+    nodes["a"].StopAsync(absl::Milliseconds(50), stopped.Done());
+    EXPECT_THAT(nodes.Await(stopped).ToString(), HasSubstr("still held"));
+  }
+  nodes["a"].StopAsync(kPatience, stopped.Done());
+  EXPECT_EQ(nodes.Await(stopped), absl::OkStatus());
+  nodes.Close("a");
+  EXPECT_TRUE(TakeLock(nodes, "b", kPatience / 2).ok());
+}
+
 TEST(HostLocksTest, ALostMessageDoesNotFailATry) {
   Cluster nodes;
   nodes.options.lock_nodes = {"c"};

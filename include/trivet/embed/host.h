@@ -159,6 +159,9 @@ class TRIVET_EXPORT Host {
   // the others, so that no node keeps rows locked for this one. Keep the loop
   // and the network running until `done`, and then destroy the Host. After
   // `timeout`, `done` gets kDeadlineExceeded, and the next Open does the rest.
+  //
+  // It also waits until each Lease is destroyed or released, and the lock nodes
+  // have confirmed that. It skips a lock node that has been silent for 2 s.
   void StopAsync(absl::Duration timeout, Done<absl::Status> done);
 
   // Returns OK if the node serves, or:
