@@ -29,6 +29,8 @@ namespace {
 constexpr absl::Duration kLately = absl::Seconds(10);
 constexpr absl::Duration kLongestFailure = absl::Seconds(30);
 constexpr absl::Duration kWarningLifetime = absl::Minutes(2);
+// A branch may wait almost this long for a row.
+constexpr absl::Duration kShortestSilence = absl::Seconds(3);
 constexpr uint64_t kFailuresForWarning = 10;
 constexpr uint64_t kSilencesForWarning = 2;
 
@@ -179,6 +181,12 @@ void Symptoms::Warn(MonotonicTime now, RoleReport* report) const {
   }
   for (const auto& [participant, streak] : silent_) {
     if (streak.count < kSilencesForWarning || !streak.IsRecent(now)) continue;
+    // Short time-outs also end while a live participant waits for a row.
+    const auto heard = heard_.find(participant);
+    if (heard != heard_.end() &&
+        streak.last - heard->second.at < kShortestSilence &&
+        streak.last - streak.first < kLately)
+      continue;
     report->Warn(
         {"peer_silent",
          absl::StrCat("participant ", Whole(participant),

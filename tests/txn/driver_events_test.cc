@@ -10,10 +10,13 @@
 #include "absl/time/time.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "src/txn/role_problems.h"
+#include "src/txn/symptoms.h"
 #include "tests/support/memory_log_store.h"
 #include "tests/support/recorded_log.h"
 #include "tests/txn/driver_fixture.h"
 #include "trivet/host/event_log.h"
+#include "trivet/host/monotonic_time.h"
 #include "trivet/host/transport.h"
 #include "trivet/txn/coordinator.h"
 #include "trivet/txn/coordinator_machine.h"
@@ -135,6 +138,18 @@ TEST_F(TxnEventsTest, AResourceReadsTheTraceOfAResentRequest) {
   EXPECT_THAT(
       Pay("w", longest + "t").status().ToString(),
       ::testing::MatchesRegex("INVALID_ARGUMENT: trace .*1025.*1024.*"));
+}
+
+TEST(SymptomsTest, APeerThatIsHeardFromIsSilentOnlyIfItNeverVotes) {
+  internal::Symptoms symptoms;
+  for (int second = 0; second <= 10; ++second) {
+    const MonotonicTime now = MonotonicTime() + absl::Seconds(second);
+    symptoms.NoteMessage("b", "b", now - absl::Seconds(1));
+    symptoms.NoteSilence("b", now);
+    internal::RoleReport report;
+    symptoms.Warn(now + absl::Minutes(1), &report);
+    EXPECT_EQ(report.problems.empty(), second < 10);
+  }
 }
 
 TEST_F(TxnEventsTest, ASilentPeerIsLoggedOnce) {
