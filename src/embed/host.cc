@@ -2,6 +2,7 @@
 
 #include "trivet/embed/host.h"
 
+#include <algorithm>
 #include <atomic>
 #include <cstddef>
 #include <deque>
@@ -120,6 +121,7 @@ class Host::Impl {
  private:
   absl::Status OpenRoles(const HostOptions& options);
   bool Receive(Frame frame);
+  void SweepLocks();
   bool RunAnswer();
   void RunLastAnswers();
   void AwaitReleases(size_t stop, bool was_idle);
@@ -172,6 +174,7 @@ absl::Status Host::Impl::Open(KeyValueStore* store, HostOptions options) {
   local_ = std::make_unique<LocalTransactions>(stores_->core);
   status = WithHostRemedy(OpenRoles(options));
   if (!status.ok()) return status;
+  SweepLocks();
   return journal().Call([this](Edit&) {
     return journal().BeginHosting([this] {
       executor_->Post([this] { requests_->SetHealth(journal().Health()); });
@@ -208,6 +211,16 @@ absl::Status Host::Impl::OpenRoles(const HostOptions& options) {
   coordinator_->OnStop(end_requests);
   participant_->OnStop(end_requests);
   return absl::OkStatus();
+}
+
+void Host::Impl::SweepLocks() {
+  const absl::Duration age =
+      std::clamp(stores_->core->key_retention(), absl::Milliseconds(100),
+                 absl::Minutes(1));
+  executor_->PostAt(executor_->Now() + age, [this, age] {
+    registers_->DeleteFreeLocks(age);
+    SweepLocks();
+  });
 }
 
 // The user's callbacks run while all members exist, so they may call the Host.

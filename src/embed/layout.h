@@ -40,6 +40,7 @@ enum class Table : char {
   kTerm = 's',
   kTally = 't',
   kRegister = 'v',
+  kFloor = 'w',
 };
 
 // Stands for the name of a role in keys, which keeps them short.
@@ -174,6 +175,16 @@ struct TallyEntry {
   static void Fields(Self& self, Visit& visit) {
     visit(self.coordinator, self.horizon, self.count, self.origin,
           self.finding);
+  }
+};
+
+// The highest version of a deleted register.
+struct FloorEntry {
+  uint64_t version = 0;
+
+  template <typename Self, typename Visit>
+  static void Fields(Self& self, Visit& visit) {
+    visit(self.version);
   }
 };
 

@@ -12,6 +12,7 @@
 #include <string>
 #include <utility>
 
+#include "absl/time/time.h"
 #include "src/embed/core.h"
 #include "trivet/config.h"
 #include "trivet/host/versioned_store.h"
@@ -36,6 +37,12 @@ class StoredRegisters final : public VersionedStore, private CoreUser {
   // gets the same answer until the register is written again.
   void Set(uint64_t request, std::string key, uint64_t expected_version,
            std::string value, Done<uint64_t> done);
+
+  // Starts to delete the registers of locks that have been free for `age`.
+  void DeleteFreeLocks(absl::Duration age);
+
+ private:
+  void DeleteFreeLocksFrom(std::string first, absl::Duration age);
 };
 
 }  // namespace embed

@@ -17,6 +17,7 @@
 #include "src/embed/frame.h"
 #include "src/embed/layout.h"
 #include "src/embed/stamps.h"
+#include "src/lock/cas/cas_register.h"
 #include "tests/embed/opened_storage.h"
 #include "tests/embed/test_store.h"
 #include "tests/support/hex.h"
@@ -87,6 +88,8 @@ TEST_F(EmbedFormatTest, TheGoldenStoreOpensWithAllOfItsData) {
   const VersionedValue job = pending.Wait().value();
   EXPECT_EQ(absl::StrCat(job.value, job.version), "held9");
   EXPECT_EQ(absl::ToInt64Hours(job.age), 1);
+  storage_->NewRegisters()->Get(internal::CasRegisterKey("x"), pending.Done());
+  EXPECT_EQ(pending.Wait().value().version, 12U);
 }
 
 TEST_F(EmbedFormatTest, ANewerOrDamagedStoreIsRefusedAndUnchanged) {

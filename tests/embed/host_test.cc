@@ -439,6 +439,31 @@ TEST(HostLocksTest, ALostMessageDoesNotFailATry) {
             absl::OkStatus());
 }
 
+TEST(HostLocksTest, E5_FreeLocksLeaveTheStoreAndTokensStillRise) {
+  Cluster nodes;
+  nodes.options.lock_nodes = {"c"};
+  nodes.options.locks.lease.ttl = absl::Hours(1);
+  nodes.options.storage.key_retention = absl::Seconds(1);
+  nodes.OpenAll();
+  Awaiter<absl::StatusOr<Lease>> other;
+  nodes["a"].locks()->LockAsync("kept", kPatience, other.Done());
+  const Lease kept = nodes.Await(other).value();
+  Lease lease = TakeLock(nodes, "a", kPatience).value();
+  const uint64_t token = lease.fencing_token().value;
+  EXPECT_FALSE(TakeLock(nodes, "b", absl::ZeroDuration()).ok());
+  GiveBack(nodes, std::move(lease));
+  const std::string table = KeyOf(Table::kRegister);
+  nodes.RunUntil([&] {
+    return nodes.store("c").Scan(table, EndOf(table), 2)->size() == 1;
+  });
+  nodes.CutPower("c");
+  ASSERT_TRUE(nodes.Open("c").ok());
+  EXPECT_GT(TakeLock(nodes, "b", kPatience).value().fencing_token().value,
+            token);
+  nodes["b"].locks()->LockAsync("kept", absl::ZeroDuration(), other.Done());
+  EXPECT_FALSE(nodes.Await(other).ok());
+}
+
 TEST(HostLocksTest, OneLockNodeGivesRisingTokensAndPeriods) {
   Cluster nodes;
   nodes.options.lock_nodes = {"c"};
