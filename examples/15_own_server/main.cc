@@ -94,7 +94,8 @@ class Server {
   }
 
   // The lock lets one node work at a time. The request key makes each second
-  // count at most once, even if a holder is paused beyond its lease.
+  // count at most once, even if a holder is paused beyond its lease. That needs
+  // all holders to send the branch to the same node, the owner of "jobs".
   // [job]
   void RunJobEverySecond() {
     trivet::Executor* const loop = host_->executor();

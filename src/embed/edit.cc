@@ -39,7 +39,10 @@ Edit::Value Edit::Get(const std::string& key) {
   absl::StatusOr<Value> value =
       Guarded([&] { return overlay_->store->Get(key); });
   status_ = StoreError("Get", value.status());
-  if (!value.ok()) return std::nullopt;
+  if (!value.ok()) {
+    overlay_->unreadable = key;
+    return std::nullopt;
+  }
   if (IsCached(key)) overlay_->cached[key] = *value;
   return *std::move(value);
 }
@@ -54,7 +57,10 @@ void Edit::Scan(
     auto stored =
         Guarded([&] { return overlay_->store->Scan(first, end, limit); });
     status_ = StoreError("Scan", stored.status());
-    if (!stored.ok()) return;
+    if (!stored.ok()) {
+      overlay_->unreadable = first;
+      return;
+    }
     std::string next =
         stored->size() < limit ? end : stored->back().first + '\0';
     KeyValueStore::Writes page;

@@ -29,7 +29,8 @@ namespace embed {
 struct Overlay {
   KeyValueStore* store = nullptr;
   KeyValueStore::Writes unwritten;
-  KeyValueStore::Writes cached;  // See IsCached.
+  KeyValueStore::Writes cached;           // See IsCached.
+  std::optional<std::string> unreadable;  // Where a read has last failed.
 };
 
 // The code is always kUnavailable, because the roles act on kAborted and

@@ -72,8 +72,10 @@ absl::Status CheckHostOptions(const HostOptions& options) {
 absl::Status WithHostRemedy(absl::Status status) {
   if (!absl::IsDataLoss(status)) return status;
   return absl::DataLossError(absl::StrCat(
-      status.message(),
-      ". For a Host, call AcceptLoss with the roles of embed::StoppedHost"));
+      "follow \"A lost or restored disk\" in the manual's "
+      "transactions/own-server.md, and repair with embed::StoppedHost, because "
+      "`trivet txn` cannot open a Host's store. The role reports: ",
+      status.message()));
 }
 
 absl::Status HostStopping() {
@@ -362,6 +364,7 @@ absl::Status Host::Impl::Health() const {
   absl::Status health = participant_->Health();
   health.Update(coordinator_->Health());
   health.Update(journal().Health());
+  health.Update(journal().HealthOfReads());
   if (is_stopping_) health.Update(HostStopping());
   return WithHostRemedy(std::move(health));
 }

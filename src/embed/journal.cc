@@ -90,6 +90,11 @@ absl::Status Journal::Health() const {
   return health_;
 }
 
+absl::Status Journal::HealthOfReads() const {
+  const internal::PlainLock lock(&mu_);
+  return health_of_reads_;
+}
+
 Edit Journal::Begin(Patience patience) {
   return {&overlay_, Time(), Waits(patience) ? absl::OkStatus() : error_};
 }
@@ -218,7 +223,27 @@ void Journal::Answer() {
   }
 }
 
+// Returns whether it fails again. An unhealthy node may get no requests, so
+// their reads could not show its recovery.
+bool Journal::RepeatFailedRead() {
+  if (on_health_ == nullptr || !overlay_.unreadable.has_value()) return false;
+  const std::string key = *overlay_.unreadable;
+  KeyValueStore& store = *overlay_.store;
+  absl::Status status =
+      StoreError("Get", Guarded([&] { return store.Get(key); }).status());
+  if (status.ok() && IsOwnKey(key)) {
+    status = StoreError("Scan", Guarded([&] {
+                                  return store.Scan(key, EndOf(key), 1);
+                                }).status());
+  }
+  if (status.ok()) overlay_.unreadable.reset();
+  const internal::PlainLock lock(&mu_);
+  health_of_reads_ = status;
+  return !status.ok();
+}
+
 void Journal::LogProblems() {
+  const bool is_unreadable = RepeatFailedRead();
   std::vector<internal::Problem> problems;
   if (!error_.ok()) {
     problems.push_back(
@@ -229,8 +254,9 @@ void Journal::LogProblems() {
   }
   const MonotonicTime now = internal::SystemNow();
   log_.Update(now, problems);
-  log_at_ = log_.HasPending() ? now + internal::kProblemPoll
-                              : MonotonicTime::InfiniteFuture();
+  log_at_ = log_.HasPending() || is_unreadable
+                ? now + internal::kProblemPoll
+                : MonotonicTime::InfiniteFuture();
 }
 
 }  // namespace embed

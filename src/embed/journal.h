@@ -87,6 +87,7 @@ class Journal {
 
   absl::Status CheckMayBlock() const;
   absl::Status Health() const;
+  absl::Status HealthOfReads() const;  // Always OK without BeginHosting.
   uint64_t syncs() const { return syncs_; }
 
   // The rest is for jobs.
@@ -130,6 +131,7 @@ class Journal {
   void Sync();
   void Answer();
   void LogProblems();
+  bool RepeatFailedRead();
   bool Waits(Patience patience) const {
     return patience == kWaitsIfHosted && on_health_ != nullptr;
   }
@@ -142,6 +144,7 @@ class Journal {
   std::condition_variable posted_;
   std::vector<Job> jobs_ ABSL_GUARDED_BY(mu_);
   absl::Status health_ ABSL_GUARDED_BY(mu_);  // A copy of error_.
+  absl::Status health_of_reads_ ABSL_GUARDED_BY(mu_);
 
   // Only the thread uses these.
   Overlay overlay_;

@@ -32,6 +32,7 @@
 #include "src/internal/plain_mutex.h"
 #include "src/internal/quoted.h"
 #include "src/internal/random.h"
+#include "src/txn/peer_table.h"
 #include "src/txn/tally.h"
 #include "trivet/embed/rows.h"
 #include "trivet/host/log_store.h"
@@ -162,8 +163,9 @@ class RowResource final : public Resource, private CoreUser {
         [this, name = coordinator, asked = std::move(request)](
             Edit& edit, const Term& term) -> absl::StatusOr<AuditResult> {
           if (!term.stored.has_markers) return internal::NotMarking();
-          return internal::RunAudit(name, asked,
-                                    MarkersIn(edit, term).Of(name));
+          StoredMarkers markers = MarkersIn(edit, term);
+          if (is_hosted_) WarnIfReplaced(name, markers);
+          return internal::RunAudit(name, asked, markers.Of(name));
         },
         std::move(done));
   }
@@ -195,6 +197,24 @@ class RowResource final : public Resource, private CoreUser {
 
   StoredMarkers MarkersIn(Edit& edit, const Term& term) const {
     return {&edit, &core_->branches(), term.resource};
+  }
+
+  // A Host's coordinator gets a new log id only with an empty store. No audit
+  // finds that loss, because the counts were in the same store.
+  void WarnIfReplaced(const std::string& coordinator, StoredMarkers& markers) {
+    if (markers.Of(coordinator)->ReadTally().has_value()) return;
+    for (const std::string& known : markers.Coordinators()) {
+      if (known == coordinator ||
+          internal::AddressOf(known) != internal::AddressOf(coordinator))
+        continue;
+      return core_->journal().Warn(
+          "store_replaced",
+          absl::StrCat("the node of ",
+                       internal::Quoted(internal::AddressOf(known)),
+                       " now runs on another store, which lacks its earlier "
+                       "commits; follow \"A lost or restored disk\" in the "
+                       "manual's transactions/own-server.md"));
+    }
   }
 
   static absl::Status CheckEpoch(const Edit& edit, const Term& term,

@@ -9,6 +9,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "absl/strings/match.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "tests/embed/cluster.h"
@@ -96,6 +97,17 @@ TEST_F(HostRepairTest, ALostDiskIsReportedAndHasAWayBack) {
   EXPECT_THAT(repaired_, ::testing::HasSubstr("b"));
   EXPECT_EQ(nodes_.Read("a", "x"), "-6");
   EXPECT_EQ(nodes_.Read("b", "y"), "3");
+}
+
+TEST_F(HostRepairTest, TheLostDiskOfTheOnlyCoordinatorIsLogged) {
+  EXPECT_EQ(nodes_.Run("b", "1", {{"a", "x -1"}, {"b", "y 1"}}), "-1;1;");
+  nodes_.Settle();
+  EXPECT_EQ(nodes_.warnings.Text(), "");
+  Replace("b", {});
+  EXPECT_EQ(nodes_.Run("b", "2", {{"a", "x -1"}, {"b", "y 1"}}), "-2;1;");
+  nodes_.RunUntil([&] {
+    return absl::StrContains(nodes_.warnings.Text(), "store_replaced");
+  });
 }
 
 TEST_F(HostRepairTest, ARestoredDiskIsReportedAndHasAWayBack) {

@@ -169,6 +169,25 @@ TEST(HostTest, E2_WorkResumesWhenTheDiskDoes) {
   });
 }
 
+TEST(HostTest, AKeyCountsOnEachNodeSeparately) {
+  Cluster nodes;
+  nodes.OpenAll();
+  EXPECT_EQ(nodes.Run("a", "k", {{"a", "x 1"}}), "1;");
+  EXPECT_EQ(nodes.Run("a", "k", {{"b", "x 2"}}), "2;");
+  EXPECT_THAT(nodes.Run("a", "k", {{"a", "x 1"}, {"c", "x 1"}}),
+              StartsWith("ALREADY_EXISTS"));
+}
+
+TEST(HostTest, HealthShowsFailingReadsAndRecoversWithoutRequests) {
+  Cluster nodes;
+  nodes.OpenAll();
+  nodes.store("a").fails_gets = true;
+  EXPECT_THAT(nodes.Read("a", "x"), HasSubstr("bad sector"));
+  nodes.RunUntil([&] { return absl::IsUnavailable(nodes["a"].Health()); });
+  nodes.store("a").fails_gets = false;
+  nodes.RunUntil([&] { return nodes["a"].Health().ok(); });
+}
+
 TEST(HostTest, TheLoopRunsWhileTheDiskHangs) {
   Cluster nodes;
   nodes.OpenAll();

@@ -34,7 +34,8 @@ class TestStore : public KeyValueStore {
 
   absl::StatusOr<Value> Get(const std::string& key) override {
     const std::scoped_lock lock(mu_);
-    if (++reads == failing_read) return absl::AbortedError("bad sector");
+    if (++reads == failing_read || fails_gets)
+      return absl::AbortedError("bad sector");
     const auto found = data_.find(key);
     return found == data_.end() ? Value() : Value(found->second);
   }
@@ -92,6 +93,7 @@ class TestStore : public KeyValueStore {
   std::atomic<size_t> largest_write{0};
   std::atomic<size_t> failing_read{0};
   std::atomic<size_t> last_sync{SIZE_MAX};  // The power is cut after it.
+  std::atomic<bool> fails_gets{false};
   std::atomic<bool> fails_once{false};
 
  private:

@@ -124,12 +124,15 @@ class TRIVET_EXPORT Host {
   // so accept messages only from your own nodes.
   bool Deliver(std::string_view bytes);
 
-  // Commits all `branches` or none, and retries until `timeout`. Of all
-  // requests with one `key`, on any node, at most one takes effect. A repeat
-  // gets that one's results, which are in the order of the branches. Each
-  // branch must name a different node.
+  // Commits all `branches` or none, and retries until `timeout`. Each branch
+  // must name a different node, and the results are in their order.
+  //
+  // A `key` takes effect at most once on each node that a branch names. So a
+  // repeat with the same branches, through any Host, only gets the first one's
+  // results. Requests with one key and no node in common both take effect.
   //   kFailedPrecondition  A RowWork has refused it, and nothing has changed.
-  //   kAlreadyExists       The key has committed with other branches.
+  //   kAlreadyExists       The key has committed with other work, or on only
+  //                        some of these nodes.
   //   kInvalidArgument     As from Coordinator::RunAsync, or `key` is empty.
   // After any other error it may have committed. Repeat it with the same key.
   void RunOnceAsync(std::string key, std::vector<Branch> branches,
@@ -165,7 +168,8 @@ class TRIVET_EXPORT Host {
   void StopAsync(absl::Duration timeout, Done<absl::Status> done);
 
   // Returns OK if the node serves, or:
-  //   kUnavailable  The store's writes fail, or StopAsync was called.
+  //   kUnavailable  The store's writes fail, a failed read fails again a second
+  //                 later, or StopAsync was called.
   //   kDataLoss     A node's store was lost or restored; see StoppedHost.
   absl::Status Health() const;
 
