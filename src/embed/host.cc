@@ -200,13 +200,18 @@ absl::Status Host::Impl::OpenRoles(const HostOptions& options) {
   // Their callers learn the outcome by repeating the key.
   for (const TxnId& id : coordinator_->Untold()) coordinator_->Forget(id);
 
-  requests_ = std::make_unique<internal::Requests>(internal::Requests::Ports{
+  internal::Requests::Ports ports = {
       executor_.get(), &router_->silent_nodes(), name,
       options.coordinator.prepare_timeout,
       [this](absl::FunctionRef<void(Coordinator&)> use) {
         use(*coordinator_);
         return true;
-      }});
+      }};
+  ports.before_try = [this](RunOptions* run) {
+    if (!run->is_look_up)
+      run->trace = WithStamp(router_->NewStamp(), run->trace);
+  };
+  requests_ = std::make_unique<internal::Requests>(std::move(ports));
   const auto end_requests = [this] {
     if (!is_destroyed_) requests_->End(Health());
   };
@@ -217,8 +222,7 @@ absl::Status Host::Impl::OpenRoles(const HostOptions& options) {
 
 void Host::Impl::SweepLocks() {
   const absl::Duration age =
-      std::clamp(stores_->core->key_retention(), absl::Milliseconds(100),
-                 absl::Minutes(1));
+      std::min(stores_->core->key_retention(), absl::Minutes(1));
   executor_->PostAt(executor_->Now() + age, [this, age] {
     registers_->DeleteFreeLocks(age);
     SweepLocks();
@@ -282,14 +286,11 @@ bool Host::Impl::Receive(Frame frame) {
   }
 }
 
-// All tries have one stamp, so a request keeps its place among a row's waiters.
 void Host::Impl::Run(RunOptions options, std::vector<Branch> branches,
                      absl::Duration timeout, Coordinator::RunDone done) {
   const absl::Status valid = internal::CheckSize(
       "trace", options.trace, 0, RunOptions::kTraceBytesMax - kStampDigits);
   if (!valid.ok()) return std::move(done)(valid);
-  if (!options.is_look_up)
-    options.trace = WithStamp(router_->NewStamp(), options.trace);
   requests_->RunDirectly(std::move(options), std::move(branches), timeout,
                          std::move(done));
 }

@@ -24,8 +24,9 @@ namespace embed {
 namespace {
 
 // A branch that has held its rows for this long probably waits for a dead node.
-// Waiting for it would keep rows locked on other nodes.
-constexpr absl::Duration kStuckAfter = absl::Seconds(1);
+// Waiting for it would keep rows locked on other nodes. A live branch may hold
+// one row for seconds while it is queued for another.
+constexpr absl::Duration kStuckAfter = absl::Seconds(4);
 
 // A wait for a younger branch may be a deadlock. It ends after this many times
 // the usual hold.

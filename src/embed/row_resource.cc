@@ -49,8 +49,8 @@ namespace {
 
 using ::trivet::internal::ResourceDone;
 
-// Half of the default CoordinatorOptions::prepare_timeout.
-constexpr absl::Duration kRowWaitMax = absl::Milliseconds(2500);
+// Just below the default CoordinatorOptions::prepare_timeout.
+constexpr absl::Duration kRowWaitMax = absl::Milliseconds(4500);
 
 // Other jobs run between two batches of a sweep.
 constexpr int kSweepBatch = 256;

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A Host sends the logical time of a request, its stamp, at the start of its
+// A Host sends the logical time of a try, its stamp, at the start of its
 // trace. A trace reaches each resource, and is neither stored nor compared.
 // This is part of the wire format.
 

@@ -207,6 +207,7 @@ void Requests::Impl::Start(const RequestMachine::Try& attempt) {
   }
   options.prepare_timeout = attempt.timeout;
   options.is_look_up |= attempt.probe.has_value();
+  if (ports_.before_try != nullptr) ports_.before_try(&options);
   const auto answer = [weak = weak_from_this(), call = attempt.call,
                        serial =
                            attempt.serial](absl::StatusOr<Outcome> outcome) {

@@ -50,6 +50,9 @@ class TRIVET_EXPORT Requests {
     std::function<void(absl::AnyInvocable<void(absl::Status) &&>)>
         check_standby = nullptr;
     absl::Duration standby_poll = absl::InfiniteDuration();
+
+    // Optional: adjusts the options of each try.
+    std::function<void(RunOptions*)> before_try = nullptr;
   };
 
   explicit Requests(Ports ports);

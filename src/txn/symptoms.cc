@@ -29,7 +29,7 @@ namespace {
 constexpr absl::Duration kLately = absl::Seconds(10);
 constexpr absl::Duration kLongestFailure = absl::Seconds(30);
 constexpr absl::Duration kWarningLifetime = absl::Minutes(2);
-// A branch may wait almost this long for a row.
+// Below the default prepare_timeout, so that a dead peer is reported at once.
 constexpr absl::Duration kShortestSilence = absl::Seconds(3);
 constexpr uint64_t kFailuresForWarning = 10;
 constexpr uint64_t kSilencesForWarning = 2;

@@ -2,6 +2,7 @@
 
 #include "trivet/embed/host.h"
 
+#include <atomic>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
@@ -20,6 +21,7 @@
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "src/embed/layout.h"
+#include "src/embed/stamps.h"
 #include "tests/embed/cluster.h"
 #include "tests/embed/test_store.h"
 #include "tests/support/real_time.h"
@@ -272,6 +274,23 @@ TEST(HostTest, HotRowsServe32ClientsWithoutAlarm) {
   EXPECT_THAT(nodes.warnings.Text(), Not(HasSubstr("resource")));
   for (const char* node : {"a", "b"})
     EXPECT_EQ(nodes[node].Status().participant.obstacle, absl::OkStatus());
+}
+
+TEST(HostTest, EachTryHasANewStamp) {
+  std::atomic<int> tries{0};
+  Cluster nodes;
+  nodes.options.work = [&](Rows&, const auto&) -> absl::StatusOr<std::string> {
+    if (++tries == 1) return absl::AbortedError("again");
+    return "";
+  };
+  std::string sent;
+  nodes.copies = [&](const auto&, const std::string& bytes) {
+    sent += bytes;
+    return 1;
+  };
+  nodes.OpenAll();
+  EXPECT_EQ(nodes.Run("a", "k", {{"b", ""}}), ";");
+  EXPECT_THAT(sent, HasSubstr(WithStamp(2, "")));
 }
 
 TEST(HostTest, BalancesSurvivePowerCutsAndABadNetwork) {

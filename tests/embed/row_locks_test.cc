@@ -45,7 +45,7 @@ class RowLocksTest : public ::testing::Test {
     request->test = this;
     request->is_branch = true;
     request->rank.stamp = stamp;
-    request->deadline = now_ + absl::Seconds(2);
+    request->deadline = now_ + absl::Seconds(5);
     for (const char row : rows) request->rows[{row}];
     locks_.Submit(std::move(request));
     return Pass(0);
@@ -69,7 +69,7 @@ class RowLocksTest : public ::testing::Test {
 TEST_F(RowLocksTest, TheOldestWaiterIsNextWhateverTheOrderOfArrival) {
   EXPECT_EQ(Ask(1, "x"), "+1");
   for (const unsigned stamp : {4U, 2U, 3U}) EXPECT_EQ(Ask(stamp, "x"), "");
-  EXPECT_EQ(Pass(900), "");
+  EXPECT_EQ(Pass(3900), "");
   EXPECT_EQ(Commit(1), "+2");
   EXPECT_EQ(Commit(2), "+3");
 }
@@ -85,7 +85,7 @@ TEST_F(RowLocksTest, AStuckHolderEndsWaitsAndDelaysNoOtherRow) {
   EXPECT_EQ(Ask(1, "x"), "+1");
   EXPECT_EQ(Ask(2, "xy"), "");
   EXPECT_EQ(Ask(3, "y"), "");
-  EXPECT_EQ(Pass(1000), "-2+3");
+  EXPECT_EQ(Pass(4000), "-2+3");
   EXPECT_EQ(Ask(4, "x"), "-4");
 }
 
