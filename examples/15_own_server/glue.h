@@ -6,6 +6,8 @@
 #define OWN_SERVER_GLUE_H_
 
 #include <rocksdb/db.h>
+#include <rocksdb/iterator.h>
+#include <rocksdb/status.h>
 #include <uv.h>
 
 #include <cstddef>

@@ -5,6 +5,7 @@
 // lock. README.md has the commands.
 
 #include <rocksdb/db.h>
+#include <rocksdb/status.h>
 #include <uv.h>
 
 #include <csignal>
@@ -29,6 +30,7 @@
 #include "glue.h"
 #include "network.h"
 #include "trivet/embed.h"
+#include "trivet/host/executor.h"
 #include "trivet/ring.h"
 
 namespace {
@@ -57,10 +59,9 @@ absl::StatusOr<std::string> RunBranch(Rows& rows, const std::string& work) {
 
 class Server {
  public:
-  Server(std::string name, trivet::HashRing ring, std::unique_ptr<Host> host)
-      : name_(std::move(name)),
-        ring_(std::move(ring)),
-        host_(std::move(host)) {}
+  Server(std::string name, const trivet::HashRing& ring,
+         std::unique_ptr<Host> host)
+      : name_(std::move(name)), ring_(ring), host_(std::move(host)) {}
 
   void Serve(const Connection::Ptr& client, const std::string& line) {
     std::vector<std::string> words =
