@@ -56,6 +56,11 @@ void ZooKeeperClient::ShortenTimeout(absl::Duration limit) {
   connection_.ShortenTimeout(limit, PollLoop::Now());
 }
 
+void ZooKeeperClient::ShortenTimeoutForRelease() {
+  const MutexLock lock(&mu_);
+  connection_.ShortenTimeoutForRelease(PollLoop::Now());
+}
+
 std::vector<ZooKeeperResponse> ZooKeeperClient::Call(
     std::vector<ZooKeeperRequest> requests) {
   std::vector<ZooKeeperResponse> responses(requests.size());

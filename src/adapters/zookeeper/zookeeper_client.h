@@ -60,6 +60,7 @@ class ZooKeeperClient final : public PollLoop::Client {
 
   // Call it before Do. See AnswerTimeout::Shorten.
   void ShortenTimeout(absl::Duration limit);
+  void ShortenTimeoutForRelease();
 
   // Sends `requests` together and blocks for their responses. Ignores their
   // `done`. REQUIRES: not on the loop's thread.

@@ -43,6 +43,10 @@ constexpr absl::Duration kConnectTimeoutMin = absl::Seconds(2);
 // heartbeats. Short sessions use this value, up to a third of their timeout.
 constexpr absl::Duration kShortSessionReplyTimeout = absl::Seconds(1);
 
+// An exiting process waits only 3 s for a silent store. An entry that it leaves
+// behind blocks the lock until the session expires.
+constexpr absl::Duration kReleaseReplyTimeout = absl::Seconds(2);
+
 // Enough for the reply to kZooKeeperStateCommand.
 constexpr size_t kStateSizeMax = 4096;
 
@@ -67,15 +71,21 @@ absl::Duration ZooKeeperConnection::Timeout() const {
     const absl::Duration timeout =  // Caps the server's value.
         std::min(session_.timeout,
                  std::max(options_.session_timeout, absl::Minutes(1)));
-    return std::min(renewal_timeout_.At(PollLoop::Now()),
-                    std::max(timeout / 6,
-                             std::min(timeout / 3, kShortSessionReplyTimeout)));
+    const MonotonicTime now = PollLoop::Now();
+    return std::min(
+        {renewal_timeout_.At(now), release_timeout_.At(now),
+         std::max(timeout / 6,
+                  std::min(timeout / 3, kShortSessionReplyTimeout))});
   }
   // Only handshake timeouts double the timeout; refused connections do not. A
   // starting server may refuse many connections and then ignore one, and the
   // session must not expire during that wait.
   const double factor = 1 << std::min<uint32_t>(handshake_timeouts_, 10);
   return std::min(factor * kConnectTimeoutMin, options_.session_timeout);
+}
+
+void ZooKeeperConnection::ShortenTimeoutForRelease(MonotonicTime now) {
+  if (is_up()) release_timeout_.Shorten(kReleaseReplyTimeout, now);
 }
 
 // --- Sending -----------------------------------------------------------------
@@ -260,6 +270,7 @@ void ZooKeeperConnection::Disconnect(const absl::Status& why,
   if (is_up()) {
     link_.dialer().AvoidWinner();
     renewal_timeout_.OnConnectionLost(now);
+    release_timeout_.OnConnectionLost(now);
   }
   status_ = link_.Disconnect(why, now);
   messages_ = ZooKeeperMessages();

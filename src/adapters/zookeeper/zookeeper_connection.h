@@ -67,6 +67,7 @@ class TRIVET_EXPORT ZooKeeperConnection {
   void ShortenTimeout(absl::Duration limit, MonotonicTime now) {
     if (is_up()) renewal_timeout_.Shorten(limit, now);
   }
+  void ShortenTimeoutForRelease(MonotonicTime now);
 
   // Writes as much as the socket accepts without blocking.
   void Flush() {
@@ -125,6 +126,7 @@ class TRIVET_EXPORT ZooKeeperConnection {
 
   const ZooKeeperOptions& options_;
   ServerLink link_;
+  AnswerTimeout release_timeout_{absl::InfiniteDuration()};
   AnswerTimeout renewal_timeout_{absl::InfiniteDuration()};
 
   Attempt attempt_;

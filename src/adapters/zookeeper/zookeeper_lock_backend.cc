@@ -126,6 +126,7 @@ void ZooKeeperLockBackend::Renew(const LeaseKey& key, absl::Duration ttl,
 
 void ZooKeeperLockBackend::Release(const LeaseKey& key, MonotonicTime,
                                    Done<bool> done) {
+  if (!impl_->IsForked()) impl_->client().ShortenTimeoutForRelease();
   impl_->Do(impl_->CheckKey(key), std::move(done),
             [&](ZooKeeperLeases* leases, Done<bool> callback) {
               leases->Release(key, std::move(callback));

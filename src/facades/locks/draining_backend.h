@@ -5,13 +5,18 @@
 // or after a failed wait, could leave locks held for their ttl. The client is
 // gone by then, so this class repeats a release that fails, as in a fail-over.
 //
+// In a store with a queue, a waiter's entry becomes the holder by itself, and
+// may last as long as a session. Such a store gets time to change its server.
+//
 // Thread safety: thread-safe.
 
 #ifndef TRIVET_SRC_FACADES_LOCKS_DRAINING_BACKEND_H_
 #define TRIVET_SRC_FACADES_LOCKS_DRAINING_BACKEND_H_
 
 #include <atomic>
+#include <cstddef>
 #include <cstdint>
+#include <deque>
 #include <memory>
 #include <optional>
 #include <string>
@@ -42,14 +47,19 @@ class DrainingBackend final : public LockBackend {
   // `executor` and `log` must outlive this. `log` may be null.
   DrainingBackend(std::unique_ptr<LockBackend> backend, Executor* executor,
                   const EventLog* log)
-      : executor_(executor), log_(log), backend_(std::move(backend)) {}
+      : executor_(executor),
+        log_(log),
+        has_queue_(backend->Traits().fair),
+        backend_(std::move(backend)) {}
 
   ~DrainingBackend() override {
     const std::string problem = Drain();
     is_closed_ = false;  // The backend takes no more requests.
-    if (problem.empty() || !has_granted_ || log_ == nullptr) return;
+    if (problem.empty() || !may_hold_ || log_ == nullptr) return;
     log_->Write({LogEvent::Level::kWarning, "lock", "not_released",
-                 "locks may stay held until their ttl ends: " + problem});
+                 "locks may stay held until their ttl ends, or on ZooKeeper "
+                 "until the session times out: " +
+                     problem});
   }
 
   // Call it before destroying the client. Its last release may overtake an
@@ -101,10 +111,8 @@ class DrainingBackend final : public LockBackend {
     backend_->Release(key, deadline,
                       [this, &key, done = std::move(done)](
                           absl::StatusOr<bool> reply) mutable {
-                        if (!reply.ok() && is_closed_) {
-                          const MutexLock lock(&mu_);
-                          failures_.push_back({key, reply.status()});
-                        }
+                        if (!reply.ok() && (is_closed_ || has_queue_))
+                          AddFailure(key, reply.status());
                         std::move(done)(std::move(reply));
                         CountAnswer();
                       });
@@ -114,23 +122,39 @@ class DrainingBackend final : public LockBackend {
   struct Failure {
     LeaseKey key;
     absl::Status why;
+    MonotonicTime matters_until;
   };
+
+  static constexpr absl::Duration kRepeatFor = absl::Seconds(3);
+
+  bool MayBeQueued() const { return has_queue_ && may_hold_; }
+
+  // A wait that is cancelled for the exit sends its release just before Close.
+  void AddFailure(const LeaseKey& key, const absl::Status& why) {
+    constexpr size_t kEarlyFailuresMax = 1000;
+    const MonotonicTime until = is_closed_ ? MonotonicTime::InfiniteFuture()
+                                           : executor_->Now() + kRepeatFor;
+    const MutexLock lock(&mu_);
+    if (!is_closed_ && failures_.size() >= kEarlyFailuresMax)
+      failures_.pop_front();
+    failures_.push_back({key, why, until});
+  }
 
   // Returns why a release is not confirmed, or "".
   std::string Drain() {
-    constexpr absl::Duration kRepeatFor = absl::Seconds(3);
+    ForgetOldFailures();
     std::optional<MonotonicTime> ends_at;
     uint64_t progress = 0;
     while (AwaitAnswers()) {
-      const std::vector<Failure> failures = TakeFailures();
-      if (failures.empty() || !has_granted_) return "";
+      const std::deque<Failure> failures = TakeFailures();
+      if (failures.empty() || !may_hold_) return "";
       if (ends_at.has_value()) {
         const MonotonicTime end = *ends_at;
         const Failure& first = failures.front();
         const bool may_pass =
             absl::IsUnavailable(first.why) && executor_->MayBlock();
         if (may_pass) AwaitNextRepeat();
-        if (!may_pass || backend_->Progress() == progress ||
+        if (!may_pass || (!has_queue_ && backend_->Progress() == progress) ||
             executor_->Now() >= end) {
           return "the release of " + Quoted(first.key.lock) +
                  " failed: " + first.why.ToString();
@@ -153,7 +177,8 @@ class DrainingBackend final : public LockBackend {
     due->WaitForNotification();
   }
 
-  // Waits as long as the store is heard from each second.
+  // Waits as long as the store is heard from each second, or every 3 s if
+  // this process may be in its queue.
   bool AwaitAnswers() {
     const MutexLock lock(&mu_);
     uint64_t seen = 0;
@@ -162,16 +187,26 @@ class DrainingBackend final : public LockBackend {
     };
     constexpr int kSlowSecondsMax = 10;
     for (int slow = 0; answers_ < requests_ && slow < kSlowSecondsMax;) {
+      const int seconds = MayBeQueued() ? 3 : 1;
       seen = answers_;
       const uint64_t progress = backend_->Progress();
-      if (mu_.AwaitWithTimeout(absl::Condition(&has_answer), absl::Seconds(1)))
+      if (mu_.AwaitWithTimeout(absl::Condition(&has_answer),
+                               absl::Seconds(seconds)))
         continue;
-      slow = backend_->Progress() == progress ? kSlowSecondsMax : slow + 1;
+      slow =
+          backend_->Progress() == progress ? kSlowSecondsMax : slow + seconds;
     }
     return answers_ >= requests_;
   }
 
-  std::vector<Failure> TakeFailures() {
+  void ForgetOldFailures() {
+    const MutexLock lock(&mu_);
+    while (!failures_.empty() &&
+           failures_.front().matters_until < executor_->Now())
+      failures_.pop_front();
+  }
+
+  std::deque<Failure> TakeFailures() {
     const MutexLock lock(&mu_);
     return std::exchange(failures_, {});
   }
@@ -187,8 +222,8 @@ class DrainingBackend final : public LockBackend {
     ++requests_;
     return [this, &key, deadline, done = std::move(done)](
                absl::StatusOr<std::optional<LeaseGrant>> reply) mutable {
-      if (!has_granted_ && reply.ok() && reply->has_value())
-        has_granted_ = true;
+      if (!may_hold_ && reply.ok() && (has_queue_ || reply->has_value()))
+        may_hold_ = true;
       if (reply.ok() && is_closed_)
         ReleaseCopy(key, deadline + absl::Seconds(1));
       std::move(done)(std::move(reply));
@@ -203,13 +238,15 @@ class DrainingBackend final : public LockBackend {
 
   Executor* const executor_;
   const EventLog* const log_;
-  // A process that never had a lock exits without repeats or a warning.
-  std::atomic<bool> has_granted_{false};
+  const bool has_queue_;
+  // A process that never had a lock or a place in a queue exits without repeats
+  // or a warning.
+  std::atomic<bool> may_hold_{false};
   std::atomic<bool> is_closed_{false};
   std::atomic<uint64_t> requests_{0};  // Acquire and Release.
   absl::Mutex mu_;
   uint64_t answers_ ABSL_GUARDED_BY(mu_) = 0;
-  std::vector<Failure> failures_ ABSL_GUARDED_BY(mu_);  // Since Close.
+  std::deque<Failure> failures_ ABSL_GUARDED_BY(mu_);
   const std::unique_ptr<LockBackend>
       backend_;  // Last: its destructor calls back.
 };

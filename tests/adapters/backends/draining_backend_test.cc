@@ -25,7 +25,7 @@ namespace {
 
 // Answers an Acquire only when the test says so.
 struct SlowBackend final : LockBackend {
-  LockBackendTraits Traits() const override { return {}; }
+  LockBackendTraits Traits() const override { return traits; }
   void Acquire(const LeaseKey&, absl::Duration, MonotonicTime,
                Done<std::optional<LeaseGrant>> done) override {
     answer = std::move(done);
@@ -47,6 +47,7 @@ struct SlowBackend final : LockBackend {
   }
 
   Done<std::optional<LeaseGrant>> answer;
+  LockBackendTraits traits;
   bool is_held = false;
   uint64_t releases = 0;
   uint64_t failures = 0;
@@ -90,6 +91,28 @@ TEST(DrainingBackendTest, RepeatsALastReleaseAndWarnsIfItKeepsFailing) {
   EXPECT_EQ(LogAfterFailedReleases(1), "");
   EXPECT_THAT(LogAfterFailedReleases(1000),
               ::testing::ContainsRegex("not_released.*job.*another master"));
+}
+
+TEST(DrainingBackendTest, APlaceInAQueueCountsAsALock) {
+  const auto executor = ThreadExecutor::Create().value();
+  for (const auto& [has_queue, failures] :
+       {std::pair(false, 1000U), {true, 1U}, {true, 1000U}}) {
+    int warnings = 0;
+    const EventLog log([&](const LogEvent&) { ++warnings; });
+    {
+      auto owned = std::make_unique<SlowBackend>();
+      SlowBackend& store = *owned;
+      store.traits.fair = has_queue;
+      store.failures = failures;
+      internal::DrainingBackend backend(std::move(owned), executor.get(), &log);
+      const LeaseKey key = {"job", "lease", "owner"};
+      backend.Acquire(key, absl::Seconds(1), {}, [](const auto&) {});
+      std::move(store.answer)(std::nullopt);
+      backend.Release(key, {}, [](const auto&) {});
+      backend.Close();
+    }
+    EXPECT_EQ(warnings, has_queue && failures > 1 ? 1 : 0);
+  }
 }
 
 }  // namespace

@@ -295,6 +295,17 @@ TEST_F(ZooKeeperLockBackendTest, L8_AForkedChildAsksForNothing) {
   EXPECT_NE(TokenOf(Renew(backend.get(), a_, kTtl)), 0U);
 }
 
+TEST_F(ZooKeeperLockBackendTest, AReleaseLeavesASilentServerEarly) {
+  TcpProxy proxy(servers_.port());
+  const auto backend = Open(At({proxy.port()}));
+  EXPECT_NE(TokenOf(Acquire(backend.get(), a_, kTtl)), 0U);
+  proxy.Forget(/*idle_only=*/false);
+  EXPECT_THAT(Release(backend.get(), a_).status().ToString(),
+              HasSubstr("for 2s"));
+  EXPECT_TRUE(Eventually([&] { return Release(backend.get(), a_).ok(); }));
+  EXPECT_NE(TokenOf(Acquire(backend.get(), b_, kTtl)), 0U);
+}
+
 TEST_F(ZooKeeperLockBackendTest, IsDestroyedThoughNobodyAnswers) {
   auto backend = Open(At(servers_.ports()));
   EXPECT_NE(TokenOf(Acquire(backend.get(), a_, kTtl)), 0U);
