@@ -10,6 +10,7 @@ trivet_library(
           redis_info.cc
           redis_keys.cc
           redis_lock_backend.cc
+          redis_migration.cc
           redis_notifications.cc
           redis_replicas.cc
           redis_reply.cc

@@ -25,6 +25,7 @@
 #include "src/adapters/redis/redis_scripts.h"
 #include "src/adapters/redis/redis_settings.h"
 #include "src/internal/mutex_lock.h"
+#include "src/internal/progress_counter.h"
 #include "src/io/dialer.h"
 #include "src/io/endpoint.h"
 #include "src/io/poll_loop.h"
@@ -47,13 +48,15 @@ void RunCompletions(std::vector<Completion> completions) {
 }  // namespace
 
 RedisClient::RedisClient(const RedisOptions* options, const RedisTarget& target,
-                         PollLoop* loop, std::function<void()> ask_discovery)
+                         PollLoop* loop, std::function<void()> ask_discovery,
+                         ProgressCounter progress)
     : loop_(loop),
       in_cluster_(target.role == RedisTarget::Role::kClusterNode),
       check_interval_(target.role == RedisTarget::Role::kSentinel
                           ? absl::InfiniteDuration()
                           : KeepAliveInterval(options->answer_timeout)),
       ask_discovery_(std::move(ask_discovery)),
+      progress_(std::move(progress)),
       connection_(*options, target, RedisConnection::Kind::kCommands),
       confirmations_(options->min_replicas, ask_discovery_ != nullptr) {}
 
@@ -94,6 +97,11 @@ void RedisClient::SwitchServer() {
 std::string RedisClient::host() {
   const MutexLock lock(&mu_);
   return connection_.host();
+}
+
+std::string RedisClient::run_id() {
+  const MutexLock lock(&mu_);
+  return connection_.info().run_id;
 }
 
 void RedisClient::Run(RedisRequest command, Done done) {
@@ -235,11 +243,22 @@ PollLoop::Wait RedisClient::Next() {
   return wait;
 }
 
+bool RedisClient::HasCallers() const {
+  return !unsent_.empty() || confirmations_.holds_replies() ||
+         std::any_of(sent_.begin(), sent_.end(),
+                     [](const Request& one) { return one.done != nullptr; });
+}
+
 void RedisClient::Ready(int events) {
   std::vector<Completion> completions;
   bool awaits_discovery = false;
   {
     const MutexLock lock(&mu_);
+    std::optional<ProgressCounter::Scope> scope;  // For a password function.
+    if (ask_discovery_ != nullptr) {
+      scope.emplace(progress_);
+      if ((events & POLLIN) != 0 && HasCallers()) progress_.Add();
+    }
     if (wanted_) completions = Advance(events);
     awaits_discovery = ask_discovery_ != nullptr && connection_.is_up() &&
                        confirmations_.replicas().AwaitsDiscovery();
@@ -269,13 +288,17 @@ absl::Status RedisClient::HandleReply(Request request, RedisReply reply,
   } else if (IsError(*reply, "NOAUTH")) {
     unusable = status = absl::UnavailableError("the login has expired");
   }
+  const bool is_split = request.script != nullptr &&
+                        request.script->has_parts &&
+                        IsError(*reply, "TRYAGAIN");
   if (request.script != nullptr &&
       confirmations_.MustHold(*request.script, *reply)) {
     confirmations_.Hold(*request.script,
                         {std::move(request.done), std::move(reply)},
                         request.timeout);
-  } else if (status.ok() || (in_cluster_ && (IsError(*reply, "MOVED") ||
-                                             IsError(*reply, "ASK")))) {
+  } else if (status.ok() ||
+             (in_cluster_ && (is_split || IsError(*reply, "MOVED") ||
+                              IsError(*reply, "ASK")))) {
     completions->push_back({std::move(request.done), std::move(reply)});
   } else {
     completions->push_back({std::move(request.done), std::move(status)});

@@ -39,6 +39,7 @@
 #include "src/adapters/redis/redis_reply.h"
 #include "src/adapters/redis/redis_scripts.h"
 #include "src/adapters/redis/redis_settings.h"
+#include "src/internal/progress_counter.h"
 #include "src/io/endpoint.h"
 #include "src/io/poll_loop.h"
 #include "trivet/adapters/redis/redis_options.h"
@@ -66,8 +67,10 @@ class RedisClient final : public PollLoop::Client {
   // Connects to a cluster node at the first request, and to others at once.
   // `options` and `loop` must outlive the client.
   // A discovered master needs `ask_discovery`, which must lead to SetView.
+  // `progress` rises when the server is heard from while a request is pending.
   RedisClient(const RedisOptions* options, const RedisTarget& target,
-              PollLoop* loop, std::function<void()> ask_discovery = nullptr);
+              PollLoop* loop, std::function<void()> ask_discovery = nullptr,
+              ProgressCounter progress = {});
 
   // REQUIRES: on the loop's thread.
   void SetView(const RedisMasterView& view);
@@ -77,7 +80,7 @@ class RedisClient final : public PollLoop::Client {
 
   // Calls `done` once, on the loop's thread or inside the call, with no mutex
   // held. Connection failures and error replies arrive as a Status, except for
-  // a cluster's MOVED and ASK.
+  // a cluster's MOVED and ASK, and TRYAGAIN if the script has `has_parts`.
   void Run(RedisRequest command, Done done);
 
   // For a target with several servers. REQUIRES: on the loop's thread.
@@ -85,6 +88,7 @@ class RedisClient final : public PollLoop::Client {
   void SwitchServer();
   std::string host();
 
+  std::string run_id();  // Of the latest connection's server.
   std::vector<std::string> warnings();
 
   // Whether the destructor would have to wait for a password function.
@@ -114,6 +118,7 @@ class RedisClient final : public PollLoop::Client {
   absl::Status HandleOwnReply(Purpose purpose, const redisReply& reply,
                               std::vector<Completion>* completions)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  bool HasCallers() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   MonotonicTime NextInfoAt() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void FailSent(const absl::Status& why, std::vector<Completion>* completions)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
@@ -124,6 +129,7 @@ class RedisClient final : public PollLoop::Client {
   const bool in_cluster_;
   const absl::Duration check_interval_;
   const std::function<void()> ask_discovery_;
+  ProgressCounter progress_;
   absl::Mutex mu_;
   bool wanted_ ABSL_GUARDED_BY(mu_) = !in_cluster_;
   absl::Status closed_ ABSL_GUARDED_BY(mu_);

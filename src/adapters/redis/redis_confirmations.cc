@@ -35,6 +35,10 @@ constexpr absl::Duration kRepeatedWaitMax = absl::Milliseconds(300);
 
 constexpr absl::Duration kForbiddenWaitRetry = absl::Seconds(1);
 
+bool IsRelease(const RedisScript& script) {
+  return &script == &ReleaseScript() || &script == &ReleaseLeaseScript();
+}
+
 }  // namespace
 
 // While grants may be failing, the lease behind a "held" may be such a grant.
@@ -48,17 +52,18 @@ bool RedisConfirmations::MustHold(const RedisScript& script,
   const bool may_fail = min_replicas_ > 0 || !replicas_.is_confirmed();
   if (&script == &AcquireScript()) return is_yes || may_fail;
   if (&script == &InspectScript()) return is_yes && may_fail;
-  if (&script == &ReleaseScript()) return has_discovery_;
-  return &script == &RenewScript() && is_yes;
+  if (IsRelease(script)) return has_discovery_;
+  return is_yes &&
+         (&script == &RenewScript() || &script == &RenewLeaseScript() ||
+          &script == &RenewFenceScript());
 }
 
 void RedisConfirmations::Hold(const RedisScript& script,
                               RedisCompletion completion,
                               absl::Duration patience) {
-  held_.push_back(
-      {std::move(completion), patience,
-       /*needs_minimum=*/min_replicas_ > 0 && &script != &ReleaseScript(),
-       /*needs_promotable=*/has_discovery_});
+  held_.push_back({std::move(completion), patience,
+                   /*needs_minimum=*/min_replicas_ > 0 && !IsRelease(script),
+                   /*needs_promotable=*/has_discovery_});
 }
 
 std::vector<std::string> RedisConfirmations::NextWait(
@@ -144,7 +149,8 @@ void RedisConfirmations::OnInfo(const absl::StatusOr<RedisReplication>& info,
   if (replicas_.IsOverdue(now)) {
     FailHeld(absl::UnavailableError(
                  "Redis: a replica may have been promoted, and the Sentinels "
-                 "or the cluster do not confirm this master; check them, and "
+                 "or the cluster do not confirm this master; at least half of "
+                 "the listed Sentinels must answer; check them, and "
                  "INFO REPLICATION on the master"),
              completions);
   }

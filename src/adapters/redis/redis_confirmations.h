@@ -74,6 +74,8 @@ class RedisConfirmations {
   // See LockBackend::SafetyWarnings. Empty if there is none.
   std::string Warning() const;
 
+  bool holds_replies() const { return !held_.empty(); }
+
  private:
   struct Held {
     RedisCompletion completion;

@@ -8,6 +8,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -39,6 +40,8 @@ namespace {
 constexpr absl::Duration kUrgentInterval = absl::Milliseconds(200);
 constexpr absl::Duration kSentinelInterval = absl::Seconds(1);
 constexpr absl::Duration kClusterInterval = absl::Seconds(30);
+constexpr absl::Duration kDistantSentinelWait = absl::Seconds(2);
+constexpr absl::Duration kNodeTimeoutMin = absl::Milliseconds(500);
 constexpr uint32_t kUrgentRoundsPerServer = 3;
 
 }  // namespace
@@ -54,7 +57,13 @@ RedisDiscovery::RedisDiscovery(const RedisOptions* options, PollLoop* loop,
   for (Source& source : listed_) asked_.push_back(&source);
 }
 
+void RedisDiscovery::ConfirmSoon(bool skips_pause) {
+  urgent_ = true;
+  if (skips_pause) was_urgent_ = false;
+}
+
 void RedisDiscovery::RefreshSoon() {
+  has_failure_ = true;
   if (!urgent_.exchange(true)) loop_->Wake();
 }
 
@@ -81,7 +90,7 @@ void RedisDiscovery::Ready(int /*events*/) {
 void RedisDiscovery::BeginRound() {
   const bool is_urgent = urgent_.exchange(false);
   was_urgent_ = is_urgent;
-  const bool switches = is_urgent && asked_.size() == 1 &&
+  const bool switches = has_failure_.exchange(false) && asked_.size() == 1 &&
                         ++urgent_rounds_ % kUrgentRoundsPerServer == 0;
   std::vector<Source*> idle;
   for (Source* const source : asked_) {
@@ -108,8 +117,13 @@ void RedisDiscovery::BeginRound() {
 
 void RedisDiscovery::Ask(Source* source) {
   if (asks_sentinels()) return AskSentinel(source);
+  RedisRequest request{nullptr, {"CLUSTER", "SLOTS"}};
+  // Writes may be waiting for this round, and another node can answer it. The
+  // time-out doubles if all nodes are slow.
+  if (source == &any_node_)
+    request.timeout = std::max(kNodeTimeoutMin, 2 * answer_took_);
   source->client->Run(
-      {nullptr, {"CLUSTER", "SLOTS"}},
+      std::move(request),
       [this, source](const absl::StatusOr<RedisReply>& reply) {
         if (absl::IsUnimplemented(reply.status())) {
           return OnAnswer(source,
@@ -161,12 +175,23 @@ void RedisDiscovery::OnAnswer(Source* source,
   }
   if (!in_round_) return;
   const MonotonicTime now = PollLoop::Now();
+  answer_took_ = now - source->asked_at;
   const auto is_asked = [](const Source* one) { return one->is_asked; };
   if (std::none_of(asked_.begin(), asked_.end(), is_asked)) {
     round_ends_at_ = now;
   } else if (source->error.ok()) {
-    round_ends_at_ = std::min(round_ends_at_, now + kStagger);
+    round_ends_at_ =
+        std::min(round_ends_at_,
+                 now + (LacksSentinels() ? kDistantSentinelWait : kStagger));
   }
+}
+
+bool RedisDiscovery::LacksSentinels() const {
+  if (!asks_sentinels() || chosen_.masters.empty()) return false;
+  const auto answers = std::count_if(
+      listed_.begin(), listed_.end(),
+      [this](const Source& one) { return AnswerInThisRound(one) != nullptr; });
+  return 2 * static_cast<size_t>(answers) < listed_.size();
 }
 
 // --- Choosing ----------------------------------------------------------------
@@ -178,7 +203,7 @@ void RedisDiscovery::EndRound() {
   absl::StatusOr<RedisAnswers> best = ChooseOwnInstallation();
   if (best.ok() && asks_sentinels()) best = ChooseMaster(*best);
   if (!best.ok()) {
-    urgent_ = true;
+    RefreshSoon();
     if (!asked_all && IsForeign(any_node_)) {
       for (Source& source : listed_) asked_.push_back(&source);
       any_node_.client->SwitchServer();
@@ -221,19 +246,24 @@ RedisMasterView::Standing RedisDiscovery::StandingOfChosen() const {
   using Standing = RedisMasterView::Standing;
   if (!asks_sentinels()) return Standing::kConfirmed;
   size_t agreeing = 0;
+  std::set<std::string> distinct;  // Two addresses may lead to one Sentinel.
+  size_t known = 0;
   bool is_hidden = false;
   for (const Source& source : listed_) {
     const RedisTopology* const answer = AnswerInThisRound(source);
     if (answer == nullptr) continue;
     if (answer->is_promoting && answer->epoch == chosen_.epoch)
       return Standing::kFailingOver;
-    if (answer->HasSameMasterAs(chosen_)) ++agreeing;
+    if (answer->HasSameMasterAs(chosen_)) {
+      ++agreeing;
+      distinct.insert(source.client->run_id());
+    }
+    known = std::max(known, answer->sentinels);
     is_hidden = is_hidden || source.hides_state;
   }
   if (2 * agreeing < listed_.size()) return Standing::kUnknown;
-  return !is_hidden && agreeing >= chosen_.sentinels
-             ? Standing::kConfirmed
-             : Standing::kConfirmedBySome;
+  return !is_hidden && distinct.size() >= known ? Standing::kConfirmed
+                                                : Standing::kConfirmedBySome;
 }
 
 // Once an installation is chosen, only a majority of the listed servers shows

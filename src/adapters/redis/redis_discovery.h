@@ -4,13 +4,16 @@
 // are.
 //
 // A round asks each server at once, and ends when all have answered, or 250 ms
-// after the first useful answer. redis_choice.h then picks one answer.
+// after the first useful answer. redis_choice.h then picks one answer. Once a
+// master is known, a round waits up to 2 s for half of the Sentinels, because
+// fewer cannot confirm it.
 //
 // Sentinels are asked every second, because a deposed master keeps accepting
 // writes for a while. A cluster redirects instead, so it is asked rarely. Once
 // the cluster is chosen, one of its nodes is enough, until an answer comes from
 // another cluster. While requests fail, there are five rounds a second, and
-// that one node changes, because it may be cut off from the majority.
+// that one node changes, because it may be cut off from the majority. It also
+// changes if it is silent.
 //
 // Thread safety: thread-safe.
 
@@ -29,6 +32,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/synchronization/mutex.h"
+#include "absl/time/time.h"
 #include "src/adapters/redis/redis_choice.h"
 #include "src/adapters/redis/redis_client.h"
 #include "src/adapters/redis/redis_replicas.h"
@@ -55,6 +59,10 @@ class RedisDiscovery final : public PollLoop::Client {
   // Reports that the last answer may be out of date.
   void RefreshSoon();
 
+  // Asks for a round that confirms a master, although no request has failed.
+  // REQUIRES: on the loop's thread.
+  void ConfirmSoon(bool skips_pause);
+
   // See LockBackend::SafetyWarnings.
   std::vector<std::string> warnings();
 
@@ -78,6 +86,7 @@ class RedisDiscovery final : public PollLoop::Client {
   void Ask(Source* source);
   void AskSentinel(Source* source);
   void OnAnswer(Source* source, absl::StatusOr<RedisTopology> topology);
+  bool LacksSentinels() const;
   void EndRound();
   absl::StatusOr<RedisAnswers> ChooseOwnInstallation() const;
   absl::Status ErrorOfAll() const;
@@ -91,6 +100,7 @@ class RedisDiscovery final : public PollLoop::Client {
   const RedisOptions& options_;
   PollLoop* const loop_;
   std::atomic<bool> urgent_{false};
+  std::atomic<bool> has_failure_{false};  // Since the latest round began.
   absl::Mutex mu_;
   std::vector<std::string> warnings_ ABSL_GUARDED_BY(mu_);
 
@@ -104,6 +114,7 @@ class RedisDiscovery final : public PollLoop::Client {
   bool was_urgent_ = false;  // The latest round.
   MonotonicTime round_began_at_;
   MonotonicTime round_ends_at_ = MonotonicTime::InfinitePast();  // Or ended.
+  absl::Duration answer_took_;  // The latest one.
   uint32_t urgent_rounds_ = 0;
 };
 

@@ -21,6 +21,7 @@
 #include "absl/time/time.h"
 #include "absl/types/span.h"
 #include "src/adapters/redis/redis_keys.h"
+#include "src/adapters/redis/redis_migration.h"
 #include "src/adapters/redis/redis_notifications.h"
 #include "src/adapters/redis/redis_reply.h"
 #include "src/adapters/redis/redis_router.h"
@@ -152,7 +153,7 @@ class RedisLockBackend::Impl : public internal::LeaseChecks {
 
   absl::Status Start() { return loop_.Start({&notifications_}); }
 
-  uint64_t progress() const { return loop_.progress().count(); }
+  uint64_t progress() const { return router_.progress(); }
   RedisRouter& router() { return router_; }
   RedisNotifications& notifications() { return notifications_; }
   const internal::RedisKeys& keys() const { return keys_; }
@@ -174,13 +175,19 @@ class RedisLockBackend::Impl : public internal::LeaseChecks {
            absl::Duration timeout = absl::InfiniteDuration()) {
     valid.Update(CheckNotReserved(lock));
     if (!valid.ok()) return std::move(done)(std::move(valid));
-    router_.Run(
-        script, keys_.Of(lock, script.keys), std::move(arguments), timeout,
-        [read,
-         done = std::move(done)](absl::StatusOr<RedisReply> reply) mutable {
-          if (!reply.ok()) return std::move(done)(reply.status());
-          std::move(done)(read(**reply));
-        });
+    auto on_reply = [read, done = std::move(done)](
+                        absl::StatusOr<RedisReply> reply) mutable {
+      if (!reply.ok()) return std::move(done)(reply.status());
+      std::move(done)(read(**reply));
+    };
+    if (keys_.cluster && script.has_parts) {
+      return internal::RunWholeOrInParts(
+          {&router_, &script, keys_.Of(lock, script.keys), std::move(arguments),
+           timeout},
+          std::move(on_reply));
+    }
+    router_.Run(script, keys_.Of(lock, script.keys), std::move(arguments),
+                timeout, std::move(on_reply));
   }
 
   // `turn` is the script's argument on reservations.

@@ -27,6 +27,10 @@ namespace {
 // Without a WAIT, a replica reports its offset only this often.
 constexpr absl::Duration kReplicaReportInterval = absl::Seconds(1);
 
+// A skipped replica is awaited again once it lags by less than this.
+constexpr absl::Duration kCaughtUpLagMax = absl::Milliseconds(500);
+static_assert(kCaughtUpLagMax < kReplicaLagMax);
+
 // WAIT says how many replicas have a write, but not which. Offsets only rise,
 // so the `count` highest of a later INFO have it. Returns the lowest of those.
 int64_t ConfirmedOffset(const RedisReplication& info, int count) {
@@ -54,8 +58,9 @@ void RedisMasterView::Merge(const RedisMasterView& other) {
 
 void RedisReplicas::OnView(const RedisMasterView& view) {
   view_ = view;
-  if (view.standing == RedisMasterView::Standing::kFailingOver)
-    unwatched_until_ = unwatched_until_.value_or(view.asked_at);
+  if (view.standing != RedisMasterView::Standing::kFailingOver) return;
+  failing_over_at_ = view.asked_at;
+  unwatched_until_ = unwatched_until_.value_or(view.asked_at);
 }
 
 bool RedisReplicas::OnInfo(const RedisReplication& info,
@@ -67,12 +72,8 @@ bool RedisReplicas::OnInfo(const RedisReplication& info,
   ReadOffsets(info, now);
   if (wait.has_value()) ReadWait(info, *wait);
   SkipSilentReplicas();
-  if (unwatched_until_.has_value()) {
-    const MonotonicTime until = *unwatched_until_;
-    const bool is_recent = view_.asked_at + kReplicaProbeGapMax >= until;
-    if ((is_recent && AwaitsAllListed()) || RulesOutPromotionUntil(until))
-      unwatched_until_.reset();
-  }
+  if (unwatched_until_.has_value() && RulesOutPromotionUntil(*unwatched_until_))
+    unwatched_until_.reset();
   return wait.has_value() && HaveReached(ConfirmedOffset(info, wait->count));
 }
 
@@ -95,8 +96,11 @@ void RedisReplicas::ReadOffsets(const RedisReplication& info,
     if (!replica.offset.has_value() || has_caught_up || !is_promotable)
       replica = {};
     replica.offset = seen.offset;
-    if (is_promotable && seen.offset < info.offset &&
-        !replica.silence.has_value())
+    // A replica that lags steadily would reach any fixed goal.
+    const bool needs_goal = !replica.silence.has_value() ||
+                            (replica.is_skipped &&
+                             now >= replica.silence->seen_at + kCaughtUpLagMax);
+    if (is_promotable && seen.offset < info.offset && needs_goal)
       replica.silence = Silence{info.offset, now + kReplicaReportInterval, now};
   }
 }
@@ -227,16 +231,8 @@ bool RedisReplicas::IsAwaited(const std::string& address) const {
          IsPromotable(address);
 }
 
-bool RedisReplicas::AwaitsAllListed() const {
-  return view_.hidden == 0 &&
-         std::all_of(view_.replicas.begin(), view_.replicas.end(),
-                     [this](const auto& one) {
-                       return !one.second.is_up || !one.second.is_promotable ||
-                              IsAwaited(one.first);
-                     });
-}
-
 bool RedisReplicas::RulesOutPromotionUntil(MonotonicTime time) const {
+  time = std::max(time, failing_over_at_);
   if (view_.standing == RedisMasterView::Standing::kConfirmed)
     return view_.asked_at >= time;
   return is_confirmed() && view_.asked_at >= time + kPromotionIsKnownAfter;

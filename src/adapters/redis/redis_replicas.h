@@ -119,7 +119,6 @@ class TRIVET_EXPORT RedisReplicas {
   void SkipSilentReplicas();
   bool IsPromotable(const std::string& address) const;
   bool IsAwaited(const std::string& address) const;
-  bool AwaitsAllListed() const;
   bool RulesOutPromotionUntil(MonotonicTime time) const;
 
   RedisMasterView view_;
@@ -127,6 +126,7 @@ class TRIVET_EXPORT RedisReplicas {
   // Until then, a replica may have been promoted that INFO has never shown.
   std::optional<MonotonicTime> unwatched_until_;
   MonotonicTime watched_at_ = MonotonicTime::InfinitePast();
+  MonotonicTime failing_over_at_ = MonotonicTime::InfinitePast();
   absl::Duration patience_;
   // Replicas that are not awaited, but have ended the last WAIT too early.
   int ahead_ = 0;

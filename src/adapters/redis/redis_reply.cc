@@ -169,9 +169,11 @@ absl::Status StatusOf(const redisReply& reply, std::string_view secret) {
       {{Sv(secret), "..."}});
   constexpr size_t kShown = 200;
   return absl::Status(
-      match.code,
-      absl::StrCat("Redis: ", absl::CHexEscape(shown.substr(0, kShown)),
-                   match.advice));
+      match.code, absl::StrCat("Redis: ",
+                               absl::StrReplaceAll(
+                                   absl::CHexEscape(shown.substr(0, kShown)),
+                                   {{"\\'", "'"}, {"\\\"", "\""}}),
+                               match.advice));
 }
 
 bool IsError(const redisReply& reply, std::string_view word) {

@@ -110,10 +110,14 @@ void RedisRouter::Send(const ClientPointer& client, Call call) {
   client->Run(std::move(request),
               [this, sender = client.get(), call = std::move(call)](
                   absl::StatusOr<RedisReply> reply) mutable {
-                if (reply.ok() && (*reply)->type == REDIS_REPLY_ERROR) {
+                if (reply.ok() && (*reply)->type == REDIS_REPLY_ERROR &&
+                    !IsError(**reply, "TRYAGAIN")) {
                   return Redirect(std::move(call), **reply, sender);
                 }
-                if (!reply.ok()) discovery_->RefreshSoon();
+                if (!reply.ok()) {
+                  has_failure_ = true;
+                  discovery_->RefreshSoon();
+                }
                 std::move(call.done)(std::move(reply));
               });
 }
@@ -136,7 +140,7 @@ void RedisRouter::Redirect(Call call, const redisReply& reply,
   {
     const MutexLock lock(&mu_);
     Node& node = NodeAt(*target);
-    node.redirected_to = true;
+    node.redirected_at = PollLoop::Now();
     client = node.client;
     if (!call.request.asking) moved_[call.slot] = *target;
   }
@@ -149,7 +153,10 @@ RedisRouter::Node& RedisRouter::NodeAt(const Endpoint& endpoint) {
   if (node.client == nullptr) {
     node.client = std::make_shared<RedisClient>(
         &options_, RedisTarget::Discovered(options_, {endpoint}), loop_,
-        [this] { discovery_->RefreshSoon(); });
+        [this, is_new = true]() mutable {
+          discovery_->ConfirmSoon(std::exchange(is_new, false));
+        },
+        progress_);
     loop_->Add(node.client);
   }
   return node;
@@ -164,6 +171,9 @@ void RedisRouter::OnTopology(absl::StatusOr<RedisTopology> topology) {
     waiting.swap(waiting_);
     error_ = topology.status();
     if (topology.ok()) {
+      if (topology_.masters.empty())
+        start_progress_ = loop_->progress().count();
+      if (has_failure_.exchange(false)) progress_.Add();
       error_ = absl::UnavailableError(
           "no node of the Redis Cluster serves the lock's slot");
       if (topology->masters != topology_.masters) {
@@ -216,10 +226,16 @@ std::vector<RedisRouter::ClientPointer> RedisRouter::Adopt(
   topology_ = std::move(topology);
   moved_.clear();
   for (const auto& [name, master] : topology_.masters) NodeAt(master);
+  constexpr absl::Duration kRedirectionLasts = absl::Seconds(3);
+  const RedisMasterView& round = topology_.views.begin()->second;
   std::vector<ClientPointer> retired;
   for (auto at = nodes_.begin(); at != nodes_.end();) {
-    if (std::exchange(at->second.redirected_to, false) ||
-        topology_.masters.count(at->first) > 0) {
+    if (topology_.masters.count(at->first) > 0) {
+      ++at;
+    } else if (PollLoop::Now() < at->second.redirected_at + kRedirectionLasts) {
+      // The slot's owner has named this node, and the round does not object.
+      if (topology_.replicas.count(at->first) == 0)
+        topology_.views[at->first] = {round.standing, round.asked_at};
       ++at;
     } else {
       retired.push_back(std::move(at->second.client));

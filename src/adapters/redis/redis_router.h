@@ -18,6 +18,9 @@
 
 #include <hiredis/hiredis.h>
 
+#include <algorithm>
+#include <atomic>
+#include <cstdint>
 #include <map>
 #include <memory>
 #include <string>
@@ -34,10 +37,12 @@
 #include "src/adapters/redis/redis_scripts.h"
 #include "src/adapters/redis/redis_settings.h"
 #include "src/adapters/redis/redis_topology.h"
+#include "src/internal/progress_counter.h"
 #include "src/io/endpoint.h"
 #include "src/io/poll_loop.h"
 #include "trivet/adapters/redis/redis_options.h"
 #include "trivet/config.h"
+#include "trivet/host/monotonic_time.h"
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
@@ -68,6 +73,13 @@ class RedisRouter {
 
   std::vector<std::string> warnings();
 
+  // See LockBackend::Progress. Routine replies of Sentinels and of idle masters
+  // do not count, because they would prolong a call to a hung master.
+  uint64_t progress() const {
+    return std::min(loop_->progress().count(), start_progress_.load()) +
+           progress_.count();
+  }
+
  private:
   using ClientPointer = std::shared_ptr<RedisClient>;
   struct Call {
@@ -78,9 +90,8 @@ class RedisRouter {
   };
   struct Node {
     ClientPointer client;
-    // Named by a redirection since the last topology. A node that imports its
-    // first slot is in no topology yet.
-    bool redirected_to = false;
+    // A node that imports its first slot is in no topology yet.
+    MonotonicTime redirected_at = MonotonicTime::InfinitePast();
   };
 
   void Route(Call call);
@@ -100,6 +111,11 @@ class RedisRouter {
   // Closed, and kept until their password function has returned. Used only by
   // the loop's thread.
   std::vector<ClientPointer> closed_;
+
+  // The loop's progress up to the first topology, and the progress since.
+  std::atomic<uint64_t> start_progress_{UINT64_MAX};
+  ProgressCounter progress_;
+  std::atomic<bool> has_failure_{false};  // Since the last topology.
 
   absl::Mutex mu_;
   RedisTopology topology_ ABSL_GUARDED_BY(mu_);

@@ -172,7 +172,7 @@ if redis.call('PTTL', KEYS[1]) < tonumber(ARGV[2]) then
 end
 return {1, fence[1], fence[2]}
 )lua",
-    /*keys=*/3};
+    /*keys=*/3, /*has_parts=*/true};
 
 // Deletes only the caller's own lease or reservation. pcall lets the release
 // succeed for a user without permission to publish.
@@ -196,7 +196,45 @@ elseif fence[2] == ARGV[1] then
 end
 return {1}
 )lua",
-    /*keys=*/2};
+    /*keys=*/2, /*has_parts=*/true};
+
+constexpr RedisScript kRenewLeaseScript = {
+    "6292edb67795413c541f369fed4ba714f41068e7",
+    R"lua(#!lua flags=allow-oom
+local holder = redis.pcall('GET', KEYS[1])
+if type(holder) == 'table' and not holder.err:find('WRONGTYPE') then return holder end
+if holder ~= ARGV[1] then return {0} end
+if redis.call('PTTL', KEYS[1]) < tonumber(ARGV[2]) then
+  redis.call('PEXPIRE', KEYS[1], ARGV[2])
+end
+return {1}
+)lua",
+    /*keys=*/1};
+
+constexpr RedisScript kRenewFenceScript = {
+    "e1889a223947d07d0e19728f33d36fef24fb5a5e",
+    R"lua(#!lua flags=allow-oom
+local fence = redis.call('HMGET', KEYS[1], 'token', 'generation', 'lease', 'expires')
+if fence[3] ~= ARGV[1] then return {0} end
+if ARGV[3] ~= '' and fence[4] and redis.call('PTTL', KEYS[1]) < ARGV[2] + ARGV[3] then
+  redis.call('PEXPIRE', KEYS[1], string.format('%.0f', ARGV[2] + ARGV[3]))
+end
+return {1, fence[1], fence[2]}
+)lua",
+    /*keys=*/1};
+
+constexpr RedisScript kReleaseLeaseScript = {
+    "ad01b0da4e95aa1b3a086e44031ac1a90db4a1b8",
+    R"lua(#!lua flags=allow-oom
+local holder = redis.pcall('GET', KEYS[1])
+if type(holder) == 'table' and not holder.err:find('WRONGTYPE') then return holder end
+if holder == ARGV[1] then
+  redis.call('DEL', KEYS[1])
+  redis.pcall('PUBLISH', ARGV[2], '')
+end
+return {1}
+)lua",
+    /*keys=*/1};
 
 constexpr RedisScript kInspectScript = {
     "dac0a44a31a970db9f7d5af04b2adb90ac31c2c2",
@@ -255,6 +293,9 @@ return {time[1], time[2]}
 const RedisScript& AcquireScript() { return kAcquireScript; }
 const RedisScript& RenewScript() { return kRenewScript; }
 const RedisScript& ReleaseScript() { return kReleaseScript; }
+const RedisScript& RenewLeaseScript() { return kRenewLeaseScript; }
+const RedisScript& RenewFenceScript() { return kRenewFenceScript; }
+const RedisScript& ReleaseLeaseScript() { return kReleaseLeaseScript; }
 const RedisScript& InspectScript() { return kInspectScript; }
 const RedisScript& BreakScript() { return kBreakScript; }
 const RedisScript& ScanScript() { return kScanScript; }

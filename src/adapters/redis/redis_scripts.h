@@ -26,7 +26,8 @@ namespace internal {
 struct RedisScript {
   std::string_view sha1;
   std::string_view text;
-  size_t keys;  // How many of the keys above it takes.
+  size_t keys;             // How many of the keys above it takes.
+  bool has_parts = false;  // See RenewLeaseScript.
 };
 
 // Arguments: ttl in ms, owner, a new generation, fence retention in ms ("" for
@@ -47,6 +48,14 @@ TRIVET_EXPORT const RedisScript& RenewScript();
 
 // Arguments: the channel to publish on, fence retention. Returns {1}.
 TRIVET_EXPORT const RedisScript& ReleaseScript();
+
+// The parts of Renew and Release, for a migrating slot whose keys are split
+// between two masters. Each takes only the key in its name, and the arguments
+// of the whole script. RenewLease returns {1} or {0}, and the others return
+// what the whole script does.
+TRIVET_EXPORT const RedisScript& RenewLeaseScript();
+TRIVET_EXPORT const RedisScript& RenewFenceScript();
+TRIVET_EXPORT const RedisScript& ReleaseLeaseScript();
 
 // Read-only. Returns {1, token, generation, owner, 1 if the holder has this
 // lease id or else 0, its remaining ms}, {1} if a foreign client holds the

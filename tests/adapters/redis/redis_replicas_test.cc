@@ -33,7 +33,7 @@ class RedisReplicasTest : public ::testing::Test {
   // Returns whether a write counts, if its WAIT has returned `count`.
   bool Info(int ms, const std::map<std::string, int64_t>& offsets,
             std::optional<int> count = std::nullopt) {
-    internal::RedisReplication info{20};
+    internal::RedisReplication info{offset_};
     for (const auto& [address, offset] : offsets)
       info.online[address] = {offset};
     std::optional<internal::RedisReplicas::Wait> wait;
@@ -41,7 +41,7 @@ class RedisReplicasTest : public ::testing::Test {
     return replicas_.OnInfo(info, wait, patience_, At(ms));
   }
   void StartHealthy() {
-    View(-1);
+    View(0);
     ASSERT_TRUE(Info(0, {{"a", 20}, {"b", 20}}, 2));
     EXPECT_EQ(replicas_.Warning(), "");
   }
@@ -56,6 +56,7 @@ class RedisReplicasTest : public ::testing::Test {
 
   internal::RedisMasterView view_{
       Standing::kUnknown, At(0), {{"a", {true, true}}, {"b", {true, true}}}};
+  int64_t offset_ = 20;
   absl::Duration patience_ = absl::InfiniteDuration();
   internal::RedisReplicas replicas_;
 };
@@ -110,7 +111,7 @@ TEST_F(RedisReplicasTest, ANewReplicaDoesNotStandInForAPromotedOne) {
   EXPECT_FALSE(replicas_.HaveReached(10));
 }
 
-TEST_F(RedisReplicasTest, ANewClientAsksAgainUnlessItSeesEachListedReplica) {
+TEST_F(RedisReplicasTest, AReplicaMayHaveTwoAddresses) {
   View(-1);
   EXPECT_FALSE(Info(0, {{"a", 20}, {"alias", 20}}, 2));
   EXPECT_TRUE(replicas_.AwaitsDiscovery());
@@ -121,10 +122,33 @@ TEST_F(RedisReplicasTest, ANewClientAsksAgainUnlessItSeesEachListedReplica) {
   EXPECT_EQ(replicas_.Warning(), "");
 }
 
-TEST_F(RedisReplicasTest, AHiddenReplicaMayHaveBeenPromoted) {
-  view_.hidden = 1;
+TEST_F(RedisReplicasTest, NoListOfReplicasSparesANewClientTheConfirmation) {
   View(-1);
   EXPECT_FALSE(Info(0, {{"a", 20}, {"b", 20}}, 2));
+  for (int ms = 0; ms <= 3000; ms += 500) {
+    View(ms, Standing::kConfirmedBySome);
+    EXPECT_EQ(Info(ms, {{"a", 20}, {"b", 20}}, 2), ms == 3000);
+  }
+}
+
+TEST_F(RedisReplicasTest, ASentinelMayFallSilentDuringItsFailOver) {
+  StartHealthy();
+  for (int ms = 0; ms <= 7000; ms += 500) {
+    View(ms, ms <= 4000 ? Standing::kFailingOver : Standing::kConfirmedBySome);
+    EXPECT_EQ(Info(ms, {{"a", 20}, {"b", 20}}, 2), ms == 7000);
+  }
+}
+
+TEST_F(RedisReplicasTest, AReplicaStaysSkippedWhileItLags) {
+  StartHealthy();
+  const auto is_skipped = [this](int ms, int lag) {
+    offset_ = 2000 + ms;
+    View(ms);
+    return Info(ms, {{"a", offset_}, {"b", offset_ - lag}}, 1);
+  };
+  for (int ms = 0; ms < 9000; ms += 200)
+    EXPECT_EQ(is_skipped(ms, 1500), ms >= 1000) << ms;
+  EXPECT_FALSE(is_skipped(9000, 100));
 }
 
 TEST_F(RedisReplicasTest, PriorityZeroNeitherDelaysNorConfirmsAWrite) {
@@ -148,7 +172,7 @@ TEST_F(RedisReplicasTest, AFailOverOrAPauseEndsTheSkip) {
 
 TEST_F(RedisReplicasTest, ANewClientDoesNotWaitForAReplicaKnownToBeDown) {
   view_.replicas["b"].is_up = false;
-  EXPECT_EQ(SkippedAt(Standing::kConfirmedBySome), 0);
+  EXPECT_EQ(SkippedAt(Standing::kConfirmed), 0);
   EXPECT_THAT(replicas_.Warning(), HasSubstr("SENTINEL RESET"));
 }
 

@@ -294,8 +294,10 @@ void RedisCluster::BeginMove(const std::string& lock) {
 }
 
 void RedisCluster::MoveKeys(size_t count) {
-  for (const std::string& key :
-       internal::RedisKeys{false, true}.Of(moving_, count)) {
+  std::vector<std::string> keys =
+      internal::RedisKeys{false, true}.Of(moving_, 4);
+  keys.resize(count);
+  for (const std::string& key : keys) {
     const std::string reply = Run(
         from_,
         {"MIGRATE", "127.0.0.1", absl::StrCat(ports_[to_]), key, "0", "60000"});

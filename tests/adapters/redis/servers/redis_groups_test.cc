@@ -157,15 +157,18 @@ TEST(RedisSentinelTest, WrongSettingsEndTheWait) {
   EXPECT_THAT(ErrorAt(options), HasSubstr("cluster support disabled"));
 }
 
-TEST(RedisSentinelTest, OneSentinelSufficesToStartAndNoneToContinue) {
+TEST(RedisSentinelTest, HalfOfTheSentinelsSufficeToStartAndNoneToContinue) {
   RedisSentinels group;
   group.sentinel(0).Kill();
-  ASSERT_EQ(group.AskSentinel(1, {"SENTINEL", "REMOVE", "locks"}), "OK");
   RedisOptions options = group.options();
   options.database = 3;
-  for (int i = 0; i < 10; ++i) EXPECT_EQ(ErrorAt(options), "OK");
   const auto locks = LocksAt(options);
   const Lease lease = locks->Lock("job", kPatience).value();
+  ASSERT_EQ(group.AskSentinel(1, {"SENTINEL", "REMOVE", "locks"}), "OK");
+  EXPECT_THAT(Acquire(Open(options).get(), {"new", "a", ""}, absl::Hours(1))
+                  .status()
+                  .ToString(),
+              HasSubstr("half of the listed Sentinels"));
   group.sentinel(1).Kill();
   group.sentinel(2).Kill();
   for (int i = 0; i < 5; ++i) EXPECT_TRUE(KeepsRenewing(*locks));
@@ -209,9 +212,16 @@ TEST(RedisClusterTest, ALeaseMovesWithItsSlot) {
   cluster.BeginMove("job");
   EXPECT_EQ(TokenOf(Renew(backend.get(), holder, ttl)), token);
   EXPECT_TRUE(rival_is_kept_out());
-  cluster.MoveKeys(2);  // The keys are split between the two masters.
-  EXPECT_TRUE(absl::IsUnavailable(Renew(backend.get(), holder, ttl).status()));
-  EXPECT_TRUE(rival_is_kept_out());
+  for (const size_t moved : {1U, 2U}) {
+    cluster.MoveKeys(moved);  // The keys are split between the two masters.
+    EXPECT_TRUE(Release(backend.get(), rival).ok());
+    EXPECT_EQ(TokenOf(Renew(backend.get(), rival, ttl)), 0U);
+    EXPECT_EQ(TokenOf(Renew(backend.get(), holder, 3 * ttl)), token);
+    EXPECT_TRUE(rival_is_kept_out());
+  }
+  EXPECT_GT(
+      HolderOf(backend.get(), "job").value().value_or(LeaseHolder()).remaining,
+      2 * ttl);
   cluster.MoveKeys(4);
   EXPECT_EQ(TokenOf(Renew(backend.get(), holder, ttl)), token);
   EXPECT_TRUE(rival_is_kept_out());
@@ -223,6 +233,20 @@ TEST(RedisClusterTest, ALeaseMovesWithItsSlot) {
   EXPECT_GT(TokenOf(Acquire(backend.get(), rival, ttl)), token);
   EXPECT_THAT(cluster.Run(source, {"INFO", "errorstats"}),
               AllOf(HasSubstr("ASK"), HasSubstr("MOVED")));
+}
+
+TEST(RedisClusterTest, ALeaseIsReleasedWhileItsKeysAreSplit) {
+  RedisCluster cluster;
+  const auto backend = Open(cluster.options());
+  const LeaseKey key = {"job", "holder", ""};
+  const uint64_t token = TokenOf(Acquire(backend.get(), key, absl::Hours(1)));
+  cluster.BeginMove("job");
+  cluster.MoveKeys(1);
+  EXPECT_TRUE(Release(backend.get(), key).ok());
+  cluster.FinishMove();
+  EXPECT_GT(
+      TokenOf(Acquire(backend.get(), {"job", "next", ""}, absl::Hours(1))),
+      token);
 }
 
 }  // namespace

@@ -62,7 +62,9 @@ TEST_F(RedisLockBackendTest, KnowsItsScriptsByTheNamesThatRedisGivesThem) {
        {&internal::AcquireScript(), &internal::RenewScript(),
         &internal::ReleaseScript(), &internal::InspectScript(),
         &internal::BreakScript(), &internal::ScanScript(),
-        &internal::FindHeldScript(), &internal::ClockScript()}) {
+        &internal::FindHeldScript(), &internal::ClockScript(),
+        &internal::RenewLeaseScript(), &internal::RenewFenceScript(),
+        &internal::ReleaseLeaseScript()}) {
     EXPECT_EQ(other.Run({"SCRIPT", "LOAD", std::string(script->text)}),
               script->sha1);
   }

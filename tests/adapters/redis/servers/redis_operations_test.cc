@@ -4,6 +4,7 @@
 // that disagree or hang.
 
 #include <atomic>
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <deque>
@@ -27,6 +28,7 @@
 #include "tests/adapters/redis/servers/redis_test_support.h"
 #include "tests/servers/redis_server.h"
 #include "tests/servers/server_process.h"
+#include "tests/servers/tcp_proxy.h"
 #include "tests/support/lease_calls.h"
 #include "tests/support/logged_events.h"
 #include "tests/support/real_time.h"
@@ -221,7 +223,10 @@ TEST(RedisSentinelDefaultsTest, AForbiddenWaitIsAWarningWhileItLasts) {
   const auto backend = Open(options);
   const LeaseKey key = {"job", "a", ""};
   EXPECT_NE(TokenOf(Acquire(backend.get(), key, kTtl)), 0U);
+  // INFO alone may confirm the first write.
+  EXPECT_TRUE(Renew(backend.get(), key, kTtl).ok());
   EXPECT_THAT(backend->SafetyWarnings(), ElementsAre(HasSubstr("allow +wait")));
+  EXPECT_THAT(backend->SafetyWarnings(), ElementsAre(HasSubstr(" 'wait' ")));
   options.min_replicas = 1;
   EXPECT_TRUE(absl::IsPermissionDenied(
       Acquire(Open(options).get(), key, kTtl).status()));
@@ -230,6 +235,50 @@ TEST(RedisSentinelDefaultsTest, AForbiddenWaitIsAWarningWhileItLasts) {
     return Renew(backend.get(), key, kTtl).ok() &&
            backend->SafetyWarnings().empty();
   }));
+}
+
+TEST(RedisSentinelDefaultsTest, MostSentinelsMayBeDistant) {
+  const RedisSentinels group;
+  RedisOptions options = group.options();
+  std::deque<TcpProxy> links;
+  for (const size_t i : {1U, 2U}) {
+    links.emplace_back(group.ports()[2 + i], std::chrono::milliseconds(200));
+    options.sentinels[i] = Local(links.back().port());
+  }
+  EXPECT_NE(TokenInTheEnd(Open(options).get(), {"job", "a", ""}), 0U);
+}
+
+TEST(RedisSentinelDefaultsTest, SentinelsAreNoProgressForAHungMaster) {
+  RedisSentinels group;
+  RedisOptions options = group.options();
+  options.answer_timeout = absl::Minutes(1);
+  const LeaseKey key = {"job", "a", ""};
+  const auto backend = Open(options);
+  ASSERT_NE(TokenInTheEnd(backend.get(), key), 0U);
+  group.node(0).Pause();
+  backend->Acquire(key, kTtl, {}, [](const Granted&) {});
+  const auto await_round = [&](const char* right, size_t warnings) {
+    group.AskSentinel(0, {"ACL", "SETUSER", "default", right});
+    Eventually([&] { return backend->SafetyWarnings().size() == warnings; });
+  };
+  await_round("-sentinel|replicas", 1);
+  const uint64_t progress = backend->Progress();
+  await_round("+sentinel|replicas", 0);
+  EXPECT_EQ(backend->Progress(), progress);
+}
+
+TEST(RedisClusterDefaultsTest, DiscoveryLeavesAHungReplica) {
+  RedisCluster cluster;
+  RedisOptions options = cluster.options();
+  options.answer_timeout = absl::Minutes(1);
+  options.log = [](const ConnectionEvent& event) {
+    EXPECT_THAT(event.message, ::testing::Not(HasSubstr("no answer for 1m")));
+  };
+  options.cluster_nodes = {Local(cluster.ports()[3])};
+  const auto backend = Open(options);
+  ASSERT_NE(TokenInTheEnd(backend.get(), {"{b}warm", "a", ""}), 0U);
+  cluster.node(3).Pause();
+  EXPECT_NE(TokenInTheEnd(backend.get(), {"b", "a", ""}), 0U);
 }
 
 // A Sentinel that has no contact with the others.
@@ -267,6 +316,19 @@ TEST(RedisSentinelChoiceTest, TheHighestEpochWinsAgainstMoreSentinels) {
     behind.emplace_back(outdated.port()).Start(group.ports()[1]);
     options.sentinels.push_back(Local(behind.back().port));
   }
+  // The request goes to the new master, but one of three cannot confirm it.
+  // The others soon learn of it, though.
+  if (Acquire(Open(options).get(), {"job", "0", ""}, kTtl).ok()) {
+    std::string views;
+    for (const LoneSentinel& one : behind) {
+      Connection connection(one.port);
+      connection.Run({"AUTH", "watch"});
+      views += connection.Run({"INFO", "sentinel"});
+    }
+    EXPECT_THAT(views, HasSubstr(Local(group.ports()[1])));
+  }
+  EXPECT_EQ(group.Run(1, {"GET", "trivet:lease:job"}), "0");
+  options.sentinels.push_back(group.options().sentinels[1]);
   for (int i = 0; i < 10; ++i)
     EXPECT_EQ(IsGranted(options, absl::StrCat(i)), i == 0);
 }
@@ -293,8 +355,23 @@ TEST(RedisSentinelChoiceTest, HungAndUnfitSentinelsArePassedOver) {
   ASSERT_EQ(group.AskSentinel(
                 1, {"ACL", "SETUSER", "default", "resetpass", ">other"}),
             "OK");
-  for (int i = 0; i < 8; ++i)
+  // A master needs the confirmation of half of the listed Sentinels.
+  const std::vector<std::string> all = options.sentinels;
+  for (const size_t i : {0U, 1U, 3U}) {
+    options.sentinels = {all[i], all[2]};
     EXPECT_EQ(IsGranted(options, absl::StrCat(i)), i == 0);
+  }
+}
+
+TEST(RedisSentinelChoiceTest, OneSentinelUnderThreeAddressesIsNotAll) {
+  const RedisSentinels group;
+  RedisOptions options = group.options();
+  std::deque<TcpProxy> links;
+  for (std::string& address : options.sentinels)
+    address = Local(links.emplace_back(group.ports()[2]).port());
+  const auto start = std::chrono::steady_clock::now();
+  EXPECT_TRUE(IsGranted(options, "a"));
+  EXPECT_GE(std::chrono::steady_clock::now() - start, std::chrono::seconds(3));
 }
 
 TEST(RedisSentinelChoiceTest, AUserWithoutSentinelMasterWorksAndIsWarned) {
