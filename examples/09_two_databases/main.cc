@@ -3,6 +3,8 @@
 // Moves money from one PostgreSQL server to another, atomically and at most
 // once. It retries for 15 s, which outlasts the row locks of a crashed process.
 
+#include <postgres_ext.h>
+
 #include <chrono>
 #include <future>
 #include <iostream>

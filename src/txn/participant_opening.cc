@@ -22,6 +22,7 @@
 #include "trivet/host/executor.h"
 #include "trivet/host/log_store.h"
 #include "trivet/txn/participant.h"
+#include "trivet/txn/txn_effects.h"
 #include "trivet/txn/txn_record.h"
 
 namespace trivet {

@@ -180,7 +180,7 @@ TEST(ResourceKeysTest, EachFlawBreaksItsPromises) {
 }
 
 TEST(ResourceKeysTest, ABusyKeyWithoutItsReasonGetsOnlyAdvice) {
-  Subject subject(kNone);
+  Subject subject(kNone);  // NOLINT(misc-const-correctness): check changes it.
   const testing::Finding finding =
       PromiseNamed<testing::ResourceSuite>("APreparedKeyMustWait")
           .check(subject);

@@ -193,7 +193,7 @@ class World {
       return;
     }
     ++unanswered_;
-    Executor* const clock = bank->executor();
+    const Executor* const clock = bank->executor();
     bank->requests().Run(
         {std::nullopt, key}, {{"east", key}, {"west", key}}, timeout,
         [this, key, clock,

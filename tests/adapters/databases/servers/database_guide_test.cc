@@ -72,8 +72,9 @@ TEST_F(DatabaseExampleTest, AsksForAnUnknownOutcome) {
       settles = 0;
     }
     if (phase == kBefore && settles >= 0 &&
-        absl::StrContains(sql, "ON CONFLICT") && ++settles == 2)
-      admin.Run("COMMIT");
+        absl::StrContains(sql, "ON CONFLICT")) {
+      if (++settles == 2) admin.Run("COMMIT");
+    }
   });
   EXPECT_EQ(Example(), "0 commit\n");
   SetStatementHook(nullptr);
