@@ -11,8 +11,9 @@
 //
 // Thread safety: thread-safe. Each candidate opens its role on a thread of its
 // own. On the network's executor, use the methods that end in Async: there,
-// RunOnce and LookUp fail, Stop does not drain, and no method waits for over 10
-// s. In a forked child, every call fails or does nothing.
+// RunOnce and LookUp fail, and Stop does not drain. Stop and AwaitServing wait
+// there for at most 10 s, but Start and the destructor can take longer. In a
+// forked child, every call fails or does nothing.
 
 #ifndef TRIVET_ADAPTERS_ELECTED_ELECTED_H_
 #define TRIVET_ADAPTERS_ELECTED_ELECTED_H_
