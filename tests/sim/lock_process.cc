@@ -45,6 +45,10 @@ class LockProcess::Listener : public LockBackend {
   void Acquire(const LeaseKey& key, absl::Duration ttl, MonotonicTime deadline,
                Done<std::optional<LeaseGrant>> done) override {
     known_.try_emplace(key.lease_id, process_->world_->KnownOf(key.lock));
+    const std::string& earlier =
+        unreleased_.try_emplace(key.lock, key.lease_id).first->second;
+    if (earlier != key.lease_id)
+      process_->world_->Violated("L4", earlier + " was never released");
     backend_->Acquire(key, ttl, deadline, Hear(key, false, std::move(done)));
   }
   void Renew(const LeaseKey& key, absl::Duration ttl, MonotonicTime deadline,
@@ -53,6 +57,9 @@ class LockProcess::Listener : public LockBackend {
   }
   void Release(const LeaseKey& key, MonotonicTime deadline,
                Done<bool> done) override {
+    const auto asked = unreleased_.find(key.lock);
+    if (asked != unreleased_.end() && asked->second == key.lease_id)
+      unreleased_.erase(asked);
     backend_->Release(key, deadline, std::move(done));
   }
   void AwaitRelease(const LeaseKey& key,
@@ -84,8 +91,9 @@ class LockProcess::Listener : public LockBackend {
   LockProcess* const process_;
   uint64_t asked_ = 0;
   std::map<std::string, LockWorld::Known> known_;
-  std::map<std::string, std::string> granted_;  // By lock.
-  std::map<std::string, uint64_t> granted_at_;  // By lease id: by which ask.
+  std::map<std::string, std::string> granted_;     // By lock.
+  std::map<std::string, std::string> unreleased_;  // Lease ids, by lock.
+  std::map<std::string, uint64_t> granted_at_;     // By lease id: by which ask.
   const std::unique_ptr<LockBackend> backend_;
 };
 
