@@ -65,9 +65,6 @@ constexpr const char* kUsesOfCommitPoint[] = {
     "INSERT INTO trivet_decision (txn) SELECT '' FROM DUAL WHERE 0",
     "UPDATE trivet_decision SET settled = settled WHERE 0",
     "DELETE FROM trivet_decision WHERE 0"};
-constexpr const char* kUsesOfBranch[] = {
-    "INSERT INTO trivet_branch SELECT '', '', 0 FROM DUAL WHERE 0",
-    "DELETE FROM trivet_branch WHERE 0", kMysqlSync};
 
 // A missing right must show now, and not first after a crash.
 template <typename Connection>
@@ -80,6 +77,14 @@ absl::Status CheckRights(Connection& connection,
       return reply.status;
   }
   return absl::OkStatus();
+}
+
+// Also inserts the row without an xid; see mysql_prepared.h.
+absl::Status SetUpBranches(MysqlQuery& query) {
+  const std::string insert = absl::StrCat(
+      "INSERT IGNORE INTO trivet_branch VALUES ('', '', ", kMysqlNow, ")");
+  return CheckRights(
+      query, {insert.c_str(), "DELETE FROM trivet_branch WHERE 0", kMysqlSync});
 }
 
 // The id is stored last, so with an id, a missing table has been dropped. In an
@@ -250,11 +255,11 @@ absl::Status MysqlOwnConnection::DeleteOld(const MysqlTable& table,
       &table == &kBranchTable ? branches_behind_ : decisions_behind_;
   const MonotonicTime end =
       PollLoop::Now() + absl::Milliseconds(250) * (1 + rounds_behind);
-  const std::string select =
-      absl::StrCat("SELECT ", table.key, " FROM ", table.name, " WHERE ",
-                   time_column, " < ", "LEAST(", kMysqlNow, ", ",
-                   &table == &kBranchTable ? kMysqlNewestBranch : kMysqlNow,
-                   ") - ", kMysqlRetention, " LIMIT ", kBatch);
+  const std::string select = absl::StrCat(
+      "SELECT ", table.key, " FROM ", table.name, " WHERE ", time_column, " < ",
+      "LEAST(", kMysqlNow, ", ",
+      &table == &kBranchTable ? kMysqlNewestBranch : kMysqlNow, ") - ",
+      kMysqlRetention, " AND LENGTH(", table.key, ") > 0 LIMIT ", kBatch);
   MysqlReply old = Run(select);
   if (old.rows.empty()) {
     rounds_behind = 0;
@@ -299,7 +304,7 @@ absl::Status MysqlOwnConnection::SetUp(MysqlQuery& query, bool is_durable) {
   // Tables that were there and are missing now must not come back empty.
   const bool creates = create_ && !is_identified_;
   if (status.ok()) status = EnsureTables(query, creates);
-  if (status.ok() && creates) status = CheckRights(query, kUsesOfBranch);
+  if (status.ok() && creates) status = SetUpBranches(query);
   if (status.ok() && creates)
     may_decide_ = CheckRights(query, kUsesOfCommitPoint).ok();
   return status.ok() ? SetUpIdentity(query) : status;

@@ -36,10 +36,6 @@ namespace {
 
 constexpr size_t kWordSize = 32;
 
-// It shows the rows of prepared branches, even after a crash.
-constexpr char kReadUncommitted[] =
-    "SET TRANSACTION ISOLATION LEVEL READ UNCOMMITTED; ";
-
 // MariaDB can answer OK to a connection that finishes a branch while the
 // preparing one disconnects. The branch then stays prepared, but leaves XA
 // RECOVER until the server restarts. A row with this key keeps it on our list.
@@ -83,7 +79,7 @@ absl::StatusOr<Branches> FindBranches(MysqlOwnConnection& own,
   if (branches.empty()) return branches;
 
   std::string sql =
-      absl::StrCat(kReadUncommitted, "SELECT xid, txn, ", kMysqlNow,
+      absl::StrCat(kMysqlReadUncommitted, "SELECT xid, txn, ", kMysqlNow,
                    " - prepared FROM trivet_branch WHERE xid IN (");
   for (const auto& [word, none] : branches)
     absl::StrAppend(&sql, MysqlBytes(word), ",");
@@ -130,18 +126,20 @@ std::string WordOf(const std::string& receipt) {
 }
 
 struct BranchRows {
-  // Whether the receipt's row is absent, although it is younger than `age_max`.
+  // Whether the receipt's row is absent, although it is younger than `age_max`
+  // and an older row has not expired.
   bool Lacks(const std::string& receipt, uint64_t age_max) const {
     const std::pair<std::string, std::string> parts =
         absl::StrSplit(receipt, '.');
     uint64_t prepared = 0;
     return words.count(parts.first) == 0 &&
            absl::SimpleAtoi(parts.second, &prepared) &&
-           prepared + age_max > now;
+           prepared + age_max > now && oldest <= prepared;
   }
 
   std::set<std::string> words;
   uint64_t now = 0;
+  uint64_t oldest = 0;
 };
 
 // It waits for no row. In another index, an uncommitted read could miss a row
@@ -150,16 +148,18 @@ absl::StatusOr<BranchRows> ReadBranchRows(MysqlOwnConnection& own,
                                           const std::vector<std::string>& words,
                                           bool with_prepared) {
   const MysqlReply reply = own.Read(absl::StrCat(
-      with_prepared ? kReadUncommitted : "",
-      "SELECT xid, 0 FROM trivet_branch FORCE INDEX (PRIMARY) WHERE xid IN ",
+      with_prepared ? kMysqlReadUncommitted : "",
+      "SELECT xid, 0, 0 FROM trivet_branch FORCE INDEX (PRIMARY) WHERE xid IN ",
       MysqlList(words), " UNION ALL SELECT NULL, GREATEST(", kMysqlNow, ", ",
-      kMysqlNewestBranch, ")"));
+      kMysqlNewestBranch, "), IFNULL(MIN(prepared), ", INT64_MAX,
+      ") FROM trivet_branch"));
   if (!reply.status.ok()) return ErrorOfList(reply);
   BranchRows rows;
   for (const std::vector<std::string>& row : reply.rows) {
     if (!row.front().empty()) {
       rows.words.insert(row.front());
-    } else if (!absl::SimpleAtoi(row.back(), &rows.now)) {
+    } else if (row.size() != 3 || !absl::SimpleAtoi(row[1], &rows.now) ||
+               !absl::SimpleAtoi(row[2], &rows.oldest)) {
       return absl::UnavailableError(own.target().name +
                                     ": the server's time is invalid");
     }
@@ -193,7 +193,7 @@ std::vector<Finishing> FindWords(
   const MysqlReply reply =
       txns.empty() ? MysqlReply()
                    : own.Run(absl::StrCat(
-                         kReadUncommitted,
+                         kMysqlReadUncommitted,
                          "SELECT txn, xid FROM trivet_branch WHERE txn IN ",
                          MysqlList(txns)));
   std::map<std::string, std::string> words;

@@ -12,6 +12,11 @@
 //   absent       it was rolled back; or it committed, and the row has expired
 //
 // A receipt is "WORD.TIME", with the server's time before the row was written.
+//
+// Release 0.8 expires rows by the server's clock alone, which may have been
+// ahead. So an absent row proves a loss only if an older row remains. For the
+// first branches, that is the row without an xid. Each process inserts it at
+// its start unless it exists, and only 0.8 and older delete it.
 
 #ifndef TRIVET_SRC_ADAPTERS_MYSQL_MYSQL_PREPARED_H_
 #define TRIVET_SRC_ADAPTERS_MYSQL_MYSQL_PREPARED_H_

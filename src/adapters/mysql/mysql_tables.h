@@ -71,6 +71,11 @@ inline constexpr char kMysqlNewestBranch[] =
     "(SELECT IFNULL(MAX(prepared), 0) FROM trivet_branch WHERE prepared < "
     "9223372036854775807)";
 
+// The next statement also reads the rows of open and prepared transactions,
+// even after a crash.
+inline constexpr char kMysqlReadUncommitted[] =
+    "SET TRANSACTION ISOLATION LEVEL READ UNCOMMITTED; ";
+
 // Creates a missing table if `create`, and otherwise returns kNotFound.
 // kUnimplemented: it is not InnoDB, or has another key.
 absl::Status EnsureMysqlTable(MysqlQuery& query, const MysqlTable& table,

@@ -278,14 +278,14 @@ TEST_P(MysqlAdministrationTest, OneProcessExpiresOldRows) {
   const MysqlSession other(mysql);
   other.Must(
       "INSERT INTO trivet_branch VALUES ('old', 'old', 1), ('new', 'new', "
-      "1e12); DO "
+      "UNIX_TIMESTAMP() * 1e6); DO "
       "GET_LOCK('trivet." +
       bank.my_db->id() + "', 0)");
   EXPECT_EQ(bank.all.Recover(), absl::OkStatus());
   EXPECT_EQ(Root("SELECT MAX(xid) FROM trivet_branch"), "old");
   other.Must("DO RELEASE_ALL_LOCKS()");
   EXPECT_EQ(bank.all.Recover(), absl::OkStatus());
-  EXPECT_EQ(Root("SELECT xid FROM trivet_branch"), "new");
+  EXPECT_EQ(Root("SELECT xid FROM trivet_branch WHERE xid > ''"), "new");
 }
 
 TEST_P(MysqlAdministrationTest, HealthShowsAChangedIdentity) {

@@ -315,7 +315,7 @@ TEST_P(MysqlDatabaseTest, ABranchWithoutChangesSurvivesACrash) {
   const Outcome outcome = txn.Commit().value();
   EXPECT_EQ(outcome.decision, Decision::kCommit);
   EXPECT_EQ(outcome.reason, "");
-  EXPECT_EQ(Root("SELECT COUNT(*) FROM trivet_branch"), "1");
+  EXPECT_EQ(Root("SELECT COUNT(*) FROM trivet_branch WHERE xid > ''"), "1");
 }
 
 TEST_P(MysqlDatabaseTest, AnUnfitConnectionIsRefused) {
@@ -460,7 +460,7 @@ TEST_P(MysqlDatabaseTest, OldRowsExpireWhileABranchIsPrepared) {
       EXPECT_EQ(bank.my_db->Expire(), absl::OkStatus());
   });
   const TxnId id = bank.Move().value().id;
-  EXPECT_EQ(Root("SELECT COUNT(*) FROM trivet_branch"), "2");
+  EXPECT_EQ(Root("SELECT COUNT(*) FROM trivet_branch WHERE xid > ''"), "1");
   EXPECT_EQ(Root("SELECT txn FROM trivet_decision WHERE finished IS NULL"), "");
   EXPECT_EQ(
       bank.my_db->Finish(id, Decision::kCommit, std::string(32, 'a') + ".1"),

@@ -10,6 +10,8 @@
 #include <vector>
 
 #include "absl/status/status.h"
+#include "absl/strings/escaping.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "gmock/gmock.h"
@@ -90,7 +92,7 @@ TEST_P(MysqlRecoveryTest, AHundredOrphansTakeFewRoundTrips) {
   EXPECT_LE(MysqlRoundTrips() - before, 45);
   RecordProperty("round_trips", MysqlRoundTrips() - before);
   EXPECT_EQ(Root("XA RECOVER"), "");
-  EXPECT_EQ(Root("SELECT COUNT(*) FROM trivet_branch"), "50");
+  EXPECT_EQ(Root("SELECT COUNT(*) FROM trivet_branch WHERE xid > ''"), "50");
 }
 
 TEST_P(MysqlRecoveryTest, AHeldBranchOrLockedDecisionDelaysOnlyItself) {
@@ -172,6 +174,7 @@ TEST_P(MysqlRecoveryTest, OnlyARecentBranchWithoutItsRowIsLost) {
   mysql.Start();
   EXPECT_NE(database->ReadServerRun().value(), run);
   ASSERT_TRUE(database->Finish({"p", {0, 2}}, Decision::kCommit, "").ok());
+  ASSERT_EQ(Root("UPDATE trivet_branch SET prepared = 1 WHERE xid = ''"), "");
   const std::string lost = Receipt(3, 11);
   EXPECT_THAT(database
                   ->FindLostReceipts({Receipt(1), Receipt(2), lost,
@@ -209,14 +212,36 @@ TEST_P(MysqlRecoveryTest, AClockThatWasAheadCausesNoFalseLoss) {
     EXPECT_EQ(bank.my_db->Expire(), absl::OkStatus());
     EXPECT_EQ(Root("UPDATE trivet_branch SET prepared = prepared + 1728e8"),
               "");
-    EXPECT_EQ(Root("SELECT COUNT(*) FROM trivet_branch"), "1");
+    EXPECT_EQ(Root("SELECT COUNT(*) FROM trivet_branch WHERE xid > ''"), "1");
     EXPECT_EQ(Bank(*this).all.Recover(), absl::OkStatus());
   };
   expire_in_two_days();
   ASSERT_EQ(Root("INSERT INTO trivet_branch SELECT 'a', 'a', prepared + 1728e8 "
-                 "FROM trivet_branch"),
+                 "FROM trivet_branch WHERE xid > ''"),
             "");
   expire_in_two_days();
+}
+
+TEST_P(MysqlRecoveryTest, RowsThatRelease08HasExpiredAreNoLoss) {
+  Bank bank(*this);
+  ASSERT_EQ(bank.Move().value().decision, Decision::kCommit);
+  ASSERT_EQ(Root("DELETE FROM trivet_branch"), "");  // Its clock was ahead.
+  EXPECT_EQ(bank.all.Recover(), absl::OkStatus());
+  ASSERT_EQ(bank.Move().value().decision, Decision::kCommit);
+  EXPECT_EQ(Bank(*this).all.Recover(), absl::OkStatus());
+}
+
+TEST_P(MysqlRecoveryTest, TheGoldenRowShowsTheLossOfAFirstBranch) {
+  std::string tables = TextOfSource("tests/golden/mysql_tables_v1.sql");
+  tables.erase(tables.find("XA START"));
+  MysqlSession(mysql).Must(tables + "DELETE FROM trivet_branch");
+  MysqlSession(mysql).Must(TextOfSource("tests/golden/mysql_tables_v3.sql"));
+  const auto database = MysqlDatabase::Open(OptionsFor(mysql)).value();
+  EXPECT_EQ(database->Expire(), absl::OkStatus());
+  EXPECT_EQ(Root("SELECT prepared FROM trivet_branch"), "1790000000000000");
+  const std::string lost = Receipt(1, 1);
+  EXPECT_THAT(database->FindLostReceipts({lost}).value(),
+              ElementsAre(Key(lost)));
 }
 
 TEST_P(MysqlRecoveryTest, TheManualsRebuildKeepsAReplicaRunning) {
