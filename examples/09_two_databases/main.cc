@@ -97,9 +97,11 @@ bool MayRetry(const absl::Status& status) {
 
 absl::Status Move(const Request& request) {
   // A service does this once. `all` finishes what crashed processes have left.
-  const auto east_db = trivet::PostgresDatabase::Open({request.from});
+  // OpenLazily does not connect, so the loop also retries an outage at the
+  // start.
+  const auto east_db = trivet::PostgresDatabase::OpenLazily({request.from});
   if (!east_db.ok()) return east_db.status();
-  const auto west_db = trivet::PostgresDatabase::Open({request.to});
+  const auto west_db = trivet::PostgresDatabase::OpenLazily({request.to});
   if (!west_db.ok()) return west_db.status();
   trivet::Databases all({east_db->get(), west_db->get()});
 
