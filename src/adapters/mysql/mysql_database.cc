@@ -6,10 +6,12 @@
 #include <mysqld_error.h>
 
 #include <algorithm>
+#include <cstddef>
 #include <cstdint>
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -121,14 +123,23 @@ class MysqlDatabaseImpl final : public MysqlDatabase {
         all.error == ER_LOCK_WAIT_TIMEOUT || all.error == ER_LOCK_DEADLOCK;
     if (txns.size() == 1 || !(is_locked || IsTooLarge(all)))
       return InOrderOf(txns, RowsOf(all), deleted);
-    // One locked row must not keep the others in doubt.
+    // Locked rows must not keep the others in doubt, nor cost a wait each.
+    const std::set<std::string> held =
+        is_locked ? FindUncommitted(txns) : std::set<std::string>();
     std::vector<std::string> requests;
-    requests.reserve(txns.size());
-    for (const TxnId& txn : txns) requests.push_back(SettleSql({txn}));
-    std::vector<absl::StatusOr<DecisionRow>> rows;
-    rows.reserve(txns.size());
-    for (const MysqlReply& one : own_.RunEach(requests))
-      rows.push_back(InOrderOf({txns[rows.size()]}, RowsOf(one), deleted)[0]);
+    std::vector<size_t> places;
+    for (size_t i = 0; i < txns.size(); ++i) {
+      if (held.count(txns[i].ToString()) > 0) continue;
+      requests.push_back(SettleSql({txns[i]}));
+      places.push_back(i);
+    }
+    auto rows = InOrderOf(txns, RowsOf(all), deleted);
+    if (requests.empty()) return rows;
+    auto place = places.begin();
+    for (const MysqlReply& one : own_.RunEach(requests)) {
+      rows[*place] = InOrderOf({txns[*place]}, RowsOf(one), deleted)[0];
+      ++place;
+    }
     return rows;
   }
 
@@ -245,6 +256,20 @@ class MysqlDatabaseImpl final : public MysqlDatabase {
     sql.pop_back();
     return absl::StrCat(sql, " ON DUPLICATE KEY UPDATE settled = settled + 1; ",
                         kSelectDecisions, "txn IN ", MysqlList(keys));
+  }
+
+  // Returns the keys of the rows that open transactions have inserted, such as
+  // those of paused clients. After an error it returns none.
+  std::set<std::string> FindUncommitted(const std::vector<TxnId>& txns) {
+    const std::string select = "SELECT txn FROM trivet_decision WHERE txn IN " +
+                               MysqlList(SortedKeys(txns));
+    const MysqlReply written = own_.Read(kMysqlReadUncommitted + select);
+    const MysqlReply committed = own_.Read(select);
+    std::set<std::string> keys;
+    if (!written.status.ok() || !committed.status.ok()) return keys;
+    for (const auto& row : written.rows) keys.insert(row.front());
+    for (const auto& row : committed.rows) keys.erase(row.front());
+    return keys;
   }
 
   static bool IsTooLarge(const MysqlReply& reply) {

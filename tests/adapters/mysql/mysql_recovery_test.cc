@@ -2,6 +2,8 @@
 //
 // Batches, retention and receipts of MysqlDatabase.
 
+#include <mysql.h>
+
 #include <atomic>
 #include <cstddef>
 #include <cstdint>
@@ -110,7 +112,15 @@ TEST_P(MysqlRecoveryTest, AHeldBranchOrLockedDecisionDelaysOnlyItself) {
   decider.Must("BEGIN; INSERT INTO trivet_decision (txn, parts) VALUES ('" +
                id(3).ToString() + "', '1')");
   Databases all({database.get()}, {absl::InfiniteDuration(), {}});
+  std::atomic<int> waits{0};
+  SetMysqlHook([&](MYSQL*, std::string* sql, int phase) {
+    if (phase == 0 && absl::StrContains(*sql, "ON DUPLICATE KEY") &&
+        absl::StrContains(*sql, absl::BytesToHexString(id(3).ToString())))
+      ++waits;
+  });
   EXPECT_FALSE(all.Recover().ok());
+  SetMysqlHook(nullptr);
+  EXPECT_EQ(waits, 1);
   EXPECT_THAT(all.Stuck(), ElementsAre(id(1).ToString(), id(3).ToString()));
   EXPECT_EQ(Root("XA RECOVER"), "1,1");
 }

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "absl/status/status.h"
@@ -138,15 +139,30 @@ PostgresDecisionTable::SettleBatch(const std::vector<TxnId>& txns) {
   const auto names_table = [this](const TxnId& txn) {
     return CommitPointOf(txn) != own_.identity().id;
   };
-  if (std::all_of(txns.begin(), txns.end(), names_table)) {
-    const QueryReply reply = own_.WriteDurably(SettleSql(KeysOf(txns)));
-    // One locked row must not keep the others in doubt.
-    if (reply.sqlstate != "55P03" && reply.sqlstate != "40P01")
-      return InOrderOf(txns, RowsOf(reply), LostRow());
-  }
   std::vector<absl::StatusOr<Row>> rows;
   rows.reserve(txns.size());
-  for (const TxnId& txn : txns) rows.push_back(Settle(txn));
+  if (!std::all_of(txns.begin(), txns.end(), names_table)) {
+    for (const TxnId& txn : txns) rows.push_back(Settle(txn));
+    return rows;
+  }
+  // Locked rows must not keep the others in doubt. So a batch that has waited
+  // for one is halved, and the halves do not wait again.
+  const char* limit = "";
+  for (std::vector<std::vector<TxnId>> todo = {txns}; !todo.empty();) {
+    const std::vector<TxnId> part = std::move(todo.back());
+    todo.pop_back();
+    const QueryReply reply = own_.WriteDurably(limit + SettleSql(KeysOf(part)));
+    limit = "SET LOCAL lock_timeout = '10ms'; ";
+    if (part.size() > 1 &&
+        (reply.sqlstate == "55P03" || reply.sqlstate == "40P01")) {
+      const auto middle = part.begin() + (part.end() - part.begin()) / 2;
+      todo.emplace_back(middle, part.end());
+      todo.emplace_back(part.begin(), middle);
+      continue;
+    }
+    for (auto& row : InOrderOf(part, RowsOf(reply), LostRow()))
+      rows.push_back(std::move(row));
+  }
   return rows;
 }
 
