@@ -1,8 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
 trivet_library(
   NAME databases
-  SOURCES commit_spans.cc database.cc database_set.cc database_transaction.cc
-          databases.cc decision_format.cc decision_rule.cc decisions.cc
+  SOURCES commit_spans.cc database.cc database_probes.cc database_set.cc
+          database_transaction.cc databases.cc decision_format.cc
+          decision_rule.cc decisions.cc
           receipt_audit.cc recovery.cc recovery_problems.cc
           resource_database.cc sql_markers.cc sql_session.cc survey.cc
   HEADERS adapters/databases

@@ -10,6 +10,7 @@
 
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
+#include "absl/synchronization/mutex.h"
 #include "src/databases/assumptions.h"
 #include "src/databases/decision_format.h"
 #include "src/databases/decisions.h"
@@ -37,6 +38,7 @@ TxnId CommitSpans::Enter(Database* commit_point, RecoveryTime now) {
     {
       const MutexLock lock(&mu_);
       Current& current = current_[commit_point];
+      mu_.Await(absl::Condition(&current.is_known));
       // A span serves beyond its time, because Tend may come late.
       if (Span* const span = Find(commit_point, stem, now - kIdleSpanLength)) {
         if (!std::exchange(span->is_used, true))
@@ -47,8 +49,11 @@ TxnId CommitSpans::Enter(Database* commit_point, RecoveryTime now) {
       if (!may_begin || now < current.next_try)
         return *in_progress_.insert({stem, {0, ++sequence_}}).first;
       current.next_try = now + kSpanLength;
+      current.is_known = false;
     }
-    Begin(commit_point, now).IgnoreError();  // Tend repeats and reports it.
+    if (Begin(commit_point, now).ok()) continue;
+    const MutexLock lock(&mu_);
+    current_[commit_point].is_known = true;  // Tend repeats and reports it.
   }
 }
 

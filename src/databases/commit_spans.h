@@ -59,8 +59,8 @@ class TRIVET_EXPORT CommitSpans {
   // `process` is as in CoordinatorName.
   explicit CommitSpans(std::string process) : process_(std::move(process)) {}
 
-  // Returns the id of a new transaction. It may begin a span first. If it
-  // cannot, the id has none.
+  // Returns the id of a new transaction. It may begin a span first, or wait
+  // for the thread that does. If that fails, the id has no span.
   TxnId Enter(Database* commit_point, RecoveryTime now);
   void Leave(Database* commit_point, const TxnId& id, CommitEnding ending);
 
@@ -105,6 +105,7 @@ class TRIVET_EXPORT CommitSpans {
   struct Current {
     std::string name;  // Empty if there is no span.
     RecoveryTime next_try = RecoveryTime::min();
+    bool is_known = true;  // False while Enter writes a begin row.
   };
 
   std::string Stem(Database* commit_point) const;

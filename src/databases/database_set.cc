@@ -4,6 +4,8 @@
 
 #include <algorithm>
 #include <string>
+#include <utility>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "absl/strings/match.h"
@@ -42,14 +44,20 @@ bool MayHoldDecision(const Database& database, const TxnId& id) {
           absl::StartsWith(CommitPointOf(id), database.id() + "-"));
 }
 
+DatabaseSet::DatabaseSet(std::vector<Database*> all) : all_(std::move(all)) {
+  for (const Database* const database : all_) checks_.try_emplace(database);
+}
+
 absl::Status DatabaseSet::Admit(Database* database) {
-  if (std::find(all_.begin(), all_.end(), database) == all_.end()) {
+  if (checks_.count(database) == 0) {
     return absl::InvalidArgumentError(
         database->display_name() +
         " was not passed to Databases, so it could not be recovered");
   }
   if (Find(database->id()) == database) return absl::OkStatus();
-  if (absl::Status known = database->EnsureId(); !known.ok()) return known;
+  absl::Status known =
+      checks_.at(database).id.Run([database] { return database->EnsureId(); });
+  if (!known.ok()) return known;
   const std::string& id = database->id();
   if (!IsDatabaseWord(id) || id.size() > 100 ||
       !IsDatabaseWord(database->decision_table_id())) {
@@ -67,6 +75,11 @@ bool DatabaseSet::IsAdmitted(const Database* database) {
   return std::any_of(
       admitted_.begin(), admitted_.end(),
       [database](const auto& entry) { return entry.second == database; });
+}
+
+absl::Status DatabaseSet::CheckDecisionTable(Database* database) {
+  return checks_.at(database).table.Run(
+      [database] { return database->CheckDecisionTable(); });
 }
 
 Database* DatabaseSet::Find(const std::string& id) {

@@ -9,12 +9,12 @@
 
 #include <map>
 #include <string>
-#include <utility>
 #include <vector>
 
 #include "absl/base/thread_annotations.h"
 #include "absl/status/status.h"
 #include "absl/synchronization/mutex.h"
+#include "src/databases/shared_call.h"
 #include "trivet/adapters/databases/database.h"
 #include "trivet/config.h"
 #include "trivet/txn/transaction.h"
@@ -33,7 +33,7 @@ TRIVET_EXPORT bool MayHoldDecision(const Database& database, const TxnId& id);
 
 class DatabaseSet {
  public:
-  explicit DatabaseSet(std::vector<Database*> all) : all_(std::move(all)) {}
+  explicit DatabaseSet(std::vector<Database*> all);
 
   const std::vector<Database*>& all() const { return all_; }
 
@@ -44,12 +44,21 @@ class DatabaseSet {
 
   bool IsAdmitted(const Database* database);
 
+  // Database::CheckDecisionTable. REQUIRES: it is a member.
+  absl::Status CheckDecisionTable(Database* database);
+
   // These search the admitted databases, and return null if none fits.
   Database* Find(const std::string& id);
   Database* FindCommitPoint(const TxnId& id);
 
  private:
+  struct Checks {
+    SharedCall id;
+    SharedCall table;
+  };
+
   const std::vector<Database*> all_;
+  std::map<const Database*, Checks> checks_;  // Its keys never change.
   absl::Mutex mu_;
   std::map<std::string, Database*> admitted_ ABSL_GUARDED_BY(mu_);  // By id.
 };

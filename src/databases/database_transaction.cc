@@ -141,7 +141,10 @@ class DatabaseTransaction::Impl : public internal::ForkGuard {
   absl::StatusOr<Member> TakeCommitPoint() {
     absl::Status error;
     for (Database* const candidate : Candidates()) {
-      const absl::Status fit = all_.CheckDecisionTable(candidate);
+      absl::Status fit = all_.CheckDecisionTable(candidate);
+      // The commit point must not depend on a passing error, because a
+      // consistent restore point locks only that database's table.
+      if (absl::IsUnavailable(fit)) return fit;
       error.Update(fit);
       if (!fit.ok()) continue;
       const auto chosen = std::find_if(
@@ -162,10 +165,9 @@ class DatabaseTransaction::Impl : public internal::ForkGuard {
     const absl::Status status = member->branch->CommitWithoutDecision();
     if (absl::IsUnimplemented(status)) return false;
     // The id names no table, because one that is created later would abort it.
-    outcome_ = {{"unrecorded", {0, 1}},
-                status.ok() ? Decision::kCommit : Decision::kAbort,
-                ""};
-    if (absl::IsUnavailable(status)) outcome_.decision.reset();
+    outcome_.id = {"unrecorded", {0, 1}};
+    if (!absl::IsUnavailable(status))
+      outcome_.decision = status.ok() ? Decision::kCommit : Decision::kAbort;
     Blame(*member, status);
     if (!outcome_.decision.has_value())
       outcome_.reason +=

@@ -3,6 +3,7 @@
 #include "trivet/adapters/databases/databases.h"
 
 #include <algorithm>
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <utility>
@@ -13,6 +14,7 @@
 #include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
 #include "src/databases/commit_spans.h"
+#include "src/databases/database_probes.h"
 #include "src/databases/database_set.h"
 #include "src/databases/databases_impl.h"
 #include "src/databases/decision_format.h"
@@ -84,8 +86,8 @@ Databases::Impl::~Impl() {
 }
 
 absl::Status Databases::Impl::CheckDecisionTable(Database* database) {
-  absl::Status status = database->CheckDecisionTable();
-  if (status.ok()) return status;
+  absl::Status status = databases_.CheckDecisionTable(database);
+  if (status.ok() || absl::IsUnavailable(status)) return status;
   const internal::MutexLock lock(&mu_);
   unfit_.insert(database);
   return status;
@@ -126,10 +128,13 @@ void Databases::Impl::Run(absl::Duration interval) {
   const absl::Duration step = std::min(interval, kMarkEvery);
   internal::RecoveryTime ended = Now();
   absl::Duration pause;
+  internal::DatabaseProbes probes(&databases_);
+  internal::Outages outages;
   while (true) {
     if (const internal::RecoveryTime began = Now();
         absl::FromChrono(began - ended) >= pause) {
-      Recover().IgnoreError();  // Health reports it.
+      outages = AwaitProbes(&probes);
+      Recover(outages).IgnoreError();  // Health reports it.
       ended = Now();
       const internal::PlainLock lock(&recovery_mu_);
       pause = std::max(std::min(interval, kPauseMin),
@@ -137,24 +142,43 @@ void Databases::Impl::Run(absl::Duration interval) {
                            absl::FromChrono(ended - began));
     } else {
       const internal::PlainLock lock(&recovery_mu_);
-      MarkCommits();
+      MarkCommits(outages);
     }
     const internal::MutexLock lock(&mu_);
     if (mu_.AwaitWithTimeout(absl::Condition(&stopping_), step)) return;
   }
 }
 
-void Databases::Impl::MarkCommits() {
-  for (Database* const database : databases_.all())
-    spans_.MarkCommits(database);
+// Meanwhile it finishes the branches of the databases that have answered. It
+// reports nothing, because a slow answer is no problem.
+internal::Outages Databases::Impl::AwaitProbes(
+    internal::DatabaseProbes* probes) {
+  constexpr absl::Duration kPromptAnswer = absl::Milliseconds(500);
+  probes->Start();
+  while (true) {
+    auto answers = probes->Await(kPromptAnswer);
+    if (answers.is_complete) return std::move(answers.outages);
+    const internal::PlainLock running(&recovery_mu_);
+    const uint64_t recovered = recovery_.FinishPrepared(
+        answers.outages,
+        [this](const TxnId& id) { return spans_.IsInProgress(id); });
+    const internal::MutexLock lock(&mu_);
+    counters_.recovered += recovered;
+  }
 }
 
-absl::Status Databases::Impl::Recover() {
+void Databases::Impl::MarkCommits(const internal::Outages& outages) {
+  for (Database* const database : databases_.all()) {
+    if (outages.count(database) == 0) spans_.MarkCommits(database);
+  }
+}
+
+absl::Status Databases::Impl::Recover(const internal::Outages& outages) {
   const internal::PlainLock running(&recovery_mu_);
-  MarkCommits();
+  MarkCommits(outages);
   const internal::CommitSpans::Prepares prepares = spans_.prepares();
   bool is_cut_short = false;
-  auto findings = recovery_.Run([&](const TxnId& id) {
+  auto findings = recovery_.Run(outages, [&](const TxnId& id) {
     if (spans_.IsInProgress(id)) return true;
     const internal::MutexLock lock(&mu_);
     // The first run is the only one of a short job.

@@ -16,9 +16,11 @@
 #include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
 #include "src/databases/commit_spans.h"
+#include "src/databases/database_probes.h"
 #include "src/databases/database_set.h"
 #include "src/databases/recovery.h"
 #include "src/databases/recovery_clock.h"
+#include "src/databases/survey.h"
 #include "src/internal/fork_generation.h"
 #include "src/internal/plain_mutex.h"
 #include "src/internal/problem_log.h"
@@ -42,7 +44,7 @@ class Databases::Impl : public internal::ForkGuard {
   }
   internal::DatabaseSet& databases() { return databases_; }
 
-  // Database::CheckDecisionTable. A failure is remembered until the next
+  // Database::CheckDecisionTable. An unfit table is remembered until the next
   // recovery, so that commits can try other databases first.
   absl::Status CheckDecisionTable(Database* database);
   bool HasUnfitTable(const Database* database);
@@ -53,14 +55,16 @@ class Databases::Impl : public internal::ForkGuard {
   void EndCommit(Database* commit_point, const Outcome& outcome,
                  internal::CommitEnding ending);
   bool HasReported(const TxnId& id);
-  absl::Status Recover();
+  absl::Status Recover(const internal::Outages& outages = {});
   internal::DatabaseRecovery::Findings findings();
   DatabaseCounters counters();
   internal::RecoveryTime Now() const { return sources_.now(); }
 
  private:
   void Run(absl::Duration interval);
-  void MarkCommits() ABSL_EXCLUSIVE_LOCKS_REQUIRED(recovery_mu_);
+  internal::Outages AwaitProbes(internal::DatabaseProbes* probes);
+  void MarkCommits(const internal::Outages& outages)
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(recovery_mu_);
   absl::Status CheckAllHaveAnswered();
 
   const internal::RecoverySources sources_;

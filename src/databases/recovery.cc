@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <chrono>
 #include <cstddef>
+#include <cstdint>
 #include <map>
 #include <optional>
 #include <set>
@@ -27,10 +28,11 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
-DatabaseRecovery::Findings DatabaseRecovery::Run(Skip skip) {
+DatabaseRecovery::Findings DatabaseRecovery::Run(const Outages& outages,
+                                                 Skip skip) {
   findings_ = {};
   findings_.time = now_();
-  findings_.status.health = survey_.Take(findings_.time);
+  findings_.status.health = survey_.Take(findings_.time, outages);
   RecoverDue(skip);
   Audit();
   StoreLosses();
@@ -44,6 +46,17 @@ DatabaseRecovery::Findings DatabaseRecovery::Run(Skip skip) {
   for (Database* const database : survey_.reached())
     findings_.status.health.Update(database->Expire());
   return findings_;
+}
+
+uint64_t DatabaseRecovery::FinishPrepared(const Outages& outages,
+                                          Skip skip) const {
+  DatabaseRecovery once(&databases_, survey_.patience(), now_);
+  once.survey_.Take(now_(), outages).IgnoreError();  // Run reports errors.
+  once.RecoverDue([&](const TxnId& id) {
+    return once.survey_.sightings().at(id).prepared.empty() || skip(id);
+  });
+  once.StoreLosses();
+  return once.findings_.recovered;
 }
 
 // Prepared branches keep rows locked, so they come first. The others get

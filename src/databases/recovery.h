@@ -48,8 +48,13 @@ class DatabaseRecovery {
         now_(std::move(now)),
         survey_(databases, patience) {}
 
-  // Leaves a transaction alone if `skip` returns true.
-  Findings Run(Skip skip);
+  // Leaves a transaction alone if `skip` returns true, and sends nothing to the
+  // databases in `outages`.
+  Findings Run(const Outages& outages, Skip skip);
+
+  // The part of Run that releases row locks. It has no effect on the next Run.
+  // Returns the number of transactions that it has finished.
+  uint64_t FinishPrepared(const Outages& outages, Skip skip) const;
 
   // These describe the last run. A database that is down may return as a
   // replica that lags, and then needs the latest decisions.

@@ -23,15 +23,15 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
-absl::Status Survey::Take(RecoveryTime now) {
-  absl::Status status = Scan(now);
+absl::Status Survey::Take(RecoveryTime now, const Outages& outages) {
+  absl::Status status = Scan(now, outages);
   if (!std::exchange(is_first_, false) || !status.ok() ||
       std::all_of(sightings_.begin(), sightings_.end(),
                   [](const auto& entry) { return entry.second.is_due; }))
     return status;
   // A short job has no second round, so it looks again at once. A row without a
   // prepared branch can be finished even beside its live process.
-  status = Scan(now);
+  status = Scan(now, outages);
   for (auto& [id, sighting] : sightings_) {
     if (sighting.prepared.empty() && !HasNoBranchLeft(id, sighting))
       sighting.is_due = false;
@@ -47,7 +47,7 @@ bool Survey::HasNoBranchLeft(const TxnId& id, const Sighting& sighting) {
          });
 }
 
-absl::Status Survey::Scan(RecoveryTime now) {
+absl::Status Survey::Scan(RecoveryTime now, const Outages& outages) {
   previous_.merge(std::exchange(sightings_, {}));
   for (auto& [id, sighting] : previous_)
     sighting.age += absl::FromChrono(now - time_);
@@ -59,7 +59,9 @@ absl::Status Survey::Scan(RecoveryTime now) {
   next_due_ = absl::InfiniteDuration();
   absl::Status status;
   for (Database* const database : databases_.all()) {
-    const absl::Status listed = ScanBranches(database);
+    const absl::Status listed = outages.count(database) > 0
+                                    ? outages.at(database)
+                                    : ScanBranches(database);
     // If only the list is locked, the receipts in the decisions still work.
     if (listed.ok() || RetryCauseOf(listed) == RetryCause::kLockTimeout) {
       reached_.push_back(database);

@@ -26,6 +26,9 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
+// The databases that do not answer, each with its error.
+using Outages = std::map<const Database*, absl::Status>;
+
 struct Sighting {
   absl::Duration age;
   Receipts prepared;   // The databases that list it as old enough.
@@ -43,8 +46,11 @@ class Survey {
   Survey(DatabaseSet* databases, absl::Duration patience)
       : databases_(*databases), patience_(patience) {}
 
-  // Replaces all of the below. Returns the first error.
-  absl::Status Take(RecoveryTime now);
+  absl::Duration patience() const { return patience_; }
+
+  // Replaces all of the below. It sends nothing to the databases in `outages`.
+  // Returns the first error.
+  absl::Status Take(RecoveryTime now, const Outages& outages);
 
   std::map<TxnId, Sighting>& sightings() { return sightings_; }
   const std::vector<Database*>& reached() const { return reached_; }
@@ -61,7 +67,7 @@ class Survey {
   bool IsGone(const Database* database, const TxnId& id) const;
 
  private:
-  absl::Status Scan(RecoveryTime now);
+  absl::Status Scan(RecoveryTime now, const Outages& outages);
   absl::Status ScanBranches(Database* database);
   absl::Status ScanRows(Database* database);
   Sighting& See(const TxnId& id);
@@ -77,7 +83,7 @@ class Survey {
   std::map<TxnId, Sighting> sightings_;
   std::vector<Database*> reached_;
   std::vector<Database*> tables_;
-  std::map<const Database*, absl::Status> unreachable_;
+  Outages unreachable_;
   std::map<const Database*, std::set<TxnId>> listed_;
   absl::Duration next_due_;
 };

@@ -69,6 +69,9 @@ class World {
     std::vector<size_t> servers;
     bool has_crashed = false;
     bool is_recovering = false;
+    // A commit's first request may begin a span, and other commits then block.
+    bool is_first_request = false;
+    bool blocks_commits = false;
     int calls = 0;  // In progress.
     std::deque<SqlDatabase> databases = {};
     std::unique_ptr<Databases> all = nullptr;
@@ -125,9 +128,12 @@ class World {
 
   absl::Status Send(Service* service, SqlServer* server,
                     const std::function<void()>& effect, bool may_be_late) {
+    const bool is_first = std::exchange(service->is_first_request, false);
     if (!service->has_crashed && depth_ < 2 && IsDisturbed()) {
       ++depth_;
+      if (is_first) service->blocks_commits = true;
       for (size_t events = 1 + Pick(5); events > 0; --events) Step();
+      if (is_first) service->blocks_commits = false;
       --depth_;
     }
     enum { kReplyLost, kRequestLost, kLate, kCrash, kAnswered };
@@ -181,7 +187,7 @@ class World {
   }
 
   void Commit(Service* service) {
-    if (!Start(service)) return;
+    if (service->blocks_commits || !Start(service)) return;
     ++service->calls;
     DatabaseTransaction txn(service->all.get());
     Told told;
@@ -193,6 +199,7 @@ class World {
       txn.Join(&database, [&] { return database.Begin(Pick(5) == 0); })
           .IgnoreError();  // Commit has it.
     }
+    service->is_first_request = true;
     told.outcome = txn.Commit().value();
     sim_.Note(told.outcome.id.ToString() + ": " +
               told.outcome.ToStatus().ToString());

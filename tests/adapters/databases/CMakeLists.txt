@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-set(sources commit_spans_test.cc decision_rule_test.cc interleaving_test.cc)
+set(sources commit_spans_test.cc decision_rule_test.cc interleaving_test.cc
+            shared_call_test.cc)
 set(deps trivet::databases)
 if(TARGET trivet_sqlite)
   list(APPEND sources sqlite_database_test.cc)

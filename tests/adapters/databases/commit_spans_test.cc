@@ -7,10 +7,13 @@
 #include <chrono>
 #include <cstdint>
 #include <fstream>
+#include <functional>
+#include <future>
 #include <map>
 #include <optional>
 #include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "absl/status/status.h"
@@ -47,6 +50,7 @@ struct Table : Database {
   uint64_t generation() override { return promotions; }
   absl::StatusOr<DecisionRow> Settle(const TxnId& txn) override {
     ++writes;
+    if (during_write) std::exchange(during_write, nullptr)();
     if (!error.ok()) return error;
     rows.insert(txn.ToString());
     return DecisionRow{txn, std::nullopt};
@@ -69,6 +73,7 @@ struct Table : Database {
   uint64_t promotions = 2;
   absl::Status error;
   int writes = 0;
+  std::function<void()> during_write;
   std::set<std::string> rows;
 };
 
@@ -212,6 +217,24 @@ TEST_F(CommitSpansTest, CommitsGoOnWithoutASpanAndDoNotRepeatItsWrite) {
   table.error = absl::OkStatus();
   TendAfter(seconds(5));
   EXPECT_THAT(Commit().coordinator, EndsWith("-2"));
+}
+
+TEST_F(CommitSpansTest, ConcurrentFirstCommitsShareTheSpanOrItsFailure) {
+  for (const bool fails : {true, false}) {
+    table.error = fails ? absl::UnavailableError("down") : absl::OkStatus();
+    table.writes = 0;
+    now += hours(1);
+    std::future<TxnId> second;
+    table.during_write = [&] {
+      second = std::async(std::launch::async, [this] { return Enter(); });
+      EXPECT_EQ(second.wait_for(std::chrono::milliseconds(50)),
+                std::future_status::timeout);
+    };
+    const TxnId first = Enter();
+    EXPECT_EQ(second.get().coordinator, first.coordinator);
+    EXPECT_EQ(internal::HasSpan(first), !fails);
+    EXPECT_EQ(table.writes, 1);
+  }
 }
 
 TEST_F(CommitSpansTest, RecoveryReportsASpanThatCannotBeginOrEnd) {

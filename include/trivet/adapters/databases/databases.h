@@ -109,8 +109,9 @@ class TRIVET_EXPORT Databases {
   Databases& operator=(const Databases&) = delete;
 
   // Settles a transaction whose Outcome had no decision. Returns nullopt while
-  // its commit point is unreachable. Ask within a month, and only about such
-  // transactions: a commit whose row is gone may read as an abort.
+  // its commit point is unreachable. Ask within a month, or within a day while
+  // a process of release 0.8 runs. Ask only about such transactions: a commit
+  // whose row is gone may read as an abort.
   //   kInvalidArgument  The commit point is not one of these databases.
   //   kNotFound         Commit has already reported its decision.
   //   kFailedPrecondition  Another schema or copy of the file decides, or the
@@ -183,7 +184,8 @@ class TRIVET_EXPORT DatabaseTransaction {
   // An error means that everything was rolled back. It is the error of a failed
   // Begin, or kFailedPrecondition: no branch can store the decision, its table
   // is missing or unfit and there are several branches, or Commit was called
-  // before.
+  // before. It is kUnavailable if that table could not be checked; run the
+  // transaction again.
   absl::StatusOr<Outcome> Commit();
 
   // After a commit with an unknown outcome: the id for Databases::OutcomeOf.

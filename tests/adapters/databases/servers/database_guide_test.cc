@@ -55,6 +55,13 @@ CREATE TRIGGER fail BEFORE UPDATE ON account
   ExpectMoved(1);
 }
 
+TEST_F(DatabaseExampleTest, RetriesAnOutageAtItsStart) {
+  west.Stop();
+  Once("trivet.mark", kBefore, [&](PGconn*) { west.Start(); });
+  EXPECT_EQ(Example(), "0 commit\n");
+  ExpectMoved(1);
+}
+
 TEST_F(DatabaseExampleTest, DoesNotRepeatAnUnknownOutcome) {
   Once(kDecision, kBefore, [&](PGconn*) { east.Kill(); });
   EXPECT_THAT(Example("1"), StartsWith("2 unknown: "));
@@ -157,6 +164,18 @@ TEST_F(RestorePointTest, ATransactionBetweenTwoServersAborts) {
   second.get();
   ExpectMoved(2);
   ExpectRestored(1);
+}
+
+// Otherwise west would decide, and its table is not locked.
+TEST_F(RestorePointTest, ItsLockDoesNotMoveTheCommitPoint) {
+  ASSERT_EQ(Session(west).Run(Step("The first commit checks it")), "");
+  Service service = New();
+  MakeRestorePoint([&] {
+    EXPECT_EQ(service.Move().status().code(), absl::StatusCode::kUnavailable);
+  });
+  ExpectMoved(0);
+  EXPECT_THAT(service.Move()->id.coordinator,
+              StartsWith(service.east_db->id()));
 }
 
 }  // namespace

@@ -4,7 +4,10 @@
 
 #include <libpq-fe.h>
 
+#include <cstddef>
+#include <cstdint>
 #include <string>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "absl/strings/match.h"
@@ -227,6 +230,48 @@ TEST_F(DatabaseRecoveryTest, HealthIsNotOkBeforeADatabaseHasAnswered) {
   EXPECT_THAT(all.Health().ToString(), HasSubstr("has not answered yet"));
   proxy.Hold(/*to_server=*/false, /*to_client=*/false);
   Eventually([&] { return all.Health().ok(); });
+}
+
+TEST_F(DatabaseRecoveryTest, ASilentDatabaseDelaysNoOthers) {
+  CrashBefore("COMMIT PREPARED", [&] { New().Move().IgnoreError(); });
+  TcpProxy proxy(standby.port());
+  proxy.Hold(/*to_server=*/true, /*to_client=*/true);
+  const auto third = PostgresDatabase::OpenLazily(
+                         {ConnectionTo(proxy.port()), "public", kPatience})
+                         .value();
+  const Service service = New();
+  const Databases all(
+      {third.get(), service.east_db.get(), service.west_db.get()},
+      {absl::Seconds(5), absl::ZeroDuration()});
+  Eventually([&] { return all.Counters().recovered == 1; });
+  ExpectMoved(1);
+  proxy.Hold(/*to_server=*/false, /*to_client=*/false);
+  Eventually([&] { return all.Health().ok(); });
+}
+
+TEST_F(DatabaseRecoveryTest, LockedDecisionsShareOneWait) {
+  const Service service = New();
+  Session decider(east);
+  ASSERT_EQ(decider.Run("BEGIN"), "");
+  std::vector<TxnId> ids;
+  for (uint64_t n = 1; n <= 9; ++n) {
+    ids.push_back({service.east_db->decision_table_id() + "#process", {0, n}});
+    if (n % 3 != 0) continue;
+    ASSERT_EQ(decider.Run("INSERT INTO trivet_decision VALUES ('" +
+                          ids.back().ToString() + "', '1')"),
+              "");
+  }
+  int waits = 0;
+  SetStatementHook([&](PGconn*, const std::string& sql, int phase) {
+    if (phase == kBefore && absl::StrContains(sql, "ON CONFLICT") &&
+        !absl::StrContains(sql, "lock_timeout = '10ms'"))
+      ++waits;
+  });
+  const auto rows = service.east_db->SettleDecisionBatch(ids);
+  EXPECT_EQ(waits, 1);
+  ASSERT_THAT(rows, SizeIs(ids.size()));
+  for (size_t i = 0; i < ids.size(); ++i)
+    EXPECT_EQ(rows[i].ok() && rows[i]->id == ids[i], i % 3 != 2) << i;
 }
 
 TEST_F(DatabaseRecoveryTest, ManyOrphansShareTheirRoundTrips) {

@@ -1,0 +1,62 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// SharedCall: lets many threads share one blocking check. A database has one
+// connection for such checks, so their round trips would otherwise add up.
+//
+// Thread safety: thread-safe.
+
+#ifndef TRIVET_SRC_DATABASES_SHARED_CALL_H_
+#define TRIVET_SRC_DATABASES_SHARED_CALL_H_
+
+#include <condition_variable>
+#include <cstdint>
+
+#include "absl/base/thread_annotations.h"
+#include "absl/functional/function_ref.h"
+#include "absl/status/status.h"
+#include "src/internal/plain_mutex.h"
+#include "trivet/config.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+
+class SharedCall {
+ public:
+  // Runs `call`, or returns the result of another thread's. An error counts
+  // only if that call began later, because the caller may have just removed its
+  // cause. So a thread waits for at most two calls.
+  absl::Status Run(absl::FunctionRef<absl::Status()> call) {
+    {
+      const PlainLock lock(&mu_);
+      const uint64_t ended_before = ended_;
+      const uint64_t begun_before = begun_;
+      while (true) {
+        if (ended_ > (result_.ok() ? ended_before : begun_before))
+          return result_;
+        if (ended_ == begun_) break;
+        lock.Wait(&has_ended_);
+      }
+      ++begun_;
+    }
+    absl::Status result = call();
+    const PlainLock lock(&mu_);
+    result_ = result;
+    ++ended_;
+    has_ended_.notify_all();
+    return result;
+  }
+
+ private:
+  PlainMutex mu_;
+  std::condition_variable has_ended_;
+  uint64_t begun_ ABSL_GUARDED_BY(mu_) = 0;
+  uint64_t ended_ ABSL_GUARDED_BY(mu_) = 0;
+  absl::Status result_ ABSL_GUARDED_BY(mu_);  // Of the latest that has ended.
+};
+
+}  // namespace internal
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_DATABASES_SHARED_CALL_H_
