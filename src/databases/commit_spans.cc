@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -205,6 +206,24 @@ absl::Status CommitSpans::EndEarlier(Database* commit_point) {
   return status;
 }
 
+// If a restart undoes a rollback, recovery writes a row and repeats it. That
+// may have happened after the prepare that seemed to confirm it.
+std::vector<TxnId> CommitSpans::DurableRollbacks(const Span& span) {
+  std::vector<TxnId> confirmed;
+  for (const Rollback& rollback : span.rollbacks) {
+    if (rollback.unconfirmed.empty()) confirmed.push_back(rollback.id);
+  }
+  std::vector<TxnId> durable;
+  ForEachBatch(confirmed, [&](const std::vector<TxnId>& batch) {
+    const auto rows = span.commit_point->ReadDecisionBatch(batch);
+    if (!rows.ok()) return;
+    std::set<TxnId> without_row(batch.begin(), batch.end());
+    for (const Database::DecisionRow& row : *rows) without_row.erase(row.id);
+    durable.insert(durable.end(), without_row.begin(), without_row.end());
+  });
+  return durable;
+}
+
 absl::Status CommitSpans::WriteEnd(const std::string& name, const Span& span) {
   std::vector<TxnId> aborts = span.open;
   for (const Rollback& one : span.rollbacks) aborts.push_back(one.id);
@@ -216,15 +235,13 @@ absl::Status CommitSpans::WriteEnd(const std::string& name, const Span& span) {
 
 // If a retention cannot be shortened, those rows only stay longer.
 absl::Status CommitSpans::End(const std::string& name, const Span& span) {
+  std::vector<TxnId> needless = DurableRollbacks(span);
   if (span.is_used) {
     if (absl::Status ended = WriteEnd(name, span); !ended.ok()) return ended;
   }
-  std::vector<TxnId> needless = {BeginRow(name)};
+  needless.push_back(BeginRow(name));
   for (const TxnNumber number : span.commits)
     needless.push_back({name, number});
-  for (const Rollback& rollback : span.rollbacks) {
-    if (rollback.unconfirmed.empty()) needless.push_back(rollback.id);
-  }
   const absl::Status released =
       RetainAll(span.commit_point, needless, Database::RowRetention::kMinute);
   // The begin row must not outlast the end row.

@@ -115,6 +115,7 @@ class TRIVET_EXPORT CommitSpans {
   absl::Status Begin(Database* commit_point, RecoveryTime now);
   absl::Status EndEarlier(Database* commit_point);
   static absl::Status End(const std::string& name, const Span& span);
+  static std::vector<TxnId> DurableRollbacks(const Span& span);
   static absl::Status WriteEnd(const std::string& name, const Span& span);
   // Returns the span that `id` has left, if it has one.
   Span* Remove(const TxnId& id) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
