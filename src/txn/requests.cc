@@ -201,10 +201,9 @@ void Requests::Impl::Start(const RequestMachine::Try& attempt) {
     const auto found = calls_.find(attempt.call);
     if (found == calls_.end()) return;  // It has ended in the same batch.
     options = found->second.options;
-    branches = attempt.probe.has_value()
-                   ? std::vector<Branch>{{*attempt.probe, ""}}
-                   : found->second.branches;
+    if (!attempt.probe.has_value()) branches = found->second.branches;
   }
+  if (attempt.probe.has_value()) branches.push_back({*attempt.probe, ""});
   options.prepare_timeout = attempt.timeout;
   options.is_look_up |= attempt.probe.has_value();
   if (ports_.before_try != nullptr) ports_.before_try(&options);
