@@ -28,6 +28,7 @@ constexpr absl::Duration kBurstMin = absl::Minutes(1);
 constexpr absl::Duration kBurstMax = absl::Hours(1);
 constexpr int kGrowth = 6;  // Of both.
 constexpr int kLinesPerBurst = 3;
+constexpr char kSafetyWarning[] = "safety_warning";
 
 // The interfaces give a warning no identity but its text, in which ages, counts
 // and quoted names change from call to call.
@@ -55,7 +56,7 @@ void AddSafetyWarnings(std::vector<std::string> warnings,
   std::map<std::string, int> alike;
   for (std::string& warning : warnings) {
     const std::string fixed = FixedPartOf(warning);
-    problems->push_back({"safety_warning", std::move(warning),
+    problems->push_back({kSafetyWarning, std::move(warning),
                          absl::StrCat(fixed, ++alike[fixed])});
   }
 }
@@ -70,16 +71,22 @@ void ProblemLog::Write(Level level, std::string name,
 void ProblemLog::Update(MonotonicTime now,
                         const std::vector<Problem>& problems) {
   std::set<const Episode*> present;
+  bool has_new_warning = false;
   for (const Problem& problem : problems) {
     const auto [at, is_new] =
         episodes_.try_emplace({problem.name, problem.key});
     if (is_new) at->second.since = now;
+    has_new_warning |=
+        problem.name == kSafetyWarning && at->second.logged_codes == 0;
     OnPresent(now, problem, &at->second);
     present.insert(&at->second);
   }
   for (auto at = episodes_.begin(); at != episodes_.end();) {
+    // A warning whose text has changed gives no all-clear.
+    const std::string& name = at->first.first;
+    const bool is_replaced = has_new_warning && name == kSafetyWarning;
     const bool is_over = present.count(&at->second) == 0 &&
-                         OnAbsent(now, at->first.first, &at->second);
+                         (is_replaced || OnAbsent(now, name, &at->second));
     at = is_over ? episodes_.erase(at) : std::next(at);
   }
   for (auto& [name, burst] : bursts_) Advance(now, name, &burst);

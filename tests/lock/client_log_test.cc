@@ -105,10 +105,13 @@ TEST_F(ClientLogTest, LogsASafetyWarningWithTheFirstGrant) {
   const Lease lease = Take(*own);
   EXPECT_EQ(events.Text(), "warning lock.safety_warning: it evicts keys\n");
   executor_.AdvanceBy(absl::Minutes(1));
+  store.warnings = {"it evicts more keys"};
+  executor_.AdvanceBy(absl::Minutes(1));
   store.warnings.clear();
   executor_.AdvanceBy(absl::Minutes(1));
   EXPECT_THAT(events.Names(),
-              ElementsAre("lock.safety_warning", "lock.safety_warning_ended"));
+              ElementsAre("lock.safety_warning", "lock.safety_warning",
+                          "lock.safety_warning_ended"));
 }
 
 TEST_F(ClientLogTest, DebugShowsEachStep) {
