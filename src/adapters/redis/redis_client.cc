@@ -130,8 +130,31 @@ void RedisClient::Run(RedisRequest command, Done done) {
   RunCompletions(std::move(completions));
 }
 
+bool RedisClient::Defer(Request* request,
+                        std::vector<Completion>* completions) {
+  const bool defers =
+      confirmations_.MustDefer(*request->script, PollLoop::Now());
+  if (!defers && !confirmations_.holds_replies()) return false;
+  std::string lease = request->words[request->lease_id_at] + request->words[1];
+  confirmations_.Withdraw(lease, completions);
+  if (!defers) return false;
+  const absl::Duration patience = request->timeout;
+  auto go_on = [this, later = std::move(*request)](
+                   absl::StatusOr<RedisReply> confirmed) mutable {
+    Done done = std::move(later.done);
+    if (!confirmed.ok()) return std::move(done)(std::move(confirmed));
+    Run(std::move(static_cast<RedisRequest&>(later)), std::move(done));
+  };
+  confirmations_.Defer(std::move(lease), {std::move(go_on), RedisReply()},
+                       patience);
+  return true;
+}
+
 void RedisClient::Send(Request request, std::vector<Completion>* completions) {
   const RedisScript* const script = request.script;
+  if (script != nullptr && ask_discovery_ != nullptr &&
+      Defer(&request, completions))
+    return;
   std::vector<std::string_view> words;
   words.reserve(request.words.size() + 3);
   if (script != nullptr) {

@@ -110,6 +110,9 @@ class RedisClient final : public PollLoop::Client {
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void Send(Request request, std::vector<Completion>* completions)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  // Returns whether it has taken `request`.
+  bool Defer(Request* request, std::vector<Completion>* completions)
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   absl::Status HandleReply(Request request, RedisReply reply, bool is_connected,
                            std::vector<Completion>* completions)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);

@@ -66,6 +66,29 @@ void RedisConfirmations::Hold(const RedisScript& script,
                    /*needs_promotable=*/has_discovery_});
 }
 
+bool RedisConfirmations::MustDefer(const RedisScript& script,
+                                   MonotonicTime now) const {
+  return &script == &AcquireScript() && has_discovery_ && forbidden_.ok() &&
+         (replicas_.IsInDoubt() || replicas_.IsOverdue(now));
+}
+
+void RedisConfirmations::Defer(std::string lease, RedisCompletion go_on,
+                               absl::Duration patience) {
+  held_.push_back({std::move(go_on), patience, /*needs_minimum=*/false,
+                   /*needs_promotable=*/true});
+  held_.back().deferred_lease = std::move(lease);
+}
+
+void RedisConfirmations::Withdraw(const std::string& lease,
+                                  Completions* completions) {
+  for (Held& one : held_) {
+    if (one.deferred_lease != lease) continue;
+    one.completion.reply = absl::UnavailableError(
+        "Redis: the request waited for the master to be confirmed");
+    return Finish(completions);
+  }
+}
+
 std::vector<std::string> RedisConfirmations::NextWait(
     absl::Duration timeout, MonotonicTime now, Completions* completions) {
   if (held_.empty() || in_flight_ || answered_.has_value()) return {};

@@ -56,6 +56,14 @@ class RedisConfirmations {
   void Hold(const RedisScript& script, RedisCompletion completion,
             absl::Duration patience);
 
+  // Whether no grant could count now. Its lease would block all other clients
+  // meanwhile, so the request waits before it is sent.
+  bool MustDefer(const RedisScript& script, MonotonicTime now) const;
+  // Calls `go_on` when that may have ended. `lease` identifies the request.
+  void Defer(std::string lease, RedisCompletion go_on, absl::Duration patience);
+  // Fails a deferred request, which must not overtake a later one.
+  void Withdraw(const std::string& lease, Completions* completions);
+
   // Returns the words of a WAIT to send, or none. The connection may be silent
   // for `timeout`.
   std::vector<std::string> NextWait(absl::Duration timeout, MonotonicTime now,
@@ -84,6 +92,7 @@ class RedisConfirmations {
     bool needs_promotable;
     bool is_covered = false;             // By the latest WAIT.
     std::optional<int64_t> offset = {};  // The master's, at or after the write.
+    std::string deferred_lease = {};
   };
 
   void FailHeld(const absl::Status& why, Completions* completions);

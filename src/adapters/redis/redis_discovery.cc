@@ -236,6 +236,7 @@ void RedisDiscovery::MergeReplicas() {
     const RedisTopology* const answer = AnswerInThisRound(source);
     if (answer == nullptr || !answer->HasSameMasterAs(chosen_)) continue;
     for (const auto& [name, view] : answer->views) merged.Merge(view);
+    merged.replicas.erase(chosen_.MasterNames());  // It was just promoted.
     chosen_.views[chosen_.MasterNames()] = merged;
   }
 }

@@ -39,7 +39,8 @@ struct ErrorWord {
   const char* advice = "";
 };
 constexpr char kKeyAdvice[] =
-    "; allow ~trivet:*, or set the option prefix to one that the ACL allows";
+    "; allow ~trivet:*, or set the option prefix to one that the ACL allows; "
+    "with layout=plain, also allow the lock's own name";
 constexpr ErrorWord kErrorWords[] = {
     {"NOAUTH", absl::StatusCode::kUnauthenticated},
     {"WRONGPASS", absl::StatusCode::kUnauthenticated},

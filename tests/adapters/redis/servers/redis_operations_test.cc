@@ -210,10 +210,27 @@ TEST(RedisSentinelDefaultsTest, AHungReplicaIsSkippedOnlyWithEnoughSentinels) {
         Acquire(backend.get(), {"job", id, ""}, kTtl).status().ToString(),
         HasSubstr("do not confirm this master"));
   }
+  // A lease that it cannot use would block other clients.
+  EXPECT_FALSE(Acquire(backend.get(), {"free", "a", ""}, kTtl).ok());
+  EXPECT_EQ(group.Run(0, {"EXISTS", "trivet:lease:free"}), "0");
   group.sentinel(1).Continue();
   EXPECT_NE(TokenInTheEnd(backend.get(), {"job", "a", ""}), 0U);
   group.node(1).Continue();
   EXPECT_TRUE(Eventually([&] { return backend->SafetyWarnings().empty(); }));
+}
+
+TEST(RedisSentinelDefaultsTest, AClientThatMustWaitForSentinelsBlocksNoOther) {
+  const RedisSentinels group;
+  const auto running = Open(group.options());
+  ASSERT_NE(TokenInTheEnd(running.get(), {"warm", "a", ""}), 0U);
+  RedisOptions options = group.options();
+  options.sentinels[1] = Local(FreePort());
+  options.sentinels[2] = Local(FreePort());
+  EXPECT_THAT(Acquire(Open(options).get(), {"job", "cut off", ""}, kTtl)
+                  .status()
+                  .ToString(),
+              HasSubstr("do not confirm this master"));
+  EXPECT_NE(TokenInTheEnd(running.get(), {"job", "a", ""}), 0U);
 }
 
 TEST(RedisSentinelDefaultsTest, AForbiddenWaitIsAWarningWhileItLasts) {
