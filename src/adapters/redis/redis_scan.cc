@@ -29,11 +29,10 @@ TRIVET_NAMESPACE_BEGIN
 namespace internal {
 namespace {
 
-// Redis 7.0 does not say which command a script may not run. Later servers
-// do, and the message has escaped their quotes.
+// Only some releases of Redis say which command a script may not run.
 absl::Status WithRight(const absl::Status& error) {
   if (!absl::StrContains(error.message(), "run this command") &&
-      !absl::StrContains(error.message(), "run the \\'scan"))
+      !absl::StrContains(error.message(), "run the 'scan'"))
     return error;
   return WithContext("to list locks, the user needs the right +scan", error);
 }
