@@ -6,6 +6,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <iterator>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -23,6 +24,7 @@
 #include "src/internal/crc32c.h"
 #include "src/txn/commit_counts.h"
 #include "src/txn/peer_table.h"
+#include "src/txn/vote_reason.h"
 #include "trivet/txn/audit.h"
 #include "trivet/txn/transaction.h"
 #include "trivet/txn/txn_message.h"
@@ -46,6 +48,7 @@ constexpr uint8_t kStatementFrame = 11;
 constexpr uint8_t kLookUpFrame = 12;
 constexpr uint8_t kAfterFrame = 13;
 constexpr uint8_t kTraceFrame = 14;
+constexpr uint8_t kRefusalFrame = 15;
 constexpr uint8_t kPreparedWithResult = 11;
 constexpr uint8_t kOwnerWithResource = 12;
 constexpr uint8_t kRecordTypeMax = kOwnerWithResource;
@@ -110,15 +113,39 @@ auto LookUpFieldsOf(Request& s) {
   return std::tie(s.txn, s.horizon, s.key);
 }
 
-// kConflict concerns only the participant.
-bool HasObstacleToSend(const Vote& vote) {
-  return vote.obstacle == Vote::kOverload || vote.obstacle == Vote::kHeldRow;
+// The kinds of no from 2 on. kConflict concerns only the participant.
+constexpr Vote::Obstacle kObstacles[] = {Vote::kOverload, Vote::kHeldRow,
+                                         Vote::kFailingCommit};
+
+uint8_t KindOf(const Vote& vote) {
+  if (vote.is_refusal) return 1;
+  const auto* const end = std::end(kObstacles);
+  const auto* const found = std::find(kObstacles, end, vote.obstacle);
+  return found == end ? 0 : static_cast<uint8_t>(2 + (found - kObstacles));
+}
+
+// An error code that every release of abseil has.
+bool IsCodeToSend(uint64_t code) {
+  using Code = absl::StatusCode;
+  return code != 0 && code <= static_cast<uint64_t>(Code::kUnauthenticated);
+}
+
+uint64_t CodeOf(const Vote& vote) {
+  const auto code = static_cast<uint64_t>(vote.refusal_code);
+  return vote.is_refusal && IsCodeToSend(code)
+             ? code
+             : static_cast<uint64_t>(Vote().refusal_code);
+}
+
+bool NeedsRefusalFrame(const Vote& vote) {
+  return KeepsWholeReason(vote) &&
+         (vote.reason.size() > Vote::kReasonBytesMax ||
+          CodeOf(vote) != CodeOf(Vote()));
 }
 
 // Whether a value needs such a type. Each value has exactly one encoding.
 bool NeedsAllFields(const VoteReply& m) {
-  return m.vote.is_refusal || HasObstacleToSend(m.vote) ||
-         !m.vote.result.empty();
+  return KindOf(m.vote) != 0 || !m.vote.result.empty();
 }
 bool NeedsAllFields(const PrepareRequest& m) { return !m.key.empty(); }
 bool NeedsAllFields(const HorizonRequest& m) { return m.seen.has_value(); }
@@ -165,11 +192,7 @@ class FieldWriter {
     bytes_.Bytes(
         std::string_view(vote.reason).substr(0, Vote::kReasonBytesMax));
   }
-  void Write(KindOfNo<const Vote> no) {
-    if (no.vote->is_refusal || !HasObstacleToSend(*no.vote))
-      return Write(no.vote->is_refusal);
-    bytes_.U8(no.vote->obstacle == Vote::kOverload ? 2 : 3);
-  }
+  void Write(KindOfNo<const Vote> no) { bytes_.U8(KindOf(*no.vote)); }
   void Write(const CommitStatement& statement) {
     WriteAll(FieldsOf(statement));
   }
@@ -245,10 +268,9 @@ class FieldReader {
   }
   void Read(const KindOfNo<Vote>* no) {
     const uint8_t byte = bytes_.U8();
-    if (byte > 3) return bytes_.Fail();
+    if (byte >= 2 + std::size(kObstacles)) return bytes_.Fail();
     no->vote->is_refusal = byte == 1;
-    if (byte > 1)
-      no->vote->obstacle = byte == 2 ? Vote::kOverload : Vote::kHeldRow;
+    if (byte > 1) no->vote->obstacle = kObstacles[byte - 2];
   }
   void Read(CommitStatement* statement) { ReadSome(FieldsOf(*statement)); }
   template <typename T>
@@ -315,10 +337,22 @@ void WriteFrame(uint8_t type, const Tuple& fields, const PeerTable& peers,
   StoreLittleEndian(FrameChecksum({head, 2}, body), head + 6);
 }
 
+bool ReadRefusal(FieldReader* reader, VoteReply* reply) {
+  uint64_t code = 0;
+  Vote& vote = reply->vote;
+  if (!reader->ReadAll(std::tie(reply->txn, code, vote.reason)) ||
+      !IsCodeToSend(code) || vote.reason.size() > Vote::kRefusalBytesMax)
+    return false;
+  vote.refusal_code = static_cast<absl::StatusCode>(code);
+  return true;
+}
+
 bool ReadMessage(uint8_t type, FieldReader* reader, TxnMessage* message) {
   if (IsKnownType<TxnMessage>(type)) return ReadBody(type, reader, message);
   if (type == kVoteDetailFrame)
     return ReadAllFields<VoteReply>(reader, message);
+  if (type == kRefusalFrame)
+    return ReadRefusal(reader, &message->emplace<VoteReply>());
   if (type == kSeenFrame) return ReadAllFields<HorizonRequest>(reader, message);
   if (type == kStatementFrame)
     return ReadAllFields<HorizonNotice>(reader, message);
@@ -343,7 +377,42 @@ bool ReadMessage(uint8_t type, FieldReader* reader, TxnMessage* message) {
 
 bool IsDetail(uint8_t type) {
   return type == kVoteDetailFrame || type == kSeenFrame ||
-         type == kStatementFrame || type == kAfterFrame || type == kTraceFrame;
+         type == kStatementFrame || type == kAfterFrame ||
+         type == kTraceFrame || type == kRefusalFrame;
+}
+
+// Whether a detail of this type may follow another detail of its message.
+bool IsSecondDetail(uint8_t type) {
+  return type == kAfterFrame || type == kVoteDetailFrame;
+}
+
+// Adds frame 15 to frame 8. Returns false if no vote is encoded like that.
+bool AddRefusal(VoteReply* refusal, Vote* detail) {
+  if (NeedsAllFields(*refusal)) return false;
+  Vote both = *detail;
+  both.refusal_code = refusal->vote.refusal_code;
+  both.reason = std::move(refusal->vote.reason);
+  if (!NeedsRefusalFrame(both) ||
+      CodeOf(both) != static_cast<uint64_t>(both.refusal_code))
+    return false;
+  *detail = std::move(both);
+  return true;
+}
+
+bool AddDetailOfVote(VoteReply* detail, Vote* vote) {
+  Vote& from = detail->vote;
+  if (!NeedsAllFields(*detail)) return false;
+  if (NeedsRefusalFrame(from)) {
+    if (vote->kind != Vote::kNo ||
+        vote->reason != from.reason.substr(0, Vote::kReasonBytesMax))
+      return false;
+    vote->reason = std::move(from.reason);
+    vote->refusal_code = from.refusal_code;
+  }
+  vote->is_refusal = from.is_refusal;
+  vote->obstacle = from.obstacle;
+  vote->result = std::move(from.result);
+  return true;
 }
 
 // Adds the fields of the previous frame to `message`. Returns false if they
@@ -353,10 +422,10 @@ bool AddDetail(TxnMessage* detail, TxnMessage* message) {
   if (auto* const reply = std::get_if<VoteReply>(message)) {
     auto& from = std::get<VoteReply>(*detail);
     if (reply->txn != from.txn) return false;
-    reply->vote.is_refusal = from.vote.is_refusal;
-    reply->vote.obstacle = from.vote.obstacle;
-    reply->vote.result = std::move(from.vote.result);
-  } else if (auto* const prepare = std::get_if<PrepareRequest>(message)) {
+    return NeedsAllFields(*reply) ? AddRefusal(&from, &reply->vote)
+                                  : AddDetailOfVote(&from, &reply->vote);
+  }
+  if (auto* const prepare = std::get_if<PrepareRequest>(message)) {
     auto& from = std::get<PrepareRequest>(*detail);
     if (prepare->txn != from.txn) return false;
     if (!from.after.empty()) {
@@ -415,8 +484,16 @@ void AppendFrame(const TxnMessage& message, const PeerTable& peers,
   if (const auto* request = WithAllFields<PrepareRequest>(message))
     return WriteFrame(kKeyedPrepareFrame, AllFieldsOf(*request), peers,
                       payload);
-  if (const auto* reply = WithAllFields<VoteReply>(message))
+  if (const auto* reply = WithAllFields<VoteReply>(message)) {
+    if (NeedsRefusalFrame(reply->vote)) {
+      WriteFrame(
+          kRefusalFrame,
+          std::make_tuple(reply->txn, CodeOf(reply->vote),
+                          reply->vote.reason.substr(0, Vote::kRefusalBytesMax)),
+          peers, payload);
+    }
     WriteFrame(kVoteDetailFrame, AllFieldsOf(*reply), peers, payload);
+  }
   if (const auto* request = WithAllFields<HorizonRequest>(message))
     WriteFrame(kSeenFrame, AllFieldsOf(*request), peers, payload);
   if (const auto* notice = WithAllFields<HorizonNotice>(message))
@@ -464,7 +541,8 @@ DecodedPayload DecodePayload(std::string_view payload,
       has_detail = false;
       continue;
     }
-    if (ok && type == kAfterFrame && has_detail && AddDetail(&detail, &message))
+    if (ok && IsSecondDetail(type) && has_detail &&
+        AddDetail(&detail, &message))
       --decoded.dropped;
     ++decoded.dropped;  // For a detail: unless its message follows.
     has_detail = ok;

@@ -20,13 +20,15 @@
 //   frame 12   txn, horizon, key              replaces a look-up's request
 //   frame 13   txn, after                     before its PrepareRequest
 //   frame 14   txn, trace                     before frame 13 and its request
+//   frame 15   txn, code, whole reason        before frame 8 and its vote
 //   record 11  txn, work, result              replaces a Prepared
 //   record 12  participant, resource, epochs  replaces a LogOwner
 //
-// The kind of no is 1 for a refusal, 2 for overload, 3 for a held row, or 0. A
+// The kind of no is 1 for a refusal, 2 for overload, 3 for a held row, 4 for a
+// failing commit, or 0. The code is the number of an absl::StatusCode. A
 // list of numbers follows its size. A statement is origin, next, two lists and
 // the count. A release that lacks these types or kinds reads the frames after
-// 8, 10, 11, 13 and 14, never runs 9 or 12, and refuses a log with an unknown
+// 8, 10, 11 and 13 to 15, never runs 9 or 12, and refuses a log with an unknown
 // record.
 //
 // A body must have no trailing bytes. Lengths are

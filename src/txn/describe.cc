@@ -149,11 +149,17 @@ std::string Describe(const Vote& vote) {
     return (vote.kind == Vote::kYes ? "yes" : "read-only") +
            Optional("result", vote.result);
   }
+  if (vote.obstacle == Vote::kFailingCommit)
+    return "no failing-commit" + Optional("reason", vote.reason);
   const char* const no = vote.is_refusal                    ? "no refusal"
                          : vote.obstacle == Vote::kOverload ? "no overload"
                          : vote.obstacle == Vote::kHeldRow  ? "no held-row"
                                                             : "no";
-  return no + Optional("reason", vote.reason);
+  const bool has_code = vote.refusal_code != Vote().refusal_code;
+  return no +
+         (has_code ? absl::StrCat(" code=", static_cast<int>(vote.refusal_code))
+                   : "") +
+         Optional("reason", vote.reason);
 }
 
 std::string Describe(const TxnKey& txn, const PeerTable& peers) {

@@ -52,6 +52,13 @@ absl::StatusOr<TxnId> TxnId::Parse(std::string_view text) {
       "\" is not of the form coordinator/epoch.sequence"));
 }
 
+absl::Status Outcome::RefusalStatus() const {
+  if (!is_refusal) return absl::OkStatus();
+  return refusal_code == absl::StatusCode::kOk
+             ? absl::FailedPreconditionError(reason)
+             : absl::Status(refusal_code, reason);
+}
+
 absl::Status Outcome::ToStatus() const {
   if (decision == Decision::kCommit) return absl::OkStatus();
   const std::string why =

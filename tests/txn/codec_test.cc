@@ -93,7 +93,7 @@ TEST_F(CodecTest, MessagesAreTheGoldenBytes) {
   golden.insert(golden.end(), keyed.begin(), keyed.end());
   for (const char* const file :
        {"txn_message_audit_v1.txt", "txn_message_pace_v1.txt",
-        "txn_message_trace_v1.txt"}) {
+        "txn_message_trace_v1.txt", "txn_message_refusal_v1.txt"}) {
     const auto more = Golden(file);
     ASSERT_EQ(more.size(), 3u);
     golden.insert(golden.end(), more.begin(), more.end());
@@ -265,7 +265,7 @@ TEST_F(CodecTest, ATypeWithOptionalFieldsMustUseThem) {
   const std::string txn("\3b#1\1\7", 6);
   const std::string vote = Frame(*Message("VoteReply id=b#1/1.7 no"), peers_);
   EXPECT_EQ(Decode(FrameOf(1, 8, txn + '\0' + '\0') + vote).dropped, 1u);
-  EXPECT_EQ(Decode(FrameOf(1, 8, txn + "\4\1r") + vote).dropped, 1u);
+  EXPECT_EQ(Decode(FrameOf(1, 8, txn + "\5\1r") + vote).dropped, 1u);
   EXPECT_EQ(Decode(FrameOf(1, 9, txn + "\1\1\1w" + '\0')).dropped, 1u);
   EXPECT_TRUE(absl::IsDataLoss(
       DecodeRecord("\1\13" + txn + "\1w" + '\0', &peers_).status()));

@@ -121,8 +121,11 @@ Vote ParseVote(const ScriptLine& line) {
   if (line.Has("read-only")) vote = Vote::kReadOnly;
   vote.result = line.Field("result").value_or("");
   vote.is_refusal = line.Has("refusal");
+  if (const auto code = line.Field("code"))
+    vote.refusal_code = static_cast<absl::StatusCode>(std::stoi(*code));
   if (line.Has("overload")) vote.obstacle = Vote::kOverload;
   if (line.Has("held-row")) vote.obstacle = Vote::kHeldRow;
+  if (line.Has("failing-commit")) vote.obstacle = Vote::kFailingCommit;
   return vote;
 }
 

@@ -55,34 +55,6 @@ namespace internal {
 struct RoleProblems;
 }  // namespace internal
 
-// The time-out, the request key and the trace of one transaction.
-struct RunOptions {
-  // Overrides CoordinatorOptions::prepare_timeout for this transaction.
-  std::optional<absl::Duration> prepare_timeout;
-
-  // The request key, which makes a retry safe after any crash. Of all
-  // transactions with one key, at most one takes effect. The others abort, or
-  // commit with its results and change nothing. Repeat a key only with the same
-  // branches, and only while the resources remember it. Every resource must
-  // implement Resource::PrepareOnce. Empty means no key.
-  static constexpr size_t kKeyBytesMax = 256;
-  std::string key = {};
-
-  // Runs no work, and only asks each participant's Resource::FindKey about
-  // `key`. A commit has the stored results. A refusal with the reason
-  // kKeyNotFound means that a participant lacks the key. A participant of
-  // release 0.7 or older does not answer.
-  bool is_look_up = false;
-  static constexpr char kKeyNotFound[] = "the key has not committed";
-
-  // Any text that helps to follow the request, such as a W3C traceparent. It
-  // reaches TxnObserver, SqlSession::context and TraceOfBranch. It is neither
-  // stored nor compared, so a repeat of a key may have another one. A
-  // participant of release 0.8 or older ignores it.
-  static constexpr size_t kTraceBytesMax = 1024;
-  std::string trace = {};
-};
-
 class TRIVET_EXPORT Coordinator {
  public:
   using RunDone = absl::AnyInvocable<void(absl::StatusOr<Outcome>) &&>;

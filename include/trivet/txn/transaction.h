@@ -21,6 +21,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "absl/time/time.h"
 #include "trivet/config.h"
 
 namespace trivet {
@@ -87,6 +88,34 @@ struct Branch {
   std::string work;
 };
 
+// The time-out, the request key and the trace of one transaction.
+struct RunOptions {
+  // Overrides CoordinatorOptions::prepare_timeout for this transaction.
+  std::optional<absl::Duration> prepare_timeout;
+
+  // The request key, which makes a retry safe after any crash. Of all
+  // transactions with one key, at most one takes effect. The others abort, or
+  // commit with its results and change nothing. Repeat a key only with the same
+  // branches, and only while the resources remember it. Every resource must
+  // implement Resource::PrepareOnce. Empty means no key.
+  static constexpr size_t kKeyBytesMax = 256;
+  std::string key = {};
+
+  // Runs no work, and only asks each participant's Resource::FindKey about
+  // `key`. A commit has the stored results. A refusal with the reason
+  // kKeyNotFound means that a participant lacks the key. A participant of
+  // release 0.7 or older does not answer.
+  bool is_look_up = false;
+  static constexpr char kKeyNotFound[] = "the key has not committed";
+
+  // Any text that helps to follow the request, such as a W3C traceparent. It
+  // reaches TxnObserver, SqlSession::context and TraceOfBranch. It is neither
+  // stored nor compared, so a repeat of a key may have another one. A
+  // participant of release 0.8 or older ignores it.
+  static constexpr size_t kTraceBytesMax = 1024;
+  std::string trace = {};
+};
+
 // A resource's answer to Prepare.
 struct Vote {
   enum Kind {
@@ -94,7 +123,10 @@ struct Vote {
     kNo,        // Will not commit. The transaction aborts.
     kReadOnly,  // Changed nothing and does not need the decision.
   };
-  static constexpr size_t kReasonBytesMax = 256;  // Longer ones are truncated.
+  // A longer reason is truncated. A refusal's has the second limit, and ends
+  // with a note if it was cut. A peer of release 0.8 applies the first to both.
+  static constexpr size_t kReasonBytesMax = 256;
+  static constexpr size_t kRefusalBytesMax = 16384;
 
   Kind kind = kNo;
   std::string reason;  // Explains a kNo; becomes Outcome::reason.
@@ -114,8 +146,15 @@ struct Vote {
     // Another branch has a row or the request key, so the resource has not
     // failed. The coordinator sees kNoObstacle, and RunOnce retries soon.
     kConflict,
+    // Only the participant sets this. The resource has refused the work, but
+    // fails to apply an earlier commit that might change its answer.
+    kFailingCommit,
   };
   Obstacle obstacle = kNoObstacle;
+
+  // With a refusal: becomes the code of Outcome::RefusalStatus. kOk counts as
+  // the default.
+  absl::StatusCode refusal_code = absl::StatusCode::kFailedPrecondition;
 
   Vote() = default;
   Vote(Kind k, std::string why = {}) : kind(k), reason(std::move(why)) {}
@@ -144,6 +183,10 @@ struct TRIVET_EXPORT Outcome {
   //                        it with the same request key.
   absl::Status ToStatus() const;
 
+  // After a refusal: the error that the participant's function has returned,
+  // with its own code and nothing added to its text. Otherwise OK.
+  absl::Status RefusalStatus() const;
+
   TxnId id;
   // nullopt if the log failed while writing the decision. Reopen the
   // coordinator and call OutcomeOf(id).
@@ -166,6 +209,10 @@ struct TRIVET_EXPORT Outcome {
   // a refusal, it had other work or other participants.
   bool key_has_committed = false;
   Vote::Obstacle obstacle = Vote::kNoObstacle;  // Of that no vote.
+  // This too. It has the default if a role runs release 0.8.
+  absl::StatusCode refusal_code = absl::StatusCode::kFailedPrecondition;
+  // After a time-out: the participants whose votes were missing.
+  std::vector<std::string> silent = {};
 };
 
 TRIVET_NAMESPACE_END
