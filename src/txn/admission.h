@@ -5,7 +5,8 @@
 //
 // There is no limit at first. A try that meets overload sets it to half of the
 // running tries. It then grows by one per round of answers, or by one per
-// answer after an outage.
+// answer after an outage. It stops growing once tries queue for half of their
+// time, because those that time out waste the participants' work.
 //
 // Thread safety: thread-compatible.
 
@@ -63,6 +64,7 @@ class TRIVET_EXPORT Admission {
   uint64_t answers_ = 0;
   uint64_t cuts_ = 0;
   MonotonicTime last_quick_answer_ = MonotonicTime::InfinitePast();
+  absl::Duration fastest_ = absl::InfiniteDuration();  // Since the last cut.
   std::string cause_;
 };
 

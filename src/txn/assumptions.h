@@ -10,6 +10,7 @@
 
 #include <cstddef>
 
+#include "absl/time/time.h"
 #include "trivet/config.h"
 
 namespace trivet {
@@ -30,6 +31,13 @@ inline constexpr size_t kNamedCommitsMax = 1024;
 // names cannot fill its log. Beyond it, counting begins anew, and the counts no
 // longer show an audit that a restore has lost an earlier commit.
 inline constexpr size_t kCountedParticipantsMax = 4096;
+
+// Before a new term presumes its first abort, it waits this long for the audit
+// of a participant that is silent, and of one that has begun it (CO-37). Beyond
+// it, a log that has lost a commit aborts that commit's prepared branches, and
+// a later audit reports the split.
+inline constexpr absl::Duration kSilentAuditWait = absl::Milliseconds(750);
+inline constexpr absl::Duration kAuditWaitMax = absl::Seconds(5);
 
 }  // namespace internal
 TRIVET_NAMESPACE_END

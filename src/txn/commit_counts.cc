@@ -87,6 +87,13 @@ uint64_t CommitCounts::Of(PeerId participant) const {
   return found == commits_.end() ? 0 : found->second;
 }
 
+std::vector<PeerId> CommitCounts::participants() const {
+  std::vector<PeerId> all;
+  all.reserve(commits_.size());
+  for (const auto& [participant, count] : commits_) all.push_back(participant);
+  return all;
+}
+
 std::vector<TxnRecord> CommitCounts::ToRecords(PeerId self,
                                                size_t voters_max) const {
   const TxnKey none = {self, {}};

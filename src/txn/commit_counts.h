@@ -55,6 +55,7 @@ class TRIVET_EXPORT CommitCounts {
 
   void Add(const CommitDecided& commit);
   uint64_t Of(PeerId participant) const;
+  std::vector<PeerId> participants() const;
 
   // REQUIRES: origin() is set, and `voters_max` is positive.
   std::vector<TxnRecord> ToRecords(PeerId self, size_t voters_max) const;

@@ -138,6 +138,7 @@ absl::StatusOr<std::string> IdentityOf(const std::vector<LoggedRecord>& records,
 class Coordinator::Impl final : public internal::TxnDriver<CoordinatorMachine> {
  public:
   using TxnDriver::executor;
+  Epoch term() const { return self_.epoch; }
 
   Impl(const internal::TxnPorts& ports, RoleIdentity self, PeerTable table,
        const CoordinatorOptions& options, CoordinatorMachine machine,
@@ -168,7 +169,7 @@ class Coordinator::Impl final : public internal::TxnDriver<CoordinatorMachine> {
   void Perform(Effects& effects) override;
   void Report(Effects& effects);
   void OnMessageForOtherLog(const Envelope& envelope);
-  std::string Names(const std::vector<PeerId>& participants) const;
+  void AddSilent(PeerId participant, Outcome* outcome);
   void CheckDrained();
   internal::Requests* EndRequests(const absl::Status& why);
   static absl::Status CheckArguments(const std::vector<Branch>& branches,
@@ -445,19 +446,14 @@ void Coordinator::Impl::Report(Effects& effects) {
       Count(finished.decision == Decision::kCommit ? &TxnCounters::commits
                                                    : &TxnCounters::aborts);
     }
-    if (!finished.silent.empty()) finished.reason += Names(finished.silent);
-    for (const PeerId silent : finished.silent) {
-      symptoms().NoteSilence(peers().Read([&](const PeerTable& table) {
-        return table.Name(silent);
-      }),
-                             executor()->Now());
-    }
     RunDone done = take(finished.call);
     Outcome outcome = {{self_.name, finished.number}, finished.decision,
                        std::move(finished.reason),    RetryCause::kNone,
                        std::move(finished.results),   finished.is_refusal};
     outcome.key_has_committed = finished.key_has_committed;
     outcome.obstacle = finished.obstacle;
+    outcome.refusal_code = finished.refusal_code;
+    for (const PeerId silent : finished.silent) AddSilent(silent, &outcome);
     if (const std::optional<PeerId> voter = finished.no_voter) {
       outcome.no_voter = peers().Read(
           [&voter](const PeerTable& table) { return table.Name(*voter); });
@@ -466,17 +462,15 @@ void Coordinator::Impl::Report(Effects& effects) {
   }
 }
 
-// Returns text like `: "a", "b"`, to follow a reason.
-std::string Coordinator::Impl::Names(
-    const std::vector<PeerId>& participants) const {
-  return peers().Read([&](const PeerTable& table) {
-    std::string text;
-    for (const PeerId participant : participants) {
-      absl::StrAppend(&text, text.empty() ? ": " : ", ",
-                      internal::Quoted(table.Name(participant)));
-    }
-    return text;
+// The reason then ends like `: "a", "b"`.
+void Coordinator::Impl::AddSilent(PeerId participant, Outcome* outcome) {
+  std::string name = peers().Read([participant](const PeerTable& table) {
+    return table.Name(participant);
   });
+  absl::StrAppend(&outcome->reason, outcome->silent.empty() ? ": " : ", ",
+                  internal::Quoted(name));
+  symptoms().NoteSilence(name, executor()->Now());
+  outcome->silent.push_back(std::move(name));
 }
 
 void Coordinator::Impl::CheckDrained() {
@@ -648,6 +642,10 @@ internal::RoleReport internal::RoleProblems::Of(const Coordinator& role) {
 
 bool internal::RoleProblems::HasDrained(const Coordinator& role) {
   return role.impl_->HasDrained();
+}
+
+Epoch internal::RoleProblems::EpochOf(const Coordinator& role) {
+  return role.impl_->term();
 }
 
 TxnCounters Coordinator::Counters() const { return impl_->Counters(); }

@@ -22,6 +22,7 @@
 #include "absl/types/span.h"
 #include "src/internal/backoff.h"
 #include "src/internal/invariant.h"
+#include "src/txn/audit_round.h"
 #include "src/txn/below_horizon.h"
 #include "src/txn/coordinator_state.h"
 #include "src/txn/vote_cause.h"
@@ -47,7 +48,8 @@ class CoordinatorMachine::Impl : private internal::CoordinatorState {
        absl::Span<const LoggedRecord> recovered)
       : CoordinatorState(std::move(self), options.max_in_flight, recovered),
         options_(options),
-        random_(jitter_seed) {
+        random_(jitter_seed),
+        audit_round_(counts_.participants()) {
     TRIVET_INVARIANT(options.Validate().ok(), "REQUIRES of the constructor");
   }
 
@@ -61,6 +63,7 @@ class CoordinatorMachine::Impl : private internal::CoordinatorState {
         },
         std::move(event));
     if (stopped_) return;  // CO-26
+    if (audit_round_.is_running()) AdvanceAuditRound();
     if (log_.CompactionIsDue(/*piggyback=*/false)) Compact();
     if (const LogIndex trim = log_.TrimBefore(); trim > trimmed_) {
       trimmed_ = out_->trim_before = trim;
@@ -70,7 +73,7 @@ class CoordinatorMachine::Impl : private internal::CoordinatorState {
   MonotonicTime NextWakeup() {
     if (!started_) return MonotonicTime::InfinitePast();
     if (stopped_) return MonotonicTime::InfiniteFuture();
-    return timers_.Earliest(IsCurrent());
+    return std::min(timers_.Earliest(IsCurrent()), audit_round_.next_wakeup());
   }
 
   size_t in_flight() const { return in_flight_; }
@@ -256,6 +259,7 @@ class CoordinatorMachine::Impl : private internal::CoordinatorState {
       return AbortForVote(number, txn, member->participant, vote);  // CO-4
     }
     member->bytes = is_no ? vote.reason : vote.result;
+    member->refusal_code = vote.refusal_code;
     --txn->missing_votes;  // CO-2
     if (txn->missing_votes == 0) Decide(number, txn);
   }
@@ -273,6 +277,7 @@ class CoordinatorMachine::Impl : private internal::CoordinatorState {
     out_->finished.back().is_refusal = no.is_refusal;  // CO-32
     out_->finished.back().no_voter = voter;
     out_->finished.back().obstacle = no.obstacle;
+    out_->finished.back().refusal_code = no.refusal_code;
     out_->finished.back().key_has_committed = key_has_committed;
   }
 
@@ -310,6 +315,7 @@ class CoordinatorMachine::Impl : private internal::CoordinatorState {
       if (member.vote != Vote::kNo) continue;
       Vote refusal(Vote::kNo, member.bytes);  // CO-33
       refusal.is_refusal = true;
+      refusal.refusal_code = member.refusal_code;
       return AbortForVote(number, txn, member.participant, refusal);
     }
     CommitDecided record = CommitOf(Key(number), *txn);
@@ -511,6 +517,8 @@ class CoordinatorMachine::Impl : private internal::CoordinatorState {
       // CO-18: the number is a successor's, or has not been used yet.
       if (number >= table_.Next()) return;
       if (probing_) return;  // The log may have lost the commit.
+      if (number.epoch < self_.epoch && audit_round_.Hold(to, number, now_))
+        return;                                     // CO-37
       SendAbort(to, number, nullptr, nullptr);      // CO-17
     } else if (txn->state != State::kCommitting) {  // CO-8
       // Undecided, so there is no answer yet.
@@ -521,6 +529,21 @@ class CoordinatorMachine::Impl : private internal::CoordinatorState {
     }
   }
 
+  // CO-37
+  void AdvanceAuditRound() {
+    for (const PeerId participant : audit_round_.Advance(now_))
+      Send(participant, HorizonRequest{self_.self, FirstOfEpoch()});
+    for (const auto& [from, number] : audit_round_.TakeIfOver())
+      AnswerInquiry(from, number, nullptr, nullptr);
+  }
+
+  void OnMessage(PeerId from, const HorizonNotice& notice) {
+    if (notice.coordinator == self_.self && notice.horizon == FirstOfEpoch())
+      audit_round_.NoteAuditPassed(from);
+  }
+
+  TxnNumber FirstOfEpoch() const { return {self_.epoch, 1}; }
+
   void OnMessage(PeerId from, const HorizonRequest& request) {
     if (request.coordinator != self_.self) return;
     if (!request.seen.has_value()) {
@@ -528,6 +551,7 @@ class CoordinatorMachine::Impl : private internal::CoordinatorState {
     }
     if (*request.seen > table_.Next()) Probe(*request.seen);  // CO-35
     if (probing_ || !identity_durable_) return;
+    audit_round_.NoteAuditBegun(from);
     if (!counts_.origin().has_value()) Compact();
     Send(from, HorizonNotice{self_.self, Horizon(from),
                              StatementFor(from)});  // CO-34
@@ -536,7 +560,6 @@ class CoordinatorMachine::Impl : private internal::CoordinatorState {
   // Messages meant for participants are ignored.
   void OnMessage(PeerId, const PrepareRequest&) {}
   void OnMessage(PeerId, const DecisionNotice&) {}
-  void OnMessage(PeerId, const HorizonNotice&) {}
 
   // --- Time ----------------------------------------------------------------
 
@@ -680,6 +703,7 @@ class CoordinatorMachine::Impl : private internal::CoordinatorState {
 
   CoordinatorOptions options_;
   internal::SplitMix64 random_;
+  internal::AuditRound audit_round_;
   bool started_ = false;
   bool probing_ = false;  // CO-27 has written its record.
   std::optional<absl::Status> stopped_;

@@ -25,6 +25,7 @@
 #include "absl/container/btree_set.h"
 #include "absl/container/flat_hash_map.h"
 #include "absl/container/inlined_vector.h"
+#include "absl/status/status.h"
 #include "absl/types/span.h"
 #include "src/txn/assumptions.h"
 #include "src/txn/commit_counts.h"
@@ -50,6 +51,7 @@ struct Member {
   std::string bytes;
   std::optional<Vote::Kind> vote;  // The first one.
   bool acked = false;
+  absl::StatusCode refusal_code = absl::StatusCode::kFailedPrecondition;
 };
 
 struct CoordinatorTxn {

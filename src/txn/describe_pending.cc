@@ -12,6 +12,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "src/internal/problem_log.h"
+#include "src/internal/quoted.h"
 #include "src/txn/peer_table.h"
 #include "src/txn/role_problems.h"
 #include "src/txn/shared_peers.h"
@@ -52,6 +53,24 @@ bool IsConnected(const TransportStatus& network, const std::string& role) {
 
 bool IsCutOff(const TransportStatus& network, const std::string& role) {
   return !IsConnected(network, role) && !ErrorOfLinks(network, role).ok();
+}
+
+absl::Status CheckReachesAPeer(const TransportStatus& network,
+                               const std::string& self) {
+  const std::vector<std::string>& local = network.local_roles;
+  const TransportStatus::Link* failed = nullptr;
+  for (const TransportStatus::Link& link : network.links) {
+    if (link.role == self) continue;
+    if (link.connected) return absl::OkStatus();
+    if (!link.error.ok() &&
+        std::find(local.begin(), local.end(), link.role) == local.end())
+      failed = &link;
+  }
+  if (failed == nullptr) return absl::OkStatus();
+  return absl::UnavailableError(absl::StrCat(
+      "it reaches no peer; check its network and certificate, or start ",
+      Quoted(failed->role), ": ",
+      ErrorOfLinks(network, failed->role).message()));
 }
 
 absl::Status CheckNotExpired(const TransportStatus& network) {

@@ -35,6 +35,11 @@ TRIVET_EXPORT bool IsConnected(const TransportStatus& network,
 TRIVET_EXPORT bool IsCutOff(const TransportStatus& network,
                             const std::string& role);
 
+// Fails if no link of the role `self` is connected, and one that it needs has
+// failed.
+TRIVET_EXPORT absl::Status CheckReachesAPeer(const TransportStatus& network,
+                                             const std::string& self);
+
 TRIVET_EXPORT absl::Status CheckNotExpired(const TransportStatus& network);
 
 // The RoleStatus::obstacle of a role that its peers may be unable to reach.

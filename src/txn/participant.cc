@@ -324,6 +324,9 @@ void Participant::Impl::Perform(Effects& effects) {
       Prepare(std::move(prepare));
     }
   }
+  for (const TxnKey& txn : effects.interrupts) {
+    if (IsOpen()) resource_->InterruptAbortedBranch(IdOf(txn));
+  }
   for (Machine::Audit& audit : effects.audits) {
     if (IsOpen()) Audit(std::move(audit));
   }

@@ -164,6 +164,25 @@ HorizonRequest ParticipantAudits::RequestTo(PeerId coordinator,
           auditor == nullptr ? horizon : std::max(auditor->seen, horizon)};
 }
 
+bool ParticipantAudits::WantForTerm(PeerId coordinator, TxnNumber first,
+                                    MonotonicTime now) {
+  if (!has_markers_) return true;
+  Auditor& auditor = auditors_[coordinator];
+  if (auditor.agreed_next >= first) return true;
+  auditor.awaited_term = first;
+  if (auditor.IsInResource()) return false;  // The coordinator asks again.
+  // Its earlier requests may have gone to no coordinator.
+  auditor.asks = 0;
+  next_wakeup_ = auditor.due = now;
+  return false;
+}
+
+std::optional<TxnNumber> ParticipantAudits::TakePassedTerm(PeerId coordinator) {
+  Auditor& auditor = auditors_[coordinator];
+  if (auditor.awaited_term > auditor.agreed_next) return std::nullopt;
+  return std::exchange(auditor.awaited_term, std::nullopt);
+}
+
 // PA-42
 std::vector<PeerId> ParticipantAudits::RunDue(
     MonotonicTime now, std::vector<ParticipantMachine::Audit>* calls) {
@@ -253,6 +272,8 @@ std::vector<TxnKey> ParticipantAudits::OnAudited(
     const bool is_ahead =
         !auditor.has_passed && IsAheadOfStatement(coordinator, auditor.seen);
     has_passed = result->is_conclusive && !is_ahead && !auditor.is_outrun;
+    if (result->is_conclusive && auditor.stated_next >= auditor.seen)
+      auditor.agreed_next = auditor.stated_next.value_or(TxnNumber());
   }
   auditor.is_outrun = false;
   if (has_passed) {

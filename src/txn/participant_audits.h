@@ -113,6 +113,12 @@ class ParticipantAudits {
   bool Hurry(PeerId coordinator, MonotonicTime now);
   HorizonRequest RequestTo(PeerId coordinator, TxnNumber horizon) const;
 
+  // PA-54: a coordinator awaits an audit of the term that begins at `first`.
+  // Returns true if that has passed, or none is possible. Otherwise it asks for
+  // a statement, and TakePassedTerm returns `first` after that audit.
+  bool WantForTerm(PeerId coordinator, TxnNumber first, MonotonicTime now);
+  std::optional<TxnNumber> TakePassedTerm(PeerId coordinator);
+
   // Returns nullopt unless a statement was asked for. The caller adds its
   // unapplied branches to the request, and must pass that to the resource.
   std::optional<AuditRequest> OnStatement(HorizonNotice notice);
@@ -156,6 +162,8 @@ class ParticipantAudits {
     TxnNumber seen;            // See AuditResult.
     std::optional<TxnNumber> stated_next;  // Of the running audit's statement.
     absl::Status error;                    // Of the last call of the resource.
+    TxnNumber agreed_next;  // Of the last statement that the data agreed with.
+    std::optional<TxnNumber> awaited_term;  // See WantForTerm.
 
     // The commit that was applied last. It stands in for a missing count.
     std::optional<TxnNumber> last_commit;

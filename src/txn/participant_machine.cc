@@ -23,6 +23,7 @@
 #include "src/txn/participant_state.h"
 #include "src/txn/tally.h"
 #include "src/txn/vote_cause.h"
+#include "src/txn/vote_reason.h"
 #include "trivet/host/log_store.h"
 #include "trivet/host/monotonic_time.h"
 #include "trivet/txn/audit.h"
@@ -229,7 +230,7 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
     if (branch == nullptr || branch->state != State::kVoting ||
         branch->is_queued)
       return;
-    DoubtRefusal(*branch, &voted.vote);
+    DoubtRefusal(txn, *branch, &voted.vote);
     const size_t size = branch->work.size() + voted.vote.result.size();
     if (size > options_.max_work_bytes && !branch->answer)
       RejectResult(txn, branch, voted.vote.kind, size);
@@ -283,6 +284,8 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
         // PA-6. A commit is ignored here; the coordinator resends it (PA-31).
         if (notice.decision == Decision::kAbort) {
           SetAnswer(branch, Decision::kAbort);
+          if (branch->state == State::kVoting && !branch->is_queued)
+            out_->interrupts.push_back(notice.txn);
         }
         return;
       case State::kInDoubt:
@@ -422,7 +425,7 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
     if (absl::IsDataLoss(returned.status)) audits_.Want(txn.coordinator, now_);
     if (!returned.status.ok()) {  // PA-14
       branch->retry_at =
-          AfterBackoff(options_.apply_retry_min, options_.apply_retry_max,
+          AfterBackoff(options_.apply_retry_min, ApplyPauseMax(returned.status),
                        branch->retries++);
       return timers_.Arm(branch->retry_at, txn, IsCurrent());
     }
@@ -444,6 +447,16 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
     CheckFinished(txn, branch);
   }
 
+  // The rows must be free soon after an outage has ended.
+  absl::Duration ApplyPauseMax(const absl::Status& error) const {
+    return absl::IsUnavailable(error) ? std::min(options_.apply_retry_max,
+                                                 20 * options_.apply_retry_min)
+                                      : options_.apply_retry_max;
+  }
+  absl::Duration DoubtPauseMax() const {
+    return std::min(options_.inquire_max, 2 * options_.inquire_min);
+  }
+
   // --- In doubt ------------------------------------------------------------
 
   void Inquire(const TxnKey& txn, LocalBranch* branch) {  // PA-11
@@ -452,8 +465,8 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
   }
 
   void ArmInquiry(const TxnKey& txn, LocalBranch* branch) {
-    branch->inquire_at = AfterBackoff(
-        options_.inquire_min, options_.inquire_max, branch->inquiries++);
+    branch->inquire_at = AfterBackoff(options_.inquire_min, DoubtPauseMax(),
+                                      branch->inquiries++);
     timers_.Arm(branch->inquire_at, txn, IsCurrent());
   }
 
@@ -569,6 +582,8 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
     finished_during_scan_.clear();
     scan_at_ = now_ + (audits_.awaits_scan() ? options_.inquire_min
                                              : options_.orphan_scan);
+    if (!scan_error_.ok())
+      scan_at_ = std::min(scan_at_, now_ + DoubtPauseMax());
     if (!holds_requests) return;
     for (const auto& [coordinator, peer] : peers_) Release(coordinator, peer);
   }
@@ -641,6 +656,8 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
          audits_.OnAudited(coordinator, audited.result, now_))
       Apply(waived, Find(waived));
     if (!was_open) Release(coordinator, peers_[coordinator]);
+    if (const auto term = audits_.TakePassedTerm(coordinator))
+      Send(coordinator, HorizonNotice{coordinator, *term});  // PA-54
   }
 
   void RunAudit(PeerId coordinator, AuditRequest request) {
@@ -663,11 +680,16 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
       RunAudit(from, *std::move(request));
   }
 
+  void OnMessage(PeerId from, const HorizonRequest& request) {  // PA-54
+    if (from != request.coordinator || !request.seen.has_value()) return;
+    if (audits_.WantForTerm(from, *request.seen, now_))
+      Send(from, HorizonNotice{from, *request.seen});
+  }
+
   // Messages meant for coordinators are ignored.
   void OnMessage(PeerId, const VoteReply&) {}
   void OnMessage(PeerId, const DecisionAck&) {}
   void OnMessage(PeerId, const DecisionInquiry&) {}
-  void OnMessage(PeerId, const HorizonRequest&) {}
 
   // --- Time ----------------------------------------------------------------
 
@@ -687,8 +709,7 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
   // --- Effects -------------------------------------------------------------
 
   void SendVote(const TxnKey& txn, Vote&& vote) {
-    if (vote.reason.size() > Vote::kReasonBytesMax)
-      vote.reason.resize(Vote::kReasonBytesMax);
+    internal::LimitReason(&vote);
     Send(txn.coordinator, VoteReply{txn, std::move(vote)});
   }
 
@@ -735,6 +756,7 @@ void ParticipantMachine::Effects::Clear() {
   applies.clear();
   list_prepared = false;
   audits.clear();
+  interrupts.clear();
 }
 
 ParticipantMachine::ParticipantMachine(const RoleIdentity& self,

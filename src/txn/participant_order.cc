@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "absl/strings/str_cat.h"
 #include "src/txn/participant_state.h"
 #include "src/txn/vote_cause.h"
 #include "trivet/host/log_store.h"
@@ -52,6 +53,8 @@ void ParticipantState::RunQueue(
       queue_at_ = earlier->since + options_.inquire_min;
       if (now_ < queue_at_) return;
       branch->may_miss_commit = true;
+      if (!earlier->apply_error.ok())
+        branch->missed_commit = request.after.back();
     }
     branch->is_queued = false;
     prepares->push_back({request.txn, std::move(request.work),
@@ -61,14 +64,22 @@ void ParticipantState::RunQueue(
   queue_at_ = MonotonicTime::InfiniteFuture();
 }
 
-void ParticipantState::DoubtRefusal(const LocalBranch& branch,
-                                    Vote* vote) {  // PA-51
+void ParticipantState::DoubtRefusal(const TxnKey& txn,
+                                    const LocalBranch& branch,
+                                    Vote* vote) const {  // PA-51
   if (!branch.may_miss_commit || !vote->is_refusal ||
       VoteCauseOf(vote->reason) == VoteCause::kOtherWork)
     return;
   vote->is_refusal = false;
   vote->reason.insert(
       0, "an earlier commit may not be applied yet, and without it: ");
+  const TxnNumber number = branch.missed_commit;
+  const LocalBranch* const missed = Find({txn.coordinator, number});
+  if (missed == nullptr || missed->apply_error.ok()) return;
+  vote->obstacle = Vote::kFailingCommit;
+  absl::StrAppend(&vote->reason, "; that commit, ", number.epoch, ".",
+                  number.sequence,
+                  ", fails with: ", missed->apply_error.message());
 }
 
 }  // namespace internal

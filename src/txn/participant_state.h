@@ -64,6 +64,7 @@ struct LocalBranch {
   bool checks_claim = false;  // For kInDoubt: an abort waits for an append.
   bool is_queued = false;     // For kVoting: the host has not been asked yet.
   bool may_miss_commit = false;  // It ran before an earlier commit was applied.
+  TxnNumber missed_commit;       // That commit, if it is known.
   std::string work;              // Until kDone.
   std::string result;            // Until kDone.
 
@@ -205,7 +206,8 @@ class ParticipantState {
   void Queue(PrepareRequest request);
   void RunQueue(std::vector<ParticipantMachine::Prepare>* prepares);
   // Makes a refusal a retry if a commit that it has not seen may be its cause.
-  static void DoubtRefusal(const LocalBranch& branch, Vote* vote);
+  void DoubtRefusal(const TxnKey& txn, const LocalBranch& branch,
+                    Vote* vote) const;
 
   // --- Effects -------------------------------------------------------------
   template <typename Message>

@@ -3,7 +3,9 @@
 #include "src/txn/request_machine.h"
 
 #include <algorithm>
+#include <cstddef>
 #include <cstdint>
+#include <list>
 #include <optional>
 #include <string>
 #include <utility>
@@ -27,6 +29,8 @@ namespace {
 constexpr absl::Duration kFirstProbe = absl::Milliseconds(250);
 constexpr absl::Duration kPauseAfterProbe = absl::Milliseconds(25);
 constexpr absl::Duration kLastWaitInQueue = absl::Milliseconds(10);
+constexpr uint32_t kDoubtedRefusalsMax = 4;
+constexpr uint32_t kRoundsBeforeProbe = 2;  // A conflict rarely lasts longer.
 
 // RQ-1: whether trying again would give the same answer.
 bool IsFinal(const absl::StatusOr<Outcome>& outcome) {
@@ -45,10 +49,12 @@ Admission::Ending EndingOf(const absl::StatusOr<Outcome>& outcome,
   return is_late ? Admission::kTimedOut : Admission::kFailed;
 }
 
-// A row that another program holds will not be free soon.
+// Neither another program's row nor a failing commit will change soon.
 absl::Duration PauseAfter(const absl::StatusOr<Outcome>& outcome,
                           uint32_t round, uint64_t random) {
-  const bool is_held = outcome.ok() && outcome->obstacle == Vote::kHeldRow;
+  const bool is_held =
+      outcome.ok() && (outcome->obstacle == Vote::kHeldRow ||
+                       outcome->obstacle == Vote::kFailingCommit);
   return BackoffDelay(absl::Milliseconds(is_held ? 100 : 2),
                       absl::Milliseconds(is_held ? 2000 : 250), round, random);
 }
@@ -88,6 +94,7 @@ void RequestMachine::On(Submitted event) {
   request.lane = lanes_.try_emplace(std::move(event.participants)).first;
   ++request.lane->second.requests;
   request.deadline = event.deadline;
+  request.half_time = now_ + (event.deadline - now_) / 2;
   request.per_try = event.per_try;
   BeginRound(&request);
 }
@@ -99,7 +106,11 @@ void RequestMachine::On(Answered event) {
   if (request->stage == Stage::kTrying)
     return EndTry(request, std::move(event.outcome));
   if (request->stage != Stage::kProbing) return;
-  if (IsFinal(event.outcome)) return ProbeOrQueue(request);
+  if (IsFinal(event.outcome)) {
+    silent_.erase(request->to_probe.back());
+    request->to_probe.pop_back();
+    return ProbeOrQueue(request);
+  }
   request->cause = CauseOf(event.outcome);
   Pause(request, kPauseAfterProbe);
 }
@@ -108,7 +119,8 @@ void RequestMachine::On(const LinksChecked& event) {
   for (const uint64_t call : std::exchange(awaiting_links_, {})) {
     Request& request = requests_.at(call);
     for (const std::string& participant : request.lane->first) {
-      if (event.cut_off.count(participant) != 0)
+      if (event.cut_off.count(participant) + silent_.count(participant) != 0 ||
+          participant == request.failing)
         request.to_probe.push_back(participant);
     }
     ProbeOrQueue(&request);
@@ -188,36 +200,46 @@ void RequestMachine::ProbeOrQueue(Request* request) {
   const absl::Duration timeout =
       std::min({request->per_try, left, kFirstProbe * (request->round + 1)});
   Enter(request, Stage::kProbing, now_ + timeout + kGrace);
-  effects_->tries.push_back({request->call, ++request->serial, timeout,
-                             std::move(request->to_probe.back())});
-  request->to_probe.pop_back();
+  effects_->tries.push_back(
+      {request->call, ++request->serial, timeout, request->to_probe.back()});
 }
 
 // RQ-4: if half of its time has passed while others were answered, a later try
 // would have too little.
 void RequestMachine::KeepQueued(Request* request) {
-  const Lane& lane = request->lane->second;
+  Lane& lane = request->lane->second;
   const absl::Duration left = request->deadline - now_;
   if (lane.admission.answers() != request->answers_before) {
-    return Finish(request, Finished::kOverloaded,
-                  absl::ResourceExhaustedError(absl::StrCat(
-                      "the service is overloaded: ", lane.admission.running(),
-                      " requests run and ", lane.queue.size() - 1,
-                      " more wait, since ", lane.admission.cause())));
+    return Finish(
+        request, Finished::kOverloaded,
+        absl::ResourceExhaustedError(absl::StrCat(
+            "the service is overloaded: ", lane.admission.running(),
+            " requests run and ", lane.queue.size() + lane.late.size() - 1,
+            " more wait, since ", lane.admission.cause())));
   }
   if (left <= absl::ZeroDuration()) {
     request->cause = lane.admission.cause();
     return Expire(request);
   }
   Enter(request, Stage::kQueued,
-        now_ + (left > kLastWaitInQueue ? left / 2 : left));
+        now_ < request->half_time
+            ? request->half_time
+            : now_ + (left > kLastWaitInQueue ? left / 2 : left));
+  if (now_ >= request->half_time && !std::exchange(request->is_late, true))
+    lane.late.splice(lane.late.end(), lane.queue, request->place);
 }
 
+// A late request would probably time out, so it runs only if no other waits.
 void RequestMachine::Admit(Lane* lane) {
-  for (auto next = lane->queue.begin();
-       next != lane->queue.end() && lane->admission.HasRoom();) {
-    Request& request = requests_.at(*next++);
-    if (now_ >= request.deadline) continue;  // Its timer is due.
+  while (lane->admission.HasRoom() &&
+         !(lane->queue.empty() && lane->late.empty())) {
+    Request& request = requests_.at(lane->queue.empty() ? lane->late.back()
+                                                        : lane->queue.front());
+    if (now_ >= request.deadline) {
+      Pause(&request, absl::ZeroDuration());  // That ends it in this step.
+      request.cause = lane->admission.cause();
+      continue;
+    }
     // RQ-2: a try that outlived its call could commit after the next call's
     // refusal.
     const absl::Duration timeout =
@@ -236,10 +258,14 @@ void RequestMachine::EndTry(Request* request, absl::StatusOr<Outcome> outcome) {
   lane.admission.Leave(request->ticket,
                        EndingOf(outcome, took >= request->ticket.timeout), now_,
                        cause);
+  if (outcome.ok()) NoteWhoFailed(request, *outcome);
   Admit(&lane);
   if (IsFinal(outcome))
     return Finish(request, Finished::kAnswer, std::move(outcome));
   if (!closed_.ok()) return Finish(request, Finished::kNotServed, closed_);
+  if (outcome.ok() && outcome->obstacle == Vote::kFailingCommit &&
+      ++request->doubted_refusals == kDoubtedRefusalsMax)  // RQ-6
+    return Finish(request, Finished::kDoubted, absl::AbortedError(cause));
   if (took >= request->per_try) {
     request->cause_of_time_out =
         absl::StrCat(cause, " (prepare_timeout is ",
@@ -250,6 +276,31 @@ void RequestMachine::EndTry(Request* request, absl::StatusOr<Outcome> outcome) {
     request->cause = cause;  // A try that was cut short says less.
   }
   Pause(request, PauseAfter(outcome, request->round, random_.Next()));
+}
+
+// RQ-3. A participant that has answered other tries meanwhile is only busy.
+void RequestMachine::NoteWhoFailed(Request* request, const Outcome& outcome) {
+  auto& [participants, lane] = *request->lane;
+  request->failing.clear();
+  if (IsFinal(outcome)) {
+    if (silent_.empty() || outcome.is_refusal) return;
+    for (const std::string& name : participants) silent_.erase(name);
+    return;
+  }
+  if (participants.size() < 2 ||
+      lane.admission.answers() != request->ticket.answers)
+    return;
+  if (request->round >= kRoundsBeforeProbe &&
+      outcome.obstacle == Vote::kNoObstacle)
+    request->failing = outcome.no_voter;
+  const size_t known = silent_.size();
+  silent_.insert(outcome.silent.begin(), outcome.silent.end());
+  if (silent_.size() == known) return;
+  // Those in the queue have not probed it.
+  for (const std::list<uint64_t>* const waiting : {&lane.queue, &lane.late}) {
+    while (!waiting->empty())
+      Pause(&requests_.at(waiting->front()), absl::ZeroDuration());
+  }
 }
 
 void RequestMachine::Pause(Request* request, absl::Duration pause) {
@@ -291,8 +342,10 @@ void RequestMachine::Enter(Request* request, Stage stage, MonotonicTime due) {
 void RequestMachine::LeaveStage(Request* request) {
   awaiting_term_.erase(request->call);
   awaiting_links_.erase(request->call);
-  if (request->stage == Stage::kQueued)
-    request->lane->second.queue.erase(request->place);
+  if (request->stage != Stage::kQueued) return;
+  Lane& lane = request->lane->second;
+  (std::exchange(request->is_late, false) ? lane.late : lane.queue)
+      .erase(request->place);
 }
 
 }  // namespace internal

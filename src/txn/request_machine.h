@@ -88,8 +88,9 @@ class TRIVET_EXPORT RequestMachine {
     enum Kind {
       kAnswer,      // `result` is the coordinator's final answer.
       kNotServed,   // It is the error of Closed or StandbyChecked.
-      kOverloaded,  // This and the next: its message is the cause.
+      kOverloaded,  // This and the next two: its message is the cause.
       kExpired,
+      kDoubted,  // Its refusal depends on a commit that keeps failing.
     };
     uint64_t call = 0;
     Kind kind = kAnswer;
@@ -126,6 +127,7 @@ class TRIVET_EXPORT RequestMachine {
     size_t requests = 0;
     Admission admission;
     std::list<uint64_t> queue;
+    std::list<uint64_t> late;  // Those that have used half of their time.
   };
   using Lanes = std::map<std::vector<std::string>, Lane>;
 
@@ -133,15 +135,19 @@ class TRIVET_EXPORT RequestMachine {
     uint64_t call = 0;
     Lanes::iterator lane;
     MonotonicTime deadline;
+    MonotonicTime half_time;
     absl::Duration per_try;
     Stage stage = Stage::kPausing;
     MonotonicTime due;  // When the stage times out.
     uint32_t round = 0;
     uint64_t serial = 0;                  // Of the latest Try.
-    std::vector<std::string> to_probe;    // In kProbing.
+    std::vector<std::string> to_probe;    // In kProbing, which asks the last.
     std::list<uint64_t>::iterator place;  // In kQueued.
+    bool is_late = false;                 // In kQueued: the list of `place`.
     uint64_t answers_before = 0;          // In kQueued.
     Admission::Ticket ticket;             // In kTrying.
+    uint32_t doubted_refusals = 0;
+    std::string failing;  // The participant that has failed its latest try.
     std::string cause;
     // Later tries may only meet the branches that such a try has left running.
     std::string cause_of_time_out;
@@ -161,6 +167,7 @@ class TRIVET_EXPORT RequestMachine {
   void KeepQueued(Request* request);
   void Admit(Lane* lane);
   void EndTry(Request* request, absl::StatusOr<Outcome> outcome);
+  void NoteWhoFailed(Request* request, const Outcome& outcome);
   void Pause(Request* request, absl::Duration pause);
   void Expire(Request* request);
   void Finish(Request* request, Finished::Kind kind,
@@ -177,6 +184,7 @@ class TRIVET_EXPORT RequestMachine {
   std::set<std::pair<MonotonicTime, uint64_t>> timers_;
   std::set<uint64_t> awaiting_term_;
   std::set<uint64_t> awaiting_links_;
+  std::set<std::string> silent_;  // Until they answer a look-up or a try.
   // Infinite while a check is under way.
   MonotonicTime next_standby_check_ = standby_poll_ == absl::InfiniteDuration()
                                           ? MonotonicTime::InfiniteFuture()

@@ -177,6 +177,13 @@ void Requests::Impl::Report(RequestMachine::Finished finished) {
           "request ", Quoted(call.options.key),
           " was turned away; repeat it later with the same key; ", cause)));
       break;
+    case RequestMachine::Finished::kDoubted:
+      result = Named(absl::AbortedError(absl::StrCat(
+          "request ", Quoted(call.options.key),
+          " has no final answer; repeat it with the same key once the cause "
+          "is repaired; ",
+          cause)));
+      break;
     case RequestMachine::Finished::kExpired:
       result = NoOutcome(
           call.options.key, call.timeout,

@@ -11,6 +11,7 @@
 #include "absl/status/status.h"
 #include "src/internal/problem_log.h"
 #include "trivet/config.h"
+#include "trivet/host/log_store.h"
 #include "trivet/txn/role_status.h"
 
 namespace trivet {
@@ -43,6 +44,8 @@ TRIVET_EXPORT void LogStop(const ProblemLog& log, const absl::Status& why);
 struct TRIVET_EXPORT RoleProblems {
   static RoleReport Of(const Coordinator& role);
   static RoleReport Of(const Participant& role);
+
+  static Epoch EpochOf(const Coordinator& role);
 
   // After Drain: whether its callback has run or is about to.
   static bool HasDrained(const Coordinator& role);

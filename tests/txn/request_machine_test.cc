@@ -3,6 +3,8 @@
 #include "src/txn/request_machine.h"
 
 #include <cstdint>
+#include <list>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -59,6 +61,95 @@ struct RequestMachineTest : ::testing::Test {
   MonotonicTime now;
   uint64_t calls = 0;
 };
+
+// The participant runs one branch in 0.1 s, in order. It drops an aborted one,
+// unless that has begun. Each client sends its next request at once.
+int CommitsInAMinute(int clients) {
+  constexpr absl::Duration kStep = absl::Milliseconds(10);
+  Machine machine(/*seed=*/1, absl::InfiniteDuration());
+  Machine::Effects out;
+  MonotonicTime now;
+  MonotonicTime busy_until;
+  std::list<std::pair<Machine::Try, MonotonicTime>> queue;  // With deadlines.
+  std::optional<Machine::Try> running;
+  uint64_t calls = 0;
+  int commits = 0;
+  for (int idle = clients; now < MonotonicTime() + absl::Seconds(70);
+       now = now + kStep) {
+    for (; idle > 0; --idle) {
+      machine.Step(
+          now,
+          Machine::Submitted{
+              ++calls, {"east"}, now + absl::Seconds(2), absl::Seconds(5)},
+          &out);
+    }
+    for (auto at = queue.begin(); at != queue.end();) {
+      const bool is_done = now >= busy_until && running.has_value() &&
+                           running->call == at->first.call;
+      if (!is_done && now < at->second) {
+        ++at;
+        continue;
+      }
+      machine.Step(now,
+                   Machine::Answered{at->first.call, at->first.serial,
+                                     is_done ? Committed() : Aborted()},
+                   &out);
+      at = queue.erase(at);
+    }
+    machine.Step(now, Machine::Ticked{}, &out);
+    for (const Machine::Try& one : out.tries)
+      queue.emplace_back(one, now + one.timeout);
+    if (now >= busy_until && !queue.empty()) {
+      running = queue.front().first;
+      busy_until = now + 10 * kStep;
+    }
+    for (const Machine::Finished& one : out.finished) {
+      ++idle;
+      if (one.result.ok() && now >= MonotonicTime() + absl::Seconds(10))
+        ++commits;
+    }
+    out.Clear();
+  }
+  return commits;
+}
+
+TEST(OverloadTest, ManyClientsWithShortTimeOutsKeepTheRate) {
+  EXPECT_EQ(CommitsInAMinute(6), 600);
+  for (const int clients : {20, 60, 600})
+    EXPECT_GE(CommitsInAMinute(clients), 540) << clients;
+}
+
+TEST_F(RequestMachineTest, ASilentParticipantMustAnswerALookUpFirst) {
+  const auto submit = [&] {
+    Submit(absl::Hours(1), {"east", "west"});
+    Step(Machine::LinksChecked{});
+    return out.tries.back();
+  };
+  Outcome timed_out = Aborted();
+  timed_out.silent = {"west"};
+  Answer(submit(), timed_out);
+  const Machine::Try probe = submit();
+  EXPECT_EQ(probe.probe, "west");
+  Answer(probe, Aborted());  // Its database is down.
+  EXPECT_EQ(submit().probe, "west");
+  Answer(Machine::Try(out.tries.back()), Committed());
+  EXPECT_EQ(out.tries.back().probe, std::nullopt);
+  EXPECT_EQ(submit().probe, std::nullopt);
+}
+
+TEST_F(RequestMachineTest, ARequestProbesAParticipantThatKeepsFailingIt) {
+  Submit(absl::Hours(1), {"east", "west"});
+  Outcome failed = Aborted();
+  failed.no_voter = "west";
+  for (int round = 0; round < 3; ++round) {
+    Step(Machine::LinksChecked{});
+    EXPECT_EQ(out.tries.back().probe, std::nullopt);
+    Answer(Machine::Try(out.tries.back()), failed);
+    Pass(absl::Seconds(1));
+  }
+  Step(Machine::LinksChecked{});
+  EXPECT_EQ(out.tries.back().probe, "west");
+}
 
 TEST_F(RequestMachineTest, TheLastTryEndsWithTheRequest) {
   Submit();

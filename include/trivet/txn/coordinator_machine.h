@@ -140,6 +140,7 @@ class TRIVET_EXPORT CoordinatorMachine {
     std::optional<PeerId> no_voter = std::nullopt;
     bool key_has_committed = false;
     Vote::Obstacle obstacle = Vote::kNoObstacle;
+    absl::StatusCode refusal_code = absl::StatusCode::kFailedPrecondition;
   };
   // A transaction that never began.
   struct Refused {

@@ -66,9 +66,12 @@ class EventLog;  // In trivet/host/event_log.h.
 // A participant's retry intervals and limits.
 struct TRIVET_EXPORT ParticipantOptions {
   // Bounds of the backoff for asking a coordinator for a decision or a horizon.
+  // A branch in doubt keeps rows locked, so it waits at most twice inquire_min.
+  // So does a failed Resource::ListPrepared.
   absl::Duration inquire_min = absl::Milliseconds(500);
   absl::Duration inquire_max = absl::Seconds(30);
-  // Bounds of the backoff for retrying a failed Resource::Apply.
+  // Bounds of the backoff for retrying a failed Resource::Apply. After
+  // kUnavailable, it waits at most 20 times apply_retry_min.
   absl::Duration apply_retry_min = absl::Milliseconds(50);
   absl::Duration apply_retry_max = absl::Seconds(10);
   // How long a horizon may wait to share a forced append before it gets its
@@ -152,6 +155,8 @@ class TRIVET_EXPORT ParticipantMachine {
     std::vector<Apply> applies;      // See Resource::Apply.
     bool list_prepared = false;      // See Resource::ListPrepared.
     std::vector<Audit> audits = {};  // See Resource::Audit.
+    // See Resource::InterruptAbortedBranch. A driver may ignore these.
+    std::vector<TxnKey> interrupts = {};
 
     void Clear();  // Keeps the vectors' capacity.
   };

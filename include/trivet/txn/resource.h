@@ -219,6 +219,13 @@ class TRIVET_EXPORT Resource {
     return absl::UnimplementedError(
         "the resource does not implement OpenForRepair");
   }
+
+  // A hint: `id` has aborted while its Prepare or PrepareOnce may still queue
+  // or run. The resource may drop or cancel that work, and must still call its
+  // `done`. After a yes vote, Apply follows as usual. Unlike the other calls,
+  // this one overlaps with those for `id`. Ignore an id that has voted. It must
+  // not block. A wrapper should forward this method.
+  virtual void InterruptAbortedBranch(const TxnId& /*id*/) {}
 };
 
 // Returns the RunOptions::trace of `id`, while this thread is inside the call

@@ -83,6 +83,9 @@ class TRIVET_EXPORT ResourceWrapper : public Resource {
       const std::string& participant) override {
     return target_->OpenForRepair(participant);
   }
+  void InterruptAbortedBranch(const TxnId& id) override {
+    target_->InterruptAbortedBranch(id);
+  }
 
  protected:
   Resource* target() const { return target_; }

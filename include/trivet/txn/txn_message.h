@@ -11,6 +11,10 @@
 //        | <----------------- HorizonRequest - |   (no recent horizon)
 //        | -- HorizonNotice -----------------> |
 //
+// The last two also travel the other way: a new term asks for an audit with a
+// HorizonRequest, and the participant's HorizonNotice says that it has passed.
+// Both carry the first number of that term. Release 0.8 ignores them.
+//
 // The protocol (src/txn/DESIGN.md) tolerates lost, duplicated, delayed and
 // reordered messages.
 //

@@ -220,6 +220,8 @@ std::string ScriptOf(const ParticipantMachine::Effects& effects,
                     Optional("key", prepare.key),
                     prepare.is_look_up ? " look-up" : "", "\n");
   }
+  for (const TxnKey& txn : effects.interrupts)
+    absl::StrAppend(&text, "interrupt id=", Describe(txn, peers), "\n");
   for (const ParticipantMachine::Apply& apply : effects.applies) {
     absl::StrAppend(&text, "apply id=", Describe(apply.txn, peers), " ",
                     Describe(apply.decision), " work=", Literal(apply.work),
