@@ -32,7 +32,8 @@ namespace internal {
 
 // When an item's batch starts, if the thread is idle.
 enum class Haste {
-  kIndifferent,  // At once, unless a patient item is waiting.
+  kIndifferent,  // At once, unless a lazy or patient item is waiting.
+  kLazy,         // With the next item that has more haste, or after 250 ms.
   kPatient,      // With the next urgent item, or after the thread's patience.
   kUrgent,       // At once.
 };
@@ -88,7 +89,7 @@ class BatchThread {
 
  private:
   void Add(Item item, Haste haste) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) {
-    const bool wakes = queue_.empty() || haste == Haste::kUrgent;
+    const bool wakes = queue_.empty() || haste > haste_;
     queue_.push_back(std::move(item));
     haste_ = std::max(haste_, haste);
     if (wakes) wake_.notify_one();
@@ -98,6 +99,12 @@ class BatchThread {
   bool Take(std::vector<Item>* batch) {
     const PlainLock lock(&mu_);
     while (queue_.empty() && !stopping_) lock.Wait(&wake_);
+    if (haste_ == Haste::kLazy && !stopping_) {
+      lock.WaitUpTo(&wake_, std::chrono::milliseconds(250),
+                    [this]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) {
+                      return haste_ != Haste::kLazy;
+                    });
+    }
     if (haste_ == Haste::kPatient && !stopping_) {
       lock.WaitUpTo(&wake_, patience_,
                     [this]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) {

@@ -197,7 +197,7 @@ class RemoteLog final : public PlacedLog, ForkGuard {
   void Append(Epoch epoch, std::vector<std::string> records,
               Durability durability, AppendDone done) override {
     Push({epoch, std::move(records), std::move(done)},
-         durability == Durability::kForced ? Haste::kUrgent : Haste::kPatient);
+         durability == Durability::kForced ? Haste::kUrgent : Haste::kLazy);
   }
   void AppendWithNextSync(Epoch epoch, std::vector<std::string> records,
                           AppendDone done) override {

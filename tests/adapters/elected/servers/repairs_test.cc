@@ -203,7 +203,7 @@ TEST_F(ServiceOnSqlite, RetiringNeedsAStoppedParticipantAndCanBeUndone) {
     EXPECT_EQ(Pay(name, name), absl::OkStatus());
     AwaitQuiet();
   }
-  EXPECT_EQ(TxnTool({Sources()}), "0 unfinished\n");
+  Eventually([&] { return TxnTool({Sources()}) == "0 unfinished\n"; });
 }
 
 TEST_F(ServiceOnSqlite, RetiringWithoutTheDataLeavesNothingUnfinished) {
@@ -258,7 +258,7 @@ TEST_F(ServiceOnSqlite, ABranchInABackupIsCommittedAndNotCountedAsLost) {
   EXPECT_EQ(Pay("next"), absl::OkStatus());
   AwaitQuiet();
   EXPECT_EQ(InEast("SELECT count(*) FROM entry"), "3");
-  EXPECT_EQ(TxnTool({Sources()}), "0 unfinished\n");
+  Eventually([&] { return TxnTool({Sources()}) == "0 unfinished\n"; });
 }
 
 TEST_F(Service, TheToolShowsLongWorkWhole) {
@@ -442,7 +442,7 @@ TEST_P(ServiceLossTest, TheToolAbortsTheBranchOfACoordinatorThatIsGone) {
            roles["east"]->Health().ok() &&
            roles["east"]->Status().unfinished.empty();
   });
-  EXPECT_EQ(TxnTool({Sources()}), "0 unfinished\n");
+  Eventually([&] { return TxnTool({Sources()}) == "0 unfinished\n"; });
 }
 
 TEST_F(Service, TheToolAbortsTheBranchOfAnAbsentParticipant) {
@@ -452,7 +452,7 @@ TEST_F(Service, TheToolAbortsTheBranchOfAnAbsentParticipant) {
   EXPECT_THAT(Resolve(id, Decision::kCommit),
               HasSubstr("has recorded no commit"));
   EXPECT_THAT(Resolve(id, Decision::kAbort), HasSubstr("resolved: abort"));
-  EXPECT_EQ(TxnTool({Sources()}), "0 unfinished\n");
+  Eventually([&] { return TxnTool({Sources()}) == "0 unfinished\n"; });
   Start("east");
   EXPECT_EQ(Pay("next"), absl::OkStatus());
 }
