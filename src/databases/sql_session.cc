@@ -61,5 +61,16 @@ std::vector<SqlSession::Row> SqlSession::Run(const std::string& sql,
   return rows.ok() ? *std::move(rows) : std::vector<Row>();
 }
 
+absl::StatusOr<SqlSession::Row> SqlSession::RunForOneRow(
+    const std::string& sql, const Row& parameters) {
+  std::vector<Row> rows = Run(sql, parameters);
+  if (!status_.ok()) return status_;
+  if (rows.size() == 1) return std::move(rows.front());
+  if (rows.empty()) return absl::NotFoundError("the statement found no row");
+  return absl::InternalError(
+      absl::StrCat("the statement returned ", rows.size(),
+                   " rows, but RunForOneRow allows 1; narrow it, or call Run"));
+}
+
 TRIVET_NAMESPACE_END
 }  // namespace trivet

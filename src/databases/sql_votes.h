@@ -50,6 +50,7 @@ inline Vote VoteNo(const absl::Status& why) {
   vote.is_refusal = !absl::IsUnavailable(why) && !absl::IsAborted(why) &&
                     !absl::IsDeadlineExceeded(why) &&
                     !absl::IsResourceExhausted(why) && !absl::IsInternal(why);
+  if (vote.is_refusal) vote.refusal_code = why.code();
   return vote;
 }
 
@@ -82,6 +83,11 @@ inline std::string SweepWarning(const absl::Status& why) {
   return "expired request keys and markers pile up until deleting them "
          "succeeds; it failed with " +
          why.ToString();
+}
+
+// For a branch whose transaction has aborted. The vote is never sent.
+inline Vote VoteAborted() {
+  return VoteAgainst(Vote::kConflict, "the transaction has aborted");
 }
 
 // For a key that has committed.

@@ -12,9 +12,9 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
-#include "src/embed/guarded.h"
 #include "src/embed/layout.h"
 #include "src/internal/crc32c.h"
+#include "src/internal/guarded.h"
 #include "src/internal/problem_log.h"
 #include "src/internal/quoted.h"
 #include "trivet/embed/key_value_store.h"
@@ -37,7 +37,7 @@ Edit::Value Edit::Get(const std::string& key) {
       return found->second;
   }
   absl::StatusOr<Value> value =
-      Guarded([&] { return overlay_->store->Get(key); });
+      internal::Guarded([&] { return overlay_->store->Get(key); });
   status_ = StoreError("Get", value.status());
   if (!value.ok()) {
     overlay_->unreadable = key;
@@ -54,8 +54,8 @@ void Edit::Scan(
   // The pages start small, because many scans stop at their first entry.
   for (size_t limit = 8; ok() && first < end;
        limit = std::min(4 * limit, kPageMax)) {
-    auto stored =
-        Guarded([&] { return overlay_->store->Scan(first, end, limit); });
+    auto stored = internal::Guarded(
+        [&] { return overlay_->store->Scan(first, end, limit); });
     status_ = StoreError("Scan", stored.status());
     if (!stored.ok()) {
       overlay_->unreadable = first;

@@ -16,9 +16,9 @@
 #include "src/adapters/thread/system_clock.h"
 #include "src/embed/edit.h"
 #include "src/embed/fields.h"
-#include "src/embed/guarded.h"
 #include "src/embed/layout.h"
 #include "src/internal/backoff.h"
+#include "src/internal/guarded.h"
 #include "src/internal/invariant.h"
 #include "src/internal/plain_mutex.h"
 #include "src/internal/problem_log.h"
@@ -189,7 +189,7 @@ void Journal::Sync() {
   overlay_.unwritten[clock] = Seal(ClockEntry{Time()}, clock);
   ++syncs_;
   const bool was_ok = error_.ok();
-  error_ = StoreError("WriteAndSync", Guarded([this] {
+  error_ = StoreError("WriteAndSync", internal::Guarded([this] {
                         return overlay_.store->WriteAndSync(overlay_.unwritten);
                       }));
   owes_sync_ = false;
@@ -229,10 +229,10 @@ bool Journal::RepeatFailedRead() {
   if (on_health_ == nullptr || !overlay_.unreadable.has_value()) return false;
   const std::string key = *overlay_.unreadable;
   KeyValueStore& store = *overlay_.store;
-  absl::Status status =
-      StoreError("Get", Guarded([&] { return store.Get(key); }).status());
+  absl::Status status = StoreError(
+      "Get", internal::Guarded([&] { return store.Get(key); }).status());
   if (status.ok() && IsOwnKey(key)) {
-    status = StoreError("Scan", Guarded([&] {
+    status = StoreError("Scan", internal::Guarded([&] {
                                   return store.Scan(key, EndOf(key), 1);
                                 }).status());
   }

@@ -11,8 +11,8 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "src/embed/edit.h"
-#include "src/embed/guarded.h"
 #include "src/embed/layout.h"
+#include "src/internal/guarded.h"
 #include "src/internal/quoted.h"
 #include "trivet/embed/key_value_store.h"
 #include "trivet/embed/rows.h"
@@ -26,7 +26,7 @@ absl::StatusOr<std::string> RowSession::Run(
     absl::StatusCode if_thrown) {
   rows_->clear();
   if (!edit_->ok()) return edit_->status();
-  absl::StatusOr<std::string> result = Guarded([&] {
+  absl::StatusOr<std::string> result = internal::Guarded([&] {
     absl::StatusOr<std::string> returned = work(*this);
     has_returned_ = true;
     return returned;

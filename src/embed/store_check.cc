@@ -13,8 +13,8 @@
 #include "absl/strings/str_cat.h"
 #include "src/embed/assumptions.h"
 #include "src/embed/edit.h"
-#include "src/embed/guarded.h"
 #include "src/embed/layout.h"
+#include "src/internal/guarded.h"
 #include "src/internal/quoted.h"
 #include "src/internal/status.h"
 #include "trivet/embed/key_value_store.h"
@@ -126,7 +126,7 @@ absl::Status Probe(KeyValueStore* store) {
 }  // namespace
 
 absl::Status CheckStore(KeyValueStore* store) {
-  absl::Status status = Guarded([store] {
+  absl::Status status = internal::Guarded([store] {
     if (store->KeySizeMax() < kOwnKeySizeMax) {
       return Breach(absl::StrCat("KeySizeMax() is ", store->KeySizeMax(),
                                  "; it must be at least ", kOwnKeySizeMax));

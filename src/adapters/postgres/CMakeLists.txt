@@ -28,7 +28,9 @@ trivet_library(
               database/postgres_receipt.cc
               resource/postgres_markers.cc
               resource/postgres_resource.cc
-              resource/postgres_branch_plans.cc resource/postgres_branch_threads.cc
+              resource/postgres_branch_plans.cc
+              resource/postgres_branch_queue.cc
+              resource/postgres_branch_threads.cc
               resource/postgres_row_watch.cc
               resource/postgres_session.cc
   PRIVATE_LIBRARIES io remote_log

@@ -27,6 +27,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
+#include "src/adapters/sqlite/aborted_branches.h"
 #include "src/adapters/sqlite/connection.h"
 #include "src/adapters/sqlite/slow_requests.h"
 #include "src/adapters/sqlite/sqlite_markers.h"
@@ -38,6 +39,7 @@
 #include "src/databases/sql_votes.h"
 #include "src/internal/argument_checks.h"
 #include "src/internal/fork_generation.h"
+#include "src/internal/guarded.h"
 #include "src/internal/plain_mutex.h"
 #include "src/internal/quoted.h"
 #include "src/internal/random.h"
@@ -194,8 +196,10 @@ class SqliteResourceImpl final : public SqliteResource {
 
   absl::Status Transact(std::function<void(SqlSession&)> function) override {
     return Await<bool>([&](SqlSession& sql) {
-             function(sql);
-             return true;
+             return Guarded([&]() -> absl::StatusOr<bool> {
+               function(sql);
+               return true;
+             });
            })
         .status();
   }
@@ -207,6 +211,7 @@ class SqliteResourceImpl final : public SqliteResource {
 
   void PrepareOnce(const TxnId& id, std::string key, std::string work,
                    ResourceDone<Vote> done) override {
+    if (!worker_->IsForked()) aborted_.Add(id);
     Add<Vote>(
         epoch_,
         [this, branch = TxnContext{id, std::move(key), TraceOfBranch(id)},
@@ -219,6 +224,7 @@ class SqliteResourceImpl final : public SqliteResource {
         },
         [this, id, trace = TraceOfBranch(id),
          reply = std::move(done)](absl::StatusOr<Vote> vote) mutable {
+          if (!worker_->IsForked()) aborted_.Remove(id);
           if (!trace.empty() && vote.ok() && vote->kind == Vote::kYes) {
             const PlainLock lock(&mu_);
             traces_[id] = std::move(trace);
@@ -226,6 +232,10 @@ class SqliteResourceImpl final : public SqliteResource {
           std::move(reply)(vote.ok() ? *std::move(vote)
                                      : VoteNo(vote.status()));
         });
+  }
+
+  void InterruptAbortedBranch(const TxnId& id) override {
+    if (!worker_->IsForked()) aborted_.Abort(id);
   }
 
   void FindKey(
@@ -401,6 +411,7 @@ class SqliteResourceImpl final : public SqliteResource {
         !begun.ok())
       return absl::UnavailableError(begun.message());
     SqliteSession sql(statements_.get());
+    handle_ = database->handle();
     const absl::Status current =
         epoch.has_value() ? CheckEpochIn(sql, *epoch) : absl::OkStatus();
     absl::StatusOr<T> result = current.ok() ? operation(sql) : current;
@@ -434,11 +445,15 @@ class SqliteResourceImpl final : public SqliteResource {
     if (markers && MayHaveCommitted(id.number, markers->Of(id.coordinator)))
       return VoteTooLate();
     if (!sql.status().ok()) return sql.status();
+    if (aborted_.IsAborted(id)) return VoteAborted();
     if (!key.is_null() && queued > kPatience) return VoteOverloaded(kPatience);
     if (std::string why = slow_.WhyWait(key.text); !why.empty())
       return VoteAgainst(Vote::kOverload, std::move(why));
     const auto began = SlowRequests::Clock::now();
-    absl::StatusOr<std::string> result = options_.reserve(sql, work.text);
+    absl::StatusOr<std::string> result =
+        aborted_.RunUnlessAborted(handle_, id, [&] {
+          return Guarded([&] { return options_.reserve(sql, work.text); });
+        });
     if (!key.is_null()) slow_.OnTried(key.text, began);
     if (!result.ok()) return result.status();
     sql.Run("INSERT INTO trivet_branch VALUES ($1, $2, $3, $4)",
@@ -469,11 +484,12 @@ class SqliteResourceImpl final : public SqliteResource {
     sql.Run("DELETE FROM trivet_branch_time WHERE txn = $1", {txn});
     const SqlSession::Row& branch = rows[0];
     sql.set_context({id, branch[0].text, TraceOf(id)});
-    if (decision == Decision::kAbort) {
-      options_.cancel(sql, branch[1].text);
+    absl::Status finished = Guarded([&] {
+      (decision == Decision::kAbort ? options_.cancel : options_.confirm)(
+          sql, branch[1].text);
       return absl::OkStatus();
-    }
-    options_.confirm(sql, branch[1].text);
+    });
+    if (!finished.ok() || decision == Decision::kAbort) return finished;
     if (markers) markers->Of(id.coordinator)->AddMarker(id.number);
     if (branch[0].is_null()) return absl::OkStatus();
     // A key that is dated while the clock is behind would expire early.
@@ -520,6 +536,7 @@ class SqliteResourceImpl final : public SqliteResource {
   const SqliteResourceOptions options_;
   ExpiryClock expiry_;
   SlowRequests slow_{kPatience};
+  AbortedBranches aborted_;
   mutable PlainMutex mu_;
   std::string marking_for_ ABSL_GUARDED_BY(mu_);  // Empty without markers.
   std::string sweep_warning_ ABSL_GUARDED_BY(mu_);
@@ -529,6 +546,7 @@ class SqliteResourceImpl final : public SqliteResource {
   std::atomic<bool> has_ignored_pragma_{false};
   std::shared_ptr<SqliteWorker> worker_;
   std::shared_ptr<SqliteStatements> statements_;  // For the worker's thread.
+  sqlite3* handle_ = nullptr;                     // This too.
 };
 
 }  // namespace

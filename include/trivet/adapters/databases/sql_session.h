@@ -87,6 +87,12 @@ class TRIVET_EXPORT SqlSession {
   // rows before you index them, but do not tell errors from empty results.
   std::vector<Row> Run(const std::string& sql, const Row& parameters = {});
 
+  // Like Run, for a statement that returns exactly one row. Returns status()
+  // after an error, kNotFound if there is no row, and kInternal if there are
+  // several. The last two leave status() OK, and are yours to return or handle.
+  absl::StatusOr<Row> RunForOneRow(const std::string& sql,
+                                   const Row& parameters = {});
+
   // OK, or the first error:
   //   kFailedPrecondition  The data is at fault: it violates a constraint, a
   //                        column cannot hold it, or a trigger raised an error.
@@ -116,10 +122,11 @@ class TRIVET_EXPORT SqlSession {
 // Does the work of one branch, and returns its result. An error undoes its
 // statements and votes no. kUnavailable, kAborted, kDeadlineExceeded,
 // kResourceExhausted and kInternal mean that a retry may succeed. Any other
-// error is a refusal, and its message becomes Outcome::reason.
+// error is a refusal, which the caller gets from Outcome::RefusalStatus. An
+// exception counts as kInternal.
 //
-// It may block, and must not throw. It may run again for the same work, so it
-// must change nothing but the database.
+// It may block. It may run again for the same work, so it must change nothing
+// but the database.
 using SqlWork = std::function<absl::StatusOr<std::string>(
     SqlSession& sql, const std::string& work)>;
 

@@ -4,7 +4,7 @@
 // each. Finishing has threads of its own, because a branch that waits for a row
 // needs another branch to be finished.
 //
-// Branches begin in the order of their arrival, and after the commits that
+// Branches begin in the order of their queue, and after the commits that
 // arrived before them. Each deadlock halves the number that run at once. With
 // one, all participants lock rows in the same order.
 //
@@ -16,24 +16,31 @@
 #include <condition_variable>
 #include <cstdint>
 #include <deque>
+#include <map>
 #include <optional>
 #include <set>
+#include <string>
+#include <utility>
 #include <vector>
 
 #include "absl/base/thread_annotations.h"
 #include "absl/functional/any_invocable.h"
+#include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "src/adapters/postgres/postgres_target.h"
+#include "src/adapters/postgres/resource/postgres_branch_queue.h"
 #include "src/adapters/postgres/resource/postgres_fenced_connection.h"
 #include "src/adapters/postgres/resource/postgres_resource_statements.h"
 #include "src/adapters/postgres/resource/postgres_row_watch.h"
 #include "src/databases/expiry_clock.h"
+#include "src/databases/sql_votes.h"
 #include "src/internal/plain_mutex.h"
 #include "src/io/background_thread.h"
 #include "trivet/adapters/databases/sql_session.h"
 #include "trivet/adapters/postgres/postgres_resource.h"
 #include "trivet/config.h"
+#include "trivet/txn/transaction.h"
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
@@ -43,7 +50,6 @@ class PostgresBranchThreads {
  public:
   using Call = absl::AnyInvocable<void(PostgresResourceStatements&,
                                        const PostgresTerm&)>;
-  enum Kind { kBranch, kCommit, kOther };
 
   PostgresBranchThreads(PostgresTarget target, SqlWork work,
                         PostgresResourceOptions options);
@@ -51,8 +57,14 @@ class PostgresBranchThreads {
 
   absl::Status Start();
 
-  // The call belongs to the term that is current now, not when it runs.
-  void Post(Kind kind, Call call);
+  // Each call belongs to the term that is current now, not when it runs.
+  void Prepare(TxnContext branch, std::string work, ResourceDone<Vote> done);
+  void Apply(const TxnId& id, Decision decision,
+             ResourceDone<absl::Status> done);
+  void Post(Call call) { PostJob(kOther, std::move(call)); }
+
+  // Drops the branch if it has no connection, or else cancels its statement.
+  void Interrupt(const TxnId& id);
 
   // Calls do not say whose they are, so an object serves one kind of host.
   absl::Status SetTerm(absl::StatusOr<PostgresTerm> term);
@@ -63,6 +75,7 @@ class PostgresBranchThreads {
   const PostgresResourceOptions& options() const { return options_; }
 
  private:
+  enum Kind { kBranch, kCommit, kOther };
   struct Job {
     Kind kind;
     uint64_t arrival;
@@ -75,12 +88,17 @@ class PostgresBranchThreads {
     std::condition_variable wake;
   };
 
+  void PostJob(Kind kind, Call call);
+  void RunBranch(QueuedBranch branch, PostgresResourceStatements& statements);
+  absl::Status RunApply(const TxnId& id, Decision decision,
+                        absl::FunctionRef<absl::Status()> finish);
   void Serve(Worker* worker);
   std::optional<Job> AwaitJob(Worker* worker);
   void Dispatch() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
-  // Returns null if there is no job for this worker.
-  std::deque<Job>* QueueFor(const Worker& worker)
+  std::optional<Job> TakeJobFor(const Worker& worker)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  void TurnExpiredAway() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  bool IsAborted(const TxnId& id);
   void Finish(const Job& job) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   bool MayBeginBranch() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   bool HasQueue();
@@ -98,8 +116,12 @@ class PostgresBranchThreads {
   std::set<uint64_t> commits_ ABSL_GUARDED_BY(mu_);  // The unfinished ones.
   int running_ ABSL_GUARDED_BY(mu_) = 0;             // Branches.
   int width_ ABSL_GUARDED_BY(mu_);                   // The limit of that.
+  int waking_ ABSL_GUARDED_BY(mu_) = 0;  // Decisions that will wake a line.
+  std::condition_variable has_no_branch_;
   int since_deadlock_ ABSL_GUARDED_BY(mu_) = 0;
-  std::deque<Job> preparing_ ABSL_GUARDED_BY(mu_);
+  PostgresBranchQueue preparing_ ABSL_GUARDED_BY(mu_);
+  // The branches that have a connection.
+  std::map<TxnId, bool> is_aborted_ ABSL_GUARDED_BY(mu_);
   std::deque<Job> finishing_ ABSL_GUARDED_BY(mu_);
   std::vector<Worker*> idle_ ABSL_GUARDED_BY(mu_);
   std::deque<Worker> workers_;

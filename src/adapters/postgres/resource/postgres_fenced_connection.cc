@@ -15,6 +15,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "absl/time/time.h"
 #include "src/adapters/postgres/postgres_query.h"
 #include "src/adapters/postgres/postgres_waits.h"
 #include "src/adapters/postgres/resource/postgres_markers.h"
@@ -185,8 +186,7 @@ absl::Status PostgresFencedConnection::RaiseEpoch(
     const std::string& participant, Epoch epoch,
     const std::vector<TxnId>* waivers) {
   const QueryReply stored =
-      Continue("BEGIN; " + LimitLockWaitsSql(server_->target.answer_timeout) +
-               Sql(kLockEpoch, participant));
+      Continue(BeginOwnSql() + Sql(kLockEpoch, participant));
   absl::Status status = stored.status;
   Epoch previous = 0;
   if (status.ok() &&
@@ -259,6 +259,13 @@ QueryReply PostgresFencedConnection::Begin(
   if (handle() == nullptr && !absl::IsAborted(reply.status))
     reply.status = absl::UnavailableError(reply.status.message());
   return reply;
+}
+
+std::string PostgresFencedConnection::BeginOwnSql() const {
+  const absl::Duration timeout = server_->target.answer_timeout;
+  return absl::StrCat("BEGIN; SET LOCAL idle_in_transaction_session_timeout = ",
+                      LockWaitMillis(timeout), "; ",
+                      LimitLockWaitsSql(timeout));
 }
 
 QueryReply PostgresFencedConnection::Plan(

@@ -113,6 +113,10 @@ class PostgresFencedConnection {
   QueryReply Begin(const PostgresTerm& term, const std::string& sql,
                    const std::vector<const PostgresPlan*>& plans = {});
 
+  // Opens one of trivet's own transactions. If this process freezes inside it,
+  // the server ends it, so that its locks do not block the next term's Fence.
+  std::string BeginOwnSql() const;
+
   // REQUIRES: Begin has succeeded, and no reply since then was lost.
   QueryReply Continue(const std::string& sql);
 

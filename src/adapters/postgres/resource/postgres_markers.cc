@@ -115,15 +115,19 @@ class PostgresResourceData final : public ResourceData {
 
   absl::StatusOr<Resource::Identity> Identify() override {
     Resource::Identity identity;
+    PostgresTarget here = connection_->target;
+    here.schema = schema_;
     absl::Status status =
         connection_->Transact(/*may_write=*/false, [&](SqlSession& sql) {
           if (!MayRead(sql, schema_, "trivet_participant"))
             return absl::OkStatus();
-          for (const auto& row : sql.Run(
-                   absl::StrCat("SELECT id, epoch FROM ", TablePrefix(schema_),
-                                "trivet_participant WHERE name = ",
-                                SqlLiteral(participant_))))
-            identity = {row[0].text, static_cast<Epoch>(row[1].number)};
+          for (const auto& row : sql.Run(absl::StrCat(
+                   "SELECT id, epoch, ", here.PlaceSql("trivet_participant"),
+                   " FROM ", TablePrefix(schema_),
+                   "trivet_participant WHERE name = ",
+                   SqlLiteral(participant_))))
+            identity = {row[0].text, static_cast<Epoch>(row[1].number),
+                        row[2].text};
           return absl::OkStatus();
         });
     if (!status.ok()) return status;

@@ -20,7 +20,6 @@
 #include "src/internal/argument_checks.h"
 #include "src/internal/fork_generation.h"
 #include "src/internal/plain_mutex.h"
-#include "src/io/poll_loop.h"
 #include "trivet/adapters/databases/sql_session.h"
 #include "trivet/adapters/postgres/postgres_options.h"
 #include "trivet/host/log_store.h"
@@ -76,63 +75,46 @@ class PostgresResourceImpl final : public PostgresResource, ForkGuard {
   void PrepareOnce(const TxnId& id, std::string key, std::string work,
                    ResourceDone<Vote> done) override {
     if (IsForked()) return std::move(done)(VoteRetry(CheckNotForked()));
-    // A caller without a key may not retry, so its branch waits for longer.
-    const absl::Duration patience =
-        threads_->options().statement_timeout / (key.empty() ? 1 : 2);
-    threads_->Post(PostgresBranchThreads::kBranch,
-                   [patience, since = PollLoop::Now(),
-                    branch = TxnContext{id, std::move(key), TraceOfBranch(id)},
-                    bytes = std::move(work), reply = std::move(done)](
-                       PostgresResourceStatements& branches,
-                       const PostgresTerm& term) mutable {
-                     if (PollLoop::Now() - since > patience)
-                       return std::move(reply)(VoteOverloaded(patience));
-                     std::move(reply)(branches.Prepare(term, branch, bytes));
-                   });
+    threads_->Prepare({id, std::move(key), TraceOfBranch(id)}, std::move(work),
+                      std::move(done));
+  }
+
+  void InterruptAbortedBranch(const TxnId& id) override {
+    if (!IsForked()) threads_->Interrupt(id);
   }
 
   void Apply(const TxnId& id, Decision decision, std::string /*work*/,
              ResourceDone<absl::Status> done) override {
     if (IsForked()) return std::move(done)(CheckNotForked());
-    threads_->Post(decision == Decision::kCommit
-                       ? PostgresBranchThreads::kCommit
-                       : PostgresBranchThreads::kOther,
-                   [id, decision, reply = std::move(done)](
-                       PostgresResourceStatements& branches,
-                       const PostgresTerm& term) mutable {
-                     std::move(reply)(branches.Finish(term, id, decision));
-                   });
+    threads_->Apply(id, decision, std::move(done));
   }
 
   void ListPrepared(
       ResourceDone<absl::StatusOr<std::vector<TxnId>>> done) override {
     if (IsForked()) return std::move(done)(CheckNotForked());
-    threads_->Post(PostgresBranchThreads::kOther,
-                   [threads = threads_, reply = std::move(done)](
+    threads_->Post([threads = threads_, reply = std::move(done)](
                        PostgresResourceStatements& branches,
                        const PostgresTerm& term) mutable {
-                     Sweep(threads, branches, term);
-                     std::move(reply)(branches.List(term));
-                   });
+      Sweep(threads, branches, term);
+      std::move(reply)(branches.List(term));
+    });
   }
 
   void FindKey(
       std::string key,
       ResourceDone<absl::StatusOr<std::optional<std::string>>> done) override {
     if (IsForked()) return std::move(done)(CheckNotForked());
-    threads_->Post(PostgresBranchThreads::kOther,
-                   [request = std::move(key), reply = std::move(done)](
+    threads_->Post([request = std::move(key), reply = std::move(done)](
                        PostgresResourceStatements& branches,
                        const PostgresTerm& term) mutable {
-                     std::move(reply)(branches.FindKey(term, request));
-                   });
+      std::move(reply)(branches.FindKey(term, request));
+    });
   }
 
   void Audit(const std::string& coordinator, AuditRequest request,
              ResourceDone<absl::StatusOr<AuditResult>> done) override {
     if (IsForked()) return std::move(done)(CheckNotForked());
     threads_->Post(
-        PostgresBranchThreads::kOther,
         [coordinator, asked = std::move(request), reply = std::move(done)](
             PostgresResourceStatements& branches,
             const PostgresTerm& term) mutable {
@@ -162,7 +144,6 @@ class PostgresResourceImpl final : public PostgresResource, ForkGuard {
                             SweepWarning(has_more.status()));
     if (!has_more.value_or(false)) return;
     threads->Post(
-        PostgresBranchThreads::kOther,
         [threads](PostgresResourceStatements& next, const PostgresTerm& then) {
           Sweep(threads, next, then);
         });

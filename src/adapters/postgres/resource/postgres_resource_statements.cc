@@ -24,6 +24,7 @@
 #include "src/adapters/postgres/postgres_query.h"
 #include "src/adapters/postgres/postgres_waits.h"
 #include "src/adapters/postgres/resource/postgres_branch_plans.h"
+#include "src/adapters/postgres/resource/postgres_branch_queue.h"
 #include "src/adapters/postgres/resource/postgres_fenced_connection.h"
 #include "src/adapters/postgres/resource/postgres_markers.h"
 #include "src/adapters/postgres/resource/postgres_row_watch.h"
@@ -31,6 +32,7 @@
 #include "src/databases/expiry_clock.h"
 #include "src/databases/sql_markers.h"
 #include "src/databases/sql_votes.h"
+#include "src/internal/guarded.h"
 #include "src/internal/quoted.h"
 #include "src/internal/random.h"
 #include "src/txn/tally.h"
@@ -92,8 +94,9 @@ absl::Status PostgresResourceStatements::WithMarkers(
 
 Vote PostgresResourceStatements::Prepare(const PostgresTerm& term,
                                          const TxnContext& branch,
-                                         const std::string& work) {
-  Vote vote = RunBranch(term, branch, work);
+                                         const std::string& work,
+                                         std::optional<HeldRow>* held) {
+  Vote vote = RunBranch(term, branch, work, held);
   connection_.End();
   if (std::exchange(has_stray_settings_, false)) connection_.ResetSettings();
   return vote;
@@ -126,7 +129,8 @@ QueryReply PostgresResourceStatements::BeginBranch(const PostgresTerm& term,
 
 Vote PostgresResourceStatements::RunBranch(const PostgresTerm& term,
                                            const TxnContext& branch,
-                                           const std::string& work) {
+                                           const std::string& work,
+                                           std::optional<HeldRow>* held) {
   const TxnId& id = branch.id;
   const std::string& key = branch.key;
   const std::string gid = Prefix(term) + id.ToString();
@@ -158,18 +162,18 @@ Vote PostgresResourceStatements::RunBranch(const PostgresTerm& term,
   PostgresSession sql(connection_.handle(),
                       options_.statement_timeout + target_.answer_timeout);
   sql.set_context(branch);
-  // A caller without a key may not retry, so its branch waits for lock_timeout.
   const int pid = PQbackendPID(connection_.handle());
-  if (!key.empty()) watch_.Begin(pid, term, id, key);
-  absl::StatusOr<std::string> result = work_(sql, work);
+  watch_.Begin(pid, term, id, key);
+  absl::StatusOr<std::string> result =
+      Guarded([&] { return work_(sql, work); });
   has_stray_settings_ = sql.may_have_changed_settings();
-  if (!key.empty()) {
-    std::optional<Vote> gave_way = watch_.End(
-        pid, sql.has_timed_out_on_lock() ? PostgresRowWatch::kLockTimeout
-             : sql.was_cancelled()       ? PostgresRowWatch::kCancelled
-                                         : PostgresRowWatch::kInTime);
-    if (gave_way.has_value()) return *std::move(gave_way);
-  }
+  std::optional<Vote> gave_way =
+      watch_.End(pid,
+                 sql.has_timed_out_on_lock() ? PostgresRowWatch::kLockTimeout
+                 : sql.was_cancelled()       ? PostgresRowWatch::kCancelled
+                                             : PostgresRowWatch::kInTime,
+                 held);
+  if (gave_way.has_value()) return *std::move(gave_way);
   if (!sql.status().ok()) return VoteNo(sql.status());
   if (!result.ok()) return VoteNo(result.status());
 
@@ -286,10 +290,7 @@ absl::StatusOr<AuditResult> PostgresResourceStatements::Audit(
     const AuditRequest& request) {
   const absl::Cleanup end = [this] { connection_.End(); };
   absl::Status status =
-      connection_
-          .Begin(term, "BEGIN; " + LimitLockWaitsSql(target_.answer_timeout) +
-                           "SELECT")
-          .status;
+      connection_.Begin(term, connection_.BeginOwnSql() + "SELECT").status;
   if (status.ok() && !term.has_markers) status = NotMarking();
   // An advance must not overwrite a tally that was restored since it was read.
   // The lock costs a sync, so audits that only compare do without it.
@@ -314,7 +315,7 @@ absl::StatusOr<bool> PostgresResourceStatements::DeleteExpired(
     const PostgresTerm& term, ExpiryClock* clock) {
   const absl::Cleanup end = [this] { connection_.End(); };
   QueryReply reply = connection_.Begin(
-      term, "BEGIN; " + LimitLockWaitsSql(target_.answer_timeout) +
+      term, connection_.BeginOwnSql() +
                 "SELECT floor(extract(epoch FROM now()) * 1000)::bigint");
   if (!reply.status.ok()) return reply.status;
   int64_t millis = 0;

@@ -19,6 +19,7 @@
 #include "absl/status/statusor.h"
 #include "src/adapters/postgres/postgres_query.h"
 #include "src/adapters/postgres/postgres_target.h"
+#include "src/adapters/postgres/resource/postgres_branch_queue.h"
 #include "src/adapters/postgres/resource/postgres_fenced_connection.h"
 #include "src/adapters/postgres/resource/postgres_row_watch.h"
 #include "src/databases/expiry_clock.h"
@@ -46,8 +47,9 @@ class PostgresResourceStatements {
         watch_(*watch),
         connection_(server) {}
 
+  // Sets `held` if the branch has rolled back only to wait for that row.
   Vote Prepare(const PostgresTerm& term, const TxnContext& branch,
-               const std::string& work);
+               const std::string& work, std::optional<HeldRow>* held);
   absl::Status Finish(const PostgresTerm& term, const TxnId& id,
                       Decision decision);
   absl::StatusOr<std::vector<TxnId>> List(const PostgresTerm& term);
@@ -72,7 +74,7 @@ class PostgresResourceStatements {
   QueryReply BeginBranch(const PostgresTerm& term, const TxnId& id,
                          const std::string& key);
   Vote RunBranch(const PostgresTerm& term, const TxnContext& branch,
-                 const std::string& work);
+                 const std::string& work, std::optional<HeldRow>* held);
 
   PostgresServerState& server_;
   const PostgresTarget& target_;

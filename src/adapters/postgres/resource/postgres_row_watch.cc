@@ -18,6 +18,7 @@
 #include "absl/strings/str_join.h"
 #include "absl/time/time.h"
 #include "src/adapters/postgres/postgres_query.h"
+#include "src/adapters/postgres/resource/postgres_branch_queue.h"
 #include "src/adapters/postgres/resource/postgres_fenced_connection.h"
 #include "src/adapters/postgres/resource/postgres_markers.h"
 #include "src/databases/sql_votes.h"
@@ -70,7 +71,8 @@ WITH RECURSIVE chain (origin, pid) AS (
 SELECT origin, virtualtransaction, pid, gid, prepared < now() - $3::interval,
   (SELECT application_name FROM pg_stat_get_activity(coalesce(held.pid, 0))),
   (SELECT relation::regclass FROM locks w WHERE w.pid = waiter
-     AND (locktype = 'tuple' OR NOT granted) AND relation IS NOT NULL LIMIT 1)
+     AND (locktype = 'tuple' OR NOT granted) AND relation IS NOT NULL LIMIT 1),
+  (SELECT object FROM locks w WHERE w.pid = waiter AND locktype = 'tuple' LIMIT 1)
 FROM held LEFT JOIN (SELECT virtualtransaction, gid, prepared FROM locks
   JOIN pg_prepared_xacts ON transaction = transactionid) AS x USING (virtualtransaction)
 WHERE (SELECT bool_or(pid <> origin) FROM chain))sql"};
@@ -83,6 +85,7 @@ enum HolderColumn : size_t {
   kIsOld,
   kProgram,
   kTable,
+  kRow,
   kHolderColumns
 };
 
@@ -115,13 +118,16 @@ void PostgresRowWatch::Begin(int pid, const PostgresTerm& term, const TxnId& id,
   WakeAt(look_at);
 }
 
-std::optional<Vote> PostgresRowWatch::End(int pid, Ending ending) {
+std::optional<Vote> PostgresRowWatch::End(int pid, Ending ending,
+                                          std::optional<HeldRow>* held) {
   const PlainLock lock(&mu_);
   const auto found = running_.find(pid);
   if (found == running_.end()) return std::nullopt;
   while (found->second.is_cancelling) lock.Wait(&cancelled_);
   Running branch = std::move(found->second);
   running_.erase(found);
+  if (branch.key.empty()) return std::move(branch.vote);
+  if (branch.vote) *held = std::move(branch.holder.row);
   if (ending == kLockTimeout && !branch.vote &&
       branch.holder.kind == Holder::kOutsider)
     branch.vote = VoteAgainst(Vote::kHeldRow, branch.holder.text);
@@ -138,8 +144,20 @@ std::optional<Vote> PostgresRowWatch::End(int pid, Ending ending) {
 void PostgresRowWatch::NoteQueue() {
   const PlainLock lock(&mu_);
   for (auto& [pid, branch] : running_) {
-    if (branch.holder.kind != Holder::kOutsider) continue;
+    if (branch.holder.kind != Holder::kOutsider &&
+        branch.holder.kind != Holder::kOlder)
+      continue;
     branch.look_at = MonotonicTime::InfinitePast();
+    WakeAt(branch.look_at);
+  }
+}
+
+void PostgresRowWatch::HurryUntil(MonotonicTime end) {
+  const PlainLock lock(&mu_);
+  hurries_until_ = end;
+  for (auto& [pid, branch] : running_) {
+    branch.look_at =
+        std::min(branch.look_at, branch.since + kFirstLookOfRepeat);
     WakeAt(branch.look_at);
   }
 }
@@ -156,11 +174,14 @@ void PostgresRowWatch::Run() {
     std::map<int, Holder> holders = Look(&connection, term, due);
     const bool has_queue = lane_.has_queue();
     std::vector<int> cancelled;
-    for (const auto& [pid, id] : due) {
+    for (const auto& [pid, branch] : due) {
       const Holder& holder = holders[pid];
-      if (!Judge(pid, id, holder, has_queue)) continue;
-      cancelled.push_back(pid);
-      if (holder.kind == Holder::kYounger) lane_.on_yield();
+      if (lane_.is_aborted(branch.id)) {
+        if (GiveUpAborted(pid, branch.id)) cancelled.push_back(pid);
+      } else if (Judge(pid, branch.id, holder, has_queue)) {
+        cancelled.push_back(pid);
+        if (holder.kind == Holder::kYounger) lane_.on_yield();
+      }
     }
     if (cancelled.empty()) continue;
     // If this fails, the next look tries again.
@@ -189,7 +210,7 @@ bool PostgresRowWatch::AwaitDue(Branches* due, PostgresTerm* term) {
         now < stays_until_ ? stays_until_ : MonotonicTime::InfiniteFuture();
     for (const auto& [pid, branch] : running_) {
       const MonotonicTime at = std::max(branch.look_at, failed_until_);
-      if (at <= now) due->emplace(pid, branch.id);
+      if (at <= now) due->emplace(pid, TxnContext{branch.id, branch.key, ""});
       wakes_at_ = std::min(wakes_at_, at);
     }
     if (!due->empty()) break;
@@ -206,16 +227,18 @@ bool PostgresRowWatch::AwaitDue(Branches* due, PostgresTerm* term) {
 std::map<int, PostgresRowWatch::Holder> PostgresRowWatch::Look(
     PostgresFencedConnection* connection, const PostgresTerm& term,
     const Branches& due) {
-  const std::string pids =
-      absl::StrJoin(due, ",", [](std::string* out, const auto& branch) {
-        absl::StrAppend(out, branch.first);
-      });
+  std::vector<int> pids;
+  for (const auto& [pid, branch] : due) {
+    if (!branch.key.empty()) pids.push_back(pid);
+  }
+  if (pids.empty()) return {};
   const QueryReply reply = connection->Begin(
       term,
       // The planner overestimates pg_locks, and would compile for a second.
       "SET jit = off; " +
           connection->Call(
-              kFindHolders, term.participant, "'{" + pids + "}'",
+              kFindHolders, term.participant,
+              "'{" + absl::StrJoin(pids, ",") + "}'",
               absl::StrCat("'", absl::ToInt64Milliseconds(lock_timeout_),
                            " ms'")),
       {&kFindHolders});
@@ -229,7 +252,7 @@ std::map<int, PostgresRowWatch::Holder> PostgresRowWatch::Look(
     if (row.size() != kHolderColumns || !absl::SimpleAtoi(row[kOrigin], &pid) ||
         due.count(pid) == 0)
       continue;
-    Holder holder = HolderIn(row, due.at(pid));
+    Holder holder = HolderIn(row, term, due.at(pid).id);
     // Of several holders, every look must choose the same.
     Holder& chosen = holders[pid];
     if (std::tie(holder.kind, holder.transaction) >
@@ -240,7 +263,8 @@ std::map<int, PostgresRowWatch::Holder> PostgresRowWatch::Look(
 }
 
 PostgresRowWatch::Holder PostgresRowWatch::HolderIn(
-    const std::vector<std::string>& row, const TxnId& waiter) const {
+    const std::vector<std::string>& row, const PostgresTerm& term,
+    const TxnId& waiter) const {
   const std::string what =
       row[kTable].empty() ? "a lock" : "a row of " + row[kTable];
   Holder holder = {Holder::kOutsider, row[kPid] + "/" + row[kTransaction], ""};
@@ -264,10 +288,34 @@ PostgresRowWatch::Holder PostgresRowWatch::HolderIn(
     holder.text = absl::StrCat(
         "it gave way to avoid a deadlock, because the later transaction ",
         name->id.ToString(), " holds ", what);
+  } else if (name->participant == term.participant) {
+    holder.kind = Holder::kOlder;
+    holder.text = absl::StrCat("earlier transactions, such as ",
+                               name->id.ToString(), ", hold ", what);
+    holder.row = HeldRow{name->id, row[kRow], holder.text};
   } else {
     return {};
   }
   return holder;
+}
+
+// Returns false if the branch has ended. A branch that was still running after
+// lock_timeout is probably why its transaction has timed out.
+bool PostgresRowWatch::GiveUpAborted(int pid, const TxnId& id) {
+  const MonotonicTime now = PollLoop::Now();
+  const PlainLock lock(&mu_);
+  const auto found = running_.find(pid);
+  if (found == running_.end() || found->second.id != id) return false;
+  Running& branch = found->second;
+  if (!branch.key.empty() && branch.holder.kind == Holder::kNone &&
+      now - branch.since >= lock_timeout_) {
+    branch.holder = {Holder::kItself, "itself",
+                     "a branch was still running when its transaction aborted"};
+    Remember(branch, now);
+  }
+  branch.look_at = now + kLookInterval;
+  branch.vote = VoteAborted();
+  return branch.is_cancelling = true;
 }
 
 // Returns whether the branch must be cancelled.
@@ -286,15 +334,20 @@ bool PostgresRowWatch::Judge(int pid, const TxnId& id, Holder holder,
   const bool has_stayed =
       holder.transaction == branch.holder.transaction ||
       (is_repeat && holder.transaction == waiter->second.holder.transaction);
-  branch.holder = std::move(holder);
+  // A later look must not make a cancelled branch forget where to park.
+  if (!branch.vote || holder.kind != Holder::kNone)
+    branch.holder = std::move(holder);
   const Holder::Kind kind = branch.holder.kind;
   branch.look_at = now + (is_repeat && kind == Holder::kNone &&
                                   now - branch.since < kFirstLook
                               ? kLookIntervalOfRepeat
                               : kLookInterval);
-  if (kind == Holder::kNone || !has_stayed) return false;
-  if (kind != Holder::kYounger) {
-    Remember(branch, now);
+  const bool hurries = now < hurries_until_;
+  if (hurries) branch.look_at = now + kLookIntervalOfRepeat;
+  const bool is_in_the_way = hurries && kind == Holder::kOlder;
+  if (kind == Holder::kNone || !(has_stayed || is_in_the_way)) return false;
+  if (kind != Holder::kYounger && !is_in_the_way) {
+    if (kind != Holder::kOlder) Remember(branch, now);
     if (!has_queue) return false;
   }
   branch.vote =

@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // PostgresRowWatch: finds out what the running branches of requests wait for,
-// and cancels two kinds of wait.
+// and cancels some waits. It also cancels the statements of aborted branches.
 //
 //   the lock belongs to             the branch
-//   an older branch                 waits
+//   an older, running branch        waits
+//   an older, prepared branch       is parked once others need its connection
 //   a younger, prepared branch      yields, since that one may wait for this
 //                                   transaction at another participant
 //   another program, or a branch    gives its connection up once others need it
@@ -29,6 +30,7 @@
 #include "absl/base/thread_annotations.h"
 #include "absl/status/status.h"
 #include "absl/time/time.h"
+#include "src/adapters/postgres/resource/postgres_branch_queue.h"
 #include "src/adapters/postgres/resource/postgres_fenced_connection.h"
 #include "src/internal/plain_mutex.h"
 #include "src/io/background_thread.h"
@@ -46,6 +48,7 @@ class PostgresRowWatch {
   struct Lane {
     std::function<bool()> has_queue;  // Whether a branch awaits a connection.
     std::function<void()> on_yield;
+    std::function<bool(const TxnId&)> is_aborted;
   };
 
   PostgresRowWatch(PostgresServerState* server, absl::Duration lock_timeout,
@@ -60,13 +63,19 @@ class PostgresRowWatch {
 
   // These enclose the user's function, which runs in the server's process
   // `pid`. If End returns a vote, the branch must roll back. No statement is
-  // cancelled after End.
+  // cancelled after End. If it sets `held`, the branch may be parked in place
+  // of that vote. A caller without a key may not retry, so only an abort ends
+  // the wait of its branch.
   void Begin(int pid, const PostgresTerm& term, const TxnId& id,
              const std::string& key);
-  std::optional<Vote> End(int pid, Ending ending);
+  std::optional<Vote> End(int pid, Ending ending, std::optional<HeldRow>* held);
 
   // A branch has begun to await a connection.
   void NoteQueue();
+
+  // Until `end`, it looks all the time, and cancels each wait for an older,
+  // prepared branch at once.
+  void HurryUntil(MonotonicTime end);
 
   // One for each lock that requests have been waiting for, and for slow SQL.
   std::vector<std::string> Warnings() const;
@@ -74,10 +83,11 @@ class PostgresRowWatch {
  private:
   struct Holder {
     // kItself: no lock holds the branch up, but its last try was too slow.
-    enum Kind { kNone, kYounger, kOutsider, kItself };
+    enum Kind { kNone, kOlder, kYounger, kOutsider, kItself };
     Kind kind = kNone;
     std::string transaction;  // The server's name for it.
     std::string text;         // Names the holder and its lock.
+    std::optional<HeldRow> row = std::nullopt;  // For kOlder.
   };
   struct Running {
     TxnId id;
@@ -93,15 +103,16 @@ class PostgresRowWatch {
     MonotonicTime since;
     MonotonicTime seen_at;
   };
-  using Branches = std::map<int, TxnId>;  // By pid.
+  using Branches = std::map<int, TxnContext>;  // By pid.
 
   void Run();
   bool AwaitDue(Branches* due, PostgresTerm* term);
   std::map<int, Holder> Look(PostgresFencedConnection* connection,
                              const PostgresTerm& term, const Branches& due);
-  Holder HolderIn(const std::vector<std::string>& row,
+  Holder HolderIn(const std::vector<std::string>& row, const PostgresTerm& term,
                   const TxnId& waiter) const;
   bool Judge(int pid, const TxnId& id, Holder holder, bool has_queue);
+  bool GiveUpAborted(int pid, const TxnId& id);
   void Remember(const Running& branch, MonotonicTime now)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void WakeAt(MonotonicTime when) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
@@ -121,6 +132,8 @@ class PostgresRowWatch {
   MonotonicTime stays_until_ ABSL_GUARDED_BY(mu_) =
       MonotonicTime::InfinitePast();
   MonotonicTime failed_until_ ABSL_GUARDED_BY(mu_) =
+      MonotonicTime::InfinitePast();
+  MonotonicTime hurries_until_ ABSL_GUARDED_BY(mu_) =
       MonotonicTime::InfinitePast();
   absl::Status failure_ ABSL_GUARDED_BY(mu_);  // The latest.
   PostgresTerm term_ ABSL_GUARDED_BY(mu_);

@@ -10,6 +10,8 @@
 #include <future>
 #include <map>
 #include <memory>
+#include <optional>
+#include <stdexcept>
 #include <string>
 #include <thread>
 #include <utility>
@@ -25,6 +27,7 @@
 #include "gtest/gtest.h"
 #include "tests/adapters/postgres/servers/postgres_test_support.h"
 #include "tests/servers/postgres_server.h"
+#include "tests/servers/tcp_proxy.h"
 #include "tests/support/real_time.h"
 #include "tests/support/temp_dir.h"
 #include "trivet/adapters/databases/sql_session.h"
@@ -324,11 +327,131 @@ TEST_F(Pace, ARequestLocksNoRowWhileOneOfItsParticipantsIsCutOff) {
   EXPECT_EQ(pay(kPatience), absl::OkStatus());
 }
 
-TEST_F(Pace, AHotRowRunsEachBranchOnce) {
+// A branch runs again only if it was parked, after a wait of 40 ms.
+TEST_F(Pace, AHotRowWastesLittleWork) {
   in_east = [this](SqlSession&) { ++runs; };
   StartAll();
   PayAtOnce(16, 10, "1 1");
-  EXPECT_EQ(runs, 1 + 16 * 10);
+  EXPECT_LE(runs, 5 * 16 * 10);
+}
+
+TEST_F(Pace, BranchesThatWaitForAPreparedOneFreeTheConnectionAndKeepOrder) {
+  FenceEast();
+  ASSERT_EQ(Prepare(1, "1 1").get().kind, Vote::kYes);
+  std::vector<std::future<Vote>> hot;
+  for (uint64_t i = 2; i <= 6; ++i) hot.push_back(Prepare(i, "1 1"));
+  EXPECT_EQ(Prepare(7, "2 1").get().kind, Vote::kYes);
+  data["east"]->InterruptAbortedBranch({"bank#1", {1, 6}});
+  EXPECT_EQ(hot.back().get().kind, Vote::kNo);
+  for (uint64_t i = 1; i <= 4; ++i) {
+    Commit(i);
+    EXPECT_EQ(hot[i - 1].get().result, absl::StrCat(i + 1));
+  }
+}
+
+TEST_F(Pace, AParkedBranchGivesUpAndNamesTheHolder) {
+  tuning.statement_timeout = absl::Seconds(4);
+  FenceEast();
+  ASSERT_EQ(Prepare(1, "1 1").get().kind, Vote::kYes);
+  std::future<Vote> parked = Prepare(2, "1 1");
+  EXPECT_EQ(Prepare(3, "2 1", /*has_key=*/false).get().kind, Vote::kYes);
+  const Vote vote = parked.get();
+  EXPECT_EQ(vote.obstacle, Vote::kHeldRow);
+  EXPECT_THAT(vote.reason, HasSubstr("bank#1/1.1"));
+}
+
+TEST_P(PaceTest, AnAbortDropsAQueuedBranchAndCancelsARunningOne) {
+  Event has_begun;
+  in_east = [&](SqlSession& sql) {
+    if (++runs > 1) return;
+    has_begun.Notify();
+    sql.Run(
+        "WITH RECURSIVE n (i) AS (SELECT 1 UNION ALL SELECT 1 FROM n) SELECT "
+        "count(*) FROM n");
+  };
+  FenceEast();
+  std::future<Vote> endless = Prepare(1, "1 1", /*has_key=*/false);
+  has_begun.Wait();
+  std::future<Vote> queued = Prepare(2, "2 1");
+  for (const uint64_t sequence : {2U, 1U, 99U})
+    data["east"]->InterruptAbortedBranch({"bank#1", {1, sequence}});
+  EXPECT_EQ(endless.get().kind, Vote::kNo);
+  EXPECT_EQ(queued.get().kind, Vote::kNo);
+  EXPECT_EQ(runs, 1);
+  EXPECT_EQ(Prepare(99, "1 1").get().kind, Vote::kYes);
+}
+
+TEST_F(Pace, TheRepeatOfARequestThatHasTimedOutGivesWay) {
+  tuning.lock_timeout = absl::Milliseconds(100);
+  timing.prepare_timeout = absl::Seconds(2);
+  in_east = [&](SqlSession& sql) {
+    if (sql.context().key == "slow") sql.Run("SELECT pg_sleep(3600)");
+  };
+  StartAll();
+  bank->RunOnceAsync({std::nullopt, "slow"}, {{"east", "3 1"}}, kNever,
+                     [](const absl::StatusOr<Outcome>&) {});
+  Eventually([&] { return !data["east"]->SafetyWarnings().empty(); });
+  EXPECT_THAT(data["east"]->SafetyWarnings(),
+              ::testing::ElementsAre(HasSubstr("still running")));
+  EXPECT_EQ(Pay("1 1"), absl::OkStatus());
+  bank.reset();
+  roles.clear();
+  Session(postgres).Run(
+      "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE datname = "
+      "'east'");
+}
+
+TEST_P(PaceTest, AnExceptionIsANoVote) {
+  in_east = [this](SqlSession&) {
+    if (++runs == 1) throw std::out_of_range("stoi");
+  };
+  FenceEast();
+  const Vote vote = Prepare(1, "1 1").get();
+  EXPECT_EQ(vote.kind, Vote::kNo);
+  EXPECT_THAT(vote.reason, HasSubstr("exception: stoi"));
+  EXPECT_EQ(Prepare(2, "1 1").get().kind, Vote::kYes);
+}
+
+TEST_P(PaceTest, RunForOneRowReturnsTheRowOrSaysWhyNot) {
+  in_east = [](SqlSession& sql) {
+    const auto run = [&](const std::string& rest) {
+      return sql.RunForOneRow("SELECT id FROM account " + rest, {2});
+    };
+    EXPECT_EQ(run("WHERE id = $1").value().at(0).number, 2);
+    EXPECT_TRUE(absl::IsNotFound(run("WHERE id = -1 * $1").status()));
+    EXPECT_THAT(run("WHERE id <> $1").status().ToString(), HasSubstr("2 rows"));
+    EXPECT_EQ(sql.status(), absl::OkStatus());
+    EXPECT_THAT(run("WHERE typo = $1").status().ToString(), HasSubstr("typo"));
+  };
+  FenceEast();
+  EXPECT_THAT(Prepare(1, "1 1").get().reason, HasSubstr("typo"));
+}
+
+// Its connection stops in the middle of Fence, as if the process were frozen.
+TEST_F(Pace, ALeaderThatIsFrozenInItsOwnTransactionBlocksNoFence) {
+  TcpProxy proxy(postgres.port());
+  const auto frozen =
+      PostgresResource::Open(
+          {absl::StrCat("postgres://postgres@127.0.0.1:", proxy.port(),
+                        "/east")},
+          [](SqlSession&, const std::string&) { return std::string(); })
+          .value();
+  Session office(Url("east"));
+  ASSERT_EQ(frozen->FenceWithMarkers("east", 1, {}), absl::OkStatus());
+  ASSERT_EQ(office.Run("BEGIN; SELECT 1 FROM trivet_participant FOR UPDATE"),
+            "1");
+  auto fenced = std::async(std::launch::async, [&] {
+    return frozen->FenceWithMarkers("east", 2, {});
+  });
+  Eventually([&] {
+    return Session(postgres).Run("SELECT 1 FROM pg_locks WHERE NOT granted") ==
+           "1";
+  });
+  proxy.Hold(/*to_server=*/true, /*to_client=*/true);
+  ASSERT_EQ(office.Run("COMMIT"), "");
+  Resource& next = Open("east");
+  Eventually([&] { return next.FenceWithMarkers("east", 3, {}).ok(); });
+  EXPECT_FALSE(fenced.get().ok());
 }
 
 TEST_F(Pace, SeveralConnectionsDoNotDeadlockOnAHotRow) {

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Guarded: calls the user's code on the store's thread, where an exception
+// Guarded: calls the user's code on a thread of trivet, where an exception
 // would end the process.
 
-#ifndef TRIVET_SRC_EMBED_GUARDED_H_
-#define TRIVET_SRC_EMBED_GUARDED_H_
+#ifndef TRIVET_SRC_INTERNAL_GUARDED_H_
+#define TRIVET_SRC_INTERNAL_GUARDED_H_
 
 #include <exception>
 
@@ -14,7 +14,7 @@
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
-namespace embed {
+namespace internal {
 
 // Returns the Status or StatusOr of `call`, or kInternal if it throws.
 template <typename Call>
@@ -33,8 +33,8 @@ auto Guarded(Call call) -> decltype(call()) {
 #endif
 }
 
-}  // namespace embed
+}  // namespace internal
 TRIVET_NAMESPACE_END
 }  // namespace trivet
 
-#endif  // TRIVET_SRC_EMBED_GUARDED_H_
+#endif  // TRIVET_SRC_INTERNAL_GUARDED_H_
