@@ -34,6 +34,7 @@ trivet_library(
           txn_options.cc
           txn_tracker.cc
           vote_cause.cc
+          calls/call_format.cc
           repair/data_audit.cc
           repair/host_data.cc
           repair/host_log.cc

@@ -11,6 +11,7 @@
 
 #include "src/internal/bytes.h"
 #include "src/internal/crc32c.h"
+#include "src/txn/calls/call_format.h"
 #include "src/txn/codec.h"
 #include "src/txn/peer_table.h"
 #include "tests/fuzz/allocations.h"
@@ -64,10 +65,22 @@ void Run(const std::string& payload) {
   FUZZ_CHECK(same.messages.size() == decoded.messages.size());
 }
 
+// These formats have several encodings of one value.
+void RunAsCall(const std::string& bytes) {
+  if (const auto call = internal::DecodeCall(bytes)) {
+    const std::string again = EncodeCall(*call);
+    const auto same = internal::DecodeCall(again);
+    FUZZ_CHECK(same.has_value() && EncodeCall(*same) == again);
+  }
+  if (const auto reply = internal::DecodeReply(bytes))
+    FUZZ_CHECK(internal::DecodeReply(EncodeReply(*reply)).has_value());
+}
+
 }  // namespace
 }  // namespace trivet
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
+  trivet::RunAsCall(trivet::Input(data, size).Rest());
   trivet::Input input(data, size);
   trivet::Run(input.OneIn(2) ? trivet::FramesOf(&input) : input.Rest());
   return 0;
