@@ -34,7 +34,10 @@ trivet_library(
           txn_options.cc
           txn_tracker.cc
           vote_cause.cc
+          calls/call_desk.cc
           calls/call_format.cc
+          calls/call_machine.cc
+          calls/coordinator_client.cc
           repair/data_audit.cc
           repair/host_data.cc
           repair/host_log.cc

@@ -5,7 +5,8 @@ set(definitions "")
 set(modules "")
 if(TARGET trivet_txn)
   list(APPEND worlds audit_world.cc file_disk.cc marked_resource.cc order_world.cc
-       database_world.cc request_world.cc sim_database.cc sim_requests.cc txn_plan.cc
+       call_world.cc database_world.cc request_world.cc
+       sim_database.cc sim_requests.cc txn_plan.cc
        txn_process.cc txn_reasons.cc txn_world.cc
        ${PROJECT_SOURCE_DIR}/tests/adapters/file/memory_disk.cc)
   list(APPEND definitions TRIVET_SIM_TXN)
@@ -75,6 +76,7 @@ trivet_sim_sample(keyed_txn txn 200)
 trivet_sim_sample(audited_txn txn 160)
 trivet_sim_sample(ordered_txn txn 160)
 trivet_sim_sample(repeated_txn txn 40)
+trivet_sim_sample(called_txn txn 40)
 trivet_sim_sample(database_txn txn 100)
 trivet_sim_sample(lock lock 400)
 trivet_sim_sample(shared_lock lock 20)

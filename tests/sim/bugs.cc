@@ -92,6 +92,10 @@ constexpr Line kBugs[] = {
     {"deposed_refusal_is_final", "ordered_txn", 5000},
     {"try_outlives_request", "repeated_txn", 5000},
     {"conflict_is_final", "repeated_txn", 5000},
+    {"call_copies_overlap", "called_txn", 5000},
+    {"call_of_earlier_term_runs", "called_txn", 5000},
+    {"call_runs_after_refusal", "called_txn", 5000},
+    {"call_trusts_earlier_term", "called_txn", 5000},
     {"db_abort_not_recorded", "database_txn", 5000},
     {"db_rollback_trusted", "database_txn", 5000},
     {"db_begin_row_lasts_a_day", "database_txn", 5000},
@@ -168,7 +172,8 @@ bool IsThere(std::string_view scenario) {
   if (scenario == "txn" || scenario == "long_txn" || scenario == "torn_txn" ||
       scenario == "txn_on_files" || scenario == "keyed_txn" ||
       scenario == "audited_txn" || scenario == "ordered_txn" ||
-      scenario == "repeated_txn" || scenario == "database_txn") {
+      scenario == "repeated_txn" || scenario == "database_txn" ||
+      scenario == "called_txn") {
     return true;
   }
 #endif

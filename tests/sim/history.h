@@ -37,6 +37,9 @@ History RunOrderHistory(const HistoryOptions& options);
 // RunOnce, through conflicts, overload and new terms.
 History RunRequestHistory(const HistoryOptions& options);
 
+// Front ends whose calls are lost, repeated and late, across terms.
+History RunCallHistory(const HistoryOptions& options);
+
 // DatabaseTransaction and its recovery, over weeks.
 History RunDatabaseHistory(const HistoryOptions& options);
 

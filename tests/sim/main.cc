@@ -31,6 +31,7 @@ std::vector<testing::Scenario> Scenarios() {
       {"audited_txn", RunAuditHistory},
       {"ordered_txn", RunOrderHistory},
       {"repeated_txn", RunRequestHistory},
+      {"called_txn", RunCallHistory},
       {"database_txn", RunDatabaseHistory},
 #endif
 #ifdef TRIVET_SIM_LOCK

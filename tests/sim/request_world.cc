@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Histories of RunOnce: callers whose requests outlast the terms of their
-// coordinator, and conflict at two participants. The participants open
-// asynchronously, and have an identity.
+// coordinator, and conflict at two participants.
 //
 //   Answer   A caller gets an outcome that is not final, or gives up too early.
 //   Late     A call has no answer soon after its time-out.
@@ -25,7 +24,7 @@
 #include "absl/time/time.h"
 #include "src/txn/requests.h"
 #include "tests/sim/history.h"
-#include "tests/support/own_adapters.h"
+#include "tests/sim/sim_accounts.h"
 #include "trivet/host/executor.h"
 #include "trivet/host/monotonic_time.h"
 #include "trivet/host/transport.h"
@@ -35,7 +34,6 @@
 #include "trivet/testing/violations.h"
 #include "trivet/txn/coordinator.h"
 #include "trivet/txn/coordinator_machine.h"
-#include "trivet/txn/participant.h"
 #include "trivet/txn/transaction.h"
 
 namespace trivet {
@@ -50,22 +48,6 @@ constexpr absl::Duration kStep = absl::Milliseconds(50);
 constexpr uint64_t kSteps = 150;
 constexpr absl::Duration kPerTry = absl::Seconds(2);
 constexpr absl::Duration kResend = absl::Milliseconds(200);
-
-// Its funds and its load come and go.
-struct Account : OneRow {
-  void PrepareOnce(const TxnId& id, std::string key, std::string work,
-                   Done<Vote> done) override {
-    if (!is_overloaded)
-      return OneRow::PrepareOnce(id, std::move(key),
-                                 is_empty ? "no funds" : work, std::move(done));
-    Vote no(Vote::kNo, "overloaded");
-    no.obstacle = Vote::kOverload;
-    std::move(done)(std::move(no));
-  }
-
-  bool is_empty = false;
-  bool is_overloaded = false;
-};
 
 // The coordinator's process, which runs one term after another.
 class Bank {
@@ -132,48 +114,28 @@ class World {
       bank_ = bank;
       return bank;
     });
-    for (const char* const name : {"east", "west"})
-      sim_.AddHost(name, [this](SimHost& host) { return StartAccount(&host); });
+    accounts_.AddHosts(&sim_);
     for (uint64_t step = 0; step < kSteps; ++step) TakeStep(step);
     sim_.Calm();
-    accounts_["east"].is_empty = accounts_["west"].is_overloaded = false;
+    accounts_.Set(/*is_empty=*/false, /*is_overloaded=*/false);
     sim_.RunFor(absl::Seconds(1));
     bank_.lock()->Serve();
     const std::set<std::string> last = std::exchange(to_repeat_, {});
     for (const std::string& key : last) Call(key, absl::Minutes(2));
     sim_.RunFor(absl::Minutes(3));
-    Audit(last);
+    if (unanswered_ != 0) violations_.Add("Late", "a call has no answer");
+    accounts_.Audit(keys_, told_, last);
     History history = sim_.Report(violations_, "requests");
     history.counters = {{"begun", keys_.size()}, {"ended well", told_.size()}};
     return history;
   }
 
  private:
-  std::shared_ptr<void> StartAccount(SimHost* host) {
-    const std::string name(host->name());
-    auto role = std::make_shared<std::unique_ptr<Participant>>();
-    Participant::OpenAsync(
-        host->executor(), host->transport(), host->log(name), &accounts_[name],
-        name, {},
-        [this, host, name, slot = role.get()](
-            absl::StatusOr<std::unique_ptr<Participant>> opened) {
-          if (absl::IsDataLoss(opened.status()))
-            violations_.Add("Lost", opened.status().ToString());
-          if (!opened.ok()) return;
-          *slot = *std::move(opened);
-          host->OnReceive(name, [slot](Envelope envelope) {
-            (*slot)->Receive(std::move(envelope));
-          });
-        });
-    return role;
-  }
-
   void TakeStep(uint64_t step) {
     const auto happens = [&](const char* what, uint64_t one_in) {
       return sim_.Draw(what, step) % one_in == 0;
     };
-    accounts_["east"].is_empty = happens("empty", 4);
-    accounts_["west"].is_overloaded = happens("overload", 8);
+    accounts_.Set(happens("empty", 4), happens("overload", 8));
     if (const auto bank = bank_.lock()) {
       if (happens("new term", 3)) bank->Serve();
       if (happens("end of term", 40)) bank->EndTerm();
@@ -221,23 +183,8 @@ class World {
     }
   }
 
-  void Audit(const std::set<std::string>& last) {
-    if (unanswered_ != 0) violations_.Add("Late", "a call has no answer");
-    for (const std::string& key : keys_) {
-      const bool is_paid = accounts_["east"].ResultOf(key).has_value();
-      if (is_paid != accounts_["west"].ResultOf(key).has_value())
-        violations_.Add("Lost", key + " is split");
-      const auto told = told_.find(key);
-      if (told == told_.end()) {
-        if (last.count(key) != 0) violations_.Add("Stuck", key);
-      } else if (told->second != is_paid) {
-        violations_.Add(is_paid ? "Charged" : "Lost", key);
-      }
-    }
-  }
-
   testing::Violations violations_;
-  std::map<std::string, Account> accounts_;
+  SimAccounts accounts_{&violations_};
   std::set<std::string> keys_;
   std::set<std::string> to_repeat_;
   std::map<std::string, bool> told_;  // Whether it was a commit.

@@ -1,0 +1,91 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// CallMachine: one call of a CoordinatorClient. It sends copies to the
+// candidates in turn, until the leader has answered or its time is up.
+//
+// Thread safety: thread-compatible.
+
+#ifndef TRIVET_SRC_TXN_CALLS_CALL_MACHINE_H_
+#define TRIVET_SRC_TXN_CALLS_CALL_MACHINE_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/time/time.h"
+#include "src/internal/backoff.h"
+#include "src/txn/calls/call_format.h"
+#include "trivet/config.h"
+#include "trivet/host/monotonic_time.h"
+#include "trivet/txn/transaction.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+
+// What a client keeps from one call to the next.
+struct KnownCandidates {
+  struct Candidate {
+    std::string address;
+    Stamp stamp = {};  // Of its latest reply.
+  };
+  std::vector<Candidate> all;
+  size_t first = 0;  // The one to ask first.
+};
+
+class TRIVET_EXPORT CallMachine {
+ public:
+  struct Copy {
+    size_t candidate = 0;
+    std::string bytes;
+    absl::Duration timeout;
+  };
+
+  // Does not own `known`, which must not be empty, and which it updates.
+  CallMachine(RemoteCall call, KnownCandidates* known, MonotonicTime now,
+              uint64_t seed);
+
+  // Returns the copy to send now. Call it at first, after each OnReply and at
+  // NextWakeup, each time until it returns nullopt.
+  std::optional<Copy> Advance(MonotonicTime now);
+  void OnReply(size_t candidate, const absl::StatusOr<std::string>& bytes);
+  MonotonicTime NextWakeup() const;
+
+  // Set once the call has ended.
+  std::optional<absl::StatusOr<Outcome>>& result() { return result_; }
+
+ private:
+  struct Peer {
+    bool is_awaited = false;
+    bool was_asked = false;  // In this round.
+    absl::Status error;      // Why its latest reply did not end the call.
+    bool is_error_lasting = false;
+  };
+
+  Copy CopyFor(size_t candidate, MonotonicTime now);
+  void Accept(size_t candidate, RemoteReply reply);
+  void Fail(size_t candidate, absl::Status error, bool is_lasting = false);
+  absl::Status ErrorOfAll(absl::StatusCode code, const std::string& what) const;
+
+  RemoteCall call_;
+  KnownCandidates& known_;
+  const absl::Duration timeout_;
+  const MonotonicTime deadline_;
+  SplitMix64 random_;
+  std::vector<Peer> peers_;
+  size_t next_;  // Where the search for a candidate to ask begins.
+  MonotonicTime ask_at_;
+  uint32_t round_ = 0;
+  Stamp latest_sent_ = {};
+  std::optional<absl::StatusOr<Outcome>> result_;
+};
+
+}  // namespace internal
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_TXN_CALLS_CALL_MACHINE_H_

@@ -1,0 +1,164 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "trivet/txn/coordinator_client.h"
+
+#include <chrono>
+#include <condition_variable>
+#include <cstddef>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/base/thread_annotations.h"
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/time/time.h"
+#include "src/internal/argument_checks.h"
+#include "src/internal/fork_generation.h"
+#include "src/internal/plain_mutex.h"
+#include "src/internal/random.h"
+#include "src/txn/calls/call_format.h"
+#include "src/txn/calls/call_machine.h"
+#include "src/txn/results.h"
+#include "trivet/host/monotonic_time.h"
+#include "trivet/txn/transaction.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+
+class CoordinatorClient::Impl : public internal::ForkGuard {
+ public:
+  Impl(std::string coordinator, std::vector<std::string> addresses,
+       Carrier carry)
+      : coordinator_(std::move(coordinator)),
+        addresses_(std::move(addresses)),
+        carry_(std::move(carry)) {
+    for (const std::string& address : addresses_)
+      known_.all.push_back({address});
+  }
+
+  absl::StatusOr<Outcome> Run(const RunOptions& options,
+                              const std::vector<Branch>& branches,
+                              absl::Duration timeout) {
+    absl::Status valid = CheckNotForked();
+    valid.Update(
+        internal::CheckSize("key", options.key, 1, RunOptions::kKeyBytesMax));
+    if (options.prepare_timeout.has_value())
+      valid.Update(
+          internal::CheckPositive("prepare_timeout", *options.prepare_timeout));
+    if (!valid.ok()) return valid;
+    const auto inbox = std::make_shared<Inbox>();
+    std::optional<internal::CallMachine> call;
+    Replies replies;
+    while (true) {
+      std::optional<internal::CallMachine::Copy> copy;
+      {
+        const internal::PlainLock lock(&mu_);
+        if (!call.has_value())
+          call.emplace(
+              internal::RemoteCall{coordinator_, options, branches, timeout},
+              &known_, Now(), internal::RandomSeed());
+        for (const auto& [from, reply] : replies) call->OnReply(from, reply);
+        copy = call->Advance(Now());
+      }
+      if (auto& result = call->result()) return *std::move(result);
+      if (copy.has_value()) Send(*std::move(copy), inbox);
+      replies = inbox->Await(call->NextWakeup() - Now());
+    }
+  }
+
+ private:
+  using Replies = std::vector<std::pair<size_t, absl::StatusOr<std::string>>>;
+
+  // The replies to one call, which may arrive after its end.
+  class Inbox {
+   public:
+    void Add(size_t candidate, absl::StatusOr<std::string> reply) {
+      const internal::PlainLock lock(&mu_);
+      replies_.emplace_back(candidate, std::move(reply));
+      has_reply_.notify_one();
+    }
+    Replies Await(absl::Duration timeout) {
+      const internal::PlainLock lock(&mu_);
+      if (replies_.empty() && timeout > absl::ZeroDuration())
+        lock.Wait(&has_reply_, absl::ToChronoNanoseconds(timeout));
+      return std::exchange(replies_, {});
+    }
+
+   private:
+    internal::PlainMutex mu_;
+    std::condition_variable has_reply_;
+    Replies replies_ ABSL_GUARDED_BY(mu_);
+  };
+
+  static MonotonicTime Now() {
+    return MonotonicTime() +
+           absl::FromChrono(
+               std::chrono::duration_cast<std::chrono::nanoseconds>(
+                   std::chrono::steady_clock::now().time_since_epoch()));
+  }
+
+  void Send(internal::CallMachine::Copy copy,
+            const std::shared_ptr<Inbox>& inbox) const {
+    carry_(addresses_[copy.candidate], std::move(copy.bytes), copy.timeout,
+           [inbox, from = copy.candidate](absl::StatusOr<std::string> reply) {
+             inbox->Add(from, std::move(reply));
+           });
+  }
+
+  const std::string coordinator_;
+  const std::vector<std::string> addresses_;
+  const Carrier carry_;
+  internal::PlainMutex mu_;
+  internal::KnownCandidates known_;  // The machines use it only under mu_.
+};
+
+absl::StatusOr<std::unique_ptr<CoordinatorClient>> CoordinatorClient::Create(
+    std::string coordinator, const std::vector<std::string>& addresses,
+    Carrier carry) {
+  absl::Status valid = internal::CheckSize("coordinator", coordinator, 1, 200);
+  if (addresses.empty()) {
+    valid.Update(absl::InvalidArgumentError(
+        "addresses is empty; list each candidate of the coordinator"));
+  }
+  if (carry == nullptr)
+    valid.Update(absl::InvalidArgumentError("carry is empty; pass a function"));
+  if (!valid.ok()) return valid;
+  return std::unique_ptr<CoordinatorClient>(
+      new CoordinatorClient(internal::MakeForkSafe<Impl>(
+          std::move(coordinator), addresses, std::move(carry))));
+}
+
+CoordinatorClient::CoordinatorClient(std::shared_ptr<Impl> impl)
+    : impl_(std::move(impl)) {}
+CoordinatorClient::~CoordinatorClient() = default;
+
+absl::StatusOr<Outcome> CoordinatorClient::RunOnce(
+    const std::string& key, const std::vector<Branch>& branches,
+    absl::Duration timeout) {
+  return impl_->Run({std::nullopt, key}, branches, timeout);
+}
+
+absl::StatusOr<std::vector<std::string>> CoordinatorClient::RunOnceOrError(
+    const std::string& key, const std::vector<Branch>& branches,
+    absl::Duration timeout) {
+  return internal::ResultsOf(RunOnce(key, branches, timeout));
+}
+
+absl::StatusOr<Outcome> CoordinatorClient::RunOnceWith(
+    const RunOptions& options, const std::vector<Branch>& branches,
+    absl::Duration timeout) {
+  return impl_->Run(options, branches, timeout);
+}
+
+absl::StatusOr<std::optional<std::string>> CoordinatorClient::LookUp(
+    const std::string& key, const std::string& participant,
+    absl::Duration timeout) {
+  return internal::LookUpResultOf(impl_->Run(
+      {std::nullopt, key, /*is_look_up=*/true}, {{participant, ""}}, timeout));
+}
+
+TRIVET_NAMESPACE_END
+}  // namespace trivet

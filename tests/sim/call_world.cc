@@ -1,0 +1,233 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Histories of a front end. Its calls and their replies are lost, repeated and
+// late, while the coordinator's terms move between two candidates.
+//
+//   Charged  A request commits, although its caller has heard a refusal.
+//   Lost     A reported commit is missing, or a request is split.
+//   Stuck    Once faults have stopped, a request does not commit.
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <utility>
+
+#include "absl/functional/function_ref.h"
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/str_cat.h"
+#include "absl/time/time.h"
+#include "src/txn/calls/call_desk.h"
+#include "src/txn/calls/call_format.h"
+#include "src/txn/calls/call_machine.h"
+#include "tests/sim/history.h"
+#include "tests/sim/sim_accounts.h"
+#include "trivet/host/monotonic_time.h"
+#include "trivet/host/transport.h"
+#include "trivet/testing/fault_options.h"
+#include "trivet/testing/sim_host.h"
+#include "trivet/testing/simulation.h"
+#include "trivet/testing/violations.h"
+#include "trivet/txn/coordinator.h"
+#include "trivet/txn/coordinator_machine.h"
+#include "trivet/txn/transaction.h"
+
+namespace trivet {
+namespace sim {
+
+namespace call_world {
+namespace {
+
+using internal::CallMachine;
+using internal::RemoteReply;
+using testing::SimHost;
+
+constexpr absl::Duration kStep = absl::Milliseconds(20);
+constexpr uint64_t kSteps = 500;
+
+// Both candidates. They share a log, so one process can stand for them.
+class Candidates {
+ public:
+  explicit Candidates(SimHost* host) : host_(host) {
+    host->OnReceive("bank", [this](Envelope envelope) {
+      if (role_ != nullptr) role_->Receive(std::move(envelope));
+    });
+  }
+  ~Candidates() { EndTerm(); }
+
+  void EndTerm() { std::exchange(role_, nullptr).reset(); }
+
+  void Elect(size_t candidate) {
+    if (role_ != nullptr) return;
+    CoordinatorOptions options;
+    options.resend_max = absl::Milliseconds(200);
+    auto opened = Coordinator::Open(host_->executor(), host_->transport(),
+                                    host_->log("bank"), "bank", options);
+    if (!opened.ok()) return;
+    role_ = *std::move(opened);
+    for (const TxnId& id : role_->Untold()) role_->Forget(id);
+    leader_ = candidate;
+    desk_ = std::make_shared<internal::CallDesk>(
+        *role_, host_->executor(),
+        [this](absl::FunctionRef<void(Coordinator&)> use) {
+          if (role_ != nullptr) use(*role_);
+        });
+  }
+
+  void Serve(size_t candidate, const std::string& bytes,
+             internal::CallDesk::Done done) {
+    std::optional<internal::RemoteCall> call = internal::DecodeCall(bytes);
+    if (call.has_value() && desk_ != nullptr && candidate == leader_)
+      return desk_->Serve(*std::move(call), std::move(done));
+    std::move(done)(
+        {RemoteReply::kNotServing, absl::UnavailableError("it stands by")});
+  }
+
+ private:
+  SimHost* const host_;
+  size_t leader_ = 0;
+  std::shared_ptr<internal::CallDesk> desk_;
+  std::unique_ptr<Coordinator> role_;
+};
+
+testing::FaultOptions FaultsOf(uint64_t seed) {
+  testing::FaultOptions faults;
+  faults.delay_max = faults.sync_max = absl::Milliseconds(10);
+  faults.restart_max = absl::Milliseconds(200);
+  faults.envelope_loss = (seed & 1U) != 0 ? 0.1 : 0;
+  faults.crash = (seed & 2U) != 0 ? 0.002 : 0;
+  faults.power_loss = 0.5;
+  return faults;
+}
+
+class World {
+ public:
+  explicit World(const HistoryOptions& options)
+      : sim_(options, FaultsOf(options.seed)) {}
+
+  History Run() {
+    sim_.AddHost("bank", [this](SimHost& host) {
+      auto bank = std::make_shared<Candidates>(&host);
+      bank_ = bank;
+      return bank;
+    });
+    accounts_.AddHosts(&sim_);
+    while (step_ < kSteps) {
+      Disturb();
+      TakeStep();
+    }
+    sim_.Calm();
+    is_calm_ = true;
+    accounts_.Set(/*is_empty=*/false, /*is_overloaded=*/false);
+    while (step_ < 10 * kSteps && (!calls_.empty() || !in_flight_.empty())) {
+      if (const auto bank = bank_.lock()) bank->Elect(0);
+      TakeStep();
+    }
+    sim_.RunFor(absl::Minutes(2));
+    accounts_.Audit(keys_, told_, keys_);
+    History history = sim_.Report(violations_, "a front end");
+    history.counters = {{"begun", keys_.size()}, {"ended well", told_.size()}};
+    return history;
+  }
+
+ private:
+  uint64_t Pick(uint64_t count) {
+    return sim_.Draw("choice", draws_++) % count;
+  }
+  bool Happens(uint64_t one_in) { return !is_calm_ && Pick(one_in) == 0; }
+  MonotonicTime Now() const { return MonotonicTime() + sim_.Elapsed(); }
+
+  void Disturb() {
+    if (Happens(4)) accounts_.Set(Happens(2), /*is_overloaded=*/false);
+    if (const auto bank = bank_.lock()) {
+      if (Happens(3)) bank->Elect(Pick(2));
+      if (Happens(60)) bank->EndTerm();
+    }
+    if (Happens(20)) Call(*keys_.insert(absl::StrCat("request-", step_)).first);
+  }
+
+  void TakeStep() {
+    while (!in_flight_.empty() && in_flight_.begin()->first <= step_)
+      in_flight_.extract(in_flight_.begin()).mapped()();
+    for (const auto& [key, call] : std::exchange(calls_, {})) {
+      while (auto copy = call->Advance(Now())) Send(*copy, call);
+      const auto& result = call->result();
+      if (!result.has_value()) {
+        calls_[key] = call;
+      } else if (!result->ok()) {
+        Call(key);  // The caller never repeats its key after an outcome.
+      } else {
+        sim_.Note(key + ": " + (*result)->ToStatus().ToString());
+        told_[key] = (*result)->ToStatus().ok();
+      }
+    }
+    sim_.RunFor(kStep);
+    ++step_;
+  }
+
+  void Call(const std::string& key) {
+    calls_[key] = std::make_shared<CallMachine>(
+        internal::RemoteCall{"bank",
+                             {std::nullopt, key},
+                             {{"east", key}, {"west", key}},
+                             absl::Milliseconds(300 << Pick(5))},
+        &known_, Now(), Pick(1000));
+  }
+
+  // --- The front end's network -----------------------------------------------
+
+  void Later(std::function<void()> deliver) {
+    in_flight_.emplace(step_ + 1 + (Happens(3) ? Pick(60) : 0),
+                       std::move(deliver));
+  }
+
+  // The sender hears one reply or one error, as from
+  // CoordinatorClient::Carrier.
+  void Send(const CallMachine::Copy& copy,
+            const std::shared_ptr<CallMachine>& call) {
+    const auto tell = [call, from = copy.candidate,
+                       has_told = std::make_shared<bool>(false)](
+                          const absl::StatusOr<std::string>& reply) {
+      if (!std::exchange(*has_told, true)) call->OnReply(from, reply);
+    };
+    if (Happens(4)) Later([tell] { tell(absl::UnavailableError("broken")); });
+    const auto arrive = [this, copy, tell] {
+      const auto bank = bank_.lock();
+      if (bank == nullptr) return;
+      bank->Serve(copy.candidate, copy.bytes,
+                  [this, tell](const RemoteReply& reply) {
+                    Later([tell, bytes = EncodeReply(reply)] { tell(bytes); });
+                  });
+    };
+    if (!Happens(10)) Later(arrive);
+    if (Happens(4)) Later(arrive);
+  }
+
+  testing::Violations violations_;
+  SimAccounts accounts_{&violations_};
+  uint64_t step_ = 0;
+  uint64_t draws_ = 0;
+  bool is_calm_ = false;
+  internal::KnownCandidates known_ = {{{"first"}, {"second"}}};
+  std::set<std::string> keys_;
+  std::map<std::string, std::shared_ptr<CallMachine>> calls_;  // By key.
+  std::map<std::string, bool> told_;  // Whether it was a commit.
+  std::multimap<uint64_t, std::function<void()>> in_flight_;  // By step.
+  std::weak_ptr<Candidates> bank_;
+  testing::Simulation sim_;  // Last: its processes use all of the above.
+};
+
+}  // namespace
+}  // namespace call_world
+
+History RunCallHistory(const HistoryOptions& options) {
+  return call_world::World(options).Run();
+}
+
+}  // namespace sim
+}  // namespace trivet
