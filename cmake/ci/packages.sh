@@ -26,7 +26,7 @@ servers_packages="libjemalloc2 liblzf1 python3-redis libicu72 libxml2 tzdata
                   libzookeeper-mt-dev
                   default-jdk-headless libcurator-recipes-java
                   libcurator-framework-java libcurator-client-java
-                  libslf4j-java python3-kazoo"
+                  libslf4j-java python3-kazoo python3-grpcio python3-protobuf"
 
 by_hand() {
   cat >&2 <<TEXT

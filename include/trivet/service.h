@@ -14,6 +14,7 @@
 #include "trivet/adapters/thread/thread_executor.h"
 #include "trivet/host/event_log.h"
 #include "trivet/host/process_log.h"
+#include "trivet/txn/coordinator_client.h"
 #include "trivet/txn/repair.h"
 #include "trivet/txn/transaction.h"
 #include "trivet/txn/txn_observer.h"

@@ -54,6 +54,10 @@ struct TransportStatus {
   // Why a replacement of that certificate is not in use.
   absl::Status certificate_error = {};
   bool certificate_has_expired = false;
+
+  // The roles that run in this process, and so need no link. An elected role
+  // gives way if a link to any other role has failed, and none is connected.
+  std::vector<std::string> local_roles = {};
 };
 
 class TRIVET_EXPORT Transport {

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 trivet_protoc(generated transport GRPC)
+trivet_protoc(generated_calls coordinator GRPC)
 if(tls_deps)
   set(own_certificate own_certificate_openssl.cc)
 else()
@@ -7,12 +8,15 @@ else()
 endif()
 trivet_library(
   NAME grpc
-  SOURCES full_sockets.cc grpc_peer.cc grpc_service.cc
+  SOURCES full_sockets.cc grpc_call_service.cc grpc_caller.cc grpc_peer.cc grpc_service.cc
           grpc_settings.cc grpc_transport.cc listen_check.cc ${own_certificate}
-          ${generated}
+          ${generated} ${generated_calls}
   PRIVATE_LIBRARIES io
   HEADERS adapters/grpc
   PUBLIC_DEPS trivet::inprocess
   PRIVATE_DEPS absl::cleanup absl::strings gRPC::grpc++ protobuf::libprotobuf
                ${tls_deps})
 target_include_directories(trivet_grpc SYSTEM PRIVATE ${CMAKE_CURRENT_BINARY_DIR})
+if(TRIVET_INSTALL)
+  install(FILES coordinator.proto DESTINATION ${CMAKE_INSTALL_DATAROOTDIR}/trivet)
+endif()

@@ -123,6 +123,11 @@ GrpcPeer::GrpcPeer(Executor* executor,
   }
 }
 
+void GrpcPeer::Dial() {
+  const MutexLock lock(&mu_);
+  if (!stopped_ && phase_ == Phase::kIdle) Schedule(absl::ZeroDuration());
+}
+
 void GrpcPeer::Push(Envelope envelope) {
   const GrpcTransportOptions& options = settings_->options();
   {
@@ -210,7 +215,7 @@ void GrpcPeer::Connect() {
     const MutexLock lock(&mu_);
     stream.swap(stream_);
     DropStale();
-    if (stopped_ || queue_.empty()) {
+    if (stopped_) {
       phase_ = Phase::kIdle;
       return;
     }

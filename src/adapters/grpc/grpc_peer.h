@@ -3,8 +3,10 @@
 // GrpcPeer: the sending side for one address of one role. It has a bounded
 // queue and at most one stream, and writes queued envelopes in batches.
 //
-//   kIdle --Push--> kScheduled --timer--> kConnecting --> kOpen --> kClosing
-//     ^--queue empty--'   ^------------------backoff--------------------'
+//   kIdle --Dial--> kScheduled --timer--> kConnecting --> kOpen --> kClosing
+//                       ^------------------backoff--------------------'
+//
+// It reconnects even with nothing to send, so that Link is never out of date.
 //
 // gRPC may run reactions inside any call, so it is never called under the
 // mutex.
@@ -40,7 +42,8 @@ class GrpcPeer : public std::enable_shared_from_this<GrpcPeer> {
   GrpcPeer(Executor* executor, std::shared_ptr<const GrpcSettings> settings,
            const std::string& role, const std::string& address);
 
-  void Push(Envelope envelope);
+  void Dial();
+  void Push(Envelope envelope);  // It dials too.
 
   // Cancels the stream and waits for its end, which does not need the executor.
   // Must be called before destruction.

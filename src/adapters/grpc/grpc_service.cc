@@ -105,10 +105,6 @@ class GrpcService::Stream final
 
 namespace {
 
-grpc::Status Stopping() {
-  return {grpc::StatusCode::UNAVAILABLE, "the receiver is stopping"};
-}
-
 // Converts gRPC's "ipv4:HOST:PORT" or "ipv6:%5BHOST%5D:PORT".
 std::string AddressOfClient(const std::string& uri) {
   return absl::StrReplaceAll(
@@ -120,12 +116,12 @@ std::string AddressOfClient(const std::string& uri) {
 grpc::ServerBidiReactor<grpc::ByteBuffer, grpc::ByteBuffer>* GrpcService::Send(
     grpc::CallbackServerContext* context) {
   std::set<std::string> names;
-  grpc::Status status = Authenticate(*context, &names);
+  grpc::Status status = AuthenticateClient(settings_, *context, &names);
   const auto stream = std::make_shared<Stream>(this, std::move(names));
   {
     const MutexLock lock(&mu_);
     streams_.insert(stream);
-    if (closed_) status = Stopping();
+    if (closed_) status = ReceiverStopping();
   }
   if (status.ok()) {
     stream->Read(/*is_first=*/true);
@@ -136,10 +132,10 @@ grpc::ServerBidiReactor<grpc::ByteBuffer, grpc::ByteBuffer>* GrpcService::Send(
 }
 
 // The host's server may admit more clients than the transport's own would.
-grpc::Status GrpcService::Authenticate(
-    const grpc::CallbackServerContext& context,
-    std::set<std::string>* names) const {
-  const GrpcTransportOptions& options = settings_.options();
+grpc::Status AuthenticateClient(const GrpcSettings& settings,
+                                const grpc::CallbackServerContext& context,
+                                std::set<std::string>* names) {
+  const GrpcTransportOptions& options = settings.options();
   if (!options.tls.has_value()) {
     if (options.allow_plaintext ||
         IsLocalAddress(AddressOfClient(context.peer())))
@@ -203,7 +199,7 @@ void GrpcService::Close() {
     closed_ = true;
     streams.assign(streams_.begin(), streams_.end());
   }
-  for (const auto& stream : streams) stream->End(Stopping());
+  for (const auto& stream : streams) stream->End(ReceiverStopping());
   const MutexLock lock(&mu_);
   mu_.Await(absl::Condition(this, &GrpcService::HasNoStreams));
 }

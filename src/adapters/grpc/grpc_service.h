@@ -30,6 +30,15 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
+// Sets `names` to those in the client's certificate.
+grpc::Status AuthenticateClient(const GrpcSettings& settings,
+                                const grpc::CallbackServerContext& context,
+                                std::set<std::string>* names);
+
+inline grpc::Status ReceiverStopping() {
+  return {grpc::StatusCode::UNAVAILABLE, "the receiver is stopping"};
+}
+
 // The method is raw so that a malformed batch does not end the stream.
 class GrpcService final
     : public trivet_transport::v1::Transport::WithRawCallbackMethod_Send<
@@ -56,8 +65,6 @@ class GrpcService final
  private:
   class Stream;
 
-  grpc::Status Authenticate(const grpc::CallbackServerContext& context,
-                            std::set<std::string>* names) const;
   void Receive(grpc::ByteBuffer* bytes, const std::set<std::string>& names);
   void Count(uint64_t GrpcTransportCounters::*counter);
   bool HasNoStreams() const ABSL_SHARED_LOCKS_REQUIRED(mu_) {

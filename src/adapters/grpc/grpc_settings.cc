@@ -6,6 +6,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <initializer_list>
 #include <map>
 #include <memory>
 #include <set>
@@ -237,6 +238,7 @@ std::shared_ptr<grpc::Channel> GrpcSettings::NewChannel(
   arguments.SetInt(GRPC_ARG_USE_LOCAL_SUBCHANNEL_POOL, 1);
   arguments.SetInt(GRPC_ARG_ENABLE_RETRIES, 0);
   arguments.SetInt(GRPC_ARG_ENABLE_HTTP_PROXY, 0);
+  arguments.SetMaxReceiveMessageSize(-1);  // A reply has every branch's result.
   auto credentials = grpc::InsecureChannelCredentials();
   if (options_.tls.has_value()) {
     const PemFiles pem = certificate()->pem;
@@ -259,7 +261,8 @@ void GrpcSettings::Configure(grpc::ServerBuilder* builder) const {
 }
 
 absl::StatusOr<std::unique_ptr<grpc::Server>> GrpcSettings::Listen(
-    const std::string& address, grpc::Service* service, int* port) const {
+    const std::string& address, std::initializer_list<grpc::Service*> services,
+    int* port) const {
   auto credentials = grpc::InsecureServerCredentials();
   if (options_.tls.has_value()) {
     const PemFiles pem = certificate()->pem;
@@ -272,7 +275,9 @@ absl::StatusOr<std::unique_ptr<grpc::Server>> GrpcSettings::Listen(
   grpc::ServerBuilder builder;
   Configure(&builder);
   builder.AddChannelArgument(GRPC_ARG_ALLOW_REUSEPORT, 0);
-  builder.AddListeningPort(address, credentials, port).RegisterService(service);
+  builder.AddListeningPort(address, credentials, port);
+  for (grpc::Service* const service : services)
+    builder.RegisterService(service);
   if (!IsUnix(address) || !IsUnixSocketInUse(address.substr(5))) {
     if (std::unique_ptr<grpc::Server> server = builder.BuildAndStart())
       return server;

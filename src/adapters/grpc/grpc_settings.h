@@ -11,6 +11,7 @@
 #include <grpcpp/grpcpp.h>
 
 #include <cstddef>
+#include <initializer_list>
 #include <memory>
 #include <set>
 #include <string>
@@ -73,7 +74,8 @@ class GrpcSettings {
                                             const std::string& address) const;
   void Configure(grpc::ServerBuilder* builder) const;
   absl::StatusOr<std::unique_ptr<grpc::Server>> Listen(
-      const std::string& address, grpc::Service* service, int* port) const;
+      const std::string& address,
+      std::initializer_list<grpc::Service*> services, int* port) const;
 
  private:
   absl::Status CheckAddress(const std::string& what,

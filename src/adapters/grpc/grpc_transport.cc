@@ -21,6 +21,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/synchronization/mutex.h"
+#include "src/adapters/grpc/grpc_call_service.h"
 #include "src/adapters/grpc/grpc_peer.h"
 #include "src/adapters/grpc/grpc_service.h"
 #include "src/adapters/grpc/grpc_settings.h"
@@ -87,6 +88,15 @@ class GrpcTransport::Impl : public internal::ForkGuard {
   void AddTo(grpc::ServerBuilder* builder) {
     settings_->Configure(builder);
     builder->RegisterService(&service_);
+    builder->RegisterService(&calls_);
+  }
+
+  void RouteCalls(const std::string& role, CallHandler handler) {
+    calls_.SetHandler(role, std::move(handler));
+  }
+
+  void ConnectAll() const {
+    for (const auto& peer : AllPeers()) peer->Dial();
   }
 
   void Register(std::string role, Receiver receiver) {
@@ -212,6 +222,7 @@ class GrpcTransport::Impl : public internal::ForkGuard {
     status.certificate_expiry = settings_->certificate()->expiry;
     const MutexLock lock(&mu_);
     status.certificate_error = reload_error_;
+    status.local_roles.assign(served_.begin(), served_.end());
     return status;
   }
 
@@ -257,8 +268,9 @@ class GrpcTransport::Impl : public internal::ForkGuard {
     const internal::SignalsBlocked blocked;
     StopServer();
     service_.Reopen();
+    calls_.Reopen();
     int chosen = 0;
-    auto server = settings_->Listen(listen_, &service_, &chosen);
+    auto server = settings_->Listen(listen_, {&service_, &calls_}, &chosen);
     if (!server.ok()) return server.status();
     server_ = *std::move(server);
     if (!absl::StartsWith(listen_, "unix:")) {
@@ -271,6 +283,7 @@ class GrpcTransport::Impl : public internal::ForkGuard {
 
   void StopServer() ABSL_EXCLUSIVE_LOCKS_REQUIRED(control_mu_) {
     service_.Close();
+    calls_.Close();
     // Without a deadline, Shutdown waits for unreachable clients.
     if (server_ != nullptr) server_->Shutdown(gpr_time_0(GPR_TIMESPAN));
     server_ = nullptr;
@@ -279,6 +292,7 @@ class GrpcTransport::Impl : public internal::ForkGuard {
   Executor* const executor_;
   const std::shared_ptr<internal::GrpcSettings> settings_;
   internal::GrpcService service_;
+  internal::GrpcCallService calls_{settings_.get()};
   std::atomic<bool> stopped_{false};
   std::atomic<int> port_{0};
   std::atomic<uint64_t> no_address_{0};
@@ -330,6 +344,14 @@ void GrpcTransport::Register(std::string role, Receiver receiver) {
 
 void GrpcTransport::Unregister(std::string_view role) {
   if (!impl_->IsForked()) impl_->Unregister(std::string(role));
+}
+
+void GrpcTransport::RouteCalls(const std::string& role, CallHandler handler) {
+  if (!impl_->IsForked()) impl_->RouteCalls(role, std::move(handler));
+}
+
+void GrpcTransport::ConnectToAllPeers() {
+  if (!impl_->IsForked()) impl_->ConnectAll();
 }
 
 void GrpcTransport::Send(Envelope envelope) {

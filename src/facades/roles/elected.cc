@@ -6,6 +6,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -18,6 +19,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "src/facades/role_format.h"
+#include "src/facades/roles/call_intake.h"
 #include "src/facades/roles/election.h"
 #include "src/facades/roles/host_role_log.h"
 #include "src/facades/roles/role_log.h"
@@ -31,6 +33,8 @@
 #include "src/internal/quoted.h"
 #include "src/internal/status.h"
 #include "src/internal/wait.h"
+#include "src/txn/calls/call_desk.h"
+#include "src/txn/calls/call_format.h"
 #include "src/txn/participant_opening.h"
 #include "src/txn/requests.h"
 #include "src/txn/results.h"
@@ -75,6 +79,11 @@ std::string SiblingsThatDoNotServe(const Transport* transport,
                     " does not serve: ", health.message());
   }
   return causes;
+}
+
+std::string StoppedReply() {
+  return internal::EncodeReply({internal::RemoteReply::kNotServing,
+                                absl::UnavailableError("it was stopped")});
 }
 
 }  // namespace
@@ -175,6 +184,12 @@ class ElectedRole::Impl : public internal::ForkGuard {
   void TakeRequests(absl::Duration prepare_timeout);
   internal::Requests& requests() { return *requests_; }
 
+  // For a coordinator: after Start, before each term, and for each call.
+  void RouteCalls();
+  void OpenDesk(const Coordinator& role);
+  void ServeCall(const std::string& caller, std::string_view call,
+                 RoleNetwork::CallDone done);
+
   absl::StatusOr<Outcome> Request(const RunOptions& options,
                                   const std::vector<Branch>& branches,
                                   absl::Duration timeout) {
@@ -213,6 +228,9 @@ class ElectedRole::Impl : public internal::ForkGuard {
   void Close() {
     Stop(absl::InfiniteDuration());
     if (requests_ != nullptr) requests_->Close();
+    if (IsForked()) return;
+    // The route stays, because a later candidate may have replaced it.
+    routed_->Close();
   }
 
   const RoleNetwork& network() const { return network_; }
@@ -234,6 +252,10 @@ class ElectedRole::Impl : public internal::ForkGuard {
   std::unique_ptr<internal::Requests> requests_;  // A coordinator's.
   std::unique_ptr<internal::Terms> terms_;
   internal::Election election_;
+  internal::CallIntake intake_{name_, &election_};
+  // For the transport's calls, which may outlive this object.
+  const std::shared_ptr<internal::CallGate> routed_ =
+      std::make_shared<internal::CallGate>();
   std::optional<internal::Sibling> sibling_;
   std::vector<internal::Problem> problems_of_term_;  // For FindProblems.
 };
@@ -271,6 +293,35 @@ void ElectedRole::Impl::TakeRequests(absl::Duration prepare_timeout) {
   }
   requests_ = std::make_unique<internal::Requests>(std::move(ports));
   election_.Inform(requests_.get());
+}
+
+void ElectedRole::Impl::RouteCalls() {
+  if (network_.route_calls == nullptr) return;
+  network_.route_calls(
+      name_,
+      [this, gate = routed_](const std::string& caller, const std::string& call,
+                             RoleNetwork::CallDone done) {
+        if (!gate->Enter()) return std::move(done)(StoppedReply());
+        ServeCall(caller, call, std::move(done));
+        gate->Leave();
+      });
+}
+
+void ElectedRole::Impl::OpenDesk(const Coordinator& role) {
+  intake_.BeginTerm(std::make_shared<internal::CallDesk>(
+      role, network_.executor,
+      [this](absl::FunctionRef<void(Coordinator&)> use) { With(use); }));
+}
+
+void ElectedRole::Impl::ServeCall(const std::string& caller,
+                                  std::string_view call,
+                                  RoleNetwork::CallDone done) {
+  if (IsForked()) return std::move(done)(StoppedReply());
+  intake_.Serve(
+      caller, call,
+      [send = std::move(done)](const internal::RemoteReply& reply) mutable {
+        std::move(send)(internal::EncodeReply(reply));
+      });
 }
 
 // --- ElectedRole -------------------------------------------------------------
@@ -343,9 +394,11 @@ ElectedCoordinator::StartWith(StoreFinder find, RoleNetwork network,
           if (tell != nullptr) tell(id);
           (*role)->Forget(id);
         }
+        if (role.ok()) impl->OpenDesk(**role);
         return role;
       });
   if (!status.ok()) return status;
+  impl->RouteCalls();
   return std::unique_ptr<ElectedCoordinator>(
       new ElectedCoordinator(*std::move(created)));
 }
@@ -397,6 +450,12 @@ void ElectedCoordinator::LookUpAsync(const std::string& key,
       [reply = std::move(done)](absl::StatusOr<Outcome> outcome) mutable {
         std::move(reply)(internal::LookUpResultOf(std::move(outcome)));
       });
+}
+
+void ElectedCoordinator::ServeCall(const std::string& caller,
+                                   std::string_view call,
+                                   RoleNetwork::CallDone done) {
+  impl_->ServeCall(caller, call, std::move(done));
 }
 
 bool ElectedCoordinator::With(absl::FunctionRef<void(Coordinator&)> use) const {

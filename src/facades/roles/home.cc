@@ -41,10 +41,12 @@ absl::Status CheckPlace(const char* what, const std::string& home,
   if (home == now || home.empty() || now.empty() || HasNoOriginal(home, now) ||
       std::find(moved_to.begin(), moved_to.end(), now) != moved_to.end())
     return absl::OkStatus();
-  return absl::DataLossError(absl::StrCat(
-      "its ", what, " in '", now, "' is a copy of that in '", home,
-      "'; use the original, or, if this copy has replaced it, add '", now,
-      "' to ElectedOptions.moved_to"));
+  return absl::DataLossError(
+      absl::StrCat("its ", what, " in '", now, "' is a copy of that in '", home,
+                   "'; use the original, or, if this copy has replaced it, ",
+                   absl::StartsWith(now, "/") ? "remove the original"
+                                              : "run `trivet txn move`",
+                   " or add '", now, "' to ElectedOptions.moved_to"));
 }
 
 }  // namespace
@@ -67,8 +69,14 @@ absl::StatusOr<HomeLog> HomeLog::Check(
   if (!home.ok()) return home.status();
   absl::Status status = CheckPlace("log", home->log, here.log, moved_to);
   // Data with another id is no copy. Participant::Open decides about it.
-  if (home->data_id == here.data_id)
-    status.Update(CheckPlace("data", home->data, here.data, moved_to));
+  const absl::Status data =
+      home->data_id == here.data_id
+          ? CheckPlace("data", home->data, here.data, moved_to)
+          : absl::OkStatus();
+  if (!status.ok() && !data.ok())
+    return absl::DataLossError(
+        absl::StrCat(status.message(), "; ", data.message()));
+  status.Update(data);
   if (!status.ok()) return status;
   HomeLog checked(std::move(log->store));
   checked.epoch_ = *epoch;

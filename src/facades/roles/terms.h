@@ -234,6 +234,11 @@ class TermsOf final : public Terms {
     return absl::OkStatus();
   }
 
+  absl::Status CheckLinks() const {
+    if (network_.connect_all != nullptr) network_.connect_all();
+    return CheckReachesAPeer(network_.transport->Diagnose(), name_);
+  }
+
   // The other process may have no candidate for this role, so this one gives
   // way less and less often.
   absl::Status CheckNotApart() {
@@ -316,12 +321,14 @@ class TermsOf final : public Terms {
       if (!fault.ok()) return fault;
       const RoleReport report = RoleProblems::Of(*role);
       const RoleStatus& status = report.status;
-      if (patience_.RunsOut(!status.obstacle.ok(), Now())) {
+      absl::Status obstacle = status.obstacle;
+      obstacle.Update(CheckLinks());
+      if (patience_.RunsOut(!obstacle.ok(), Now())) {
         for (const Problem& problem : report.problems) {
           if (problem.name == kResourceFailing)
             election_.GiveWay(status.obstacle);
         }
-        return status.obstacle;
+        return obstacle;
       }
       // A role that only waits writes nothing, so it would not notice that
       // `trivet txn` has claimed its log to end that wait.

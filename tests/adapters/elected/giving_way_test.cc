@@ -3,11 +3,13 @@
 // A leader that runs but gets nothing done lets its standby try.
 
 #include <atomic>
+#include <initializer_list>
 #include <memory>
 #include <string>
 #include <utility>
 
 #include "absl/status/status.h"
+#include "absl/strings/match.h"
 #include "absl/time/time.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
@@ -50,7 +52,9 @@ struct Port : Transport {
     status.certificate_has_expired = has_expired;
     for (const char* const role : {"bank", "east"}) {
       status.links.emplace_back().role = role;
-      status.links.back().connected = true;
+      status.links.back().connected = has_links;
+      if (!has_links)
+        status.links.back().error = absl::UnavailableError("no route");
     }
     return status;
   }
@@ -58,6 +62,7 @@ struct Port : Transport {
   InProcessTransport* const wire;
   std::atomic<bool> is_reachable{true};
   std::atomic<bool> has_expired{false};
+  std::atomic<bool> has_links{true};
 };
 
 struct GivingWayTest : ::testing::Test {
@@ -106,6 +111,20 @@ struct GivingWayTest : ::testing::Test {
   Port bad{&network};
   ElectedOptions where = {"file://" + folder.Sub("logs"), /*create=*/true};
 };
+
+TEST_F(GivingWayTest, AnIdleRoleThatReachesNoPeer) {
+  bad.has_links = false;
+  const East east = StartEast(&bad);
+  const auto bank = StartBank(&bad);
+  for (const ElectedRole* const role :
+       std::initializer_list<const ElectedRole*>{east.role.get(), bank.get()}) {
+    Eventually([&] {
+      const std::string health = role->Health().ToString();
+      return absl::StrContains(health, "reaches no peer") &&
+             absl::StrContains(health, "no route");
+    });
+  }
+}
 
 TEST_F(GivingWayTest, AParticipantThatItsCoordinatorCannotReach) {
   const auto bank = StartBank(&good);

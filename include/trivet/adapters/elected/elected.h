@@ -22,6 +22,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <type_traits>
 #include <utility>
 #include <vector>
@@ -61,6 +62,9 @@ struct RoleStore;
 // With a Node, pass node->executor() and node->transport().
 struct RoleNetwork {
   using Receiver = absl::AnyInvocable<void(Envelope) const>;
+  using CallDone = absl::AnyInvocable<void(std::string reply) &&>;
+  using CallHandler = std::function<void(const std::string& caller,
+                                         std::string call, CallDone done)>;
 
   template <typename Net>
   RoleNetwork(Executor* threads, Net* net)
@@ -71,7 +75,9 @@ struct RoleNetwork {
           net->Register(role, std::move(receiver));
         }),
         check([net](const std::string& role) { return Check(net, role, 0); }),
-        is_in_process(std::is_convertible_v<Net*, InProcessTransport*>) {}
+        is_in_process(std::is_convertible_v<Net*, InProcessTransport*>) {
+    UseExtras(net, 0);
+  }
 
   Executor* executor;
   Transport* transport;
@@ -81,8 +87,23 @@ struct RoleNetwork {
   // The transport reaches no other process. The roles on it then follow their
   // coordinator to the process in which that is elected.
   bool is_in_process;
+  // These are set for a transport that has RouteCalls and ConnectToAllPeers, as
+  // GrpcTransport does.
+  std::function<void(const std::string& role, CallHandler handler)> route_calls;
+  std::function<void()> connect_all;
 
  private:
+  template <typename Net>
+  auto UseExtras(Net* net, int /*preferred*/)
+      -> decltype(net->RouteCalls("", CallHandler()),
+                  net->ConnectToAllPeers()) {
+    route_calls = [net](const std::string& role, CallHandler handler) {
+      net->RouteCalls(role, std::move(handler));
+    };
+    connect_all = [net] { net->ConnectToAllPeers(); };
+  }
+  static void UseExtras(Transport*, char) {}
+
   template <typename Net>
   static auto Check(Net* net, const std::string& role, int /*preferred*/)
       -> decltype(net->CheckCertificate(role)) {
@@ -125,8 +146,9 @@ struct ElectedOptions {
   absl::Duration drain_timeout = absl::Seconds(5);
 
   // A role refuses a copy of its log or data with kDataLoss, and names the
-  // copy's place. List that place here if the copy has replaced the original,
-  // as after pg_dump or pg_upgrade. It is safe to leave the entry.
+  // copy's place. If the copy has replaced the original, as after pg_dump or
+  // pg_upgrade, run `trivet txn move`, or list that place here. It is safe to
+  // leave the entry.
   std::vector<std::string> moved_to = {};
 
   // Makes a standby answer a request at once, with kUnavailable and the
@@ -149,6 +171,11 @@ struct ElectedOptions {
   using OpenLog = std::function<absl::StatusOr<std::shared_ptr<LogStore>>(
       const std::string& name, bool create)>;
   OpenLog open_log = nullptr;
+
+  // For a coordinator: the front ends that may call it through a
+  // CoordinatorClient. By default none may. Each can run any work at any
+  // participant.
+  std::vector<std::string> callers = {};
 };
 
 // One candidate for a role. This is what ElectedCoordinator and
@@ -236,6 +263,9 @@ class TRIVET_EXPORT ElectedCoordinator final : public ElectedRole {
   //   kResourceExhausted
   //       The same, but pause first. The service is overloaded, and the call
   //       has waited for its turn for half of its time.
+  //   kAborted
+  //       The same. A participant has refused it several times, but fails to
+  //       apply an earlier commit that might change that. The message has both.
   //   kInvalidArgument, kNotFound
   //       As from Coordinator::RunAsync, `key` is empty, or this thread is the
   //       executor's.
@@ -286,6 +316,14 @@ class TRIVET_EXPORT ElectedCoordinator final : public ElectedRole {
       absl::AnyInvocable<void(absl::StatusOr<std::optional<std::string>>) &&>;
   void LookUpAsync(const std::string& key, const std::string& participant,
                    absl::Duration timeout, LookUpDone done);
+
+  // Serves a CoordinatorClient over your own network; a GrpcTransport does that
+  // by itself. `call` has the bytes of its Carrier, and `caller` is the name
+  // that you have authenticated, for ElectedOptions::callers. It does not
+  // block. `done` gets the bytes to send back, also for an error, on any thread
+  // or inside the call. It must not block.
+  void ServeCall(const std::string& caller, std::string_view call,
+                 RoleNetwork::CallDone done);
 
   // Calls `use` if the role is open here, and returns whether it did. The term
   // cannot end meanwhile, so `use` must not block, call this object or keep the

@@ -28,6 +28,7 @@
 #include <string_view>
 #include <vector>
 
+#include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
@@ -83,7 +84,7 @@ struct GrpcTransportOptions {
 
   // The backoff between attempts to connect, 1 ms to 1 h.
   absl::Duration retry_min = absl::Milliseconds(50);
-  absl::Duration retry_max = absl::Seconds(2);
+  absl::Duration retry_max = absl::Seconds(1);
 
   // A connection that is silent for this long is replaced. 200 ms to 1 h.
   absl::Duration dead_after = absl::Seconds(5);
@@ -136,6 +137,19 @@ class TRIVET_EXPORT GrpcTransport : public Transport {
   // As in InProcessTransport: receivers run on the executor.
   void Register(std::string role, Receiver receiver);
   void Unregister(std::string_view role);
+
+  // Passes the calls of front ends for the coordinator `role` to `handler`, on
+  // gRPC's threads. With TLS, the client's certificate names `caller`. A null
+  // handler removes the route, but does not wait for a running one.
+  // ElectedCoordinator calls this by itself.
+  using CallHandler =
+      std::function<void(const std::string& caller, std::string call,
+                         absl::AnyInvocable<void(std::string reply) &&> done)>;
+  void RouteCalls(const std::string& role, CallHandler handler);
+
+  // Connects to the peers that have had no envelope yet, so that Diagnose tells
+  // whether they can be reached. An elected role calls this by itself.
+  void ConnectToAllPeers();
 
   void Send(Envelope envelope) override;
 

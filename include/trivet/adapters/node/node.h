@@ -21,8 +21,11 @@
 #ifndef TRIVET_ADAPTERS_NODE_NODE_H_
 #define TRIVET_ADAPTERS_NODE_NODE_H_
 
+#include <functional>
 #include <memory>
+#include <optional>
 #include <string>
+#include <string_view>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
@@ -34,6 +37,7 @@
 #include "trivet/host/executor.h"
 #include "trivet/host/log_store.h"
 #include "trivet/txn/coordinator.h"
+#include "trivet/txn/coordinator_client.h"
 #include "trivet/txn/coordinator_machine.h"
 #include "trivet/txn/participant.h"
 #include "trivet/txn/participant_machine.h"
@@ -115,6 +119,30 @@ class TRIVET_EXPORT Node {
   explicit Node(std::shared_ptr<Impl> impl);
   std::shared_ptr<Impl> impl_;
 };
+
+// How a front end reaches an elected coordinator over gRPC.
+struct CoordinatorClientOptions {
+  std::string coordinator;  // The role's name.
+
+  // Of all its candidates, separated by commas, as in their `net.peers`.
+  std::string addresses;
+
+  // One of the coordinator's ElectedOptions::callers. Front ends share it. With
+  // `tls`, their certificate must have it as a DNS name.
+  std::string caller;
+
+  // As in GrpcTransportOptions. Changed files are used within a second.
+  std::optional<TlsFiles> tls = std::nullopt;
+  bool allow_plaintext = false;
+  std::function<std::string(std::string_view role)> certificate_name = nullptr;
+};
+
+// Returns a client, which needs no Node. It connects at its first call.
+//   kInvalidArgument     An option or a PEM file is invalid, or the certificate
+//                        lacks the caller's name or clientAuth.
+//   kFailedPrecondition  The process was forked after trivet used gRPC.
+TRIVET_EXPORT absl::StatusOr<std::unique_ptr<CoordinatorClient>>
+OpenCoordinatorClient(const CoordinatorClientOptions& options);
 
 TRIVET_NAMESPACE_END
 }  // namespace trivet

@@ -1,0 +1,161 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Front ends that call an elected coordinator over gRPC.
+
+#include <array>
+#include <cstddef>
+#include <future>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/str_cat.h"
+#include "absl/time/time.h"
+#include "gmock/gmock.h"
+#include "gtest/gtest.h"
+#include "tests/adapters/elected/account.h"
+#include "tests/servers/foreign_client.h"
+#include "tests/servers/server_process.h"
+#include "tests/support/certificates.h"
+#include "tests/support/real_time.h"
+#include "tests/support/temp_dir.h"
+#include "trivet/adapters/elected/elected.h"
+#include "trivet/adapters/grpc/grpc_transport.h"
+#include "trivet/adapters/node/node.h"
+#include "trivet/adapters/sqlite/sqlite_resource.h"
+#include "trivet/txn/coordinator_client.h"
+
+namespace trivet {
+namespace front_end_test {
+namespace {
+
+using ::testing::ElementsAre;
+using ::testing::HasSubstr;
+
+struct FrontEndTest : ::testing::Test {
+  std::optional<TlsFiles> TlsOf(const std::string& name) const {
+    if (!certificates.has_value()) return std::nullopt;
+    return TlsFiles{certificates->File("ca.pem"),
+                    certificates->File(name + ".pem"),
+                    certificates->File(name + ".key")};
+  }
+  std::string Banks() const { return addresses[0] + "," + addresses[1]; }
+
+  // The first bank is the leader.
+  void StartAll() {
+    ElectedOptions where = {"file://" + folder.Sub("logs"), /*create=*/true};
+    where.callers = {"web"};
+    for (size_t i = 0; i < nodes.size(); ++i) {
+      NodeOptions options;
+      options.net.listen = addresses[i];
+      options.net.peers = {{"bank", Banks()}, {"east", addresses[2]}};
+      options.net.tls = TlsOf(i < 2 ? "bank" : "east");
+      nodes[i] = Node::Open(options).value();
+    }
+    const auto net = [&](size_t i) {
+      return RoleNetwork(nodes[i]->executor(), nodes[i]->transport());
+    };
+    east = ElectedParticipant::Start(net(2), "east", data.get(), where).value();
+    banks[0] = ElectedCoordinator::Start(net(0), "bank", where).value();
+    ASSERT_EQ(banks[0]->AwaitServing(kPatience), absl::OkStatus());
+    banks[1] = ElectedCoordinator::Start(net(1), "bank", where).value();
+  }
+
+  absl::StatusOr<std::unique_ptr<CoordinatorClient>> Open(
+      const std::string& caller, const std::string& certificate) const {
+    return OpenCoordinatorClient({"bank", Banks(), caller, TlsOf(certificate)});
+  }
+
+  static absl::StatusOr<std::vector<std::string>> Pay(CoordinatorClient& bank,
+                                                      const std::string& key) {
+    return bank.RunOnceOrError(key, {{"east", key + " -1"}}, kPatience);
+  }
+
+  static std::string NewAddress() {
+    return absl::StrCat("127.0.0.1:", FreePort());
+  }
+
+  const TempDir folder{WhereSyncsAreCheap()};
+  std::optional<Certificates> certificates;
+  const std::array<std::string, 3> addresses = {NewAddress(), NewAddress(),
+                                                NewAddress()};
+  const std::unique_ptr<SqliteResource> data =
+      SqliteResource::Open(folder.Sub("east"), SqliteAccount()).value();
+  std::array<std::unique_ptr<Node>, 3> nodes;
+  std::unique_ptr<ElectedParticipant> east;
+  std::array<std::unique_ptr<ElectedCoordinator>, 2> banks;
+};
+
+TEST_F(FrontEndTest, TheGuidesCallWorks) {
+  StartAll();
+  const std::string candidates = Banks();
+  // [call]
+  CoordinatorClientOptions options;
+  options.coordinator = "bank";
+  options.addresses = candidates;  // Such as "bank-1:7000,bank-2:7000".
+  options.caller = "web";
+  const auto bank = OpenCoordinatorClient(options).value();
+
+  const absl::StatusOr<std::vector<std::string>> results = bank->RunOnceOrError(
+      "order-17", {{"east", "rent -40"}}, absl::Minutes(1));
+  // [/call]
+  EXPECT_THAT(results.value(), ElementsAre("99960"));
+}
+
+TEST_F(FrontEndTest, ManyFollowTheLeaderAndPayOnce) {
+  StartAll();
+  constexpr int kFrontEnds = 8;
+  constexpr int kEach = 10;
+  std::vector<std::future<void>> front_ends;
+  front_ends.reserve(kFrontEnds);
+  for (int i = 0; i < kFrontEnds; ++i) {
+    front_ends.push_back(std::async(std::launch::async, [this, i] {
+      const auto bank = Open("web", "").value();
+      for (int n = 0; n < kEach; ++n) {
+        if (i == 0 && n == 2) {
+          banks[0] = nullptr;
+          nodes[0] = nullptr;
+        }
+        EXPECT_EQ(Pay(*bank, absl::StrCat(i, "-", n)).status(),
+                  absl::OkStatus());
+      }
+    }));
+  }
+  front_ends.clear();
+  EXPECT_THAT(Pay(*Open("web", "").value(), "last").value(),
+              ElementsAre(absl::StrCat(100000 - kFrontEnds * kEach - 1)));
+}
+
+TEST_F(FrontEndTest, WithTlsTheCertificateNamesTheCaller) {
+  certificates.emplace(std::map<std::string, std::string>{
+      {"bank", "DNS:bank"}, {"east", "DNS:east"}, {"web", "DNS:web"}});
+  StartAll();
+  EXPECT_THAT(Pay(*Open("web", "web").value(), "a").value(),
+              ElementsAre("99999"));
+  EXPECT_TRUE(absl::IsInvalidArgument(Open("web", "east").status()));
+  const absl::Status unlisted =
+      Pay(*Open("east", "east").value(), "b").status();
+  EXPECT_TRUE(absl::IsPermissionDenied(unlisted)) << unlisted;
+  EXPECT_THAT(unlisted.ToString(), HasSubstr("ElectedOptions.callers"));
+}
+
+TEST_F(FrontEndTest, AClientInPythonNeedsOnlyTheProtoFile) {
+  StartAll();
+  const std::string root = TRIVET_SOURCES;
+  ForeignClient python({"/usr/bin/python3", "-B",
+                        root + "/tests/adapters/node/servers/front_end.py",
+                        root + "/src/adapters/grpc/coordinator.proto",
+                        addresses[1], addresses[0]});
+  EXPECT_EQ(python.Ask("rent -60000"), "COMMITTED 40000");
+  banks[0] = nullptr;
+  EXPECT_EQ(python.Ask("rent -60000"), "COMMITTED 40000");
+  EXPECT_EQ(python.Ask("car -60000"), "REFUSED no funds");
+}
+
+}  // namespace
+}  // namespace front_end_test
+}  // namespace trivet
