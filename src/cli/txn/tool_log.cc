@@ -18,6 +18,7 @@
 #include "src/adapters/file/log_files.h"
 #include "src/cli/text.h"
 #include "src/facades/role_format.h"
+#include "src/txn/log_writer.h"
 #include "trivet/adapters/file/file_log_store.h"
 #include "trivet/host/log_store.h"
 
@@ -34,8 +35,10 @@ std::unique_ptr<ToolLog> ToolLog::InFolder(const std::string& directory) {
         return internal::LogFiles::Read(internal::FileOps::Posix(), directory,
                                         visit);
       },
-      [directory]() -> absl::StatusOr<std::unique_ptr<LogStore>> {
-        return FileLogStore::Open(directory);
+      [directory, path](const std::string& suffix)
+          -> absl::StatusOr<std::unique_ptr<LogStore>> {
+        return FileLogStore::Open(
+            suffix.empty() ? directory : path.parent_path().string() + suffix);
       },
       [home = path.parent_path().string() +
               internal::kHomeSuffix](LogStore::Visitor visit) {
@@ -66,6 +69,18 @@ std::string ToolLog::ReadHome() const {
   return home;
 }
 
+absl::Status ToolLog::WriteHome(const std::string& record) {
+  // For files, this also checks that the role's user may read what is written.
+  absl::Status status = is_exclusive() ? CheckIsStopped() : absl::OkStatus();
+  if (!status.ok()) return status;
+  const auto home = open_(internal::kHomeSuffix);
+  if (!home.ok()) return home.status();
+  const absl::StatusOr<Epoch> epoch = (*home)->Claim(
+      0, [](LogIndex, std::string_view) { return absl::OkStatus(); });
+  if (!epoch.ok()) return epoch.status();
+  return internal::AppendAndWait(home->get(), *epoch, record, {}).status();
+}
+
 absl::Status ToolLog::CheckIsStopped() {
   if (!directory_.empty()) return Lock("stop its role first");
   const std::string leader = read_leader_ == nullptr ? "" : read_leader_();
@@ -84,7 +99,7 @@ absl::Status ToolLog::Lock(const char* if_in_use) {
         Shown(directory_), " belongs to user ", info.st_uid,
         ", who could not read the new files; run this command as that user"));
   }
-  auto store = open_();
+  auto store = open_("");
   if (!directory_.empty() && absl::IsFailedPrecondition(store.status()))
     return absl::FailedPreconditionError(Shown(directory_) + " is in use; " +
                                          if_in_use);

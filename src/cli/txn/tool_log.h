@@ -24,7 +24,10 @@ namespace cli {
 class ToolLog final : public internal::repair::StoredLog {
  public:
   using Reader = std::function<absl::Status(LogStore::Visitor)>;
-  using Opener = std::function<absl::StatusOr<std::unique_ptr<LogStore>>()>;
+  // Opens the log whose name is this one's and `suffix`.
+  using Opener = std::function<absl::StatusOr<std::unique_ptr<LogStore>>(
+      const std::string& suffix)>;
+  using PlaceReader = std::function<absl::StatusOr<std::string>()>;
 
   // Reads the log NAME.home of an elected role.
   using HomeReader = Reader;
@@ -32,17 +35,23 @@ class ToolLog final : public internal::repair::StoredLog {
   using LeaderReader = std::function<std::string()>;
 
   ToolLog(std::string name, Reader read, Opener open,
-          HomeReader read_home = nullptr, LeaderReader read_leader = nullptr)
+          HomeReader read_home = nullptr, LeaderReader read_leader = nullptr,
+          PlaceReader read_place = nullptr)
       : StoredLog(std::move(name)),
         read_(std::move(read)),
         open_(std::move(open)),
         read_home_(std::move(read_home)),
-        read_leader_(std::move(read_leader)) {}
+        read_leader_(std::move(read_leader)),
+        read_place_(std::move(read_place)) {}
 
   static std::unique_ptr<ToolLog> InFolder(const std::string& directory);
 
   absl::Status Read() override;
   std::string ReadHome() const override;
+  absl::Status WriteHome(const std::string& record) override;
+  absl::StatusOr<std::string> ReadPlace() override {
+    return read_place_ == nullptr ? std::string() : read_place_();
+  }
   bool is_exclusive() const override { return !directory_.empty(); }
   absl::Status CheckIsStopped() override;
   absl::Status Lock(const char* if_in_use) override;
@@ -55,6 +64,7 @@ class ToolLog final : public internal::repair::StoredLog {
   Opener open_;
   HomeReader read_home_;
   LeaderReader read_leader_;
+  PlaceReader read_place_;
   std::unique_ptr<LogStore> store_;
 };
 

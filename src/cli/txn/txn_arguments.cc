@@ -50,6 +50,9 @@ void AddTxn(CLI::App* app, std::vector<Subcommand>* commands) {
           [command](const std::string& name) { command->retired = name; },
           "The participant")
       ->required();
+  CLI::App* const move = txn->add_subcommand(
+      "move", "Let roles use a copy that has replaced their log or data");
+  move->callback([command] { command->moves = true; });
   for (CLI::App* const parser : {show, resolve}) {
     parser
         ->add_option_function<std::string>(
@@ -66,7 +69,7 @@ void AddTxn(CLI::App* app, std::vector<Subcommand>* commands) {
           })
       ->required()
       ->check(CLI::IsMember({"commit", "abort"}));
-  for (CLI::App* const parser : {list, show, resolve, accept, retire}) {
+  for (CLI::App* const parser : {list, show, resolve, accept, retire, move}) {
     AddRepeatable(parser, "SOURCE", command->sources, "Logs and databases")
         ->expected(1, -1)
         ->allow_extra_args()

@@ -12,9 +12,9 @@
 #include "absl/status/statusor.h"
 #include "src/cli/text.h"
 #include "src/cli/txn/txn_copies.h"
+#include "src/cli/txn/txn_moves.h"
 #include "src/cli/txn/txn_output.h"
 #include "src/cli/txn/txn_source.h"
-#include "src/txn/repair/data_audit.h"
 #include "src/txn/repair/losses.h"
 #include "src/txn/repair/source.h"
 #include "src/txn/repair/transactions.h"
@@ -30,7 +30,6 @@ using internal::repair::Collect;
 using internal::repair::Danger;
 using internal::repair::FindLosses;
 using internal::repair::LacksCommit;
-using internal::repair::LogOf;
 using internal::repair::PlanAcceptance;
 using internal::repair::PlanRetirement;
 using internal::repair::Repair;
@@ -77,6 +76,10 @@ constexpr char kRetireWarning[] =
     "it,\n"
     "as an elected one does by itself.\n";
 
+constexpr char kMoveWarning[] =
+    "Danger: a role that still runs on the original would decide beside one on "
+    "the\ncopy. Stop those roles first, and make the original unusable.\n";
+
 absl::Status Confirm(const TxnCommand& command, const char* word,
                      std::istream& in, std::ostream& err) {
   if (command.yes) return absl::OkStatus();
@@ -117,6 +120,27 @@ absl::Status AcceptOrRetire(const TxnCommand& command,
   return status;
 }
 
+absl::Status RecordMoves(const TxnCommand& command, const TxnSources& sources,
+                         std::istream& in, std::ostream& out,
+                         std::ostream& err) {
+  const auto moves = PlanMoves(sources);
+  if (!moves.ok()) return moves.status();
+  if (moves->empty()) {
+    out << "No role has moved in these sources. Name the store, and each "
+           "database that has moved.\n";
+    return absl::OkStatus();
+  }
+  for (const Repair& move : *moves) err << move.text << "\n";
+  err << kMoveWarning;
+  absl::Status status = Confirm(command, "move", in, err);
+  for (const Repair& move : *moves) {
+    if (status.ok()) status = move.perform();
+    if (status.ok()) out << "recorded: " << move.text << "\n";
+  }
+  if (status.ok()) out << "Start or restart all candidates of these roles.\n";
+  return status;
+}
+
 void NameWhatIsLeft(const TxnSources& sources, const TxnId& id,
                     std::ostream& out) {
   const absl::StatusOr<TxnReports> reports = Collect(sources, &id);
@@ -125,8 +149,7 @@ void NameWhatIsLeft(const TxnSources& sources, const TxnId& id,
     if (branch.is_in_data) {
       out << Brief(name)
           << " applies it in its next term; start it if it is not running\n";
-    } else if (branch.is_prepared && branch.has_markers &&
-               LogOf(sources, id.coordinator) == nullptr) {
+    } else if (branch.is_prepared && branch.has_markers) {
       out << "the log of " << Brief(name)
           << " is still in doubt; stop that participant, and repeat this "
              "command\n";
@@ -140,6 +163,8 @@ absl::Status List(const TxnInputs& inputs, bool json, std::ostream& out,
   if (!reports.ok()) return reports.status();
   const auto losses = FindLosses(inputs.sources, kToolAdvice);
   if (!losses.ok()) return losses.status();
+  // A read-only store does not tell its place, but no role can move to it.
+  const auto moves = PlanMoves(inputs.sources).value_or(std::vector<Repair>());
   std::vector<std::string> unread = inputs.unread;
   for (const auto& source : inputs.sources) {
     if (!source->unread().empty()) unread.push_back(source->unread());
@@ -154,6 +179,8 @@ absl::Status List(const TxnInputs& inputs, bool json, std::ostream& out,
     (json ? err : out) << "not read: " << text << "\n";
   for (const Repair& loss : *losses)
     (json ? err : out) << "loss: " << loss.text << "\n";
+  for (const Repair& move : moves)
+    (json ? err : out) << "copy: " << move.text << "\n";
   if (json) return absl::OkStatus();
   if (reports->empty() && !unread.empty()) {
     out << "none unfinished in what was read";
@@ -162,6 +189,7 @@ absl::Status List(const TxnInputs& inputs, bool json, std::ostream& out,
   }
   if (!losses->empty())
     out << "; " << losses->size() << " for `trivet txn accept`";
+  if (!moves.empty()) out << "; " << moves.size() << " for `trivet txn move`";
   out << "\n";
   return absl::OkStatus();
 }
@@ -196,6 +224,7 @@ absl::Status RunTxn(const TxnCommand& command, std::istream& in,
   const TxnSources& sources = inputs->sources;
   if (absl::Status status = CheckForCopies(command, sources, err); !status.ok())
     return status;
+  if (command.moves) return RecordMoves(command, sources, in, out, err);
   if (command.accepts || command.retired)
     return AcceptOrRetire(command, sources, in, out, err);
   if (!command.id.has_value()) return List(*inputs, command.json, out, err);

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// `trivet txn list`, `show`, `resolve`, `accept` and `retire`.
+// `trivet txn list`, `show`, `resolve`, `accept`, `retire` and `move`.
 
 #ifndef TRIVET_SRC_CLI_TXN_TXN_COMMAND_H_
 #define TRIVET_SRC_CLI_TXN_TXN_COMMAND_H_
@@ -26,6 +26,7 @@ struct TxnCommand {
   bool yes = false;
   bool accepts = false;
   std::optional<std::string> retired = {};  // For retire.
+  bool moves = false;
 };
 
 // A command that changes something writes its question to `err`, and reads the

@@ -167,14 +167,18 @@ class SourceOpener {
             [read = store.read_log, url, log](LogStore::Visitor visit) {
               return read(url, log, visit);
             },
-            [open = store.open_log, url,
-             log]() -> absl::StatusOr<std::unique_ptr<LogStore>> {
-              return open(url, log, /*create=*/false);
+            [open = store.open_log, url, log](const std::string& suffix)
+                -> absl::StatusOr<std::unique_ptr<LogStore>> {
+              return open(url, log + suffix, /*create=*/false);
             },
             [read = store.read_log, url, log](LogStore::Visitor visit) {
               return read(url, log + internal::kHomeSuffix, visit);
             },
-            [text = text_, log] { return LeaderOf(text, log); }),
+            [text = text_, log] { return LeaderOf(text, log); },
+            [open = store.open_log, url, log]() -> absl::StatusOr<std::string> {
+              const auto opened = open(url, log, /*create=*/false);
+              return opened.ok() ? (*opened)->Place() : opened.status();
+            }),
         found_as);
   }
 

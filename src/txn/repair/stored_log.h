@@ -46,6 +46,12 @@ class TRIVET_EXPORT StoredLog {
 
   // The last record of an elected role's log NAME.home, or "".
   virtual std::string ReadHome() const { return ""; }
+  // Appends a record to that log.
+  virtual absl::Status WriteHome(const std::string& /*record*/) {
+    return absl::UnimplementedError("only the tool can record a move");
+  }
+  // Where this log is, as a home records it. "" for a file, or if unknown.
+  virtual absl::StatusOr<std::string> ReadPlace() { return std::string(); }
 
   // Whether its role cannot be running once Lock has succeeded.
   virtual bool is_exclusive() const = 0;

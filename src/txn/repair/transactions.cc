@@ -188,10 +188,8 @@ absl::Status Resolve(const TxnSources& sources, const TxnId& id,
                      return entry.second.lacks_marker &&
                             entry.second.state == "committing";
                    }));
-  bool has_coordinator = false;
   for (const auto& source : sources) {
     if (!status.ok() || is_lost || !source->Decides(id)) continue;
-    has_coordinator = true;
     status = source->LockCoordinator(before);
   }
   std::vector<TxnSource*> locked;     // These finish their branch.
@@ -200,10 +198,9 @@ absl::Status Resolve(const TxnSources& sources, const TxnId& id,
     if (!status.ok() || !IsPreparedIn(*source, before)) continue;
     const BranchReport& branch = before.branches.at(source->name());
     if (IsLostCommit(branch, decision)) continue;
-    // A verdict would waive the audit that shows why the branch is gone.
-    const bool is_gone = branch.state == BranchReport::kGone;
-    const bool is_final =
-        is_lost || (branch.has_markers && (!has_coordinator || is_gone));
+    // After a verdict, the participant would wait for a coordinator that may
+    // never return. With markers, it notices a differing answer without one.
+    const bool is_final = is_lost || branch.has_markers;
     if (FinishesBranch(*source, sources, before)) {
       // Only the participant can finish such a branch, and it may have stopped.
       status = is_final || branch.is_in_data ? source->LockOrDepose()

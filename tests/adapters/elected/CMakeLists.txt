@@ -3,4 +3,4 @@ trivet_test(NAME elected_test SOURCES client_test.cc elected_test.cc giving_way_
                                       own_log_test.cc role_events_test.cc
             DEPS trivet::elected trivet::inprocess trivet::sqlite SQLite3::SQLite3)
 trivet_add_room(servers TARGETS trivet_test_servers trivet_node trivet_etcd
-                                trivet_postgres)
+                                trivet_postgres trivet_cli_txn)

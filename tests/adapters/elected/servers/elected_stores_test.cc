@@ -15,8 +15,10 @@
 #include "absl/strings/str_split.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "src/cli/txn/txn_command.h"
 #include "tests/adapters/elected/account.h"
 #include "tests/adapters/postgres/servers/postgres_test_support.h"
+#include "tests/cli/txn/txn_tool.h"
 #include "tests/servers/etcd_server.h"
 #include "tests/servers/postgres_server.h"
 #include "tests/support/file_resource.h"
@@ -49,7 +51,9 @@ std::unique_ptr<PostgresResource> OpenAccount(const std::string& url) {
     if (rows.empty()) return absl::FailedPreconditionError("no funds");
     return rows[0][0].text;  // The result.
   };
-  auto east = PostgresResource::Open({url}, add).value();
+  PostgresResourceOptions tuning;
+  tuning.connections = 8;  // `add` is thread-safe.
+  auto east = PostgresResource::Open({url}, add, tuning).value();
   // [/postgres]
   return east;
 }
@@ -182,6 +186,27 @@ TEST_F(ElectedStoresTest, CopiesOfTheLogAndOfTheDataAreRefused) {
   EXPECT_EQ(health("logs", "east2"), "OK");
   options.moved_to = {};
   EXPECT_THAT(health("logs", "east"), HasSubstr("is a copy"));
+}
+
+TEST_F(ElectedStoresTest, OneCommandRecordsAMoveOfTheLogAndTheData) {
+  Session(server).Run("CREATE DATABASE logs");
+  options.store = Url("logs");
+  ASSERT_TRUE(Start("east", "east").role->AwaitServing(kPatience).ok());
+  Session(server).Run("CREATE DATABASE logs2 TEMPLATE logs");
+  Session(server).Run("CREATE DATABASE east2 TEMPLATE east");
+  options.store = Url("logs2");
+  const auto health = [&](const char* data) {
+    return Start("east", data).role->AwaitServing(kPatience).ToString();
+  };
+  EXPECT_THAT(health("east2"), HasSubstr("trivet txn move"));
+  cli::TxnCommand command = {{Url("logs2"), Url("east2")}};
+  EXPECT_THAT(TxnTool(command), HasSubstr("1 for `trivet txn move`"));
+  command.moves = true;
+  EXPECT_THAT(TxnTool(command, "no"), ::testing::Not(HasSubstr("recorded")));
+  EXPECT_THAT(TxnTool(command, "move"), HasSubstr("recorded: "));
+  EXPECT_THAT(TxnTool(command), HasSubstr("No role has moved"));
+  EXPECT_EQ(health("east2"), "OK");
+  EXPECT_THAT(health("east"), HasSubstr("is a copy"));
 }
 
 TEST_F(ElectedStoresTest, ALogInEtcdHasItsClusterAndPrefixAsItsPlace) {

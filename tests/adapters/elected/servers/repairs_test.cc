@@ -445,6 +445,19 @@ TEST_P(ServiceLossTest, TheToolAbortsTheBranchOfACoordinatorThatIsGone) {
   Eventually([&] { return TxnTool({Sources()}) == "0 unfinished\n"; });
 }
 
+TEST_P(ServiceLossTest, AResolvedBranchDoesNotWaitForItsCoordinator) {
+  StartAll();
+  const std::string id = PrepareAt("east").ToString();
+  roles.erase("east");
+  bank.reset();
+  EXPECT_THAT(Resolve(id, Decision::kAbort), HasSubstr("resolved: abort"));
+  ElectedParticipant& east = Start("east");
+  ASSERT_EQ(east.AwaitServing(kPatience), absl::OkStatus());
+  Eventually([&] { return east.Status().unfinished.empty(); });
+  StartBank();
+  EXPECT_EQ(Pay("second"), absl::OkStatus());
+}
+
 TEST_F(Service, TheToolAbortsTheBranchOfAnAbsentParticipant) {
   StartAll();
   const std::string id = PrepareAt("east").ToString();
