@@ -7,5 +7,7 @@ find_package(trivet 0.9 CONFIG REQUIRED)
 
 add_executable(bank main.cc)
 target_link_libraries(bank PRIVATE trivet::trivet)
+add_executable(front_end front_end.cc)
+target_link_libraries(front_end PRIVATE trivet::trivet)
 add_executable(account account.cc)
 target_link_libraries(account PRIVATE trivet::trivet)

@@ -1,16 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A participant. Serves one account until its standard input ends.
+// A participant. Serves one account until SIGTERM.
 
 #include <cstdint>
 #include <iostream>
-#include <limits>
 #include <string>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/numbers.h"
 #include "cluster.h"
+#include "daemon.h"
 #include "trivet/service.h"
 
 namespace {
@@ -49,6 +49,7 @@ int main(int argc, char** argv) {
     std::cerr << "usage: account FOLDER create|open|standby east|west\n";
     return 2;
   }
+  const Daemon daemon;
   const std::string folder = argv[1];
   const std::string mode = argv[2];
   const auto data = OrExit(trivet::SqliteResource::Open(
@@ -56,11 +57,9 @@ int main(int argc, char** argv) {
                                     "CREATE TABLE IF NOT EXISTS account AS "
                                     "SELECT 100000 AS balance, 0 AS held",
                                     Reserve, Confirm, Cancel}));
-  const auto node = OpenNode(folder, name, mode == "standby");
+  const auto node = OpenNode(folder, name, mode);
   const auto account = OrExit(trivet::ElectedParticipant::Start(
       {node->executor(), node->transport()}, name, data.get(),
       ElectionIn(folder, mode)));
-
-  std::cin.ignore(std::numeric_limits<std::streamsize>::max());
-  return account->Stop() ? 0 : 1;
+  return daemon.Serve(*account, PathOf(folder, name, mode) + ".healthy");
 }

@@ -25,16 +25,29 @@ T OrExit(absl::StatusOr<T> result) {
   std::_Exit(1);
 }
 
+// The name under which the front ends call the bank.
+inline constexpr char kFrontEnds[] = "web";
+
+inline std::string PathOf(const std::string& folder, const std::string& role,
+                          const std::string& mode) {
+  return absl::StrCat(folder, "/", role, mode == "standby" ? ".2" : ".1");
+}
+
 // Each role has two addresses: its own and its standby's. Across machines, use
-// HOST:PORT and set options.net.tls.
+// HOST:PORT, and set `tls` in the options of the nodes and the front ends.
+inline std::string AddressesOf(const std::string& folder,
+                               const std::string& role) {
+  return absl::StrCat("unix:", PathOf(folder, role, "open"),
+                      ",unix:", PathOf(folder, role, "standby"));
+}
+
 inline std::unique_ptr<trivet::Node> OpenNode(const std::string& folder,
                                               const std::string& role,
-                                              bool is_standby) {
-  const std::string at = "unix:" + folder + "/";
+                                              const std::string& mode) {
   trivet::NodeOptions options;
   for (const char* const name : {"bank", "east", "west"})
-    options.net.peers[name] = absl::StrCat(at, name, ".1,", at, name, ".2");
-  options.net.listen = at + role + (is_standby ? ".2" : ".1");
+    options.net.peers[name] = AddressesOf(folder, name);
+  options.net.listen = "unix:" + PathOf(folder, role, mode);
   return OrExit(trivet::Node::Open(options));
 }
 

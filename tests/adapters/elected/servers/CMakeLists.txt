@@ -4,26 +4,25 @@ trivet_test_objects(candidate_main SOURCES candidate.cc DEPS ${deps} trivet::nod
 add_executable(candidate)
 target_link_libraries(candidate PRIVATE candidate_main GTest::gtest)
 trivet_test(NAME elected_servers_test SOURCES elected_stores_test.cc six_processes_test.cc
-            DEPS ${deps} trivet::inprocess trivet_test_servers
+            DEPS ${deps} trivet::inprocess trivet_cli_txn trivet_test_servers
                  PostgreSQL::PostgreSQL SQLite3::SQLite3
             LABELS servers TIMEOUT 1800 LONG SixProcesses.*)
 target_compile_definitions(elected_servers_test
                            PRIVATE TRIVET_CANDIDATE="$<TARGET_FILE:candidate>")
 add_dependencies(elected_servers_test candidate)
 
-if(TARGET trivet_cli_txn)
-  trivet_test(NAME parts_test
-              SOURCES evidence_test.cc losses_test.cc pace_test.cc parts_test.cc
-                      repairs_test.cc
-              DEPS ${deps} trivet::node trivet_cli_txn trivet_test_servers
-                   PostgreSQL::PostgreSQL SQLite3::SQLite3
-              LABELS servers TIMEOUT 300)
-endif()
+trivet_test(NAME parts_test
+            SOURCES evidence_test.cc losses_test.cc pace_test.cc parts_test.cc
+                    repairs_test.cc
+            DEPS ${deps} trivet::node trivet_cli_txn trivet_test_servers
+                 PostgreSQL::PostgreSQL SQLite3::SQLite3
+            LABELS servers TIMEOUT 300)
 
 set(example ${PROJECT_SOURCE_DIR}/examples/10_three_processes)
 add_executable(bank ${example}/main.cc)
 add_executable(account ${example}/account.cc)
-foreach(program bank account)
+add_executable(front_end ${example}/front_end.cc)
+foreach(program bank account front_end)
   target_link_libraries(${program} PRIVATE trivet::elected trivet::node trivet::sqlite)
   add_dependencies(short_servers ${program})
 endforeach()
@@ -33,4 +32,4 @@ set(paid "request-1: east has 40000, west has 160000\n")
 set_tests_properties(
   ThreeProcesses.ReadmeCommandWorks
   PROPERTIES LABELS servers TIMEOUT 120 PASS_REGULAR_EXPRESSION
-             "^${paid}east is killed[^\n]*\n${paid}request-2: refused: participant .east.: insufficient funds\n$")
+             "^${paid}the bank and east are killed[^\n]*\n${paid}request-2: insufficient funds\n$")

@@ -1,0 +1,65 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// A front end. It asks the bank to move an amount from east to west. Any number
+// can run at once, because it needs no port, store or election.
+
+#include <iostream>
+#include <string>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/time/time.h"
+#include "cluster.h"
+#include "trivet/service.h"
+
+namespace {
+
+enum Exit { kPaid = 0, kFailed = 1, kUsage = 2, kRefused = 3, kUnknown = 4 };
+
+// A web server would call this from any of its threads, on one client.
+Exit Pay(trivet::CoordinatorClient& bank, const std::string& id,
+         const std::string& amount) {
+  // The id is the request key: a repeat moves nothing, and gets the same
+  // answer.
+  const absl::StatusOr<trivet::Outcome> outcome = bank.RunOnce(
+      id, {{"east", "-" + amount}, {"west", amount}}, absl::Seconds(30));
+  std::cout << id << ": ";
+  if (outcome.ok() && outcome->ToStatus().ok()) {
+    std::cout << "east has " << outcome->results[0] << ", west has "
+              << outcome->results[1] << "\n";
+    return kPaid;
+  }
+  if (outcome.ok()) {
+    std::cout << (outcome->key_has_committed
+                      ? "this id has paid another amount"
+                      : outcome->RefusalStatus().message())
+              << "\n";
+    return kRefused;
+  }
+  switch (outcome.status().code()) {
+    case absl::StatusCode::kInvalidArgument:
+    case absl::StatusCode::kNotFound:
+    case absl::StatusCode::kPermissionDenied:
+    case absl::StatusCode::kUnauthenticated:
+    case absl::StatusCode::kUnimplemented:
+      std::cout << "correct this: " << outcome.status().message() << "\n";
+      return kFailed;
+    default:  // It may have been paid.
+      std::cout << "send it again later: " << outcome.status().message()
+                << "\n";
+      return kUnknown;
+  }
+}
+
+}  // namespace
+
+// NOLINTNEXTLINE(bugprone-exception-escape): bad_alloc may end the process.
+int main(int argc, char** argv) {
+  if (argc != 4) {
+    std::cerr << "usage: front_end FOLDER ID AMOUNT\n";
+    return kUsage;
+  }
+  const auto bank = OrExit(trivet::OpenCoordinatorClient(
+      {"bank", AddressesOf(argv[1], "bank"), kFrontEnds}));
+  return Pay(*bank, argv[2], argv[3]);
+}
