@@ -32,6 +32,7 @@
 #include "trivet/adapters/thread/thread_executor.h"
 #include "trivet/host/executor.h"
 #include "trivet/host/transport.h"
+#include "trivet/txn/coordinator_client.h"
 
 namespace trivet {
 namespace bench {
@@ -104,12 +105,14 @@ class DistantTransport : public InProcessTransport {
       : InProcessTransport(executor), delay_(delay) {}
 
   void Send(Envelope envelope) override {
-    if (delay_ == absl::ZeroDuration())
-      return InProcessTransport::Send(std::move(envelope));
-    wire_->PostAt(wire_->Now() + delay_,
-                  [this, late = std::move(envelope)]() mutable {
-                    InProcessTransport::Send(std::move(late));
-                  });
+    AfterDelay([this, late = std::move(envelope)]() mutable {
+      InProcessTransport::Send(std::move(late));
+    });
+  }
+
+  void AfterDelay(Executor::Task task) {
+    if (delay_ == absl::ZeroDuration()) return std::move(task)();
+    wire_->PostAt(wire_->Now() + delay_, std::move(task));
   }
 
  private:
@@ -131,7 +134,8 @@ class Rig {
     Run({clients_[0].east.get(), clients_[0].west.get(), clients_[0].log.get()},
         kTables);
     const RoleNetwork net(threads_.get(), &transport_);
-    const ElectedOptions where = {urls_[2], /*create=*/true};
+    ElectedOptions where = {urls_[2], /*create=*/true};
+    where.callers = {"web"};
     const auto update = [](SqlSession& sql, const std::string& account) {
       const auto rows = sql.Run(kUpdate, {account});
       return rows.empty() ? "" : rows[0][0].text;
@@ -145,12 +149,31 @@ class Rig {
               .value());
     }
     bank_ = ElectedCoordinator::Start(net, "bank", where).value();
+    const auto carry = [this](const std::string& /*address*/, std::string call,
+                              absl::Duration /*timeout*/,
+                              CoordinatorClient::ReplyDone done) {
+      transport_.AfterDelay(
+          [this, bytes = std::move(call), tell = std::move(done)]() mutable {
+            bank_->ServeCall(
+                "web", bytes,
+                [this, back = std::move(tell)](std::string reply) mutable {
+                  transport_.AfterDelay([to = std::move(back),
+                                         answer = std::move(reply)]() mutable {
+                    std::move(to)(std::move(answer));
+                  });
+                });
+          });
+    };
+    client_ = CoordinatorClient::Create("bank", {"bank"}, carry).value();
   }
 
-  Contest::Side Ours() {
-    return Threads([this](const Client&, const std::string& key,
+  Contest::Side Ours() { return Through(bank_.get()); }
+  Contest::Side FromAFrontEnd() { return Through(client_.get()); }
+  template <typename Coordinator>
+  Contest::Side Through(Coordinator* bank) {
+    return Threads([bank](const Client&, const std::string& key,
                           const std::string& account) {
-      const auto paid = bank_->RunOnceOrError(
+      const auto paid = bank->RunOnceOrError(
           key, {{"east", account}, {"west", account}}, absl::Seconds(30));
       if (!paid.ok()) Fail(paid.status());
     });
@@ -219,9 +242,11 @@ class Rig {
   std::vector<std::unique_ptr<PostgresResource>> data_;
   std::vector<std::unique_ptr<ElectedParticipant>> roles_;
   std::unique_ptr<ElectedCoordinator> bank_;
+  std::unique_ptr<CoordinatorClient> client_;
 };
 
-// Returns a lone client's latencies: by hand, with the same writes, and ours.
+// Returns a lone client's latencies: by hand, with the same writes, ours, and
+// ours through a CoordinatorClient.
 // Without a `name`, it prints no table.
 std::vector<absl::Duration> Measure(const std::string& name,
                                     absl::Duration round_trip,
@@ -229,7 +254,7 @@ std::vector<absl::Duration> Measure(const std::string& name,
   Rig rig(round_trip, sync);
   const int each = std::max(round_trip, sync) == absl::ZeroDuration() ? 50 : 8;
   const std::vector<Contest::Side> sides = {rig.ByHand(false), rig.ByHand(true),
-                                            rig.Ours()};
+                                            rig.Ours(), rig.FromAFrontEnd()};
   sides[2](kClients, 4 * kClients);  // Opens the connections.
   std::vector<Contest> contests;
   for (const int clients : {1, kClients}) {
@@ -237,6 +262,8 @@ std::vector<absl::Duration> Measure(const std::string& name,
         {name, "by hand", sides[2], sides[0], clients, each * clients});
     contests.push_back(
         {name, "same writes", sides[2], sides[1], clients, each * clients});
+    contests.push_back({name + ", from a front end", "same writes", sides[3],
+                        sides[1], clients, each * clients});
   }
   if (!name.empty()) Hold(contests);
   constexpr int kPayments = 40;
@@ -254,7 +281,8 @@ void Compare() {
   const auto far = Measure("10 ms a round trip", kAdded, none);
   const auto slow_disk = Measure("", none, kAdded);
   std::printf(
-      "\n| in a row | by hand | same writes | trivet |\n|---|---|---|---|\n");
+      "\n| in a row | by hand | same writes | trivet | from a front end "
+      "|\n|---|---|---|---|---|\n");
   for (const auto* const delayed : {&far, &slow_disk}) {
     std::printf("| %s |", delayed == &far ? "round trips" : "syncs");
     for (size_t i = 0; i < near.size(); ++i)
