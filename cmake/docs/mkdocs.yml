@@ -53,6 +53,7 @@ nav:
       - transactions/across-databases.md
       - transactions/across-services.md
       - transactions/over-grpc.md
+      - transactions/front-ends.md
       - transactions/follow-a-request.md
       - transactions/own-server.md
       - transactions/own-resource.md
