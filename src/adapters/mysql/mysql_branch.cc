@@ -38,8 +38,6 @@ TRIVET_NAMESPACE_BEGIN
 namespace internal {
 namespace {
 
-constexpr unsigned kIdleInMysql8 = 4031;
-
 // For an error before the commit, after which the branch cannot have committed.
 absl::Status AbortOf(const MysqlReply& reply) {
   RetryCause cause = RetryCause::kNone;
@@ -249,8 +247,7 @@ class MysqlBranch final : public DatabaseBranch {
 
   // MariaDB closes an idle connection without a message.
   MysqlReply WithIdleHint(MysqlReply reply) const {
-    if (PollLoop::Now() - began_ < absl::Seconds(60) ||
-        !(reply.is_lost || reply.error == kIdleInMysql8))
+    if (PollLoop::Now() - began_ < absl::Seconds(60) || !reply.is_lost)
       return reply;
     return {absl::UnavailableError(absl::StrCat(
                 reply.status.message(),

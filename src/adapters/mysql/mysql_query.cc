@@ -126,12 +126,13 @@ bool HasAutocommit(MYSQL* connection) {
 }
 
 MysqlReply MysqlReply::FailureOf(MYSQL* connection) {
+  constexpr unsigned kIdleInMysql8 = 4031;
   const unsigned error = Mariadb().error_number(connection);
   return {MysqlError(error, absl::StrCat(Mariadb().error(connection),
                                          " (error ", error, ")")),
           error,
           Mariadb().get_socket(connection) < 0 || error == CR_SERVER_LOST ||
-              error == CR_SERVER_GONE_ERROR};
+              error == CR_SERVER_GONE_ERROR || error == kIdleInMysql8};
 }
 
 std::string MysqlReply::Text(size_t column) const {

@@ -151,6 +151,21 @@ TEST_P(MysqlApplicationTest, AnAbortBeforeThePrepareLeavesNoRow) {
       "");
 }
 
+TEST_P(MysqlApplicationTest, TheApplicationsOwnIdleTimeoutIsNoRefusal) {
+  for (const MysqlRole role : {MysqlRole::kBranch, MysqlRole::kCommitPoint}) {
+    Bank bank(*this);
+    const auto pause = [&] {
+      const std::string find =
+          "SELECT 1 FROM information_schema.processlist WHERE id = " +
+          std::to_string(mysql_thread_id(bank.my.get()));
+      bank.my.Must("SET wait_timeout = 1");
+      Eventually([&] { return Root(find).empty(); });
+    };
+    const Outcome outcome = bank.Move(role, pause).value();
+    EXPECT_EQ(outcome.retry_cause, RetryCause::kUnavailable) << outcome.reason;
+  }
+}
+
 TEST_P(MysqlApplicationTest, AnIdleBranchsErrorNamesTheLimitOfBegin) {
   Bank bank(*this);
   const auto work_elsewhere = [&] {
