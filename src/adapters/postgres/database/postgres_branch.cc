@@ -87,7 +87,7 @@ class PostgresBranch final : public DatabaseBranch {
         instance_(settings.own->view().instance),
         mark_(std::move(mark)),
         adopted_(adopted),
-        limit_waits_(adopted ? ShortenLockWaitsSql(timeout_) : ""),
+        limit_waits_(ShortenLockWaitsSql(timeout_)),
         query_(connection, timeout_) {}
   ~PostgresBranch() override { query_.Rollback(); }
 
@@ -322,7 +322,7 @@ class PostgresBranch final : public DatabaseBranch {
   const std::string instance_;  // Of trivet's own connection.
   const std::string mark_;
   const bool adopted_;
-  const std::string limit_waits_;  // For Adopt; Begin sets a lock_timeout.
+  const std::string limit_waits_;  // So that the server gives up first.
   PostgresQuery query_;
   PostgresBranchLimits::Kept guess_;
   TxnId id_;

@@ -113,6 +113,17 @@ TEST_F(DatabaseApplicationTest, BeginOnlyShortensTimeOuts) {
   }
 }
 
+TEST_F(DatabaseApplicationTest, ACommitWaitsForALockLessLongThanForAnAnswer) {
+  Service app = New(absl::Seconds(5));
+  ASSERT_EQ(Session(east).Run(R"sql(
+CREATE FUNCTION tell() RETURNS trigger LANGUAGE plpgsql AS
+  $$BEGIN RAISE 'waits %.', current_setting('lock_timeout'); END$$;
+CREATE CONSTRAINT TRIGGER tell AFTER UPDATE ON account INITIALLY DEFERRED
+  FOR EACH ROW EXECUTE FUNCTION tell())sql"),
+            "");
+  EXPECT_THAT(app.Move()->reason, HasSubstr("waits 4s."));
+}
+
 TEST_F(DatabaseApplicationTest, AnAdoptedCommitOnlyShortensTheLockTimeout) {
   for (const PostgresServer* const server : {&east, &west}) {
     ASSERT_EQ(Session(*server).Run(R"sql(
