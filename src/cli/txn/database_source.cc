@@ -25,8 +25,8 @@ namespace {
 
 class DatabaseSource final : public TxnSource {
  public:
-  DatabaseSource(std::unique_ptr<Database> database, bool is_named)
-      : database_(std::move(database)), is_named_(is_named) {}
+  explicit DatabaseSource(std::unique_ptr<Database> database)
+      : database_(std::move(database)) {}
 
   absl::Status Read(TxnReports* reports) override {
     const auto prepared = database_->ListPrepared();
@@ -36,7 +36,7 @@ class DatabaseSource final : public TxnSource {
       (*reports)[id].branches[name()] = {"prepared", true, {}, age, {}};
     }
     const auto rows = database_->ReadDecisions(nullptr);
-    if (!is_named_ && absl::IsPermissionDenied(rows.status())) {
+    if (absl::IsPermissionDenied(rows.status())) {
       unread_ =
           absl::StrCat("the decision table ", database_->decision_table_id(),
                        "; ", rows.status().message());
@@ -137,16 +137,15 @@ class DatabaseSource final : public TxnSource {
   }
 
   const std::unique_ptr<Database> database_;
-  const bool is_named_;
   std::string unread_;
   std::set<TxnId> commits_;  // The unfinished ones.
 };
 
 }  // namespace
 
-std::unique_ptr<TxnSource> NewDatabaseSource(std::unique_ptr<Database> database,
-                                             bool is_named) {
-  return std::make_unique<DatabaseSource>(std::move(database), is_named);
+std::unique_ptr<TxnSource> NewDatabaseSource(
+    std::unique_ptr<Database> database) {
+  return std::make_unique<DatabaseSource>(std::move(database));
 }
 
 }  // namespace cli

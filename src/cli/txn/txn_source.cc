@@ -254,10 +254,8 @@ class SourceOpener {
           absl::StrCat("the database ", Shown(neighbor), " next to ", name,
                        ", which has prepared branches; add its URL");
     }
-    bool is_named = true;
     for (std::unique_ptr<Database>& database : found->databases) {
-      inputs_.sources.push_back(NewDatabaseSource(
-          std::move(database), std::exchange(is_named, false)));
+      inputs_.sources.push_back(NewDatabaseSource(std::move(database)));
     }
     return absl::OkStatus();
   }

@@ -33,9 +33,9 @@ struct TxnInputs {
 // Each text is the directory of a file log, or a URL.
 absl::StatusOr<TxnInputs> OpenTxnSources(const std::vector<std::string>& texts);
 
-// Unless it `is_named` by the user, missing rights only leave its table unread.
-std::unique_ptr<TxnSource> NewDatabaseSource(std::unique_ptr<Database> database,
-                                             bool is_named);
+// Missing rights only leave its table unread.
+std::unique_ptr<TxnSource> NewDatabaseSource(
+    std::unique_ptr<Database> database);
 
 }  // namespace cli
 TRIVET_NAMESPACE_END

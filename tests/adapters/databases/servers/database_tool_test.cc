@@ -187,6 +187,14 @@ TEST_F(DatabaseToolTest, NamesWhatItDidNotRead) {
             HasSubstr("the database other"), Not(HasSubstr("0 unfinished"))));
 }
 
+TEST_F(DatabaseToolTest, ListsWithoutRightsOnAnotherServicesTable) {
+  ASSERT_EQ(Session(west).Run("CREATE TABLE trivet_decision (txn text PRIMARY "
+                              "KEY, parts text, finished timestamptz)"),
+            "");
+  EXPECT_THAT(TxnTool({both}), AllOf(HasSubstr("not read: the decision table"),
+                                     HasSubstr("none unfinished in what")));
+}
+
 }  // namespace
 }  // namespace database_tool_test
 }  // namespace trivet
