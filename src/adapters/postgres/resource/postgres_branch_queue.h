@@ -60,6 +60,7 @@ class PostgresBranchQueue {
   QueuedBranch Pop(MonotonicTime now);
 
   void Park(QueuedBranch branch, const HeldRow& held);
+  bool has_parked() const { return !lines_.empty(); }
 
   // Between these calls, the branch's decision is being applied, and no other
   // is parked for it. The first returns whether any is already. If that

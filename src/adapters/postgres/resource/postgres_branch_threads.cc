@@ -49,7 +49,8 @@ PostgresBranchThreads::PostgresBranchThreads(PostgresTarget target,
       width_(options.connections),
       watch_(&server_, options.lock_timeout,
              {[this] { return HasQueue(); }, [this] { Narrow(); },
-              [this](const TxnId& id) { return IsAborted(id); }}) {}
+              [this](const TxnId& id) { return IsAborted(id); },
+              [this] { return HasParked(); }}) {}
 
 PostgresBranchThreads::~PostgresBranchThreads() {
   {
@@ -287,6 +288,11 @@ void PostgresBranchThreads::Finish(const Job& job) {
 bool PostgresBranchThreads::HasQueue() {
   const PlainLock lock(&mu_);
   return preparing_.front() != nullptr && running_ >= width_;
+}
+
+bool PostgresBranchThreads::HasParked() {
+  const PlainLock lock(&mu_);
+  return preparing_.has_parked();
 }
 
 void PostgresBranchThreads::Narrow() {

@@ -102,6 +102,7 @@ class PostgresBranchThreads {
   void Finish(const Job& job) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   bool MayBeginBranch() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   bool HasQueue();
+  bool HasParked();
   void Narrow();
 
   PostgresServerState server_;

@@ -109,11 +109,13 @@ absl::Status PostgresRowWatch::Start() {
 void PostgresRowWatch::Begin(int pid, const PostgresTerm& term, const TxnId& id,
                              const std::string& key) {
   const MonotonicTime now = PollLoop::Now();
+  const bool parks_at_once = lane_.has_parked();
   const PlainLock lock(&mu_);
   if (term.identity.epoch > term_.identity.epoch) term_ = term;
   const MonotonicTime look_at =
-      now + (waiters_.count(key) > 0 ? kFirstLookOfRepeat : kFirstLook);
-  running_.insert_or_assign(pid, Running{id, key, now, look_at});
+      now + (parks_at_once || waiters_.count(key) > 0 ? kFirstLookOfRepeat
+                                                      : kFirstLook);
+  running_.insert_or_assign(pid, Running{id, key, now, look_at, parks_at_once});
   stays_until_ = now + kFirstLook;
   WakeAt(look_at);
 }
@@ -338,13 +340,14 @@ bool PostgresRowWatch::Judge(int pid, const TxnId& id, Holder holder,
   if (!branch.vote || holder.kind != Holder::kNone)
     branch.holder = std::move(holder);
   const Holder::Kind kind = branch.holder.kind;
-  branch.look_at = now + (is_repeat && kind == Holder::kNone &&
-                                  now - branch.since < kFirstLook
-                              ? kLookIntervalOfRepeat
-                              : kLookInterval);
   const bool hurries = now < hurries_until_;
-  if (hurries) branch.look_at = now + kLookIntervalOfRepeat;
-  const bool is_in_the_way = hurries && kind == Holder::kOlder;
+  const bool may_wait_soon = (is_repeat || branch.parks_at_once) &&
+                             kind == Holder::kNone &&
+                             now - branch.since < kFirstLook;
+  branch.look_at =
+      now + (hurries || may_wait_soon ? kLookIntervalOfRepeat : kLookInterval);
+  const bool is_in_the_way =
+      (hurries || branch.parks_at_once) && kind == Holder::kOlder;
   if (kind == Holder::kNone || !(has_stayed || is_in_the_way)) return false;
   if (kind != Holder::kYounger && !is_in_the_way) {
     if (kind != Holder::kOlder) Remember(branch, now);

@@ -44,11 +44,12 @@ namespace internal {
 
 class PostgresRowWatch {
  public:
-  // Called on the watch's thread.
+  // Called without the watch's mutex.
   struct Lane {
     std::function<bool()> has_queue;  // Whether a branch awaits a connection.
     std::function<void()> on_yield;
     std::function<bool(const TxnId&)> is_aborted;
+    std::function<bool()> has_parked;
   };
 
   PostgresRowWatch(PostgresServerState* server, absl::Duration lock_timeout,
@@ -94,6 +95,9 @@ class PostgresRowWatch {
     std::string key;
     MonotonicTime since;
     MonotonicTime look_at;
+    // Others were parked when it began. If each branch for a hot row kept the
+    // connection for two looks, they would leave no time for other rows.
+    bool parks_at_once;
     Holder holder = {};  // At the last look.
     std::optional<Vote> vote = std::nullopt;
     bool is_cancelling = false;

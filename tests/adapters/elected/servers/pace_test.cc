@@ -349,6 +349,25 @@ TEST_F(Pace, BranchesThatWaitForAPreparedOneFreeTheConnectionAndKeepOrder) {
   }
 }
 
+TEST_F(Pace, BesideAParkedBranchTheNextIsParkedBeforeAnyOtherArrives) {
+  Event has_left;
+  in_east = [&](SqlSession& sql) {
+    if (++runs != 4) return;
+    sql.Run("SELECT FROM account WHERE id = 1 FOR UPDATE");
+    has_left.Notify();
+  };
+  FenceEast();
+  ASSERT_EQ(Prepare(1, "1 1").get().kind, Vote::kYes);
+  const std::future<Vote> parked = Prepare(2, "1 1");
+  ASSERT_EQ(Prepare(3, "2 1").get().kind, Vote::kYes);
+  const std::future<Vote> next = Prepare(4, "1 1");
+  has_left.Wait();
+  Commit(1);
+  parked.wait();
+  Commit(2);
+  next.wait();
+}
+
 TEST_F(Pace, AParkedBranchGivesUpAndNamesTheHolder) {
   tuning.statement_timeout = absl::Seconds(4);
   FenceEast();
