@@ -112,7 +112,7 @@ void RequestMachine::On(Answered event) {
     return ProbeOrQueue(request);
   }
   request->cause = CauseOf(event.outcome);
-  Pause(request, kPauseAfterProbe);
+  FailProbe(request);
 }
 
 void RequestMachine::On(const LinksChecked& event) {
@@ -161,7 +161,7 @@ void RequestMachine::OnDue(Request* request) {
     case Stage::kAwaitingLinks:
       return Expire(request);
     case Stage::kProbing:
-      return Pause(request, kPauseAfterProbe);
+      return FailProbe(request);
     case Stage::kQueued:
       return KeepQueued(request);
     case Stage::kTrying:
@@ -202,6 +202,13 @@ void RequestMachine::ProbeOrQueue(Request* request) {
   Enter(request, Stage::kProbing, now_ + timeout + kGrace);
   effects_->tries.push_back(
       {request->call, ++request->serial, timeout, request->to_probe.back()});
+}
+
+// RQ-3. A participant whose database is down votes no at first, and falls
+// silent when its term ends. New requests must be probing it by then.
+void RequestMachine::FailProbe(Request* request) {
+  silent_.insert(request->to_probe.back());
+  Pause(request, kPauseAfterProbe);
 }
 
 // RQ-4: if half of its time has passed while others were answered, a later try

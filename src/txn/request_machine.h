@@ -164,6 +164,7 @@ class TRIVET_EXPORT RequestMachine {
 
   void BeginRound(Request* request);
   void ProbeOrQueue(Request* request);
+  void FailProbe(Request* request);
   void KeepQueued(Request* request);
   void Admit(Lane* lane);
   void EndTry(Request* request, absl::StatusOr<Outcome> outcome);

@@ -149,6 +149,10 @@ TEST_F(RequestMachineTest, ARequestProbesAParticipantThatKeepsFailingIt) {
   }
   Step(Machine::LinksChecked{});
   EXPECT_EQ(out.tries.back().probe, "west");
+  Answer(Machine::Try(out.tries.back()), failed);
+  Submit(absl::Hours(1), {"east", "west"});
+  Step(Machine::LinksChecked{});
+  EXPECT_EQ(out.tries.back().probe, "west") << "a new request probes it too";
 }
 
 TEST_F(RequestMachineTest, TheLastTryEndsWithTheRequest) {
