@@ -3,8 +3,8 @@
 #include "trivet/adapters/inprocess/inprocess_transport.h"
 
 #include <cstddef>
-#include <deque>
 #include <functional>
+#include <list>
 #include <map>
 #include <memory>
 #include <string>
@@ -53,7 +53,8 @@ class InProcessTransport::Impl {
   };
 
   struct Line {
-    std::deque<Envelope> envelopes;
+    // Most lines live for one envelope, and a deque would allocate twice.
+    std::list<Envelope> envelopes;
     size_t due = 0;  // The tasks that have run, less the finished deliveries.
   };
 
