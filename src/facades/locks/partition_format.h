@@ -1,0 +1,88 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// What the processes of one Partitions must agree on, in every release: the
+// names of its locks, the label that states its count, and the assignment.
+
+#ifndef TRIVET_SRC_FACADES_LOCKS_PARTITION_FORMAT_H_
+#define TRIVET_SRC_FACADES_LOCKS_PARTITION_FORMAT_H_
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <tuple>
+#include <vector>
+
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
+#include "src/lock/backend_checks.h"
+#include "trivet/config.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+
+// A number follows each prefix. A live process holds one slot.
+inline std::string PartitionPrefix(const std::string& name) {
+  return name + ".partition.";
+}
+inline std::string ProcessSlotPrefix(const std::string& name) {
+  return name + ".process.";
+}
+
+inline constexpr char kAfterPartitionCount[] = " partitions: ";
+
+// The LeaseKey::owner of a slot.
+inline std::string ProcessLabel(int count, const std::string& owner) {
+  return absl::StrCat(count, kAfterPartitionCount, owner)
+      .substr(0, kLeaseFieldMax);
+}
+
+inline std::optional<int> CountOfProcessLabel(const std::string& label) {
+  const size_t end = label.find(kAfterPartitionCount);
+  int count = 0;
+  if (end == std::string::npos ||
+      !absl::SimpleAtoi(label.substr(0, end), &count))
+    return std::nullopt;
+  return count;
+}
+
+// Returns each partition's slot, by rendezvous hashing with quotas that differ
+// by at most one. REQUIRES: `slots` is not empty.
+inline std::vector<int> AssignPartitions(const std::set<int>& slots,
+                                         int count) {
+  const auto size = static_cast<size_t>(count);
+  std::vector<std::tuple<uint64_t, size_t, int>> bids;
+  bids.reserve(size * slots.size());
+  for (size_t partition = 0; partition < size; ++partition) {
+    for (const int slot : slots) {
+      // SplitMix64, spelled out because it must never change.
+      uint64_t x = ((static_cast<uint64_t>(slot) << 32) + partition + 1) *
+                   0x9E3779B97F4A7C15;
+      x = (x ^ (x >> 30)) * 0xBF58476D1CE4E5B9;
+      x = (x ^ (x >> 27)) * 0x94D049BB133111EB;
+      bids.emplace_back(x ^ (x >> 31), partition, slot);
+    }
+  }
+  std::sort(bids.begin(), bids.end());
+  const size_t quota = size / slots.size();
+  size_t extras = size % slots.size();
+  std::vector<int> owners(size, -1);
+  std::map<int, size_t> loads;
+  for (const auto& [score, partition, slot] : bids) {
+    if (owners[partition] >= 0 || loads[slot] >= quota + (extras > 0 ? 1 : 0))
+      continue;
+    owners[partition] = slot;
+    if (++loads[slot] > quota) --extras;
+  }
+  return owners;
+}
+
+}  // namespace internal
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_FACADES_LOCKS_PARTITION_FORMAT_H_
