@@ -48,6 +48,7 @@ nav:
       - locks/elect-a-leader.md
       - locks/cron-jobs.md
       - locks/semaphores.md
+      - locks/partitions.md
       - locks/coroutines.md
   - Transactions:
       - transactions/across-databases.md

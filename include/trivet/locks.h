@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Locks in any store, from a URL. Start with Locks::RunLocked, RunShared,
-// RunOncePer or LockedWorker. Link trivet::trivet;
+// RunOncePer, LockedWorker or Partitions. Link trivet::trivet;
 // src/manual/locks/take-a-lock.md is the guide.
 
 #ifndef TRIVET_LOCKS_H_
@@ -10,6 +10,7 @@
 // IWYU pragma: begin_exports
 #include "trivet/adapters/backends/locks.h"
 #include "trivet/adapters/backends/open_lock_backend.h"
+#include "trivet/adapters/backends/partitions.h"
 #include "trivet/adapters/backends/stop_token.h"
 #include "trivet/adapters/thread/thread_executor.h"
 #include "trivet/host/completion.h"

@@ -10,6 +10,7 @@
 #include "trivet/adapters/backends/locks.h"
 #include "trivet/adapters/backends/open_lock_backend.h"
 #include "trivet/adapters/backends/open_versioned_store.h"
+#include "trivet/adapters/backends/partitions.h"
 #include "trivet/adapters/backends/register_store.h"
 #include "trivet/adapters/backends/stop_token.h"  // IWYU pragma: keep
 #include "trivet/adapters/databases/database.h"
@@ -470,6 +471,9 @@ ADDRESS(HeldLock::StopRequested);
 ADDRESS(HeldLock::fencing_token);
 ADDRESS(HeldLock::slot);
 ADDRESS(LockedWorker::status);
+ADDRESS(Partitions::AwaitStop);
+ADDRESS(Partitions::Health);
+ADDRESS(Partitions::Start);
 ADDRESS(Locks::Lock);
 ADDRESS(Locks::LockShared);
 ADDRESS(Locks::RequestStop);

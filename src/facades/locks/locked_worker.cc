@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+#include <atomic>
 #include <functional>
 #include <memory>
 #include <string>
@@ -41,10 +42,17 @@ class LockedWorker::Impl : public internal::ForkGuard {
                                "the worker for " + internal::Quoted(lock_));
       while (const auto stop = NextAttempt()) Attempt(*stop, &log);
       log.Flush();
+      has_ended_ = true;
     });
+    if (!status_.ok()) has_ended_ = true;
   }
 
   ~Impl() {
+    AskToStop();
+    thread_.Join();
+  }
+
+  void AskToStop() {
     std::shared_ptr<internal::StopState> stop;
     {
       const internal::MutexLock guard(&mu_);
@@ -53,8 +61,9 @@ class LockedWorker::Impl : public internal::ForkGuard {
       stop = stop_;
     }
     if (stop != nullptr) stop->Request();
-    thread_.Join();
   }
+
+  bool has_ended() const { return has_ended_; }
 
   absl::Status status() {
     if (IsForked()) return CheckNotForked();
@@ -124,6 +133,7 @@ class LockedWorker::Impl : public internal::ForkGuard {
   const std::string lock_;
   const std::function<absl::Status(const HeldLock&)> work_;
   const absl::Duration pause_;
+  std::atomic<bool> has_ended_{false};
 
   absl::Mutex mu_;
   bool stopping_ ABSL_GUARDED_BY(mu_) = false;
@@ -142,6 +152,8 @@ LockedWorker::LockedWorker(Locks* locks, std::string lock,
 LockedWorker::~LockedWorker() = default;
 
 absl::Status LockedWorker::status() const { return impl_->status(); }
+void LockedWorker::AskToStop() { impl_->AskToStop(); }
+bool LockedWorker::HasEnded() const { return impl_->has_ended(); }
 
 TRIVET_NAMESPACE_END
 }  // namespace trivet

@@ -163,6 +163,8 @@ LockBackend* Locks::backend() const { return impl_->backend->inner(); }
 const EventLog* Locks::event_log() const {
   return impl_->options.client.event_log;
 }
+const LocksOptions& Locks::options() const { return impl_->options; }
+absl::Status Locks::CheckNotForked() const { return impl_->CheckNotForked(); }
 Executor* Locks::executor() const { return impl_->executor.get(); }
 
 absl::StatusOr<Lease> Locks::Lock(std::string_view lock,

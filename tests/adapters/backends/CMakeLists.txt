@@ -13,6 +13,9 @@ if(TARGET trivet_shards)
   target_compile_definitions(open_lock_backend_test PRIVATE TRIVET_HAS_SHARDS)
 endif()
 
+trivet_test(NAME partitions_test SOURCES partition_format_test.cc partitions_test.cc
+            DEPS trivet::backends absl::strings)
+
 trivet_test(NAME cpp20_test SOURCES cpp20_test.cc DEPS trivet::backends)
 set_target_properties(cpp20_test PROPERTIES CXX_STANDARD 20
                                             DISABLE_PRECOMPILE_HEADERS ON)

@@ -199,6 +199,7 @@ class TRIVET_EXPORT Locks {
 
  private:
   friend class LockedWorker;
+  friend class Partitions;
   friend class internal::StopListener;
   struct Impl;
   using BackendOpener =
@@ -208,6 +209,8 @@ class TRIVET_EXPORT Locks {
       LocksOptions options, BackendOpener open_backend);
   explicit Locks(std::shared_ptr<Impl> impl);
   const EventLog* event_log() const;
+  const LocksOptions& options() const;
+  absl::Status CheckNotForked() const;
   absl::StatusOr<bool> RunJob(std::string_view lock,
                               absl::StatusOr<std::optional<Lease>> taken,
                               Work work, bool until_success);
@@ -252,7 +255,13 @@ class TRIVET_EXPORT LockedWorker {
   absl::Status status() const;
 
  private:
+  friend class Partitions;
   class Impl;
+
+  // The destructor without its wait, and whether that wait would be over.
+  void AskToStop();
+  bool HasEnded() const;
+
   std::shared_ptr<Impl> impl_;
 };
 

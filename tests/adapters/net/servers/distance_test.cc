@@ -13,9 +13,11 @@
 #include "absl/time/time.h"
 #include "gtest/gtest.h"
 #include "tests/servers/far_store.h"
+#include "tests/support/partition_owners.h"
 #include "tests/support/real_time.h"
 #include "trivet/adapters/backends/locks.h"
 #include "trivet/adapters/backends/open_lock_backend.h"
+#include "trivet/adapters/backends/partitions.h"
 #include "trivet/adapters/thread/thread_executor.h"
 #include "trivet/lock/lease_options.h"
 #include "trivet/lock/lease_set.h"
@@ -79,6 +81,20 @@ TEST_P(DistanceTest, ABackendFinishesTheReleasesOfADestroyedClient) {
   const auto next = Locks::Open(url).value();
   for (const std::string& name : names)
     EXPECT_TRUE(next->TryLock(name).value().has_value()) << name;
+}
+
+TEST_P(DistanceTest, PartitionsFollowTheLiveProcesses) {
+  PartitionOwners owners;
+  const auto first = Locks::Open(store_.url()).value();
+  const auto second = Locks::Open(store_.url()).value();
+  const auto a =
+      Partitions::Start(first.get(), "mail", 6, owners.WorkOf('a')).value();
+  ASSERT_TRUE(owners.Await({{'a', 6}}));
+  const auto b =
+      Partitions::Start(second.get(), "mail", 6, owners.WorkOf('b')).value();
+  ASSERT_TRUE(owners.Await({{'a', 3}, {'b', 3}}));
+  first->RequestStop();
+  EXPECT_TRUE(owners.Await({{'b', 6}}));
 }
 
 INSTANTIATE_TEST_SUITE_P(Stores, DistanceTest,

@@ -1,0 +1,230 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "trivet/adapters/backends/partitions.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <list>
+#include <map>
+#include <memory>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/base/thread_annotations.h"
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/str_cat.h"
+#include "absl/synchronization/mutex.h"
+#include "absl/time/time.h"
+#include "src/facades/locks/partition_format.h"
+#include "src/facades/locks/process_slots.h"
+#include "src/facades/locks/stop_listener.h"
+#include "src/internal/argument_checks.h"
+#include "src/internal/fork_generation.h"
+#include "src/internal/mutex_lock.h"
+#include "src/internal/problem_log.h"
+#include "src/internal/quoted.h"
+#include "src/internal/status.h"
+#include "src/io/background_thread.h"
+#include "trivet/adapters/backends/locks.h"
+#include "trivet/host/monotonic_time.h"
+#include "trivet/lock/lock_client.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+
+class Partitions::Impl : public internal::ForkGuard {
+ public:
+  Impl(Locks* locks, std::unique_ptr<LockClient> slot_client,
+       const std::string& name, int count, Work work)
+      : locks_(locks),
+        subject_("the partitions " + internal::Quoted(name)),
+        prefix_(internal::PartitionPrefix(name)),
+        count_(count),
+        work_(std::move(work)),
+        slots_(locks, std::move(slot_client), name, count) {}
+
+  ~Impl() {
+    Stop();
+    thread_.Join();
+  }
+
+  absl::Status Start() {
+    absl::Status polled = slots_.Poll();
+    if (internal::IsPermanent(polled))
+      return internal::WithContext(subject_, internal::Unmarked(polled));
+    {
+      const internal::MutexLock lock(&mu_);
+      health_ = polled;
+    }
+    return thread_.Start([this, first = std::move(polled)] { Run(first); });
+  }
+
+  void AwaitStop() {
+    if (IsForked()) return;
+    const internal::MutexLock lock(&mu_);
+    mu_.Await(absl::Condition(&stopping_));
+  }
+
+  absl::Status Health() {
+    if (IsForked()) return CheckNotForked();
+    const internal::MutexLock lock(&mu_);
+    if (stopping_) return absl::CancelledError("the Locks are shutting down");
+    return internal::WithContext(subject_, internal::Unmarked(health_));
+  }
+
+ private:
+  // A partition that moves has no owner for about this long.
+  static constexpr absl::Duration kPoll = absl::Milliseconds(400);
+  static constexpr absl::Duration kLogAfter = absl::Seconds(3);
+  static constexpr absl::Duration kStopPatience = absl::Seconds(10);
+
+  struct Leaving {
+    int partition;
+    MonotonicTime since;
+    std::unique_ptr<LockedWorker> worker;
+  };
+
+  MonotonicTime Now() const { return locks_->executor()->Now(); }
+
+  void Stop() {
+    const internal::MutexLock lock(&mu_);
+    stopping_ = true;
+  }
+
+  void Run(absl::Status status) {
+    internal::ProblemLog log(locks_->event_log(), "lock", subject_);
+    for (MonotonicTime next = Now() + kPoll;; status = slots_.Poll()) {
+      FollowView();
+      status.Update(ReapWorkers());
+      std::vector<internal::Problem> problems;
+      if (!status.ok())
+        problems.push_back({"partitions_stalled", internal::LogText(status), "",
+                            kLogAfter, status.code()});
+      log.Update(Now(), problems);
+      status.Update(ErrorOfWorkers());  // They log these themselves.
+      const internal::MutexLock lock(&mu_);
+      health_ = status;
+      if (mu_.AwaitWithTimeout(absl::Condition(&stopping_), next - Now()))
+        break;
+      next = Now() + kPoll;
+    }
+    for (const auto& [partition, worker] : workers_) worker->AskToStop();
+    slots_.Leave();
+    workers_.clear();
+    leaving_.clear();
+  }
+
+  void FollowView() {
+    const internal::ProcessSlots::View& view = slots_.view();
+    if (view.own.has_value() && view.live != planned_for_) {
+      planned_for_ = view.live;
+      owners_ = internal::AssignPartitions(view.live, count_);
+    }
+    for (int partition = 0; partition < count_; ++partition) {
+      if (view.own.has_value() &&
+          owners_[static_cast<size_t>(partition)] == view.own) {
+        EnsureWorker(partition);
+      } else if (auto former = workers_.extract(partition)) {
+        // Its destructor would let slow work delay the other partitions.
+        former.mapped()->AskToStop();
+        leaving_.push_back({partition, Now(), std::move(former.mapped())});
+      }
+    }
+  }
+
+  void EnsureWorker(int partition) {
+    std::unique_ptr<LockedWorker>& worker = workers_[partition];
+    // A worker has ended early only if its thread could not start.
+    if (worker != nullptr && !worker->HasEnded()) return;
+    worker =
+        std::make_unique<LockedWorker>(locks_, absl::StrCat(prefix_, partition),
+                                       [this, partition](const HeldLock& held) {
+                                         return work_(partition, held);
+                                       });
+  }
+
+  // Fails if a partition has no thread, or cannot move.
+  absl::Status ReapWorkers() {
+    leaving_.remove_if(
+        [](const Leaving& one) { return one.worker->HasEnded(); });
+    for (const auto& [partition, worker] : workers_) {
+      if (worker->HasEnded()) return worker->status();
+    }
+    if (leaving_.empty() || Now() < leaving_.front().since + kStopPatience)
+      return absl::OkStatus();
+    return absl::DeadlineExceededError(absl::StrCat(
+        "partition ", leaving_.front().partition,
+        " cannot move, because its work has ignored a request to stop for ",
+        absl::FormatDuration(kStopPatience),
+        "; let it check HeldLock::StopRequested"));
+  }
+
+  absl::Status ErrorOfWorkers() const {
+    for (const auto& [partition, worker] : workers_) {
+      if (const absl::Status error = worker->status(); !error.ok())
+        return internal::WithContext(absl::StrCat("partition ", partition),
+                                     error);
+    }
+    return absl::OkStatus();
+  }
+
+  Locks* const locks_;
+  const std::string subject_;
+  const std::string prefix_;
+  const int count_;
+  const Work work_;
+
+  // After Start, only thread_ uses these.
+  internal::ProcessSlots slots_;
+  std::set<int> planned_for_;
+  std::vector<int> owners_;
+  std::map<int, std::unique_ptr<LockedWorker>> workers_;
+  std::list<Leaving> leaving_;
+
+  absl::Mutex mu_;
+  bool stopping_ ABSL_GUARDED_BY(mu_) = false;
+  absl::Status health_ ABSL_GUARDED_BY(mu_);
+  const internal::StopListener listener_{locks_, [this] { Stop(); }};
+  internal::BackgroundThread thread_;
+};
+
+absl::StatusOr<std::unique_ptr<Partitions>> Partitions::Start(
+    Locks* locks, const std::string& name, int count, Work work) {
+  if (locks == nullptr) return absl::InvalidArgumentError("locks is null");
+  if (work == nullptr)
+    return absl::InvalidArgumentError("work is empty; pass a function");
+  if (count < 1 || count > kCountMax) {
+    return internal::InvalidValue(
+        "count", count,
+        absl::StrCat("1 to ", kCountMax,
+                     "; for more pieces of work, give each partition several"));
+  }
+  absl::Status valid = locks->CheckNotForked();
+  if (!valid.ok()) return valid;
+  const size_t added =
+      absl::StrCat(internal::PartitionPrefix(""), kCountMax).size();
+  valid = internal::CheckSize(
+      "name", name, 1,
+      std::max(locks->backend()->Traits().lock_name_max, added) - added);
+  if (!valid.ok()) return valid;
+  const LocksOptions& options = locks->options();
+  auto slot_client = LockClient::Create(
+      locks->executor(), locks->backend(),
+      internal::ProcessLabel(count, options.owner), {options.client.lease});
+  if (!slot_client.ok()) return slot_client.status();
+  auto impl = internal::MakeForkSafe<Impl>(locks, *std::move(slot_client), name,
+                                           count, std::move(work));
+  if (absl::Status started = impl->Start(); !started.ok()) return started;
+  return std::unique_ptr<Partitions>(new Partitions(std::move(impl)));
+}
+
+Partitions::Partitions(std::shared_ptr<Impl> impl) : impl_(std::move(impl)) {}
+Partitions::~Partitions() = default;
+void Partitions::AwaitStop() const { impl_->AwaitStop(); }
+absl::Status Partitions::Health() const { return impl_->Health(); }
+
+TRIVET_NAMESPACE_END
+}  // namespace trivet

@@ -1,0 +1,203 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "src/facades/locks/process_slots.h"
+
+#include <algorithm>
+#include <map>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/str_cat.h"
+#include "absl/time/time.h"
+#include "src/facades/locks/partition_format.h"
+#include "src/internal/quoted.h"
+#include "src/internal/status.h"
+#include "src/internal/wait.h"
+#include "src/lock/backend_checks.h"
+#include "src/lock/inspect_all.h"
+#include "trivet/adapters/backends/locks.h"
+#include "trivet/adapters/backends/partitions.h"
+#include "trivet/host/monotonic_time.h"
+#include "trivet/lock/lock_backend.h"
+#include "trivet/lock/lock_client.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+namespace {
+
+constexpr int kProcessSlots = Partitions::kProcessesMax;
+constexpr int kFreeSlotsInWindow = 3;
+constexpr absl::Duration kReadAllSlotsEvery = absl::Seconds(30);
+constexpr absl::Duration kSlotReadTimeout = absl::Seconds(8);
+constexpr absl::Duration kSlotReleaseTimeout = absl::Seconds(2);
+
+// A killed process keeps its slot, and so its share, for a ttl. One that
+// crashes at each start would collect most of the slots if it could join at
+// once.
+constexpr absl::Duration kProbation = absl::Milliseconds(1500);
+
+template <typename T, typename Start>
+absl::StatusOr<T> AskForSlots(const Locks& locks, Start start) {
+  const MonotonicTime deadline = locks.executor()->Now() + kSlotReadTimeout;
+  return BlockUpTo<absl::StatusOr<T>>(
+             kSlotReadTimeout, [&](const auto& done) { start(deadline, done); })
+      .value_or(absl::UnavailableError("the store has not answered within " +
+                                       absl::FormatDuration(kSlotReadTimeout)));
+}
+
+}  // namespace
+
+ProcessSlots::ProcessSlots(const Locks* locks,
+                           std::unique_ptr<LockClient> client,
+                           const std::string& name, int count)
+    : locks_(*locks),
+      client_(std::move(client)),
+      prefix_(ProcessSlotPrefix(name)),
+      count_(count),
+      started_(locks->executor()->Now()) {}
+
+absl::Status ProcessSlots::Poll() {
+  absl::Status status = Read();
+  if (lease_.has_value() && !lease_->CheckHeld().ok()) lease_.reset();
+  if (status.ok() && !lease_.has_value()) status = Join();
+  if (!status.ok()) return status;
+  if (!lease_.has_value()) {
+    view_ = {};
+  } else if (live_.count(slot_) > 0) {
+    // Otherwise the store has lost the leases, and the others only look dead.
+    view_ = {live_, slot_};
+  }
+  return absl::OkStatus();
+}
+
+void ProcessSlots::Leave() {
+  view_ = {};
+  if (!lease_.has_value()) return;
+  const PendingResult<absl::Status> released;
+  lease_->ReleaseAsync(released.Callback());
+  released.Wait(kSlotReleaseTimeout);  // After an error, the lease expires.
+  lease_.reset();
+}
+
+absl::Status ProcessSlots::Read() {
+  const MonotonicTime now = locks_.executor()->Now();
+  // Any slot may be taken while reads fail.
+  const MonotonicTime due = std::exchange(read_all_at_, now);
+  const bool reads_all = due <= now;
+  const absl::StatusOr<std::set<int>> held =
+      FindHeld(reads_all ? kProcessSlots : std::min(window_, kProcessSlots));
+  if (!held.ok()) return held.status();
+  std::set<int> live;
+  std::set<int> unknown = departed_;
+  for (const int slot : *held)
+    (live_.count(slot) > 0 ? live : unknown).insert(slot);
+  const auto labels = LabelsOf(unknown);
+  if (!labels.ok()) return labels.status();
+  stranger_.reset();
+  for (const auto& [slot, label] : *labels) {
+    if (held->count(slot) == 0) {
+      // A store without a clock shows this expired lease to each new process
+      // for a ttl. A grant and its release erase it.
+      TryToTake(slot).IgnoreError();
+    } else if (CountOfProcessLabel(label) == count_) {
+      live.insert(slot);
+    } else {
+      stranger_ = label;
+    }
+  }
+  departed_ = std::exchange(live_, live);
+  for (const int slot : live) departed_.erase(slot);
+  const int used = held->empty() ? 0 : *held->rbegin() + 1;
+  if (reads_all) {
+    read_all_at_ = now + kReadAllSlotsEvery;
+  } else if (used < window_) {
+    read_all_at_ = due;
+  }
+  window_ = std::max(window_ - 1, used + kFreeSlotsInWindow);
+  return absl::OkStatus();
+}
+
+absl::StatusOr<std::set<int>> ProcessSlots::FindHeld(int count) const {
+  const auto found = AskForSlots<std::vector<int>>(
+      locks_, [&](MonotonicTime deadline, const auto& done) {
+        locks_.backend()->FindHeld(prefix_, count, deadline, done);
+      });
+  if (found.ok()) return std::set<int>(found->begin(), found->end());
+  if (!absl::IsUnimplemented(found.status())) return found.status();
+  std::set<int> slots;
+  for (int slot = 0; slot < count; ++slot) slots.insert(slot);
+  const auto labels = LabelsOf(slots);
+  if (!labels.ok()) return labels.status();
+  slots.clear();
+  for (const auto& [slot, label] : *labels) slots.insert(slot);
+  return slots;
+}
+
+absl::StatusOr<std::map<int, std::string>> ProcessSlots::LabelsOf(
+    const std::set<int>& slots) const {
+  std::vector<std::string> names;
+  std::map<std::string, int> slot_of;
+  for (const int slot : slots)
+    slot_of[names.emplace_back(absl::StrCat(prefix_, slot))] = slot;
+  const auto held = AskForSlots<std::vector<HeldLease>>(
+      locks_, [&](MonotonicTime deadline, const auto& done) {
+        InspectAll(locks_.backend(), names, deadline, done);
+      });
+  if (!held.ok()) return held.status();
+  std::map<int, std::string> labels;
+  for (const HeldLease& lease : *held)
+    labels[slot_of[lease.lock]] = lease.holder.owner;
+  return labels;
+}
+
+absl::StatusOr<std::optional<Lease>> ProcessSlots::TryToTake(int slot) const {
+  return client_->TryLock(absl::StrCat(prefix_, slot));
+}
+
+absl::Status ProcessSlots::Join() {
+  absl::Status status = CheckSameCount();
+  if (!status.ok() || IsOnProbation()) return status;
+  for (int slot = 0; slot < kProcessSlots && !lease_.has_value(); ++slot) {
+    if (live_.count(slot) > 0) continue;
+    absl::StatusOr<std::optional<Lease>> taken = TryToTake(slot);
+    if (!taken.ok()) return taken.status();
+    lease_ = *std::move(taken);
+    slot_ = slot;
+  }
+  if (!lease_.has_value()) return absl::OkStatus();
+  // Of two processes that join at once, at least one now sees the other's
+  // count.
+  live_.clear();
+  window_ = std::max(window_, slot_ + 1 + kFreeSlotsInWindow);
+  status = Read();
+  if (status.ok()) return CheckSameCount();
+  lease_.reset();
+  return status;
+}
+
+bool ProcessSlots::IsOnProbation() const {
+  // After a departure, this process is needed at once.
+  return !live_.empty() && departed_.empty() &&
+         locks_.executor()->Now() < started_ + kProbation;
+}
+
+absl::Status ProcessSlots::CheckSameCount() {
+  if (!stranger_.has_value()) return absl::OkStatus();
+  const std::string label = Quoted(*stranger_, kLeaseFieldMax);
+  Leave();
+  return Permanent(absl::FailedPreconditionError(absl::StrCat(
+      "count is ", count_, ", but another process holds a slot as ", label,
+      "; use the same count, or first stop all processes with the old one. A "
+      "killed process counts until its lease has expired")));
+}
+
+}  // namespace internal
+TRIVET_NAMESPACE_END
+}  // namespace trivet

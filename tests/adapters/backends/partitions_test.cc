@@ -1,0 +1,202 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "trivet/adapters/backends/partitions.h"
+
+#include <atomic>
+#include <future>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "absl/time/time.h"
+#include "gmock/gmock.h"
+#include "gtest/gtest.h"
+#include "tests/support/partition_owners.h"
+#include "tests/support/real_time.h"
+#include "trivet/adapters/backends/locks.h"
+#include "trivet/host/monotonic_time.h"
+#include "trivet/lock/fencing_token.h"
+#include "trivet/lock/lock_backend.h"
+#include "trivet/lock/lock_backend_wrapper.h"
+#include "trivet/lock/lock_client.h"
+
+namespace trivet {
+namespace partitions_test {
+namespace {
+
+using ::testing::HasSubstr;
+
+// One process's connection to the store.
+class Link : public LockBackendWrapper {
+ public:
+  using LockBackendWrapper::LockBackendWrapper;
+
+  void Acquire(const LeaseKey& key, absl::Duration ttl, MonotonicTime deadline,
+               Done<std::optional<LeaseGrant>> done) override {
+    if (is_cut) return std::move(done)(Error());
+    LockBackendWrapper::Acquire(key, ttl, deadline, std::move(done));
+  }
+  void Renew(const LeaseKey& key, absl::Duration ttl, MonotonicTime deadline,
+             Done<std::optional<LeaseGrant>> done) override {
+    if (is_cut) return std::move(done)(Error());
+    LockBackendWrapper::Renew(key, ttl, deadline, std::move(done));
+  }
+  void Release(const LeaseKey& key, MonotonicTime deadline,
+               Done<bool> done) override {
+    if (is_cut) return std::move(done)(Error());
+    LockBackendWrapper::Release(key, deadline, std::move(done));
+  }
+  void FindHeld(const std::string& prefix, int count, MonotonicTime deadline,
+                Done<std::vector<int>> done) override {
+    if (is_cut) return std::move(done)(Error());
+    LockBackendWrapper::FindHeld(prefix, count, deadline, std::move(done));
+  }
+
+  std::atomic<bool> is_cut{false};
+
+ private:
+  static absl::Status Error() { return absl::UnavailableError("it is cut"); }
+};
+
+class PartitionsTest : public ::testing::Test {
+ protected:
+  absl::StatusOr<std::unique_ptr<Partitions>> Start(char process, int count) {
+    return Partitions::Start(locks_.get(), "mail", count,
+                             owners_.WorkOf(process));
+  }
+
+  const std::unique_ptr<Locks> locks_ =
+      Locks::Open("memory:", {"web-1", {}}).value();
+  PartitionOwners owners_;
+};
+
+TEST_F(PartitionsTest, ACutOffProcessLosesItsShareAndGetsItBack) {
+  auto owned = std::make_unique<Link>(locks_->backend());
+  Link& link = *owned;
+  LocksOptions options;
+  options.client.lease.ttl = absl::Seconds(3);
+  const auto far = Locks::Open(std::move(owned), options).value();
+  link.is_cut = true;
+  const auto a =
+      Partitions::Start(far.get(), "mail", 8, owners_.WorkOf('a')).value();
+  EXPECT_THAT(a->Health().ToString(), HasSubstr("it is cut"));
+  const auto b = Start('b', 8).value();
+  for (int round = 0; round < 2; ++round) {
+    link.is_cut = true;
+    ASSERT_TRUE(owners_.Await({{'b', 8}}));
+    link.is_cut = false;
+    ASSERT_TRUE(owners_.Await({{'a', 4}, {'b', 4}}));
+  }
+  EXPECT_TRUE(Eventually([&] { return a->Health().ok(); }));
+}
+
+TEST_F(PartitionsTest, WorkThatIgnoresTheStopDelaysOnlyItsPartition) {
+  Event may_return;
+  std::atomic<bool> is_first{true};
+  const auto work = [&](int partition, const HeldLock& held) {
+    absl::Status result = owners_.WorkOf('a')(partition, held);
+    if (is_first.exchange(false)) may_return.Wait();
+    return result;
+  };
+  const auto a = Partitions::Start(locks_.get(), "mail", 8, work).value();
+  ASSERT_TRUE(owners_.Await({{'a', 8}}));
+  const auto b = Start('b', 8).value();
+  EXPECT_TRUE(owners_.Await({{'a', 4}, {'b', 3}}));
+  EXPECT_TRUE(Eventually(
+      [&] { return absl::StrContains(a->Health().message(), "cannot move"); }));
+  may_return.Notify();
+  EXPECT_TRUE(owners_.Await({{'a', 4}, {'b', 4}}));
+}
+
+TEST_F(PartitionsTest, AProcessWithoutASlotStandsBy) {
+  const auto others = LockClient::Create(locks_->executor(), locks_->backend(),
+                                         "64 partitions: other", {})
+                          .value();
+  std::vector<Lease> slots;
+  slots.reserve(Partitions::kProcessesMax);
+  for (int i = 0; i < Partitions::kProcessesMax; ++i)
+    slots.push_back(
+        others->Lock(absl::StrCat("mail.process.", i), kPatience).value());
+  const auto a = Start('a', 64).value();
+  EXPECT_EQ(a->Health(), absl::OkStatus());
+  slots.pop_back();
+  EXPECT_TRUE(owners_.Await({{'a', 1}}));
+  slots.clear();
+  EXPECT_TRUE(owners_.Await({{'a', 64}}));
+}
+
+TEST_F(PartitionsTest, BadInputIsRefusedWithTheWayOut) {
+  auto a = Start('a', 4).value();
+  const absl::Status other = Start('b', 6).status();
+  EXPECT_TRUE(absl::IsFailedPrecondition(other));
+  EXPECT_THAT(other.ToString(),
+              HasSubstr("count is 6, but another process holds a slot as \"4 "
+                        "partitions: web-1\"; use the same count"));
+  a.reset();
+  EXPECT_EQ(Start('b', 6).status(), absl::OkStatus());
+  EXPECT_THAT(Start('a', 1025).status().ToString(),
+              HasSubstr("count is 1025; it must be 1 to 1024; for more"));
+  EXPECT_TRUE(absl::IsInvalidArgument(Start('a', 0).status()));
+  const Partitions::Work work = owners_.WorkOf('a');
+  EXPECT_THAT(Partitions::Start(locks_.get(), std::string(500, 'n'), 1, work)
+                  .status()
+                  .ToString(),
+              HasSubstr("name has 500 bytes"));
+  EXPECT_FALSE(Partitions::Start(nullptr, "mail", 1, work).ok());
+  EXPECT_FALSE(Partitions::Start(locks_.get(), "mail", 1, nullptr).ok());
+}
+
+std::atomic<int> batches{0};
+
+absl::Status SendMail(int partition, FencingToken /*token*/) {
+  ++batches;
+  return partition == 7 ? absl::InternalError("no relay") : absl::OkStatus();
+}
+
+absl::Status TheGuidesService(const std::unique_ptr<Locks>& locks) {
+  // [partitions]
+  const auto partitions = Partitions::Start(
+      locks.get(), "mail", 64, [](int partition, const HeldLock& held) {
+        absl::Status sent;
+        do {
+          sent = SendMail(partition, held.fencing_token());
+        } while (sent.ok() && held.SleepFor(absl::Seconds(1)));
+        return sent;
+      });
+  if (!partitions.ok()) return partitions.status();
+  (*partitions)->AwaitStop();  // Until locks->RequestStop().
+  // [/partitions]
+  return (*partitions)->Health();
+}
+
+TEST_F(PartitionsTest, TheGuidesServiceRunsUntilAStop) {
+  auto service =
+      std::async(std::launch::async, [&] { return TheGuidesService(locks_); });
+  EXPECT_TRUE(Eventually([] { return batches >= 64; }));
+  locks_->RequestStop();
+  EXPECT_TRUE(absl::IsCancelled(service.get()));
+  EXPECT_EQ(locks_->client()->Counters().held(), 0U);
+}
+
+TEST_F(PartitionsTest, HealthNamesFailingWork) {
+  const auto failing =
+      Partitions::Start(locks_.get(), "mail", 8,
+                        [](int partition, const HeldLock& held) {
+                          return SendMail(partition, held.fencing_token());
+                        })
+          .value();
+  EXPECT_TRUE(Eventually([&] {
+    return absl::StrContains(failing->Health().message(),
+                             "partition 7: no relay");
+  }));
+}
+
+}  // namespace
+}  // namespace partitions_test
+}  // namespace trivet
