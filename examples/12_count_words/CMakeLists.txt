@@ -2,7 +2,7 @@
 cmake_minimum_required(VERSION 3.22)
 project(count_words LANGUAGES CXX)
 
-# It needs a trivet with these components: shards backends sqlite
+# It needs a trivet with these components: backends sqlite
 find_package(trivet 0.9 CONFIG REQUIRED)
 
 add_executable(count_words main.cc)

@@ -1,10 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Workers count the words of a file, part by part. A part belongs to the worker
-// that leads its shard, so a dead worker's parts go to the others. See run.sh.
+// Workers count the words of a file. Each part of it is a partition, so a dead
+// worker's parts go to the others. See run.sh.
 
-#include <chrono>
-#include <condition_variable>
 #include <csignal>
 #include <cstdint>
 #include <exception>
@@ -14,58 +12,31 @@
 #include <ios>
 #include <iostream>
 #include <map>
-#include <mutex>
 #include <stdexcept>
 #include <string>
 #include <utility>
-#include <vector>
 
 #include "absl/status/status.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "absl/time/clock.h"
 #include "absl/time/time.h"
-#include "trivet/shards.h"
+#include "trivet/locks.h"
 
 namespace {
 
-constexpr int kParts = 100;
+constexpr int kParts = 25;
 using Counts = std::map<std::string, uint64_t>;
-
-// The results are in a shared folder, so a worker has nothing to copy or
-// delete.
-class NoData final : public trivet::ShardHost {
- public:
-  void Open(const trivet::ShardStamp&, std::vector<std::string>,
-            Done done) override {
-    std::move(done)(absl::OkStatus());
-    opened_.notify_one();
-  }
-  void Drop(trivet::ShardId, Done done) override {
-    std::move(done)(absl::OkStatus());
-  }
-
-  // Times out, because no event says that the other workers have finished.
-  void AwaitShard() {
-    std::unique_lock lock(mu_);
-    opened_.wait_for(lock, std::chrono::milliseconds(100));
-  }
-
- private:
-  std::mutex mu_;
-  std::condition_variable opened_;
-};
 
 std::string ResultOf(const std::string& folder, int part) {
   return absl::StrCat(folder, "/part-", part);
 }
 
-std::vector<int> MissingParts(const std::string& folder) {
-  std::vector<int> missing;
-  for (int part = 0; part < kParts; ++part) {
-    if (!std::filesystem::exists(ResultOf(folder, part)))
-      missing.push_back(part);
-  }
-  return missing;
+int PartsDone(const std::string& folder) {
+  int done = 0;
+  for (int part = 0; part < kParts; ++part)
+    done += std::filesystem::exists(ResultOf(folder, part)) ? 1 : 0;
+  return done;
 }
 
 // Returns the size of the byte-order mark.
@@ -117,45 +88,42 @@ void Print(const Counts& counts, std::ostream& out) {
 void Work(const std::string& path, const std::string& folder,
           const std::string& url, const std::string& id) {
   StartOfText(path);
-  const auto executor = trivet::ThreadExecutor::Create().value();
-  const auto store = trivet::OpenVersionedStore(url).value();
-  const auto locks = trivet::OpenLockBackend(url, executor.get()).value();
-  NoData host;
-  trivet::ShardOptions options;
-  options.table = folder;
-  options.event_log = trivet::ProcessLog();  // Problems go to stderr.
-  // A worker keeps no data. One that does must set options.local.
-  options.create_table = options.begin_anew = true;
-  options.shards = 24;
-  options.ttl = absl::Seconds(2);
-  options.give_up_after = options.steady = options.poll =
-      absl::Milliseconds(300);
-  const auto node =
-      trivet::ShardNode::Join(executor.get(), store.get(), locks.get(), &host,
-                              {id, 1, ""}, options)
-          .value();
-
-  for (int failures = 0; !MissingParts(folder).empty(); host.AwaitShard()) {
-    failures = node->Health().ok() ? 0 : failures + 1;
-    if (failures > 200) throw std::runtime_error(node->Health().ToString());
-    for (const int part : MissingParts(folder)) {
-      const auto pass = node->Write(absl::StrCat(part), 0);
-      if (!pass.ok()) continue;
-      const std::string draft = absl::StrCat(folder, "/draft-", id);
+  trivet::LocksOptions options;
+  options.client.lease.ttl = absl::Seconds(3);  // The wait for a dead worker.
+  const auto locks = trivet::Locks::Open(url, options).value();
+  const auto work = [&](int part, const trivet::HeldLock& /*held*/) {
+    if (std::filesystem::exists(ResultOf(folder, part)))
+      return absl::OkStatus();
+    const std::string draft = absl::StrCat(folder, "/draft-", id, "-", part);
+    try {
       std::ofstream out(draft);
       Print(Count(path, part), out);
       if (id == "doomed") std::raise(SIGKILL);
-      // A part that is counted twice has the same result, so no fence is
-      // needed.
+      // A part that is counted twice has the same result, so it needs no fence.
       std::filesystem::rename(draft, ResultOf(folder, part));
-      std::cerr << absl::StrCat("\r", kParts - MissingParts(folder).size(),
-                                "% counted ");
+    } catch (const std::exception& error) {
+      return absl::UnavailableError(error.what());  // It is logged and retried.
     }
+    return absl::OkStatus();
+  };
+  const auto parts =
+      trivet::Partitions::Start(
+          locks.get(),
+          "words-" + std::filesystem::path(folder).filename().string(), kParts,
+          work)
+          .value();
+  // It polls, because no event says that the other workers have finished.
+  for (int failures = 0; PartsDone(folder) < kParts;) {
+    absl::SleepFor(absl::Milliseconds(200));
+    std::cerr << absl::StrCat("\r", 100 * PartsDone(folder) / kParts,
+                              "% counted ");
+    failures += parts->Health().ok() ? 0 : 1;
+    if (failures > 100) throw std::runtime_error(parts->Health().ToString());
   }
 }
 
 void Merge(const std::string& folder) {
-  if (!MissingParts(folder).empty())
+  if (PartsDone(folder) < kParts)
     throw std::runtime_error("the count is incomplete");
   Counts total;
   for (int part = 0; part < kParts; ++part) {

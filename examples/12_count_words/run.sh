@@ -6,17 +6,18 @@
 set -eu
 file=${2:?usage: sh run.sh PROGRAM FILE [URL]}
 folder=$(mktemp -d)
-url=${3:-sqlite://$folder/shards.db}
+url=${3:-sqlite://$folder/locks.db}
 pids=
 trap 'kill $pids 2>/dev/null || :; wait; rm -rf "$folder"' EXIT
 trap 'exit 130' INT TERM
 
-for worker in doomed one two; do
+# It goes first, so that it dies with the locks of its parts. 137 is SIGKILL.
+"$1" "$file" "$folder" "$url" doomed || [ $? = 137 ]
+for worker in one two; do
   "$1" "$file" "$folder" "$url" "$worker" &
   pids="$pids $!"
 done
 wait
 pids=
-[ ! -e "$folder/draft-doomed" ] || printf 'although a worker was killed' >&2
-echo >&2
+echo 'although a worker was killed' >&2
 "$1" "$folder"
