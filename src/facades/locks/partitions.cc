@@ -3,6 +3,7 @@
 #include "trivet/adapters/backends/partitions.h"
 
 #include <algorithm>
+#include <atomic>
 #include <cstddef>
 #include <list>
 #include <map>
@@ -30,6 +31,7 @@
 #include "src/io/background_thread.h"
 #include "trivet/adapters/backends/locks.h"
 #include "trivet/host/monotonic_time.h"
+#include "trivet/lock/lock_backend.h"
 #include "trivet/lock/lock_client.h"
 
 namespace trivet {
@@ -98,6 +100,7 @@ class Partitions::Impl : public internal::ForkGuard {
     internal::ProblemLog log(locks_->event_log(), "lock", subject_);
     for (MonotonicTime next = Now() + kPoll;; status = slots_.Poll()) {
       FollowView();
+      WatchLeases();
       status.Update(ReapWorkers());
       std::vector<internal::Problem> problems;
       if (!status.ok())
@@ -133,6 +136,21 @@ class Partitions::Impl : public internal::ForkGuard {
         leaving_.push_back({partition, Now(), std::move(former.mapped())});
       }
     }
+  }
+
+  // A store without a clock ends a lease only after this process has seen it
+  // unchanged for a ttl. If that began only when the owner's slot had ended, a
+  // kill would cost two ttls. Such a store sends no notifications.
+  void WatchLeases() {
+    LockBackend& backend = *locks_->backend();
+    if (backend.Traits().notifies || Now() < watch_at_ ||
+        is_watching_->exchange(true))
+      return;
+    watch_at_ = Now() + locks_->options().client.lease.ttl / 3;
+    // The poll of the slots reports a failing store.
+    backend.FindHeld(
+        prefix_, count_, watch_at_,
+        [flag = is_watching_](const auto& /*held*/) { *flag = false; });
   }
 
   void EnsureWorker(int partition) {
@@ -183,6 +201,9 @@ class Partitions::Impl : public internal::ForkGuard {
   std::vector<int> owners_;
   std::map<int, std::unique_ptr<LockedWorker>> workers_;
   std::list<Leaving> leaving_;
+  MonotonicTime watch_at_ = MonotonicTime::InfinitePast();
+  const std::shared_ptr<std::atomic<bool>> is_watching_ =
+      std::make_shared<std::atomic<bool>>(false);
 
   absl::Mutex mu_;
   bool stopping_ ABSL_GUARDED_BY(mu_) = false;

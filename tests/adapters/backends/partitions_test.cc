@@ -114,6 +114,27 @@ TEST_F(PartitionsTest, WorkThatIgnoresTheStopDelaysOnlyItsPartition) {
   EXPECT_TRUE(owners_.Await({{'a', 4}, {'b', 4}}));
 }
 
+TEST_F(PartitionsTest, WithoutNotificationsEveryLeaseIsWatched) {
+  struct Polled : Link {
+    using Link::Link;
+    LockBackendTraits Traits() const override { return {}; }
+    void FindHeld(const std::string& prefix, int count, MonotonicTime deadline,
+                  Done<std::vector<int>> done) override {
+      if (prefix == "mail.partition." && count == 8) ++looks;
+      Link::FindHeld(prefix, count, deadline, std::move(done));
+    }
+    std::atomic<int> looks{0};
+  };
+  auto owned = std::make_unique<Polled>(locks_->backend());
+  const Polled& store = *owned;
+  LocksOptions options;
+  options.client.lease.ttl = absl::Seconds(3);
+  const auto polled = Locks::Open(std::move(owned), options).value();
+  const auto a =
+      Partitions::Start(polled.get(), "mail", 8, owners_.WorkOf('a')).value();
+  EXPECT_TRUE(Eventually([&] { return store.looks >= 2; }));
+}
+
 TEST_F(PartitionsTest, AProcessWithoutASlotStandsBy) {
   const auto others = LockClient::Create(locks_->executor(), locks_->backend(),
                                          "64 partitions: other", {})
