@@ -118,7 +118,11 @@ class MysqlDatabaseImpl final : public MysqlDatabase {
       const std::vector<TxnId>& txns) override {
     const absl::Status deleted = absl::UnavailableError(
         display_name() + ": the decision was deleted meanwhile");
-    const MysqlReply all = own_.RunAtCurrentAddress(SettleSql(txns));
+    MysqlReply all = own_.RunAtCurrentAddress(SettleSql(txns));
+    // A commit point's own branch may hold the row since a crash.
+    if (all.error == ER_LOCK_WAIT_TIMEOUT && own_.is_mariadb() &&
+        RollBackRowlessMysqlBranches(own_))
+      all = own_.RunAtCurrentAddress(SettleSql(txns));
     const bool is_locked =
         all.error == ER_LOCK_WAIT_TIMEOUT || all.error == ER_LOCK_DEADLOCK;
     if (txns.size() == 1 || !(is_locked || IsTooLarge(all)))

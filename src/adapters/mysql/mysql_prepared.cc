@@ -25,6 +25,7 @@
 #include "src/adapters/mysql/mysql_own_connection.h"
 #include "src/adapters/mysql/mysql_query.h"
 #include "src/adapters/mysql/mysql_tables.h"
+#include "src/adapters/mysql/mysql_target.h"
 #include "src/databases/retry_cause.h"
 #include "trivet/adapters/databases/database.h"
 #include "trivet/txn/transaction.h"
@@ -102,6 +103,21 @@ absl::StatusOr<Branches> FindBranches(MysqlOwnConnection& own,
 bool IsInconclusive(const MysqlReply& reply) {
   return reply.status.ok() || reply.error == ER_XAER_NOTA ||
          reply.error == ER_XA_RBROLLBACK;
+}
+
+// No decision names a branch without a row: trivet prepares only after the row.
+// MariaDB leaves one if it crashes during a commit point's XA COMMIT ONE PHASE.
+absl::Status RollBackRowless(MysqlOwnConnection& own, const Branches& found) {
+  for (const auto& [word, branch] : found) {
+    if (branch.has_value()) continue;
+    const MysqlReply undone =
+        own.Run(XaSql(XaFinish(Decision::kAbort), word, own.identity()));
+    absl::Status status = IsInconclusive(undone)
+                              ? own.Delete(kBranchTable, {ReminderOf(word)})
+                              : undone.status;
+    if (!status.ok()) return status;
+  }
+  return absl::OkStatus();
 }
 
 absl::Status StillPrepared(MysqlOwnConnection& own, const std::string& word,
@@ -254,6 +270,9 @@ absl::StatusOr<std::vector<Database::PreparedBranch>> ListMysqlBranches(
     MysqlOwnConnection& own) {
   const absl::StatusOr<Branches> found = FindBranches(own);
   if (!found.ok()) return found.status();
+  // Expiry pauses while any other database is down. It reports this error.
+  if (own.target().use == MysqlTarget::Use::kStore)
+    RollBackRowless(own, *found).IgnoreError();
   std::vector<Database::PreparedBranch> branches;
   for (const auto& [word, branch] : *found) {
     if (branch.has_value()) branches.push_back(*branch);
@@ -319,22 +338,20 @@ absl::StatusOr<std::map<std::string, absl::Status>> FindLostMysqlReceipts(
   return lost;
 }
 
-// No decision names a branch without a row: trivet prepares only after the row.
-// MariaDB leaves one if it crashes during a commit point's XA COMMIT ONE PHASE.
+bool RollBackRowlessMysqlBranches(MysqlOwnConnection& own) {
+  const absl::StatusOr<Branches> found = FindBranches(own);
+  return found.ok() &&
+         std::any_of(found->begin(), found->end(),
+                     [](const auto& one) { return !one.second.has_value(); }) &&
+         RollBackRowless(own, *found).ok();
+}
+
 absl::Status ExpireMysqlBranches(MysqlOwnConnection& own) {
   std::string orphan;
   const absl::StatusOr<Branches> found = FindBranches(own, &orphan);
   if (!found.ok()) return found.status();
-  for (const auto& [word, branch] : *found) {
-    if (branch.has_value()) continue;
-    const MysqlReply undone =
-        own.Run(XaSql(XaFinish(Decision::kAbort), word, own.identity()));
-    absl::Status status = IsInconclusive(undone)
-                              ? own.Delete(kBranchTable, {ReminderOf(word)})
-                              : undone.status;
-    if (!status.ok()) return status;
-  }
-  absl::Status status = own.DeleteOld(kBranchTable, "prepared");
+  absl::Status status = RollBackRowless(own, *found);
+  if (status.ok()) status = own.DeleteOld(kBranchTable, "prepared");
   if (!status.ok() || orphan.empty()) return status;
   return absl::FailedPreconditionError(
       absl::StrCat(own.target().name,

@@ -59,6 +59,9 @@ absl::StatusOr<std::map<std::string, absl::Status>> FindLostMysqlReceipts(
 absl::StatusOr<std::vector<std::string>> ListMysqlNeighbors(
     MysqlOwnConnection& own);
 
+// Returns whether it has rolled back any branch that has no row.
+bool RollBackRowlessMysqlBranches(MysqlOwnConnection& own);
+
 // Deletes old rows, and rolls back the branches that have no row. Reports a
 // branch that a copy has kept under the id of its original.
 absl::Status ExpireMysqlBranches(MysqlOwnConnection& own);

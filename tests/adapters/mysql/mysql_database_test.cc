@@ -289,6 +289,9 @@ TEST_P(MysqlDatabaseTest, ABranchWithoutItsRowIsRolledBack) {
             "");
   mysql.Stop();
   mysql.Start();
+  // Recovery makes only this call while another database is down.
+  EXPECT_EQ(bank.my_db->ListPrepared().status(), absl::OkStatus());
+  EXPECT_EQ(Root("XA RECOVER"), "");
   EXPECT_EQ(bank.all.Recover(), absl::OkStatus());
   ExpectMoved(0);
 }
