@@ -27,12 +27,24 @@ class SharedCall {
   // only if that call began later, because the caller may have just removed its
   // cause. So a thread waits for at most two calls.
   absl::Status Run(absl::FunctionRef<absl::Status()> call) {
+    return Share(call, /*takes_earlier_success=*/true);
+  }
+
+  // Like Run, but a success too counts only if its call began later.
+  absl::Status RunFromNow(absl::FunctionRef<absl::Status()> call) {
+    return Share(call, /*takes_earlier_success=*/false);
+  }
+
+ private:
+  absl::Status Share(absl::FunctionRef<absl::Status()> call,
+                     bool takes_earlier_success) {
     {
       const PlainLock lock(&mu_);
       const uint64_t ended_before = ended_;
       const uint64_t begun_before = begun_;
       while (true) {
-        if (ended_ > (result_.ok() ? ended_before : begun_before))
+        if (ended_ > (takes_earlier_success && result_.ok() ? ended_before
+                                                            : begun_before))
           return result_;
         if (ended_ == begun_) break;
         lock.Wait(&has_ended_);
@@ -47,7 +59,6 @@ class SharedCall {
     return result;
   }
 
- private:
   PlainMutex mu_;
   std::condition_variable has_ended_;
   uint64_t begun_ ABSL_GUARDED_BY(mu_) = 0;

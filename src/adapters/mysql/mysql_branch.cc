@@ -146,10 +146,11 @@ class MysqlBranch final : public DatabaseBranch {
     }
     // A later write waits until the replica has all that is before it.
     if (prepares_without_replica_) {
-      const MysqlReply confirmed = own_.Run(kMysqlSync);
+      const absl::Status confirmed = own_.Sync();
       // Any other cause would mean that nothing was prepared.
-      if (!confirmed.status.ok())
-        return WithRetryCause(AbortOf(confirmed), RetryCause::kUnavailable);
+      if (!confirmed.ok())
+        return WithRetryCause(absl::AbortedError(confirmed.message()),
+                              RetryCause::kUnavailable);
     }
     state_ = State::kPrepared;
     return receipt_;

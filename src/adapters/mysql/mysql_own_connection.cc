@@ -135,6 +135,10 @@ const MysqlIdentity& MysqlOwnConnection::identity() const {
   return is_identified_ ? identity_ : *unknown;
 }
 
+absl::Status MysqlOwnConnection::Sync() {
+  return sync_.RunFromNow([this] { return Run(kMysqlSync).status; });
+}
+
 MysqlReply MysqlOwnConnection::Run(const std::string& sql) {
   return InLane([&](MysqlConnection& mysql) { return mysql.Run(sql); });
 }

@@ -21,6 +21,7 @@
 #include "src/adapters/mysql/mysql_query.h"
 #include "src/adapters/mysql/mysql_tables.h"
 #include "src/adapters/mysql/mysql_target.h"
+#include "src/databases/shared_call.h"
 #include "src/internal/plain_mutex.h"
 #include "src/io/primary_watch.h"
 #include "trivet/config.h"
@@ -59,6 +60,10 @@ class MysqlOwnConnection {
   MysqlReply Read(const std::string& sql);
   MysqlReply RunAtCurrentAddress(const std::string& sql);
   std::vector<MysqlReply> RunEach(const std::vector<std::string>& requests);
+
+  // Returns once the disk and the required replicas have every earlier write.
+  // Threads share one write for that.
+  absl::Status Sync();
 
   // kPermissionDenied: this user can only be a branch.
   absl::Status CheckDecisionRights();
@@ -105,6 +110,7 @@ class MysqlOwnConnection {
   std::atomic<bool> is_mariadb_{false};
   std::atomic<bool> is_durable_{true};
   std::atomic<uint64_t> generation_{0};
+  SharedCall sync_;
   PlainMutex mu_;
   ServerView view_ ABSL_GUARDED_BY(mu_);  // Of the last answer.
   const std::shared_ptr<MysqlLanes> lane_;

@@ -53,6 +53,21 @@ TEST(SharedCallTest, AnErrorFromBeforeTheCallDoesNotCount) {
   EXPECT_EQ(later.get(), absl::OkStatus());
 }
 
+TEST(SharedCallTest, FromNowASuccessFromBeforeDoesNotCountEither) {
+  internal::SharedCall shared;
+  std::future<absl::Status> later;
+  const absl::Status first = shared.RunFromNow([&] {
+    later = std::async(std::launch::async, [&] {
+      return shared.RunFromNow(
+          [] { return absl::UnavailableError("no replica"); });
+    });
+    LetTimePass(absl::Milliseconds(50));  // The round trip.
+    return absl::OkStatus();
+  });
+  EXPECT_EQ(first, absl::OkStatus());
+  EXPECT_FALSE(later.get().ok());
+}
+
 }  // namespace
 }  // namespace shared_call_test
 }  // namespace trivet

@@ -185,7 +185,9 @@ QueryReply PostgresOwnConnection::WriteAndRollBack(const std::string& sql) {
 }
 
 absl::Status PostgresOwnConnection::AwaitStandbys() {
-  return WriteDurably(kAwaitStandbys).status;
+  if (IsForked()) return CheckNotForked();
+  return standbys_.RunFromNow(
+      [this] { return WriteDurably(kAwaitStandbys).status; });
 }
 
 QueryReply PostgresOwnConnection::RunDurably(const std::string& sql) {
@@ -233,11 +235,16 @@ QueryReply PostgresOwnConnection::Exchange(
   QueryReply reply;
   reply.status = CheckNotForked();
   if (!reply.status.ok()) return reply;
+  const MonotonicTime asked_at = PollLoop::Now();
   const MutexLock lock(&mu_);
+  // At a silent server, the time-outs of all waiting threads would add up.
+  if (connection_->handle() == nullptr && asked_at < failed_try_began_)
+    return failed_try_;
+  const MonotonicTime began = PollLoop::Now();
   if (connection_->handle() != nullptr &&
       !target_.Recheck(view(), PollLoop::Now()).ok())
     connection_->Close();
-  return connection_->Run(
+  reply = connection_->Run(
       is_durable, [&](PostgresQuery* query, bool check_standbys) {
         QueryReply answer;
         if (check_standbys)
@@ -246,6 +253,11 @@ QueryReply PostgresOwnConnection::Exchange(
         answer.status = ErrorOf(answer);
         return answer;
       });
+  if (connection_->handle() == nullptr && !reply.status.ok()) {
+    failed_try_began_ = began;
+    failed_try_.status = reply.status;
+  }
+  return reply;
 }
 
 absl::StatusOr<PostgresTarget::Connection> PostgresOwnConnection::Connect() {

@@ -27,6 +27,7 @@
 #include "src/adapters/postgres/postgres_blocking_connection.h"
 #include "src/adapters/postgres/postgres_query.h"
 #include "src/adapters/postgres/postgres_target.h"
+#include "src/databases/shared_call.h"
 #include "src/internal/fork_generation.h"
 #include "src/io/primary_watch.h"
 #include "trivet/config.h"
@@ -130,7 +131,13 @@ class PostgresOwnConnection : ForkGuard {
   absl::Mutex view_mu_;  // Never held while a call blocks.
   ServerView view_ ABSL_GUARDED_BY(view_mu_);
 
+  SharedCall standbys_;
+
   absl::Mutex mu_;
+  // The latest exchange that has left no connection.
+  MonotonicTime failed_try_began_ ABSL_GUARDED_BY(mu_) =
+      MonotonicTime::InfinitePast();
+  QueryReply failed_try_ ABSL_GUARDED_BY(mu_);
   MonotonicTime followed_at_ ABSL_GUARDED_BY(mu_) =
       MonotonicTime::InfinitePast();
   const std::shared_ptr<PostgresBlockingConnection> connection_

@@ -4,9 +4,11 @@
 
 #include <libpq-fe.h>
 
+#include <atomic>
 #include <cstddef>
 #include <cstdint>
 #include <string>
+#include <thread>
 #include <vector>
 
 #include "absl/status/status.h"
@@ -247,6 +249,25 @@ TEST_F(DatabaseRecoveryTest, ASilentDatabaseDelaysNoOthers) {
   ExpectMoved(1);
   proxy.Hold(/*to_server=*/false, /*to_client=*/false);
   Eventually([&] { return all.Health().ok(); });
+}
+
+// One time-out for each thread would exceed the patience of Eventually.
+TEST_F(DatabaseRecoveryTest, ThreadsShareTheTimeOutOfASilentServer) {
+  constexpr int kThreads = 100;
+  TcpProxy proxy(east.port());
+  const auto silent = PostgresDatabase::Open({ConnectionTo(proxy.port()),
+                                              "public", absl::Seconds(2)})
+                          .value();
+  const TxnId id = {silent->decision_table_id() + "#process", {0, 1}};
+  proxy.Hold(/*to_server=*/true, /*to_client=*/true);
+  std::atomic<int> failed{0};
+  std::vector<std::thread> threads(kThreads);
+  for (std::thread& thread : threads)
+    thread = std::thread([&] { failed += silent->Settle(id).ok() ? 0 : 1; });
+  Eventually([&] { return failed == kThreads; });
+  proxy.Hold(/*to_server=*/false, /*to_client=*/false);
+  for (std::thread& thread : threads) thread.join();
+  Eventually([&] { return silent->Settle(id).ok(); });
 }
 
 TEST_F(DatabaseRecoveryTest, LockedDecisionsShareOneWait) {
