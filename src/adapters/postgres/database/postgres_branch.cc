@@ -23,6 +23,7 @@
 #include "src/databases/retry_cause.h"
 #include "src/internal/quoted.h"
 #include "src/internal/random.h"
+#include "src/internal/status.h"
 #include "src/io/poll_loop.h"
 #include "trivet/adapters/databases/database.h"
 #include "trivet/host/monotonic_time.h"
@@ -104,7 +105,7 @@ class PostgresBranch final : public DatabaseBranch {
       if (const char* const value = PQgetvalue(result, 0, 0))
         shown.emplace_back(value);
     });
-    if (!reply.status.ok()) return reply.status;
+    if (!reply.status.ok()) return WithContext(database_.name, reply.status);
     const std::string sql =
         settings_.limits->Correct(query_.connection(), guess_, shown);
     return sql.empty() ? absl::OkStatus() : query_.Run(sql).status;

@@ -177,7 +177,8 @@ class PostgresDatabaseImpl final : public PostgresDatabase {
 
   absl::Status CheckConnection(PGconn* connection, bool adopt) {
     if (PQstatus(connection) != CONNECTION_OK) {
-      return absl::UnavailableError("the connection is broken; reconnect it");
+      return absl::UnavailableError(display_name() +
+                                    ": the connection is broken; reconnect it");
     }
     if (PQtransactionStatus(connection) !=
         (adopt ? PQTRANS_INTRANS : PQTRANS_IDLE)) {
