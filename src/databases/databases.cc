@@ -11,6 +11,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "absl/strings/str_cat.h"
 #include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
 #include "src/databases/commit_spans.h"
@@ -83,6 +84,15 @@ Databases::Impl::~Impl() {
   }
   thread_.Join();
   for (Database* const database : databases_.all()) spans_.Close(database);
+  if (left_open_.empty()) return;
+  log_.Write(
+      LogEvent::Level::kWarning, "left_prepared",
+      absl::StrCat("the transaction ", left_open_.begin()->first.ToString(),
+                   left_open_.size() > 1
+                       ? absl::StrCat(" and ", left_open_.size() - 1, " more")
+                       : "",
+                   " may keep rows locked until a process with these databases "
+                   "runs recovery; `trivet txn list` shows them"));
 }
 
 absl::Status Databases::Impl::CheckDecisionTable(Database* database) {
@@ -104,9 +114,14 @@ TxnId Databases::Impl::StartCommit(Database& commit_point) {
 
 void Databases::Impl::EndCommit(Database* commit_point, const Outcome& outcome,
                                 internal::CommitEnding ending) {
+  std::vector<const Database*> unfinished;
+  if (ending.kind == internal::CommitEnding::kOpen)
+    unfinished = ending.prepared;
   if (commit_point != nullptr)
     spans_.Leave(commit_point, outcome.id, std::move(ending));
   const internal::MutexLock lock(&mu_);
+  if (!unfinished.empty())
+    left_open_[outcome.id] = {Now(), std::move(unfinished)};
   if (outcome.decision.has_value()) {
     ++(outcome.decision == Decision::kCommit ? counters_.commits
                                              : counters_.aborts);
@@ -204,7 +219,25 @@ absl::Status Databases::Impl::Recover(const internal::Outages& outages) {
   counters_.recovered += findings_.recovered;
   has_recovered_ = true;
   unfit_.clear();
+  if (!is_cut_short) ForgetFinished(survey);
   return findings_.status.health;
+}
+
+void Databases::Impl::ForgetFinished(const internal::Survey& survey) {
+  for (auto next = left_open_.begin(); next != left_open_.end();) {
+    const auto open = next++;
+    const auto& [since, databases] = open->second;
+    const auto seen = survey.sightings().find(open->first);
+    const bool was_recovered = findings_.status.health.ok() &&
+                               seen != survey.sightings().end() &&
+                               seen->second.is_due;
+    const bool is_gone = std::all_of(
+        databases.begin(), databases.end(), [&](const Database* database) {
+          return survey.IsGone(database, open->first);
+        });
+    if (since <= findings_.time && (was_recovered || is_gone))
+      left_open_.erase(open);
+  }
 }
 
 // A database that was opened lazily has no id until it has answered.

@@ -7,8 +7,10 @@
 #ifndef TRIVET_SRC_DATABASES_DATABASES_IMPL_H_
 #define TRIVET_SRC_DATABASES_DATABASES_IMPL_H_
 
+#include <map>
 #include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "absl/base/thread_annotations.h"
@@ -66,6 +68,8 @@ class Databases::Impl : public internal::ForkGuard {
   void MarkCommits(const internal::Outages& outages)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(recovery_mu_);
   absl::Status CheckAllHaveAnswered();
+  void ForgetFinished(const internal::Survey& survey)
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
 
   const internal::RecoverySources sources_;
   internal::DatabaseSet databases_;
@@ -80,6 +84,10 @@ class Databases::Impl : public internal::ForkGuard {
   absl::Mutex mu_;
   std::set<const Database*> unfit_ ABSL_GUARDED_BY(mu_);
   std::set<TxnId> unknown_ ABSL_GUARDED_BY(mu_);
+  // Own transactions that may still be prepared: since when, and where.
+  std::map<TxnId,
+           std::pair<internal::RecoveryTime, std::vector<const Database*>>>
+      left_open_ ABSL_GUARDED_BY(mu_);
   internal::DatabaseRecovery::Findings findings_ ABSL_GUARDED_BY(mu_);
   DatabaseCounters counters_ ABSL_GUARDED_BY(mu_);
   bool has_recovered_ ABSL_GUARDED_BY(mu_) = false;

@@ -53,6 +53,7 @@ class Survey {
   absl::Status Take(RecoveryTime now, const Outages& outages);
 
   std::map<TxnId, Sighting>& sightings() { return sightings_; }
+  const std::map<TxnId, Sighting>& sightings() const { return sightings_; }
   const std::vector<Database*>& reached() const { return reached_; }
   // Those whose decisions it has read.
   const std::vector<Database*>& tables() const { return tables_; }

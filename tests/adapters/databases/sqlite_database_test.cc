@@ -153,6 +153,30 @@ TEST_F(SqliteDatabaseTest, LogsAnUnappliedCommitOnceAndWithoutItsWork) {
   EXPECT_THAT(events.Text(), ::testing::Not(HasSubstr("secret")));
 }
 
+TEST_F(SqliteDatabaseTest, AShortJobSaysWhatItLeavesPrepared) {
+  for (const bool recovers : {true, false}) {
+    RecordedLog events;
+    DatabasesOptions options = {absl::InfiniteDuration(), absl::ZeroDuration()};
+    options.event_log = &events;
+    {
+      Databases job({sqlite.get(), &files}, options);
+      resource.on_apply = [](const std::string&) {
+        return absl::UnavailableError("it is down");
+      };
+      DatabaseTransaction txn(&job);
+      ASSERT_EQ(files.Add("work", &txn), absl::OkStatus());
+      ASSERT_EQ(sqlite->Begin(db.get(), &txn), absl::OkStatus());
+      ASSERT_EQ(txn.CommitOrError(), absl::OkStatus());
+      resource.on_apply = [](const std::string&) { return absl::OkStatus(); };
+      if (recovers) {
+        ASSERT_EQ(job.Recover(), absl::OkStatus());
+      }
+    }
+    EXPECT_EQ(events.Names(), std::vector<std::string>(
+                                  recovers ? 0 : 1, "databases.left_prepared"));
+  }
+}
+
 TEST_F(SqliteDatabaseTest, AHelpersCommitIsNoticed) {
   EXPECT_THAT(Commit("w", "COMMIT; BEGIN; INSERT INTO t VALUES (1)").reason,
               HasSubstr("ended before Commit"));
