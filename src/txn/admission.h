@@ -45,7 +45,7 @@ class TRIVET_EXPORT Admission {
 
   bool HasRoom() const { return static_cast<double>(running_ + 1) <= limit_; }
 
-  // REQUIRES: HasRoom(), and Leave follows.
+  // REQUIRES: Leave follows.
   Ticket Enter(MonotonicTime now, absl::Duration timeout);
   void Leave(const Ticket& ticket, Ending ending, MonotonicTime now,
              const std::string& cause);

@@ -165,7 +165,7 @@ void RequestMachine::OnDue(Request* request) {
     case Stage::kQueued:
       return KeepQueued(request);
     case Stage::kTrying:
-      lane.admission.Leave(request->ticket, Admission::kFailed, now_, "");
+      LeaveLane(request, Admission::kFailed, "");
       Admit(&lane);
       return Expire(request);
     case Stage::kPausing:
@@ -237,11 +237,26 @@ void RequestMachine::KeepQueued(Request* request) {
 }
 
 // A late request would probably time out, so it runs only if no other waits.
+RequestMachine::Request* RequestMachine::NextToAdmit(const Lane& lane) {
+  if (lane.queue.empty() && lane.late.empty()) return nullptr;
+  if (lane.admission.HasRoom())
+    return &requests_.at(lane.queue.empty() ? lane.late.back()
+                                            : lane.queue.front());
+  // RQ-4: the running requests may be slow by themselves. Only another one can
+  // tell that from overload.
+  const uint32_t fewest = *lane.time_outs.begin();
+  if (fewest == 0) return nullptr;
+  for (const std::list<uint64_t>* const waiting : {&lane.queue, &lane.late}) {
+    for (const uint64_t call : *waiting) {
+      if (requests_.at(call).time_outs < fewest) return &requests_.at(call);
+    }
+  }
+  return nullptr;
+}
+
 void RequestMachine::Admit(Lane* lane) {
-  while (lane->admission.HasRoom() &&
-         !(lane->queue.empty() && lane->late.empty())) {
-    Request& request = requests_.at(lane->queue.empty() ? lane->late.back()
-                                                        : lane->queue.front());
+  while (Request* const next = NextToAdmit(*lane)) {
+    Request& request = *next;
     if (now_ >= request.deadline) {
       Pause(&request, absl::ZeroDuration());  // That ends it in this step.
       request.cause = lane->admission.cause();
@@ -252,19 +267,26 @@ void RequestMachine::Admit(Lane* lane) {
     const absl::Duration timeout =
         std::min(request.per_try, request.deadline - now_);
     request.ticket = lane->admission.Enter(now_, timeout);
+    lane->time_outs.insert(request.time_outs);
     Enter(&request, Stage::kTrying, request.deadline + kGrace);
     effects_->tries.push_back(
         {request.call, ++request.serial, timeout, std::nullopt});
   }
 }
 
+void RequestMachine::LeaveLane(Request* request, Admission::Ending ending,
+                               const std::string& cause) {
+  Lane& lane = request->lane->second;
+  lane.admission.Leave(request->ticket, ending, now_, cause);
+  lane.time_outs.erase(lane.time_outs.find(request->time_outs));
+  if (ending == Admission::kTimedOut) ++request->time_outs;
+}
+
 void RequestMachine::EndTry(Request* request, absl::StatusOr<Outcome> outcome) {
   Lane& lane = request->lane->second;
   const absl::Duration took = now_ - request->ticket.begin;
   const std::string cause = CauseOf(outcome);
-  lane.admission.Leave(request->ticket,
-                       EndingOf(outcome, took >= request->ticket.timeout), now_,
-                       cause);
+  LeaveLane(request, EndingOf(outcome, took >= request->ticket.timeout), cause);
   if (outcome.ok()) NoteWhoFailed(request, *outcome);
   Admit(&lane);
   if (IsFinal(outcome))

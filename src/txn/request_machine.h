@@ -128,6 +128,7 @@ class TRIVET_EXPORT RequestMachine {
     Admission admission;
     std::list<uint64_t> queue;
     std::list<uint64_t> late;  // Those that have used half of their time.
+    std::multiset<uint32_t> time_outs;  // Of the requests in kTrying.
   };
   using Lanes = std::map<std::vector<std::string>, Lane>;
 
@@ -146,6 +147,7 @@ class TRIVET_EXPORT RequestMachine {
     bool is_late = false;                 // In kQueued: the list of `place`.
     uint64_t answers_before = 0;          // In kQueued.
     Admission::Ticket ticket;             // In kTrying.
+    uint32_t time_outs = 0;
     uint32_t doubted_refusals = 0;
     std::string failing;  // The participant that has failed its latest try.
     std::string cause;
@@ -166,7 +168,10 @@ class TRIVET_EXPORT RequestMachine {
   void ProbeOrQueue(Request* request);
   void FailProbe(Request* request);
   void KeepQueued(Request* request);
+  Request* NextToAdmit(const Lane& lane);
   void Admit(Lane* lane);
+  void LeaveLane(Request* request, Admission::Ending ending,
+                 const std::string& cause);
   void EndTry(Request* request, absl::StatusOr<Outcome> outcome);
   void NoteWhoFailed(Request* request, const Outcome& outcome);
   void Pause(Request* request, absl::Duration pause);

@@ -155,6 +155,19 @@ TEST_F(RequestMachineTest, ARequestProbesAParticipantThatKeepsFailingIt) {
   EXPECT_EQ(out.tries.back().probe, "west") << "a new request probes it too";
 }
 
+TEST_F(RequestMachineTest, SlowRequestsDoNotKeepANewOneWaiting) {
+  for (int i = 0; i < 3; ++i) Submit(absl::Hours(1));
+  Pass(absl::Seconds(5));
+  for (size_t i = 0; i < 3; ++i) Answer(out.tries.at(i), Aborted());
+  Pass(absl::Seconds(1));
+  ASSERT_EQ(out.tries.size(), 4U) << "the limit is one";
+  Submit();
+  Submit();
+  ASSERT_EQ(out.tries.back().call, 4U);
+  Answer(out.tries.back(), Committed());
+  EXPECT_EQ(out.tries.back().call, 5U);
+}
+
 TEST_F(RequestMachineTest, TheLastTryEndsWithTheRequest) {
   Submit();
   EXPECT_EQ(out.tries.at(0).timeout, absl::Seconds(5));
