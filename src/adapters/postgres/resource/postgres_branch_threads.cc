@@ -31,6 +31,8 @@ TRIVET_NAMESPACE_BEGIN
 namespace internal {
 namespace {
 
+constexpr absl::Duration kTimePerDoubling = absl::Seconds(3);
+
 // A caller without a key may not retry, so its branch waits for longer.
 absl::Duration Patience(const PostgresResourceOptions& options,
                         const TxnContext& branch) {
@@ -77,6 +79,7 @@ void PostgresBranchThreads::Prepare(TxnContext branch, std::string work,
   const MonotonicTime give_up_at = PollLoop::Now() + Patience(options_, branch);
   {
     const PlainLock lock(&mu_);
+    WidenWithTime();
     preparing_.Push({std::move(branch), std::move(work), std::move(done),
                      give_up_at, ++arrivals_, term_});
     Dispatch();
@@ -299,6 +302,15 @@ void PostgresBranchThreads::Narrow() {
   const PlainLock lock(&mu_);
   width_ = std::max(1, width_ / 2);
   since_deadlock_ = 0;
+  widen_at_ = PollLoop::Now() + kTimePerDoubling;
+}
+
+// A quiet service would need minutes for the branches that Finish counts.
+void PostgresBranchThreads::WidenWithTime() {
+  while (width_ < options_.connections && widen_at_ <= PollLoop::Now()) {
+    width_ = std::min(2 * width_, options_.connections);
+    widen_at_ = widen_at_ + kTimePerDoubling;
+  }
 }
 
 }  // namespace internal

@@ -5,8 +5,8 @@
 // needs another branch to be finished.
 //
 // Branches begin in the order of their queue, and after the commits that
-// arrived before them. Each deadlock halves the number that run at once. With
-// one, all participants lock rows in the same order.
+// arrived before them. Each deadlock halves the number that run at once, for a
+// while. With one, all participants lock rows in the same order.
 //
 // Thread safety: thread-safe.
 
@@ -40,6 +40,7 @@
 #include "trivet/adapters/databases/sql_session.h"
 #include "trivet/adapters/postgres/postgres_resource.h"
 #include "trivet/config.h"
+#include "trivet/host/monotonic_time.h"
 #include "trivet/txn/transaction.h"
 
 namespace trivet {
@@ -104,6 +105,7 @@ class PostgresBranchThreads {
   bool HasQueue();
   bool HasParked();
   void Narrow();
+  void WidenWithTime() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
 
   PostgresServerState server_;
   const SqlWork work_;
@@ -120,6 +122,7 @@ class PostgresBranchThreads {
   int waking_ ABSL_GUARDED_BY(mu_) = 0;  // Decisions that will wake a line.
   std::condition_variable has_no_branch_;
   int since_deadlock_ ABSL_GUARDED_BY(mu_) = 0;
+  MonotonicTime widen_at_ ABSL_GUARDED_BY(mu_);
   PostgresBranchQueue preparing_ ABSL_GUARDED_BY(mu_);
   // The branches that have a connection.
   std::map<TxnId, bool> is_aborted_ ABSL_GUARDED_BY(mu_);

@@ -368,6 +368,23 @@ TEST_F(Pace, BesideAParkedBranchTheNextIsParkedBeforeAnyOtherArrives) {
   next.wait();
 }
 
+TEST_F(Pace, AQuietResourceUsesAllConnectionsAgainAfterADeadlock) {
+  tuning.connections = 2;
+  Event both_run;
+  in_east = [&](SqlSession&) {
+    const int run = ++runs;
+    if (run == 3) both_run.Wait();
+    if (run == 4) both_run.Notify();
+  };
+  FenceEast();
+  ASSERT_EQ(Prepare(2, "1 1").get().kind, Vote::kYes);
+  ASSERT_THAT(Prepare(1, "1 1").get().reason, HasSubstr("deadlock"));
+  LetTimePass(absl::Seconds(3));
+  std::future<Vote> first = Prepare(3, "2 1");
+  EXPECT_EQ(Prepare(4, "3 1").get().kind, Vote::kYes);
+  EXPECT_EQ(first.get().kind, Vote::kYes);
+}
+
 TEST_F(Pace, AParkedBranchGivesUpAndNamesTheHolder) {
   tuning.statement_timeout = absl::Seconds(4);
   FenceEast();
