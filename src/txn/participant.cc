@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -74,6 +75,7 @@ Vote VoteOnLookUp(absl::StatusOr<std::optional<std::string>> found) {
 
 class Participant::Impl final : public internal::TxnDriver<ParticipantMachine> {
  public:
+  using TxnDriver::peers;
   Impl(const internal::TxnPorts& ports, Resource* resource,
        const RoleIdentity& self, bool announces_markers, PeerTable table,
        Machine machine, internal::StepHook<Machine> hook)
@@ -520,6 +522,15 @@ RoleStatus Participant::Status() const { return impl_->Describe().status; }
 
 internal::RoleReport internal::RoleProblems::Of(const Participant& role) {
   return role.impl_->Describe();
+}
+
+std::set<std::string> internal::RoleProblems::KnownTo(const Participant& role) {
+  return role.impl_->peers().Read([](const PeerTable& table) {
+    std::set<std::string> known;
+    for (size_t id = 0; id < table.size(); ++id)
+      known.emplace(AddressOf(table.Name(static_cast<PeerId>(id))));
+    return known;
+  });
 }
 
 bool internal::RoleProblems::HasDrained(const Participant& role) {

@@ -5,6 +5,7 @@
 #ifndef TRIVET_SRC_TXN_ROLE_PROBLEMS_H_
 #define TRIVET_SRC_TXN_ROLE_PROBLEMS_H_
 
+#include <set>
 #include <string>
 #include <vector>
 
@@ -44,6 +45,9 @@ TRIVET_EXPORT void LogStop(const ProblemLog& log, const absl::Status& why);
 struct TRIVET_EXPORT RoleProblems {
   static RoleReport Of(const Coordinator& role);
   static RoleReport Of(const Participant& role);
+
+  // The roles that it has worked with, and itself.
+  static std::set<std::string> KnownTo(const Participant& role);
 
   static Epoch EpochOf(const Coordinator& role);
 

@@ -16,6 +16,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <type_traits>
 #include <utility>
 #include <vector>
 
@@ -234,9 +235,22 @@ class TermsOf final : public Terms {
     return absl::OkStatus();
   }
 
-  absl::Status CheckLinks() const {
+  absl::Status CheckLinks([[maybe_unused]] const Role& role) const {
     if (network_.connect_all != nullptr) network_.connect_all();
-    return CheckReachesAPeer(network_.transport->Diagnose(), name_);
+    TransportStatus network = network_.transport->Diagnose();
+    absl::Status status = CheckReachesAPeer(network, name_);
+    if constexpr (std::is_same_v<Role, Participant>) {
+      // A link to another participant is of no use to it.
+      const auto is_unused =
+          [known = RoleProblems::KnownTo(role)](const auto& link) {
+            return known.count(link.role) == 0;
+          };
+      auto& links = network.links;
+      links.erase(std::remove_if(links.begin(), links.end(), is_unused),
+                  links.end());
+      status.Update(CheckReachesAPeer(network, name_));
+    }
+    return status;
   }
 
   // The other process may have no candidate for this role, so this one gives
@@ -322,7 +336,7 @@ class TermsOf final : public Terms {
       const RoleReport report = RoleProblems::Of(*role);
       const RoleStatus& status = report.status;
       absl::Status obstacle = status.obstacle;
-      obstacle.Update(CheckLinks());
+      obstacle.Update(CheckLinks(*role));
       if (patience_.RunsOut(!obstacle.ok(), Now())) {
         for (const Problem& problem : report.problems) {
           if (problem.name == kResourceFailing)

@@ -56,6 +56,10 @@ struct Port : Transport {
       if (!has_links)
         status.links.back().error = absl::UnavailableError("no route");
     }
+    if (reaches_west) {
+      status.links.emplace_back().role = "west";
+      status.links.back().connected = true;
+    }
     return status;
   }
 
@@ -63,6 +67,7 @@ struct Port : Transport {
   std::atomic<bool> is_reachable{true};
   std::atomic<bool> has_expired{false};
   std::atomic<bool> has_links{true};
+  std::atomic<bool> reaches_west{false};
 };
 
 struct GivingWayTest : ::testing::Test {
@@ -124,6 +129,17 @@ TEST_F(GivingWayTest, AnIdleRoleThatReachesNoPeer) {
              absl::StrContains(health, "no route");
     });
   }
+}
+
+TEST_F(GivingWayTest, AParticipantThatReachesOnlyAnotherParticipant) {
+  const East east = StartEast(&bad);
+  const auto bank = StartBank(&good);
+  ASSERT_EQ(Pay(*bank), absl::OkStatus());
+  bad.reaches_west = true;
+  bad.has_links = false;
+  Eventually([&] {
+    return absl::StrContains(east.role->Health().message(), "start \"bank\"");
+  });
 }
 
 TEST_F(GivingWayTest, AParticipantThatItsCoordinatorCannotReach) {
