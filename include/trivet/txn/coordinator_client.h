@@ -60,7 +60,8 @@ class TRIVET_EXPORT CoordinatorClient {
   // call with that key can commit. A time-out above 24 h counts as 24 h. There
   // are three further errors:
   //   kPermissionDenied  ElectedOptions::callers does not list this caller.
-  //   kUnauthenticated   It has no certificate that the candidates accept.
+  //   kUnauthenticated   Its certificate does not have its name. A failed
+  //                      TLS handshake is retried like an outage.
   //   kUnimplemented     All candidates run release 0.8.
   absl::StatusOr<Outcome> RunOnce(const std::string& key,
                                   const std::vector<Branch>& branches,

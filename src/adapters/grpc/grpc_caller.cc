@@ -16,6 +16,7 @@
 #include "absl/base/thread_annotations.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "absl/strings/match.h"
 #include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
 #include "coordinator.pb.h"
@@ -154,8 +155,14 @@ class GrpcCallerImpl final : public GrpcCaller {
     }
     // A server rejects an expired certificate with a bare "Socket closed".
     const absl::Status own = settings_.CheckStillValid();
-    return {code,
-            own.ok() ? status.error_message() : std::string(own.message())};
+    if (!own.ok()) return {code, own.message()};
+    std::string text = status.error_message();
+    // So does one that is restarting, and the error must be retried.
+    if (absl::StrContains(text, "Socket closed"))
+      text +=
+          "; if this lasts, set `tls` to a certificate from the coordinator's "
+          "CA";
+    return {code, text};
   }
 
   // A later call frees the Rpc, because gRPC's own threads must not destroy a

@@ -55,7 +55,8 @@ constexpr internal::repair::Advice kToolAdvice = {
 constexpr char kResolveWarning[] =
     "Danger: this cannot be undone. If the coordinator has decided otherwise, "
     "or\nstill does, the transaction stays half committed. Restarting the "
-    "coordinator\nor the service finishes it safely.\n";
+    "coordinator\nor the service finishes it safely. This ends the terms of "
+    "running roles.\n";
 
 constexpr char kGiveUpWarning[] =
     "No branch is prepared in these sources. This gives up the other "
