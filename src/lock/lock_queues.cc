@@ -120,6 +120,7 @@ void LockQueues::Arrive(const LeaseTable::Opened& opened) {
   Line* const line = found->second.get();
   const bool is_try = !opened.started.wait;
   const bool follows_waiter = !is_try && line->waiters++ > 0;
+  if (!is_try) line->is_busy = follows_waiter || now_ < line->linger_until;
   const auto caller = line->callers.insert(
       line->callers.end(), {opened.session, line, opened.jitter_seed, is_try,
                             now_, is_try ? now_ : opened.started.give_up_at});
@@ -289,13 +290,14 @@ void LockQueues::Advance(Line* line) {
   if (line->callers.empty()) {
     line->unanswered.clear();
     line->yield_until = MonotonicTime::InfinitePast();
-    if (contender == kNone) {
-      line->status = absl::OkStatus();
-      if (line->releases == 0) lines_.erase(lines_.find(line->lock));
-    } else if (now_ < line->linger_until) {
+    if (contender == kNone) line->status = absl::OkStatus();
+    // Without a contender, the line stays only to see whether it is busy.
+    if (now_ < line->linger_until && (contender == kNone || line->is_busy)) {
       WakeAt(line->linger_until, line);
-    } else {
+    } else if (contender != kNone) {
       Send(contender, LeaseMachine::Cancelled{});
+    } else if (line->releases == 0) {
+      lines_.erase(lines_.find(line->lock));
     }
     return;
   }
@@ -371,7 +373,7 @@ void LockQueues::GiveUpAt(MonotonicTime when, Caller* caller) {
   const bool may_have_place = traits_.fair || traits_.notifies;
   if (!caller->is_try && may_have_place &&
       absl::IsDeadlineExceeded(line->status))
-    line->linger_until = now_ + kLinger;  // Q5
+    line->linger_until = now_ + std::min(kLinger, now_ - caller->since);  // Q5
   Refuse(caller, line->status);
 }
 

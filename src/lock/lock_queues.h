@@ -18,9 +18,10 @@
 //       that began after the try, and after the client's earlier releases had
 //       ended. If none can begin for request_timeout, it gets kUnavailable.
 //   Q4  An error of the store reaches every caller, and never reads as "held".
-//   Q5  After its last waiter has timed out, the contender keeps its place in
-//   the
-//       store for a second.
+//   Q5  After its last waiter has timed out, the contender keeps its place for
+//       as long as that one waited, up to a second. It does so only if that
+//       waiter had followed another as closely, because a place without a
+//       caller wastes a grant.
 //
 // Thread safety: thread-compatible.
 
@@ -128,6 +129,7 @@ class LockQueues {
     MonotonicTime linger_until = MonotonicTime::InfinitePast();
     MonotonicTime yield_until = MonotonicTime::InfinitePast();
     MonotonicTime timer = kNever;
+    bool is_busy = false;  // Q5: its latest waiter followed another closely.
     bool is_dirty = false;
   };
   using Timer = std::pair<MonotonicTime, uint64_t>;

@@ -191,20 +191,31 @@ TEST_F(LockQueuesTest, Q4_ErrorsReachEveryCaller) {
   EXPECT_EQ(second->code(), absl::StatusCode::kPermissionDenied);
 }
 
-TEST_F(LockQueuesTest, Q5_ThePlaceOutlastsItsLastWaiterByASecond) {
+TEST_F(LockQueuesTest, Q5_ABusyClientsPlaceOutlastsItsLastWaiterByASecond) {
   const auto holder = Ask(*other);
   for (int i = 0; i < 10; ++i) {
-    Ask(*client, 0.5);
-    Wait(1.25);
+    Ask(*client, 2);
+    Wait(2.75);
   }
-  EXPECT_EQ(flaky_.Count(Op::kRelease), 0U);
-  EXPECT_EQ(flaky_.Count(Op::kAwait), 1U);
+  EXPECT_EQ(flaky_.Count(Op::kRelease), 1U) << "only after the first waiter";
+  EXPECT_EQ(flaky_.Count(Op::kAwait), 2U);
   Wait(0.25);
-  EXPECT_EQ(flaky_.Count(Op::kRelease), 1U);
+  EXPECT_EQ(flaky_.Count(Op::kRelease), 2U);
+}
+
+TEST_F(LockQueuesTest, Q5_AnOccasionalWaiterLeavesNoPlace) {
+  const auto holder = Ask(*other);
+  for (unsigned i = 1; i <= 3; ++i) {
+    Ask(*client, 0.25);
+    Wait(0.25);
+    EXPECT_EQ(flaky_.Count(Op::kRelease), i);
+    Wait(0.5);
+  }
 }
 
 TEST_F(LockQueuesTest, Q1_AGrantWithoutACallerIsReleased) {
   const auto holder = Ask(*other);
+  Ask(*client, 1);
   Ask(*client, 1);
   Wait(1);
   Free(holder);

@@ -216,9 +216,10 @@ class TRIVET_EXPORT LockClient {
   // also waits for the holders from LockShared, and admits no new ones.
   //
   // This client's callers get any other lock in the order of their calls, and
-  // share one place in the store's queue. That place outlasts the last time-out
-  // by a second. Inside the work of Locks::RunLocked for the same lock, the
-  // blocking form fails at once with kFailedPrecondition.
+  // share one place in the store's queue. If they follow each other closely,
+  // that place outlasts the last time-out by up to a second. Inside the work of
+  // Locks::RunLocked for the same lock, the blocking form fails at once with
+  // kFailedPrecondition.
   Waiting LockAsync(std::string_view lock, absl::Duration timeout,
                     LockDone done);
   absl::StatusOr<Lease> Lock(std::string_view lock, absl::Duration timeout);
