@@ -46,6 +46,10 @@ using Event = ConnectionEvent::Kind;
 constexpr absl::Duration kLookupWaitMax = absl::Seconds(1);
 constexpr absl::Duration kPauseMin = absl::Milliseconds(10);
 constexpr absl::Duration kPauseMax = absl::Seconds(2);
+// A renewal's own back-off adds to the pause, so it stays short for the several
+// seconds of an outage that a lease can outlast.
+constexpr absl::Duration kEarlyPauseMax = absl::Milliseconds(250);
+constexpr uint32_t kEarlyRounds = 50;
 
 // One-shot, because a forked child's copy keeps a closed descriptor registered.
 // If this fails, the event is noticed at the next timer.
@@ -372,8 +376,10 @@ void Dialer::Lost(const absl::Status& why, MonotonicTime now) {
 void Dialer::Pause(MonotonicTime now) {
   EndRace();
   in_round_ = false;
+  const bool is_early = failed_rounds_ < kEarlyRounds && !IsPermanent(status_);
   wake_at_ =
-      now + BackoffDelay(kPauseMin, kPauseMax, failed_rounds_,
+      now + BackoffDelay(kPauseMin, is_early ? kEarlyPauseMax : kPauseMax,
+                         failed_rounds_,
                          SplitMix64(jitter_seed_ + failed_rounds_).Next());
 }
 

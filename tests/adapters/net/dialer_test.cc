@@ -95,6 +95,18 @@ TEST_F(DialerTest, AHangingLookupFallsBackOnThePreviousAddresses) {
   dialer_.reset();  // Does not wait for the look-up.
 }
 
+TEST_F(DialerTest, PausesGrowOnlyAfterTheOutageThatALeaseOutlasts) {
+  Dial({{"127.0.0.1", port_}});
+  for (int round = 0; round < 100; ++round) {
+    ASSERT_EQ(AtTimer(), "");
+    ASSERT_EQ(AtEvent(), "0 127.0.0.1");
+    dialer_->Rejected(down_, now_);
+    if (dialer_->Next().until - now_ > absl::Milliseconds(250)) break;
+  }
+  EXPECT_GT(dialer_->Next().until - now_, absl::Milliseconds(250));
+  EXPECT_GT(now_ - MonotonicTime(), absl::Seconds(7));
+}
+
 TEST_F(DialerTest, AFirstLookupThatHangsTimesOut) {
   StallLookups(true);
   Dial({{kTestHost, port_}});
