@@ -144,7 +144,6 @@ class DrainingBackend final : public LockBackend {
   std::string Drain() {
     ForgetOldFailures();
     std::optional<MonotonicTime> ends_at;
-    uint64_t progress = 0;
     while (AwaitAnswers()) {
       const std::deque<Failure> failures = TakeFailures();
       if (failures.empty() || !may_hold_) return "";
@@ -154,8 +153,7 @@ class DrainingBackend final : public LockBackend {
         const bool may_pass =
             absl::IsUnavailable(first.why) && executor_->MayBlock();
         if (may_pass) AwaitNextRepeat();
-        if (!may_pass || (!has_queue_ && backend_->Progress() == progress) ||
-            executor_->Now() >= end) {
+        if (!may_pass || executor_->Now() >= end) {
           return "the release of " + Quoted(first.key.lock) +
                  " failed: " + first.why.ToString();
         }
@@ -163,7 +161,6 @@ class DrainingBackend final : public LockBackend {
       const MonotonicTime deadline =
           ends_at.value_or(executor_->Now() + kRepeatFor);
       ends_at = deadline;
-      progress = backend_->Progress();
       for (const Failure& failure : failures)
         ReleaseCopy(failure.key, deadline);
     }

@@ -40,7 +40,6 @@ struct SlowBackend final : LockBackend {
     is_held = false;
     std::move(done)(true);
   }
-  uint64_t Progress() const override { return releases; }
   void Grant() {
     is_held = true;
     std::move(answer)(LeaseGrant());
@@ -89,6 +88,7 @@ std::string LogAfterFailedReleases(uint64_t failures) {
 
 TEST(DrainingBackendTest, RepeatsALastReleaseAndWarnsIfItKeepsFailing) {
   EXPECT_EQ(LogAfterFailedReleases(1), "");
+  EXPECT_EQ(LogAfterFailedReleases(4), "") << "as during a restart";
   EXPECT_THAT(LogAfterFailedReleases(1000),
               ::testing::ContainsRegex("not_released.*job.*another master"));
 }
