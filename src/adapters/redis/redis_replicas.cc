@@ -217,7 +217,7 @@ std::string RedisReplicas::Warning() const {
       is_down
           ? "start it again, or run SENTINEL RESET if it was removed for good"
           : "start no fail-over until it has caught up, which a former master "
-            "does by itself");
+            "does by itself if it is running");
 }
 
 bool RedisReplicas::IsPromotable(const std::string& address) const {
