@@ -54,14 +54,16 @@ class MysqlRegisterSession {
       : mysql_(std::move(target), SetUp) {}
 
   absl::StatusOr<VersionedValue> Get(const std::string& key) {
-    const MysqlReply row =
-        mysql_.Run("SELECT version, value FROM trivet_register WHERE name = " +
-                   MysqlBytes(key));
+    const std::string read =
+        "SELECT version, value FROM trivet_register WHERE name = " +
+        MysqlBytes(key);
+    MysqlReply row = mysql_.Run(read);
     if (!row.status.ok()) return row.status;
     // The caller must not act on a write that a crash can still take back.
     if (row.Number(0) != DurableVersion(key)) {
-      const MysqlReply synced = mysql_.Run(IfDurable(kMysqlSync));
-      if (!synced.status.ok()) return synced.status;
+      // It reads again, because another server may answer by now.
+      row = mysql_.Run(IfDurable(absl::StrCat(read, "; ", kMysqlSync)));
+      if (!row.status.ok()) return row.status;
       DurableVersion(key) = row.Number(0);
     }
     return VersionedValue{row.Text(1), row.Number(0)};

@@ -3,6 +3,7 @@
 // Replicas, copies and servers that are not what they seem.
 
 #include <cstdint>
+#include <future>
 #include <string>
 
 #include "absl/status/status.h"
@@ -15,6 +16,7 @@
 #include "tests/adapters/mysql/mysql_session.h"
 #include "tests/servers/mysql_server.h"
 #include "tests/servers/store_at_url.h"
+#include "tests/servers/tcp_proxy.h"
 #include "tests/support/lease_calls.h"
 #include "tests/support/real_time.h"
 #include "trivet/adapters/databases/databases.h"
@@ -163,6 +165,36 @@ TEST_F(MariaDbWithoutReplicaTest, NoWriteStartsBehindOneThatWaits) {
   });
   MysqlSession(mysql).Must("SET GLOBAL rpl_semi_sync_master_enabled = 0");
   Eventually([&] { return client.Take("after").ok(); });
+}
+
+TEST(MariaDbFailOverTest, AReadReturnsNothingThatOnlyTheOldPrimaryHas) {
+  const MysqlServer primary(MysqlServer::Product::kMariaDb, WithBinaryLog());
+  const MysqlServer replica(MysqlServer::Product::kMariaDb, WithBinaryLog());
+  Follow(replica, primary);
+  TcpProxy proxy(primary.port());
+  StoreClient client(absl::StrCat("mysql://app:secret@127.0.0.1:", proxy.port(),
+                                  ",127.0.0.1:", replica.port(),
+                                  "/shop?answer_timeout=30s"));
+  ASSERT_TRUE(client.Set("key", 0, "kept").ok());
+  AwaitReplica(replica, primary);
+  const MysqlSession admin(primary);
+  admin.Must(
+      "SET sql_log_bin = 0, sql_log_off = 1; "
+      "UPDATE trivet_register SET version = version + 1, value = 'lost'; "
+      "SET GLOBAL log_output = 'TABLE', GLOBAL general_log = 1");
+
+  // The fail-over comes between the read and its confirmation.
+  proxy.Hold(/*to_server=*/false, /*to_client=*/true);
+  auto read = std::async(std::launch::async, [&] { return client.Get("key"); });
+  Eventually([&] {
+    return admin.Run(
+               "SELECT COUNT(*) > 0 FROM mysql.general_log WHERE argument LIKE "
+               "'%FROM trivet_register%'") == "1";
+  });
+  admin.Must("SET GLOBAL read_only = 1");
+  Promote(replica);
+  proxy.Hold(/*to_server=*/false, /*to_client=*/false);
+  EXPECT_EQ(read.get().value().value, "kept");
 }
 
 TEST(MysqlIdleTest, ARenewalNeedsNoNewLogin) {
