@@ -11,9 +11,10 @@
 // If you only need locks, prefer PostgresLockBackend. It uses the server's
 // clock, so it can take over an expired lease immediately.
 //
-// Each register is a row in the table trivet_register. A write is reported only
-// after it is on disk. See postgres_lock_backend.h for options, errors and
-// thread safety.
+// Each register is a row in the table trivet_register. A write is reported or
+// read only after it is on disk, and on the synchronous standbys. So Get can
+// fail while such a standby is down. See postgres_lock_backend.h for options,
+// errors and thread safety.
 
 #ifndef TRIVET_ADAPTERS_POSTGRES_POSTGRES_VERSIONED_STORE_H_
 #define TRIVET_ADAPTERS_POSTGRES_POSTGRES_VERSIONED_STORE_H_

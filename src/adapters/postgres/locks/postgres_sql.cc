@@ -217,7 +217,15 @@ SELECT ({poll}), r.lease_id, least(abs(h.until) - {now}, 0) + {lasts},
 FROM {lease} h LEFT JOIN {reservation} r ON {in_force}
 WHERE h.lock = $1)sql";
 
-constexpr char kRead[] = "SELECT version, value FROM {register} WHERE key = $1";
+constexpr char kRead[] = R"sql(
+SELECT version, value, nullif(current_setting('synchronous_standby_names'), '')
+FROM {register} WHERE key = $1)sql";
+
+// The message makes the commit wait, as in kAwaitStandbys. It follows the row's
+// own commit in the WAL.
+constexpr char kReadReplicated[] = R"sql(
+SELECT version, value, pg_logical_emit_message(true, 'trivet', '')
+FROM {register} WHERE key = $1)sql";
 
 // Like tokens, versions follow the clock so that they do not repeat after the
 // server loses writes.
@@ -280,6 +288,7 @@ PostgresSql::PostgresSql(std::string_view schema) {
   sweep = sql(kDeleteEndedReservations);
   poll_in_turn = sql(kPollInTurn);
   read = sql(kRead);
+  read_replicated = sql(kReadReplicated);
   create = sql(kCreate);
   write = sql(kWrite);
 }

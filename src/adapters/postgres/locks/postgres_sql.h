@@ -61,7 +61,9 @@ struct PostgresSql {
   std::string poll_in_turn;
 
   // $1 is the key.
-  std::string read;    // Version, value.
+  std::string read;  // Version, value, the synchronous standbys or NULL.
+  // Version, value. A durable commit waits until those standbys have them.
+  std::string read_replicated;
   std::string create;  // $2 value. Version, if the key is new.
   std::string write;   // $2 value, $3 expected version. Version, if written.
 };

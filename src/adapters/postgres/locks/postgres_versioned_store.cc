@@ -2,7 +2,9 @@
 
 #include "trivet/adapters/postgres/postgres_versioned_store.h"
 
+#include <cstddef>
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -70,7 +72,47 @@ class PostgresVersionedStore::Impl : public internal::ForkGuard {
     return status;
   }
 
+  // PostgreSQL shows a commit that its synchronous standbys lack if a restart
+  // or a cancellation has ended the wait for them. A fail-over would then take
+  // back what the caller has read.
+  void Get(const std::string& key, Done<VersionedValue> done) {
+    client_.Run(
+        {{sql_.read.c_str(), {key}}}, PostgresClient::Durability::kAsync,
+        [this, key, done = std::move(done)](
+            const absl::StatusOr<PostgresResult>& row) mutable {
+          if (!row.ok()) return std::move(done)(row.status());
+          absl::StatusOr<VersionedValue> value = ValueIn(*row);
+          const bool has_standbys = row->has_row() && row->Bytes(2).has_value();
+          if (value.ok() && has_standbys &&
+              value->version != ReplicatedVersion(key))
+            return GetReplicated(key, std::move(done));
+          std::move(done)(std::move(value));
+        });
+  }
+
+  // A version that the standbys have confirmed, or 0.
+  // REQUIRES: it runs on the loop's thread.
+  uint64_t& ReplicatedVersion(const std::string& key) {
+    constexpr size_t kKeysMax = 4096;
+    if (replicated_.size() > kKeysMax) replicated_.clear();
+    return replicated_[key];
+  }
+
  private:
+  // Reads again, because another server may answer by now.
+  void GetReplicated(const std::string& key, Done<VersionedValue> done) {
+    client_.RunIfValid(
+        absl::OkStatus(), {{sql_.read_replicated.c_str(), {key}}},
+        PostgresClient::Durability::kSync,
+        [this, key](const PostgresResult& row) {
+          absl::StatusOr<VersionedValue> value = ValueIn(row);
+          if (value.ok()) ReplicatedVersion(key) = value->version;
+          return value;
+        },
+        std::move(done));
+  }
+
+  std::map<std::string, uint64_t> replicated_;
   const PostgresTarget target_;
   const PostgresSql sql_{target_.schema};
   internal::PollLoop loop_;
@@ -94,9 +136,9 @@ PostgresVersionedStore::PostgresVersionedStore(std::shared_ptr<Impl> impl)
 PostgresVersionedStore::~PostgresVersionedStore() = default;
 
 void PostgresVersionedStore::Get(std::string key, Done<VersionedValue> done) {
-  impl_->client().RunIfValid(
-      impl_->Check(key, ""), {{impl_->sql().read.c_str(), {key}}},
-      PostgresClient::Durability::kAsync, ValueIn, std::move(done));
+  absl::Status valid = impl_->Check(key, "");
+  if (!valid.ok()) return std::move(done)(std::move(valid));
+  impl_->Get(key, std::move(done));
 }
 
 void PostgresVersionedStore::CompareAndSet(std::string key,
@@ -105,7 +147,7 @@ void PostgresVersionedStore::CompareAndSet(std::string key,
                                            Done<uint64_t> done) {
   absl::Status valid = impl_->Check(key, value);
   PostgresStatement statement{impl_->sql().create.c_str(),
-                              {std::move(key), std::move(value)}};
+                              {key, std::move(value)}};
   if (expected_version > 0) {
     // A version too large for a bigint matches no register. Neither does -1.
     const int64_t expected = expected_version > INT64_MAX
@@ -117,11 +159,16 @@ void PostgresVersionedStore::CompareAndSet(std::string key,
   impl_->client().RunIfValid(
       std::move(valid), {std::move(statement)},
       PostgresClient::Durability::kSync,
-      [expected_version](
+      [impl = impl_.get(), key = std::move(key), expected_version](
           const PostgresResult& result) -> absl::StatusOr<uint64_t> {
-        if (result.has_row()) return VersionIn(result);
-        return absl::AbortedError(absl::StrCat(
-            "the register is not at version ", expected_version, " any more"));
+        if (!result.has_row()) {
+          return absl::AbortedError(
+              absl::StrCat("the register is not at version ", expected_version,
+                           " any more"));
+        }
+        absl::StatusOr<uint64_t> version = VersionIn(result);
+        if (version.ok()) impl->ReplicatedVersion(key) = *version;
+        return version;
       },
       std::move(done));
 }

@@ -2,6 +2,8 @@
 //
 // Locks, registers and logs while the server waits for a standby or a lock.
 
+#include <libpq-fe.h>
+
 #include <cstdint>
 #include <memory>
 #include <string>
@@ -23,6 +25,7 @@
 #include "trivet/adapters/postgres/postgres_options.h"
 #include "trivet/adapters/postgres/postgres_versioned_store.h"
 #include "trivet/host/log_store.h"
+#include "trivet/host/versioned_store.h"
 
 namespace trivet {
 namespace postgres_waits_test {
@@ -53,6 +56,14 @@ struct PostgresWaitsTest : ::testing::Test {
     return log.ok() ? Claim(log->get()).status() : log.status();
   }
 
+  static absl::StatusOr<std::string> Get(VersionedStore* store,
+                                         const std::string& key) {
+    Awaiter<absl::StatusOr<VersionedValue>> read;
+    store->Get(key, read.Done());
+    const absl::StatusOr<VersionedValue> found = read.Wait();
+    if (!found.ok()) return found.status();
+    return found->value;
+  }
   static absl::StatusOr<Epoch> Claim(LogStore* log) {
     return log->Claim(
         0, [](LogIndex, std::string_view) { return absl::OkStatus(); });
@@ -63,6 +74,14 @@ struct PostgresWaitsTest : ::testing::Test {
     return last.Wait().status();
   }
 
+  void Require(PostgresServer* standby) {
+    Session(server).Run("ALTER SYSTEM SET synchronous_standby_names = '*'");
+    standby->Follow(&server);
+    Eventually([&] {
+      return Session(server).Run(
+                 "SELECT sync_state FROM pg_stat_replication") == "sync";
+    });
+  }
   void LoseStandby() {
     Session(server).Run("ALTER SYSTEM SET synchronous_standby_names = 'x'");
     server.Kill();
@@ -98,6 +117,78 @@ TEST_F(PostgresWaitsTest, ACancelledStandbyWaitIsAnUnknownOutcome) {
   expect_unknown([&] { return Reopen(); });
   expect_unknown([&] { return Grant("lock"); });
   expect_unknown([&] { return Set("key"); });
+  const auto store = PostgresVersionedStore::Open(options).value();
+  expect_unknown([&] { return Get(store.get(), "key").status(); });
+}
+
+TEST_F(PostgresWaitsTest, ASynchronousFailOverTakesBackNothingThatWasRead) {
+  PostgresServer standby;
+  Require(&standby);
+  options.connection +=
+      absl::StrCat(",", standby.port(), " host=127.0.0.1,127.0.0.1");
+  options.answer_timeout = absl::Seconds(1);
+  const auto store = PostgresVersionedStore::Open(options).value();
+  const auto get = [&] { return Get(store.get(), "first"); };
+  const auto is_unchanged = [&] { return get().value_or("") == "value"; };
+  Eventually(is_unchanged);
+
+  standby.Kill();
+  const Session writer(server);
+  PQsendQuery(
+      writer.get(),
+      "UPDATE trivet_register SET version = version + 1, value = 'lost'");
+  Eventually([&] {
+    return Waiting("wait_event = 'SyncRep' AND query ^@ 'UPDATE'") == 1;
+  });
+  Eventually(is_unchanged);
+  server.Kill();
+  server.Start();
+  ASSERT_EQ(Session(server).Run("SELECT value = 'lost' FROM trivet_register"),
+            "t");
+  Eventually([&] {
+    const absl::StatusOr<std::string> value = get();
+    EXPECT_FALSE(value.ok()) << *value;
+    return value.ok() || ::testing::Value(value.status().ToString(),
+                                          HasSubstr("start the standby"));
+  });
+
+  server.Kill();
+  standby.Start();
+  ASSERT_EQ(Session(standby).Run("SELECT pg_promote()"), "t");
+  Eventually(is_unchanged);
+}
+
+TEST_F(PostgresWaitsTest, AReaderCommitsOnceForEachVersionAndOnlyWithAStandby) {
+  Session(server).Run(
+      "CREATE ROLE reader LOGIN; GRANT SELECT ON trivet_register TO reader");
+  Session(server).Run("ALTER SYSTEM SET autovacuum = off");
+  server.Kill();
+  server.Start();
+  const auto commits_of_reads = [&](VersionedStore* store, const char* key) {
+    const char* const next = "SELECT pg_snapshot_xmax(pg_current_snapshot())";
+    const int before = std::stoi(Session(server).Run(next));
+    for (int i = 0; i < 5; ++i)
+      EXPECT_EQ(Get(store, key).status(), absl::OkStatus());
+    return std::stoi(Session(server).Run(next)) - before;
+  };
+  options.connection += " user=reader";
+  EXPECT_EQ(
+      commits_of_reads(PostgresVersionedStore::Open(options)->get(), "first"),
+      0);
+
+  PostgresServer standby;
+  Require(&standby);
+  const auto reader = PostgresVersionedStore::Open(options).value();
+  const auto writer = PostgresVersionedStore::Open(At(server)).value();
+  EXPECT_EQ(commits_of_reads(reader.get(), "key"), 0);
+  uint64_t version = 0;
+  for (int i = 0; i < 2; ++i) {
+    Awaiter<absl::StatusOr<uint64_t>> written;
+    writer->CompareAndSet("key", version, "value", written.Done());
+    version = written.Wait().value();
+    EXPECT_EQ(commits_of_reads(writer.get(), "key"), 0);
+    EXPECT_EQ(commits_of_reads(reader.get(), "key"), 1);
+  }
 }
 
 TEST_F(PostgresWaitsTest, RetriesWithoutAStandbyDoNotUseUpTheConnections) {
