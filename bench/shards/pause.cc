@@ -27,6 +27,7 @@
 #include "absl/time/clock.h"
 #include "absl/time/time.h"
 #include "bench/locks/contest.h"
+#include "examples/11_iot_gateways/application.h"
 #include "examples/11_iot_gateways/gateway.h"
 #include "examples/11_iot_gateways/rpc.h"
 #include "examples/11_iot_gateways/shard_file.h"
@@ -105,11 +106,14 @@ int RunNode(const std::string& folder, const std::string& id, uint32_t copies,
                                     host, {id, 1, ""}, options)
                         .value();
   gateway.node = node.get();
-  const auto handle = [&](const std::string& request) {
-    return gateway.Handle(request);
+  const auto answer_gateway = [&](const std::string& request) {
+    return gateway.AnswerGateway(request);
   };
-  const RpcServer for_gateways(folder + id + ".peers", 2, handle);
-  const RpcServer for_clients(folder + id, 2, handle);
+  const auto answer_client = [&](const std::string& request) {
+    return gateway.AnswerClient(request, Serve);
+  };
+  const RpcServer for_gateways(folder + id + ".peers", 2, answer_gateway);
+  const RpcServer for_clients(folder + id, 2, answer_client);
   return pause();  // Until it is killed.
 }
 
@@ -117,14 +121,14 @@ int RunNode(const std::string& folder, const std::string& id, uint32_t copies,
 class Cluster {
  public:
   Cluster(size_t rows, uint32_t copies, bool sends_ahead) : rows_(rows) {
-    Readings readings;
-    for (size_t row = 0; row < rows; ++row) readings[KeyOf(row)] = 1;
+    Rows readings;
+    for (size_t row = 0; row < rows; ++row) readings[KeyOf(row)] = "1";
     for (uint32_t node = 0; node <= copies; ++node) {
       const std::string disk = absl::StrCat(folder_, node, ".disk");
       std::filesystem::create_directory(disk);
       ShardFile file(disk + "/0");
       file.Add(readings);
-      file.Apply({0, 1, KeyOf(0), 1});
+      file.Apply({0, 1, KeyOf(0), "1"});
       Spawn({"node", folder_, absl::StrCat(node), absl::StrCat(copies),
              sends_ahead ? "ahead" : "whole"});
     }
@@ -149,11 +153,13 @@ class Cluster {
   // writes.
   absl::Duration Move() {
     const std::string leader = router_.Find("").node;
-    Rpc(folder_ + leader, "weight 0");
+    Rpc(folder_ + leader, "weight 0").IgnoreError();
     const absl::Duration pause =
         WriteUntil([&] { return router_.Find("").node != leader; });
-    WriteUntil([&] { return Rpc(folder_ + leader, "weight 0") == "left"; });
-    Rpc(folder_ + leader, "weight 1");
+    WriteUntil([&] {
+      return Rpc(folder_ + leader, "weight 0").value_or("") == "left";
+    });
+    Rpc(folder_ + leader, "weight 1").IgnoreError();
     return pause;
   }
 
@@ -188,8 +194,9 @@ class Cluster {
          absl::Now() < end;) {
       const auto [node, seen] = router_.Find("");
       const std::string key = KeyOf(++writes_ * 7919 % rows_);
-      if (Rpc(folder_ + node,
-              absl::StrCat("put ", seen, " ", key, " ", writes_)) != "ok") {
+      if (!Rpc(folder_ + node,
+               absl::StrCat("put ", seen, " ", key, " ", writes_))
+               .ok()) {
         absl::SleepFor(absl::Milliseconds(1));
         router_.Refresh(kFuture).wait();
         continue;

@@ -6,10 +6,12 @@
 #include <cstddef>
 #include <cstdint>
 #include <filesystem>
+#include <fstream>
 #include <functional>
 #include <map>
 #include <memory>
 #include <set>
+#include <sstream>
 #include <string>
 #include <utility>
 #include <vector>
@@ -18,6 +20,8 @@
 #include "absl/time/time.h"
 #include "examples/11_iot_gateways/copy.h"
 #include "examples/11_iot_gateways/gateway.h"
+#include "examples/11_iot_gateways/row.h"
+#include "examples/11_iot_gateways/shard_file.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "tests/support/manual_executor.h"
@@ -58,11 +62,11 @@ class Gateways final : public Subject {
   ShardHost* AddHost(const std::string& id, ShardNode* node) override {
     const auto call = [this](const std::string& to,
                              const std::string& request) {
-      const auto reply = std::make_shared<std::string>();
+      const auto reply = std::make_shared<Reply>();
       const auto deliver = [this, to, request, reply] {
-        *reply = gateways_.at(to).Handle(request);
+        *reply = gateways_.at(to).AnswerGateway(request);
       };
-      return wire_(to, deliver) ? *reply : "";
+      return wire_(to, deliver) ? *reply : absl::UnavailableError("lost");
     };
     std::filesystem::create_directory(folder_.Sub(id));
     Gateway& gateway = gateways_
@@ -75,8 +79,9 @@ class Gateways final : public Subject {
   absl::Status Write(const std::string& id, const std::string& key,
                      uint64_t value) override {
     Gateway& leader = gateways_.at(id);
-    return leader.shard(0).Put(*leader.node, 0, key, value) ? absl::OkStatus()
-                                                            : Shard::Refused();
+    return leader.shard(0).Update(
+        *leader.node, 0, key,
+        [&](const std::string&) { return std::to_string(value); });
   }
   // [/subject]
 
@@ -86,13 +91,12 @@ class Gateways final : public Subject {
     // Different writes never share both an epoch and a number.
     const uint64_t epoch =
         epochs_.try_emplace({key, value}, 1000 + epochs_.size()).first->second;
-    copy.Apply({epoch, copy.Last().number + 1, key, value});
+    EXPECT_TRUE(
+        copy.Apply({epoch, copy.Last().number + 1, key, std::to_string(value)})
+            .ok());
   }
   uint64_t Get(const std::string& id, const std::string& key) override {
-    return gateways_.at(id)
-        .shard(0)
-        .copy.Get(key, [] { return true; })
-        .value_or(0);
+    return std::stoull("0" + gateways_.at(id).shard(0).copy.Get(key));
   }
 
  private:
@@ -295,18 +299,55 @@ TEST(ShardReplicationSuiteTest, TheExamplesMoveEndsHoweverFastItIsWritten) {
   Copy copy(folder.Sub("shard"));
   const auto write = [&] {
     const uint64_t number = copy.Last().number + 1;
-    copy.Apply({1, number, "device-" + std::to_string(number), 1});
+    EXPECT_TRUE(
+        copy.Apply({1, number, "device-" + std::to_string(number), "1"}).ok());
   };
-  for (size_t i = 0; i < 2 * Piece::kReadingsMax; ++i) write();
+  for (size_t i = 0; i < 2 * Piece::kRowsMax; ++i) write();
   size_t pieces = 0;
-  for (; pieces < 20 && copy.Unsent() > Piece::kReadingsMax; ++pieces) {
+  for (; pieces < 20 && copy.Unsent() > Piece::kRowsMax; ++pieces) {
     copy.NextPiece(/*first=*/pieces == 0, /*at_rest=*/false);
-    for (size_t i = 0; i < 2 * Piece::kReadingsMax && copy.TakeCredit(); ++i)
+    for (size_t i = 0; i < 2 * Piece::kRowsMax && copy.TakeCredit(); ++i)
       write();
   }
   EXPECT_LT(pieces, 20U);
   copy.Reset(/*drop=*/false);
   EXPECT_TRUE(copy.TakeCredit());
+}
+
+TEST(ShardReplicationSuiteTest, TheExampleMovesAnyBytesAndDeletions) {
+  const TempDir folder(WhereSyncsAreCheap());
+  Copy from(folder.Sub("from"));
+  Copy to(folder.Sub("to"));
+  const auto write = [&](const std::string& key, const std::string& value) {
+    EXPECT_TRUE(from.Apply({1, from.Last().number + 1, key, value}).ok());
+  };
+  Rows rows = {{"x%20", "%20"}, {"percent", "%"}};
+  for (int byte = 0; byte < 256; ++byte)
+    rows[std::to_string(byte)].assign(Row::kValueSizeMax,
+                                      static_cast<char>(byte));
+  for (const auto& [key, value] : rows) write(key, value);
+  for (bool first = true, is_final = false; !is_final; first = false) {
+    std::istringstream request(Format(from.NextPiece(first, !first)));
+    EXPECT_LT(request.str().size(), 65'000U);
+    Piece piece;
+    ASSERT_TRUE(request >> piece);
+    ASSERT_TRUE(to.Take(piece).ok());
+    is_final = piece.is_final;
+    if (is_final) continue;
+    write(piece.rows.begin()->first, "");
+    rows.erase(piece.rows.begin()->first);
+  }
+  EXPECT_EQ(ShardFile(folder.Sub("to")).rows(), rows);
+}
+
+TEST(ShardReplicationSuiteTest, TheExampleReadsTheFilesOfRelease08) {
+  const TempDir folder(WhereSyncsAreCheap());
+  std::ofstream(folder.Sub("shard"))
+      << "0 0 a%20b 18446744073709551615\n4 2 meter-1 7\n5 3 meter-1 8\n";
+  const ShardFile file(folder.Sub("shard"));
+  EXPECT_EQ(file.rows(),
+            (Rows{{"a%20b", "18446744073709551615"}, {"meter-1", "8"}}));
+  EXPECT_EQ(Format(file.last()), "5 3 meter-1 8\n");
 }
 
 }  // namespace

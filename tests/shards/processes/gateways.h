@@ -42,9 +42,9 @@ struct Gateways {
         copies(replicas) {}
 
   // The first letter of an id is its zone.
-  void Start(const std::string& id) {
+  void Start(const std::string& id, const std::string& name = "iot") {
     running.erase(id);
-    const std::string program = TRIVET_PROGRAMS "/iot";
+    const std::string program = TRIVET_PROGRAMS "/" + name;
     if (!std::exchange(has_table, true)) {
       Process creator({program, url, folder, "create", absl::StrCat(copies)});
       EXPECT_EQ(creator.Status(), 0) << creator.said();
@@ -59,7 +59,8 @@ struct Gateways {
     router = ShardRouter(store.get(), folder);
   }
   void AwaitHealthy(const std::string& id) const {
-    Eventually([&] { return Rpc(folder + id, "health 0") == "OK"; });
+    Eventually(
+        [&] { return Rpc(folder + id, "health 0").value_or("") == "OK"; });
   }
 
   std::string DiskOf(const std::string& id) const {
@@ -93,9 +94,10 @@ struct Gateways {
   // One attempt. Returns "" if it fails.
   std::string Ask(const char* verb, size_t device) {
     const auto [node, seen] = router.Find(absl::StrCat(device));
-    std::string reply = Rpc(
-        folder + node,
-        absl::StrCat(verb, seen, " ", device, " ", acknowledged[device] + 1));
+    std::string reply =
+        Rpc(folder + node, absl::StrCat(verb, seen, " ", device, " ",
+                                        acknowledged[device] + 1))
+            .value_or("");
     if (reply.empty()) router.Refresh(kFuture).wait();
     return reply;
   }

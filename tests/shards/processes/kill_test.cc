@@ -112,7 +112,9 @@ class Nemesis : private Gateways {
 
   void Replace(const std::string& leaving, const std::string& joining) {
     Start(joining);
-    Eventually([&] { return Rpc(folder + leaving, "weight 0") == "left"; });
+    Eventually([&] {
+      return Rpc(folder + leaving, "weight 0").value_or("") == "left";
+    });
     running.erase(leaving);
   }
 

@@ -1,0 +1,116 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Example 11 as a template: another application, errors, and the exit status.
+
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include <string>
+
+#include "absl/status/status.h"
+#include "absl/strings/match.h"
+#include "examples/11_iot_gateways/rpc.h"
+#include "gmock/gmock.h"
+#include "gtest/gtest.h"
+#include "tests/shards/processes/gateways.h"
+#include "tests/shards/processes/notes/application.h"
+#include "tests/support/process.h"
+#include "tests/support/real_time.h"
+#include "trivet/host/completion.h"
+
+namespace trivet {
+namespace gateway_test {
+namespace {
+
+using ::testing::HasSubstr;
+
+struct GatewayTest : ::testing::Test, Gateways {
+  // Sends the request until its error contains `part`.
+  void AwaitError(const std::string& id, const std::string& request,
+                  const std::string& part) const {
+    std::string error;
+    EXPECT_TRUE(Eventually([&] {
+      error = Rpc(folder + id, request).status().ToString();
+      return absl::StrContains(error, part);
+    })) << error;
+  }
+};
+
+TEST_F(GatewayTest, AnotherApplicationSurvivesTheLossOfAZone) {
+  const auto forgets_all = [](const auto&...) { return ""; };
+  ASSERT_TRUE(absl::IsDataLoss(RunRound(forgets_all, 1)));
+  Process demo(Process::InThisSession(),
+               {"/bin/sh", "examples/11_iot_gateways/run.sh",
+                TRIVET_PROGRAMS "/iot_notes"});
+  EXPECT_EQ(demo.Status(), 0) << demo.said();
+  EXPECT_THAT(demo.said(), HasSubstr("gateways a1 a2 c1 c2 have every write"));
+}
+
+TEST_F(GatewayTest, BadRequestsGetAReason) {
+  Start("a", "iot_notes");
+  Start("b", "iot_notes");
+  Settle();
+  AwaitError("a", "read", "INVALID_ARGUMENT: expected VERB VERSION KEY");
+  AwaitError("a", "read 0 " + std::string(257, 'k'),
+             "257 bytes; use at most 256");
+  AwaitError("a", std::string(65536, 'k'), "INVALID_ARGUMENT: the request has");
+  AwaitError("a.peers", "last 32 1 1", "a shard below 32");
+  Eventually([&] {
+    router.Refresh(kFuture).wait();
+    return Rpc(folder + router.Find("k").node,
+               "write 0 k " + std::string(1025, 'v'))
+               .status() == absl::InvalidArgumentError(
+                                "the value has 1025 bytes; use at most 1024");
+  });
+}
+
+TEST_F(GatewayTest, APeersErrorReachesTheClientAndTheStatus) {
+  for (const char* const id : {"a", "b"}) Start(id);
+  Settle();
+  WriteAll();
+  const auto refuse = [](const std::string&) {
+    return absl::ResourceExhaustedError("over quota");
+  };
+  const RpcServer in_place_of_b(folder + "b.peers", 1, refuse);
+  const std::string reason = "failed on b: RESOURCE_EXHAUSTED: over quota";
+  int key = 0;
+  bool has_told_client = false;
+  Eventually([&] {
+    const absl::Status status =
+        Rpc(folder + "a", "put 0 " + std::to_string(++key) + " 9").status();
+    has_told_client |= status == absl::UnavailableError("\"write\" " + reason);
+    for (const auto& note : Report().notes) {
+      if (absl::StrContains(note.text, reason)) return has_told_client;
+    }
+    return false;
+  });
+}
+
+// A leader of release 0.8 would take any text for an acknowledgement.
+TEST_F(GatewayTest, AnOldCallerGetsAnErrorAsAnEmptyReply) {
+  const RpcServer server(folder + "a", 1, [](const std::string&) {
+    return absl::UnavailableError("not ready");
+  });
+  const int fd = OpenSocket(folder + "a", connect).value();
+  ASSERT_EQ(send(fd, "write", 5, 0), 5);
+  char byte = 0;
+  Eventually([&] { return recv(fd, &byte, 1, 0) >= 0; });
+  EXPECT_EQ(byte, 0);
+  close(fd);
+}
+
+TEST_F(GatewayTest, ExitsWhenItsNodeHasStopped) {
+  Start("a");
+  AwaitHealthy("a");
+  running.erase("a");
+  CopyDisk("a", "b");
+  Start("b");
+  Process& gateway = running.at("b");
+  ASSERT_TRUE(Eventually([&] { return gateway.HasEnded(); }));
+  EXPECT_EQ(gateway.Status(), 1);
+  EXPECT_THAT(gateway.said(), HasSubstr("shards.stopped"));
+}
+
+}  // namespace
+}  // namespace gateway_test
+}  // namespace trivet
