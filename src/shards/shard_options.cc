@@ -9,8 +9,8 @@
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "src/internal/argument_checks.h"
-#include "src/shards/shard_table.h"
-#include "src/shards/table_format.h"
+#include "src/shards/table/shard_table.h"
+#include "src/shards/table/table_format.h"
 #include "trivet/host/versioned_store.h"
 
 namespace trivet {

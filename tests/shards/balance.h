@@ -11,7 +11,7 @@
 #include <utility>
 #include <vector>
 
-#include "src/shards/shard_table.h"
+#include "src/shards/table/shard_table.h"
 
 namespace trivet {
 

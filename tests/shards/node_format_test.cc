@@ -3,7 +3,7 @@
 // The stored forms of a node's mark, status, floor, record and answer, and of
 // the zones and the head.
 
-#include "src/shards/node_format.h"
+#include "src/shards/table/node_format.h"
 
 #include <cstddef>
 #include <fstream>
@@ -13,8 +13,8 @@
 #include "absl/status/status.h"
 #include "gtest/gtest.h"
 #include "src/internal/shard_mark_key.h"
-#include "src/shards/cluster_format.h"
-#include "src/shards/frame.h"
+#include "src/shards/table/cluster_format.h"
+#include "src/shards/table/frame.h"
 #include "tests/shards/table_text.h"
 #include "tests/support/hex.h"
 

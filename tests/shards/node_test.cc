@@ -18,7 +18,7 @@
 #include "absl/time/time.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
-#include "src/shards/table_format.h"
+#include "src/shards/table/table_format.h"
 #include "src/testing/conformance/memory_registers.h"
 #include "tests/support/fork.h"
 #include "tests/support/real_time.h"

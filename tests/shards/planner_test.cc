@@ -2,7 +2,7 @@
 //
 // Balance, the number of moves, and the timing of the keeper.
 
-#include "src/shards/planner.h"
+#include "src/shards/planner/planner.h"
 
 #include <cstddef>
 #include <cstdint>
@@ -14,8 +14,8 @@
 #include "absl/time/time.h"
 #include "gtest/gtest.h"
 #include "src/internal/backoff.h"
-#include "src/shards/keeper.h"
-#include "src/shards/shard_table.h"
+#include "src/shards/planner/keeper.h"
+#include "src/shards/table/shard_table.h"
 #include "tests/shards/balance.h"
 #include "tests/shards/table_text.h"
 #include "trivet/host/monotonic_time.h"

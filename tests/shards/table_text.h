@@ -10,7 +10,7 @@
 #include <string>
 #include <vector>
 
-#include "src/shards/shard_table.h"
+#include "src/shards/table/shard_table.h"
 
 namespace trivet {
 

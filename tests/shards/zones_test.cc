@@ -2,7 +2,7 @@
 //
 // The planner with zones and with awaited nodes.
 
-#include "src/shards/zones.h"
+#include "src/shards/planner/zones.h"
 
 #include <algorithm>
 #include <cstddef>
@@ -18,11 +18,11 @@
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "src/internal/backoff.h"
-#include "src/shards/keeper.h"
-#include "src/shards/node_format.h"
-#include "src/shards/planner.h"
-#include "src/shards/report.h"
-#include "src/shards/shard_table.h"
+#include "src/shards/operator/report.h"
+#include "src/shards/planner/keeper.h"
+#include "src/shards/planner/planner.h"
+#include "src/shards/table/node_format.h"
+#include "src/shards/table/shard_table.h"
 #include "tests/shards/table_text.h"
 #include "trivet/host/monotonic_time.h"
 #include "trivet/shards/shard_options.h"

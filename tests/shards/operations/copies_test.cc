@@ -10,7 +10,7 @@
 #include "absl/time/time.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
-#include "src/shards/node_format.h"
+#include "src/shards/table/node_format.h"
 #include "tests/shards/operations/cluster.h"
 #include "trivet/host/completion.h"
 #include "trivet/shards/shard_host.h"

@@ -20,7 +20,7 @@
 #include "absl/strings/str_split.h"
 #include "examples/11_iot_gateways/rpc.h"
 #include "gtest/gtest.h"
-#include "src/shards/key_hash.h"
+#include "src/shards/table/key_hash.h"
 #include "tests/support/process.h"
 #include "tests/support/real_time.h"
 #include "tests/support/temp_dir.h"

@@ -14,7 +14,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "src/shards/shard_table.h"
+#include "src/shards/table/shard_table.h"
 #include "trivet/host/versioned_store.h"
 #include "trivet/shards/shard_host.h"
 #include "trivet/testing/violations.h"

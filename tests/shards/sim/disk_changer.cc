@@ -9,7 +9,7 @@
 
 #include "absl/time/time.h"
 #include "src/internal/shard_mark_key.h"
-#include "src/shards/node_format.h"
+#include "src/shards/table/node_format.h"
 #include "trivet/host/versioned_store.h"
 
 namespace trivet {

@@ -15,7 +15,7 @@
 #include <vector>
 
 #include "absl/time/time.h"
-#include "src/shards/cluster_format.h"
+#include "src/shards/table/cluster_format.h"
 #include "tests/shards/sim/audit.h"
 #include "tests/shards/sim/service.h"
 #include "trivet/host/versioned_store.h"

@@ -1,0 +1,277 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "src/shards/node/copy_machine.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "absl/time/time.h"
+#include "src/shards/message_text.h"
+#include "src/shards/node/late_nodes.h"
+#include "src/shards/node/shard_effects.h"
+#include "src/shards/node/step_context.h"
+#include "src/shards/restore/record_machine.h"
+#include "src/shards/table/shard_table.h"
+#include "trivet/host/monotonic_time.h"
+#include "trivet/shards/shard_host.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+namespace {
+
+constexpr int kSendAttempts = 5;
+constexpr absl::Duration kSendRetry = absl::Milliseconds(100);
+constexpr absl::Duration kCallRetry = absl::Milliseconds(10);
+// Enough for a receiver to read the plan, or for the two writes of a move.
+constexpr absl::Duration kTurn = absl::Milliseconds(20);
+
+// Leaders start their moves in turns. Concurrent moves would retry their writes
+// of the table while their shards are paused.
+absl::Duration TimeUntilTurn(const ShardTable& table, MemberIndex me) {
+  std::set<MemberIndex> leaders = {me};
+  for (const ShardRow& row : table.rows) {
+    if (!table.IsLive(row.to)) continue;
+    if (row.leader() == me) break;
+    leaders.insert(row.leader());
+  }
+  return kTurn * leaders.size();
+}
+
+bool AwaitsLateNodes(const StepContext& context, const ShardRow& row) {
+  return context.late != nullptr &&
+         !context.late->AwaitedBy(context.options, context.table, row)
+              .empty() &&
+         !context.IsDue(context.late->until());
+}
+
+// Returns "" unless the gate needs the table to explain its refusals.
+std::string RefusalText(const StepContext& context, ShardId shard,
+                        ShardAccess access) {
+  const ShardRow& row = context.table.rows[shard];
+  if (access == ShardAccess::kLost) {
+    return absl::StrCat(
+        "shard ", shard, " has copies only on dead nodes, and waits for ",
+        NodesText(context.table.IdsOf(row)), "; see `trivet shards status`");
+  }
+  if (access != ShardAccess::kTooFewCopies) return "";
+  return absl::StrCat("shard ", shard, " is live on ",
+                      CountText(context.table.LiveCopies(row), "node"),
+                      ", and min_copies is ", context.options.min_copies,
+                      "; it takes writes again once another node has a copy");
+}
+
+}  // namespace
+
+void CopyMachine::Advance(const StepContext& context) {
+  kept_session_ = kept_session_ && context.me != kNoMember;
+  while (context.me != kNoMember) {
+    const Phase next = Next(context, context.table.rows[shard_]);
+    if (std::exchange(phase_, next) == next) break;
+  }
+  UpdateGate(context);
+}
+
+bool CopyMachine::IsSaved(const StepContext& context) const {
+  return context.record == nullptr || context.record->Covers(shard_);  // S33
+}
+
+CopyMachine::Phase CopyMachine::Next(const StepContext& context,
+                                     const ShardRow& row) {
+  const ShardTable& table = context.table;
+  const bool is_listed = row.Has(context.me);
+  switch (phase_) {
+    case Phase::kIdle:
+      if (is_listed) return Phase::kClosed;
+      if (row.to != context.me || !IsSaved(context)) break;
+      epoch_ = row.epoch;
+      context.effects->gates.emplace_back(
+          ShardEffects::NewEpoch{shard_, epoch_, {}});
+      return Phase::kReceiving;
+    case Phase::kClosed:
+      if (!is_listed) return Phase::kLeftover;
+      if (row.is_offered() || !drained_ || !MayCall(context)) break;
+      return Open(context, row);
+    case Phase::kLeftover:
+      if (is_listed && !table.begin_anew) return Phase::kClosed;
+      if (row.to != context.me &&
+          (table.NeedsLeftovers(row) || context.keeps_leftovers))
+        break;
+      if (!drained_ || !MayCall(context)) break;
+      if (row.to == context.me && ReusesLeftovers(context.options, table))
+        return Phase::kIdle;
+      context.effects->calls.push_back({ShardEffects::Call::kDrop, shard_, {}});
+      return Phase::kDropping;
+    case Phase::kReceiving:
+    case Phase::kSent:
+      return row.epoch == epoch_ ? phase_ : Close(context);
+    case Phase::kOpen:
+    case Phase::kSealed:
+      return row.epoch == epoch_ ? NextWhileOpen(context, row) : Close(context);
+    case Phase::kOffered:
+      return context.is_writing ? phase_ : Phase::kSent;  // S4
+    case Phase::kOpening:
+    case Phase::kSendingAhead:
+    case Phase::kSending:
+    case Phase::kDropping:
+      break;
+  }
+  return phase_;
+}
+
+CopyMachine::Phase CopyMachine::NextWhileOpen(const StepContext& context,
+                                              const ShardRow& row) {
+  if (row.leader() != context.me || !row.is_moving()) return Phase::kOpen;
+  const std::string& to = context.table.members[row.to].id;
+  if (phase_ == Phase::kOpen) {
+    if (!std::exchange(move_seen_, true))
+      retry_at_ = context.now + TimeUntilTurn(context.table, context.me);
+    if (failures_ >= kSendAttempts || !MayCall(context)) return phase_;
+    const Progress progress = std::exchange(progress_, Progress::kSome);
+    if (progress != Progress::kNearlyAll) {
+      context.effects->calls.push_back({ShardEffects::Call::kSendAhead,
+                                        shard_,
+                                        {to},
+                                        progress == Progress::kNothing});
+      return Phase::kSendingAhead;
+    }
+    give_up_at_ = context.now + context.options.patience;
+    return Phase::kSealed;
+  }
+  if (drained_) {  // S7
+    context.effects->calls.push_back({ShardEffects::Call::kSend, shard_, {to}});
+    return Phase::kSending;
+  }
+  return context.IsDue(give_up_at_)
+             ? Retry(context.now, kSendRetry, Phase::kOpen)
+             : phase_;
+}
+
+CopyMachine::Phase CopyMachine::Open(const StepContext& context,
+                                     const ShardRow& row) {
+  ShardEffects::NewEpoch start = {shard_, row.epoch, {}};
+  ShardEffects::Call open = {row.leader() == context.me
+                                 ? ShardEffects::Call::kLead
+                                 : ShardEffects::Call::kFollow,
+                             shard_,
+                             {}};
+  for (const MemberIndex copy : row.copies) {
+    open.nodes.push_back(context.table.members[copy].id);
+    if (copy != context.me) start.others.push_back(open.nodes.back());
+  }
+  if (std::exchange(epoch_, row.epoch) != row.epoch) {
+    context.effects->gates.emplace_back(std::move(start));
+    failures_ = 0;  // Or every later move would be cancelled at once.
+  }
+  context.effects->calls.push_back(std::move(open));
+  kept_session_ = true;
+  return Phase::kOpening;
+}
+
+CopyMachine::Phase CopyMachine::Close(const StepContext& context) {
+  move_seen_ = false;
+  progress_ = Progress::kNothing;
+  failures_ = 0;
+  retry_at_ = context.now;
+  give_up_at_ = context.now + context.options.poll + context.options.patience;
+  return Phase::kClosed;
+}
+
+CopyMachine::Phase CopyMachine::Retry(MonotonicTime now,
+                                      absl::Duration first_delay, Phase phase) {
+  retry_at_ = now + first_delay * (1 << failures_);
+  failures_ = std::min(failures_ + 1, 7);
+  return phase;
+}
+
+void CopyMachine::OnCallDone(MonotonicTime now, bool ok, bool more) {
+  if (ok && phase_ != Phase::kSendingAhead) failures_ = 0;
+  if (!ok) progress_ = Progress::kNothing;  // S21
+  if (phase_ == Phase::kSendingAhead) {
+    if (ok && !more) progress_ = Progress::kNearlyAll;
+    phase_ = ok ? Phase::kOpen : Retry(now, kSendRetry, Phase::kOpen);
+  } else if (phase_ == Phase::kOpening) {
+    phase_ = ok ? Phase::kOpen : Retry(now, kCallRetry, Phase::kClosed);
+  } else if (phase_ == Phase::kSending) {
+    phase_ = ok ? Phase::kSent : Retry(now, kSendRetry, Phase::kOpen);
+  } else if (phase_ == Phase::kDropping) {
+    phase_ = ok ? Phase::kIdle : Retry(now, kCallRetry, Phase::kLeftover);
+  }
+}
+
+ShardAccess CopyMachine::Access(const StepContext& context,
+                                const ShardRow& row) const {
+  if (context.me == kNoMember) return ShardAccess::kNone;
+  const bool leads = row.leader() == context.me;
+  const bool is_sending =
+      phase_ == Phase::kSendingAhead || phase_ == Phase::kSending;
+  if (row.epoch == epoch_) {
+    if (leads && (phase_ == Phase::kOpen || phase_ == Phase::kSendingAhead)) {
+      const size_t live = context.table.LiveCopies(row);
+      return live < context.options.min_copies  // S30
+                 ? ShardAccess::kTooFewCopies
+                 : ShardAccess::kWrite;
+    }
+    if (phase_ == Phase::kOpen || phase_ == Phase::kReceiving)
+      return ShardAccess::kAdmit;
+    if (phase_ >= Phase::kSealed && phase_ <= Phase::kSent)
+      return ShardAccess::kRead;  // S8
+  }
+  // A call to a dead receiver outlasts its move. No other node has led since.
+  if (leads && is_sending && kept_session_) return ShardAccess::kRead;
+  if (context.table.IsLost(row)) return ShardAccess::kLost;
+  const MemberIndex leader = context.table.NextLeader(row);
+  return leader == context.me || leader == kNoMember ? ShardAccess::kNone
+                                                     : ShardAccess::kElsewhere;
+}
+
+void CopyMachine::UpdateGate(const StepContext& context) {
+  const ShardRow& row = context.table.rows[shard_];
+  const ShardAccess access = Access(context, row);
+  std::string refusal = RefusalText(context, shard_, access);
+  const bool has_new_epoch = std::exchange(gate_epoch_, row.epoch) != row.epoch;
+  if (std::exchange(access_, access) == access &&
+      (refusal.empty() || !has_new_epoch))
+    return;
+  if (GivesPasses(access)) drained_ = false;
+  const uint64_t drain = GivesPasses(access) || drained_ ? 0 : ++drain_;
+  context.effects->gates.emplace_back(
+      ShardEffects::Gate{shard_, access, drain, std::move(refusal)});
+}
+
+CopyMachine::RowChange CopyMachine::NextChange(
+    const StepContext& context) const {
+  const ShardTable& table = context.table;
+  const ShardRow& row = table.rows[shard_];
+  if (!row.Has(context.me)) return nullptr;
+  if (row.to == context.me) return &ShardTable::Take;
+  if (table.NextLeader(row) == context.me &&
+      table.LiveCopies(row) < row.copies.size())
+    return AwaitsLateNodes(context, row) ? nullptr : &ShardTable::Strike;  // S3
+  if (row.leader() != context.me || !row.is_moving()) return nullptr;
+  if (phase_ == Phase::kSent) return &ShardTable::Offer;
+  // A leader that cannot even open its shard must not block other moves either.
+  const bool gives_up =
+      row.is_offered()
+          ? context.IsDue(give_up_at_)
+          : failures_ >= kSendAttempts + (phase_ == Phase::kOpen ? 0 : 2);
+  return gives_up ? &ShardTable::Cancel : nullptr;
+}
+
+void CopyMachine::Change(const StepContext& context, ShardTable* next) {
+  const RowChange change = NextChange(context);
+  if (change == nullptr) return;
+  (next->*change)(&next->rows[shard_]);
+  if (phase_ == Phase::kSent) phase_ = Phase::kOffered;
+  UpdateGate(context);
+}
+
+}  // namespace internal
+TRIVET_NAMESPACE_END
+}  // namespace trivet

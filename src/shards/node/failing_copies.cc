@@ -1,0 +1,126 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "src/shards/node/failing_copies.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <iterator>
+#include <string>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/strings/str_cat.h"
+#include "src/internal/quoted.h"
+#include "src/internal/status.h"
+#include "src/shards/message_text.h"
+#include "src/shards/node/step_context.h"
+#include "src/shards/table/shard_table.h"
+#include "trivet/host/monotonic_time.h"
+#include "trivet/shards/shard_host.h"
+#include "trivet/shards/shard_options.h"
+#include "trivet/shards/shard_report.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+
+FailingCopies::FailingCopies(const ShardOptions& options)
+    : evict_after_(options.ttl + options.give_up_after + 2 * options.patience),
+      shown_for_(std::max(evict_after_, options.avoid_for)) {}
+
+void FailingCopies::OnWrite(MonotonicTime now, ShardId shard,
+                            const std::string& node,
+                            const absl::Status& result) {
+  constexpr int kSuccessesPerFailure = 3;
+  constexpr int kSuccessesMax = 64;
+  if (result.ok()) {
+    succeeded_at_[node] = now;
+    const auto found = streaks_.find(node);
+    if (found != streaks_.end() &&
+        (--found->second.successes_needed <= 0 ||
+         now > found->second.last + evict_after_ / 4))
+      streaks_.erase(found);
+    return;
+  }
+  const auto [entry, is_new] = streaks_.try_emplace(node);
+  Streak& streak = entry->second;
+  if (is_new || now > streak.last + evict_after_) streak.first = now;
+  streak.shard = shard;
+  streak.last = now;
+  streak.error = result;
+  streak.successes_needed =
+      std::min(streak.successes_needed + kSuccessesPerFailure, kSuccessesMax);
+}
+
+void FailingCopies::Observe(const ShardTable& table) {
+  for (auto at = streaks_.begin(); at != streaks_.end();) {
+    const MemberIndex node = table.Find(at->first);
+    const uint64_t session =
+        table.IsLive(node) ? table.members[node].session : 0;
+    uint64_t& known = at->second.session;
+    if (known == 0) known = session;
+    at = session == 0 || session != known ? streaks_.erase(at) : std::next(at);
+  }
+  if (streaks_.empty()) succeeded_at_.clear();
+}
+
+bool FailingCopies::Evict(const StepContext& context, ShardTable* next) const {
+  const ShardTable& table = next != nullptr ? *next : context.table;
+  bool is_found = false;
+  for (const auto& [id, streak] : streaks_) {
+    if (streak.last < streak.first + evict_after_ ||
+        context.now > streak.last + context.options.ttl)
+      continue;
+    const MemberIndex node = table.Find(id);
+    for (size_t shard = 0; shard < table.rows.size(); ++shard) {
+      const ShardRow& row = table.rows[shard];
+      if (row.leader() != context.me || !row.Has(node) || row.is_offered() ||
+          table.LiveCopies(row) < row.copies.size() ||
+          row.copies.size() <= context.options.min_copies)  // S39
+        continue;
+      is_found = true;
+      if (next != nullptr) next->Evict(node, &next->rows[shard]);
+    }
+  }
+  return is_found;
+}
+
+bool FailingCopies::IsCutOff(const StepContext& context) const {
+  const std::string& self = context.table.members[context.me].id;
+  for (const auto& [id, at] : succeeded_at_) {
+    if (id != self && context.now < at + evict_after_ / 2) return false;
+  }
+  size_t failing = 0;
+  bool is_due = false;
+  for (const auto& [id, streak] : streaks_) {
+    if (id == self || context.now > streak.last + context.options.ttl) continue;
+    ++failing;
+    is_due = is_due || streak.last >= streak.first + evict_after_;
+  }
+  return is_due && failing >= 2;
+}
+
+std::vector<ShardHostError> FailingCopies::Errors(MonotonicTime now) const {
+  std::vector<ShardHostError> errors;
+  for (const auto& [id, streak] : streaks_) {
+    // Writes fail for a moment whenever a peer has an older table.
+    if (streak.last - streak.first < evict_after_ / 4 ||
+        now > streak.last + shown_for_)
+      continue;
+    errors.push_back(
+        {streak.shard,
+         "Write",
+         {id},
+         now - streak.first,
+         WithContext(absl::StrCat("writes on ", Quoted(id), " have failed for ",
+                                  AgeText(streak.last - streak.first),
+                                  "; check its disk and its network"),
+                     streak.error)});
+  }
+  return errors;
+}
+
+}  // namespace internal
+TRIVET_NAMESPACE_END
+}  // namespace trivet

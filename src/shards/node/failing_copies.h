@@ -1,0 +1,74 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// FailingCopies: the nodes on which this leader's writes keep failing, as its
+// host reports them. A node that fails more than a quarter of its writes counts
+// as failing, because a slow disk still answers the retries of some.
+
+#ifndef TRIVET_SRC_SHARDS_NODE_FAILING_COPIES_H_
+#define TRIVET_SRC_SHARDS_NODE_FAILING_COPIES_H_
+
+#include <cstdint>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/time/time.h"
+#include "src/shards/node/step_context.h"
+#include "src/shards/table/shard_table.h"
+#include "trivet/config.h"
+#include "trivet/host/monotonic_time.h"
+#include "trivet/shards/shard_host.h"
+#include "trivet/shards/shard_options.h"
+#include "trivet/shards/shard_report.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+
+class TRIVET_EXPORT FailingCopies {
+ public:
+  explicit FailingCopies(const ShardOptions& options);
+
+  void OnWrite(MonotonicTime now, ShardId shard, const std::string& node,
+               const absl::Status& result);
+  // Call it with each new table. A new process of a node starts clean.
+  void Observe(const ShardTable& table);
+
+  void Clear() { streaks_.clear(); }
+  bool empty() const { return streaks_.empty(); }
+
+  // Removes the nodes that have failed for long from the shards that
+  // `context.me` leads, down to min_copies. Returns whether it found any. With
+  // a null `next` it only looks.
+  bool Evict(const StepContext& context, ShardTable* next) const;
+
+  // Whether this node itself is the likely cause: its writes have failed for
+  // long on several nodes, and have succeeded on none.
+  bool IsCutOff(const StepContext& context) const;
+
+  // One for each node.
+  std::vector<ShardHostError> Errors(MonotonicTime now) const;
+
+ private:
+  struct Streak {
+    ShardId shard = 0;  // Of the latest failure.
+    MonotonicTime first;
+    MonotonicTime last;
+    absl::Status error;
+    uint64_t session = 0;
+    int successes_needed = 0;  // To end the streak.
+  };
+
+  // Longer than it takes to declare a dead node dead.
+  const absl::Duration evict_after_;
+  const absl::Duration shown_for_;
+  std::map<std::string, Streak> streaks_;
+  std::map<std::string, MonotonicTime> succeeded_at_;  // During streaks.
+};
+
+}  // namespace internal
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_SHARDS_NODE_FAILING_COPIES_H_

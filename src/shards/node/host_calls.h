@@ -1,0 +1,74 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// HostCalls: counts the calls of a node's host, and remembers those that fail
+// or hang. A wait for passes counts as a call, because the host holds them.
+
+#ifndef TRIVET_SRC_SHARDS_NODE_HOST_CALLS_H_
+#define TRIVET_SRC_SHARDS_NODE_HOST_CALLS_H_
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/time/time.h"
+#include "src/shards/node/shard_effects.h"
+#include "trivet/config.h"
+#include "trivet/host/monotonic_time.h"
+#include "trivet/shards/shard_host.h"
+#include "trivet/shards/shard_options.h"
+#include "trivet/shards/shard_report.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+
+class TRIVET_EXPORT HostCalls {
+ public:
+  HostCalls(const ShardOptions& options, std::string self);
+
+  void OnCall(MonotonicTime now, const ShardEffects::Call& call);
+  void OnCallDone(MonotonicTime now, ShardId shard, const absl::Status& status);
+  void OnGate(MonotonicTime now, const ShardEffects::Gate& gate);
+  void OnDrained(ShardId shard, uint64_t drain);
+
+  // At most one for each shard, the latest first. Leaves out the calls whose
+  // failures in a row took less than `lasting`.
+  std::vector<ShardHostError> Errors(MonotonicTime now,
+                                     absl::Duration lasting = {}) const;
+  const ShardCounters& counters() const { return counters_; }
+
+ private:
+  enum class Kind { kOpen, kSend, kDrop, kSendAhead, kPass };
+  struct Attempt {
+    Kind kind;
+    MonotonicTime began;  // For a failure, the first one in a row.
+    std::vector<std::string> peers = {};
+    uint64_t drain = 0;
+    MonotonicTime ended = MonotonicTime::InfiniteFuture();
+    absl::Status status = {};
+  };
+
+  std::optional<Attempt> Take(ShardId shard);
+  void Fail(MonotonicTime now, ShardId shard, Attempt attempt,
+            absl::Status status);
+
+  const std::string self_;
+  const absl::Duration slow_after_;
+  // A failure that is not repeated in this time no longer blocks anything.
+  const absl::Duration forget_after_;
+  std::map<ShardId, Attempt> running_;
+  // By shard, and whether a move failed. Its Open may fail and succeed
+  // meanwhile.
+  std::map<std::pair<ShardId, bool>, Attempt> failed_;
+  ShardCounters counters_;
+};
+
+}  // namespace internal
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_SHARDS_NODE_HOST_CALLS_H_

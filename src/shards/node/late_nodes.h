@@ -1,0 +1,73 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// LateNodes: the nodes that this process has found dead as it restarted. After
+// a power failure they are probably still booting. A shard that needs one of
+// them for `min_copies` keeps that copy for `rebuild_after`, because it then
+// takes writes as soon as the node is back, without being sent again.
+//
+// Thread safety: thread-compatible.
+
+#ifndef TRIVET_SRC_SHARDS_NODE_LATE_NODES_H_
+#define TRIVET_SRC_SHARDS_NODE_LATE_NODES_H_
+
+#include <cstddef>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "src/shards/table/shard_table.h"
+#include "trivet/config.h"
+#include "trivet/host/monotonic_time.h"
+#include "trivet/shards/shard_options.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+
+class LateNodes {
+ public:
+  // A node counts if it is dead before `declared_by`, and is awaited `until`.
+  void Begin(MonotonicTime declared_by, MonotonicTime until) {
+    declared_by_ = declared_by;
+    until_ = until;
+  }
+
+  // Call it with each new table.
+  void Observe(MonotonicTime now, const ShardTable& table) {
+    for (const ShardMember& member : table.members) {
+      if (member.session != 0) {
+        ids_.erase(member.id);
+      } else if (now < declared_by_) {
+        ids_.insert(member.id);
+      }
+    }
+  }
+
+  // The late nodes for which the row waits, if until() has not passed.
+  std::vector<std::string> AwaitedBy(const ShardOptions& options,
+                                     const ShardTable& table,
+                                     const ShardRow& row) const {
+    const size_t live = table.LiveCopies(row);
+    if (live >= options.min_copies) return {};
+    std::vector<std::string> ids;
+    for (const MemberIndex copy : row.copies) {
+      if (ids_.count(table.members[copy].id) > 0)
+        ids.push_back(table.members[copy].id);
+    }
+    if (live + ids.size() < options.min_copies) ids.clear();
+    return ids;
+  }
+
+  MonotonicTime until() const { return until_; }
+
+ private:
+  MonotonicTime declared_by_ = MonotonicTime::InfinitePast();
+  MonotonicTime until_ = MonotonicTime::InfinitePast();
+  std::set<std::string> ids_;
+};
+
+}  // namespace internal
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_SHARDS_NODE_LATE_NODES_H_

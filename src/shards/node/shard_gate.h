@@ -1,0 +1,142 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// ShardGate: admits the requests for one shard and counts their passes, so that
+// requests never wait for the machine.
+//
+// Thread safety: thread-safe.
+
+#ifndef TRIVET_SRC_SHARDS_NODE_SHARD_GATE_H_
+#define TRIVET_SRC_SHARDS_NODE_SHARD_GATE_H_
+
+#include <atomic>
+#include <cstdint>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/base/thread_annotations.h"
+#include "absl/functional/any_invocable.h"
+#include "absl/status/status.h"
+#include "absl/strings/str_cat.h"
+#include "src/internal/plain_mutex.h"
+#include "src/shards/node/shard_effects.h"
+#include "trivet/config.h"
+#include "trivet/shards/shard_host.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+
+class ShardGate {
+ public:
+  using OnDrained = absl::AnyInvocable<void() &&>;
+
+  explicit ShardGate(ShardId shard) : stamp_{shard} {}
+
+  // Calls `on_drained`, if set, once no pass is left. A later call cancels it.
+  void SetAccess(ShardAccess access, std::string refusal,
+                 OnDrained on_drained) {
+    {
+      const PlainLock lock(&mu_);
+      if (!refusal.empty()) refusal_ = std::move(refusal);
+      access_ = access;
+      on_drained_ = std::move(on_drained);
+      ++passes_;
+    }
+    EndPass();
+  }
+
+  // REQUIRES: no pass exists.
+  void StartEpoch(uint64_t epoch, std::vector<std::string> others) {
+    const PlainLock lock(&mu_);
+    stamp_.epoch = epoch;
+    stamp_.order = 0;
+    others_ = std::move(others);
+  }
+
+  absl::Status Read() const {
+    const ShardAccess access = access_;
+    return access >= ShardAccess::kRead && access <= ShardAccess::kWrite
+               ? absl::OkStatus()
+               : Refusal(access);
+  }
+
+  // Write and Admit begin a pass if they succeed. Write takes no lock: either
+  // SetAccess sees its pass, or it sees the new access.
+  absl::Status Write() {
+    if (const ShardAccess access = access_; access != ShardAccess::kWrite)
+      return Refusal(access);
+    ++passes_;
+    if (access_ == ShardAccess::kWrite) return absl::OkStatus();
+    EndPass();
+    return NotReady();
+  }
+
+  absl::Status Admit(const ShardStamp& stamp) {
+    const PlainLock lock(&mu_);
+    if (stamp.epoch < stamp_.epoch) return Stale();  // S10
+    if (stamp.epoch > stamp_.epoch || access_ != ShardAccess::kAdmit)
+      return NotReady();
+    if (stamp.order < stamp_.order) return Stale();  // S11
+    stamp_.order = stamp.order;
+    ++passes_;
+    return absl::OkStatus();
+  }
+
+  void EndPass() {
+    if (--passes_ > 0 || access_ == ShardAccess::kWrite) return;
+    OnDrained on_drained;
+    {
+      const PlainLock lock(&mu_);
+      if (passes_ > 0 || on_drained_ == nullptr) return;
+      on_drained = std::exchange(on_drained_, nullptr);
+    }
+    std::move(on_drained)();
+  }
+
+  // Only a leader advances the order.
+  ShardStamp Stamp(bool advance) {
+    const PlainLock lock(&mu_);
+    if (advance) ++stamp_.order;
+    return stamp_;
+  }
+
+  // These are constant while a pass exists.
+  ShardId shard() const { return stamp_.shard; }
+  const std::vector<std::string>& others() const { return others_; }
+
+ private:
+  absl::Status Refusal(ShardAccess access) const {
+    if (access == ShardAccess::kNone || access == ShardAccess::kRead)
+      return NotReady();
+    if (access == ShardAccess::kLost || access == ShardAccess::kTooFewCopies) {
+      const PlainLock lock(&mu_);
+      return absl::UnavailableError(refusal_);
+    }
+    return absl::FailedPreconditionError(absl::StrCat(
+        "another node leads shard ", shard(), "; refresh the route"));
+  }
+  absl::Status NotReady() const {
+    return absl::UnavailableError(
+        absl::StrCat("shard ", shard(), " is opening or moving; try again"));
+  }
+  absl::Status Stale() const {
+    return absl::FailedPreconditionError(
+        absl::StrCat("the stamp is stale: shard ", shard(), " is at epoch ",
+                     stamp_.epoch, ", order ", stamp_.order));
+  }
+
+  std::atomic<ShardAccess> access_{ShardAccess::kElsewhere};
+  std::atomic<uint32_t> passes_{0};
+  mutable PlainMutex mu_;
+  std::string refusal_ ABSL_GUARDED_BY(mu_);
+  OnDrained on_drained_ ABSL_GUARDED_BY(mu_);
+  ShardStamp stamp_;  // The latest that was issued or admitted.
+  std::vector<std::string> others_;
+};
+
+}  // namespace internal
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_SHARDS_NODE_SHARD_GATE_H_

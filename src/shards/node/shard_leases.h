@@ -1,0 +1,112 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// ShardLeases: a node's use of locks, reported as events of its machine.
+//
+//   TABLE/node/ID   held by the node. The keeper waits for it: a grant proves
+//                   that the session which it saw earlier has ended.
+//   TABLE/keeper    held by one of the nodes
+//
+// In a large cluster, only a few nodes wait for the keeper's lease at a time,
+// and the keeper waits only for nodes that a listing of the leases lacks.
+//
+// Thread safety: thread-safe.
+
+#ifndef TRIVET_SRC_SHARDS_NODE_SHARD_LEASES_H_
+#define TRIVET_SRC_SHARDS_NODE_SHARD_LEASES_H_
+
+#include <atomic>
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/base/thread_annotations.h"
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/time/time.h"
+#include "src/internal/plain_mutex.h"
+#include "src/shards/node/shard_effects.h"
+#include "src/shards/node/shard_machine.h"
+#include "trivet/config.h"
+#include "trivet/host/event_log.h"
+#include "trivet/host/executor.h"
+#include "trivet/host/monotonic_time.h"
+#include "trivet/lock/lock_backend.h"
+#include "trivet/lock/lock_client.h"
+#include "trivet/shards/shard_options.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+
+class ShardLeases : public std::enable_shared_from_this<ShardLeases> {
+ public:
+  // Runs under the mutex, and must not call this object.
+  using Report = std::function<void(ShardMachine::Event)>;
+
+  ShardLeases(Executor* executor, std::string id, const ShardOptions& options)
+      : executor_(executor),
+        id_(std::move(id)),
+        table_(options.table),
+        ttl_(options.ttl),
+        event_log_(options.event_log) {}
+
+  absl::Status Start(LockBackend* backend, Report report);
+  void Watch(const ShardEffects::Sessions& sessions);
+  void SetMembers(size_t members) { members_ = members; }
+  // Releases all leases. Must be called before destruction.
+  void Stop();
+
+ private:
+  struct Request {
+    std::string id;  // Of a watched node.
+    std::optional<LockClient::Waiting> waiting;
+    std::optional<Lease> lease;
+    bool is_bounded = false;  // The wait ends by itself.
+  };
+
+  void Tick();
+  void Update() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  bool IsCrowd() const { return members_ > kCrowd; }
+  void Hold(const std::string& name, absl::Duration wait, Request* request)
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  void StartWatches(const std::set<std::string>& held, absl::Duration wait)
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  bool WatchesByListing() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) {
+    return IsCrowd() && can_list_;
+  }
+  void OnListed(const absl::StatusOr<std::vector<HeldLease>>& leases);
+
+  static constexpr size_t kCrowd = 32;
+
+  Executor* const executor_;
+  const std::string id_;
+  const std::string table_;
+  const absl::Duration ttl_;
+  const EventLog* const event_log_;
+  std::atomic<size_t> members_{0};
+
+  PlainMutex mu_;
+  LockBackend* backend_ ABSL_GUARDED_BY(mu_) = nullptr;
+  bool can_list_ ABSL_GUARDED_BY(mu_) = true;
+  bool is_listing_ ABSL_GUARDED_BY(mu_) = false;
+  MonotonicTime granted_at_ ABSL_GUARDED_BY(mu_);  // The node's lease.
+  Report report_ ABSL_GUARDED_BY(mu_);
+  std::unique_ptr<LockClient> client_ ABSL_GUARDED_BY(mu_);  // Null after Stop.
+  ShardMachine::Leases state_ ABSL_GUARDED_BY(mu_);
+  Request node_;
+  Request keeper_;
+  std::map<uint64_t, Request> watches_ ABSL_GUARDED_BY(mu_);  // By session.
+};
+
+}  // namespace internal
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_SHARDS_NODE_SHARD_LEASES_H_

@@ -1,0 +1,239 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// ShardMachine: one node's protocol, without I/O, clock or thread. It reads and
+// writes the table on behalf of its CopyMachines and its ShardKeeper. It
+// believes a table that its GuardMachine has passed, and enters once its
+// MarkMachine, StatusMachine and ZoneMachine allow that.
+//
+// shard_machine_exchange.cc has the methods that read and write the table, and
+// shard_machine_report.cc those that describe the state.
+
+#ifndef TRIVET_SRC_SHARDS_NODE_SHARD_MACHINE_H_
+#define TRIVET_SRC_SHARDS_NODE_SHARD_MACHINE_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <variant>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/time/time.h"
+#include "src/internal/backoff.h"
+#include "src/shards/node/copy_machine.h"
+#include "src/shards/node/failing_copies.h"
+#include "src/shards/node/false_deaths.h"
+#include "src/shards/node/host_calls.h"
+#include "src/shards/node/late_nodes.h"
+#include "src/shards/node/shard_effects.h"
+#include "src/shards/node/status_machine.h"
+#include "src/shards/node/step_context.h"
+#include "src/shards/node/zone_machine.h"
+#include "src/shards/planner/keeper.h"
+#include "src/shards/restore/answer_machine.h"
+#include "src/shards/restore/guard_machine.h"
+#include "src/shards/restore/mark_machine.h"
+#include "src/shards/table/node_format.h"
+#include "src/shards/table/shard_table.h"
+#include "trivet/config.h"
+#include "trivet/host/monotonic_time.h"
+#include "trivet/host/versioned_store.h"
+#include "trivet/shards/shard_host.h"
+#include "trivet/shards/shard_options.h"
+#include "trivet/shards/shard_report.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+
+struct Problem;
+
+class TRIVET_EXPORT ShardMachine {
+ public:
+  struct Leases {
+    uint64_t grants = 0;  // How often the node's lease was acquired.
+    MonotonicTime until = MonotonicTime::InfinitePast();
+    bool is_keeper = false;
+    absl::Status error = {};
+  };
+  struct LeaseEnded {  // Of a watched session.
+    std::string id;
+    uint64_t session;
+  };
+  struct ReadDone {
+    absl::StatusOr<VersionedValue> stored;
+  };
+  struct WriteDone {
+    uint64_t expected;
+    absl::StatusOr<uint64_t> version;
+  };
+  struct RegisterDone {
+    Register which;
+    absl::StatusOr<VersionedValue> stored;  // Without the value after a write.
+  };
+  struct CallDone {
+    ShardId shard;
+    absl::Status status;
+    bool more = false;  // The answer of SendAhead.
+  };
+  struct Drained {
+    ShardId shard;
+    uint64_t drain;
+  };
+  struct WeightSet {
+    uint32_t weight;
+  };
+  struct Written {  // By the host, on one copy.
+    ShardId shard;
+    std::string node;
+    absl::Status status;
+  };
+  struct DiskGone {
+    absl::Status cause;
+  };
+  struct Hinted {};  // There may be a newer table.
+  struct Ticked {};
+  using Event = std::variant<Leases, LeaseEnded, ReadDone, WriteDone,
+                             RegisterDone, CallDone, Drained, WeightSet,
+                             Written, DiskGone, Hinted, Ticked>;
+  using Effects = ShardEffects;
+
+  // The sessions of this process count up from `random`. `zone` is empty unless
+  // the options spread over zones.
+  ShardMachine(std::string id, uint32_t weight, ShardOptions options,
+               uint64_t random, std::string zone = "");
+
+  void Step(MonotonicTime now, Event&& event, Effects* effects);
+  MonotonicTime NextWakeup() const { return wakeup_; }
+
+  absl::Status Health() const;
+  bool HasLeft() const;
+  std::vector<ShardId> LedShards() const;
+  std::vector<std::string> SafetyWarnings() const;
+  std::vector<Problem> Problems() const;  // For the log.
+  std::vector<ShardHostError> HostErrors() const;
+  ShardCounters Counters() const;
+  ShardReport Report() const;
+
+ private:
+  struct PendingWrite {
+    ShardTable table;  // Its version is the expected one.
+    MonotonicTime send_at;
+  };
+
+  void On(const Leases& event);
+  void On(const LeaseEnded& event) {
+    keeper_.OnLeaseEnded(now_, event.id, event.session);
+  }
+  void On(const ReadDone& event);
+  void On(const WriteDone& event);
+  void On(const RegisterDone& event);
+  void On(const CallDone& event);
+  void On(const Drained& event);
+  void On(const WeightSet& event);
+  void On(const Written& event);
+  void On(const DiskGone& event);
+  void On(const Hinted&) { wants_read_ = true; }
+  void On(const Ticked&) {}
+
+  void OnMarkDone(const absl::StatusOr<VersionedValue>& result);
+  void OnGuardDone(const RegisterDone& event);
+  void OnHeadRead(const absl::StatusOr<VersionedValue>& head);
+  bool Believes(const GuardMachine::Read& read);
+  absl::Status CheckLayout(const ShardTable& table) const;
+  void Adopt(ShardTable table);
+  void ForgetTable();
+  void ReadAfterConflict(size_t rivals);
+  void AdvanceRegisters(const StepContext& context);
+  StepContext Context();
+  bool HasLease() const { return now_ < leases_.until; }
+  bool IsMember() const;
+  uint32_t Weight() const { return status_.is_drained() ? 0 : weight_; }
+  StatusMachine::Role StatusRole() const;
+  bool AdvanceCopies(const StepContext& context, const Event& event);
+  void UpdateWatches();
+  void Join(const StepContext& context);
+  bool IsDiskReady() const;
+  bool MustYield(const StepContext& context) const;
+  bool OthersCanTakeWrites() const;
+  bool MayGiveWay() const;
+  void Enter();
+  MonotonicTime KeepsLeftoversUntil() const;
+  void ObserveForRecord();
+  void ProposeChanges(const StepContext& context, bool copies_want_change);
+  void Plan(const StepContext& context);
+  void Exchange(const StepContext& context);
+  void TrackHost(size_t first_gate, size_t first_call);
+
+  absl::Status DiskHealth() const;
+  // The notes that are also SafetyWarnings.
+  std::vector<NodeStatus::Note> UnsafeOptions() const;
+  std::string ZonesErrorText() const;
+  std::string WhyNoMember() const;
+  std::string WhatTheDiskWaitsFor() const;
+  void AddLateNodesNote(std::vector<NodeStatus::Note>* notes) const;
+  std::vector<NodeStatus::Note> Notes() const;
+
+  const ShardOptions options_;
+  ShardMember self_;  // With the session of the latest Enter under this lease.
+  uint32_t weight_;   // While the node is not drained.
+  const uint64_t first_session_;
+  uint64_t sessions_ = 0;
+  bool has_entered_ = false;
+  MonotonicTime entered_at_;  // When the latest Enter began.
+  bool keeps_leftovers_ = false;
+  bool gives_way_ =
+      false;  // It reaches no peer, and leaves its shards to them.
+  Leases leases_;
+  absl::Status stopped_;
+  absl::Status read_error_;
+  absl::Status write_error_;
+  SplitMix64 random_;
+  GuardMachine guard_;
+  AnswerMachine answer_;
+  MarkMachine mark_;  // Idle without options_.local.
+  StatusMachine status_;
+  ZoneMachine zones_;
+  HostCalls host_;
+  FailingCopies failing_;
+  FalseDeaths false_deaths_;
+  LateNodes late_;
+  // The start of the process, or the latest grant of its lease.
+  MonotonicTime waiting_since_ = MonotonicTime::InfiniteFuture();
+
+  ShardTable table_;         // Without rows until it is read.
+  bool has_table_ = false;   // And has not lost its trust in it.
+  bool may_report_ = false;  // The store has this node's cluster.
+  uint64_t loss_ = 0;        // The table's LossDigest.
+  MemberIndex me_ = kNoMember;
+  bool any_move_ = false;
+  bool own_move_ = false;     // This node sends or receives a shard.
+  bool awaits_peer_ = false;  // The other node of a move writes next.
+  std::vector<CopyMachine> copies_;
+  ShardKeeper keeper_;
+  ShardEffects::Sessions watched_;
+  MonotonicTime planned_at_ = MonotonicTime::InfinitePast();
+  uint64_t planned_version_ = 0;
+
+  std::optional<PendingWrite> write_;
+  std::optional<uint64_t> reading_;  // The version known when the read began.
+  MonotonicTime reading_since_;
+  VersionedValue head_;         // Each read of the table begins with it.
+  uint64_t reading_grant_ = 0;  // The lease under which that read began.
+  uint64_t table_grant_ = 0;    // The same for the latest good read.
+  bool wants_read_ = true;
+  MonotonicTime read_at_ = MonotonicTime::InfinitePast();
+  absl::Duration read_pause_;
+
+  MonotonicTime now_;
+  MonotonicTime wakeup_ = MonotonicTime::InfiniteFuture();
+  Effects* effects_ = nullptr;  // During Step.
+};
+
+}  // namespace internal
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_SHARDS_NODE_SHARD_MACHINE_H_

@@ -1,0 +1,327 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The methods of ShardMachine that describe its state.
+
+#include <algorithm>
+#include <cstddef>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/strings/str_cat.h"
+#include "absl/time/time.h"
+#include "src/internal/problem_log.h"
+#include "src/internal/quoted.h"
+#include "src/shards/message_text.h"
+#include "src/shards/node/shard_machine.h"
+#include "src/shards/node/status_machine.h"
+#include "src/shards/operator/report.h"
+#include "src/shards/table/cluster_format.h"
+#include "src/shards/table/node_format.h"
+#include "src/shards/table/shard_table.h"
+#include "src/shards/table/table_format.h"
+#include "trivet/shards/shard_host.h"
+#include "trivet/shards/shard_report.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+namespace {
+
+constexpr char kNoLocalText[] =
+    "keeps data without ShardOptions::local, so a start with an empty disk or "
+    "a wrong store can erase the good copies; set that option";
+
+constexpr char kOneCopyText[] =
+    "has min_copies=1, so it acknowledges writes on one disk while the other "
+    "copies are away; ShardOptions::Durable sets a majority";
+
+constexpr char kOtherLocksText[] =
+    "is declared dead again and again while it holds its lease, so the nodes "
+    "use different lock stores; stop the node whose URL differs";
+
+// These bound the size of the status register.
+constexpr size_t kHostErrorNotesMax = 5;
+constexpr size_t kWaitNotesMax = 10;
+constexpr size_t kNoteSizeMax = 1000;
+
+std::string ReadOnlyText(size_t shards, size_t min_copies) {
+  return absl::StrCat("refuses writes for ", CountText(shards, "shard"),
+                      " with fewer live copies than min_copies, which is ",
+                      min_copies,
+                      "; if no move is under way, start or add a node");
+}
+
+}  // namespace
+
+absl::Status ShardMachine::Health() const {
+  absl::Status status = stopped_;
+  if (guard_.is_halted()) {
+    status.Update(guard_.Health(options_, now_, answer_.error()));
+  }
+  status.Update(read_error_);
+  status.Update(write_error_);
+  status.Update(leases_.error);
+  status.Update(DiskHealth());
+  if (!IsMember()) {
+    status.Update(
+        absl::UnavailableError(Quoted(self_.id) + " " + WhyNoMember()));
+  }
+  return OfTable(options_.table, status);
+}
+
+absl::Status ShardMachine::DiskHealth() const {
+  absl::Status status = mark_.Health(options_, now_);
+  if (!guard_.is_halted())
+    status.Update(guard_.Health(options_, now_, absl::OkStatus()));
+  return status;
+}
+
+std::vector<ShardHostError> ShardMachine::HostErrors() const {
+  std::vector<ShardHostError> errors = host_.Errors(now_);
+  for (ShardHostError& error : failing_.Errors(now_)) {
+    const bool is_shown = std::any_of(errors.begin(), errors.end(),
+                                      [&](const ShardHostError& other) {
+                                        return other.shard == error.shard;
+                                      });
+    if (!is_shown) errors.push_back(std::move(error));
+  }
+  return errors;
+}
+
+std::string ShardMachine::WhyNoMember() const {
+  if (StatusRole() == StatusMachine::Role::kTwin) {
+    return absl::StrCat("has waited for its lease for ",
+                        AgeText(now_ - waiting_since_),
+                        ", so another process has this id or the lock store is "
+                        "down; give each node its own id");
+  }
+  if (!HasLease()) return "is waiting for its lease";
+  if (mark_.is_behind()) return WhatTheDiskWaitsFor();
+  if (mark_.must_yield())
+    return "has an accepted disk, and first leaves shards to their live copies";
+  if (status_.is_in_crash_loop())
+    return "has restarted too often, and first leaves its shards to others";
+  if (gives_way_)
+    return "reaches no other node, and leaves its shards to them; check its "
+           "network";
+  return "is joining";
+}
+
+std::string ShardMachine::WhatTheDiskWaitsFor() const {
+  std::set<std::string> others;
+  size_t sole_copies = 0;
+  for (const ShardRow& row : table_.rows) {
+    if (!row.Has(me_)) continue;
+    if (row.copies.size() == 1) ++sole_copies;
+    for (const MemberIndex copy : row.copies) {
+      if (copy != me_) others.insert(table_.members[copy].id);
+    }
+  }
+  std::string text =
+      "has an empty or outdated disk (" + mark_.DescribeDisk() + ")";
+  if (!others.empty()) {
+    absl::StrAppend(&text, ", and waits for the copies on ",
+                    NodesText({others.begin(), others.end()}));
+  }
+  if (sole_copies > 0) {
+    absl::StrAppend(&text, "; its latest disk has the only listed copy of ",
+                    CountText(sole_copies, "shard"));
+  }
+  return text +
+         "; check its volume, and if this lasts, see `trivet shards status`";
+}
+
+bool ShardMachine::HasLeft() const {
+  // A copy that the table does not list may be the last one.
+  const NodeRecord::Held& held = guard_.record().saved().held;
+  const bool keeps_copies =
+      std::any_of(held.begin(), held.end(),
+                  [](const auto& epoch) { return epoch.has_value(); });
+  return !keeps_copies && IsMember() && Weight() == 0 &&
+         table_.members[me_].weight == 0 && table_.Listings(self_.id) == 0 &&
+         !status_.is_drain_unsaved();
+}
+
+std::vector<ShardId> ShardMachine::LedShards() const {
+  std::vector<ShardId> shards;
+  if (!IsMember()) return shards;
+  for (ShardId shard = 0; shard < table_.rows.size(); ++shard) {
+    const ShardRow& row = table_.rows[shard];
+    if (row.leader() == me_ && !row.is_offered()) shards.push_back(shard);
+  }
+  return shards;
+}
+
+std::vector<NodeStatus::Note> ShardMachine::UnsafeOptions() const {
+  std::vector<NodeStatus::Note> notes;
+  if (has_table_ && table_.replicas < options_.replicas) {
+    notes.push_back({kFewerCopiesNote,
+                     absl::StrCat("has replicas=", options_.replicas,
+                                  ", but the table has ", table_.replicas,
+                                  "; `trivet shards set-copies` raises that")});
+  }
+  if (false_deaths_.GoOn(now_, options_.ttl))
+    notes.push_back({kOtherLocksNote, kOtherLocksText});
+  if (!options_.kept_data || options_.begin_anew) return notes;
+  if (options_.local == nullptr) notes.push_back({kNoLocalNote, kNoLocalText});
+  if (options_.local != nullptr && guard_.is_headless()) {
+    notes.push_back(
+        {kNoRightsNote, absl::StrCat("may not read the register ",
+                                     Quoted(HeadKey(options_.table)),
+                                     ", so a lost or restored table can erase "
+                                     "data; grant it all registers below ",
+                                     Quoted(options_.table + "/"))});
+  }
+  if (options_.min_copies == 1 &&
+      (has_table_ ? table_.replicas : options_.replicas) > 1)
+    notes.push_back({kOneCopyNote, kOneCopyText});
+  return notes;
+}
+
+std::string ShardMachine::ZonesErrorText() const {
+  return absl::StrCat(
+      "cannot publish or read zones, so copies may share one: ",
+      OfRegister(ZonesKey(options_.table), zones_.error()).message());
+}
+
+std::vector<std::string> ShardMachine::SafetyWarnings() const {
+  std::vector<std::string> warnings;
+  for (const NodeStatus::Note& note : UnsafeOptions())
+    warnings.push_back(Quoted(self_.id) + " " + note.text);
+  if (!status_.error().ok()) {
+    warnings.push_back(absl::StrCat(
+        Quoted(self_.id), " cannot report its status or notice a drain: ",
+        OfRegister(StatusKey(options_.table, self_.id), status_.error())
+            .message()));
+  }
+  if (!zones_.error().ok())
+    warnings.push_back(Quoted(self_.id) + " " + ZonesErrorText());
+  return warnings;
+}
+
+std::vector<Problem> ShardMachine::Problems() const {
+  // An ordinary start or take-over is over by then.
+  const absl::Duration settled = 2 * (options_.ttl + options_.give_up_after);
+  std::vector<Problem> problems;
+  if (const absl::Status health = Health(); !health.ok()) {
+    const bool is_joining =
+        !has_entered_ && read_error_.ok() && write_error_.ok();
+    const absl::Duration grace = absl::IsDataLoss(health) ? absl::ZeroDuration()
+                                 : is_joining             ? settled
+                                                          : 2 * kProblemPoll;
+    problems.push_back(
+        {"unhealthy", LogText(health), "", grace, health.code()});
+  }
+  AddSafetyWarnings(SafetyWarnings(), &problems);
+  if (const size_t shards = Counters().read_only; shards > 0)
+    problems.push_back({"read_only",
+                        "it " + ReadOnlyText(shards, options_.min_copies), "",
+                        settled});
+  // Calls fail for a moment whenever a peer has an older table.
+  std::vector<ShardHostError> errors =
+      host_.Errors(now_, options_.poll + 2 * options_.patience);
+  if (errors.empty()) errors = failing_.Errors(now_);
+  if (!errors.empty()) {
+    problems.push_back({"host_failing",
+                        absl::StrCat("calls of the ShardHost fail or hang for ",
+                                     CountText(errors.size(), "shard"),
+                                     ", such as: ", errors[0].status.message()),
+                        "", 2 * kProblemPoll});
+  }
+  return problems;
+}
+
+ShardCounters ShardMachine::Counters() const {
+  ShardCounters counters = host_.counters();
+  for (const ShardRow& row : table_.rows)
+    counters.copies += row.Has(me_) ? 1U : 0U;
+  for (const ShardId shard : LedShards()) {
+    ++counters.leads;
+    if (table_.LiveCopies(table_.rows[shard]) < options_.min_copies)
+      ++counters.read_only;
+  }
+  return counters;
+}
+
+ShardReport ShardMachine::Report() const {
+  ShardReport report = Summarize(table_, zones_.zones());
+  AddHead(guard_.head(), &report);
+  return report;
+}
+
+void ShardMachine::AddLateNodesNote(
+    std::vector<NodeStatus::Note>* notes) const {
+  if (!IsMember() || now_ >= late_.until()) return;
+  std::set<std::string> awaited;
+  size_t shards = 0;
+  for (const ShardRow& row : table_.rows) {
+    if (table_.NextLeader(row) != me_) continue;
+    const std::vector<std::string> ids = late_.AwaitedBy(options_, table_, row);
+    awaited.insert(ids.begin(), ids.end());
+    shards += ids.empty() ? 0U : 1U;
+  }
+  if (shards == 0) return;
+  notes->push_back(
+      {kAwaitsNote,
+       absl::StrCat("has just restarted, and lets ", CountText(shards, "shard"),
+                    " wait for ", NodesText({awaited.begin(), awaited.end()}),
+                    " for ", AgeText(late_.until() - now_),
+                    " more, as rebuild_after says; start the other nodes")});
+}
+
+std::vector<NodeStatus::Note> ShardMachine::Notes() const {
+  std::vector<NodeStatus::Note> notes = UnsafeOptions();
+  const absl::Status disk = DiskHealth();
+  if (!stopped_.ok()) {
+    notes.push_back(
+        {kNotJoinedNote, absl::StrCat("has stopped: ", stopped_.message())});
+  } else if (!HasLease()) {
+    notes.push_back({kNotJoinedNote,
+                     absl::StrCat("has lost its lease, and serves nothing: ",
+                                  leases_.error.message())});
+  } else if (!disk.ok()) {
+    notes.push_back({IsMember() ? kHostErrorNote : kNotJoinedNote,
+                     absl::StrCat("cannot raise its mark: ", disk.message())});
+  } else if (mark_.is_behind() || mark_.must_yield() || gives_way_ ||
+             status_.is_in_crash_loop()) {
+    notes.push_back({kNotJoinedNote, WhyNoMember()});
+  }
+  if (!zones_.error().ok()) notes.push_back({kNoZoneNote, ZonesErrorText()});
+  if (const size_t shards = Counters().read_only; shards > 0) {
+    notes.push_back({kReadOnlyNote, ReadOnlyText(shards, options_.min_copies)});
+  }
+  AddLateNodesNote(&notes);
+  for (const auto& [id, wait] : keeper_.absences().Waits(now_)) {
+    if (!leases_.is_keeper || notes.size() > kWaitNotesMax) break;
+    notes.push_back(
+        {kAwaitsNote,
+         absl::StrCat("lets ", CountText(wait.first, "shard"), " wait for ",
+                      Quoted(id), " for ", AgeText(wait.second - now_),
+                      " more, as rebuild_after says; to end that, start a node "
+                      "with this id, with any disk")});
+  }
+  size_t errors = 0;
+  for (const ShardHostError& error : HostErrors()) {
+    // Calls fail for a moment whenever a peer has an older table.
+    if (error.age < options_.patience || ++errors > kHostErrorNotesMax)
+      continue;
+    notes.push_back(
+        {kHostErrorNote, std::string(error.status.message()), error.shard});
+  }
+  if (errors > kHostErrorNotesMax) {
+    notes.push_back({kHostErrorNote,
+                     "calls fail or hang for " +
+                         CountText(errors - kHostErrorNotesMax, "more shard")});
+  }
+  for (NodeStatus::Note& note : notes) {
+    if (note.text.size() > kNoteSizeMax) note.text.resize(kNoteSizeMax);
+  }
+  return notes;
+}
+
+}  // namespace internal
+TRIVET_NAMESPACE_END
+}  // namespace trivet

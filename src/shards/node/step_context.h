@@ -1,0 +1,59 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// StepContext: the inputs and outputs of one step of a ShardMachine, which its
+// parts share.
+
+#ifndef TRIVET_SRC_SHARDS_NODE_STEP_CONTEXT_H_
+#define TRIVET_SRC_SHARDS_NODE_STEP_CONTEXT_H_
+
+#include <algorithm>
+
+#include "absl/time/time.h"
+#include "src/shards/node/shard_effects.h"
+#include "src/shards/table/shard_table.h"
+#include "trivet/config.h"
+#include "trivet/host/monotonic_time.h"
+#include "trivet/shards/shard_options.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+
+inline constexpr absl::Duration kStoreRetry = absl::Milliseconds(200);
+inline constexpr absl::Duration kFastPoll = absl::Milliseconds(50);
+
+// Whether a receiver keeps its old copy until Send replaces it.
+inline bool ReusesLeftovers(const ShardOptions& options,
+                            const ShardTable& table) {
+  return !table.begin_anew && options.rebuild_after > absl::ZeroDuration();
+}
+
+class LateNodes;
+class RecordMachine;
+
+struct StepContext {
+  // Also asks to be woken at `when`.
+  bool IsDue(MonotonicTime when) const {
+    if (now < when) *wakeup = std::min(*wakeup, when);
+    return now >= when;
+  }
+
+  const ShardOptions& options;
+  const ShardTable& table;
+  MemberIndex me;   // kNoMember unless this process has its lease and session.
+  bool is_writing;  // A write of the table may still take effect.
+  MonotonicTime now;
+  MonotonicTime* wakeup;
+  ShardEffects* effects;
+  const RecordMachine* record = nullptr;  // Null without ShardOptions::local.
+  // The table may still show nodes as live that died while this one was away.
+  bool keeps_leftovers = false;
+  bool is_marked = false;  // See ClusterHead::marked.
+  const LateNodes* late = nullptr;
+};
+
+}  // namespace internal
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_SHARDS_NODE_STEP_CONTEXT_H_

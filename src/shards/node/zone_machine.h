@@ -1,0 +1,68 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// ZoneMachine: keeps this node's entry in the register TABLE/zones, and reads
+// the others' for the planner. A node publishes its zone before it enters the
+// table. Reading the register after each new session therefore finds that
+// node's zone. No data depends on the register, so its errors stop nothing.
+
+#ifndef TRIVET_SRC_SHARDS_NODE_ZONE_MACHINE_H_
+#define TRIVET_SRC_SHARDS_NODE_ZONE_MACHINE_H_
+
+#include <cstdint>
+#include <set>
+#include <string>
+#include <utility>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "src/shards/node/step_context.h"
+#include "src/shards/table/node_format.h"
+#include "src/shards/table/shard_table.h"
+#include "trivet/config.h"
+#include "trivet/host/monotonic_time.h"
+#include "trivet/host/versioned_store.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+
+class TRIVET_EXPORT ZoneMachine {
+ public:
+  // With an empty zone, the machine does nothing.
+  ZoneMachine(std::string id, std::string zone)
+      : id_(std::move(id)), zone_(std::move(zone)) {}
+
+  // Call it with each new table.
+  void Observe(const ShardTable& table);
+  // REQUIRES: the process has its lease.
+  void Advance(const StepContext& context);
+  void OnDone(const StepContext& context,
+              const absl::StatusOr<VersionedValue>& result);
+
+  // The zones are as new as the table and include this node's, or the register
+  // has failed.
+  bool is_current() const { return zone_.empty() || is_current_; }
+  const NodeZones& zones() const { return zones_; }
+  const absl::Status& error() const { return error_; }
+
+ private:
+  enum class Step { kIdle, kReading, kRead, kWriting };
+
+  NodeZones WithOwnZone(const ShardTable& table) const;
+
+  const std::string id_;
+  const std::string zone_;
+  Step step_ = Step::kIdle;
+  MonotonicTime next_read_ = MonotonicTime::InfinitePast();
+  std::set<uint64_t> sessions_;
+  bool is_current_ = false;
+  NodeZones zones_;
+  uint64_t version_ = 0;
+  absl::Status error_;
+};
+
+}  // namespace internal
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_SHARDS_NODE_ZONE_MACHINE_H_

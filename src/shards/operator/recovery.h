@@ -1,0 +1,42 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Rebuilds a table from the records with which the nodes have answered an
+// alarm. DESIGN.md explains the rules, under "Recovery".
+
+#ifndef TRIVET_SRC_SHARDS_OPERATOR_RECOVERY_H_
+#define TRIVET_SRC_SHARDS_OPERATOR_RECOVERY_H_
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "src/shards/operator/cluster_view.h"
+#include "src/shards/table/shard_table.h"
+#include "trivet/config.h"
+#include "trivet/shards/shard_router.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+
+// To be written in this order.
+struct Recovery {
+  ShardTable table;                    // With the version that it replaces.
+  std::vector<RegisterWrite> repairs;  // Of marks and floors.
+  RegisterWrite head;
+};
+
+// The nodes whose registers PlanRecovery needs, as far as `view` tells.
+ClusterStore::Ids NodesToRecover(const ClusterView& view);
+
+// REQUIRES: the head has an alarm.
+TRIVET_EXPORT absl::StatusOr<Recovery> PlanRecovery(
+    const std::string& name, const ClusterView& view,
+    const ShardRouter::RecoverOptions& options, uint64_t random);
+
+}  // namespace internal
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_SHARDS_OPERATOR_RECOVERY_H_

@@ -1,0 +1,151 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "src/shards/planner/keeper.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <iterator>
+#include <map>
+#include <string>
+#include <utility>
+
+#include "absl/time/time.h"
+#include "src/shards/planner/planner.h"
+#include "src/shards/planner/zones.h"
+#include "src/shards/table/node_format.h"
+#include "src/shards/table/shard_table.h"
+#include "trivet/host/monotonic_time.h"
+#include "trivet/shards/shard_options.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+namespace {
+
+// Each restart doubles the time that a node must stay up to count as steady.
+constexpr int kDoublingsMax = 4;
+
+// Restarts are forgotten after this multiple of ShardOptions::steady.
+constexpr int kForgetAfterSteadyTimes = 64;
+
+}  // namespace
+
+void ShardKeeper::Observe(const ShardOptions& options, MonotonicTime now,
+                          const ShardTable& table) {
+  // The members of a running cluster need not prove themselves to a new node.
+  const bool are_established = nodes_.empty() && !table.rows[0].copies.empty();
+  const MonotonicTime long_ago = now - kForgetAfterSteadyTimes * options.steady;
+  std::map<std::string, History> known;
+  for (const ShardMember& member : table.members) {
+    History& node = known[member.id] = nodes_[member.id];
+    if (member.session == 0 || member.session == node.session) continue;
+    if (std::exchange(node.may_enter_again, false) &&
+        now < node.started + options.poll + 2 * options.ttl) {
+      node = {member.session, 1, now, now};
+      continue;
+    }
+    const int restarts =
+        node.started < long_ago ? 0 : std::min(node.starts, kDoublingsMax);
+    node = {member.session, restarts + 1, now,
+            are_established ? now : now + options.steady * (1 << restarts)};
+    node.may_enter_again = are_established && is_after_recovery_;
+  }
+  for (const auto& [id, node] : nodes_) {
+    if (node.started > long_ago) known.emplace(id, node);
+  }
+  nodes_ = std::move(known);
+  for (auto at = avoided_.begin(); at != avoided_.end();)
+    at = at->second.until <= now ? avoided_.erase(at) : std::next(at);
+  ObserveMoves(now + options.avoid_for, table);
+  if (options.rebuild_after > absl::ZeroDuration())
+    absences_.Observe(table, now + options.rebuild_after);
+}
+
+void ShardKeeper::ObserveMoves(MonotonicTime avoid_until,
+                               const ShardTable& table) {
+  for (const auto& [shard, link] : std::exchange(moves_, {})) {
+    const ShardRow& row = table.rows[shard];
+    bool failed = !row.is_moving();
+    for (const MemberIndex copy : row.copies)
+      failed = failed && table.members[copy].session != link.second;
+    if (!failed) continue;
+    const bool is_second = avoided_.count(link) > 0;
+    avoided_[link] = {avoid_until, is_second ? kEveryShard : shard};  // S27
+    after_failure_ = shard + 1;
+  }
+  for (size_t shard = 0; shard < table.rows.size(); ++shard) {
+    const ShardRow& row = table.rows[shard];
+    // A move that a death interrupts says nothing about its link.
+    if (row.is_moving() && table.LiveCopies(row) == row.copies.size())
+      moves_[shard] = {table.members[row.leader()].session,
+                       table.members[row.to].session};
+  }
+}
+
+// A node that has lost a copy to its failures gets no new one for a while.
+void ShardKeeper::ObserveEvictions(const ShardOptions& options,
+                                   MonotonicTime now, const ShardTable* table) {
+  const ShardTable before =
+      std::exchange(previous_, table != nullptr ? *table : ShardTable());
+  for (size_t shard = 0; table != nullptr && shard < before.rows.size();
+       ++shard) {
+    const ShardRow& old = before.rows[shard];
+    const ShardRow& row = table->rows[shard];
+    if (old.epoch == row.epoch) continue;
+    for (const MemberIndex copy : old.copies) {
+      const ShardMember& member = before.members[copy];
+      const MemberIndex now_at = table->Find(member.id);
+      const bool stays =
+          row.Has(now_at) && !(row.is_offered() && row.leader() == now_at);
+      if (stays || copy == old.instead || copy == old.to ||
+          !table->IsLive(now_at) ||
+          table->members[now_at].session != member.session)
+        continue;
+      History& node = nodes_[member.id];
+      if (now < node.steady_at) continue;
+      node.steady_at = now + options.avoid_for * (1 << node.evictions);
+      node.evictions = std::min(node.evictions + 1, kDoublingsMax);
+    }
+  }
+}
+
+void ShardKeeper::OnLeaseEnded(MonotonicTime now, const std::string& id,
+                               uint64_t session) {
+  History& node = nodes_[id];
+  if (node.session == session) node.ended = std::min(node.ended, now);
+}
+
+bool ShardKeeper::Act(const ShardOptions& options, MonotonicTime now,
+                      ShardTable* table, const NodeZones& zones) {
+  bool changed = false;
+  bool any_steady = false;
+  PlanInput input;
+  for (MemberIndex i = 0; i < static_cast<MemberIndex>(table->members.size());
+       ++i) {
+    const History& node = nodes_[table->members[i].id];
+    if (table->IsLive(i) && now >= node.ended + options.give_up_after) {
+      table->End(i);
+      changed = true;
+    }
+    input.steady.push_back(now >= node.steady_at && now < node.ended);
+    any_steady = any_steady || input.steady.back();
+  }
+  // Nodes that start together share the first assignment, which saves moves.
+  if (any_steady && table->rows[0].copies.empty()) {
+    for (size_t i = 0; i < input.steady.size(); ++i)
+      input.steady[i] = now < nodes_[table->members[i].id].ended;
+  }
+  for (const auto& [link, failure] : avoided_) {
+    if (now < failure.until) input.avoided[link] = failure.shard;
+  }
+  input.first = after_failure_;
+  absences_.Await(*table, now, &input);
+  input.zones = Zones(*table, zones);
+  changed = PlanShards(options, input, table) || changed;
+  return table->RemoveUnused() || changed;
+}
+
+}  // namespace internal
+TRIVET_NAMESPACE_END
+}  // namespace trivet

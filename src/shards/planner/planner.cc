@@ -1,0 +1,406 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "src/shards/planner/planner.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "absl/strings/str_cat.h"
+#include "src/shards/planner/quotas.h"
+#include "src/shards/planner/zones.h"
+#include "src/shards/table/lead_shares.h"
+#include "src/shards/table/shard_table.h"
+#include "trivet/ring/hash_ring.h"
+#include "trivet/ring/placement.h"
+#include "trivet/shards/shard_options.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+namespace {
+
+class Planner {
+ public:
+  Planner(const ShardOptions& options, const PlanInput& input,
+          ShardTable* table)
+      : options_(options),
+        input_(input),
+        zones_(input.zones),
+        table_(*table),
+        loads_(table->members.size()),
+        leads_(*table) {}
+
+  bool Run() {
+    for (MemberIndex i = 0; i < static_cast<MemberIndex>(loads_.size()); ++i) {
+      if (table_.IsLive(i) && input_.steady[i] && Weight(i) > 0)
+        takers_.push_back(i);
+    }
+    for (const ShardRow& row : table_.rows) {
+      if (NeedsStart(row)) continue;
+      for (const MemberIndex copy : row.copies)
+        loads_[copy].excess += copy == row.to ? 0 : 1;
+      if (row.is_moving()) CountMove(row);
+    }
+    if (takers_.empty()) {  // Shards that refuse writes do not wait for one.
+      PlanMoves(&Planner::RebuildIfUrgent);
+      return changed_;
+    }
+    SubtractQuotas();
+    for (ShardRow& row : table_.rows) {
+      if (NeedsStart(row)) Start(&row);
+    }
+    PlanMoves(&Planner::RebuildIfUrgent);
+    PlanMoves(&Planner::Rebuild);  // S24
+    if (zones_.matter()) PlanMoves(&Planner::Spread);
+    PlanMoves(&Planner::Balance<Goal::kWithLeads>);
+    PlanMoves(&Planner::Balance<Goal::kDirect>);
+    // Copies and leaders are uneven until an awaited node has its shards again.
+    if (!input_.awaited.empty()) return changed_;
+    if (moves_ == 0) PlanMoves(&Planner::Balance<Goal::kDetour>);
+    if (moves_ == 0) PlanRelay();
+    if (moves_ == 0) PlanExchanges();
+    return changed_;
+  }
+
+ private:
+  enum class Goal {
+    kWithLeads,  // Replaces a leader only if that evens out the leaders.
+    kDirect,
+    kDetour  // Through a third node, where no direct move is possible.
+  };
+  struct Load {
+    int64_t excess = 0;  // Copies above the quota, once all moves are done.
+    uint32_t sends = 0;
+    uint32_t receives = 0;
+  };
+
+  uint32_t Weight(MemberIndex member) const {
+    return table_.members[member].weight;
+  }
+  int64_t Excess(MemberIndex member) const { return loads_[member].excess; }
+  bool NeedsStart(const ShardRow& row) const {
+    return row.copies.empty() ||
+           (table_.begin_anew && table_.LiveCopies(row) == 0);
+  }
+
+  void CountMove(const ShardRow& row) {
+    ++loads_[row.to].excess;
+    if (row.instead != kNoMember) --loads_[row.instead].excess;
+    if (table_.LiveCopies(row) == 0) return;  // It must not block other moves.
+    ++loads_[row.to].receives;
+    ++loads_[row.leader()].sends;
+    ++moves_;
+  }
+
+  void BeginMove(MemberIndex to, MemberIndex instead, ShardRow* row) {
+    row->to = to;
+    row->instead = instead;
+    CountMove(*row);
+    if (instead == row->leader()) leads_.Pass(instead, to);
+    changed_ = true;
+  }
+
+  void SubtractQuotas() {
+    std::vector<int64_t> copies;
+    copies.reserve(loads_.size());
+    for (const Load& load : loads_) copies.push_back(load.excess);
+    const std::vector<int64_t> quotas = Quotas(table_, zones_, takers_, copies);
+    for (MemberIndex i = 0; i < static_cast<MemberIndex>(loads_.size()); ++i) {
+      loads_[i].excess -= quotas[i];
+      // A node that is leaving counts as fuller than any other.
+      if (table_.IsLive(i) && Weight(i) == 0)
+        loads_[i].excess += 4 * static_cast<int64_t>(table_.rows.size());
+    }
+  }
+
+  void Start(ShardRow* row) {
+    row->copies.clear();
+    row->to = row->instead = kNoMember;
+    table_.NewEpoch(row);
+    while (row->copies.size() <
+           std::min<size_t>(table_.replicas, takers_.size())) {
+      const size_t fewest =
+          FewestNeighbors(*row, kNoMember, [](MemberIndex) { return true; });
+      row->copies.push_back(Pick(*row, INT64_MAX, [&](MemberIndex member) {
+        return zones_.Neighbors(*row, member) <= fewest;
+      }));
+      ++loads_[row->copies.back()].excess;
+    }
+    std::iter_swap(row->copies.begin(),
+                   std::min_element(row->copies.begin(), row->copies.end(),
+                                    [&](MemberIndex a, MemberIndex b) {
+                                      return leads_.Excess(a) <
+                                             leads_.Excess(b);
+                                    }));
+    leads_.Add(row->leader());
+    changed_ = true;
+  }
+
+  bool CanSend(const ShardRow& row) const {
+    return !row.copies.empty() && !row.is_moving() &&
+           table_.LiveCopies(row) == row.copies.size() &&
+           loads_[row.leader()].sends < options_.moves_per_node;
+  }
+  bool CanReceive(const ShardRow& row, MemberIndex to) const {
+    return !row.Has(to) && loads_[to].receives < options_.moves_per_node &&
+           !IsAvoided(row, to);
+  }
+  bool IsAvoided(const ShardRow& row, MemberIndex to) const {
+    const auto link = input_.avoided.find(
+        {table_.members[row.leader()].session, table_.members[to].session});
+    return link != input_.avoided.end() &&
+           (link->second == kEveryShard || link->second == ShardOf(row));
+  }
+  size_t ShardOf(const ShardRow& row) const {
+    return static_cast<size_t>(&row - table_.rows.data());
+  }
+  bool IsComplete(const ShardRow& row) const {
+    return row.copies.size() >= table_.replicas;
+  }
+
+  // The copies that a move may replace, the fullest first. Without zones,
+  // another copy could go nowhere that the fullest cannot.
+  ShardRow::Copies Sources(const ShardRow& row) const {
+    ShardRow::Copies sources = row.copies;
+    for (auto at = sources.begin(); at != sources.end(); ++at) {
+      std::iter_swap(at, std::max_element(at, sources.end(),
+                                          [&](MemberIndex a, MemberIndex b) {
+                                            return Excess(a) < Excess(b);
+                                          }));
+    }
+    if (!zones_.matter()) sources.resize(1);
+    return sources;
+  }
+
+  // The fewest copies that share the zone of a taker which replaces `instead`.
+  template <typename Accept>
+  size_t FewestNeighbors(const ShardRow& row, MemberIndex instead,
+                         Accept accept) const {
+    size_t fewest = kReplicasMax;  // If there is no such taker.
+    for (const MemberIndex to : takers_) {
+      if (!row.Has(to) && accept(to))
+        fewest = std::min(fewest, zones_.Neighbors(row, to, instead));
+      if (fewest == 0) break;
+    }
+    return fewest;
+  }
+  size_t FewestNeighborsAfterMove(const ShardRow& row,
+                                  MemberIndex instead) const {
+    return FewestNeighbors(row, instead,
+                           [&](MemberIndex to) { return !IsAvoided(row, to); });
+  }
+
+  // Whether a move for balance may replace `instead` by `to`.
+  bool CanReplace(const ShardRow& row, MemberIndex instead,
+                  MemberIndex to) const {
+    return CanReceive(row, to) && zones_.Neighbors(row, to, instead) <=
+                                      zones_.Neighbors(row, instead);  // S25
+  }
+
+  // All rows, starting at input_.first.
+  ShardRow& RowAt(size_t i) {
+    return table_.rows[(input_.first + i) % table_.rows.size()];
+  }
+
+  // Each of the following may begin a move for the row.
+  void PlanMoves(void (Planner::*plan)(ShardRow*)) {
+    for (size_t i = 0; i < table_.rows.size() && moves_ < options_.moves; ++i) {
+      if (ShardRow& row = RowAt(i); CanSend(row)) (this->*plan)(&row);
+    }
+  }
+
+  void RebuildIfUrgent(ShardRow* row) {
+    if (row->copies.size() < options_.min_copies) Rebuild(row);
+  }
+
+  void Rebuild(ShardRow* row) {
+    if (IsComplete(*row)) return;
+    const size_t copies = row->copies.size();
+    // A shard that refuses writes has nothing to lose on a node that is not
+    // steady.
+    const bool is_urgent = copies < options_.min_copies;
+    const auto awaited = input_.awaited.find(ShardOf(*row));
+    if (awaited != input_.awaited.end()) {  // S31
+      const MemberIndex node = awaited->second;
+      if (node != kNoMember && (input_.steady[node] || is_urgent) &&
+          CanReceive(*row, node))
+        return BeginMove(node, kNoMember, row);
+      if (copies + 1 == table_.replicas && !is_urgent &&
+          (node == kNoMember || !IsAvoided(*row, node)))
+        return;
+    }
+    if (!is_urgent || FewestNeighborsAfterMove(*row, kNoMember) < kReplicasMax)
+      return MoveToBestZone(kNoMember, row);
+    for (MemberIndex to = 0; to < static_cast<MemberIndex>(loads_.size());
+         ++to) {
+      if (table_.IsLive(to) && Weight(to) > 0 && CanReceive(*row, to))
+        return BeginMove(to, kNoMember, row);
+    }
+  }
+
+  void Spread(ShardRow* row) {
+    if (!IsComplete(*row)) return;
+    for (const MemberIndex instead : Sources(*row)) {
+      const size_t neighbors = zones_.Neighbors(*row, instead);
+      // The receiver would lead in its place. Its neighbor can move instead.
+      if (instead == row->leader() && leads_.Excess(instead) <= 0) continue;
+      // A node that is leaving gives up its copy even to a fuller zone.
+      if (Weight(instead) == 0 ||
+          (neighbors > 0 &&
+           FewestNeighborsAfterMove(*row, instead) < neighbors))
+        return MoveToBestZone(instead, row);
+    }
+  }
+
+  // If the nodes there are busy, the move is left to a later plan.
+  void MoveToBestZone(MemberIndex instead, ShardRow* row) {
+    const size_t fewest = FewestNeighborsAfterMove(*row, instead);
+    const MemberIndex to = Pick(*row, INT64_MAX, [&](MemberIndex member) {
+      return CanReceive(*row, member) &&
+             zones_.Neighbors(*row, member, instead) <= fewest;
+    });
+    if (to != kNoMember) BeginMove(to, instead, row);
+  }
+
+  template <Goal Aim>
+  void Balance(ShardRow* row) {
+    if (!IsComplete(*row)) return;
+    for (const MemberIndex instead : Sources(*row)) {
+      if (Aim == Goal::kDetour ? !input_.steady[instead] && Weight(instead) > 0
+                               : Excess(instead) <= 0)
+        continue;
+      const int64_t below = Aim == Goal::kDetour ? Excess(instead) - 1 : 0;
+      const bool minds_leads =
+          Aim == Goal::kWithLeads && instead == row->leader();
+      const MemberIndex to = Pick(*row, below, [&](MemberIndex member) {
+        return CanReplace(*row, instead, member) &&
+               (!minds_leads || leads_.ShouldPass(instead, member));
+      });
+      if (to != kNoMember) return BeginMove(to, instead, row);
+    }
+  }
+
+  // The nodes below their quota may already have every shard of a node above
+  // it. One copy then goes to a relay, which gives them another in the next
+  // plan.
+  void PlanRelay() {
+    std::set<MemberIndex> relays;
+    for (const MemberIndex to : takers_) {
+      if (Excess(to) >= 0) continue;
+      for (const ShardRow& row : table_.rows) {
+        if (!CanSend(row)) continue;
+        for (const MemberIndex copy : row.copies) {
+          if (CanReplace(row, copy, to)) relays.insert(copy);
+        }
+      }
+    }
+    if (relays.empty()) return;
+    for (ShardRow& row : table_.rows) {
+      if (!CanSend(row) || !IsComplete(row)) continue;
+      for (const MemberIndex instead : Sources(row)) {
+        if (Excess(instead) <= 0) break;
+        const MemberIndex to = Pick(row, /*below=*/1, [&](MemberIndex member) {
+          return relays.count(member) > 0 && CanReplace(row, instead, member);
+        });
+        if (to != kNoMember) return BeginMove(to, instead, &row);
+      }
+    }
+  }
+
+  // Evens out the leaders and leaves the numbers of copies as they are: one
+  // node gives a shard that it leads, and gets one that the other follows.
+  void PlanExchanges() {
+    for (const MemberIndex from : takers_) {
+      for (const MemberIndex to : takers_) {
+        if (moves_ + 2 > options_.moves) return;
+        if (!leads_.ShouldPass(from, to) ||
+            !(leads_.IsFarOff(from) || leads_.IsFarOff(to)))
+          continue;
+        ShardRow* const led = FindMovable(from, /*leads=*/true, to);
+        ShardRow* const followed =
+            led == nullptr ? nullptr : FindMovable(to, /*leads=*/false, from);
+        if (followed == nullptr) continue;
+        BeginMove(to, from, led);
+        BeginMove(from, to, followed);
+      }
+    }
+  }
+
+  ShardRow* FindMovable(MemberIndex holder, bool leads, MemberIndex to) {
+    for (size_t i = 0; i < table_.rows.size(); ++i) {
+      ShardRow& row = RowAt(i);
+      if (row.Has(holder) && (row.leader() == holder) == leads &&
+          IsComplete(row) && CanSend(row) && CanReplace(row, holder, to))
+        return &row;
+    }
+    return nullptr;
+  }
+
+  // Returns a node with an excess under `below`: an early one of the shard's
+  // walk that is under its quota, or else the emptiest.
+  template <typename Accept>
+  MemberIndex Pick(const ShardRow& row, int64_t below, Accept accept) {
+    const auto fits = [&](MemberIndex member, int64_t limit) {
+      return Excess(member) < limit && !row.Has(member) && accept(member);
+    };
+    MemberIndex emptiest = kNoMember;
+    int64_t least = below;
+    for (const MemberIndex member : takers_) {
+      if (!fits(member, least)) continue;
+      emptiest = member;
+      least = Excess(member);
+    }
+    if (emptiest == kNoMember || least >= 0) return emptiest;
+    if (!ring_.ok()) BuildRing();
+    // A node that lags far behind comes first, or the last shards could not
+    // fill it.
+    const int64_t limit = std::min(below, least / 2);
+    int steps = 0;
+    for (const RingNode& node : ring_->Walk(absl::StrCat(ShardOf(row)))) {
+      const MemberIndex member = by_id_.at(node.id);
+      if (fits(member, limit)) return member;
+      if (++steps == 8) break;
+    }
+    return emptiest;
+  }
+
+  void BuildRing() {
+    HashRingOptions sparse;
+    sparse.vnodes_per_weight = 16;
+    HashRing::Builder builder(sparse);
+    for (const MemberIndex member : takers_) {
+      builder.Add(table_.members[member].id);
+      by_id_[table_.members[member].id] = member;
+    }
+    ring_ = builder.Build();
+  }
+
+  const ShardOptions& options_;
+  const PlanInput& input_;
+  const Zones& zones_;
+  ShardTable& table_;
+  std::vector<Load> loads_;
+  LeadShares leads_;
+  std::vector<MemberIndex> takers_;
+  absl::StatusOr<HashRing> ring_;
+  std::map<std::string, MemberIndex> by_id_;
+  uint32_t moves_ = 0;
+  bool changed_ = false;
+};
+
+}  // namespace
+
+bool PlanShards(const ShardOptions& options, const PlanInput& input,
+                ShardTable* table) {
+  return Planner(options, input, table).Run();
+}
+
+}  // namespace internal
+TRIVET_NAMESPACE_END
+}  // namespace trivet

@@ -1,0 +1,48 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Zones: which members of one table share a zone. A member without a zone
+// shares it with no other.
+
+#ifndef TRIVET_SRC_SHARDS_PLANNER_ZONES_H_
+#define TRIVET_SRC_SHARDS_PLANNER_ZONES_H_
+
+#include <cstddef>
+#include <vector>
+
+#include "src/shards/table/node_format.h"
+#include "src/shards/table/shard_table.h"
+#include "trivet/config.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+
+class TRIVET_EXPORT Zones {
+ public:
+  Zones() = default;
+  Zones(const ShardTable& table, const NodeZones& zones);
+
+  // Whether any two members share a zone.
+  bool matter() const { return !first_in_zone_.empty(); }
+
+  // Names a zone by its first member.
+  MemberIndex Of(MemberIndex member) const {
+    return matter() ? first_in_zone_[member] : member;
+  }
+
+  // The other copies in the zone of `member`, if it replaced `instead`.
+  size_t Neighbors(const ShardRow& row, MemberIndex member,
+                   MemberIndex instead = kNoMember) const;
+
+  // Whether a live node could take a copy that then has fewer neighbors.
+  bool IsCrowded(const ShardTable& table, const ShardRow& row) const;
+
+ private:
+  std::vector<MemberIndex> first_in_zone_;
+};
+
+}  // namespace internal
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_SHARDS_PLANNER_ZONES_H_

@@ -1,0 +1,88 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// AnswerMachine: keeps the register TABLE/answer/ID, where the operator's
+// commands find what only the node knows. It is written when its Question
+// changes:
+//
+//   always                       the node's options, for `set-copies`
+//   with lost shards, or behind  the copies on its disk, for `accept`
+//   during an alarm              its mark, date and record, for `recover`
+//
+// A round reads the disk's mark and date if it needs them, reads the register,
+// and writes it. After an error it starts again.
+
+#ifndef TRIVET_SRC_SHARDS_RESTORE_ANSWER_MACHINE_H_
+#define TRIVET_SRC_SHARDS_RESTORE_ANSWER_MACHINE_H_
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <tuple>
+#include <utility>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "src/shards/node/step_context.h"
+#include "src/shards/table/cluster_format.h"
+#include "trivet/config.h"
+#include "trivet/host/monotonic_time.h"
+#include "trivet/host/versioned_store.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+
+class TRIVET_EXPORT AnswerMachine {
+ public:
+  struct Question {
+    bool operator==(const Question& other) const {
+      return std::tie(alarm, loss, is_behind) ==
+             std::tie(other.alarm, other.loss, other.is_behind);
+    }
+
+    uint64_t alarm = 0;
+    uint64_t loss = 0;
+    bool is_behind = false;
+  };
+
+  AnswerMachine(std::string key, uint64_t process)
+      : key_(std::move(key)), process_(process) {}
+
+  // The register may have been changed by others.
+  void Forget() { is_stale_ = true; }
+
+  // `kept_data`: the disk's data is as new as its mark and its record.
+  // REQUIRES: the process has its lease. In an alarm, it writes no disk.
+  void Advance(const StepContext& context, const Question& question,
+               const NodeRecord& record, bool kept_data);
+  void OnDone(const StepContext& context,
+              const absl::StatusOr<VersionedValue>& result);
+
+  bool HasAnswered(uint64_t alarm) const {
+    return step_ == Step::kIdle && !is_stale_ && question_.alarm == alarm;
+  }
+  const absl::Status& error() const { return error_; }
+
+ private:
+  enum class Step { kIdle, kReadMark, kReadDate, kRead, kWrite };
+
+  void Begin(const StepContext& context, const NodeRecord& record,
+             bool kept_data);
+
+  const std::string key_;
+  const uint64_t process_;
+  Step step_ = Step::kIdle;
+  bool is_calling_ = false;
+  bool is_stale_ = true;
+  Question question_;  // Of the latest round.
+  NodeAnswer answer_;  // During a round.
+  uint64_t version_ = 0;
+  MonotonicTime retry_at_ = MonotonicTime::InfinitePast();
+  absl::Status error_;
+};
+
+}  // namespace internal
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_SHARDS_RESTORE_ANSWER_MACHINE_H_

@@ -1,0 +1,297 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "src/shards/restore/guard_machine.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/str_cat.h"
+#include "src/internal/quoted.h"
+#include "src/shards/assumptions.h"
+#include "src/shards/message_text.h"
+#include "src/shards/node/shard_effects.h"
+#include "src/shards/node/step_context.h"
+#include "src/shards/table/cluster_format.h"
+#include "src/shards/table/node_format.h"
+#include "src/shards/table/shard_table.h"
+#include "src/shards/table/table_format.h"
+#include "trivet/host/monotonic_time.h"
+#include "trivet/host/versioned_store.h"
+#include "trivet/shards/shard_options.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+
+namespace {
+
+// Says how `table` contradicts one that the node saw before, or returns "".
+std::string FindStepBack(const ShardTable& earlier, const ShardTable& table) {
+  if (earlier.rows.empty()) return "";
+  if (earlier.rows.size() != table.rows.size())
+    return "it has another number of shards than before";
+  if (table.clock < earlier.clock)
+    return WentBackText("epoch", earlier.clock, table.clock);
+  for (size_t shard = 0; shard < table.rows.size(); ++shard) {
+    if (table.rows[shard].age() < earlier.rows[shard].age())
+      return absl::StrCat("it went back to an earlier row for shard ", shard);
+  }
+  return "";
+}
+
+bool HaveNoCommonNode(const ShardTable& a, const ShardTable& b) {
+  return !a.members.empty() && !b.members.empty() &&
+         std::none_of(a.members.begin(), a.members.end(),
+                      [&](const ShardMember& member) {
+                        return b.Find(member.id) != kNoMember;
+                      });
+}
+
+bool LacksCopies(const ShardTable& table) {
+  return std::any_of(table.rows.begin(), table.rows.end(),
+                     [&](const ShardRow& row) {
+                       return table.LiveCopies(row) < table.replicas;
+                     });
+}
+
+// The members whose floors a node reads. In a large cluster, reading all would
+// take a number of requests that grows with its square. Those that share a
+// shard with the node come first, because it acts only on such shards.
+std::set<std::string> Witnesses(const ShardTable& table,
+                                const std::string& id) {
+  const MemberIndex me = table.Find(id);
+  std::set<std::string> ids;
+  const auto add = [&](size_t member) {
+    if (member != me && ids.size() < kWitnessesMax)
+      ids.insert(table.members[member].id);
+  };
+  for (const ShardRow& row : table.rows) {
+    if (!row.Has(me)) continue;
+    for (const MemberIndex copy : row.copies) add(copy);
+  }
+  for (size_t member = 0; member < table.members.size(); ++member) add(member);
+  return ids;
+}
+
+}  // namespace
+
+GuardMachine::GuardMachine(const ShardOptions& options, const std::string& id,
+                           uint64_t random)
+    : table_(options.table),
+      id_(id),
+      has_local_(options.local != nullptr),
+      random_(random),
+      record_(options, id, random) {}
+
+absl::StatusOr<GuardMachine::Verdict> GuardMachine::Judge(
+    const StepContext& context, const Read& read) {
+  is_convinced_ = false;
+  absl::StatusOr<Verdict> verdict = JudgeHead(read);
+  if (!verdict.ok() || *verdict != Verdict::kBelieve) return verdict;
+  if (const std::string fault = FindFault(context, read); !fault.empty()) {
+    if (RaiseAlarm(fault)) return Verdict::kForget;
+    if (read.table == nullptr && read.known == 0) return Verdict::kBelieve;
+    return TableWentBackError(fault);
+  }
+  record_.Follow(head_);
+  if (AwaitsFloors(context, read)) return Verdict::kWait;
+  is_convinced_ = record_.is_loaded();
+  return Verdict::kBelieve;
+}
+
+absl::StatusOr<GuardMachine::Verdict> GuardMachine::JudgeHead(
+    const Read& read) {
+  absl::StatusOr<ClusterHead> head = DecodeHead(read.head);
+  if (!head.ok()) return OfRegister(HeadKey(table_), head.status());
+  const ClusterHead before = std::exchange(head_, *std::move(head));
+  head_version_ = read.head.version;
+  is_head_fresh_ = true;
+  if (record_.saved().cluster != 0) cluster_ = record_.saved().cluster;
+  if (cluster_ == 0) cluster_ = head_.cluster;
+  if (head_.cluster == 0) {
+    // An alarm must not stop a cluster that only has no head.
+    if (read.table != nullptr &&
+        HaveNoCommonNode(*read.table, record_.saved().table))
+      return OtherClusterError("another cluster");
+    return finding_.empty() ? Verdict::kBelieve : Verdict::kForget;
+  }
+  if (head_.cluster != cluster_)  // S32
+    return OtherClusterError("cluster " + ClusterText(head_.cluster));
+  const bool is_new_era = before.cluster != 0 && before.era != head_.era;
+  if (head_.alarm != 0 || is_new_era) {  // S36
+    if (!record_.owner().ok() && head_.alarm != 0) return record_.owner();
+    finding_.clear();
+    wants_read_ = wants_read_ || head_.alarm == 0;
+    return Forget();
+  }
+  return finding_.empty() ? Verdict::kBelieve : Verdict::kForget;
+}
+
+// S35. The table was read after everything that it is compared with.
+std::string GuardMachine::FindFault(const StepContext& context,
+                                    const Read& read) const {
+  if (read.version < read.known)
+    return WentBackText("version", read.known, read.version);
+  if (cluster_ != 0 && head_.cluster == 0)
+    return "the store has no trace of this cluster";
+  if (read.table == nullptr) {
+    if (cluster_ == 0) return "";
+    return read.version == 0 ? "it is missing" : "it is damaged";
+  }
+  if (read.table->clock < floor_)
+    return WentBackText("epoch", floor_, read.table->clock);
+  if (record_.is_ahead_of_floor())
+    return "the store lacks the floor of this disk, which has missed a "
+           "recovery or is newer than the store";
+  std::string fault = FindStepBack(record_.saved().table, *read.table);
+  if (fault.empty() && context.table.version != 0)
+    fault = FindStepBack(context.table, *read.table);
+  return fault;
+}
+
+// A node that has not watched the table cannot tell what it has missed.
+bool GuardMachine::AwaitsFloors(const StepContext& context, const Read& read) {
+  if (!has_local_ || head_.cluster == 0) return false;
+  const bool has_watched =
+      watched_at_ != MonotonicTime::InfinitePast() &&
+      (read.version == context.table.version ||
+       context.now < watched_at_ + context.options.poll + context.options.ttl);
+  if (has_watched) {  // S34
+    watched_at_ = std::max(watched_at_, read.began);
+    has_own_floor_ = has_own_floor_ || record_.has_floor();
+    return record_.is_loaded() && !has_own_floor_;
+  }
+  std::vector<std::string> keys = {FloorKey(table_, head_.era, id_)};
+  for (const std::string& id : Witnesses(*read.table, id_))
+    keys.push_back(FloorKey(table_, head_.era, id));
+  floors_.Begin(std::move(keys));
+  return true;
+}
+
+GuardMachine::Verdict GuardMachine::Forget() {
+  record_.Follow({});
+  watched_at_ = MonotonicTime::InfinitePast();
+  floor_ = 0;
+  is_convinced_ = has_own_floor_ = false;
+  return Verdict::kForget;
+}
+
+uint64_t GuardMachine::AlarmToAnswer() const {
+  const uint64_t own = record_.saved().cluster;
+  const bool is_ours =
+      record_.owner().ok() && (own == 0 || own == head_.cluster);
+  return record_.is_idle() && is_ours ? head_.alarm : 0;
+}
+
+bool GuardMachine::RaiseAlarm(const std::string& cause) {
+  if (!has_local_ || cluster_ == 0) return false;
+  finding_ = absl::StrCat(cause, ", as ", Quoted(id_), " found");
+  Forget();
+  return true;
+}
+
+void GuardMachine::Advance(const StepContext& context, bool has_answered) {
+  if (!has_local_) return;
+  record_.Advance(context);
+  floors_.Advance(context);
+  if (is_writing_ || !is_head_fresh_ || is_headless_) return;
+  const std::optional<ClusterHead> next = NextHead(context, has_answered);
+  if (!next.has_value()) return;
+  is_writing_ = true;
+  writing_for_ = head_.alarm;
+  context.effects->registers.push_back(
+      {Register::kHead, HeadKey(table_),
+       ShardEffects::Write{head_version_, EncodeHead(*next)}});
+}
+
+std::optional<ClusterHead> GuardMachine::NextHead(const StepContext& context,
+                                                  bool has_answered) {
+  if (head_.alarm != 0) {
+    // A new process writes it too, so that a recovery notices its answer.
+    if (!has_answered || IsListed()) return std::nullopt;
+    ClusterHead next = head_;
+    next.answered.insert(id_);
+    return next;
+  }
+  if (!finding_.empty()) {
+    return ClusterHead{cluster_, head_.era, random_.Next() | 1U,
+                       finding_, {},        head_.marked};
+  }
+  if (!is_convinced_ || context.me == kNoMember || is_marked())
+    return std::nullopt;
+  const uint64_t cluster = cluster_ != 0 ? cluster_ : random_.Next() | 1U;
+  ClusterHead next = {cluster, cluster_ != 0 ? head_.era : cluster};
+  for (const ShardMember& member : context.table.members) {
+    if (member.id == id_ || head_.marked.count(member.id) > 0)
+      next.marked.insert(member.id);
+  }
+  // A node that has left may have the best copy of a shard that lacks some.
+  if (LacksCopies(context.table) &&
+      head_.marked.size() <= next.marked.size() + kAbsentNodesMax)
+    next.marked.insert(head_.marked.begin(), head_.marked.end());
+  return next;
+}
+
+absl::Status GuardMachine::OnDone(
+    const StepContext& context, Register which,
+    const absl::StatusOr<VersionedValue>& result) {
+  if (which == Register::kHead) {
+    is_writing_ = is_head_fresh_ = false;
+    wants_read_ = true;
+    if (result.ok()) listed_for_ = writing_for_;
+    write_error_ = absl::IsAborted(result.status())
+                       ? absl::OkStatus()
+                       : OfRegister(HeadKey(table_), result.status());
+  } else if (which == Register::kFloors) {
+    floors_.OnDone(result);
+    if (floors_.is_reading()) return absl::OkStatus();
+    wants_read_ = true;
+    if (!floors_.error().ok() || is_halted()) return absl::OkStatus();
+    floor_ = std::max(floor_, floors_.highest());
+    watched_at_ = context.now;
+  } else {
+    absl::Status status = record_.OnDone(context, result);
+    if (record_.is_ahead_of_floor() || (!is_convinced_ && result.ok()))
+      wants_read_ = true;
+    return status;
+  }
+  return absl::OkStatus();
+}
+
+absl::Status GuardMachine::OtherClusterError(const std::string& found) const {
+  return absl::FailedPreconditionError(absl::StrCat(
+      Quoted(id_), " belongs to a cluster in another store: it is of cluster ",
+      ClusterText(cluster_), ", and this store has ", found,
+      "; check the store's URL. If that cluster has replaced this one by "
+      "mistake, run `trivet shards recover URL --cluster ",
+      ClusterText(cluster_), "`, and start the node again"));
+}
+
+absl::Status GuardMachine::Health(const ShardOptions& options,
+                                  MonotonicTime now,
+                                  const absl::Status& answer_error) const {
+  absl::Status status = record_.Health(options, now);
+  status.Update(answer_error);
+  status.Update(floors_.error());
+  if (is_halted() || !is_marked()) status.Update(write_error_);
+  if (!is_halted()) return status;
+  const std::string text = AlarmText(head_.alarm != 0 ? head_.cause : finding_);
+  // A program may exit on kDataLoss, so that must wait for the answer.
+  if (head_.alarm != 0 && (IsListed() || !has_local_))
+    return absl::DataLossError(text);
+  return absl::UnavailableError(
+      absl::StrCat(text, ". This node has yet to answer",
+                   status.ok() ? "" : ": ", status.message()));
+}
+
+}  // namespace internal
+TRIVET_NAMESPACE_END
+}  // namespace trivet

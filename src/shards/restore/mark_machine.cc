@@ -1,0 +1,258 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "src/shards/restore/mark_machine.h"
+
+#include <algorithm>
+#include <cstdint>
+#include <string>
+#include <utility>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/str_cat.h"
+#include "absl/time/time.h"
+#include "src/internal/quoted.h"
+#include "src/internal/shard_mark_key.h"
+#include "src/internal/status.h"
+#include "src/shards/message_text.h"
+#include "src/shards/node/shard_effects.h"
+#include "src/shards/node/step_context.h"
+#include "src/shards/restore/record_machine.h"
+#include "src/shards/table/node_format.h"
+#include "src/shards/table/shard_table.h"
+#include "src/shards/table/table_format.h"
+#include "trivet/host/monotonic_time.h"
+#include "trivet/host/versioned_store.h"
+#include "trivet/shards/shard_options.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+
+namespace {
+
+absl::Status ForkedDiskError(const std::string& id) {
+  return absl::FailedPreconditionError(absl::StrCat(
+      "the disk of ", Quoted(id),
+      " was last used with another copy of this store, as in a rehearsal or "
+      "before a restore; check the store's URL. If you need no data from this "
+      "disk, empty its folder"));
+}
+
+}  // namespace
+
+absl::Status LocalStoreError(const absl::Status& cause) {
+  return absl::DataLossError(
+      absl::StrCat("the local store failed: ", cause.ToString(),
+                   "; repair or replace the disk, and start the node again"));
+}
+
+absl::Status SilentDiskError(absl::Duration age) {
+  return absl::UnavailableError(
+      absl::StrCat("the local store has not answered for ", AgeText(age),
+                   "; check the disk"));
+}
+
+absl::Status CheckOwner(const DiskMark& mark, const std::string& table,
+                        const std::string& id) {
+  if (mark.count <= 1 || (mark.table == table && mark.id == id))
+    return absl::OkStatus();
+  return absl::FailedPreconditionError(
+      absl::StrCat("the disk belongs to node ", Quoted(mark.id), " of table ",
+                   Quoted(mark.table), ", not to ", Quoted(id), " of ",
+                   Quoted(table), "; check the id, the table and the volume"));
+}
+
+MarkMachine::MarkMachine(const ShardOptions& options, const std::string& id,
+                         uint64_t random)
+    : next_{options.table, id},
+      new_series_(random | 1U),
+      kept_data_(options.kept_data) {}
+
+void MarkMachine::OnNewLease() {
+  rounds_ = 0;
+  has_entered_ = is_ahead_ = false;
+  is_outdated_ = calling_since_.has_value();
+  step_ = Step::kReadLocal;
+  next_round_ = MonotonicTime::InfinitePast();
+}
+
+void MarkMachine::OnEntered() {
+  if (std::exchange(has_entered_, true)) return;
+  if (std::exchange(must_yield_, false))  // The mark must say so too.
+    next_round_ = MonotonicTime::InfinitePast();
+}
+
+absl::Status MarkMachine::Advance(const StepContext& context,
+                                  bool knows_table) {
+  if (calling_since_.has_value()) return absl::OkStatus();
+  if (step_ == Step::kJudged) {
+    absl::Status status = Conclude(context, knows_table);
+    if (!status.ok() || step_ == Step::kJudged) return status;
+  }
+  if (step_ == Step::kReadLocal) {
+    if (!context.IsDue(next_round_)) return absl::OkStatus();
+    next_round_ = context.now + context.options.poll;
+  }
+  calling_since_ = context.now;
+  ShardEffects::RegisterCall& call = context.effects->registers.emplace_back();
+  call.which = Register::kMark;
+  call.is_local = IsLocalStep();
+  call.key = call.is_local ? kLocalMarkKey : MarkKey(next_.table, next_.id);
+  if (step_ >= Step::kWriteLocal) {
+    call.write = {call.is_local ? local_version_ : shared_version_,
+                  EncodeMark(next_)};
+  }
+  return absl::OkStatus();
+}
+
+absl::Status MarkMachine::OnDone(const StepContext& context,
+                                 const absl::StatusOr<VersionedValue>& result) {
+  calling_since_.reset();
+  if (std::exchange(is_outdated_, false)) return absl::OkStatus();
+  const bool is_local = IsLocalStep();
+  if (!result.ok() && is_local) return LocalStoreError(result.status());
+  if (!result.ok()) {
+    if (!absl::IsAborted(result.status())) {
+      shared_error_ = result.status();
+      // An error that may pass gets the time that an outage of the store has.
+      const bool is_refusal =
+          step_ == Step::kWriteShared && IsPermanent(result.status());
+      refused_since_ = std::min(
+          refused_since_,
+          is_refusal ? context.now : context.now + 2 * context.options.ttl);
+    }
+    step_ = Step::kReadLocal;
+    next_round_ = context.now + kStoreRetry;
+  } else if (step_ == Step::kWriteLocal) {
+    kept_data_ = true;
+    step_ = Step::kWriteShared;
+  } else if (step_ == Step::kWriteShared) {
+    shared_error_ = absl::OkStatus();
+    refused_since_ = MonotonicTime::InfiniteFuture();
+    is_behind_ = false;
+    has_risen_ = true;
+    ++rounds_;
+    step_ = Step::kReadLocal;
+    if (!is_proven()) next_round_ = context.now;
+  } else {
+    absl::StatusOr<DiskMark> mark = DecodeMark(*result);
+    if (!mark.ok()) {
+      return OfRegister(
+          is_local ? kLocalMarkKey : MarkKey(next_.table, next_.id),
+          mark.status());
+    }
+    (is_local ? local_ : shared_) = *std::move(mark);
+    (is_local ? local_version_ : shared_version_) = result->version;
+    step_ = is_local ? Step::kReadShared : Step::kJudged;
+    if (!is_local) return Judge(context);
+  }
+  return absl::OkStatus();
+}
+
+absl::Status MarkMachine::Judge(const StepContext& context) {
+  // A disk with the count 1 has never served, so it counts as empty.
+  if (local_.series != shared_.series && local_.count <= 1)
+    local_ = {next_.table, next_.id, shared_.series};
+  // A recovery has given this disk up, and the node has since run on another.
+  is_replaced_ = local_.series != shared_.series && shared_.count > 2 &&
+                 context.record != nullptr && context.record->has_served() &&
+                 context.record->saved().cluster != 0 && !has_risen_;
+  // After a crash between the two writes, the disk is ahead by one.
+  if (!is_replaced_ &&
+      (local_.series != shared_.series || local_.count > shared_.count + 1)) {
+    absl::Status foreign = CheckOwner(local_, next_.table, next_.id);  // S17
+    is_ahead_ = foreign.ok();
+    if (is_ahead_) return OtherStoreError();
+    return foreign;
+  }
+  if (context.record != nullptr && context.record->is_forked())  // S52
+    return ForkedDiskError(next_.id);
+  // The floor and the head show that a missing mark is no first start.
+  const bool has_lost_both =  // S53
+      local_.count == 0 && context.record != nullptr &&
+      (context.record->has_served() || context.is_marked);
+  is_behind_ = !kept_data_ || local_.count < shared_.count || has_lost_both ||
+               is_replaced_;
+  if (is_behind_ && is_proven()) {
+    return absl::DataLossError(
+        "the disk was replaced while the node ran, or another process has its "
+        "id; start the node again");
+  }
+  if (is_behind_) shared_error_ = absl::OkStatus();  // It writes nothing.
+  must_yield_ = local_.must_yield && !is_behind_ && !has_entered_;
+  // An acceptance from before this process may have meant another disk.
+  if (!first_version_.has_value()) first_version_ = shared_version_;
+  const bool is_accepted =
+      shared_.is_accepted && shared_version_ != first_version_;
+  if (is_behind_ && (is_accepted || context.options.begin_anew)) {
+    is_behind_ = false;
+    must_yield_ = true;
+  }
+  return absl::OkStatus();
+}
+
+// Raises the mark, waits, or starts over to see whether the disk was accepted.
+absl::Status MarkMachine::Conclude(const StepContext& context,
+                                   bool knows_table) {
+  const ShardTable& table = context.table;
+  const uint64_t seen = std::max(local_.table_version, shared_.table_version);
+  if (knows_table && compares_versions_ && table.version < seen)
+    return TableWentBackError(WentBackText("version", seen, table.version));
+  // The store may also be a rehearsal's, so a replaced disk keeps its data.
+  const bool waits = is_replaced_ || table.Listings(next_.id) > 0;  // S15
+  if (!knows_table || (is_behind_ && waits)) {
+    if (context.IsDue(next_round_)) step_ = Step::kReadLocal;
+    return absl::OkStatus();
+  }
+  next_.series = shared_.series != 0 ? shared_.series : new_series_;
+  next_.count = shared_.count + 1;
+  next_.must_yield = must_yield_;
+  next_.table_version = notes_versions_ ? table.version : 0;
+  step_ = Step::kWriteLocal;  // S16
+  return absl::OkStatus();
+}
+
+std::string MarkMachine::AheadText() const {
+  return absl::StrCat(
+      "the store went back: the mark of ", Quoted(next_.id), " is ",
+      local_.count, " on its disk, but ",
+      local_.series == shared_.series ? absl::StrCat(shared_.count) : "missing",
+      " in the store");
+}
+
+absl::Status MarkMachine::OtherStoreError() const {
+  if (local_.series != shared_.series) {
+    return absl::FailedPreconditionError(absl::StrCat(
+        "the disk of ", Quoted(next_.id),
+        " belongs to a cluster in another store; check the store's URL, and "
+        "whether the store was restored from a backup. If the node has no "
+        "shards that you need, start it with an empty disk"));
+  }
+  return absl::DataLossError(
+      AheadText() +
+      "; restore the store's latest state, and start the node again");
+}
+
+std::string MarkMachine::DescribeDisk() const {
+  if (local_.count == 0) return "it has no mark";
+  if (is_replaced_)
+    return "a backup from before a recovery, which it keeps until you empty it";
+  if (!kept_data_) return "kept_data is cleared";
+  return absl::StrCat("a backup with mark ", local_.count, " of ",
+                      shared_.count);
+}
+
+absl::Status MarkMachine::Health(const ShardOptions& options,
+                                 MonotonicTime now) const {
+  if (IsLocalStep() && now > calling_since_.value_or(now) + options.ttl)
+    return SilentDiskError(now - calling_since_.value_or(now));
+  if (now < ServesUntil(options)) return shared_error_;
+  return WithContext(
+      "it has stopped serving, because the store refuses its mark",
+      shared_error_);
+}
+
+}  // namespace internal
+TRIVET_NAMESPACE_END
+}  // namespace trivet

@@ -1,0 +1,140 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// MarkMachine: proves that a node's disk is the one that it used last. The node
+// keeps a counter, its mark, on that disk and in the register TABLE/disk/ID. It
+// raises both in rounds, while it holds its lease:
+//
+//   step          the call             then
+//   kReadLocal    read the disk        kReadShared
+//   kReadShared   read the register    kJudged, or stop for a foreign disk
+//   kJudged       none                 kWriteLocal; but kReadLocal after `poll`
+//                                      while the table is unknown, or lists
+//                                      copies on a disk that is behind
+//   kWriteLocal   write the disk       kWriteShared
+//   kWriteShared  write the register   kReadLocal, and the round counts
+//
+// An error of the disk stops the node. An error of the register, or a new
+// lease, leads to kReadLocal.
+//
+// An empty disk, a backup and a clone all fall behind the register.
+
+#ifndef TRIVET_SRC_SHARDS_RESTORE_MARK_MACHINE_H_
+#define TRIVET_SRC_SHARDS_RESTORE_MARK_MACHINE_H_
+
+#include <cstdint>
+#include <optional>
+#include <string>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/time/time.h"
+#include "src/shards/node/step_context.h"
+#include "src/shards/table/node_format.h"
+#include "trivet/config.h"
+#include "trivet/host/monotonic_time.h"
+#include "trivet/host/versioned_store.h"
+#include "trivet/shards/shard_options.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+
+absl::Status LocalStoreError(const absl::Status& cause);
+absl::Status SilentDiskError(absl::Duration age);
+// Fails if the disk with this mark has served another node or table.
+absl::Status CheckOwner(const DiskMark& mark, const std::string& table,
+                        const std::string& id);
+
+class TRIVET_EXPORT MarkMachine {
+ public:
+  MarkMachine(const ShardOptions& options, const std::string& id,
+              uint64_t random);
+
+  // Another process may have used this id since the previous lease.
+  void OnNewLease();
+  void OnEntered();
+  // For a node without a record, which can only compare the table's versions.
+  void SetNotesVersions(bool notes) { notes_versions_ = notes; }
+  // The store may be another, so a mark of 0.7 says nothing about its versions.
+  void OnRecovered() { compares_versions_ = false; }
+
+  // An error from one of these two stops the node.
+  absl::Status OnDone(const StepContext& context,
+                      const absl::StatusOr<VersionedValue>& result);
+  // `knows_table`: the table was read under the present lease.
+  // REQUIRES: the node has its lease.
+  absl::Status Advance(const StepContext& context, bool knows_table);
+
+  // After two rounds, no other disk can match the register.
+  bool is_proven() const { return rounds_ >= 2; }  // S16
+  // Whether the register has ever taken this process's mark.
+  bool has_risen() const { return has_risen_; }
+  // A backup looks current while the store refuses the mark, so writes must not
+  // be acknowledged for long.
+  MonotonicTime ServesUntil(const ShardOptions& options) const {
+    return refused_since_ + options.poll;
+  }
+  bool is_behind() const { return is_behind_; }
+  // The error of OnDone was that the register is older than the disk.
+  bool is_ahead() const { return is_ahead_; }
+  std::string AheadText() const;
+  bool is_idle() const { return !calling_since_.has_value(); }
+  // Whether the data on the disk is as new as its mark says.
+  bool has_kept_data() const { return kept_data_; }
+  // The disk was accepted, so any other live copy is better than its own.
+  bool must_yield() const { return must_yield_; }
+
+  // Tells an empty disk from a backup.
+  std::string DescribeDisk() const;
+
+  // Why the mark does not rise.
+  absl::Status Health(const ShardOptions& options, MonotonicTime now) const;
+
+ private:
+  enum class Step {
+    kReadLocal,
+    kReadShared,
+    kJudged,
+    kWriteLocal,
+    kWriteShared
+  };
+
+  bool IsLocalStep() const {
+    return step_ == Step::kReadLocal || step_ == Step::kWriteLocal;
+  }
+  absl::Status Judge(const StepContext& context);
+  absl::Status Conclude(const StepContext& context, bool knows_table);
+  absl::Status OtherStoreError() const;
+
+  DiskMark next_;  // The mark that this round writes.
+  // The marks as this round has read them, and their registers' versions.
+  DiskMark local_;
+  DiskMark shared_;
+  uint64_t local_version_ = 0;
+  uint64_t shared_version_ = 0;
+  std::optional<uint64_t> first_version_;  // Of the register, in this process.
+  const uint64_t new_series_;              // For a register that has none yet.
+  bool kept_data_;  // The option, until this process has written the disk.
+
+  Step step_ = Step::kReadLocal;
+  std::optional<MonotonicTime> calling_since_;  // While a call is outstanding.
+  bool is_outdated_ = false;  // The call began under an earlier lease.
+  MonotonicTime next_round_ = MonotonicTime::InfinitePast();
+  uint64_t rounds_ = 0;     // Completed under this lease.
+  bool is_behind_ = false;  // The disk is older than the register.
+  bool is_ahead_ = false;
+  bool is_replaced_ = false;  // The register has the series of a later disk.
+  bool notes_versions_ = false;
+  bool compares_versions_ = true;
+  bool must_yield_ = false;    // It was accepted, and the node has not entered.
+  bool has_entered_ = false;   // The table, under this lease.
+  absl::Status shared_error_;  // The register's latest, until a round ends.
+  MonotonicTime refused_since_ = MonotonicTime::InfiniteFuture();
+  bool has_risen_ = false;
+};
+
+}  // namespace internal
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_SHARDS_RESTORE_MARK_MACHINE_H_

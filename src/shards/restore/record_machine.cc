@@ -1,0 +1,207 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "src/shards/restore/record_machine.h"
+
+#include <algorithm>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/time/time.h"
+#include "src/internal/shard_mark_key.h"
+#include "src/shards/assumptions.h"
+#include "src/shards/node/shard_effects.h"
+#include "src/shards/node/step_context.h"
+#include "src/shards/restore/mark_machine.h"
+#include "src/shards/table/cluster_format.h"
+#include "src/shards/table/node_format.h"
+#include "src/shards/table/shard_table.h"
+#include "trivet/host/monotonic_time.h"
+#include "trivet/host/versioned_store.h"
+#include "trivet/shards/shard_host.h"
+#include "trivet/shards/shard_options.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+
+namespace {
+
+// What the disk holds once a CopyMachine has acted on the row.
+std::optional<uint64_t> HeldAfter(const ShardOptions& options,
+                                  const ShardTable& table, const ShardRow& row,
+                                  MemberIndex me,
+                                  std::optional<uint64_t> held) {
+  if (row.Has(me)) return row.is_offered() ? held : row.epoch;
+  if (row.to == me)
+    return ReusesLeftovers(options, table) ? held.value_or(0) : 0;
+  return table.NeedsLeftovers(row) ? held : std::nullopt;
+}
+
+// A backup was saved by the run of its time, or just after the next one began.
+bool IsOfOtherHistory(const NodeRecord& record, const NodeFloor& floor) {
+  const auto is_held = [](const auto& epoch) { return epoch.has_value(); };
+  if (std::none_of(record.held.begin(), record.held.end(), is_held))
+    return false;
+  for (auto run = floor.runs.rbegin(); run != floor.runs.rend(); ++run) {
+    if (run->id == record.run) return false;
+    if (run->first_clock < record.table.clock) return true;
+  }
+  return false;
+}
+
+}  // namespace
+
+RecordMachine::RecordMachine(const ShardOptions& options, std::string id,
+                             uint64_t run)
+    : table_(options.table),
+      id_(std::move(id)),
+      run_(run),
+      is_unsaved_(options.shards, true) {}
+
+void RecordMachine::Follow(const ClusterHead& head) {
+  if (head.cluster == cluster_ && head.era == era_) return;
+  cluster_ = head.cluster;
+  era_ = head.era;
+  floor_.reset();
+  is_forked_ = false;
+  floor_error_ = absl::OkStatus();
+  is_outdated_ = !IsLocalStep();
+}
+
+void RecordMachine::Observe(const ShardOptions& options,
+                            const ShardTable& table, bool keeps_leftovers) {
+  const MemberIndex me = table.Find(id_);
+  is_unsaved_.assign(table.rows.size(), true);
+  is_any_unsaved_ = false;
+  if (me == kNoMember) return;
+  wanted_.resize(table.rows.size());
+  for (ShardId shard = 0; shard < table.rows.size(); ++shard) {
+    const ShardRow& row = table.rows[shard];
+    const std::optional<uint64_t> held = saved_.HeldEpoch(shard);
+    wanted_[shard] = HeldAfter(options, table, row, me, held);
+    if (keeps_leftovers && !wanted_[shard].has_value()) wanted_[shard] = held;
+    // Taking an offer needs no record, and the shard's writes wait for it.
+    const bool matters =
+        held.has_value() && (row.to != me || !row.is_offered());
+    is_unsaved_[shard] =
+        saved_.table.rows.size() != table.rows.size() ||
+        wanted_[shard] != held ||
+        (matters && saved_.table.rows[shard].age() != row.age());
+    is_any_unsaved_ = is_any_unsaved_ || is_unsaved_[shard];
+  }
+}
+
+void RecordMachine::Advance(const StepContext& context) {
+  if (calling_since_.has_value()) return;
+  if (is_idle()) ChooseStep(context);
+  if (is_idle()) return;
+  calling_since_ = context.now;
+  context.effects->registers.push_back(NextCall());
+}
+
+void RecordMachine::ChooseStep(const StepContext& context) {
+  if (cluster_ == 0 || !context.IsDue(retry_at_)) return;
+  if (!floor_.has_value()) {
+    step_ = Step::kReadFloor;
+  } else if (is_any_unsaved_ && context.me != kNoMember &&
+             !is_ahead_of_floor()) {
+    next_ = {cluster_, context.table, wanted_, run_};
+    next_floor_ = {std::max(floor_->clock, next_.table.clock), floor_->runs};
+    std::vector<NodeFloor::Run>& runs = next_floor_.runs;
+    const bool is_new_run = runs.empty() || runs.back().id != run_;
+    if (is_new_run) runs.push_back({run_, next_.table.clock});
+    if (runs.size() > kFloorRunsMax) runs.erase(runs.begin());
+    step_ = is_new_run || floor_->clock < next_.table.clock
+                ? Step::kWriteFloor  // S33
+                : Step::kWriteRecord;
+  }
+}
+
+ShardEffects::RegisterCall RecordMachine::NextCall() const {
+  ShardEffects::RegisterCall call = {Register::kRecord, kLocalRecordKey};
+  call.is_local = IsLocalStep();
+  if (step_ == Step::kReadMark) call.key = kLocalMarkKey;
+  if (!call.is_local) call.key = FloorKey(table_, era_, id_);
+  if (step_ == Step::kWriteFloor)
+    call.write = {floor_version_, EncodeFloor(next_floor_)};
+  if (step_ == Step::kForget || step_ == Step::kWriteRecord)
+    call.write = {saved_version_, EncodeRecord(next_)};
+  return call;
+}
+
+absl::Status RecordMachine::OnDone(
+    const StepContext& context, const absl::StatusOr<VersionedValue>& result) {
+  calling_since_.reset();
+  if (!IsLocalStep()) {
+    OnFloor(context.now, result);
+    return absl::OkStatus();
+  }
+  if (!result.ok()) return LocalStoreError(result.status());
+  if (!is_loaded() && step_ != Step::kForget) return OnLoaded(*result);
+  saved_ = std::exchange(next_, {});
+  saved_version_ = result->version;
+  step_ = Step::kIdle;
+  return absl::OkStatus();
+}
+
+absl::Status RecordMachine::OnLoaded(const VersionedValue& stored) {
+  if (step_ == Step::kReadMark) {
+    const absl::StatusOr<DiskMark> mark = DecodeMark(stored);
+    if (!mark.ok()) return OfRegister(kLocalMarkKey, mark.status());
+    owner_ = CheckOwner(*mark, table_, id_);
+    is_of_old_release_ = mark->table_version != 0;
+    step_ = owner_.ok() ? Step::kReadRecord : Step::kIdle;
+    return absl::OkStatus();
+  }
+  absl::StatusOr<NodeRecord> record = DecodeRecord(stored);
+  if (!record.ok()) return OfRegister(kLocalRecordKey, record.status());
+  saved_version_ = stored.version;
+  if (is_of_old_release_ && record->has_table()) {
+    next_ = {record->cluster};
+    step_ = Step::kForget;
+  } else {
+    saved_ = *std::move(record);
+    step_ = Step::kIdle;
+  }
+  return absl::OkStatus();
+}
+
+void RecordMachine::OnFloor(MonotonicTime now,
+                            const absl::StatusOr<VersionedValue>& result) {
+  const bool was_writing =
+      std::exchange(step_, Step::kIdle) == Step::kWriteFloor;
+  if (std::exchange(is_outdated_, false)) return;
+  absl::StatusOr<NodeFloor> floor = next_floor_;
+  if (!result.ok()) floor = result.status();
+  if (result.ok() && !was_writing) floor = DecodeFloor(*result);
+  if (result.ok() && absl::IsDataLoss(floor.status()))
+    floor = NodeFloor();  // As if lost.
+  floor_error_ = absl::IsAborted(floor.status())
+                     ? absl::OkStatus()
+                     : OfRegister(FloorKey(table_, era_, id_), floor.status());
+  if (!floor.ok()) {
+    floor_.reset();
+    if (!floor_error_.ok()) retry_at_ = now + kStoreRetry;
+    return;
+  }
+  is_forked_ = saved_.run != run_ && IsOfOtherHistory(saved_, *floor);
+  floor_ = *std::move(floor);
+  floor_version_ = result->version;
+  if (was_writing) step_ = Step::kWriteRecord;
+}
+
+absl::Status RecordMachine::Health(const ShardOptions& options,
+                                   MonotonicTime now) const {
+  const absl::Duration age = now - calling_since_.value_or(now);
+  return IsLocalStep() && age > options.ttl ? SilentDiskError(age)
+                                            : floor_error_;
+}
+
+}  // namespace internal
+TRIVET_NAMESPACE_END
+}  // namespace trivet

@@ -1,0 +1,128 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// RecordMachine: keeps the node's record on its disk, and its floor in the
+// store. The record has the latest table that the node has acted on, and the
+// copies that the disk holds. The floor has that table's clock, and the
+// processes that have saved records.
+//
+//   step          the call               then
+//   kReadMark     read the disk's mark   kReadRecord
+//   kReadRecord   read the record        kForget after 0.7, else kIdle
+//   kForget       write it without rows  kIdle
+//   kIdle         none                   kReadFloor if that is unknown; to
+//                                        save, kWriteFloor or kWriteRecord
+//   kReadFloor    read the floor         kIdle
+//   kWriteFloor   raise the floor        kWriteRecord
+//   kWriteRecord  write the record       kIdle
+//
+// An error of the disk stops the node. An error of the floor leads to kIdle.
+
+#ifndef TRIVET_SRC_SHARDS_RESTORE_RECORD_MACHINE_H_
+#define TRIVET_SRC_SHARDS_RESTORE_RECORD_MACHINE_H_
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "src/shards/node/shard_effects.h"
+#include "src/shards/node/step_context.h"
+#include "src/shards/table/cluster_format.h"
+#include "src/shards/table/shard_table.h"
+#include "trivet/config.h"
+#include "trivet/host/monotonic_time.h"
+#include "trivet/host/versioned_store.h"
+#include "trivet/shards/shard_host.h"
+#include "trivet/shards/shard_options.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+
+class TRIVET_EXPORT RecordMachine {
+ public:
+  RecordMachine(const ShardOptions& options, std::string id, uint64_t run);
+
+  // A head without a cluster stops all calls of the store.
+  void Follow(const ClusterHead& head);
+  // Call it with each new table. See StepContext::keeps_leftovers.
+  void Observe(const ShardOptions& options, const ShardTable& table,
+               bool keeps_leftovers);
+  void Advance(const StepContext& context);
+  // An error stops the node.
+  absl::Status OnDone(const StepContext& context,
+                      const absl::StatusOr<VersionedValue>& result);
+
+  // Whether the node may open, drop, send or receive the shard.
+  bool Covers(ShardId shard) const { return !is_unsaved_[shard]; }
+
+  bool is_loaded() const { return step_ >= Step::kIdle; }
+  bool is_idle() const { return step_ == Step::kIdle; }
+  // Empty for the disk of another node, for which `owner` has the error.
+  const NodeRecord& saved() const { return saved_; }
+  const absl::Status& owner() const { return owner_; }
+  bool has_floor() const { return floor_.has_value(); }
+  // Whether a process with this id has saved a table, on whatever disk.
+  bool has_served() const { return floor_.has_value() && floor_->clock > 0; }
+  bool is_ahead_of_floor() const {
+    return floor_.has_value() && floor_->clock < saved_.table.clock;
+  }
+  // Whether a process that this store does not know has saved the disk's
+  // copies. One of the two is then a copy that went its own way.
+  bool is_forked() const { return is_forked_; }
+
+  // Why the record cannot be read or saved.
+  absl::Status Health(const ShardOptions& options, MonotonicTime now) const;
+
+ private:
+  enum class Step {
+    kReadMark,
+    kReadRecord,
+    kForget,
+    kIdle,
+    kReadFloor,
+    kWriteFloor,
+    kWriteRecord
+  };
+
+  bool IsLocalStep() const {
+    return step_ != Step::kReadFloor && step_ != Step::kWriteFloor;
+  }
+  void ChooseStep(const StepContext& context);
+  ShardEffects::RegisterCall NextCall() const;
+  absl::Status OnLoaded(const VersionedValue& stored);
+  void OnFloor(MonotonicTime now, const absl::StatusOr<VersionedValue>& result);
+
+  const std::string table_;
+  const std::string id_;
+  const uint64_t run_;  // Names this process.
+  Step step_ = Step::kReadMark;
+  std::optional<MonotonicTime> calling_since_;  // While a call is outstanding.
+  absl::Status owner_;
+  bool is_of_old_release_ = false;
+
+  NodeRecord saved_;
+  uint64_t saved_version_ = 0;
+  NodeRecord next_;               // While it is written.
+  NodeRecord::Held wanted_;       // For the latest table.
+  std::vector<bool> is_unsaved_;  // By shard.
+  bool is_any_unsaved_ = false;
+
+  uint64_t cluster_ = 0;
+  uint64_t era_ = 0;
+  bool is_outdated_ = false;  // The call of the floor began before Follow.
+  std::optional<NodeFloor> floor_;
+  NodeFloor next_floor_;  // While it is written.
+  bool is_forked_ = false;
+  uint64_t floor_version_ = 0;
+  absl::Status floor_error_;
+  MonotonicTime retry_at_ = MonotonicTime::InfinitePast();
+};
+
+}  // namespace internal
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_SHARDS_RESTORE_RECORD_MACHINE_H_

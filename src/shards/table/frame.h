@@ -1,0 +1,71 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The frame of each value that shards store: four bytes that name the format,
+// the body, and the little-endian CRC-32C of all bytes before it.
+
+#ifndef TRIVET_SRC_SHARDS_TABLE_FRAME_H_
+#define TRIVET_SRC_SHARDS_TABLE_FRAME_H_
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "src/internal/bytes.h"
+#include "src/internal/crc32c.h"
+#include "trivet/config.h"
+#include "trivet/host/versioned_store.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+
+// `bytes` are the magic and the body.
+inline std::string WithChecksum(std::string bytes) {
+  ByteWriter(&bytes).U32(Crc32c(bytes));
+  return bytes;
+}
+
+// Returns a reader of the body, which has failed if `value` is damaged.
+//   kUnimplemented  The value is intact, but has another magic.
+inline absl::StatusOr<ByteReader> ReadFrame(std::string_view magic,
+                                            std::string_view value) {
+  ByteReader whole(value);
+  const std::string_view checked = whole.Raw(value.size() - sizeof(uint32_t));
+  ByteReader reader(checked);
+  if (whole.U32() != Crc32c(checked)) reader.Fail();
+  if (reader.Raw(magic.size()) == magic || !reader.ok()) return reader;
+  return absl::UnimplementedError(
+      "a newer version of trivet wrote it; upgrade this one");
+}
+
+// Fails `reader` unless the next varint is below `end`.
+template <typename Number>
+Number ReadBelow(uint64_t end, ByteReader* reader) {
+  const uint64_t value = reader->Varint();
+  if (value >= end) reader->Fail();
+  return static_cast<Number>(reader->ok() ? value : 0);
+}
+
+// A register that was never written gives the default value.
+template <typename Value, typename ReadBody>
+absl::StatusOr<Value> DecodeRegister(std::string_view magic,
+                                     const VersionedValue& stored,
+                                     ReadBody read_body) {
+  Value value{};
+  if (stored.version == 0) return value;
+  absl::StatusOr<ByteReader> reader = ReadFrame(magic, stored.value);
+  if (!reader.ok()) return reader.status();
+  read_body(*reader, value);
+  if (reader->Finished()) return value;
+  return absl::DataLossError(
+      "it is damaged, or another program uses this key; write its last good "
+      "value back");
+}
+
+}  // namespace internal
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_SHARDS_TABLE_FRAME_H_

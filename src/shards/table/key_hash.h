@@ -1,0 +1,31 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Maps keys to shards. Users' stored data depends on it, so it never changes.
+
+#ifndef TRIVET_SRC_SHARDS_TABLE_KEY_HASH_H_
+#define TRIVET_SRC_SHARDS_TABLE_KEY_HASH_H_
+
+#include <cstddef>
+#include <string_view>
+
+#include "absl/numeric/int128.h"
+#include "trivet/config.h"
+#include "trivet/ring/hash_ring.h"
+#include "trivet/shards/shard_host.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+
+inline ShardId ShardOfKey(std::string_view key, size_t shards) {
+  static const auto* const ring =
+      new HashRing(*HashRing::Builder().Add("any").Build());
+  return static_cast<ShardId>(
+      absl::Uint128High64(absl::uint128(ring->TokenOf(key)) * shards));
+}
+
+}  // namespace internal
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_SHARDS_TABLE_KEY_HASH_H_

@@ -1,0 +1,107 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The two registers of each node (tests/golden/shard_node_v1.txt), and the one
+// with the zones of all (tests/golden/shard_zones_v1.txt). All are version 1.
+//
+//   mark    "TVM1" | table | id | u64 series | count | table_version
+//                  | is_accepted | must_yield | crc
+//   status  "TVN1" | drain | twin_beats | u64 process | short_runs
+//                  | count, notes | crc
+//   note    kind | shard + 1, or 0 | text
+//   zones   "TVZ1" | count, pairs of id and zone in the order of the ids | crc
+//
+// Numbers are varints unless marked, and a string follows its size. See frame.h
+// for `crc`.
+
+#ifndef TRIVET_SRC_SHARDS_TABLE_NODE_FORMAT_H_
+#define TRIVET_SRC_SHARDS_TABLE_NODE_FORMAT_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "trivet/config.h"
+#include "trivet/host/versioned_store.h"
+#include "trivet/shards/shard_host.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+
+// Stored in TABLE/disk/ID, and on the node's disk. See mark_machine.h.
+struct DiskMark {
+  std::string table;
+  std::string id;
+  uint64_t series = 0;  // Random, so it differs between clusters.
+  uint64_t count = 0;
+  uint64_t table_version = 0;  // Up to 0.7, the latest that the node had seen.
+  bool is_accepted = false;    // An operator admits the waiting disk.
+  bool must_yield = false;     // This disk was admitted, and has not entered.
+};
+
+// A process is named by its first session, and counts up from there.
+inline bool IsSessionOf(uint64_t process, uint64_t session) {
+  return process != 0 && session - process <= UINT32_MAX;
+}
+
+// Stored in TABLE/status/ID. See status_machine.h.
+struct NodeStatus {
+  enum class Drain { kNone, kUntilRestart, kLasting };
+  // What a note means for a decision.
+  enum class Topic {
+    kOther,
+    kOpenFails,        // ShardHost::Open fails or hangs.
+    kWaitsWithBackup,  // The node has not joined, because its disk is a backup.
+  };
+  struct Note {
+    std::string kind;  // As in ShardReport::Note.
+    std::string text;
+    std::optional<ShardId> shard = std::nullopt;
+    Topic topic = Topic::kOther;  // Not stored; DecodeStatus derives it.
+  };
+
+  // Whether the process that has this session wrote the status.
+  bool IsOf(uint64_t session) const { return IsSessionOf(process, session); }
+
+  Drain drain = Drain::kNone;
+  uint64_t twin_beats = 0;  // A second process with the node's id raises it.
+  uint64_t process = 0;     // The first session of the writer.
+  uint64_t short_runs = 0;  // Of the latest processes, in a row.
+  std::vector<Note> notes = {};
+};
+
+// Stored in TABLE/zones: the zone of each id. See zone_machine.h.
+using NodeZones = std::map<std::string, std::string>;
+inline constexpr size_t kZoneSizeMax = 255;
+
+TRIVET_EXPORT std::string MarkKey(const std::string& table,
+                                  const std::string& id);
+TRIVET_EXPORT std::string StatusKey(const std::string& table,
+                                    const std::string& id);
+TRIVET_EXPORT std::string ZonesKey(const std::string& table);
+
+TRIVET_EXPORT std::string EncodeMark(const DiskMark& mark);
+TRIVET_EXPORT std::string EncodeStatus(const NodeStatus& status);
+TRIVET_EXPORT std::string EncodeZones(const NodeZones& zones);
+
+// A register that was never written gives the default value.
+// kDataLoss: damaged. kUnimplemented: a later version.
+TRIVET_EXPORT absl::StatusOr<DiskMark> DecodeMark(const VersionedValue& stored);
+TRIVET_EXPORT absl::StatusOr<NodeStatus> DecodeStatus(
+    const VersionedValue& stored);
+TRIVET_EXPORT absl::StatusOr<NodeZones> DecodeZones(
+    const VersionedValue& stored);
+
+// Adds the register's key to an error.
+absl::Status OfRegister(const std::string& key, const absl::Status& status);
+
+}  // namespace internal
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_SHARDS_TABLE_NODE_FORMAT_H_
