@@ -85,10 +85,11 @@ TEST_F(ShardNodeFormatTest, ReleasedNotesKeepTheirTopics) {
 }
 
 TEST_F(ShardNodeFormatTest, HasTheGoldenKeysAndBytes) {
-  EXPECT_EQ(internal::MarkKey("t", "a"), "t/disk/a");
+  EXPECT_EQ(internal::DiskCounterKey("t", "a"), "t/disk/a");
   EXPECT_EQ(internal::StatusKey("t", "a"), "t/status/a");
   EXPECT_STREQ(internal::kLocalMarkKey, "shard-mark");
-  EXPECT_EQ(internal::EncodeMark({"t", "a", 7, 300, 9, true, false}), mark);
+  EXPECT_EQ(internal::EncodeDiskCounter({"t", "a", 7, 300, 9, true, false}),
+            mark);
   NodeStatus value = {NodeStatus::Drain::kLasting, 5, 7, 3};
   value.notes = {{"no_local", "x"}, {"host_error", "y", 0}};
   EXPECT_EQ(internal::EncodeStatus(value), status);
@@ -122,7 +123,7 @@ TEST_F(ShardNodeFormatTest, HasTheGoldenKeysAndBytesOfTheCluster) {
 }
 
 TEST_F(ShardNodeFormatTest, RefusesEveryTruncationAndFlippedBit) {
-  Damage(mark, internal::DecodeMark, internal::EncodeMark);
+  Damage(mark, internal::DecodeDiskCounter, internal::EncodeDiskCounter);
   Damage(status, internal::DecodeStatus, internal::EncodeStatus);
   Damage(zones, internal::DecodeZones, internal::EncodeZones);
   Damage(head, internal::DecodeHead, internal::EncodeHead);

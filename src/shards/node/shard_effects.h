@@ -35,7 +35,7 @@ enum class ShardAccess {
 
 // Tells which part of the machine has called a register.
 enum class Register {
-  kMark,
+  kCounter,
   kStatus,
   kZones,
   kRecord,

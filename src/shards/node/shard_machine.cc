@@ -22,7 +22,7 @@
 #include "src/shards/node/shard_effects.h"
 #include "src/shards/node/status_machine.h"
 #include "src/shards/node/step_context.h"
-#include "src/shards/restore/mark_machine.h"
+#include "src/shards/restore/counter_machine.h"
 #include "src/shards/restore/record_machine.h"
 #include "src/shards/table/cluster_format.h"
 #include "src/shards/table/node_format.h"
@@ -47,7 +47,7 @@ ShardMachine::ShardMachine(std::string id, uint32_t weight,
       random_(random),
       guard_(options_, self_.id, random_.Next()),
       answer_(AnswerKey(options_.table, self_.id), first_session_),
-      mark_(options_, self_.id, random),
+      counter_(options_, self_.id, random),
       status_(StatusKey(options_.table, self_.id), first_session_),
       zones_(self_.id, std::move(zone)),
       host_(options_, self_.id),
@@ -84,7 +84,7 @@ void ShardMachine::Step(MonotonicTime now, Event&& event, Effects* effects) {
   TrackHost(first_gate, first_call);
   effects->version = table_.version;
   effects->serve_until =
-      IsMember() ? std::min(leases_.until, mark_.ServesUntil(options_))
+      IsMember() ? std::min(leases_.until, counter_.ServesUntil(options_))
                  : MonotonicTime::InfinitePast();
   effects->stopped = !stopped_.ok();
   effects->members = table_.members.size();
@@ -95,21 +95,22 @@ void ShardMachine::AdvanceRegisters(const StepContext& context) {
   if (stopped_.ok() && options_.local != nullptr && HasLease() &&
       guard_.is_convinced()) {
     stopped_ =
-        mark_.Advance(context, has_table_ && table_grant_ == leases_.grants);
+        counter_.Advance(context, has_table_ && table_grant_ == leases_.grants);
   }
   if (may_report_)
     status_.Advance(context, StatusRole(), [this] { return Notes(); });
   if (!stopped_.ok()) return;
-  const uint64_t alarm = mark_.is_idle() ? guard_.AlarmToAnswer() : 0;
+  const uint64_t alarm = counter_.is_idle() ? guard_.AlarmToAnswer() : 0;
   const NodeRecord& record = guard_.record().saved();
   if (HasLease() && alarm != 0) {
-    answer_.Advance(context, {alarm}, record, mark_.has_kept_data());
+    answer_.Advance(context, {alarm}, record, counter_.has_kept_data());
   } else if (HasLease() && has_table_) {
     zones_.Advance(context);
     // A node that only tries its URL must leave no answer in a foreign store.
-    if (IsMember() || mark_.is_behind()) {
-      answer_.Advance(context, {0, IsMember() ? loss_ : 0, mark_.is_behind()},
-                      record, mark_.has_kept_data());
+    if (IsMember() || counter_.is_behind()) {
+      answer_.Advance(context,
+                      {0, IsMember() ? loss_ : 0, counter_.is_behind()}, record,
+                      counter_.has_kept_data());
     }
   }
   guard_.Advance(context, alarm != 0 && answer_.HasAnswered(alarm));
@@ -121,7 +122,7 @@ StepContext ShardMachine::Context() {
       options_.local != nullptr && !guard_.is_headless() ? &guard_.record()
                                                          : nullptr;
   return {options_, table_,   me,     write_.has_value(), now_,
-          &wakeup_, effects_, record, keeps_leftovers_,   guard_.is_marked(),
+          &wakeup_, effects_, record, keeps_leftovers_,   guard_.had_counter(),
           &late_};
 }
 
@@ -186,7 +187,7 @@ void ShardMachine::On(const Leases& event) {
   if (event.grants != leases_.grants) {
     self_.session = 0;
     waiting_since_ = now_;
-    mark_.OnNewLease();
+    counter_.OnNewLease();
     answer_.Forget();
     wants_read_ = wants_read_ || options_.local != nullptr || !read_error_.ok();
   }
@@ -201,24 +202,24 @@ void ShardMachine::On(const RegisterDone& event) {
   if (event.which == Register::kAnswer)
     return answer_.OnDone(Context(), event.stored);
   if (!stopped_.ok()) return;
-  if (event.which == Register::kMark) return OnMarkDone(event.stored);
+  if (event.which == Register::kCounter) return OnCounterDone(event.stored);
   if (event.which == Register::kHeadRead) return OnHeadRead(event.stored);
   OnGuardDone(event);
 }
 
-void ShardMachine::OnMarkDone(const absl::StatusOr<VersionedValue>& result) {
-  const bool was_behind = mark_.is_behind();
-  stopped_ = mark_.OnDone(Context(), result);
+void ShardMachine::OnCounterDone(const absl::StatusOr<VersionedValue>& result) {
+  const bool was_behind = counter_.is_behind();
+  stopped_ = counter_.OnDone(Context(), result);
   // A disk that this store has never known must not stop its cluster.
   const bool is_of_cluster =
-      guard_.record().saved().cluster != 0 || mark_.has_risen();
-  if (mark_.is_ahead() && is_of_cluster &&  // S35
-      guard_.RaiseAlarm(mark_.AheadText())) {
+      guard_.record().saved().cluster != 0 || counter_.has_risen();
+  if (counter_.is_ahead() && is_of_cluster &&  // S35
+      guard_.RaiseAlarm(counter_.AheadText())) {
     stopped_ = absl::OkStatus();
     ForgetTable();
-    mark_.OnNewLease();
+    counter_.OnNewLease();
   }
-  if (!stopped_.ok() || was_behind != mark_.is_behind()) status_.Hurry();
+  if (!stopped_.ok() || was_behind != counter_.is_behind()) status_.Hurry();
 }
 
 void ShardMachine::OnGuardDone(const RegisterDone& event) {
@@ -278,7 +279,7 @@ void ShardMachine::UpdateWatches() {
 // it. A node that waits may hold the keeper's lease, so it does that work too.
 void ShardMachine::Join(const StepContext& context) {
   if (table_.IsLive(me_) && !MayGiveWay()) gives_way_ = false;
-  const bool yields = mark_.is_behind() || MustYield(context);
+  const bool yields = counter_.is_behind() || MustYield(context);
   if (!yields && IsDiskReady() && status_.has_counted() && zones_.is_current())
     return Enter();
   if (!yields && !context.IsDue(waiting_since_ + options_.ttl)) return;
@@ -288,7 +289,7 @@ void ShardMachine::Join(const StepContext& context) {
 }
 
 bool ShardMachine::IsDiskReady() const {
-  return options_.local == nullptr || mark_.is_proven();
+  return options_.local == nullptr || counter_.is_proven();
 }
 
 // False if all nodes are in a crash loop, and enough of them have left their
@@ -308,7 +309,7 @@ bool ShardMachine::OthersCanTakeWrites() const {
 bool ShardMachine::MustYield(const StepContext& context) const {
   const bool is_looping =
       (status_.is_in_crash_loop() && OthersCanTakeWrites()) || gives_way_;
-  if (!is_looping && !mark_.must_yield()) return false;  // S18
+  if (!is_looping && !counter_.must_yield()) return false;  // S18
   // The keeper starts lost shards elsewhere, if a node is ready for them.
   const bool awaits_keeper =
       is_looping && table_.begin_anew &&
@@ -334,8 +335,8 @@ void ShardMachine::Enter() {
   ShardTable next = table_;
   self_.session = first_session_ + sessions_++;
   self_.weight = Weight();
-  next.Enter(self_, options_.kept_data || has_entered_ || mark_.is_proven());
-  if (mark_.must_yield()) next.TakeOver(next.Find(self_.id));
+  next.Enter(self_, options_.kept_data || has_entered_ || counter_.is_proven());
+  if (counter_.must_yield()) next.TakeOver(next.Find(self_.id));
   const size_t size = ShardTableSizeMax(options_, next.members,
                                         std::max(table_.version, table_.clock));
   if (me_ == kNoMember &&

@@ -3,7 +3,7 @@
 // ShardMachine: one node's protocol, without I/O, clock or thread. It reads and
 // writes the table on behalf of its CopyMachines and its ShardKeeper. It
 // believes a table that its GuardMachine has passed, and enters once its
-// MarkMachine, StatusMachine and ZoneMachine allow that.
+// CounterMachine, StatusMachine and ZoneMachine allow that.
 //
 // shard_machine_exchange.cc has the methods that read and write the table, and
 // shard_machine_report.cc those that describe the state.
@@ -33,8 +33,8 @@
 #include "src/shards/node/zone_machine.h"
 #include "src/shards/planner/keeper.h"
 #include "src/shards/restore/answer_machine.h"
+#include "src/shards/restore/counter_machine.h"
 #include "src/shards/restore/guard_machine.h"
-#include "src/shards/restore/mark_machine.h"
 #include "src/shards/table/node_format.h"
 #include "src/shards/table/shard_table.h"
 #include "trivet/config.h"
@@ -138,7 +138,7 @@ class TRIVET_EXPORT ShardMachine {
   void On(const Hinted&) { wants_read_ = true; }
   void On(const Ticked&) {}
 
-  void OnMarkDone(const absl::StatusOr<VersionedValue>& result);
+  void OnCounterDone(const absl::StatusOr<VersionedValue>& result);
   void OnGuardDone(const RegisterDone& event);
   void OnHeadRead(const absl::StatusOr<VersionedValue>& head);
   bool Believes(const GuardMachine::Read& read);
@@ -193,7 +193,7 @@ class TRIVET_EXPORT ShardMachine {
   SplitMix64 random_;
   GuardMachine guard_;
   AnswerMachine answer_;
-  MarkMachine mark_;  // Idle without options_.local.
+  CounterMachine counter_;  // Idle without options_.local.
   StatusMachine status_;
   ZoneMachine zones_;
   HostCalls host_;

@@ -67,7 +67,7 @@ void ShardMachine::OnHeadRead(const absl::StatusOr<VersionedValue>& head) {
   if (!head.ok() && (!is_denied || guard_.knows_cluster()))
     return On(ReadDone{OfRegister(HeadKey(options_.table), head.status())});
   guard_.SetHeadless(is_denied);
-  mark_.SetNotesVersions(is_denied);
+  counter_.SetSavesVersions(is_denied);
   head_ = head.value_or(VersionedValue());
   effects_->read = true;
 }
@@ -121,7 +121,7 @@ bool ShardMachine::Believes(const GuardMachine::Read& read) {
   if (!verdict.ok()) return false;
   if (*verdict == Verdict::kForget) ForgetTable();
   if (*verdict != Verdict::kBelieve) return false;
-  if (guard_.has_recovered()) mark_.OnRecovered();
+  if (guard_.has_recovered()) counter_.OnRecovered();
   if (guard_.is_convinced()) table_grant_ = reading_grant_;
   return true;
 }
@@ -134,7 +134,7 @@ void ShardMachine::ForgetTable() {
   has_entered_ = may_report_ = any_move_ = awaits_peer_ = false;
   write_.reset();
   write_error_ = absl::OkStatus();
-  mark_.OnNewLease();
+  counter_.OnNewLease();
   answer_.Forget();
 }
 
@@ -213,7 +213,7 @@ void ShardMachine::Adopt(ShardTable table) {
                              Quoted(self_.id) + "; give each node its own id");
     }
     has_entered_ = has_entered_ || is_ours;
-    if (table_.members[me_].session == self_.session) mark_.OnEntered();
+    if (table_.members[me_].session == self_.session) counter_.OnEntered();
   }
   any_move_ = own_move_ = awaits_peer_ = false;
   for (const ShardRow& row : table_.rows) {

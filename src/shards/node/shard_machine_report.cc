@@ -73,7 +73,7 @@ absl::Status ShardMachine::Health() const {
 }
 
 absl::Status ShardMachine::DiskHealth() const {
-  absl::Status status = mark_.Health(options_, now_);
+  absl::Status status = counter_.Health(options_, now_);
   if (!guard_.is_halted())
     status.Update(guard_.Health(options_, now_, absl::OkStatus()));
   return status;
@@ -99,8 +99,8 @@ std::string ShardMachine::WhyNoMember() const {
                         "down; give each node its own id");
   }
   if (!HasLease()) return "is waiting for its lease";
-  if (mark_.is_behind()) return WhatTheDiskWaitsFor();
-  if (mark_.must_yield())
+  if (counter_.is_behind()) return WhatTheDiskWaitsFor();
+  if (counter_.must_yield())
     return "has an accepted disk, and first leaves shards to their live copies";
   if (status_.is_in_crash_loop())
     return "has restarted too often, and first leaves its shards to others";
@@ -121,7 +121,7 @@ std::string ShardMachine::WhatTheDiskWaitsFor() const {
     }
   }
   std::string text =
-      "has an empty or outdated disk (" + mark_.DescribeDisk() + ")";
+      "has an empty or outdated disk (" + counter_.DescribeDisk() + ")";
   if (!others.empty()) {
     absl::StrAppend(&text, ", and waits for the copies on ",
                     NodesText({others.begin(), others.end()}));
@@ -285,7 +285,7 @@ std::vector<NodeStatus::Note> ShardMachine::Notes() const {
   } else if (!disk.ok()) {
     notes.push_back({IsMember() ? kHostErrorNote : kNotJoinedNote,
                      absl::StrCat("cannot raise its mark: ", disk.message())});
-  } else if (mark_.is_behind() || mark_.must_yield() || gives_way_ ||
+  } else if (counter_.is_behind() || counter_.must_yield() || gives_way_ ||
              status_.is_in_crash_loop()) {
     notes.push_back({kNotJoinedNote, WhyNoMember()});
   }

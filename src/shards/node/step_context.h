@@ -48,7 +48,7 @@ struct StepContext {
   const RecordMachine* record = nullptr;  // Null without ShardOptions::local.
   // The table may still show nodes as live that died while this one was away.
   bool keeps_leftovers = false;
-  bool is_marked = false;  // See ClusterHead::marked.
+  bool had_counter = false;  // See ClusterHead::marked.
   const LateNodes* late = nullptr;
 };
 

@@ -154,7 +154,7 @@ void ClusterStore::ReadNodes(ClusterView view, const Ids& ids,
     if (view.nodes.count(id) > 0) continue;
     missing.push_back(id);
     keys.insert(keys.end(),
-                {MarkKey(name, id), AnswerKey(name, id),
+                {DiskCounterKey(name, id), AnswerKey(name, id),
                  FloorKey(name, view.head.era, id), StatusKey(name, id)});
   }
   ReadAll(keys, [view = std::move(view), missing,
@@ -162,7 +162,7 @@ void ClusterStore::ReadNodes(ClusterView view, const Ids& ids,
     for (size_t i = 0; i < missing.size(); ++i) {
       absl::Status error;
       view.nodes[missing[i]] = {
-          ValueOrDefault(values[4 * i], DecodeMark, &error),
+          ValueOrDefault(values[4 * i], DecodeDiskCounter, &error),
           values[4 * i].value_or(VersionedValue()).version,
           ValueOrDefault(values[4 * i + 1], DecodeAnswer, &error),
           ValueOrDefault(values[4 * i + 2], DecodeFloor, &error).clock,

@@ -29,8 +29,8 @@ namespace internal {
 
 // A damaged register counts as one that was never written.
 struct NodeView {
-  DiskMark mark;
-  uint64_t mark_version = 0;
+  DiskCounter mark;
+  uint64_t counter_version = 0;
   NodeAnswer answer;
   uint64_t floor = 0;
   NodeStatus status;

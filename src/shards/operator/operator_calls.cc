@@ -135,10 +135,11 @@ void OperatorCalls::AcceptDisk(const std::string& id, Done done) const {
         // disk.
         std::vector<RegisterWrite> mark;
         if (plan->needs_mark) {
-          DiskMark accepted = view->Node(id).mark;
+          DiskCounter accepted = view->Node(id).mark;
           accepted.is_accepted = true;
-          mark.push_back({MarkKey(calls.name, id), view->Node(id).mark_version,
-                          EncodeMark(accepted)});
+          mark.push_back({DiskCounterKey(calls.name, id),
+                          view->Node(id).counter_version,
+                          EncodeDiskCounter(accepted)});
         }
         calls.WriteAll(std::move(table), [calls, mark, done = std::move(done)](
                                              absl::Status status) mutable {

@@ -59,8 +59,8 @@ struct NamedRow {
 
 // Whether the disk is the one that the node used last, as far as a store knows
 // that may have gone back.
-bool HasLatestMark(const NodeView& node) {
-  const DiskMark& own = node.answer.mark;
+bool HasLatestCounter(const NodeView& node) {
+  const DiskCounter& own = node.answer.mark;
   return own.count > 1 &&
          (own.series != node.mark.series || own.count >= node.mark.count);
 }
@@ -73,15 +73,15 @@ bool WasReplaced(const NodeView& node) {
 
 // Whether the disk shows that the store has gone back.
 bool IsAheadOfStore(const NodeView& node) {
-  const DiskMark& own = node.answer.mark;
+  const DiskCounter& own = node.answer.mark;
   return own.series == node.mark.series && own.count > node.mark.count + 1;
 }
 
 // Whether the disk agrees with the store. If that has gone back, the disk may
 // be from the same backup, and its later epochs are then a second history.
 bool IsLevelWithStore(const NodeView& node) {
-  return node.answer.mark.series == node.mark.series && HasLatestMark(node) &&
-         !IsAheadOfStore(node);
+  return node.answer.mark.series == node.mark.series &&
+         HasLatestCounter(node) && !IsAheadOfStore(node);
 }
 
 class RecoveryPlanner {
@@ -99,7 +99,7 @@ class RecoveryPlanner {
       if (answer.alarm != view.head.alarm) continue;
       answered_.insert(id);
       if (!answer.record.has_table()) continue;
-      const bool counts = gone_.count(id) == 0 && HasLatestMark(node) &&
+      const bool counts = gone_.count(id) == 0 && HasLatestCounter(node) &&
                           !WasReplaced(node) && !answer.is_behind &&
                           !answer.mark.must_yield;  // S40
       (counts ? records_ : backups_)[id] = &answer.record;
@@ -419,16 +419,16 @@ class RecoveryPlanner {
         writes.push_back(
             {StatusKey(name, id), node.status_version, EncodeStatus(status)});
       }
-      const bool is_latest = has_answered && HasLatestMark(node);
-      DiskMark mark = is_latest ? node.answer.mark : node.mark;
+      const bool is_latest = has_answered && HasLatestCounter(node);
+      DiskCounter mark = is_latest ? node.answer.mark : node.mark;
       if (IsDemoted(id) && (is_latest || mark.count == 0)) {  // S47
         mark = {name, id, is_latest ? mark.series : random_.Next() | 1U,
                 mark.count + 2};
       }
       mark.is_accepted = false;
-      if (EncodeMark(mark) != EncodeMark(node.mark))
-        writes.push_back(
-            {MarkKey(name, id), node.mark_version, EncodeMark(mark)});
+      if (EncodeDiskCounter(mark) != EncodeDiskCounter(node.mark))
+        writes.push_back({DiskCounterKey(name, id), node.counter_version,
+                          EncodeDiskCounter(mark)});
     }
     return writes;
   }

@@ -31,9 +31,9 @@ void AnswerMachine::Advance(const StepContext& context,
   }
   if (step_ == Step::kIdle) return;
   ShardEffects::RegisterCall call = {Register::kAnswer, key_};
-  call.is_local = step_ == Step::kReadMark || step_ == Step::kReadDate;
+  call.is_local = step_ == Step::kReadCounter || step_ == Step::kReadDate;
   if (call.is_local)
-    call.key = step_ == Step::kReadMark ? kLocalMarkKey : kLocalDateKey;
+    call.key = step_ == Step::kReadCounter ? kLocalMarkKey : kLocalDateKey;
   if (step_ == Step::kWrite) call.write = {version_, EncodeAnswer(answer_)};
   context.effects->registers.push_back(std::move(call));
   is_calling_ = true;
@@ -56,17 +56,17 @@ void AnswerMachine::Begin(const StepContext& context, const NodeRecord& record,
   } else if (question_.is_behind || question_.loss != 0) {
     answer_.record.held = record.held;
   }
-  step_ = shows_disk && answer_.has_local ? Step::kReadMark : Step::kRead;
+  step_ = shows_disk && answer_.has_local ? Step::kReadCounter : Step::kRead;
 }
 
 void AnswerMachine::OnDone(const StepContext& context,
                            const absl::StatusOr<VersionedValue>& result) {
   is_calling_ = false;
   absl::Status status = result.status();
-  if (status.ok() && step_ == Step::kReadMark) {
-    const absl::StatusOr<DiskMark> mark = DecodeMark(*result);
+  if (status.ok() && step_ == Step::kReadCounter) {
+    const absl::StatusOr<DiskCounter> mark = DecodeDiskCounter(*result);
     status = mark.status();
-    answer_.mark = mark.value_or(DiskMark());
+    answer_.mark = mark.value_or(DiskCounter());
   }
   if (!status.ok()) {
     step_ = Step::kIdle;
@@ -74,7 +74,7 @@ void AnswerMachine::OnDone(const StepContext& context,
     if (absl::IsAborted(status)) return;
     error_ = OfRegister(key_, status);
     retry_at_ = context.now + std::min(context.options.poll, absl::Seconds(1));
-  } else if (step_ == Step::kReadMark) {
+  } else if (step_ == Step::kReadCounter) {
     step_ = Step::kReadDate;
   } else if (step_ == Step::kReadDate) {
     // A damaged date makes the disk look old, so an operator must judge it.

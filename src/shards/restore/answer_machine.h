@@ -64,7 +64,7 @@ class TRIVET_EXPORT AnswerMachine {
   const absl::Status& error() const { return error_; }
 
  private:
-  enum class Step { kIdle, kReadMark, kReadDate, kRead, kWrite };
+  enum class Step { kIdle, kReadCounter, kReadDate, kRead, kWrite };
 
   void Begin(const StepContext& context, const NodeRecord& record,
              bool kept_data);

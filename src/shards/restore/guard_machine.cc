@@ -225,7 +225,7 @@ std::optional<ClusterHead> GuardMachine::NextHead(const StepContext& context,
     return ClusterHead{cluster_, head_.era, random_.Next() | 1U,
                        finding_, {},        head_.marked};
   }
-  if (!is_convinced_ || context.me == kNoMember || is_marked())
+  if (!is_convinced_ || context.me == kNoMember || had_counter())
     return std::nullopt;
   const uint64_t cluster = cluster_ != 0 ? cluster_ : random_.Next() | 1U;
   ClusterHead next = {cluster, cluster_ != 0 ? head_.era : cluster};
@@ -281,7 +281,7 @@ absl::Status GuardMachine::Health(const ShardOptions& options,
   absl::Status status = record_.Health(options, now);
   status.Update(answer_error);
   status.Update(floors_.error());
-  if (is_halted() || !is_marked()) status.Update(write_error_);
+  if (is_halted() || !had_counter()) status.Update(write_error_);
   if (!is_halted()) return status;
   const std::string text = AlarmText(head_.alarm != 0 ? head_.cause : finding_);
   // A program may exit on kDataLoss, so that must wait for the answer.

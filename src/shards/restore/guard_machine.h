@@ -84,7 +84,7 @@ class TRIVET_EXPORT GuardMachine {
   uint64_t AlarmToAnswer() const;
   bool has_recovered() const { return head_.era != head_.cluster; }
   // The head says that a process with this id has had a mark.
-  bool is_marked() const { return head_.marked.count(id_) > 0; }
+  bool had_counter() const { return head_.marked.count(id_) > 0; }
   const ClusterHead& head() const { return head_; }
 
   RecordMachine& record() { return record_; }

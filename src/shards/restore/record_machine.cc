@@ -16,7 +16,7 @@
 #include "src/shards/assumptions.h"
 #include "src/shards/node/shard_effects.h"
 #include "src/shards/node/step_context.h"
-#include "src/shards/restore/mark_machine.h"
+#include "src/shards/restore/counter_machine.h"
 #include "src/shards/table/cluster_format.h"
 #include "src/shards/table/node_format.h"
 #include "src/shards/table/shard_table.h"
@@ -125,7 +125,7 @@ void RecordMachine::ChooseStep(const StepContext& context) {
 ShardEffects::RegisterCall RecordMachine::NextCall() const {
   ShardEffects::RegisterCall call = {Register::kRecord, kLocalRecordKey};
   call.is_local = IsLocalStep();
-  if (step_ == Step::kReadMark) call.key = kLocalMarkKey;
+  if (step_ == Step::kReadCounter) call.key = kLocalMarkKey;
   if (!call.is_local) call.key = FloorKey(table_, era_, id_);
   if (step_ == Step::kWriteFloor)
     call.write = {floor_version_, EncodeFloor(next_floor_)};
@@ -150,8 +150,8 @@ absl::Status RecordMachine::OnDone(
 }
 
 absl::Status RecordMachine::OnLoaded(const VersionedValue& stored) {
-  if (step_ == Step::kReadMark) {
-    const absl::StatusOr<DiskMark> mark = DecodeMark(stored);
+  if (step_ == Step::kReadCounter) {
+    const absl::StatusOr<DiskCounter> mark = DecodeDiskCounter(stored);
     if (!mark.ok()) return OfRegister(kLocalMarkKey, mark.status());
     owner_ = CheckOwner(*mark, table_, id_);
     is_of_old_release_ = mark->table_version != 0;

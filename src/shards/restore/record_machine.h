@@ -6,7 +6,7 @@
 // processes that have saved records.
 //
 //   step          the call               then
-//   kReadMark     read the disk's mark   kReadRecord
+//   kReadCounter  read the disk's mark   kReadRecord
 //   kReadRecord   read the record        kForget after 0.7, else kIdle
 //   kForget       write it without rows  kIdle
 //   kIdle         none                   kReadFloor if that is unknown; to
@@ -78,7 +78,7 @@ class TRIVET_EXPORT RecordMachine {
 
  private:
   enum class Step {
-    kReadMark,
+    kReadCounter,
     kReadRecord,
     kForget,
     kIdle,
@@ -98,7 +98,7 @@ class TRIVET_EXPORT RecordMachine {
   const std::string table_;
   const std::string id_;
   const uint64_t run_;  // Names this process.
-  Step step_ = Step::kReadMark;
+  Step step_ = Step::kReadCounter;
   std::optional<MonotonicTime> calling_since_;  // While a call is outstanding.
   absl::Status owner_;
   bool is_of_old_release_ = false;

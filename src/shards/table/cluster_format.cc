@@ -190,7 +190,7 @@ std::string EncodeAnswer(const NodeAnswer& answer) {
   writer.Varint(answer.is_behind ? 1 : 0);
   writer.U64(answer.alarm);
   writer.U64(answer.loss);
-  writer.Bytes(EncodeMark(answer.mark));
+  writer.Bytes(EncodeDiskCounter(answer.mark));
   WriteRecordBody(answer.record, &writer);
   writer.U64(answer.date);
   return WithChecksum(std::move(bytes));
@@ -207,7 +207,8 @@ absl::StatusOr<NodeAnswer> DecodeAnswer(const VersionedValue& stored) {
         answer.alarm = reader.U64();
         answer.loss = reader.U64();
         answer.mark = ValueOrFail(
-            DecodeMark({std::string(reader.Bytes(SIZE_MAX)), 1}), &reader);
+            DecodeDiskCounter({std::string(reader.Bytes(SIZE_MAX)), 1}),
+            &reader);
         ReadRecordBody(reader, answer.record);
         answer.date = reader.U64();
       });

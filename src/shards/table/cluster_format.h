@@ -88,7 +88,7 @@ struct NodeAnswer {
   bool is_behind = false;  // It waits with an empty disk or a backup.
   uint64_t alarm = 0;      // The one that it answers.
   uint64_t loss = 0;       // The LossDigest of its table.
-  DiskMark mark = {};      // From its disk, with `alarm` or `is_behind`.
+  DiskCounter mark = {};   // From its disk, with `alarm` or `is_behind`.
   NodeRecord record = {};  // With `alarm`. Otherwise at most `held`.
   uint64_t date = 0;       // With `mark`. 0: unknown.
 };
@@ -112,7 +112,7 @@ TRIVET_EXPORT std::string EncodeRecord(const NodeRecord& record);
 TRIVET_EXPORT std::string EncodeDate(uint64_t seconds);
 TRIVET_EXPORT std::string EncodeAnswer(const NodeAnswer& answer);
 
-// These work like DecodeMark.
+// These work like DecodeDiskCounter.
 TRIVET_EXPORT absl::StatusOr<ClusterHead> DecodeHead(
     const VersionedValue& stored);
 TRIVET_EXPORT absl::StatusOr<NodeFloor> DecodeFloor(

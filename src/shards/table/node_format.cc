@@ -25,7 +25,7 @@ TRIVET_NAMESPACE_BEGIN
 namespace internal {
 namespace {
 
-constexpr std::string_view kMarkMagic = "TVM1";
+constexpr std::string_view kCounterMagic = "TVM1";
 constexpr std::string_view kStatusMagic = "TVN1";
 constexpr std::string_view kZonesMagic = "TVZ1";
 
@@ -42,7 +42,7 @@ NodeStatus::Topic TopicOf(const NodeStatus::Note& note) {
 
 }  // namespace
 
-std::string MarkKey(const std::string& table, const std::string& id) {
+std::string DiskCounterKey(const std::string& table, const std::string& id) {
   return table + "/disk/" + id;
 }
 
@@ -52,8 +52,8 @@ std::string StatusKey(const std::string& table, const std::string& id) {
 
 std::string ZonesKey(const std::string& table) { return table + "/zones"; }
 
-std::string EncodeMark(const DiskMark& mark) {
-  std::string bytes(kMarkMagic);
+std::string EncodeDiskCounter(const DiskCounter& mark) {
+  std::string bytes(kCounterMagic);
   ByteWriter writer(&bytes);
   writer.Bytes(mark.table);
   writer.Bytes(mark.id);
@@ -65,9 +65,9 @@ std::string EncodeMark(const DiskMark& mark) {
   return WithChecksum(std::move(bytes));
 }
 
-absl::StatusOr<DiskMark> DecodeMark(const VersionedValue& stored) {
-  return DecodeRegister<DiskMark>(
-      kMarkMagic, stored, [](ByteReader& reader, DiskMark& mark) {
+absl::StatusOr<DiskCounter> DecodeDiskCounter(const VersionedValue& stored) {
+  return DecodeRegister<DiskCounter>(
+      kCounterMagic, stored, [](ByteReader& reader, DiskCounter& mark) {
         mark.table = reader.Bytes(SIZE_MAX);
         mark.id = reader.Bytes(kMemberIdSizeMax);
         mark.series = reader.U64();

@@ -33,8 +33,9 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
-// Stored in TABLE/disk/ID, and on the node's disk. See mark_machine.h.
-struct DiskMark {
+// Stored in TABLE/disk/ID, and on the node's disk. See counter_machine.h.
+// Messages and the manual call its value the node's mark.
+struct DiskCounter {
   std::string table;
   std::string id;
   uint64_t series = 0;  // Random, so it differs between clusters.
@@ -79,19 +80,20 @@ struct NodeStatus {
 using NodeZones = std::map<std::string, std::string>;
 inline constexpr size_t kZoneSizeMax = 255;
 
-TRIVET_EXPORT std::string MarkKey(const std::string& table,
-                                  const std::string& id);
+TRIVET_EXPORT std::string DiskCounterKey(const std::string& table,
+                                         const std::string& id);
 TRIVET_EXPORT std::string StatusKey(const std::string& table,
                                     const std::string& id);
 TRIVET_EXPORT std::string ZonesKey(const std::string& table);
 
-TRIVET_EXPORT std::string EncodeMark(const DiskMark& mark);
+TRIVET_EXPORT std::string EncodeDiskCounter(const DiskCounter& mark);
 TRIVET_EXPORT std::string EncodeStatus(const NodeStatus& status);
 TRIVET_EXPORT std::string EncodeZones(const NodeZones& zones);
 
 // A register that was never written gives the default value.
 // kDataLoss: damaged. kUnimplemented: a later version.
-TRIVET_EXPORT absl::StatusOr<DiskMark> DecodeMark(const VersionedValue& stored);
+TRIVET_EXPORT absl::StatusOr<DiskCounter> DecodeDiskCounter(
+    const VersionedValue& stored);
 TRIVET_EXPORT absl::StatusOr<NodeStatus> DecodeStatus(
     const VersionedValue& stored);
 TRIVET_EXPORT absl::StatusOr<NodeZones> DecodeZones(

@@ -45,8 +45,8 @@ void DiskChanger::Run() {
 
 void DiskChanger::Repair() {
   for (const std::string& id : ids_) {
-    if (internal::DecodeMark(Current(id).local[internal::kLocalMarkKey])->id !=
-        id)
+    if (internal::DecodeDiskCounter(Current(id).local[internal::kLocalMarkKey])
+            ->id != id)
       Mount(id, {{}, {}, ++serials_});
   }
   RestartAll();
@@ -62,10 +62,10 @@ DiskChanger::Image DiskChanger::Current(const std::string& id) {
 
 void DiskChanger::Mount(const std::string& id, Image next) {
   // The documented limit: a backup from the latest round cannot be noticed.
-  const internal::DiskMark mark =
-      *internal::DecodeMark(next.local[internal::kLocalMarkKey]);
+  const internal::DiskCounter mark =
+      *internal::DecodeDiskCounter(next.local[internal::kLocalMarkKey]);
   if (next.is_backup && mark.id == id &&
-      mark.count >= internal::DecodeMark(audit_.MarkOf(id))->count)
+      mark.count >= internal::DecodeDiskCounter(audit_.MarkOf(id))->count)
     return;
   sim_.FindHost(id)->Crash();
   std::vector<Image>& shelf = shelves_[id];
@@ -80,9 +80,9 @@ void DiskChanger::Mount(const std::string& id, Image next) {
 // Skips the checks of ShardRouter::AcceptDisk, as if its write came late.
 void DiskChanger::Accept(const std::string& id) {
   VersionedValue& stored = audit_.MarkOf(id);
-  internal::DiskMark mark = *internal::DecodeMark(stored);
+  internal::DiskCounter mark = *internal::DecodeDiskCounter(stored);
   mark.is_accepted = true;
-  stored = {internal::EncodeMark(mark), stored.version + 1};
+  stored = {internal::EncodeDiskCounter(mark), stored.version + 1};
   audit_.accepted.insert(id);
   ++audit_.counters["disks accepted"];
 }

@@ -60,10 +60,11 @@ bool StoreChanger::AwaitAgeOf(const Snapshot& snapshot) {
                ->clock > old->clock;
   };
   const auto has_gone_on = [&](const std::string& id) {
-    const auto then = snapshot.registers.find(internal::MarkKey("shards", id));
+    const auto then =
+        snapshot.registers.find(internal::DiskCounterKey("shards", id));
     return then != snapshot.registers.end() &&
-           internal::DecodeMark(audit_.MarkOf(id))->count >
-               internal::DecodeMark(then->second)->count + 2;
+           internal::DecodeDiskCounter(audit_.MarkOf(id))->count >
+               internal::DecodeDiskCounter(then->second)->count + 2;
   };
   bool is_old = false;
   for (int second = 0; second < 30 && !is_old; ++second) {

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// MarkMachine: proves that a node's disk is the one that it used last. The node
-// keeps a counter, its mark, on that disk and in the register TABLE/disk/ID. It
-// raises both in rounds, while it holds its lease:
+// CounterMachine: proves that a node's disk is the one that it used last. The
+// node keeps a counter, its mark, on that disk and in the register
+// TABLE/disk/ID. It raises both in rounds, while it holds its lease:
 //
 //   step          the call             then
 //   kReadLocal    read the disk        kReadShared
@@ -18,8 +18,8 @@
 //
 // An empty disk, a backup and a clone all fall behind the register.
 
-#ifndef TRIVET_SRC_SHARDS_RESTORE_MARK_MACHINE_H_
-#define TRIVET_SRC_SHARDS_RESTORE_MARK_MACHINE_H_
+#ifndef TRIVET_SRC_SHARDS_RESTORE_COUNTER_MACHINE_H_
+#define TRIVET_SRC_SHARDS_RESTORE_COUNTER_MACHINE_H_
 
 #include <cstdint>
 #include <optional>
@@ -42,19 +42,19 @@ namespace internal {
 absl::Status LocalStoreError(const absl::Status& cause);
 absl::Status SilentDiskError(absl::Duration age);
 // Fails if the disk with this mark has served another node or table.
-absl::Status CheckOwner(const DiskMark& mark, const std::string& table,
+absl::Status CheckOwner(const DiskCounter& mark, const std::string& table,
                         const std::string& id);
 
-class TRIVET_EXPORT MarkMachine {
+class TRIVET_EXPORT CounterMachine {
  public:
-  MarkMachine(const ShardOptions& options, const std::string& id,
-              uint64_t random);
+  CounterMachine(const ShardOptions& options, const std::string& id,
+                 uint64_t random);
 
   // Another process may have used this id since the previous lease.
   void OnNewLease();
   void OnEntered();
   // For a node without a record, which can only compare the table's versions.
-  void SetNotesVersions(bool notes) { notes_versions_ = notes; }
+  void SetSavesVersions(bool saves) { saves_versions_ = saves; }
   // The store may be another, so a mark of 0.7 says nothing about its versions.
   void OnRecovered() { compares_versions_ = false; }
 
@@ -106,10 +106,10 @@ class TRIVET_EXPORT MarkMachine {
   absl::Status Conclude(const StepContext& context, bool knows_table);
   absl::Status OtherStoreError() const;
 
-  DiskMark next_;  // The mark that this round writes.
+  DiskCounter next_;  // The mark that this round writes.
   // The marks as this round has read them, and their registers' versions.
-  DiskMark local_;
-  DiskMark shared_;
+  DiskCounter local_;
+  DiskCounter shared_;
   uint64_t local_version_ = 0;
   uint64_t shared_version_ = 0;
   std::optional<uint64_t> first_version_;  // Of the register, in this process.
@@ -124,7 +124,7 @@ class TRIVET_EXPORT MarkMachine {
   bool is_behind_ = false;  // The disk is older than the register.
   bool is_ahead_ = false;
   bool is_replaced_ = false;  // The register has the series of a later disk.
-  bool notes_versions_ = false;
+  bool saves_versions_ = false;
   bool compares_versions_ = true;
   bool must_yield_ = false;    // It was accepted, and the node has not entered.
   bool has_entered_ = false;   // The table, under this lease.
@@ -137,4 +137,4 @@ class TRIVET_EXPORT MarkMachine {
 TRIVET_NAMESPACE_END
 }  // namespace trivet
 
-#endif  // TRIVET_SRC_SHARDS_RESTORE_MARK_MACHINE_H_
+#endif  // TRIVET_SRC_SHARDS_RESTORE_COUNTER_MACHINE_H_

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The order in which a MarkMachine reads and writes.
+// The order in which a CounterMachine reads and writes.
 
 #include <cstdint>
 #include <string>
@@ -9,7 +9,7 @@
 #include "gtest/gtest.h"
 #include "src/shards/node/shard_effects.h"
 #include "src/shards/node/step_context.h"
-#include "src/shards/restore/mark_machine.h"
+#include "src/shards/restore/counter_machine.h"
 #include "src/shards/table/node_format.h"
 #include "src/shards/table/shard_table.h"
 #include "tests/shards/table_text.h"
@@ -18,12 +18,12 @@
 #include "trivet/shards/shard_options.h"
 
 namespace trivet {
-namespace mark_test {
+namespace counter_test {
 namespace {
 
-struct ShardMarkTest : ::testing::Test {
+struct ShardCounterTest : ::testing::Test {
   static VersionedValue Mark(uint64_t count) {
-    return {internal::EncodeMark({"shards", "a", 7, count}), 1};
+    return {internal::EncodeDiskCounter({"shards", "a", 7, count}), 1};
   }
 
   // Answers calls until the machine is idle, and returns the writes.
@@ -39,7 +39,8 @@ struct ShardMarkTest : ::testing::Test {
         EXPECT_FALSE(machine.is_proven());
         stored = {call.write->value, stored.version + 1};
         absl::StrAppend(&writes, is_local ? "disk " : "store ",
-                        internal::DecodeMark(stored).value().count, ", ");
+                        internal::DecodeDiskCounter(stored).value().count,
+                        ", ");
       }
       EXPECT_TRUE(machine.OnDone(context, stored).ok());
     }
@@ -52,22 +53,22 @@ struct ShardMarkTest : ::testing::Test {
   internal::ShardEffects effects;
   const internal::StepContext context = {
       options, table, internal::kNoMember, false, {}, &wakeup, &effects};
-  internal::MarkMachine machine{options, "a", 0};
+  internal::CounterMachine machine{options, "a", 0};
   VersionedValue local = Mark(5);
   VersionedValue shared = Mark(5);
 };
 
-TEST_F(ShardMarkTest, S16_RisesOnTheDiskFirstAndPassesAnyHalfRaisedMark) {
+TEST_F(ShardCounterTest, S16_RisesOnTheDiskFirstAndPassesAnyHalfRaisedMark) {
   EXPECT_EQ(Run(), "disk 6, store 6, disk 7, store 7, ");
   EXPECT_TRUE(machine.is_proven());
 }
 
-TEST_F(ShardMarkTest, S16_ACrashBetweenTheWritesDoesNoHarm) {
+TEST_F(ShardCounterTest, S16_ACrashBetweenTheWritesDoesNoHarm) {
   local = Mark(6);
   EXPECT_EQ(Run(), "disk 6, store 6, disk 7, store 7, ");
 }
 
-TEST_F(ShardMarkTest, S15_ADiskThatIsBehindWaitsForAFreshTableWithoutIt) {
+TEST_F(ShardCounterTest, S15_ADiskThatIsBehindWaitsForAFreshTableWithoutIt) {
   local = Mark(4);
   EXPECT_EQ(Run(), "");
   table = TableOf({"b"});
@@ -75,7 +76,7 @@ TEST_F(ShardMarkTest, S15_ADiskThatIsBehindWaitsForAFreshTableWithoutIt) {
   EXPECT_EQ(Run(), "disk 6, store 6, disk 7, store 7, ");
 }
 
-TEST_F(ShardMarkTest, S15_JudgesTheDiskAgainUnderANewLease) {
+TEST_F(ShardCounterTest, S15_JudgesTheDiskAgainUnderANewLease) {
   Run();
   shared = Mark(20);  // A clone has run.
   machine.OnNewLease();
@@ -85,5 +86,5 @@ TEST_F(ShardMarkTest, S15_JudgesTheDiskAgainUnderANewLease) {
 }
 
 }  // namespace
-}  // namespace mark_test
+}  // namespace counter_test
 }  // namespace trivet

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-#include "src/shards/restore/mark_machine.h"
+#include "src/shards/restore/counter_machine.h"
 
 #include <algorithm>
 #include <cstdint>
@@ -53,7 +53,7 @@ absl::Status SilentDiskError(absl::Duration age) {
                    "; check the disk"));
 }
 
-absl::Status CheckOwner(const DiskMark& mark, const std::string& table,
+absl::Status CheckOwner(const DiskCounter& mark, const std::string& table,
                         const std::string& id) {
   if (mark.count <= 1 || (mark.table == table && mark.id == id))
     return absl::OkStatus();
@@ -63,13 +63,13 @@ absl::Status CheckOwner(const DiskMark& mark, const std::string& table,
                    Quoted(table), "; check the id, the table and the volume"));
 }
 
-MarkMachine::MarkMachine(const ShardOptions& options, const std::string& id,
-                         uint64_t random)
+CounterMachine::CounterMachine(const ShardOptions& options,
+                               const std::string& id, uint64_t random)
     : next_{options.table, id},
       new_series_(random | 1U),
       kept_data_(options.kept_data) {}
 
-void MarkMachine::OnNewLease() {
+void CounterMachine::OnNewLease() {
   rounds_ = 0;
   has_entered_ = is_ahead_ = false;
   is_outdated_ = calling_since_.has_value();
@@ -77,14 +77,14 @@ void MarkMachine::OnNewLease() {
   next_round_ = MonotonicTime::InfinitePast();
 }
 
-void MarkMachine::OnEntered() {
+void CounterMachine::OnEntered() {
   if (std::exchange(has_entered_, true)) return;
   if (std::exchange(must_yield_, false))  // The mark must say so too.
     next_round_ = MonotonicTime::InfinitePast();
 }
 
-absl::Status MarkMachine::Advance(const StepContext& context,
-                                  bool knows_table) {
+absl::Status CounterMachine::Advance(const StepContext& context,
+                                     bool knows_table) {
   if (calling_since_.has_value()) return absl::OkStatus();
   if (step_ == Step::kJudged) {
     absl::Status status = Conclude(context, knows_table);
@@ -96,18 +96,19 @@ absl::Status MarkMachine::Advance(const StepContext& context,
   }
   calling_since_ = context.now;
   ShardEffects::RegisterCall& call = context.effects->registers.emplace_back();
-  call.which = Register::kMark;
+  call.which = Register::kCounter;
   call.is_local = IsLocalStep();
-  call.key = call.is_local ? kLocalMarkKey : MarkKey(next_.table, next_.id);
+  call.key =
+      call.is_local ? kLocalMarkKey : DiskCounterKey(next_.table, next_.id);
   if (step_ >= Step::kWriteLocal) {
     call.write = {call.is_local ? local_version_ : shared_version_,
-                  EncodeMark(next_)};
+                  EncodeDiskCounter(next_)};
   }
   return absl::OkStatus();
 }
 
-absl::Status MarkMachine::OnDone(const StepContext& context,
-                                 const absl::StatusOr<VersionedValue>& result) {
+absl::Status CounterMachine::OnDone(
+    const StepContext& context, const absl::StatusOr<VersionedValue>& result) {
   calling_since_.reset();
   if (std::exchange(is_outdated_, false)) return absl::OkStatus();
   const bool is_local = IsLocalStep();
@@ -136,10 +137,10 @@ absl::Status MarkMachine::OnDone(const StepContext& context,
     step_ = Step::kReadLocal;
     if (!is_proven()) next_round_ = context.now;
   } else {
-    absl::StatusOr<DiskMark> mark = DecodeMark(*result);
+    absl::StatusOr<DiskCounter> mark = DecodeDiskCounter(*result);
     if (!mark.ok()) {
       return OfRegister(
-          is_local ? kLocalMarkKey : MarkKey(next_.table, next_.id),
+          is_local ? kLocalMarkKey : DiskCounterKey(next_.table, next_.id),
           mark.status());
     }
     (is_local ? local_ : shared_) = *std::move(mark);
@@ -150,7 +151,7 @@ absl::Status MarkMachine::OnDone(const StepContext& context,
   return absl::OkStatus();
 }
 
-absl::Status MarkMachine::Judge(const StepContext& context) {
+absl::Status CounterMachine::Judge(const StepContext& context) {
   // A disk with the count 1 has never served, so it counts as empty.
   if (local_.series != shared_.series && local_.count <= 1)
     local_ = {next_.table, next_.id, shared_.series};
@@ -171,7 +172,7 @@ absl::Status MarkMachine::Judge(const StepContext& context) {
   // The floor and the head show that a missing mark is no first start.
   const bool has_lost_both =  // S53
       local_.count == 0 && context.record != nullptr &&
-      (context.record->has_served() || context.is_marked);
+      (context.record->has_served() || context.had_counter);
   is_behind_ = !kept_data_ || local_.count < shared_.count || has_lost_both ||
                is_replaced_;
   if (is_behind_ && is_proven()) {
@@ -193,8 +194,8 @@ absl::Status MarkMachine::Judge(const StepContext& context) {
 }
 
 // Raises the mark, waits, or starts over to see whether the disk was accepted.
-absl::Status MarkMachine::Conclude(const StepContext& context,
-                                   bool knows_table) {
+absl::Status CounterMachine::Conclude(const StepContext& context,
+                                      bool knows_table) {
   const ShardTable& table = context.table;
   const uint64_t seen = std::max(local_.table_version, shared_.table_version);
   if (knows_table && compares_versions_ && table.version < seen)
@@ -208,12 +209,12 @@ absl::Status MarkMachine::Conclude(const StepContext& context,
   next_.series = shared_.series != 0 ? shared_.series : new_series_;
   next_.count = shared_.count + 1;
   next_.must_yield = must_yield_;
-  next_.table_version = notes_versions_ ? table.version : 0;
+  next_.table_version = saves_versions_ ? table.version : 0;
   step_ = Step::kWriteLocal;  // S16
   return absl::OkStatus();
 }
 
-std::string MarkMachine::AheadText() const {
+std::string CounterMachine::AheadText() const {
   return absl::StrCat(
       "the store went back: the mark of ", Quoted(next_.id), " is ",
       local_.count, " on its disk, but ",
@@ -221,7 +222,7 @@ std::string MarkMachine::AheadText() const {
       " in the store");
 }
 
-absl::Status MarkMachine::OtherStoreError() const {
+absl::Status CounterMachine::OtherStoreError() const {
   if (local_.series != shared_.series) {
     return absl::FailedPreconditionError(absl::StrCat(
         "the disk of ", Quoted(next_.id),
@@ -234,7 +235,7 @@ absl::Status MarkMachine::OtherStoreError() const {
       "; restore the store's latest state, and start the node again");
 }
 
-std::string MarkMachine::DescribeDisk() const {
+std::string CounterMachine::DescribeDisk() const {
   if (local_.count == 0) return "it has no mark";
   if (is_replaced_)
     return "a backup from before a recovery, which it keeps until you empty it";
@@ -243,8 +244,8 @@ std::string MarkMachine::DescribeDisk() const {
                       shared_.count);
 }
 
-absl::Status MarkMachine::Health(const ShardOptions& options,
-                                 MonotonicTime now) const {
+absl::Status CounterMachine::Health(const ShardOptions& options,
+                                    MonotonicTime now) const {
   if (IsLocalStep() && now > calling_since_.value_or(now) + options.ttl)
     return SilentDiskError(now - calling_since_.value_or(now));
   if (now < ServesUntil(options)) return shared_error_;
