@@ -12,6 +12,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
+#include "src/internal/invariant.h"
 #include "src/shards/message_text.h"
 #include "src/shards/node/late_nodes.h"
 #include "src/shards/node/shard_effects.h"
@@ -234,6 +235,10 @@ ShardAccess CopyMachine::Access(const StepContext& context,
 void CopyMachine::UpdateGate(const StepContext& context) {
   const ShardRow& row = context.table.rows[shard_];
   const ShardAccess access = Access(context, row);
+  if (phase_ == Phase::kSending)
+    TRIVET_INVARIANT(drained_ && !GivesPasses(access), "S7");
+  if (access == ShardAccess::kWrite)
+    TRIVET_INVARIANT(row.copies.size() >= context.options.min_copies, "S30");
   std::string refusal = RefusalText(context, shard_, access);
   const bool has_new_epoch = std::exchange(gate_epoch_, row.epoch) != row.epoch;
   if (std::exchange(access_, access) == access &&

@@ -18,6 +18,7 @@
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
+#include "src/internal/invariant.h"
 #include "src/internal/plain_mutex.h"
 #include "src/shards/node/shard_effects.h"
 #include "trivet/config.h"
@@ -78,6 +79,7 @@ class ShardGate {
     if (stamp.epoch > stamp_.epoch || access_ != ShardAccess::kAdmit)
       return NotReady();
     if (stamp.order < stamp_.order) return Stale();  // S11
+    TRIVET_INVARIANT(stamp.epoch == stamp_.epoch, "S10");
     stamp_.order = stamp.order;
     ++passes_;
     return absl::OkStatus();

@@ -6,7 +6,6 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
-#include <set>
 #include <string>
 #include <utility>
 #include <variant>
@@ -17,14 +16,19 @@
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "absl/types/span.h"
+#include "src/internal/invariant.h"
+#include "src/internal/quoted.h"
 #include "src/shards/assumptions.h"
 #include "src/shards/node/copy_machine.h"
+#include "src/shards/node/membership.h"
 #include "src/shards/node/shard_effects.h"
 #include "src/shards/node/status_machine.h"
 #include "src/shards/node/step_context.h"
+#include "src/shards/node/table_exchange.h"
+#include "src/shards/node/table_queries.h"
+#include "src/shards/planner/keeper.h"
+#include "src/shards/restore/clearance.h"
 #include "src/shards/restore/counter_machine.h"
-#include "src/shards/restore/record_machine.h"
-#include "src/shards/table/cluster_format.h"
 #include "src/shards/table/node_format.h"
 #include "src/shards/table/shard_table.h"
 #include "src/shards/table/table_format.h"
@@ -41,16 +45,14 @@ ShardMachine::ShardMachine(std::string id, uint32_t weight,
                            ShardOptions options, uint64_t random,
                            std::string zone)
     : options_(std::move(options)),
-      self_{std::move(id), weight},
+      id_(std::move(id)),
       weight_(weight),
-      first_session_(random / 2 + 1),
+      membership_(random / 2 + 1),
       random_(random),
-      guard_(options_, self_.id, random_.Next()),
-      answer_(AnswerKey(options_.table, self_.id), first_session_),
-      counter_(options_, self_.id, random),
-      status_(StatusKey(options_.table, self_.id), first_session_),
-      zones_(self_.id, std::move(zone)),
-      host_(options_, self_.id),
+      restore_(options_, id_, membership_.process(), random_.Next(), random),
+      status_(StatusKey(options_.table, id_), membership_.process()),
+      zones_(id_, std::move(zone)),
+      host_(options_, id_),
       failing_(options_) {
   for (ShardId shard = 0; shard < options_.shards; ++shard)
     copies_.emplace_back(shard);
@@ -65,15 +67,17 @@ void ShardMachine::Step(MonotonicTime now, Event&& event, Effects* effects) {
   // A node that has stopped still reports why.
   if (stopped_.ok() || std::holds_alternative<RegisterDone>(event))
     std::visit([this](const auto& e) { On(e); }, event);
-  if (keeps_leftovers_ && IsMember() && now >= KeepsLeftoversUntil()) {
-    keeps_leftovers_ = false;
-    ObserveForRecord();
+  if (keeps_leftovers_until_.has_value() && IsMember() &&
+      now >= *keeps_leftovers_until_) {
+    keeps_leftovers_until_.reset();
+    restore_.Observe(Context());
   }
   const StepContext context = Context();
   const bool wants_change = AdvanceCopies(context, event);
-  if (keeps_leftovers_ && IsMember()) context.IsDue(KeepsLeftoversUntil());
+  if (keeps_leftovers_until_.has_value() && IsMember())
+    context.IsDue(*keeps_leftovers_until_);
   AdvanceRegisters(context);
-  if (stopped_.ok() && !write_.has_value() && HasLease() && has_table_) {
+  if (stopped_.ok() && !exchange_.is_writing() && HasLease() && has_table_) {
     if (IsMember()) {
       ProposeChanges(context, wants_change);
     } else {
@@ -84,45 +88,40 @@ void ShardMachine::Step(MonotonicTime now, Event&& event, Effects* effects) {
   TrackHost(first_gate, first_call);
   effects->version = table_.version;
   effects->serve_until =
-      IsMember() ? std::min(leases_.until, counter_.ServesUntil(options_))
-                 : MonotonicTime::InfinitePast();
+      IsMember()
+          ? std::min(leases_.until, restore_.counter().ServesUntil(options_))
+          : MonotonicTime::InfinitePast();
   effects->stopped = !stopped_.ok();
   effects->members = table_.members.size();
   effects->any_failing = !failing_.empty();
 }
 
 void ShardMachine::AdvanceRegisters(const StepContext& context) {
-  if (stopped_.ok() && options_.local != nullptr && HasLease() &&
-      guard_.is_convinced()) {
-    stopped_ =
-        counter_.Advance(context, has_table_ && table_grant_ == leases_.grants);
-  }
+  if (stopped_.ok() && HasLease())
+    stopped_ = restore_.AdvanceCounter(context, has_table_, leases_.grants);
   if (may_report_)
     status_.Advance(context, StatusRole(), [this] { return Notes(); });
   if (!stopped_.ok()) return;
-  const uint64_t alarm = counter_.is_idle() ? guard_.AlarmToAnswer() : 0;
-  const NodeRecord& record = guard_.record().saved();
-  if (HasLease() && alarm != 0) {
-    answer_.Advance(context, {alarm}, record, counter_.has_kept_data());
-  } else if (HasLease() && has_table_) {
-    zones_.Advance(context);
-    // A node that only tries its URL must leave no answer in a foreign store.
-    if (IsMember() || counter_.is_behind()) {
-      answer_.Advance(context,
-                      {0, IsMember() ? loss_ : 0, counter_.is_behind()}, record,
-                      counter_.has_kept_data());
-    }
-  }
-  guard_.Advance(context, alarm != 0 && answer_.HasAnswered(alarm));
+  if (HasLease() && has_table_) zones_.Advance(context);
+  restore_.Advance(context, has_table_, HasLease());
 }
 
 StepContext ShardMachine::Context() {
   const MemberIndex me = IsMember() ? me_ : kNoMember;
-  const RecordMachine* const record =
-      options_.local != nullptr && !guard_.is_headless() ? &guard_.record()
-                                                         : nullptr;
-  return {options_, table_,   me,     write_.has_value(), now_,
-          &wakeup_, effects_, record, keeps_leftovers_,   guard_.had_counter(),
+  if (me != kNoMember) {
+    const uint64_t session = table_.members[me].session;
+    TRIVET_INVARIANT(membership_.IsLatest(session, leases_.grants), "S1");
+  }
+  return {options_,
+          table_,
+          me,
+          exchange_.is_writing(),
+          now_,
+          &wakeup_,
+          effects_,
+          restore_.record(),
+          keeps_leftovers_until_.has_value(),
+          restore_.guard().had_counter(),
           &late_};
 }
 
@@ -162,18 +161,19 @@ void ShardMachine::TrackHost(size_t first_gate, size_t first_call) {
 }
 
 bool ShardMachine::IsMember() const {
-  return stopped_.ok() && HasLease() && table_.IsLive(me_) &&
-         table_.members[me_].session == self_.session;  // S1
+  return stopped_.ok() && HasLease() &&
+         membership_.Is(Membership::State::kMember);
 }
 
 StatusMachine::Role ShardMachine::StatusRole() const {
   using Role = StatusMachine::Role;
   if (IsMember()) return Role::kMember;
   if (HasLease())
-    return stopped_.ok() && IsDiskReady() ? Role::kReady : Role::kWaiting;
+    return stopped_.ok() && restore_.JudgeDisk() == Clearance::kServe
+               ? Role::kReady
+               : Role::kWaiting;
   if (!leases_.error.ok()) {
-    const bool is_listed = has_entered_ && table_.IsLive(me_) &&
-                           table_.members[me_].session == self_.session;
+    const bool is_listed = membership_.Is(Membership::State::kMember);
     return is_listed ? Role::kWaiting : Role::kNone;
   }
   // A dead predecessor's lease would have ended by now.
@@ -185,11 +185,11 @@ StatusMachine::Role ShardMachine::StatusRole() const {
 
 void ShardMachine::On(const Leases& event) {
   if (event.grants != leases_.grants) {
-    self_.session = 0;
+    membership_.On(Membership::Event::kLeaseEnded);  // S1
     waiting_since_ = now_;
-    counter_.OnNewLease();
-    answer_.Forget();
-    wants_read_ = wants_read_ || options_.local != nullptr || !read_error_.ok();
+    restore_.StartOver();
+    if (options_.local != nullptr || !exchange_.read_error().ok())
+      exchange_.WantRead();
   }
   leases_ = event;
 }
@@ -199,41 +199,154 @@ void ShardMachine::On(const RegisterDone& event) {
     return status_.OnDone(Context(), event.stored);
   if (event.which == Register::kZones)
     return zones_.OnDone(Context(), event.stored);
-  if (event.which == Register::kAnswer)
-    return answer_.OnDone(Context(), event.stored);
   if (!stopped_.ok()) return;
-  if (event.which == Register::kCounter) return OnCounterDone(event.stored);
   if (event.which == Register::kHeadRead) return OnHeadRead(event.stored);
-  OnGuardDone(event);
+  OnCheckDone(event);
 }
 
-void ShardMachine::OnCounterDone(const absl::StatusOr<VersionedValue>& result) {
-  const bool was_behind = counter_.is_behind();
-  stopped_ = counter_.OnDone(Context(), result);
-  // A disk that this store has never known must not stop its cluster.
-  const bool is_of_cluster =
-      guard_.record().saved().cluster != 0 || counter_.has_risen();
-  if (counter_.is_ahead() && is_of_cluster &&  // S35
-      guard_.RaiseAlarm(counter_.AheadText())) {
-    stopped_ = absl::OkStatus();
-    ForgetTable();
-    counter_.OnNewLease();
-  }
-  if (!stopped_.ok() || was_behind != counter_.is_behind()) status_.Hurry();
-}
-
-void ShardMachine::OnGuardDone(const RegisterDone& event) {
-  stopped_ = guard_.OnDone(Context(), event.which, event.stored);
-  if (!stopped_.ok()) status_.Hurry();
-  if (event.which == Register::kRecord) {
-    if (has_table_) ObserveForRecord();
-  } else if (absl::IsAborted(event.stored.status())) {
-    ReadAfterConflict(guard_.head().answered.size() +
-                      guard_.record().saved().table.members.size());
+void ShardMachine::OnCheckDone(const RegisterDone& event) {
+  const bool was_behind = restore_.counter().is_behind();
+  Obey(restore_.OnDone(Context(), event.which, event.stored));
+  if (!stopped_.ok() || was_behind != restore_.counter().is_behind())
+    status_.Hurry();
+  if (event.which == Register::kRecord && has_table_)
+    restore_.Observe(Context());
+  // A read follows each call of these two.
+  if (event.which != Register::kHead && event.which != Register::kFloors)
+    return;
+  if (absl::IsAborted(event.stored.status())) {
+    exchange_.PauseAfterConflict(now_, restore_.guard().rivals(),
+                                 random_.Next());
   } else if (!event.stored.ok()) {
-    read_at_ = now_;
-    read_pause_ = kStoreRetry;
+    exchange_.PauseAfterError(now_);
   }
+}
+
+void ShardMachine::OnHeadRead(const absl::StatusOr<VersionedValue>& stored) {
+  absl::StatusOr<VersionedValue> head = restore_.OnHead(options_, stored);
+  if (!head.ok()) return On(ReadDone{head.status()});
+  exchange_.OnHead(Context(), *std::move(head));
+}
+
+void ShardMachine::On(const ReadDone& event) {
+  // The hints of a large cluster must not keep the store busy.
+  const bool is_idle =
+      IsMember() && moves_ == MovePart::kNoMoves && !exchange_.is_writing();
+  const TableExchange::Read& read =
+      exchange_.OnRead(Context(), event.stored,
+                       absl::Milliseconds(is_idle ? table_.members.size() : 0));
+  if (!event.stored.ok()) return;
+  const uint64_t version = event.stored->version;
+  if (version != 0 && version >= read.known && version <= table_.version) {
+    Believes(read, &table_, table_.version);
+    return;
+  }
+  absl::StatusOr<ShardTable> table = DecodeShardTable(*event.stored);
+  // A read that began before the node created the table finds none.
+  if (version == 0 && read.known == 0 && table_.version != 0) return;
+  if (absl::IsUnimplemented(table.status())) {
+    stopped_ = table.status();
+    return;
+  }
+  if (!Believes(read, table.ok() ? &*table : nullptr, version)) return;
+  if (table.ok()) return Adopt(*std::move(table));
+  if (version != 0) {
+    stopped_ = table.status();
+  } else if (!restore_.guard().may_create_table()) {
+    exchange_.Reject(MissingTableError());
+  } else if (!options_.create_table) {
+    exchange_.Reject(table.status());
+  } else if (!has_table_) {
+    Adopt(NewShardTable(options_));
+  }
+}
+
+bool ShardMachine::Believes(const TableExchange::Read& read,
+                            const ShardTable* table, uint64_t version) {
+  const absl::StatusOr<Clearance> clearance = restore_.JudgeTable(
+      Context(), {read.head, table, version, read.known, read.began},
+      read.grant);
+  Obey(clearance);
+  return clearance.ok() && *clearance == Clearance::kServe;
+}
+
+void ShardMachine::Obey(const absl::StatusOr<Clearance>& clearance) {
+  stopped_ = clearance.status();
+  if (clearance.ok() && *clearance == Clearance::kHalt) ForgetTable();
+}
+
+// The rows stay, so that the copies can close.
+void ShardMachine::ForgetTable() {
+  keeper_ = ShardKeeper(/*is_after_recovery=*/true);
+  if (!std::exchange(has_table_, false)) return;
+  table_.version = 0;
+  membership_.On(Membership::Event::kTableForgotten);
+  may_report_ = false;
+  moves_ = MovePart::kNoMoves;
+  exchange_.EndWrite();
+  restore_.StartOver();
+}
+
+void ShardMachine::On(const WriteDone& event) {
+  if (!exchange_.Awaits(event.expected)) return;
+  if (event.version.ok()) {
+    ShardTable table = exchange_.OnWritten(*event.version);
+    AddAffected(table_, table, &effects_->tell);
+    effects_->tell.erase(id_);
+    return Adopt(std::move(table));
+  }
+  exchange_.OnWriteFailed(now_, event.version.status());
+  // A paused shard must not wait.
+  if (absl::IsAborted(event.version.status()) &&
+      (!IsMember() || moves_ < MovePart::kActs)) {
+    exchange_.PauseAfterConflict(now_, table_.members.size(), random_.Next());
+    exchange_.RepeatWriteAfterRead();
+  }
+}
+
+void ShardMachine::Adopt(ShardTable table) {
+  may_report_ = true;
+  if (const absl::Status layout = CheckLayout(options_, table); !layout.ok()) {
+    // With its lease, the node can still write the cause into its status.
+    if (HasLease()) stopped_ = layout;
+    exchange_.Reject(layout);
+    return status_.Hurry();
+  }
+  const bool was_member = IsMember();
+  table_ = std::move(table);
+  // The wait for a recovery must not count against the time to enter.
+  if (!has_table_ && restore_.guard().has_recovered()) waiting_since_ = now_;
+  has_table_ = true;
+  exchange_.EndWrite();
+  me_ = table_.Find(id_);
+  const uint64_t session = me_ != kNoMember ? table_.members[me_].session : 0;
+  if (was_member && session == 0) false_deaths_.Add(now_, leases_.grants);
+  if (!membership_.Observe(session)) {
+    stopped_ = absl::AbortedError("another process has joined as " +
+                                  Quoted(id_) + "; give each node its own id");
+  }
+  if (membership_.Is(Membership::State::kMember)) restore_.OnEntered();
+  moves_ = PartInMoves(table_, me_);
+  keeper_.Observe(options_, now_, table_);
+  keeper_.ObserveEvictions(options_, now_,
+                           leases_.is_keeper ? &table_ : nullptr);
+  late_.Observe(now_, table_);
+  zones_.Observe(table_);
+  failing_.Observe(table_);
+  restore_.Observe(Context());
+}
+
+// Starts the read and the write that are due.
+void ShardMachine::Exchange(const StepContext& context) {
+  exchange_.AdvanceWrite(context);
+  absl::Duration poll = options_.poll;
+  if (moves_ == MovePart::kAwaitsPeer ||
+      (moves_ != MovePart::kNoMoves && leases_.is_keeper))
+    poll = std::min(poll, kFastPoll);
+  if (restore_.guard().is_halted()) poll = std::min(poll, kHaltedPollMax);
+  if (restore_.TakeWishToRead()) exchange_.WantRead();
+  if (restore_.guard().may_read())
+    exchange_.AdvanceRead(context, poll, leases_.grants);
 }
 
 void ShardMachine::On(const Written& event) {
@@ -269,7 +382,7 @@ void ShardMachine::UpdateWatches() {
   ShardEffects::Sessions sessions;
   for (const ShardMember& member : table_.members) {
     if (has_table_ && leases_.is_keeper && member.session != 0 &&
-        member.id != self_.id)
+        member.id != id_)
       sessions[member.session] = member.id;
   }
   if (sessions != watched_) effects_->watch = watched_ = std::move(sessions);
@@ -278,38 +391,26 @@ void ShardMachine::UpdateWatches() {
 // Enters, or else ends the predecessor's session, so that live copies strike
 // it. A node that waits may hold the keeper's lease, so it does that work too.
 void ShardMachine::Join(const StepContext& context) {
-  if (table_.IsLive(me_) && !MayGiveWay()) gives_way_ = false;
-  const bool yields = counter_.is_behind() || MustYield(context);
-  if (!yields && IsDiskReady() && status_.has_counted() && zones_.is_current())
+  if (table_.IsLive(me_) && !MayGiveWay())
+    membership_.On(Membership::Event::kResumed);
+  const Clearance disk = restore_.JudgeDisk();
+  const bool yields = disk == Clearance::kHalt || MustYield(context);
+  if (!yields && disk == Clearance::kServe && status_.has_counted() &&
+      zones_.is_current())
     return Enter();
   if (!yields && !context.IsDue(waiting_since_ + options_.ttl)) return;
   if (!table_.IsLive(me_)) return Plan(context);
-  write_ = {table_, now_};
-  write_->table.End(me_);  // S15
-}
-
-bool ShardMachine::IsDiskReady() const {
-  return options_.local == nullptr || counter_.is_proven();
-}
-
-// False if all nodes are in a crash loop, and enough of them have left their
-// shards already.
-bool ShardMachine::OthersCanTakeWrites() const {
-  std::set<MemberIndex> holders;
-  for (const ShardRow& row : table_.rows) {
-    for (const MemberIndex copy : row.copies) {
-      if (copy != me_ && table_.IsLive(copy)) holders.insert(copy);
-    }
-    if (holders.size() >= options_.min_copies) return true;
-  }
-  return options_.min_copies <= 1;
+  ShardTable next = table_;
+  next.End(me_);  // S15
+  exchange_.Propose(Context(), std::move(next));
 }
 
 // Whether other nodes have yet to take over shards that this one must not keep.
 bool ShardMachine::MustYield(const StepContext& context) const {
-  const bool is_looping =
-      (status_.is_in_crash_loop() && OthersCanTakeWrites()) || gives_way_;
-  if (!is_looping && !counter_.must_yield()) return false;  // S18
+  const bool is_looping = (status_.is_in_crash_loop() &&
+                           OthersCanTakeWrites(options_, table_, me_)) ||
+                          GivesWay();
+  if (!is_looping && !restore_.counter().must_yield()) return false;  // S18
   // The keeper starts lost shards elsewhere, if a node is ready for them.
   const bool awaits_keeper =
       is_looping && table_.begin_anew &&
@@ -331,12 +432,11 @@ bool ShardMachine::MayGiveWay() const {
 }
 
 void ShardMachine::Enter() {
-  gives_way_ = false;
   ShardTable next = table_;
-  self_.session = first_session_ + sessions_++;
-  self_.weight = Weight();
-  next.Enter(self_, options_.kept_data || has_entered_ || counter_.is_proven());
-  if (counter_.must_yield()) next.TakeOver(next.Find(self_.id));
+  next.Enter({id_, Weight(), membership_.Propose(leases_.grants)},
+             options_.kept_data || membership_.has_entered() ||
+                 restore_.counter().is_proven());
+  if (restore_.counter().must_yield()) next.TakeOver(next.Find(id_));
   const size_t size = ShardTableSizeMax(options_, next.members,
                                         std::max(table_.version, table_.clock));
   if (me_ == kNoMember &&
@@ -347,28 +447,19 @@ void ShardMachine::Enter() {
         "; use fewer nodes or shorter ids"));
     return;
   }
-  write_ = {std::move(next), now_};
-  entered_at_ = now_;
-  if (!has_entered_ && table_.Listings(self_.id) > 0)
-    late_.Begin(KeepsLeftoversUntil(), now_ + options_.rebuild_after);
-  keeps_leftovers_ = options_.local != nullptr && !options_.begin_anew;
-  ObserveForRecord();
-}
-
-MonotonicTime ShardMachine::KeepsLeftoversUntil() const {
-  return entered_at_ + LeftoverRetention(options_);
-}
-
-void ShardMachine::ObserveForRecord() {
-  if (options_.local != nullptr)
-    guard_.record().Observe(options_, table_, keeps_leftovers_);
+  exchange_.Propose(Context(), std::move(next));
+  const MonotonicTime declared_by = now_ + LeftoverRetention(options_);
+  if (!membership_.has_entered() && table_.Listings(id_) > 0)
+    late_.Begin(declared_by, now_ + options_.rebuild_after);
+  if (options_.local != nullptr && !options_.begin_anew)  // S50
+    keeps_leftovers_until_ = declared_by;
+  restore_.Observe(Context());
 }
 
 void ShardMachine::ProposeChanges(const StepContext& context,
                                   bool copies_want_change) {
   if (failing_.IsCutOff(context) && MayGiveWay()) {
-    gives_way_ = true;
-    self_.session = 0;
+    membership_.On(Membership::Event::kFellSick);
     failing_.Clear();
     return Join(Context());
   }
@@ -379,7 +470,7 @@ void ShardMachine::ProposeChanges(const StepContext& context,
   next.members[me_].weight = Weight();
   for (CopyMachine& copy : copies_) copy.Change(context, &next);
   failing_.Evict(context, &next);
-  write_ = {std::move(next), now_};
+  exchange_.Propose(Context(), std::move(next));
 }
 
 void ShardMachine::Plan(const StepContext& context) {
@@ -394,7 +485,7 @@ void ShardMachine::Plan(const StepContext& context) {
   planned_version_ = table_.version;
   ShardTable next = table_;
   if (keeper_.Act(options_, now_, &next, zones_.zones()))
-    write_ = {std::move(next), now_};
+    exchange_.Propose(Context(), std::move(next));
 }
 
 }  // namespace internal

@@ -1,12 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// ShardMachine: one node's protocol, without I/O, clock or thread. It reads and
-// writes the table on behalf of its CopyMachines and its ShardKeeper. It
-// believes a table that its GuardMachine has passed, and enters once its
-// CounterMachine, StatusMachine and ZoneMachine allow that.
+// ShardMachine: one node's protocol, without I/O, clock or thread. It changes
+// the table on behalf of its CopyMachines and its ShardKeeper, through its
+// TableExchange. It uses a table and enters it only as its RestoreChecks allow.
 //
-// shard_machine_exchange.cc has the methods that read and write the table, and
-// shard_machine_report.cc those that describe the state.
+// shard_machine_report.cc has the methods that describe the state.
 
 #ifndef TRIVET_SRC_SHARDS_NODE_SHARD_MACHINE_H_
 #define TRIVET_SRC_SHARDS_NODE_SHARD_MACHINE_H_
@@ -27,14 +25,16 @@
 #include "src/shards/node/false_deaths.h"
 #include "src/shards/node/host_calls.h"
 #include "src/shards/node/late_nodes.h"
+#include "src/shards/node/membership.h"
 #include "src/shards/node/shard_effects.h"
 #include "src/shards/node/status_machine.h"
 #include "src/shards/node/step_context.h"
+#include "src/shards/node/table_exchange.h"
+#include "src/shards/node/table_queries.h"
 #include "src/shards/node/zone_machine.h"
 #include "src/shards/planner/keeper.h"
-#include "src/shards/restore/answer_machine.h"
-#include "src/shards/restore/counter_machine.h"
-#include "src/shards/restore/guard_machine.h"
+#include "src/shards/restore/clearance.h"
+#include "src/shards/restore/restore_checks.h"
 #include "src/shards/table/node_format.h"
 #include "src/shards/table/shard_table.h"
 #include "trivet/config.h"
@@ -118,11 +118,6 @@ class TRIVET_EXPORT ShardMachine {
   ShardReport Report() const;
 
  private:
-  struct PendingWrite {
-    ShardTable table;  // Its version is the expected one.
-    MonotonicTime send_at;
-  };
-
   void On(const Leases& event);
   void On(const LeaseEnded& event) {
     keeper_.OnLeaseEnded(now_, event.id, event.session);
@@ -135,17 +130,16 @@ class TRIVET_EXPORT ShardMachine {
   void On(const WeightSet& event);
   void On(const Written& event);
   void On(const DiskGone& event);
-  void On(const Hinted&) { wants_read_ = true; }
+  void On(const Hinted&) { exchange_.WantRead(); }
   void On(const Ticked&) {}
 
-  void OnCounterDone(const absl::StatusOr<VersionedValue>& result);
-  void OnGuardDone(const RegisterDone& event);
-  void OnHeadRead(const absl::StatusOr<VersionedValue>& head);
-  bool Believes(const GuardMachine::Read& read);
-  absl::Status CheckLayout(const ShardTable& table) const;
+  void OnCheckDone(const RegisterDone& event);
+  void OnHeadRead(const absl::StatusOr<VersionedValue>& stored);
+  bool Believes(const TableExchange::Read& read, const ShardTable* table,
+                uint64_t version);
+  void Obey(const absl::StatusOr<Clearance>& clearance);
   void Adopt(ShardTable table);
   void ForgetTable();
-  void ReadAfterConflict(size_t rivals);
   void AdvanceRegisters(const StepContext& context);
   StepContext Context();
   bool HasLease() const { return now_ < leases_.until; }
@@ -155,19 +149,17 @@ class TRIVET_EXPORT ShardMachine {
   bool AdvanceCopies(const StepContext& context, const Event& event);
   void UpdateWatches();
   void Join(const StepContext& context);
-  bool IsDiskReady() const;
+  bool GivesWay() const {
+    return membership_.Is(Membership::State::kGivingWay);
+  }
   bool MustYield(const StepContext& context) const;
-  bool OthersCanTakeWrites() const;
   bool MayGiveWay() const;
   void Enter();
-  MonotonicTime KeepsLeftoversUntil() const;
-  void ObserveForRecord();
   void ProposeChanges(const StepContext& context, bool copies_want_change);
   void Plan(const StepContext& context);
   void Exchange(const StepContext& context);
   void TrackHost(size_t first_gate, size_t first_call);
 
-  absl::Status DiskHealth() const;
   // The notes that are also SafetyWarnings.
   std::vector<NodeStatus::Note> UnsafeOptions() const;
   std::string ZonesErrorText() const;
@@ -177,23 +169,16 @@ class TRIVET_EXPORT ShardMachine {
   std::vector<NodeStatus::Note> Notes() const;
 
   const ShardOptions options_;
-  ShardMember self_;  // With the session of the latest Enter under this lease.
-  uint32_t weight_;   // While the node is not drained.
-  const uint64_t first_session_;
-  uint64_t sessions_ = 0;
-  bool has_entered_ = false;
-  MonotonicTime entered_at_;  // When the latest Enter began.
-  bool keeps_leftovers_ = false;
-  bool gives_way_ =
-      false;  // It reaches no peer, and leaves its shards to them.
+  const std::string id_;
+  uint32_t weight_;  // While the node is not drained.
+  Membership membership_;
+  // S50: set while the node keeps the copies that the table does not list.
+  std::optional<MonotonicTime> keeps_leftovers_until_;
   Leases leases_;
   absl::Status stopped_;
-  absl::Status read_error_;
-  absl::Status write_error_;
   SplitMix64 random_;
-  GuardMachine guard_;
-  AnswerMachine answer_;
-  CounterMachine counter_;  // Idle without options_.local.
+  TableExchange exchange_;
+  RestoreChecks restore_;
   StatusMachine status_;
   ZoneMachine zones_;
   HostCalls host_;
@@ -206,26 +191,13 @@ class TRIVET_EXPORT ShardMachine {
   ShardTable table_;         // Without rows until it is read.
   bool has_table_ = false;   // And has not lost its trust in it.
   bool may_report_ = false;  // The store has this node's cluster.
-  uint64_t loss_ = 0;        // The table's LossDigest.
   MemberIndex me_ = kNoMember;
-  bool any_move_ = false;
-  bool own_move_ = false;     // This node sends or receives a shard.
-  bool awaits_peer_ = false;  // The other node of a move writes next.
+  MovePart moves_ = MovePart::kNoMoves;
   std::vector<CopyMachine> copies_;
   ShardKeeper keeper_;
   ShardEffects::Sessions watched_;
   MonotonicTime planned_at_ = MonotonicTime::InfinitePast();
   uint64_t planned_version_ = 0;
-
-  std::optional<PendingWrite> write_;
-  std::optional<uint64_t> reading_;  // The version known when the read began.
-  MonotonicTime reading_since_;
-  VersionedValue head_;         // Each read of the table begins with it.
-  uint64_t reading_grant_ = 0;  // The lease under which that read began.
-  uint64_t table_grant_ = 0;    // The same for the latest good read.
-  bool wants_read_ = true;
-  MonotonicTime read_at_ = MonotonicTime::InfinitePast();
-  absl::Duration read_pause_;
 
   MonotonicTime now_;
   MonotonicTime wakeup_ = MonotonicTime::InfiniteFuture();

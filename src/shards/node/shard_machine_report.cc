@@ -58,25 +58,14 @@ std::string ReadOnlyText(size_t shards, size_t min_copies) {
 
 absl::Status ShardMachine::Health() const {
   absl::Status status = stopped_;
-  if (guard_.is_halted()) {
-    status.Update(guard_.Health(options_, now_, answer_.error()));
-  }
-  status.Update(read_error_);
-  status.Update(write_error_);
+  status.Update(restore_.AlarmHealth(options_, now_));
+  status.Update(exchange_.error());
   status.Update(leases_.error);
-  status.Update(DiskHealth());
+  status.Update(restore_.DiskHealth(options_, now_));
   if (!IsMember()) {
-    status.Update(
-        absl::UnavailableError(Quoted(self_.id) + " " + WhyNoMember()));
+    status.Update(absl::UnavailableError(Quoted(id_) + " " + WhyNoMember()));
   }
   return OfTable(options_.table, status);
-}
-
-absl::Status ShardMachine::DiskHealth() const {
-  absl::Status status = counter_.Health(options_, now_);
-  if (!guard_.is_halted())
-    status.Update(guard_.Health(options_, now_, absl::OkStatus()));
-  return status;
 }
 
 std::vector<ShardHostError> ShardMachine::HostErrors() const {
@@ -99,12 +88,12 @@ std::string ShardMachine::WhyNoMember() const {
                         "down; give each node its own id");
   }
   if (!HasLease()) return "is waiting for its lease";
-  if (counter_.is_behind()) return WhatTheDiskWaitsFor();
-  if (counter_.must_yield())
+  if (restore_.counter().is_behind()) return WhatTheDiskWaitsFor();
+  if (restore_.counter().must_yield())
     return "has an accepted disk, and first leaves shards to their live copies";
   if (status_.is_in_crash_loop())
     return "has restarted too often, and first leaves its shards to others";
-  if (gives_way_)
+  if (GivesWay())
     return "reaches no other node, and leaves its shards to them; check its "
            "network";
   return "is joining";
@@ -120,8 +109,8 @@ std::string ShardMachine::WhatTheDiskWaitsFor() const {
       if (copy != me_) others.insert(table_.members[copy].id);
     }
   }
-  std::string text =
-      "has an empty or outdated disk (" + counter_.DescribeDisk() + ")";
+  std::string text = "has an empty or outdated disk (" +
+                     restore_.counter().DescribeDisk() + ")";
   if (!others.empty()) {
     absl::StrAppend(&text, ", and waits for the copies on ",
                     NodesText({others.begin(), others.end()}));
@@ -136,12 +125,12 @@ std::string ShardMachine::WhatTheDiskWaitsFor() const {
 
 bool ShardMachine::HasLeft() const {
   // A copy that the table does not list may be the last one.
-  const NodeRecord::Held& held = guard_.record().saved().held;
+  const NodeRecord::Held& held = restore_.guard().record().saved().held;
   const bool keeps_copies =
       std::any_of(held.begin(), held.end(),
                   [](const auto& epoch) { return epoch.has_value(); });
   return !keeps_copies && IsMember() && Weight() == 0 &&
-         table_.members[me_].weight == 0 && table_.Listings(self_.id) == 0 &&
+         table_.members[me_].weight == 0 && table_.Listings(id_) == 0 &&
          !status_.is_drain_unsaved();
 }
 
@@ -167,7 +156,7 @@ std::vector<NodeStatus::Note> ShardMachine::UnsafeOptions() const {
     notes.push_back({kOtherLocksNote, kOtherLocksText});
   if (!options_.kept_data || options_.begin_anew) return notes;
   if (options_.local == nullptr) notes.push_back({kNoLocalNote, kNoLocalText});
-  if (options_.local != nullptr && guard_.is_headless()) {
+  if (options_.local != nullptr && restore_.guard().is_headless()) {
     notes.push_back(
         {kNoRightsNote, absl::StrCat("may not read the register ",
                                      Quoted(HeadKey(options_.table)),
@@ -190,15 +179,14 @@ std::string ShardMachine::ZonesErrorText() const {
 std::vector<std::string> ShardMachine::SafetyWarnings() const {
   std::vector<std::string> warnings;
   for (const NodeStatus::Note& note : UnsafeOptions())
-    warnings.push_back(Quoted(self_.id) + " " + note.text);
+    warnings.push_back(Quoted(id_) + " " + note.text);
   if (!status_.error().ok()) {
     warnings.push_back(absl::StrCat(
-        Quoted(self_.id), " cannot report its status or notice a drain: ",
-        OfRegister(StatusKey(options_.table, self_.id), status_.error())
-            .message()));
+        Quoted(id_), " cannot report its status or notice a drain: ",
+        OfRegister(StatusKey(options_.table, id_), status_.error()).message()));
   }
   if (!zones_.error().ok())
-    warnings.push_back(Quoted(self_.id) + " " + ZonesErrorText());
+    warnings.push_back(Quoted(id_) + " " + ZonesErrorText());
   return warnings;
 }
 
@@ -208,7 +196,7 @@ std::vector<Problem> ShardMachine::Problems() const {
   std::vector<Problem> problems;
   if (const absl::Status health = Health(); !health.ok()) {
     const bool is_joining =
-        !has_entered_ && read_error_.ok() && write_error_.ok();
+        !membership_.has_entered() && exchange_.error().ok();
     const absl::Duration grace = absl::IsDataLoss(health) ? absl::ZeroDuration()
                                  : is_joining             ? settled
                                                           : 2 * kProblemPoll;
@@ -248,7 +236,7 @@ ShardCounters ShardMachine::Counters() const {
 
 ShardReport ShardMachine::Report() const {
   ShardReport report = Summarize(table_, zones_.zones());
-  AddHead(guard_.head(), &report);
+  AddHead(restore_.guard().head(), &report);
   return report;
 }
 
@@ -274,7 +262,7 @@ void ShardMachine::AddLateNodesNote(
 
 std::vector<NodeStatus::Note> ShardMachine::Notes() const {
   std::vector<NodeStatus::Note> notes = UnsafeOptions();
-  const absl::Status disk = DiskHealth();
+  const absl::Status disk = restore_.DiskHealth(options_, now_);
   if (!stopped_.ok()) {
     notes.push_back(
         {kNotJoinedNote, absl::StrCat("has stopped: ", stopped_.message())});
@@ -285,7 +273,8 @@ std::vector<NodeStatus::Note> ShardMachine::Notes() const {
   } else if (!disk.ok()) {
     notes.push_back({IsMember() ? kHostErrorNote : kNotJoinedNote,
                      absl::StrCat("cannot raise its mark: ", disk.message())});
-  } else if (counter_.is_behind() || counter_.must_yield() || gives_way_ ||
+  } else if (restore_.counter().is_behind() ||
+             restore_.counter().must_yield() || GivesWay() ||
              status_.is_in_crash_loop()) {
     notes.push_back({kNotJoinedNote, WhyNoMember()});
   }

@@ -19,6 +19,7 @@
 #include "src/shards/message_text.h"
 #include "src/shards/node/shard_effects.h"
 #include "src/shards/node/step_context.h"
+#include "src/shards/restore/clearance.h"
 #include "src/shards/table/cluster_format.h"
 #include "src/shards/table/node_format.h"
 #include "src/shards/table/shard_table.h"
@@ -91,24 +92,23 @@ GuardMachine::GuardMachine(const ShardOptions& options, const std::string& id,
       random_(random),
       record_(options, id, random) {}
 
-absl::StatusOr<GuardMachine::Verdict> GuardMachine::Judge(
-    const StepContext& context, const Read& read) {
+absl::StatusOr<Clearance> GuardMachine::Judge(const StepContext& context,
+                                              const Read& read) {
   is_convinced_ = false;
-  absl::StatusOr<Verdict> verdict = JudgeHead(read);
-  if (!verdict.ok() || *verdict != Verdict::kBelieve) return verdict;
+  absl::StatusOr<Clearance> clearance = JudgeHead(read);
+  if (!clearance.ok() || *clearance != Clearance::kServe) return clearance;
   if (const std::string fault = FindFault(context, read); !fault.empty()) {
-    if (RaiseAlarm(fault)) return Verdict::kForget;
-    if (read.table == nullptr && read.known == 0) return Verdict::kBelieve;
+    if (RaiseAlarm(fault)) return Clearance::kHalt;
+    if (read.table == nullptr && read.known == 0) return Clearance::kServe;
     return TableWentBackError(fault);
   }
   record_.Follow(head_);
-  if (AwaitsFloors(context, read)) return Verdict::kWait;
+  if (AwaitsFloors(context, read)) return Clearance::kWait;
   is_convinced_ = record_.is_loaded();
-  return Verdict::kBelieve;
+  return Clearance::kServe;
 }
 
-absl::StatusOr<GuardMachine::Verdict> GuardMachine::JudgeHead(
-    const Read& read) {
+absl::StatusOr<Clearance> GuardMachine::JudgeHead(const Read& read) {
   absl::StatusOr<ClusterHead> head = DecodeHead(read.head);
   if (!head.ok()) return OfRegister(HeadKey(table_), head.status());
   const ClusterHead before = std::exchange(head_, *std::move(head));
@@ -121,7 +121,7 @@ absl::StatusOr<GuardMachine::Verdict> GuardMachine::JudgeHead(
     if (read.table != nullptr &&
         HaveNoCommonNode(*read.table, record_.saved().table))
       return OtherClusterError("another cluster");
-    return finding_.empty() ? Verdict::kBelieve : Verdict::kForget;
+    return finding_.empty() ? Clearance::kServe : Clearance::kHalt;
   }
   if (head_.cluster != cluster_)  // S32
     return OtherClusterError("cluster " + ClusterText(head_.cluster));
@@ -132,7 +132,7 @@ absl::StatusOr<GuardMachine::Verdict> GuardMachine::JudgeHead(
     wants_read_ = wants_read_ || head_.alarm == 0;
     return Forget();
   }
-  return finding_.empty() ? Verdict::kBelieve : Verdict::kForget;
+  return finding_.empty() ? Clearance::kServe : Clearance::kHalt;
 }
 
 // S35. The table was read after everything that it is compared with.
@@ -176,12 +176,12 @@ bool GuardMachine::AwaitsFloors(const StepContext& context, const Read& read) {
   return true;
 }
 
-GuardMachine::Verdict GuardMachine::Forget() {
+Clearance GuardMachine::Forget() {
   record_.Follow({});
   watched_at_ = MonotonicTime::InfinitePast();
   floor_ = 0;
   is_convinced_ = has_own_floor_ = false;
-  return Verdict::kForget;
+  return Clearance::kHalt;
 }
 
 uint64_t GuardMachine::AlarmToAnswer() const {

@@ -11,6 +11,7 @@
 #ifndef TRIVET_SRC_SHARDS_RESTORE_GUARD_MACHINE_H_
 #define TRIVET_SRC_SHARDS_RESTORE_GUARD_MACHINE_H_
 
+#include <cstddef>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -21,6 +22,7 @@
 #include "src/internal/backoff.h"
 #include "src/shards/node/shard_effects.h"
 #include "src/shards/node/step_context.h"
+#include "src/shards/restore/clearance.h"
 #include "src/shards/restore/floor_machine.h"
 #include "src/shards/restore/record_machine.h"
 #include "src/shards/table/cluster_format.h"
@@ -43,17 +45,12 @@ class TRIVET_EXPORT GuardMachine {
     uint64_t known;           // The version that the node had before the read.
     MonotonicTime began;
   };
-  enum class Verdict {
-    kBelieve,
-    kWait,   // For more facts. The node keeps the table that it has.
-    kForget  // The node must close its shards, and compare with its disk only.
-  };
 
   GuardMachine(const ShardOptions& options, const std::string& id,
                uint64_t random);
 
   // An error from one of these two stops the node.
-  absl::StatusOr<Verdict> Judge(const StepContext& context, const Read& read);
+  absl::StatusOr<Clearance> Judge(const StepContext& context, const Read& read);
   absl::Status OnDone(const StepContext& context, Register which,
                       const absl::StatusOr<VersionedValue>& result);
 
@@ -61,7 +58,7 @@ class TRIVET_EXPORT GuardMachine {
   void Advance(const StepContext& context, bool has_answered);
 
   // Stops the cluster. Returns false if this node cannot, because it has no
-  // disk or knows no cluster. The node must then act as after kForget.
+  // disk or knows no cluster. The node must then act as after kHalt.
   bool RaiseAlarm(const std::string& cause);
 
   // A node that may not read the head keeps no record, like release 0.7.
@@ -85,6 +82,10 @@ class TRIVET_EXPORT GuardMachine {
   bool has_recovered() const { return head_.era != head_.cluster; }
   // The head says that a process with this id has had a mark.
   bool had_counter() const { return head_.marked.count(id_) > 0; }
+  // About how many nodes write the head at once.
+  size_t rivals() const {
+    return head_.answered.size() + record_.saved().table.members.size();
+  }
   const ClusterHead& head() const { return head_; }
 
   RecordMachine& record() { return record_; }
@@ -94,10 +95,10 @@ class TRIVET_EXPORT GuardMachine {
                       const absl::Status& answer_error) const;
 
  private:
-  absl::StatusOr<Verdict> JudgeHead(const Read& read);
+  absl::StatusOr<Clearance> JudgeHead(const Read& read);
   std::string FindFault(const StepContext& context, const Read& read) const;
   bool AwaitsFloors(const StepContext& context, const Read& read);
-  Verdict Forget();
+  Clearance Forget();
   bool IsListed() const {
     return listed_for_ == head_.alarm && head_.answered.count(id_) > 0;
   }

@@ -1,0 +1,93 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// RestoreChecks: decides whether the store or this node's disk has gone back in
+// time. It drives the machines of this folder, and gives the node one answer, a
+// Clearance. An error in its place stops the node for good.
+
+#ifndef TRIVET_SRC_SHARDS_RESTORE_RESTORE_CHECKS_H_
+#define TRIVET_SRC_SHARDS_RESTORE_RESTORE_CHECKS_H_
+
+#include <cstdint>
+#include <string>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "src/shards/node/shard_effects.h"
+#include "src/shards/node/step_context.h"
+#include "src/shards/restore/answer_machine.h"
+#include "src/shards/restore/clearance.h"
+#include "src/shards/restore/counter_machine.h"
+#include "src/shards/restore/guard_machine.h"
+#include "src/shards/restore/record_machine.h"
+#include "trivet/config.h"
+#include "trivet/host/monotonic_time.h"
+#include "trivet/host/versioned_store.h"
+#include "trivet/shards/shard_options.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+
+class TRIVET_EXPORT RestoreChecks {
+ public:
+  // `process` is the first session of this process. `run` and `series` are
+  // random.
+  RestoreChecks(const ShardOptions& options, const std::string& id,
+                uint64_t process, uint64_t run, uint64_t series);
+
+  // Returns the head that belongs to the table which is read next. An error
+  // only fails that read.
+  absl::StatusOr<VersionedValue> OnHead(
+      const ShardOptions& options, const absl::StatusOr<VersionedValue>& head);
+  // After kHalt from one of these two, the node must forget its table. `grant`
+  // is the lease under which the read began.
+  absl::StatusOr<Clearance> JudgeTable(const StepContext& context,
+                                       const GuardMachine::Read& read,
+                                       uint64_t grant);
+  absl::StatusOr<Clearance> OnDone(
+      const StepContext& context, Register which,
+      const absl::StatusOr<VersionedValue>& result);
+  // The node may enter only after kServe.
+  Clearance JudgeDisk() const;
+
+  // Others may have changed this node's registers, as after a lost lease.
+  void StartOver();
+  void OnEntered() { counter_.OnEntered(); }
+  // Call it with each new table, and when StepContext::keeps_leftovers changes.
+  void Observe(const StepContext& context);
+
+  // REQUIRES: the node has the lease `grant`.
+  absl::Status AdvanceCounter(const StepContext& context, bool has_table,
+                              uint64_t grant);
+  void Advance(const StepContext& context, bool has_table, bool has_lease);
+  bool TakeWishToRead() { return guard_.TakeWishToRead(); }
+
+  // Why the cluster has stopped, and why this node's disk is not proven.
+  absl::Status AlarmHealth(const ShardOptions& options,
+                           MonotonicTime now) const;
+  absl::Status DiskHealth(const ShardOptions& options, MonotonicTime now) const;
+
+  // Null if the node keeps no record.
+  const RecordMachine* record() const {
+    return has_local_ && !guard_.is_headless() ? &guard_.record() : nullptr;
+  }
+  const GuardMachine& guard() const { return guard_; }
+  const CounterMachine& counter() const { return counter_; }
+
+ private:
+  absl::StatusOr<Clearance> OnCounterDone(
+      const StepContext& context, const absl::StatusOr<VersionedValue>& result);
+
+  const bool has_local_;
+  GuardMachine guard_;
+  AnswerMachine answer_;
+  CounterMachine counter_;    // Idle without ShardOptions::local.
+  uint64_t table_grant_ = 0;  // The lease of the latest read that passed.
+  uint64_t loss_ = 0;         // The table's LossDigest.
+};
+
+}  // namespace internal
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_SHARDS_RESTORE_RESTORE_CHECKS_H_
