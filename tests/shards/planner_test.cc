@@ -156,14 +156,25 @@ struct ShardKeeperTest : ::testing::Test {
 TEST_F(ShardKeeperTest, WaitsLongerAfterEachRestartAndAfterAFailedMove) {
   ShardTable table = TableOf({"a"});
   table.members.pop_back();
-  for (const int seconds : {0, 20, 40, 80, 160, 160}) {
-    ++table.members[1].session;
+  for (const int seconds : {0, 0, 40, 80, 160, 160}) {
+    table.members[1].session += uint64_t{1} << 40;  // Another process.
     EXPECT_EQ(Wait(table), seconds);
   }
   ShardTable moving = table;
   moving.rows[0].to = 1;
   keeper.Observe(options, now, moving);
   EXPECT_EQ(Wait(table), 60);
+}
+
+TEST_F(ShardKeeperTest, LostLeasesDelayBalancingButNoRebuild) {
+  ShardTable uneven = TableOf({"ab", "ab", "ab"});
+  for (const int seconds : {0, 20, 40}) {
+    ++uneven.members[2].session;
+    EXPECT_EQ(Wait(uneven), seconds);
+  }
+  ++uneven.members[2].session;
+  uneven.replicas = 3;
+  EXPECT_EQ(Wait(uneven), 0);
 }
 
 TEST_F(ShardKeeperTest, AFailedMoveBlocksItsShardAndASecondTheLink) {

@@ -213,9 +213,16 @@ TEST_F(AbsenceTest, AnotherNodeGetsTheCopyInTheEnd) {
 }
 
 TEST_F(AbsenceTest, ANodeThatReturnsGetsItOnceItIsSteady) {
-  EXPECT_EQ(After(29), "a");
+  EXPECT_EQ(After(5), "a");
   Return(1);
   EXPECT_EQ(After(19), "a");
+  EXPECT_EQ(After(1), "a>b");
+}
+
+TEST_F(AbsenceTest, ANodeThatHasReturnedGetsAnOverdueCopyAtOnce) {
+  EXPECT_EQ(After(28), "a");
+  Return(1);
+  EXPECT_EQ(After(1), "a");
   EXPECT_EQ(After(1), "a>b");
 }
 

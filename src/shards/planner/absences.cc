@@ -43,7 +43,11 @@ void Absences::Await(const ShardTable& table, MonotonicTime now,
     if (!table.IsLive(node)) {
       if (now < absence.until) input->awaited[shard] = kNoMember;
     } else if (table.members[node].weight > 0) {
-      input->awaited[shard] = node;
+      // An overdue copy goes to its node now, or else to another.
+      const bool is_overdue = now >= absence.until;
+      if (is_overdue && input->trusted.count(node) > 0)
+        input->steady[node] = true;
+      if (!is_overdue || input->steady[node]) input->awaited[shard] = node;
     }
   }
 }

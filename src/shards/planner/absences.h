@@ -27,7 +27,8 @@ class Absences {
   // Call it with each new table. Copies that it has lost are awaited `until`.
   void Observe(const ShardTable& table, MonotonicTime until);
 
-  // Fills in PlanInput::awaited.
+  // Fills in PlanInput::awaited, after `steady` and `trusted`. A trusted node
+  // counts as steady once a copy for it is overdue.
   void Await(const ShardTable& table, MonotonicTime now,
              PlanInput* input) const;
 

@@ -47,9 +47,18 @@ void ShardKeeper::Observe(const ShardOptions& options, MonotonicTime now,
     }
     const int restarts =
         node.started < long_ago ? 0 : std::min(node.starts, kDoublingsMax);
+    const History before = node;
     node = {member.session, restarts + 1, now,
             are_established ? now : now + options.steady * (1 << restarts)};
     node.may_enter_again = are_established && is_after_recovery_;
+    if (IsSessionOf(before.session, member.session)) {
+      node.processes = before.processes;
+      node.trusted_at = before.trusted_at;
+    } else if (restarts > 0) {
+      node.processes = before.processes + 1;
+      if (node.processes > 2)
+        node.trusted_at = node.steady_at;  // A crash loop.
+    }
   }
   for (const auto& [id, node] : nodes_) {
     if (node.started > long_ago) known.emplace(id, node);
@@ -92,6 +101,10 @@ void ShardKeeper::ObserveEvictions(const ShardOptions& options,
        ++shard) {
     const ShardRow& old = before.rows[shard];
     const ShardRow& row = table->rows[shard];
+    // A leader plans a move only to replace a failing copy.
+    if (!old.is_moving() && row.instead != kNoMember &&
+        row.instead != row.leader() && planned_.count(shard) == 0)
+      Distrust(options, now, table->members[row.instead].id);
     if (old.epoch == row.epoch) continue;
     for (const MemberIndex copy : old.copies) {
       const ShardMember& member = before.members[copy];
@@ -102,12 +115,18 @@ void ShardKeeper::ObserveEvictions(const ShardOptions& options,
           !table->IsLive(now_at) ||
           table->members[now_at].session != member.session)
         continue;
-      History& node = nodes_[member.id];
-      if (now < node.steady_at) continue;
-      node.steady_at = now + options.avoid_for * (1 << node.evictions);
-      node.evictions = std::min(node.evictions + 1, kDoublingsMax);
+      Distrust(options, now, member.id);
     }
   }
+}
+
+void ShardKeeper::Distrust(const ShardOptions& options, MonotonicTime now,
+                           const std::string& id) {
+  History& node = nodes_[id];
+  if (now < node.trusted_at) return;
+  node.trusted_at = now + options.avoid_for * (1 << node.evictions);
+  node.steady_at = std::max(node.steady_at, node.trusted_at);
+  node.evictions = std::min(node.evictions + 1, kDoublingsMax);
 }
 
 void ShardKeeper::OnLeaseEnded(MonotonicTime now, const std::string& id,
@@ -126,13 +145,17 @@ bool ShardKeeper::Act(const ShardOptions& options, MonotonicTime now,
     const History& node = nodes_[table->members[i].id];
     if (table->IsLive(i) && now >= node.ended + options.give_up_after) {
       table->End(i);
+      avoided_.clear();  // The dead node may have made those moves fail.
       changed = true;
     }
     input.steady.push_back(now >= node.steady_at && now < node.ended);
+    if (now >= node.trusted_at && now < node.ended) input.trusted.insert(i);
     any_steady = any_steady || input.steady.back();
   }
   // Nodes that start together share the first assignment, which saves moves.
-  if (any_steady && table->rows[0].copies.empty()) {
+  // Shards that have lost their owner wait for no node to become steady.
+  if ((any_steady && table->rows[0].copies.empty()) ||
+      (table->begin_anew && table->LossDigest() != 0)) {
     for (size_t i = 0; i < input.steady.size(); ++i)
       input.steady[i] = now < nodes_[table->members[i].id].ended;
   }
@@ -143,6 +166,10 @@ bool ShardKeeper::Act(const ShardOptions& options, MonotonicTime now,
   absences_.Await(*table, now, &input);
   input.zones = Zones(*table, zones);
   changed = PlanShards(options, input, table) || changed;
+  planned_.clear();
+  for (size_t shard = 0; shard < table->rows.size(); ++shard) {
+    if (table->rows[shard].is_moving()) planned_.insert(shard);
+  }
   return table->RemoveUnused() || changed;
 }
 

@@ -9,6 +9,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <set>
 #include <string>
 #include <utility>
 
@@ -56,6 +57,10 @@ class TRIVET_EXPORT ShardKeeper {
     MonotonicTime ended = MonotonicTime::InfiniteFuture();
     int evictions = 0;
     bool may_enter_again = false;  // Without a new wait.
+    int processes = 1;  // Those of `starts` that were not a mere new lease.
+    // Until then, it has restarted or failed too recently to get a missing
+    // copy.
+    MonotonicTime trusted_at = MonotonicTime::InfinitePast();
   };
   struct Failure {
     MonotonicTime until;
@@ -64,13 +69,17 @@ class TRIVET_EXPORT ShardKeeper {
 
   void ObserveMoves(MonotonicTime avoid_until, const ShardTable& table);
 
+  void Distrust(const ShardOptions& options, MonotonicTime now,
+                const std::string& id);
+
   bool is_after_recovery_;
   std::map<std::string, History> nodes_;
   std::map<size_t, Link> moves_;  // By shard.
   std::map<Link, Failure> avoided_;
   size_t after_failure_ = 0;  // The shard after the latest that failed.
   Absences absences_;
-  ShardTable previous_;  // Without rows unless this node is the keeper.
+  std::set<size_t> planned_;  // The shards that move in the latest plan.
+  ShardTable previous_;       // Without rows unless this node is the keeper.
 };
 
 }  // namespace internal

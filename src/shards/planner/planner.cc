@@ -8,6 +8,7 @@
 #include <map>
 #include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "absl/status/statusor.h"
@@ -47,8 +48,9 @@ class Planner {
         loads_[copy].excess += copy == row.to ? 0 : 1;
       if (row.is_moving()) CountMove(row);
     }
-    if (takers_.empty()) {  // Shards that refuse writes do not wait for one.
+    if (takers_.empty()) {  // Missing copies do not wait for one.
       PlanMoves(&Planner::RebuildIfUrgent);
+      PlanMoves(&Planner::Rebuild);
       return changed_;
     }
     SubtractQuotas();
@@ -235,13 +237,20 @@ class Planner {
           (node == kNoMember || !IsAvoided(*row, node)))
         return;
     }
-    if (!is_urgent || FewestNeighborsAfterMove(*row, kNoMember) < kReplicasMax)
+    if (FewestNeighborsAfterMove(*row, kNoMember) < kReplicasMax)
       return MoveToBestZone(kNoMember, row);
+    const auto rank = [&](MemberIndex node) {
+      return std::pair(zones_.Neighbors(*row, node), Excess(node));
+    };
+    MemberIndex best = kNoMember;
     for (MemberIndex to = 0; to < static_cast<MemberIndex>(loads_.size());
          ++to) {
-      if (table_.IsLive(to) && Weight(to) > 0 && CanReceive(*row, to))
-        return BeginMove(to, kNoMember, row);
+      if (table_.IsLive(to) && Weight(to) > 0 &&
+          (is_urgent || input_.trusted.count(to) > 0) && CanReceive(*row, to) &&
+          (best == kNoMember || rank(to) < rank(best)))
+        best = to;
     }
+    if (best != kNoMember) BeginMove(best, kNoMember, row);
   }
 
   void Spread(ShardRow* row) {

@@ -11,6 +11,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <set>
 #include <utility>
 #include <vector>
 
@@ -35,6 +36,8 @@ struct PlanInput {
   // kNoMember while that node is dead.
   std::map<size_t, MemberIndex> awaited = {};
   Zones zones = {};
+  // These take a missing copy that no steady node can take.
+  std::set<MemberIndex> trusted = {};
 };
 
 // Assigns shards that have no data, and starts moves. Returns whether the table
