@@ -27,6 +27,16 @@ ShardOptions ShardOptions::Durable(VersionedStore* local, uint32_t replicas) {
   return options;
 }
 
+ShardOptions ShardOptions::Stateless() {
+  ShardOptions options;
+  options.stateless = options.create_table = options.begin_anew = true;
+  options.kept_data = false;
+  // A move sends nothing, so little is gained by avoiding one.
+  options.moves = options.moves_per_node = 1024;
+  options.steady = options.poll = options.give_up_after = absl::Seconds(1);
+  return options;
+}
+
 absl::Status ShardOptions::Validate() const {
   using internal::CheckDuration;
   using internal::CheckLimit;
@@ -46,6 +56,13 @@ absl::Status ShardOptions::Validate() const {
        CheckDuration("avoid_for", avoid_for, {}, day),
        CheckDuration("poll", poll, absl::Milliseconds(10), day),
        CheckDuration("patience", patience, absl::Milliseconds(10), day)});
+  if (stateless && (replicas != 1 || !begin_anew || !create_table ||
+                    kept_data || local != nullptr)) {
+    status.Update(absl::InvalidArgumentError(
+        "ShardOptions: stateless needs replicas=1, begin_anew and "
+        "create_table, and neither kept_data nor local; keep those as "
+        "ShardOptions::Stateless sets them, or use Durable for data on disk"));
+  }
   const size_t size = internal::ShardTableSizeMax(*this, {}, 0);
   if (!status.ok() || size <= table_size_max) return status;
   return absl::InvalidArgumentError(absl::StrCat(

@@ -79,6 +79,8 @@ struct ShardReport {
   std::string alarm = {};
   std::vector<std::string> answered = {};  // The nodes that are ready for that.
   std::string cluster = {};  // Its id. Empty if no node has had `local`.
+  // The shards of `waiting_for` start empty on any live node, and need no disk.
+  bool begin_anew = false;
 };
 
 // A call of the host that failed, or has taken longer than ShardOptions::ttl.

@@ -89,6 +89,11 @@ std::string NoteText(std::string_view text) {
 
 void PrintLostShards(const ShardReport& report, std::ostream& out) {
   if (report.waiting_for.empty()) return;
+  if (report.begin_anew) {
+    out << "\nShards without an owner start anew on any live node with a "
+           "weight above 0.\n";
+    return;
+  }
   out << "\n";
   for (const auto& [ids, shards] : report.waiting_for) {
     out << shards << (shards == 1 ? " shard waits" : " shards wait")

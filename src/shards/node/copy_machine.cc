@@ -17,10 +17,12 @@
 #include "src/shards/node/late_nodes.h"
 #include "src/shards/node/shard_effects.h"
 #include "src/shards/node/step_context.h"
+#include "src/shards/node/table_queries.h"
 #include "src/shards/restore/record_machine.h"
 #include "src/shards/table/shard_table.h"
 #include "trivet/host/monotonic_time.h"
 #include "trivet/shards/shard_host.h"
+#include "trivet/shards/shard_options.h"
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
@@ -56,6 +58,8 @@ bool AwaitsLateNodes(const StepContext& context, const ShardRow& row) {
 std::string RefusalText(const StepContext& context, ShardId shard,
                         ShardAccess access) {
   const ShardRow& row = context.table.rows[shard];
+  if (access == ShardAccess::kLost && context.table.begin_anew)
+    return absl::StrCat("shard ", shard, " waits for a new owner; try again");
   if (access == ShardAccess::kLost) {
     return absl::StrCat(
         "shard ", shard, " has copies only on dead nodes, and waits for ",
@@ -72,10 +76,35 @@ std::string RefusalText(const StepContext& context, ShardId shard,
 
 void CopyMachine::Advance(const StepContext& context) {
   kept_session_ = kept_session_ && context.me != kNoMember;
+  const ShardRow& row = context.table.rows[shard_];
+  if (host_leads_ && !row.IsLedBy(context.me)) StopLeading(context);  // S57
+  const bool is_short =
+      row.Has(context.me) &&
+      context.table.LiveCopies(row) <
+          std::min<size_t>(context.options.min_copies, row.copies.size());
+  strike_at_ = is_short ? std::min(strike_at_,
+                                   context.now + context.options.rebuild_after)
+                        : MonotonicTime::InfiniteFuture();
   while (context.me != kNoMember) {
-    const Phase next = Next(context, context.table.rows[shard_]);
+    const Phase next = Next(context, row);
     if (std::exchange(phase_, next) == next) break;
   }
+  UpdateGate(context);
+}
+
+void CopyMachine::StopLeading(const StepContext& context) {
+  host_leads_ = kept_session_ = false;
+  if (context.options.on_lost == nullptr) return;
+  resigned_in_ = epoch_;  // A lease that is renewed late keeps its epoch.
+  context.effects->calls.push_back({ShardEffects::Call::kLose, shard_, {}});
+}
+
+void CopyMachine::BeforeWrite(const StepContext& context,
+                              const ShardTable& next) {
+  const ShardRow& row = context.table.rows[shard_];
+  if (!row.IsLedBy(context.me) || next.rows[shard_].IsLedBy(context.me)) return;
+  if (host_leads_) StopLeading(context);
+  resigned_in_ = row.epoch;  // S59
   UpdateGate(context);
 }
 
@@ -97,7 +126,8 @@ CopyMachine::Phase CopyMachine::Next(const StepContext& context,
       return Phase::kReceiving;
     case Phase::kClosed:
       if (!is_listed) return Phase::kLeftover;
-      if (row.is_offered() || !drained_ || !MayCall(context)) break;
+      if (row.is_offered() || resigned_in_ == row.epoch) break;
+      if (!drained_ || !MayCall(context)) break;
       return Open(context, row);
     case Phase::kLeftover:
       if (is_listed && !table.begin_anew) return Phase::kClosed;
@@ -172,6 +202,7 @@ CopyMachine::Phase CopyMachine::Open(const StepContext& context,
   }
   context.effects->calls.push_back(std::move(open));
   kept_session_ = true;
+  host_leads_ = row.IsLedBy(context.me);
   return Phase::kOpening;
 }
 
@@ -208,7 +239,8 @@ void CopyMachine::OnCallDone(MonotonicTime now, bool ok, bool more) {
 
 ShardAccess CopyMachine::Access(const StepContext& context,
                                 const ShardRow& row) const {
-  if (context.me == kNoMember) return ShardAccess::kNone;
+  if (context.me == kNoMember || resigned_in_ == row.epoch)
+    return ShardAccess::kNone;
   const bool leads = row.leader() == context.me;
   const bool is_sending =
       phase_ == Phase::kSendingAhead || phase_ == Phase::kSending;
@@ -250,6 +282,24 @@ void CopyMachine::UpdateGate(const StepContext& context) {
       ShardEffects::Gate{shard_, access, drain, std::move(refusal)});
 }
 
+// S58. A strike would bring no write back, and would leave this node with the
+// only copy.
+bool CopyMachine::DelaysStrike(const ShardOptions& options,
+                               const ShardTable& table,
+                               MonotonicTime now) const {
+  const ShardRow& row = table.rows[shard_];
+  if (table.replicas <= options.min_copies || now >= strike_at_) return false;
+  return table.LiveCopies(row) < row.copies.size() &&
+         AvailableNodes(table, row) < options.min_copies;
+}
+
+bool CopyMachine::MayStrike(const StepContext& context,
+                            const ShardRow& row) const {
+  if (DelaysStrike(context.options, context.table, context.now))
+    return context.IsDue(strike_at_);
+  return !AwaitsLateNodes(context, row);
+}
+
 CopyMachine::RowChange CopyMachine::NextChange(
     const StepContext& context) const {
   const ShardTable& table = context.table;
@@ -258,9 +308,14 @@ CopyMachine::RowChange CopyMachine::NextChange(
   if (row.to == context.me) return &ShardTable::Take;
   if (table.NextLeader(row) == context.me &&
       table.LiveCopies(row) < row.copies.size())
-    return AwaitsLateNodes(context, row) ? nullptr : &ShardTable::Strike;  // S3
-  if (row.leader() != context.me || !row.is_moving()) return nullptr;
-  if (phase_ == Phase::kSent) return &ShardTable::Offer;
+    return MayStrike(context, row) ? &ShardTable::Strike : nullptr;  // S3
+  if (row.leader() != context.me) return nullptr;
+  if (row.is_moving() && phase_ == Phase::kSent) return &ShardTable::Offer;
+  if (resigned_in_ == row.epoch) return &ShardTable::Cancel;
+  if (!row.is_moving()) return nullptr;
+  // The failures of an earlier epoch say nothing about this move.
+  if (!row.is_offered() && row.epoch != epoch_ && phase_ == Phase::kClosed)
+    return nullptr;
   // A leader that cannot even open its shard must not block other moves either.
   const bool gives_up =
       row.is_offered()

@@ -16,6 +16,7 @@
 #define TRIVET_SRC_SHARDS_NODE_COPY_MACHINE_H_
 
 #include <cstdint>
+#include <optional>
 
 #include "absl/time/time.h"
 #include "src/shards/node/shard_effects.h"
@@ -24,6 +25,7 @@
 #include "trivet/config.h"
 #include "trivet/host/monotonic_time.h"
 #include "trivet/shards/shard_host.h"
+#include "trivet/shards/shard_options.h"
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
@@ -47,6 +49,15 @@ class TRIVET_EXPORT CopyMachine {
   }
   // Applies the wanted change, if any, to the table that is written next.
   void Change(const StepContext& context, ShardTable* next);
+  // Stops serving if this node does not lead the shard in `next`. That write
+  // may take effect long before its reply arrives.
+  void BeforeWrite(const StepContext& context, const ShardTable& next);
+
+  // Whether it keeps dead copies listed, because too few nodes are live to
+  // replace them.
+  bool DelaysStrike(const ShardOptions& options, const ShardTable& table,
+                    MonotonicTime now) const;
+  bool is_opening() const { return phase_ == Phase::kOpening; }
 
  private:
   enum class Phase {
@@ -81,6 +92,8 @@ class TRIVET_EXPORT CopyMachine {
   Phase Close(const StepContext& context);
   Phase Retry(MonotonicTime now, absl::Duration first_delay, Phase phase);
   ShardAccess Access(const StepContext& context, const ShardRow& row) const;
+  void StopLeading(const StepContext& context);
+  bool MayStrike(const StepContext& context, const ShardRow& row) const;
   void UpdateGate(const StepContext& context);
   RowChange NextChange(const StepContext& context) const;
 
@@ -94,6 +107,10 @@ class TRIVET_EXPORT CopyMachine {
   bool move_seen_ = false;
   Progress progress_ = Progress::kNothing;
   bool kept_session_ = false;  // Since the latest Open began.
+  bool host_leads_ = false;    // From an Open as the leader until on_lost.
+  // The node has given up the lead in this epoch, and needs a new one to serve.
+  std::optional<uint64_t> resigned_in_;
+  MonotonicTime strike_at_ = MonotonicTime::InfiniteFuture();  // See S58.
   int failures_ = 0;
   MonotonicTime retry_at_ = MonotonicTime::InfinitePast();
   MonotonicTime give_up_at_ =

@@ -11,6 +11,7 @@
 
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
+#include "src/internal/backoff.h"
 #include "src/internal/quoted.h"
 #include "src/internal/status.h"
 #include "src/shards/message_text.h"
@@ -24,6 +25,24 @@
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
+
+namespace {
+
+// A failed move starts a new epoch, so the next may go to another node. The
+// keeper restores balance and zones later.
+MemberIndex ChooseSpare(const ShardTable& table, size_t shard) {
+  const ShardRow& row = table.rows[shard];
+  std::vector<MemberIndex> spares;
+  for (size_t i = 0; i < table.members.size(); ++i) {
+    const auto node = static_cast<MemberIndex>(i);
+    if (table.IsLive(node) && table.members[i].weight > 0 && !row.Has(node))
+      spares.push_back(node);
+  }
+  if (spares.empty()) return kNoMember;
+  return spares[SplitMix64::Mix(row.epoch + shard) % spares.size()];
+}
+
+}  // namespace
 
 FailingCopies::FailingCopies(const ShardOptions& options)
     : evict_after_(options.ttl + options.give_up_after + 2 * options.patience),
@@ -69,9 +88,7 @@ bool FailingCopies::Evict(const StepContext& context, ShardTable* next) const {
   const ShardTable& table = next != nullptr ? *next : context.table;
   bool is_found = false;
   for (const auto& [id, streak] : streaks_) {
-    if (streak.last < streak.first + evict_after_ ||
-        context.now > streak.last + context.options.ttl)
-      continue;
+    if (!IsDue(context, streak)) continue;
     const MemberIndex node = table.Find(id);
     for (size_t shard = 0; shard < table.rows.size(); ++shard) {
       const ShardRow& row = table.rows[shard];
@@ -83,7 +100,62 @@ bool FailingCopies::Evict(const StepContext& context, ShardTable* next) const {
       if (next != nullptr) next->Evict(node, &next->rows[shard]);
     }
   }
+  return is_found || Replace(context, next);
+}
+
+bool FailingCopies::IsDue(const StepContext& context,
+                          const Streak& streak) const {
+  return streak.last >= streak.first + evict_after_ &&
+         context.now <= streak.last + context.options.ttl;
+}
+
+// If several nodes fail, the cause may be an overload, which moves make worse.
+MemberIndex FailingCopies::SoleFailingNode(const StepContext& context) const {
+  MemberIndex found = kNoMember;
+  for (const auto& [id, streak] : streaks_) {
+    if (streak.last - streak.first < evict_after_ / 2 ||
+        context.now > streak.last + context.options.ttl)
+      continue;
+    if (found != kNoMember || !IsDue(context, streak)) return kNoMember;
+    found = context.table.Find(id);
+  }
+  return found;
+}
+
+bool FailingCopies::Replace(const StepContext& context,
+                            ShardTable* next) const {
+  const MemberIndex failing = SoleFailingNode(context);
+  if (failing == kNoMember || failing == context.me) return false;
+  const ShardTable& table = next != nullptr ? *next : context.table;
+  size_t sends = 0;
+  for (const ShardRow& row : table.rows)
+    sends += row.leader() == context.me && row.is_moving() ? 1U : 0U;
+  bool is_found = false;
+  for (size_t shard = 0;
+       shard < table.rows.size() && sends < context.options.moves_per_node;
+       ++shard) {
+    const ShardRow& row = table.rows[shard];
+    if (row.leader() != context.me || !row.Has(failing) || row.is_moving() ||
+        table.LiveCopies(row) < row.copies.size())
+      continue;
+    const MemberIndex spare = ChooseSpare(table, shard);
+    if (spare == kNoMember) continue;
+    if (next == nullptr) return true;
+    next->rows[shard].to = spare;
+    next->rows[shard].instead = failing;
+    is_found = true;
+    ++sends;
+  }
   return is_found;
+}
+
+bool FailingCopies::IsStuckWithOwnDisk(const StepContext& context) const {
+  const std::vector<ShardRow>& rows = context.table.rows;
+  return SoleFailingNode(context) == context.me &&
+         std::any_of(rows.begin(), rows.end(), [&](const ShardRow& row) {
+           return row.IsLedBy(context.me) &&
+                  row.copies.size() <= context.options.min_copies;
+         });
 }
 
 bool FailingCopies::IsCutOff(const StepContext& context) const {

@@ -39,13 +39,18 @@ class TRIVET_EXPORT FailingCopies {
   bool empty() const { return streaks_.empty(); }
 
   // Removes the nodes that have failed for long from the shards that
-  // `context.me` leads, down to min_copies. Returns whether it found any. With
-  // a null `next` it only looks.
+  // `context.me` leads, down to min_copies. There, it begins moves that replace
+  // a failing follower. Returns whether it found any. With a null `next` it
+  // only looks.
   bool Evict(const StepContext& context, ShardTable* next) const;
 
   // Whether this node itself is the likely cause: its writes have failed for
   // long on several nodes, and have succeeded on none.
   bool IsCutOff(const StepContext& context) const;
+
+  // Whether only this node's own writes fail, and it leads a shard from which
+  // it cannot evict itself.
+  bool IsStuckWithOwnDisk(const StepContext& context) const;
 
   // One for each node.
   std::vector<ShardHostError> Errors(MonotonicTime now) const;
@@ -59,6 +64,10 @@ class TRIVET_EXPORT FailingCopies {
     uint64_t session = 0;
     int successes_needed = 0;  // To end the streak.
   };
+
+  bool IsDue(const StepContext& context, const Streak& streak) const;
+  MemberIndex SoleFailingNode(const StepContext& context) const;
+  bool Replace(const StepContext& context, ShardTable* next) const;
 
   // Longer than it takes to declare a dead node dead.
   const absl::Duration evict_after_;

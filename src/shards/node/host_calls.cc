@@ -34,6 +34,7 @@ HostCalls::HostCalls(const ShardOptions& options, std::string self)
       forget_after_(2 * options.avoid_for + options.poll + options.ttl) {}
 
 void HostCalls::OnCall(MonotonicTime now, const ShardEffects::Call& call) {
+  if (call.kind == ShardEffects::Call::kLose) return;
   constexpr std::array kKinds = {Kind::kOpen, Kind::kOpen, Kind::kSend,
                                  Kind::kDrop, Kind::kSendAhead};
   Attempt attempt = {kKinds[call.kind], now};
@@ -72,8 +73,10 @@ void HostCalls::OnGate(MonotonicTime now, const ShardEffects::Gate& gate) {
   }
   const auto wait = running_.find(gate.shard);
   if (gate.access != ShardAccess::kWrite || wait == running_.end()) return;
-  wait->second.drain = 0;
-  if (wait->second.kind != Kind::kPass) return;  // A SendAhead goes on.
+  if (wait->second.kind != Kind::kPass) {  // A SendAhead goes on.
+    wait->second.drain = 0;
+    return;
+  }
   Fail(now, gate.shard, std::move(wait->second),
        absl::DeadlineExceededError(
            "it outlasts ShardOptions::patience, so the shard cannot move"));
@@ -81,6 +84,11 @@ void HostCalls::OnGate(MonotonicTime now, const ShardEffects::Gate& gate) {
 }
 
 void HostCalls::OnDrained(ShardId shard, uint64_t drain) {
+  // The passes ended in time, and a busy executor has delayed this report.
+  const auto late = failed_.find({shard, true});
+  if (late != failed_.end() && late->second.kind == Kind::kPass &&
+      late->second.drain == drain)
+    failed_.erase(late);
   const auto wait = running_.find(shard);
   if (wait == running_.end() || wait->second.drain != drain) return;
   wait->second.drain = 0;

@@ -15,6 +15,7 @@
 #include <string>
 #include <vector>
 
+#include "src/shards/node/table_queries.h"
 #include "src/shards/table/shard_table.h"
 #include "trivet/config.h"
 #include "trivet/host/monotonic_time.h"
@@ -49,6 +50,10 @@ class LateNodes {
                                      const ShardRow& row) const {
     const size_t live = table.LiveCopies(row);
     if (live >= options.min_copies) return {};
+    // A shard that lacks a copy needs a move in any case.
+    if (row.copies.size() < table.replicas &&
+        AvailableNodes(table, row) >= options.min_copies)
+      return {};
     std::vector<std::string> ids;
     for (const MemberIndex copy : row.copies) {
       if (ids_.count(table.members[copy].id) > 0)

@@ -59,8 +59,8 @@ struct ShardEffects {
     std::vector<std::string> others;
   };
   struct Call {
-    // The first two call Open.
-    enum Kind { kLead, kFollow, kSend, kDrop, kSendAhead };
+    // The first two call Open, and the last ShardOptions::on_lost.
+    enum Kind { kLead, kFollow, kSend, kDrop, kSendAhead, kLose };
     Kind kind;
     ShardId shard;
     std::vector<std::string> nodes;

@@ -76,6 +76,7 @@ void ShardMachine::Step(MonotonicTime now, Event&& event, Effects* effects) {
   const bool wants_change = AdvanceCopies(context, event);
   if (keeps_leftovers_until_.has_value() && IsMember())
     context.IsDue(*keeps_leftovers_until_);
+  if (options_.on_lost != nullptr) context.IsDue(leases_.until);  // S57
   AdvanceRegisters(context);
   if (stopped_.ok() && !exchange_.is_writing() && HasLease() && has_table_) {
     if (IsMember()) {
@@ -280,6 +281,7 @@ void ShardMachine::ForgetTable() {
   keeper_ = ShardKeeper(/*is_after_recovery=*/true);
   if (!std::exchange(has_table_, false)) return;
   table_.version = 0;
+  forgotten_clock_ = std::max(forgotten_clock_, table_.clock);
   membership_.On(Membership::Event::kTableForgotten);
   may_report_ = false;
   moves_ = MovePart::kNoMoves;
@@ -361,6 +363,12 @@ void ShardMachine::On(const DiskGone& event) {
 
 void ShardMachine::On(const CallDone& event) {
   host_.OnCallDone(now_, event.shard, event.status);
+  if (event.was_reached) sickness_.OnReached(now_);
+  if (copies_[event.shard].is_opening()) {
+    sickness_.OnOpenDone(now_, event.shard,
+                         table_.rows[event.shard].IsLedBy(me_),
+                         event.status.ok());
+  }
   copies_[event.shard].OnCallDone(now_, event.status.ok(), event.more);
 }
 
@@ -391,10 +399,10 @@ void ShardMachine::UpdateWatches() {
 // Enters, or else ends the predecessor's session, so that live copies strike
 // it. A node that waits may hold the keeper's lease, so it does that work too.
 void ShardMachine::Join(const StepContext& context) {
-  if (table_.IsLive(me_) && !MayGiveWay())
-    membership_.On(Membership::Event::kResumed);
+  const bool stays_away = GivesWay() && StaysAway(context);
   const Clearance disk = restore_.JudgeDisk();
-  const bool yields = disk == Clearance::kHalt || MustYield(context);
+  const bool yields =
+      stays_away || disk == Clearance::kHalt || MustYield(context);
   if (!yields && disk == Clearance::kServe && status_.has_counted() &&
       zones_.is_current())
     return Enter();
@@ -421,18 +429,31 @@ bool ShardMachine::MustYield(const StepContext& context) const {
       });
 }
 
-// S55. With min_copies=1 the leader can go on alone, so it evicts the others.
-bool ShardMachine::MayGiveWay() const {
-  return options_.min_copies > 1 &&
-         std::all_of(table_.rows.begin(), table_.rows.end(),
-                     [&](const ShardRow& row) {
-                       return !row.Has(me_) ||
-                              table_.LiveCopies(row) > options_.min_copies;
-                     });
+void ShardMachine::GiveWay() {
+  membership_.On(Membership::Event::kFellSick);
+  failing_.Clear();
+  const StepContext context = Context();
+  for (CopyMachine& copy : copies_) copy.Advance(context);
+  Join(context);
+}
+
+bool ShardMachine::StaysAway(const StepContext& context) {
+  if (!table_.IsLive(me_) && restore_.DiskSilence(now_) > options_.ttl)
+    return true;
+  if (sickness_.IsNeeded(context, me_)) {
+    membership_.On(Membership::Event::kResumed);
+    return false;
+  }
+  // A drained node gets no shards, and must enter to finish its drain.
+  return table_.IsLive(me_) ||
+         (Weight() > 0 && !context.IsDue(sickness_.away_until()));
 }
 
 void ShardMachine::Enter() {
+  sickness_.OnEnter();
   ShardTable next = table_;
+  if (options_.stateless && forgotten_clock_ > 0)
+    next.RaiseEpochsAbove(forgotten_clock_);  // S37
   next.Enter({id_, Weight(), membership_.Propose(leases_.grants)},
              options_.kept_data || membership_.has_entered() ||
                  restore_.counter().is_proven());
@@ -458,11 +479,8 @@ void ShardMachine::Enter() {
 
 void ShardMachine::ProposeChanges(const StepContext& context,
                                   bool copies_want_change) {
-  if (failing_.IsCutOff(context) && MayGiveWay()) {
-    membership_.On(Membership::Event::kFellSick);
-    failing_.Clear();
-    return Join(Context());
-  }
+  if (sickness_.Diagnose(context, failing_, restore_.DiskSilence(now_)))
+    return GiveWay();  // S55
   if (!copies_want_change && table_.members[me_].weight == Weight() &&
       !failing_.Evict(context, nullptr))
     return Plan(context);
@@ -470,6 +488,7 @@ void ShardMachine::ProposeChanges(const StepContext& context,
   next.members[me_].weight = Weight();
   for (CopyMachine& copy : copies_) copy.Change(context, &next);
   failing_.Evict(context, &next);
+  for (CopyMachine& copy : copies_) copy.BeforeWrite(context, next);
   exchange_.Propose(Context(), std::move(next));
 }
 

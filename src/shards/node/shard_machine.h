@@ -27,6 +27,7 @@
 #include "src/shards/node/late_nodes.h"
 #include "src/shards/node/membership.h"
 #include "src/shards/node/shard_effects.h"
+#include "src/shards/node/sickness.h"
 #include "src/shards/node/status_machine.h"
 #include "src/shards/node/step_context.h"
 #include "src/shards/node/table_exchange.h"
@@ -77,6 +78,8 @@ class TRIVET_EXPORT ShardMachine {
     ShardId shard;
     absl::Status status;
     bool more = false;  // The answer of SendAhead.
+    bool was_reached =
+        false;  // Admit was called since the previous call ended.
   };
   struct Drained {
     ShardId shard;
@@ -110,6 +113,7 @@ class TRIVET_EXPORT ShardMachine {
 
   absl::Status Health() const;
   bool HasLeft() const;
+  bool HasStopped() const { return !stopped_.ok(); }
   std::vector<ShardId> LedShards() const;
   std::vector<std::string> SafetyWarnings() const;
   std::vector<Problem> Problems() const;  // For the log.
@@ -153,7 +157,8 @@ class TRIVET_EXPORT ShardMachine {
     return membership_.Is(Membership::State::kGivingWay);
   }
   bool MustYield(const StepContext& context) const;
-  bool MayGiveWay() const;
+  bool StaysAway(const StepContext& context);
+  void GiveWay();
   void Enter();
   void ProposeChanges(const StepContext& context, bool copies_want_change);
   void Plan(const StepContext& context);
@@ -165,6 +170,7 @@ class TRIVET_EXPORT ShardMachine {
   std::string ZonesErrorText() const;
   std::string WhyNoMember() const;
   std::string WhatTheDiskWaitsFor() const;
+  void AddDelayedStrikesNote(std::vector<NodeStatus::Note>* notes) const;
   void AddLateNodesNote(std::vector<NodeStatus::Note>* notes) const;
   std::vector<NodeStatus::Note> Notes() const;
 
@@ -183,14 +189,16 @@ class TRIVET_EXPORT ShardMachine {
   ZoneMachine zones_;
   HostCalls host_;
   FailingCopies failing_;
+  Sickness sickness_;
   FalseDeaths false_deaths_;
   LateNodes late_;
   // The start of the process, or the latest grant of its lease.
   MonotonicTime waiting_since_ = MonotonicTime::InfiniteFuture();
 
-  ShardTable table_;         // Without rows until it is read.
-  bool has_table_ = false;   // And has not lost its trust in it.
-  bool may_report_ = false;  // The store has this node's cluster.
+  ShardTable table_;              // Without rows until it is read.
+  bool has_table_ = false;        // And has not lost its trust in it.
+  bool may_report_ = false;       // The store has this node's cluster.
+  uint64_t forgotten_clock_ = 0;  // The highest of the tables that it forgot.
   MemberIndex me_ = kNoMember;
   MovePart moves_ = MovePart::kNoMoves;
   std::vector<CopyMachine> copies_;

@@ -17,6 +17,7 @@
 #include "src/shards/message_text.h"
 #include "src/shards/node/shard_machine.h"
 #include "src/shards/node/status_machine.h"
+#include "src/shards/node/table_queries.h"
 #include "src/shards/operator/report.h"
 #include "src/shards/table/cluster_format.h"
 #include "src/shards/table/node_format.h"
@@ -87,15 +88,15 @@ std::string ShardMachine::WhyNoMember() const {
                         ", so another process has this id or the lock store is "
                         "down; give each node its own id");
   }
+  if (restore_.guard().IsPaused(now_))
+    return "has found the table lost or restored, and starts anew after `ttl`";
   if (!HasLease()) return "is waiting for its lease";
   if (restore_.counter().is_behind()) return WhatTheDiskWaitsFor();
   if (restore_.counter().must_yield())
     return "has an accepted disk, and first leaves shards to their live copies";
   if (status_.is_in_crash_loop())
     return "has restarted too often, and first leaves its shards to others";
-  if (GivesWay())
-    return "reaches no other node, and leaves its shards to them; check its "
-           "network";
+  if (GivesWay()) return sickness_.Describe();
   return "is joining";
 }
 
@@ -124,14 +125,12 @@ std::string ShardMachine::WhatTheDiskWaitsFor() const {
 }
 
 bool ShardMachine::HasLeft() const {
+  if (!IsMember() || Weight() > 0 || table_.members[me_].weight > 0)
+    return false;
+  if (options_.stateless && AvailableNodes(table_, {}) == 0) return true;
   // A copy that the table does not list may be the last one.
-  const NodeRecord::Held& held = restore_.guard().record().saved().held;
-  const bool keeps_copies =
-      std::any_of(held.begin(), held.end(),
-                  [](const auto& epoch) { return epoch.has_value(); });
-  return !keeps_copies && IsMember() && Weight() == 0 &&
-         table_.members[me_].weight == 0 && table_.Listings(id_) == 0 &&
-         !status_.is_drain_unsaved();
+  return !restore_.guard().record().saved().HoldsAny() &&
+         table_.Listings(id_) == 0 && !status_.is_drain_unsaved();
 }
 
 std::vector<ShardId> ShardMachine::LedShards() const {
@@ -139,7 +138,7 @@ std::vector<ShardId> ShardMachine::LedShards() const {
   if (!IsMember()) return shards;
   for (ShardId shard = 0; shard < table_.rows.size(); ++shard) {
     const ShardRow& row = table_.rows[shard];
-    if (row.leader() == me_ && !row.is_offered()) shards.push_back(shard);
+    if (row.IsLedBy(me_)) shards.push_back(shard);
   }
   return shards;
 }
@@ -240,6 +239,24 @@ ShardReport ShardMachine::Report() const {
   return report;
 }
 
+void ShardMachine::AddDelayedStrikesNote(
+    std::vector<NodeStatus::Note>* notes) const {
+  if (!IsMember()) return;
+  size_t shards = 0;
+  for (ShardId shard = 0; shard < table_.rows.size(); ++shard) {
+    if (table_.NextLeader(table_.rows[shard]) == me_ &&
+        copies_[shard].DelaysStrike(options_, table_, now_))
+      ++shards;
+  }
+  if (shards == 0) return;
+  notes->push_back(
+      {kAwaitsNote,
+       absl::StrCat(
+           "lets ", CountText(shards, "shard"),
+           " wait for dead nodes for up to rebuild_after, because fewer than "
+           "min_copies nodes are live; start or add a node")});
+}
+
 void ShardMachine::AddLateNodesNote(
     std::vector<NodeStatus::Note>* notes) const {
   if (!IsMember() || now_ >= late_.until()) return;
@@ -283,6 +300,7 @@ std::vector<NodeStatus::Note> ShardMachine::Notes() const {
     notes.push_back({kReadOnlyNote, ReadOnlyText(shards, options_.min_copies)});
   }
   AddLateNodesNote(&notes);
+  AddDelayedStrikesNote(&notes);
   for (const auto& [id, wait] : keeper_.absences().Waits(now_)) {
     if (!leases_.is_keeper || notes.size() > kWaitNotesMax) break;
     notes.push_back(

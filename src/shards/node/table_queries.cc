@@ -70,6 +70,16 @@ void AddAffected(const ShardTable& before, const ShardTable& after,
   }
 }
 
+size_t AvailableNodes(const ShardTable& table, const ShardRow& row) {
+  size_t count = 0;
+  for (size_t i = 0; i < table.members.size(); ++i) {
+    const auto node = static_cast<MemberIndex>(i);
+    if (table.IsLive(node) && (row.Has(node) || table.members[i].weight > 0))
+      ++count;
+  }
+  return count;
+}
+
 bool OthersCanTakeWrites(const ShardOptions& options, const ShardTable& table,
                          MemberIndex me) {
   std::set<MemberIndex> holders;

@@ -5,6 +5,7 @@
 #ifndef TRIVET_SRC_SHARDS_NODE_TABLE_QUERIES_H_
 #define TRIVET_SRC_SHARDS_NODE_TABLE_QUERIES_H_
 
+#include <cstddef>
 #include <set>
 #include <string>
 
@@ -32,6 +33,9 @@ absl::Status CheckLayout(const ShardOptions& options, const ShardTable& table);
 // Adds the live nodes that have to react to a change of the table.
 void AddAffected(const ShardTable& before, const ShardTable& after,
                  std::set<std::string>* ids);
+
+// The live nodes that have a copy of the shard, or could get one.
+size_t AvailableNodes(const ShardTable& table, const ShardRow& row);
 
 // False if all nodes are in a crash loop, and enough of them have left their
 // shards already.

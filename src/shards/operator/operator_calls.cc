@@ -63,7 +63,7 @@ void ReadNotes(const ClusterStore& store, ClusterView view,
     ShardReport report = Summarize(*view.table, zones.value_or(NodeZones()));
     AddHead(view.head, &report);
     report.notes = NotesOf(*view.table, statuses, zones);
-    AddBestCopyNotes(view, &report.notes);
+    if (!view.table->begin_anew) AddBestCopyNotes(view, &report.notes);
     std::move(done)(std::move(report));
   });
 }
@@ -108,8 +108,9 @@ void OperatorCalls::Diagnose(VersionedStore::Done<ShardReport> done) const {
     }
     if (!view->table.ok())
       return std::move(done)(OfTable(calls.name, view->table.status()));
-    const Ids ids =
-        view->table->LossDigest() != 0 ? NodesToAccept(*view) : Ids();
+    const Ids ids = !view->table->begin_anew && view->table->LossDigest() != 0
+                        ? NodesToAccept(*view)
+                        : Ids();
     const ClusterView without_nodes = *view;
     calls.ReadNodes(*std::move(view), ids,
                     [calls, without_nodes, done = std::move(done)](

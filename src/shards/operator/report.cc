@@ -99,7 +99,7 @@ class Diagnosis {
   }
 
   std::string DrainText(MemberIndex node, bool lasts) const {
-    if (table_.LossDigest() != 0) {
+    if (!table_.begin_anew && table_.LossDigest() != 0) {
       return "is to be drained; keep its disk, which may have what is left of "
              "the shards without a live copy";
     }
@@ -199,6 +199,7 @@ ShardReport Summarize(const ShardTable& table, const NodeZones& zones) {
     if (const auto zone = zones.find(member.id); zone != zones.end())
       report.nodes.back().zone = zone->second;
   }
+  report.begin_anew = table.begin_anew;
   const Zones shared(table, zones);
   for (ShardId shard = 0; shard < table.rows.size(); ++shard) {
     const ShardRow& row = table.rows[shard];

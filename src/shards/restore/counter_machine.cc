@@ -42,6 +42,14 @@ absl::Status ForkedDiskError(const std::string& id) {
 }  // namespace
 
 absl::Status LocalStoreError(const absl::Status& cause) {
+  // A store need not work again after a failed write, so this stops the node
+  // too.
+  if (absl::IsResourceExhausted(cause)) {
+    return absl::ResourceExhaustedError(
+        absl::StrCat("the local store has no room: ", cause.message(),
+                     "; no data is lost. Make room, and start the node again "
+                     "with this disk"));
+  }
   return absl::DataLossError(
       absl::StrCat("the local store failed: ", cause.ToString(),
                    "; repair or replace the disk, and start the node again"));
@@ -246,8 +254,7 @@ std::string CounterMachine::DescribeDisk() const {
 
 absl::Status CounterMachine::Health(const ShardOptions& options,
                                     MonotonicTime now) const {
-  if (IsLocalStep() && now > calling_since_.value_or(now) + options.ttl)
-    return SilentDiskError(now - calling_since_.value_or(now));
+  if (DiskSilence(now) > options.ttl) return SilentDiskError(DiskSilence(now));
   if (now < ServesUntil(options)) return shared_error_;
   return WithContext(
       "it has stopped serving, because the store refuses its mark",

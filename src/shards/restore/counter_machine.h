@@ -87,6 +87,11 @@ class TRIVET_EXPORT CounterMachine {
   // Tells an empty disk from a backup.
   std::string DescribeDisk() const;
 
+  // For how long a call of the disk has been outstanding.
+  absl::Duration DiskSilence(MonotonicTime now) const {
+    return IsLocalStep() ? now - calling_since_.value_or(now)
+                         : absl::ZeroDuration();
+  }
   // Why the mark does not rise.
   absl::Status Health(const ShardOptions& options, MonotonicTime now) const;
 

@@ -97,7 +97,19 @@ absl::StatusOr<Clearance> GuardMachine::Judge(const StepContext& context,
   is_convinced_ = false;
   absl::StatusOr<Clearance> clearance = JudgeHead(read);
   if (!clearance.ok() || *clearance != Clearance::kServe) return clearance;
+  if (IsPaused(context.now)) return Clearance::kWait;
+  if (IsSpareFromEarlierEra(read)) {
+    return absl::FailedPreconditionError(
+        absl::StrCat("the disk of ", Quoted(id_),
+                     " has missed a recovery, and holds no shard; empty its "
+                     "folder, and start the node again"));
+  }
   if (const std::string fault = FindFault(context, read); !fault.empty()) {
+    if (context.options.stateless && cluster_ == 0) {
+      // By then each other node has noticed it too, or has lost its lease.
+      paused_until_ = context.now + context.options.ttl;
+      return Forget();
+    }
     if (RaiseAlarm(fault)) return Clearance::kHalt;
     if (read.table == nullptr && read.known == 0) return Clearance::kServe;
     return TableWentBackError(fault);
@@ -133,6 +145,16 @@ absl::StatusOr<Clearance> GuardMachine::JudgeHead(const Read& read) {
     return Forget();
   }
   return finding_.empty() ? Clearance::kServe : Clearance::kHalt;
+}
+
+// The exception to S41. Such a disk has no data, and knows of no later table.
+bool GuardMachine::IsSpareFromEarlierEra(const Read& read) const {
+  if (read.table == nullptr || !has_recovered() ||
+      !record_.is_ahead_of_floor() || record_.has_served())
+    return false;
+  if (record_.saved().HoldsAny()) return false;
+  return read.version >= read.known && read.table->clock >= floor_ &&
+         FindStepBack(record_.saved().table, *read.table).empty();
 }
 
 // S35. The table was read after everything that it is compared with.

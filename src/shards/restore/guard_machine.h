@@ -76,6 +76,8 @@ class TRIVET_EXPORT GuardMachine {
   // The store's table has passed all checks, also those against the disk.
   bool is_convinced() const { return is_convinced_; }
   bool is_halted() const { return head_.alarm != 0 || !finding_.empty(); }
+  // A stateless node has found that the table went back, and will start anew.
+  bool IsPaused(MonotonicTime now) const { return now < paused_until_; }
   bool may_create_table() const { return cluster_ == 0; }
   // The alarm that the node may answer with its disk now, or 0.
   uint64_t AlarmToAnswer() const;
@@ -97,6 +99,7 @@ class TRIVET_EXPORT GuardMachine {
  private:
   absl::StatusOr<Clearance> JudgeHead(const Read& read);
   std::string FindFault(const StepContext& context, const Read& read) const;
+  bool IsSpareFromEarlierEra(const Read& read) const;
   bool AwaitsFloors(const StepContext& context, const Read& read);
   Clearance Forget();
   bool IsListed() const {
@@ -130,6 +133,7 @@ class TRIVET_EXPORT GuardMachine {
   bool has_own_floor_ = false;  // It was compared with the record.
   bool is_convinced_ = false;
   bool wants_read_ = false;
+  MonotonicTime paused_until_ = MonotonicTime::InfinitePast();
 };
 
 }  // namespace internal

@@ -44,9 +44,7 @@ std::optional<uint64_t> HeldAfter(const ShardOptions& options,
 
 // A backup was saved by the run of its time, or just after the next one began.
 bool IsOfOtherHistory(const NodeRecord& record, const NodeFloor& floor) {
-  const auto is_held = [](const auto& epoch) { return epoch.has_value(); };
-  if (std::none_of(record.held.begin(), record.held.end(), is_held))
-    return false;
+  if (!record.HoldsAny()) return false;
   for (auto run = floor.runs.rbegin(); run != floor.runs.rend(); ++run) {
     if (run->id == record.run) return false;
     if (run->first_clock < record.table.clock) return true;
@@ -197,9 +195,8 @@ void RecordMachine::OnFloor(MonotonicTime now,
 
 absl::Status RecordMachine::Health(const ShardOptions& options,
                                    MonotonicTime now) const {
-  const absl::Duration age = now - calling_since_.value_or(now);
-  return IsLocalStep() && age > options.ttl ? SilentDiskError(age)
-                                            : floor_error_;
+  const absl::Duration age = DiskSilence(now);
+  return age > options.ttl ? SilentDiskError(age) : floor_error_;
 }
 
 }  // namespace internal

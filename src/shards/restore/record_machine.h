@@ -27,6 +27,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "absl/time/time.h"
 #include "src/shards/node/shard_effects.h"
 #include "src/shards/node/step_context.h"
 #include "src/shards/table/cluster_format.h"
@@ -73,6 +74,11 @@ class TRIVET_EXPORT RecordMachine {
   // copies. One of the two is then a copy that went its own way.
   bool is_forked() const { return is_forked_; }
 
+  // For how long a call of the disk has been outstanding.
+  absl::Duration DiskSilence(MonotonicTime now) const {
+    return IsLocalStep() ? now - calling_since_.value_or(now)
+                         : absl::ZeroDuration();
+  }
   // Why the record cannot be read or saved.
   absl::Status Health(const ShardOptions& options, MonotonicTime now) const;
 

@@ -7,11 +7,13 @@
 #ifndef TRIVET_SRC_SHARDS_RESTORE_RESTORE_CHECKS_H_
 #define TRIVET_SRC_SHARDS_RESTORE_RESTORE_CHECKS_H_
 
+#include <algorithm>
 #include <cstdint>
 #include <string>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "absl/time/time.h"
 #include "src/shards/node/shard_effects.h"
 #include "src/shards/node/step_context.h"
 #include "src/shards/restore/answer_machine.h"
@@ -66,6 +68,11 @@ class TRIVET_EXPORT RestoreChecks {
   absl::Status AlarmHealth(const ShardOptions& options,
                            MonotonicTime now) const;
   absl::Status DiskHealth(const ShardOptions& options, MonotonicTime now) const;
+
+  absl::Duration DiskSilence(MonotonicTime now) const {
+    return std::max(counter_.DiskSilence(now),
+                    guard_.record().DiskSilence(now));
+  }
 
   // Null if the node keeps no record.
   const RecordMachine* record() const {

@@ -22,6 +22,7 @@
 #ifndef TRIVET_SRC_SHARDS_TABLE_CLUSTER_FORMAT_H_
 #define TRIVET_SRC_SHARDS_TABLE_CLUSTER_FORMAT_H_
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
@@ -69,6 +70,10 @@ struct NodeRecord {
   using Held = std::vector<std::optional<uint64_t>>;
 
   bool has_table() const { return !table.rows.empty(); }
+  bool HoldsAny() const {
+    return std::any_of(held.begin(), held.end(),
+                       [](const auto& epoch) { return epoch.has_value(); });
+  }
   std::optional<uint64_t> HeldEpoch(size_t shard) const {
     return shard < held.size() ? held[shard] : std::nullopt;
   }

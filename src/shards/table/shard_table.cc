@@ -87,6 +87,13 @@ void ShardTable::TakeOver(MemberIndex member) {
   }
 }
 
+void ShardTable::RaiseEpochsAbove(uint64_t seen) {
+  clock = std::max(clock, seen);
+  for (ShardRow& row : rows) {
+    if (row.epoch <= seen) NewEpoch(&row);
+  }
+}
+
 void ShardTable::End(MemberIndex member) {
   members[member].session = 0;
   for (ShardRow& row : rows) {

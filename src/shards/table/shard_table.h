@@ -45,6 +45,10 @@ struct ShardRow {
   // The leader has stopped serving, and `to` may take its place.
   bool is_offered() const { return Has(to); }
 
+  bool IsLedBy(MemberIndex member) const {
+    return member != kNoMember && leader() == member && !is_offered();
+  }
+
   // Within an epoch a row can gain a move, but not lose it.
   std::pair<uint64_t, bool> age() const { return {epoch, is_moving()}; }
 
@@ -80,6 +84,9 @@ struct TRIVET_EXPORT ShardTable {
   // With Enter, by a node that no live node shares a shard with. Removes the
   // dead copies at once, so that none returns beside an accepted disk.
   void TakeOver(MemberIndex member);
+  // With Enter, by a stateless node that has seen epochs up to `seen` in a
+  // table which is now lost.
+  void RaiseEpochsAbove(uint64_t seen);
   // By the keeper or a successor, after the member's lease has ended.
   void End(MemberIndex member);
   // By the keeper. Removes dead members without copies; returns whether any.

@@ -88,6 +88,15 @@ TEST_F(ShardsToolTest, ShowsWhatIsStuckAndEscapesIt) {
   EXPECT_THAT(Run("status", "--json", 0), HasSubstr(R"("kind": "host_error")"));
 }
 
+TEST_F(ShardsToolTest, AsksForNoDiskIfShardsBeginAnew) {
+  auto table = TableOf({"ab", "c"}, "c");
+  table.begin_anew = true;
+  Store("shards", internal::EncodeShardTable(table));
+  EXPECT_THAT(Run("status", "--table=shards", 0),
+              ::testing::AllOf(HasSubstr("start anew on any live node"),
+                               ::testing::Not(HasSubstr("accept"))));
+}
+
 TEST_F(ShardsToolTest, RefusesOrdersThatCouldNotWork) {
   Store("shards", internal::EncodeShardTable(TableOf({"ab", "c"}, "c")));
   for (const char* const verb : {"accept", "drain", "undrain"})

@@ -1,13 +1,15 @@
 # SPDX-License-Identifier: Apache-2.0
 trivet_test(NAME shards_operations_test
             SOURCES checks_test.cc cluster.cc copies_test.cc disks_test.cc drain_test.cc
-                    events_test.cc mistakes_test.cc stalls_test.cc tables_test.cc
+                    events_test.cc mistakes_test.cc pods_test.cc sick_nodes_test.cc
+                    stalls_test.cc tables_test.cc
             DEPS trivet::shards trivet::testkit)
 
 if(NOT TARGET trivet_mutants)
   return()
 endif()
-add_executable(shards_operations_mutants checks_test.cc cluster.cc mistakes_test.cc tables_test.cc
+add_executable(shards_operations_mutants checks_test.cc cluster.cc mistakes_test.cc
+               pods_test.cc sick_nodes_test.cc tables_test.cc
                ${PROJECT_SOURCE_DIR}/tests/adapters/databases/servers/planted_main.cc)
 target_include_directories(shards_operations_mutants PRIVATE ${PROJECT_SOURCE_DIR})
 target_link_libraries(shards_operations_mutants PRIVATE trivet_mutants GTest::gmock)
@@ -37,3 +39,8 @@ trivet_shards_bug(53 AnEmptyDiskIsNoticedWithoutItsRegisters)
 trivet_shards_bug(54 AVolumeThatIsMountedLateReachesNoOtherCopy)
 trivet_shards_bug(55 ALeaderThatReachesNoPeerGivesWay)
 trivet_shards_bug(56 AnEmptyDiskDoesNotReplaceTheCopyOfAnAbsentNode)
+trivet_shards_bug(58 S58_TheMajorityThatStoppedFirstServes)
+trivet_shards_bug(59 S59_ALeaderThatEvictsItselfStopsReadsFirst)
+trivet_shards_bug(60 S60_AFaultOfTheWholeNetworkCostsOneCopy)
+trivet_shards_bug(37_anew PodsStartAnewOnAnEmptyStore)
+trivet_shards_bug(41_spare AGoneNodeThatReturnsKeepsItsData)

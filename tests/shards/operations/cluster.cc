@@ -67,7 +67,10 @@ class Renaming final : public VersionedStore {
 void Registers::Get(std::string key, Done<VersionedValue> done) {
   if (is_denied && is_denied(key))
     return std::move(done)(absl::PermissionDeniedError(key));
-  if (!hangs) std::move(done)(values[key]);
+  if (!hangs) return std::move(done)(values[key]);
+  hung.emplace_back([value = values[key],
+                     later = std::make_shared<Done<VersionedValue>>(
+                         std::move(done))] { std::move (*later)(value); });
 }
 
 void Registers::CompareAndSet(std::string key, uint64_t expected,
@@ -131,6 +134,7 @@ class Process final : public ShardHost {
     });
   }
   void Tell(std::string to, uint64_t version) override {
+    if (!test_.tells) return;
     for (const auto& [name, machine] : test_.machines) {
       if (machine.process != nullptr && machine.process->id_ == to)
         machine.process->node_->Heard(version);
@@ -153,7 +157,11 @@ class Process final : public ShardHost {
       if (!copied.ok()) return false;
     }
     shards()[pass->shard()] = rows;
-    return true;
+    if (!test_.notes_own_writes) return true;
+    node_->NoteWrite(*pass, id_,
+                     machine_.is_slow ? absl::DeadlineExceededError("too slow")
+                                      : absl::OkStatus());
+    return !machine_.is_slow;
   }
   bool Has(const std::string& key, int value, uint64_t seen) {
     const Rows& rows = shards()[node_->ShardOf(key)];

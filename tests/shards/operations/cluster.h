@@ -13,6 +13,7 @@
 #include <map>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
@@ -43,6 +44,7 @@ struct Registers : VersionedStore {
   std::map<std::string, VersionedValue> values;
   absl::Status write_error;
   bool hangs = false;
+  std::vector<std::function<void()>> hung;  // Each completes one such read.
   std::function<bool(const std::string& key)> is_denied;
 };
 
@@ -119,6 +121,8 @@ class ShardOperationsTest : public ::testing::Test {
 
   ShardOptions options;
   bool notes_writes = false;
+  bool notes_own_writes = false;  // On the leader's disk.
+  bool tells = true;
   std::map<char, Machine> machines;
   std::map<std::string, Registers> stores;  // By URL.
   ShardRouter router{&stores["store"], "shards"};

@@ -195,14 +195,14 @@ TEST_F(ShardOperationsTest, AFailingLocalStoreStopsTheNode) {
   Begin("abc", 2);
   volume('a').mark.hangs = true;
   ExpectHealth('a', "the local store has not answered for");
-  ExpectNote("a host_error: cannot raise its mark");
+  ExpectNote("cannot raise its mark");
   Kill("a");
   Start("a");  // It gets its lease, but must not block the others.
   Await([&] { return Write(2) == kKeys; });
   Settle("bc");
-  volume('b').mark.write_error = absl::ResourceExhaustedError("disk full");
+  volume('b').mark.write_error = absl::InternalError("bad sector");
   ExpectHealth('b', "DATA_LOSS");
-  EXPECT_THAT(node('b').Health().ToString(), HasSubstr("disk full"));
+  EXPECT_THAT(node('b').Health().ToString(), HasSubstr("bad sector"));
   Await([&] { return Readable(2) == kKeys; });
 }
 

@@ -252,6 +252,45 @@ TEST_F(ShardTableLossTest, ADiskOfANodeWithAWrongClockCanBeKept) {
   ExpectAllCopies("ab", 1);
 }
 
+TEST_F(ShardTableLossTest, AnEmptyNodeThatHasMissedARecoveryStopsAlone) {
+  Found("abcd", 3);
+  node('d').SetWeight(0);
+  Await([&] { return node('d').HasLeft(); });
+  Kill("abcd");
+  store() = {};
+  Start("abc");
+  ExpectAlarm("abc");
+  EXPECT_FALSE(node('a').HasStopped());
+  ExpectRecovery("abc", 1);
+  Start("d");
+  ExpectHealth('d', "holds no shard; empty its folder");
+  Wait(3 * options.poll);
+  EXPECT_EQ(Write(3), kKeys);
+  Kill("d");
+  volume('d') = {};
+  Start("d");
+  ExpectAllCopies("abcd", 3);
+}
+
+TEST_F(ShardTableLossTest, TheRegistersOfARemovedNodeCanBeDeleted) {
+  Found("abcd", 3);
+  node('d').SetWeight(0);
+  Await([&] { return node('d').HasLeft(); });
+  Kill("d");
+  volume('d') = {};
+  Await([&] { return Report().nodes.size() == 3; });
+  int deleted = 0;
+  for (auto& [key, stored] : store().values) {
+    if (key.substr(key.size() - 2) != "/d") continue;
+    stored = {};
+    ++deleted;
+  }
+  EXPECT_EQ(deleted, 4);
+  ExpectAllCopies("abc", 1);
+  Start("d");
+  ExpectAllCopies("abcd", 1);
+}
+
 TEST_F(ShardTableLossTest, AGoneNodeThatReturnsKeepsItsData) {
   Found("ab", 1);
   const size_t own = Stored('b', 1);

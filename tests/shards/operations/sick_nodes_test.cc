@@ -1,0 +1,239 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Nodes that hold their lease and cannot serve, and nodes that stop in turn.
+
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "absl/status/status.h"
+#include "absl/time/time.h"
+#include "gmock/gmock.h"
+#include "gtest/gtest.h"
+#include "tests/shards/operations/cluster.h"
+#include "trivet/shards/shard_options.h"
+
+namespace trivet {
+namespace operations {
+namespace {
+
+using ::testing::HasSubstr;
+
+struct ShardSickNodeTest : ShardOperationsTest {
+  void Found(std::string_view names, uint32_t replicas) {
+    options = ShardOptions::Durable(nullptr, replicas);
+    options.create_table = notes_writes = notes_own_writes = true;
+    options.shards = 24;
+    Begin(names, replicas);
+  }
+  // Writes every key once a second, until all succeed.
+  bool WritesReturnWithin(int seconds) {
+    for (; seconds > 0 && Write(2) < kKeys; --seconds) Wait(absl::Seconds(1));
+    return seconds > 0;
+  }
+  void ExpectWritesFor(int seconds) {
+    for (; seconds > 0; seconds -= 5, Wait(absl::Seconds(5)))
+      ASSERT_TRUE(WritesReturnWithin(3)) << Notes();
+  }
+  void ExpectCopiesWhileWritesFail(size_t least) {
+    for (int second = 0; second < 90; ++second, Wait(absl::Seconds(1))) {
+      Write(2);
+      for (const auto& [shard, live] : Report().short_of_copies)
+        ASSERT_GE(live, least);
+    }
+  }
+  void HangDisk(char name) {
+    volume(name).mark.hangs = true;
+    ExpectHealth(name, "the local store has not answered");
+  }
+  void ResumeDisk(char name) {
+    volume(name).mark.hangs = false;
+    for (const auto& read : std::exchange(volume(name).mark.hung, {})) read();
+  }
+  void RestartWithoutNetwork(std::string_view names) {
+    options = ShardOptions::Durable(nullptr, 3);
+    options.create_table = true;
+    options.shards = 24;
+    options.give_up_after = absl::Seconds(8);  // It is back before that.
+    Begin(names, 3);
+    Kill("a");
+    machines['a'].is_cut_off = true;
+    Start("a");
+    ExpectHealth('a', "OK");
+    ASSERT_GT(Member('a').leads, 0U);
+    EXPECT_TRUE(WritesReturnWithin(35)) << Notes();
+    ExpectHealth('a', "could open none of its shards");
+    machines['a'].is_cut_off = false;
+    ExpectAllCopies(names, 2);
+  }
+};
+
+TEST_F(ShardSickNodeTest, AHungDiskGivesWayUntilItAnswers) {
+  Found("abcd", 3);
+  HangDisk('a');
+  EXPECT_TRUE(WritesReturnWithin(10));
+  ExpectWritesFor(120);
+  EXPECT_FALSE(Member('a').is_live);
+  ResumeDisk('a');
+  ExpectAllCopies("abcd", 2);
+}
+
+TEST_F(ShardSickNodeTest, AHungDiskWithOneOfTwoCopiesIsReplacedByASpare) {
+  Found("abc", 2);
+  HangDisk('a');
+  EXPECT_TRUE(WritesReturnWithin(15));
+  ExpectAllCopies("bc", 2);
+}
+
+TEST_F(ShardSickNodeTest, S60_AHungDiskStaysIfNoNodeCanReplaceIt) {
+  Found("ab", 2);
+  HangDisk('a');
+  ExpectCopiesWhileWritesFail(2);
+  ResumeDisk('a');
+  EXPECT_TRUE(WritesReturnWithin(2));
+}
+
+TEST_F(ShardSickNodeTest, ANodeThatHasGivenWayReturnsAtOnceIfItIsNeeded) {
+  Found("abc", 3);
+  HangDisk('a');
+  EXPECT_TRUE(WritesReturnWithin(10));
+  ResumeDisk('a');
+  Kill("b");
+  EXPECT_TRUE(WritesReturnWithin(25)) << Notes();
+}
+
+TEST_F(ShardSickNodeTest, ASlowDiskWithOneOfTwoCopiesGivesWay) {
+  Found("abcd", 2);
+  machines['a'].is_slow = true;
+  EXPECT_TRUE(WritesReturnWithin(20));
+  ExpectWritesFor(50);
+  machines['a'].is_slow = false;
+  ExpectAllCopies("abcd", 2);
+}
+
+TEST_F(ShardSickNodeTest, AtMinCopiesAMoveReplacesAFailingFollower) {
+  Found("abcd", 2);
+  notes_own_writes = false;
+  machines['a'].is_slow = true;
+  EXPECT_TRUE(WritesReturnWithin(20));
+  ExpectWritesFor(45);
+  EXPECT_EQ(Member('a').copies, Member('a').leads);
+  ExpectCopiesWhileWritesFail(2);
+}
+
+TEST_F(ShardSickNodeTest, S59_ALeaderThatEvictsItselfStopsReadsFirst) {
+  Found("abc", 3);
+  std::string key = "k";
+  while (router.Find(key).node != "a") key += "k";
+  // The node cannot tell this from a write whose reply is lost.
+  stores["store"].write_error = absl::UnavailableError("no reply");
+  for (int second = 0; second < 12; ++second, Wait(absl::Seconds(1))) {
+    if (const auto pass = node('a').Write(key, 0); pass.ok())
+      node('a').NoteWrite(*pass, "a", absl::DeadlineExceededError("slow"));
+  }
+  EXPECT_THAT(node('a').Read(key, 0).ToString(), HasSubstr("moving"));
+  stores["store"].write_error = absl::OkStatus();
+  EXPECT_TRUE(WritesReturnWithin(5));
+}
+
+TEST_F(ShardSickNodeTest, OneOfFourNodesRestartsWithoutANetwork) {
+  RestartWithoutNetwork("abcd");
+}
+
+TEST_F(ShardSickNodeTest, OneOfThreeNodesRestartsWithoutANetwork) {
+  RestartWithoutNetwork("abc");
+}
+
+TEST_F(ShardSickNodeTest, ANodeWithOneOfTwoCopiesThatReachesNoPeerGivesWay) {
+  Found("abcd", 2);
+  machines['a'].is_cut_off = true;
+  EXPECT_TRUE(WritesReturnWithin(25)) << Notes();
+}
+
+TEST_F(ShardSickNodeTest, S60_AFaultOfTheWholeNetworkCostsOneCopy) {
+  Found("abcde", 3);
+  for (auto& [name, machine] : machines) machine.is_cut_off = true;
+  ExpectCopiesWhileWritesFail(2);
+  for (auto& [name, machine] : machines) machine.is_cut_off = false;
+  EXPECT_TRUE(WritesReturnWithin(10));
+}
+
+TEST_F(ShardSickNodeTest, ACrashLoopDelaysNoOverdueRebuild) {
+  Found("abcd", 3);
+  for (int crashes = 0; crashes < 12; ++crashes) {
+    Kill("d");
+    Start("d");
+    ExpectHealth('d', "OK");
+    Wait(absl::Seconds(5));
+  }
+  EXPECT_EQ(Member('d').copies, 0U);
+  EXPECT_TRUE(Report().short_of_copies.empty());
+  EXPECT_EQ(Write(2), kKeys);
+}
+
+TEST_F(ShardSickNodeTest, LostLeasesDelayNoOverdueRebuild) {
+  Found("abcd", 3);
+  for (int outages = 0; outages < 4; ++outages) {
+    for (auto& [name, machine] : machines)
+      machine.lease_error = absl::UnavailableError("down");
+    Wait(absl::Seconds(7));
+    for (auto& [name, machine] : machines)
+      machine.lease_error = absl::OkStatus();
+    Wait(absl::Seconds(15));
+  }
+  Kill("d");
+  Wait(options.rebuild_after + 5 * options.ttl);
+  EXPECT_EQ(Member('d').copies, 0U);
+  EXPECT_TRUE(Report().short_of_copies.empty()) << Notes();
+}
+
+TEST_F(ShardSickNodeTest, S58_TheMajorityThatStoppedFirstServes) {
+  Found("abc", 3);
+  Kill("ab");
+  Wait(absl::Seconds(40));
+  EXPECT_THAT(Notes(), HasSubstr("c awaits: lets 24 shards wait"));
+  Kill("c");
+  Start("ab");
+  Wait(4 * options.ttl);
+  EXPECT_EQ(Readable(1), kKeys);
+  EXPECT_EQ(Write(2), kKeys);
+}
+
+TEST_F(ShardSickNodeTest, AMajorityServesAfterThreeStopsInTurn) {
+  Found("abc", 3);
+  Kill("a");
+  Fill(3);
+  Kill("b");
+  Wait(absl::Seconds(25));
+  Kill("c");
+  Start("ab");
+  Wait(5 * options.ttl);
+  EXPECT_EQ(Readable(3), kKeys);
+  EXPECT_EQ(Write(4), kKeys);
+}
+
+TEST_F(ShardSickNodeTest, ALoneNodeServesAllReadsAfterRebuildAfter) {
+  Found("abc", 3);
+  Kill("ab");
+  Wait(options.rebuild_after + 4 * options.ttl);
+  EXPECT_EQ(Readable(1), kKeys);
+}
+
+TEST_F(ShardSickNodeTest, ADiskThatWasFullHasLostNoData) {
+  Found("ab", 1);
+  EXPECT_FALSE(node('a').HasStopped());
+  volume('a').mark.write_error = absl::ResourceExhaustedError("disk full");
+  Await([&] { return node('a').HasStopped(); });
+  EXPECT_TRUE(absl::IsResourceExhausted(node('a').Health()));
+  EXPECT_THAT(node('a').Health().ToString(), HasSubstr("no data is lost"));
+  volume('a').mark.write_error = absl::OkStatus();
+  Kill("a");
+  Start("a");
+  ExpectAllCopies("ab", 1);
+}
+
+}  // namespace
+}  // namespace operations
+}  // namespace trivet
