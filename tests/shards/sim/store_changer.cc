@@ -46,9 +46,10 @@ void StoreChanger::Run() {
 void StoreChanger::Finish() {
   Pass(absl::Seconds(15));
   Recover();
+  Pass(absl::Seconds(8));  // A node that has missed the recovery stops now.
 }
 
-// Keeps out of the windows that DESIGN.md leaves open: each node must have had
+// Keeps out of the cases that guarantees.md lists: each node must have had
 // the time to learn that the snapshot is old.
 bool StoreChanger::AwaitAgeOf(const Snapshot& snapshot) {
   const auto old = internal::DecodeShardTable(snapshot.table);
@@ -153,8 +154,16 @@ void StoreChanger::RestartAll() {
   for (const std::string& id : ids_) {
     if (cluster_.running.count(id) > 0 &&
         audit_.store != ShardAudit::Store::kForeign &&
-        absl::IsFailedPrecondition(cluster_.running[id]->node().Health()))
+        absl::IsFailedPrecondition(cluster_.running[id]->node().Health())) {
+      const absl::Status health = cluster_.running[id]->node().Health();
       sim_.FindHost(id)->Crash();
+      // The audit notices if this advice loses a write.
+      if (absl::StrContains(health.message(), "no shard; empty its folder")) {
+        cluster_.locals[id].clear();
+        audit_.disks.erase(id);
+        ++audit_.counters["spares emptied"];
+      }
+    }
     sim_.FindHost(id)->Restart();
   }
 }
