@@ -4,8 +4,8 @@
 trivet_library(
   NAME ring
   SOURCES batch.cc bounded_load.cc builder.cc compatible_placement.cc crc32.cc
-          hash_ring.cc key_hash.cc md5.cc members.cc ring_diff.cc ring_rep.cc
-          shared_ring.cc token.cc
+          hash_ring.cc key_hash.cc lookup.cc md5.cc members.cc race.cc
+          ring_diff.cc ring_rep.cc shared_ring.cc shares.cc token.cc
   PUBLIC_DEPS absl::core_headers absl::function_ref absl::span absl::status
               absl::statusor
   PRIVATE_DEPS absl::int128 absl::strings absl::synchronization)

@@ -22,10 +22,6 @@
 #include "trivet/ring/hash_ring.h"
 #include "trivet/ring/placement.h"
 
-#if defined(TRIVET_TARGET_AVX2)
-#include <immintrin.h>
-#endif
-
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
@@ -36,7 +32,18 @@ using NarrowLine = Line<uint16_t>;
 
 constexpr size_t kBatchMax = 64;
 
-// For any ring.
+[[gnu::flatten]] void LookUpArcs(InstructionSet, const RingAccess::Rep& rep,
+                                 Keys keys, NodeIndex* owners) {
+  std::array<Token, kBatchMax> tokens;
+  for (size_t i = 0; i < keys.size(); ++i) {
+    tokens[i] = rep.hash.OfKey(keys[i]);
+    rep.arcs.Prefetch(tokens[i]);
+  }
+  for (size_t i = 0; i < keys.size(); ++i)
+    owners[i] = rep.arcs.OwnerAt(tokens[i]);
+}
+
+// For any ring with points.
 void LookUpByTokens(InstructionSet set, const RingAccess::Rep& rep, Keys keys,
                     NodeIndex* owners) {
   std::array<Token, kBatchMax> tokens;
@@ -87,18 +94,11 @@ struct Probe {
 }
 
 #if defined(TRIVET_TARGET_AVX2)
-// ReadLines with one comparison for all 16 suffixes.
 TRIVET_TARGET_AVX2 size_t ReadLinesOnAvx2(const Probe* probes, size_t count,
                                           NodeIndex* owners) {
   for (size_t i = 0; i < count; ++i) {
     const NarrowLine& line = *probes[i].line;
-    const __m256i wanted =
-        _mm256_set1_epi16(static_cast<int16_t>(probes[i].suffix));
-    const __m256i suffixes =
-        _mm256_load_si256(reinterpret_cast<const __m256i*>(&line));
-    const auto not_below = static_cast<unsigned>(_mm256_movemask_epi8(
-        _mm256_cmpeq_epi16(_mm256_min_epu16(wanted, suffixes), wanted)));
-    const size_t slot = _tzcnt_u32(not_below) / 2;  // Two bits for each slot.
+    const size_t slot = SlotOnAvx2(line, probes[i].suffix);
     if (IsAmbiguous(line, slot, probes[i].suffix)) return i;
     owners[i] = line.owners[slot];
   }
@@ -125,7 +125,9 @@ void LookUpByProbes([[maybe_unused]] InstructionSet set,
 
 void LookUpInBatches(InstructionSet set, const RingAccess::Rep& rep, Keys keys,
                      NodeIndex* owners) {
-  const auto look_up = rep.HasFastPath() ? &LookUpByProbes : &LookUpByTokens;
+  const auto look_up = rep.HasFastPath() ? &LookUpByProbes
+                       : rep.is_even()   ? &LookUpArcs
+                                         : &LookUpByTokens;
   for (size_t done = 0; done < keys.size(); done += kBatchMax)
     look_up(set, rep, keys.subspan(done, kBatchMax), owners + done);
 }

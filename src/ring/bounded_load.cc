@@ -17,6 +17,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "src/internal/invariant.h"
+#include "src/ring/race.h"
 #include "src/ring/ring_rep.h"
 #include "src/ring/vnodes.h"
 #include "trivet/ring/hash_ring.h"
@@ -60,7 +61,7 @@ ABSL_ATTRIBUTE_ALWAYS_INLINE inline bool BoundedLoad::HasCapacity(
 BoundedLoad::Unit BoundedLoad::Assign(std::string_view key) {
   const internal::RingAccess::Rep& rep = internal::RingAccess::Of(ring_);
   const Token token = rep.TokenOf(key);
-  NodeIndex node = rep.vnodes.OwnerAt(token);
+  NodeIndex node = rep.OwnerAt(token);
   if (ABSL_PREDICT_FALSE(!HasCapacity(counters_[counter_of_[node]])))
     node = NextWithCapacity(token);
   const uint32_t number = counter_of_[node];
@@ -73,7 +74,18 @@ BoundedLoad::Unit BoundedLoad::Assign(std::string_view key) {
 // Equivalent to Walk, but needs no visited set: a node that comes up again is
 // still full.
 NodeIndex BoundedLoad::NextWithCapacity(Token token) const {
-  const internal::Vnodes& vnodes = internal::RingAccess::Of(ring_).vnodes;
+  const internal::RingAccess::Rep& rep = internal::RingAccess::Of(ring_);
+  if (rep.is_even()) {
+    const auto has_capacity = [this](NodeIndex node) {
+      return HasCapacity(counters_[counter_of_[node]]);
+    };
+    internal::Race::Cursor cursor(rep.race, rep.arcs.ArcOf(token), 2);
+    while (true) {
+      const NodeIndex node = cursor.Next(has_capacity);
+      if (has_capacity(node)) return node;
+    }
+  }
+  const internal::Vnodes& vnodes = rep.vnodes;
   internal::Position at = vnodes.At(token);
   while (!HasCapacity(counters_[counter_of_[vnodes.OwnerAt(at)]]))
     at = vnodes.After(at);

@@ -15,7 +15,10 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "absl/types/span.h"
+#include "src/ring/arc_table.h"
 #include "src/ring/compatible_placement.h"
+#include "src/ring/instruction_set.h"
+#include "src/ring/lookup.h"
 #include "src/ring/members.h"
 #include "src/ring/point.h"
 #include "src/ring/ring_rep.h"
@@ -34,7 +37,7 @@ constexpr size_t kSecretSizeMax = 4096;
 
 absl::Status CheckOptions(const HashRingOptions& options) {
   if (options.placement < Placement::kTrivet ||
-      options.placement > Placement::kKetamaUnweighted)
+      options.placement > Placement::kEven)
     return absl::InvalidArgumentError(
         absl::StrCat("placement is ", static_cast<int>(options.placement),
                      "; it must be a value of trivet::Placement"));
@@ -51,6 +54,12 @@ absl::Status CheckOptions(const HashRingOptions& options) {
   if (options.vnodes_per_weight == 0)
     return absl::InvalidArgumentError(
         "vnodes_per_weight is 0; it must be at least 1");
+  if (options.placement == Placement::kEven &&
+      (options.arc_bits < internal::kArcBitsMin ||
+       options.arc_bits > internal::kArcBitsMax))
+    return absl::InvalidArgumentError(
+        absl::StrCat("arc_bits is ", options.arc_bits, "; it must be ",
+                     internal::kArcBitsMin, " to ", internal::kArcBitsMax));
   if (options.secret.size() > kSecretSizeMax)
     return absl::InvalidArgumentError(
         absl::StrCat("secret has ", options.secret.size(),
@@ -96,6 +105,40 @@ bool ShouldPatch(const Members& members, const Rep& base) {
          base.vnodes.size();
 }
 
+// `base` may be null.
+absl::StatusOr<std::shared_ptr<Rep>> FilledRep(const HashRingOptions& options,
+                                               const Rep* base,
+                                               const Members& members) {
+  std::shared_ptr<Rep> rep;
+  if (internal::IsCompatible(options.placement)) {
+    rep = Rep::New(options);
+    absl::Status status = rep->FillCompatible(members);
+    if (!status.ok()) return status;
+    return rep;
+  }
+  if (options.placement == Placement::kEven) {
+    if (members.list().size() > internal::kEvenNodesMax)
+      return absl::InvalidArgumentError(absl::StrCat(
+          "the ring has ", members.list().size(),
+          " nodes; the limit of kEven is ", internal::kEvenNodesMax,
+          ", so use the default placement"));
+    rep = Rep::New(options);
+    rep->FillEven(members);
+    return rep;
+  }
+  const absl::StatusOr<size_t> points =
+      CountPoints(members, options.vnodes_per_weight);
+  if (!points.ok()) return points.status();
+  if (base != nullptr && ShouldPatch(members, *base)) {
+    rep = Rep::NewFrom(*base);
+    rep->FillFrom(*base, members);
+  } else {
+    rep = Rep::New(options);
+    rep->Fill(members, *points);
+  }
+  return rep;
+}
+
 }  // namespace
 
 HashRing::Builder::Builder(HashRingOptions options)
@@ -130,7 +173,7 @@ absl::StatusOr<HashRing> HashRing::Builder::Build() const {
   if (base_ != nullptr && steps_.empty()) return HashRing(base_);
   if (absl::Status status = CheckOptions(options_); !status.ok()) return status;
 
-  const bool compatible = options_.placement != Placement::kTrivet;
+  const bool compatible = internal::IsCompatible(options_.placement);
   Members members(base_ == nullptr ? absl::Span<const RingNode>()
                                    : absl::MakeConstSpan(base_->nodes),
                   compatible ? Members::Order::kByAdd : Members::Order::kById);
@@ -144,24 +187,11 @@ absl::StatusOr<HashRing> HashRing::Builder::Build() const {
   if (members.list().empty())
     return absl::InvalidArgumentError("the ring has 0 nodes; add at least 1");
 
-  std::shared_ptr<Rep> rep;
-  if (compatible) {
-    rep = Rep::New(options_);
-    absl::Status status = rep->FillCompatible(members);
-    if (!status.ok()) return status;
-    return HashRing(std::move(rep));
-  }
-  const absl::StatusOr<size_t> points =
-      CountPoints(members, options_.vnodes_per_weight);
-  if (!points.ok()) return points.status();
-  if (base_ != nullptr && ShouldPatch(members, *base_)) {
-    rep = Rep::NewFrom(*base_);
-    rep->FillFrom(*base_, members);
-  } else {
-    rep = Rep::New(options_);
-    rep->Fill(members, *points);
-  }
-  return HashRing(std::move(rep));
+  absl::StatusOr<std::shared_ptr<Rep>> rep =
+      FilledRep(options_, base_.get(), members);
+  if (!rep.ok()) return rep.status();
+  (*rep)->lookups = internal::LookupsFor(internal::BestInstructionSet(), **rep);
+  return HashRing(*std::move(rep));
 }
 
 TRIVET_NAMESPACE_END

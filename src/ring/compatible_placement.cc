@@ -32,12 +32,9 @@
 #include "src/ring/md5.h"
 #include "src/ring/members.h"
 #include "src/ring/point.h"
+#include "src/ring/token.h"
 #include "trivet/ring/hash_ring.h"
 #include "trivet/ring/placement.h"
-
-// See token.h.
-#define XXH_INLINE_ALL
-#include <xxhash.h>
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
@@ -66,6 +63,8 @@ std::string NameOf(Placement placement) {
       return "kNginx";
     case Placement::kKetamaUnweighted:
       return "kKetamaUnweighted";
+    case Placement::kEven:
+      return "kEven";
   }
   return absl::StrCat(static_cast<int>(placement));
 }
@@ -222,7 +221,7 @@ void ForEachEnvoyPoint(std::string_view id, uint64_t count, Emit emit) {
   for (uint64_t i = 0; i < count; ++i) {
     text.resize(stem);
     absl::StrAppend(&text, i);
-    emit(XXH64(text.data(), text.size(), 0));
+    emit(EnvoyTokenOf(text));
   }
 }
 
@@ -287,6 +286,7 @@ void ForEachPoint(const HashRingOptions& options, std::string_view id,
                   uint64_t count, Emit emit) {
   switch (options.placement) {
     case Placement::kTrivet:
+    case Placement::kEven:
       return;
     case Placement::kEnvoy:
       return ForEachEnvoyPoint(id, count, emit);
@@ -307,7 +307,7 @@ void ForEachPoint(const HashRingOptions& options, std::string_view id,
 
 Token CompatibleTokenOf(Placement placement, std::string_view key,
                         KeyHash hash) {
-  if (placement == Placement::kEnvoy) return XXH64(key.data(), key.size(), 0);
+  if (placement == Placement::kEnvoy) return EnvoyTokenOf(key);
   if (placement == Placement::kNginx) return Widened(Crc32(key));
   TRIVET_INVARIANT(IsKetama(placement), "expected a compatible placement");
   return Widened(HashKey(KeyHashOf(placement, hash), key));
@@ -316,8 +316,7 @@ Token CompatibleTokenOf(Placement placement, std::string_view key,
 absl::StatusOr<std::vector<Point>> CompatiblePoints(
     const HashRingOptions& options, absl::Span<const RingNode> nodes) {
   const Placement placement = options.placement;
-  TRIVET_INVARIANT(placement != Placement::kTrivet,
-                   "expected a compatible placement");
+  TRIVET_INVARIANT(IsCompatible(placement), "expected a compatible placement");
   if (absl::Status status = CheckOptions(options); !status.ok()) return status;
   const absl::StatusOr<std::vector<uint64_t>> counts = CountsOf(options, nodes);
   if (!counts.ok()) return counts.status();

@@ -26,6 +26,10 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
+inline bool IsCompatible(Placement placement) {
+  return placement != Placement::kTrivet && placement != Placement::kEven;
+}
+
 inline bool IsKetama(Placement placement) {
   return placement == Placement::kKetama ||
          placement == Placement::kKetamaWeighted ||
@@ -36,7 +40,7 @@ inline constexpr uint32_t kUnweightedPoints = 100;  // For each server.
 
 inline Token Widened(uint32_t hash) { return Token{hash} << 32; }
 
-// REQUIRES: `placement` is not kTrivet.
+// REQUIRES: IsCompatible(placement).
 TRIVET_EXPORT Token CompatibleTokenOf(Placement placement, std::string_view key,
                                       KeyHash hash = KeyHash::kDefault);
 

@@ -3,7 +3,6 @@
 #include "trivet/ring/hash_ring.h"
 
 #include <algorithm>
-#include <cmath>
 #include <cstddef>
 #include <cstdint>
 #include <iterator>
@@ -13,41 +12,18 @@
 #include <vector>
 
 #include "absl/base/optimization.h"
-#include "absl/numeric/int128.h"
 #include "absl/types/span.h"
 #include "src/internal/invariant.h"
 #include "src/ring/batch.h"
 #include "src/ring/instruction_set.h"
+#include "src/ring/race.h"
 #include "src/ring/ring_rep.h"
-#include "src/ring/token.h"
+#include "src/ring/shares.h"
 #include "src/ring/vnodes.h"
 #include "trivet/ring/placement.h"
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
-namespace {
-
-using RingRep = internal::RingAccess::Rep;
-
-// The fast path: a short key on a ring with the default hash. It calls nothing,
-// so it needs no stack frame. Returns false if the general path has to answer.
-bool TryShortKey(const RingRep& rep, std::string_view key, NodeIndex* owner) {
-  constexpr size_t kShortKeyMax = 16;  // XXH3's shortest code path.
-  return ABSL_PREDICT_TRUE(key.size() <= kShortKeyMax && rep.HasFastPath()) &&
-         rep.vnodes.TryOwnerAt(internal::UnkeyedTokenOf(key), owner);
-}
-
-// The general path, once per return type so that both are tail calls.
-[[gnu::noinline, gnu::flatten]] NodeIndex FindIndex(const RingRep& rep,
-                                                    std::string_view key) {
-  return rep.vnodes.OwnerAt(rep.TokenOf(key));
-}
-[[gnu::noinline, gnu::flatten]] const RingNode& FindNode(const RingRep& rep,
-                                                         std::string_view key) {
-  return rep.nodes[rep.vnodes.OwnerAt(rep.TokenOf(key))];
-}
-
-}  // namespace
 
 HashRing::HashRing(std::shared_ptr<const Rep> rep) : rep_(std::move(rep)) {}
 
@@ -55,20 +31,8 @@ Token HashRing::TokenOf(std::string_view key) const {
   return rep_->TokenOf(key);
 }
 
-[[gnu::flatten]] const RingNode& HashRing::Lookup(std::string_view key) const& {
-  NodeIndex owner = 0;
-  if (TryShortKey(*rep_, key, &owner)) return rep_->nodes[owner];
-  return FindNode(*rep_, key);
-}
-
 const RingNode& HashRing::LookupToken(Token token) const& {
-  return rep_->nodes[rep_->vnodes.OwnerAt(token)];
-}
-
-[[gnu::flatten]] NodeIndex HashRing::LookupIndex(std::string_view key) const {
-  NodeIndex owner = 0;
-  if (TryShortKey(*rep_, key, &owner)) return owner;
-  return FindIndex(*rep_, key);
+  return rep_->nodes[rep_->OwnerAt(token)];
 }
 
 void HashRing::LookupBatch(absl::Span<const std::string_view> keys,
@@ -81,39 +45,33 @@ void HashRing::LookupBatch(absl::Span<const std::string_view> keys,
 
 absl::Span<const RingNode> HashRing::nodes() const& { return rep_->nodes; }
 
-size_t HashRing::vnode_count() const { return rep_->vnodes.size(); }
+size_t HashRing::vnode_count() const {
+  return rep_->is_even() ? rep_->arcs.size() : rep_->vnodes.size();
+}
 
 uint64_t HashRing::Fingerprint() const { return rep_->fingerprint; }
 
 std::vector<double> HashRing::Shares() const {
-  const Rep& rep = *rep_;
-  // A single node owns 2^64 tokens, which does not fit in 64 bits.
-  std::vector<absl::uint128> tokens_of(rep.nodes.size());
-  Token previous = 0;
-  for (size_t v = 0; v < rep.vnodes.size(); ++v) {
-    const Token token = rep.vnodes.token(v);
-    tokens_of[rep.vnodes.owner(v)] += token - previous;
-    previous = token;
-  }
-  // The first point also owns the tokens after the last point.
-  tokens_of[rep.vnodes.owner(0)] += (absl::uint128(1) << 64) - previous;
-
-  std::vector<double> shares(rep.nodes.size());
-  for (size_t i = 0; i < shares.size(); ++i)
-    shares[i] = std::ldexp(static_cast<double>(tokens_of[i]), -64);
-  return shares;
+  return rep_->is_even() ? internal::SharesOfArcs(*this, 1, /*by_zone=*/false)
+                         : internal::SharesOfPoints(*this);
 }
 
-HashRing::NodeWalk HashRing::Walk(std::string_view key) const& {
-  return NodeWalk(rep_.get(), TokenOf(key));
+[[gnu::flatten]] HashRing::NodeWalk HashRing::Walk(
+    std::string_view key) const& {
+  return NodeWalk(rep_.get(), rep_->TokenOf(key));
 }
 
 HashRing::NodeSpan HashRing::PreferenceList(std::string_view key,
                                             NodeSpan into) const& {
   const Rep& rep = *rep_;
   const size_t wanted = std::min(into.size(), rep.placed_count);
+  const Token token = rep.TokenOf(key);
+  if (ABSL_PREDICT_FALSE(rep.is_even())) {
+    rep.ListArc(rep.arcs.ArcOf(token), /*by_zone=*/false, into.first(wanted));
+    return into.first(wanted);
+  }
   size_t filled = 0;
-  for (internal::Position at = rep.vnodes.At(rep.TokenOf(key)); filled < wanted;
+  for (internal::Position at = rep.vnodes.At(token); filled < wanted;
        at = rep.vnodes.After(at)) {
     const RingNode* const node = &rep.nodes[rep.vnodes.OwnerAt(at)];
     const auto end = into.begin() + filled;
@@ -123,10 +81,11 @@ HashRing::NodeSpan HashRing::PreferenceList(std::string_view key,
 }
 
 // The list has one part per round. Part r holds the r-th node of each zone that
-// has more than r nodes, so one walk can fill all parts. Puts the node into the
-// first part that lacks its zone. Returns false if the node is already listed
-// or would fall past the end of the list.
-bool HashRing::Rep::PutByZone(NodeIndex index, NodeSpan list) const {
+// has more than r nodes, so one walk can fill all parts. Returns the node's
+// place in the first part that lacks its zone. Returns null if the node is
+// already listed or would fall past the end of the list.
+[[gnu::always_inline]] inline const RingNode** HashRing::Rep::PlaceByZone(
+    NodeIndex index, NodeSpan list) const {
   const RingNode* const node = &nodes[index];
   const auto is_free_or_of_its_zone = [&](const RingNode* other) {
     return other == nullptr ||
@@ -138,25 +97,57 @@ bool HashRing::Rep::PutByZone(NodeIndex index, NodeSpan list) const {
     const auto part_end =
         part + std::min<size_t>(zones_deeper_than[round], left);
     const auto at = std::find_if(part, part_end, is_free_or_of_its_zone);
-    if (at == part_end || *at == node) return false;
-    if (*at == nullptr) {
-      *at = node;
-      return true;
-    }
+    if (at == part_end || *at == node) return nullptr;
+    if (*at == nullptr) return at;
     part = part_end;  // This round already has a node of the zone.
   }
-  return false;
+  return nullptr;
+}
+
+void HashRing::Rep::ListArc(uint32_t arc, bool by_zone, NodeSpan list,
+                            NodeIndex* walked) const {
+  const auto put = [&](NodeIndex node, const RingNode** place) {
+    *place = &nodes[node];
+    if (walked != nullptr) *walked++ = node;
+  };
+  if (list.size() == 1) return put(arcs.owner(arc), list.data());
+  internal::Race::Cursor cursor(race, arc, list.size() * (by_zone ? 2 : 1));
+  if (!by_zone) {
+    for (const RingNode*& place : list) put(cursor.Next(), &place);
+    return;
+  }
+  std::fill(list.begin(), list.end(), nullptr);
+  const auto has_place = [&](NodeIndex node) {
+    return PlaceByZone(node, list) != nullptr;
+  };
+  for (size_t left = list.size(); left > 0;) {
+    const NodeIndex node = cursor.Next(has_place);
+    const RingNode** const place = PlaceByZone(node, list);
+    if (place == nullptr) continue;
+    put(node, place);
+    --left;
+  }
 }
 
 HashRing::NodeSpan HashRing::PreferZones(std::string_view key,
                                          NodeSpan into) const& {
   const Rep& rep = *rep_;
   const NodeSpan list = into.first(std::min(into.size(), rep.placed_count));
+  const Token token = rep.TokenOf(key);
+  if (ABSL_PREDICT_FALSE(rep.is_even())) {
+    rep.ListArc(rep.arcs.ArcOf(token), /*by_zone=*/true, list);
+    return list;
+  }
   std::fill(list.begin(), list.end(), nullptr);
   size_t left = list.size();
-  for (internal::Position at = rep.vnodes.At(rep.TokenOf(key)); left > 0;
-       at = rep.vnodes.After(at))
-    left -= rep.PutByZone(rep.vnodes.OwnerAt(at), list) ? 1 : 0;
+  for (internal::Position at = rep.vnodes.At(token); left > 0;
+       at = rep.vnodes.After(at)) {
+    const NodeIndex node = rep.vnodes.OwnerAt(at);
+    const RingNode** const place = rep.PlaceByZone(node, list);
+    if (place == nullptr) continue;
+    *place = &rep.nodes[node];
+    --left;
+  }
   return list;
 }
 
@@ -176,11 +167,41 @@ bool SetBit(uint32_t* bitmap, size_t bit) {
 }  // namespace
 
 HashRing::NodeWalk::NodeWalk(const Rep* rep, Token token) : rep_(rep) {
+  if (ABSL_PREDICT_FALSE(rep_->is_even())) {
+    line_ = rep_->arcs.ArcOf(token);
+    slot_ = 0;
+    node_ = rep_->arcs.owner(line_);
+    visited_count_ = 1;
+    return;
+  }
   const internal::Position at = rep_->vnodes.At(token);
   line_ = at.line;
   slot_ = at.slot;
-  Visit(rep_->vnodes.OwnerAt(at));
+  node_ = rep_->vnodes.OwnerAt(at);
+  // As Visit would do, without the call.
+  if (rep_->nodes.size() <= std::size(visited_) * kWordBits) {
+    SetBit(visited_, node_);
+  } else {
+    visited_[0] = node_;
+  }
   visited_count_ = 1;
+}
+
+// With kEven, `line_` is the arc and `visited_` has its first `slot_` nodes.
+// Most walks end early, so it lists a few nodes, then 16, and then all of them
+// in `overflow_`.
+[[gnu::noinline]] NodeIndex HashRing::NodeWalk::NextOnArc() {
+  if (visited_count_ >= std::size(visited_)) {
+    if (overflow_.empty()) overflow_ = rep_->race.OrderAt(line_);
+    return overflow_[visited_count_];
+  }
+  if (visited_count_ >= slot_) {
+    const size_t count =
+        std::min(slot_ == 0 ? 3 : std::size(visited_), rep_->nodes.size());
+    internal::Race::Cursor cursor(rep_->race, line_, count);
+    for (slot_ = 0; slot_ < count; ++slot_) visited_[slot_] = cursor.Next();
+  }
+  return visited_[visited_count_];
 }
 
 // Marks `node` as visited and returns true if it was not yet. `visited_` is a
@@ -212,8 +233,7 @@ HashRing::NodeWalk::iterator HashRing::NodeWalk::end() { return {}; }
 
 HashRing::NodeWalk::iterator::reference
 HashRing::NodeWalk::iterator::operator*() const {
-  const Rep& rep = *walk_->rep_;
-  return rep.nodes[rep.vnodes.OwnerAt({walk_->line_, walk_->slot_})];
+  return walk_->rep_->nodes[walk_->node_];
 }
 
 HashRing::NodeWalk::iterator& HashRing::NodeWalk::iterator::operator++() {
@@ -223,11 +243,17 @@ HashRing::NodeWalk::iterator& HashRing::NodeWalk::iterator::operator++() {
     walk_ = nullptr;
     return *this;
   }
+  if (ABSL_PREDICT_FALSE(walk.rep_->is_even())) {
+    walk.node_ = walk.NextOnArc();
+    ++walk.visited_count_;
+    return *this;
+  }
   const internal::Vnodes& vnodes = walk.rep_->vnodes;
   internal::Position at = {walk.line_, walk.slot_};
   do {
     at = vnodes.After(at);
-  } while (!walk.Visit(vnodes.OwnerAt(at)));
+    walk.node_ = vnodes.OwnerAt(at);
+  } while (!walk.Visit(walk.node_));
   walk.line_ = at.line;
   walk.slot_ = at.slot;
   ++walk.visited_count_;

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The instructions that the ring's batch code may use. The library is built for
-// the baseline, and chooses a faster variant at run time.
+// The instructions that the ring's vector code may use. The library is built
+// for the baseline, and chooses a faster variant at run time.
 
 #ifndef TRIVET_SRC_RING_INSTRUCTION_SET_H_
 #define TRIVET_SRC_RING_INSTRUCTION_SET_H_

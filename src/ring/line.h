@@ -25,10 +25,11 @@
 #include <cstdint>
 
 #include "absl/numeric/int128.h"
+#include "src/ring/instruction_set.h"
 #include "trivet/config.h"
 
 #if defined(__SSE2__)
-#include <emmintrin.h>
+#include <immintrin.h>
 #elif defined(__aarch64__)
 #include <arm_neon.h>
 #endif
@@ -90,8 +91,22 @@ size_t SlotOf(const Line<Owner>& line, uint16_t suffix) {
   };
   const auto slots = static_cast<unsigned>(_mm_movemask_epi8(
       _mm_packs_epi16(not_below(halves), not_below(halves + 1))));
-  return static_cast<size_t>(__builtin_ctz(slots | 1U << Line<Owner>::kSlots));
+  return static_cast<unsigned>(
+      __builtin_ctz(slots | 1U << Line<Owner>::kSlots));
 }
+
+#if defined(TRIVET_TARGET_AVX2)
+// SlotOf with one comparison for all 16 suffixes.
+TRIVET_TARGET_AVX2 inline size_t SlotOnAvx2(const Line<uint16_t>& line,
+                                            uint16_t suffix) {
+  const __m256i wanted = _mm256_set1_epi16(static_cast<int16_t>(suffix));
+  const __m256i suffixes =
+      _mm256_load_si256(reinterpret_cast<const __m256i*>(&line));
+  const auto not_below = static_cast<unsigned>(_mm256_movemask_epi8(
+      _mm256_cmpeq_epi16(_mm256_min_epu16(wanted, suffixes), wanted)));
+  return _tzcnt_u32(not_below) / 2;  // Two bits for each slot.
+}
+#endif
 
 #elif defined(__aarch64__)
 

@@ -161,9 +161,51 @@ class PreferenceListCursor {
   size_t vnodes_left_;
 };
 
+// The same for kEven, where the lists of adjacent arcs are unrelated.
+class ArcCursor {
+ public:
+  ArcCursor(const Rep& rep, const std::vector<Member>& member_of,
+            size_t member_count, size_t replicas, ReplicaPolicy policy)
+      : rep_(rep),
+        member_of_(member_of),
+        by_zone_(policy == ReplicaPolicy::kPreferZones),
+        arc_(rep.arcs.size()),
+        listed_at_(member_count, arc_),
+        list_(std::min(replicas, rep.nodes.size())),
+        scratch_(list_.size()) {}
+
+  std::optional<Token> Next() const {
+    if (arc_ == 0) return std::nullopt;
+    return rep_.arcs.LastTokenOf(arc_ - 1);
+  }
+
+  void MoveTo(Token token) {
+    if (rep_.arcs.ArcOf(token) == arc_)
+      return;  // The other ring has more arcs.
+    rep_.ListArc(--arc_, by_zone_, absl::MakeSpan(scratch_), list_.data());
+    for (Member& entry : list_) {
+      entry = member_of_[entry];
+      listed_at_[entry] = arc_;
+    }
+  }
+
+  absl::Span<const Member> list() const { return list_; }
+  bool Contains(Member member) const { return listed_at_[member] == arc_; }
+
+ private:
+  const Rep& rep_;
+  const std::vector<Member>& member_of_;
+  const bool by_zone_;
+  uint32_t arc_;
+  std::vector<uint32_t> listed_at_;  // By Member: the latest arc that lists it.
+  std::vector<Member> list_;         // In the order of arrival.
+  std::vector<const RingNode*> scratch_;
+};
+
 // Chooses the node to copy an arc from, by the rules in ring_diff.h.
-Member SourceOf(const PreferenceListCursor& had,
-                const PreferenceListCursor& has, const MemberUnion& members) {
+template <typename Cursor>
+Member SourceOf(const Cursor& had, const Cursor& has,
+                const MemberUnion& members) {
   for (const Member member : had.list())
     if (has.Contains(member)) return member;
   for (const Member member : had.list())
@@ -231,6 +273,29 @@ class TransferLog {
   std::vector<size_t> latest_to_;  // By Member: index of its last transfer.
 };
 
+template <typename Cursor>
+std::vector<RangeTransfer> Transfers(const Rep& b, const Rep& a,
+                                     size_t replicas, ReplicaPolicy policy) {
+  const MemberUnion members(b.nodes, a.nodes);
+  const size_t count = members.ids.size();
+  Cursor had(b, members.of_before, count, replicas, policy);
+  Cursor has(a, members.of_after, count, replicas, policy);
+  TransferLog log(count);
+  const Token last = std::max(had.Next(), has.Next()).value_or(0);
+  for (std::optional<Token> through = last; through.has_value();) {
+    had.MoveTo(*through);
+    has.MoveTo(*through);
+    const std::optional<Token> next = std::max(had.Next(), has.Next());
+    const TokenRange arc = {next.value_or(last), *through};
+    const Member source = SourceOf(had, has, members);
+    for (const Member member : has.list())
+      if (!had.Contains(member)) log.Add(arc, source, member);
+    through = next;
+  }
+  log.Close(last);
+  return std::move(log).Finish(members.ids);
+}
+
 }  // namespace
 
 bool TokenRange::Contains(Token token) const {
@@ -259,25 +324,8 @@ std::vector<RangeTransfer> Diff(const HashRing& before, const HashRing& after,
       "Diff requires rings of equal placement and secret, with one key hash");
   if (replicas == 0) return {};
 
-  const MemberUnion members(b.nodes, a.nodes);
-  const size_t count = members.ids.size();
-  PreferenceListCursor had(b, members.of_before, count, replicas, policy);
-  PreferenceListCursor has(a, members.of_after, count, replicas, policy);
-  TransferLog log(count);
-  const Token last = std::max(b.vnodes.token(b.vnodes.size() - 1),
-                              a.vnodes.token(a.vnodes.size() - 1));
-  for (std::optional<Token> through = last; through.has_value();) {
-    had.MoveTo(*through);
-    has.MoveTo(*through);
-    const std::optional<Token> next = std::max(had.Next(), has.Next());
-    const TokenRange arc = {next.value_or(last), *through};
-    const Member source = SourceOf(had, has, members);
-    for (const Member member : has.list())
-      if (!had.Contains(member)) log.Add(arc, source, member);
-    through = next;
-  }
-  log.Close(last);
-  return std::move(log).Finish(members.ids);
+  return b.is_even() ? Transfers<ArcCursor>(b, a, replicas, policy)
+                     : Transfers<PreferenceListCursor>(b, a, replicas, policy);
 }
 
 TRIVET_NAMESPACE_END

@@ -19,10 +19,13 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "src/ring/arc_table.h"
 #include "src/ring/compatible_placement.h"
+#include "src/ring/instruction_set.h"
 #include "src/ring/key_hash.h"
 #include "src/ring/members.h"
 #include "src/ring/point.h"
+#include "src/ring/race.h"
 #include "src/ring/rep_pool.h"
 #include "src/ring/token.h"
 #include "src/ring/vnodes.h"
@@ -108,6 +111,18 @@ absl::Status HashRing::Rep::FillCompatible(const Members& members) {
     node_digests += CompatibleDigestOf(node);
   ComputeFingerprint();
   return absl::OkStatus();
+}
+
+void HashRing::Rep::FillEven(const Members& members) {
+  CopyNodes(members);
+  placed_count = nodes.size();
+  NumberZones();
+  race = internal::Race(nodes, hash, options.arc_bits,
+                        internal::BestInstructionSet());
+  arcs = internal::ArcTable(options.arc_bits);
+  race.FindOwners(arcs.owners());
+  for (const RingNode& node : nodes) node_digests += DigestOf(node);
+  ComputeFingerprint();
 }
 
 // A change of weight only extends or truncates the node's sequence of points.
@@ -221,10 +236,11 @@ void HashRing::Rep::ComputeFingerprint() {
     node_digests += hash.OfWords({4, static_cast<uint64_t>(key_hash), 0, 0, 0});
   const bool has_own_counts = options.placement == Placement::kEnvoy ||
                               options.placement == Placement::kKetamaUnweighted;
-  const uint32_t vnodes_per_weight =
-      has_own_counts ? 0 : options.vnodes_per_weight;
+  const uint32_t resolution = is_even()        ? options.arc_bits
+                              : has_own_counts ? 0
+                                               : options.vnodes_per_weight;
   fingerprint = hash.OfWords({1, static_cast<uint64_t>(options.placement),
-                              vnodes_per_weight, nodes.size(), node_digests});
+                              resolution, nodes.size(), node_digests});
 }
 
 TRIVET_NAMESPACE_END

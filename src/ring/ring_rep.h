@@ -6,6 +6,8 @@
 //   vnodes   points in order, each with its owner, a NodeIndex: vnodes.h
 //                                            |
 //   nodes    [ a, b, c ]                     as placement.h orders them
+//
+// Placement::kEven has `arcs` and `race` instead of `vnodes`.
 
 #ifndef TRIVET_SRC_RING_RING_REP_H_
 #define TRIVET_SRC_RING_RING_REP_H_
@@ -17,10 +19,15 @@
 #include <utility>
 #include <vector>
 
+#include "absl/base/optimization.h"
 #include "absl/status/status.h"
+#include "absl/types/span.h"
+#include "src/ring/arc_table.h"
 #include "src/ring/compatible_placement.h"
 #include "src/ring/fnv.h"
+#include "src/ring/line.h"
 #include "src/ring/members.h"
+#include "src/ring/race.h"
 #include "src/ring/rep_pool.h"
 #include "src/ring/token.h"
 #include "src/ring/vnodes.h"
@@ -38,14 +45,29 @@ struct HashRing::Rep {
   static std::shared_ptr<Rep> NewFrom(const Rep& base);
 
   // Fill builds a kTrivet ring of `count` points from scratch. FillFrom patches
-  // a copy of `base`. FillCompatible builds a ring with any other placement,
+  // a copy of `base`. FillCompatible builds a ring with a compatible placement,
   // and fails if that placement rejects the options or members.
   void Fill(const internal::Members& members, size_t count);
   void FillFrom(const Rep& base, const internal::Members& members);
   absl::Status FillCompatible(const internal::Members& members);
+  void FillEven(const internal::Members& members);
+
+  bool is_even() const { return options.placement == Placement::kEven; }
+
+  NodeIndex OwnerAt(Token token) const {
+    if (ABSL_PREDICT_TRUE(!lookups.lines.empty())) {
+      const internal::Location at =
+          internal::Locate(token, lookups.lines.size());
+      const auto& line = lookups.lines.data()[at.line];
+      const size_t slot = SlotOf(line, at.suffix);
+      if (ABSL_PREDICT_TRUE(!IsAmbiguous(line, slot, at.suffix)))
+        return line.owners[slot];
+    }
+    return is_even() ? arcs.OwnerAt(token) : vnodes.OwnerAt(token);
+  }
 
   Token TokenOf(std::string_view key) const {
-    if (options.placement == Placement::kTrivet) return hash.OfKey(key);
+    if (!internal::IsCompatible(options.placement)) return hash.OfKey(key);
     // twemproxy's default is cheap enough for three calls to show.
     if (options.key_hash == KeyHash::kFnv1a64)
       return internal::Widened(internal::Fnv64<true>::Of(key));
@@ -65,9 +87,26 @@ struct HashRing::Rep {
   }
 
   // One step of PreferZones.
-  bool PutByZone(NodeIndex index, NodeSpan list) const;
+  const RingNode** PlaceByZone(NodeIndex index, NodeSpan list) const;
 
-  internal::Vnodes vnodes;  // Not empty.
+  // With kEven, fills `list` as PreferenceList or PreferZones does. Unless it
+  // is null, `walked` gets the same nodes in the order of the walk. REQUIRES:
+  // list.size() <= nodes.size().
+  void ListArc(uint32_t arc, bool by_zone, NodeSpan list,
+               NodeIndex* walked = nullptr) const;
+
+  // See lookup.h.
+  struct Lookups {
+    // Keys below these sizes take the path. 0: the ring does not have it.
+    size_t inline_below = 0;
+    size_t avx2_below = 0;
+    size_t arcs_below = 0;
+    absl::Span<const internal::Line<uint16_t>> lines;  // Those of `vnodes`.
+  };
+  Lookups lookups;
+
+  internal::ArcTable arcs;
+  internal::Vnodes vnodes;  // Empty only with kEven.
 
   HashRingOptions options;
   internal::TokenHash hash;
@@ -80,6 +119,8 @@ struct HashRing::Rep {
   std::vector<uint32_t> zone_of;
   std::vector<uint32_t> zone_sizes;
   std::vector<uint32_t> zones_deeper_than;
+
+  internal::Race race;
 
   uint64_t node_digests = 0;  // The sum over all nodes.
   uint64_t fingerprint = 0;

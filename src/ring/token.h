@@ -53,6 +53,11 @@ struct NodePoints {
   return XXH3_64bits(key.data(), key.size());
 }
 
+// For Placement::kEnvoy.
+inline Token EnvoyTokenOf(std::string_view key) {
+  return XXH64(key.data(), key.size(), 0);
+}
+
 // XXH3 keyed with a secret. Results do not depend on the machine's byte order.
 class TokenHash {
  public:

@@ -214,9 +214,6 @@ class Vnodes {
   NodeIndex OwnerAt(Token token) const {
     return wide_ ? wide_table_.OwnerAt(token) : narrow_table_.OwnerAt(token);
   }
-  bool TryOwnerAt(Token token, NodeIndex* found) const {
-    return ABSL_PREDICT_TRUE(!wide_) && narrow_table_.TryOwnerAt(token, found);
-  }
   Position At(Token token) const {
     return wide_ ? wide_table_.At(token) : narrow_table_.At(token);
   }

@@ -37,6 +37,8 @@ HashRingOptions OptionsOf(Input* input) {
   options.ring_size_min = input->Byte();
   options.ring_size_max = options.ring_size_min * 2U + input->Byte() % 2;
   options.secret = std::string(placement < 10 ? 0U : placement - 9U, 's');
+  if (placement == 6 || placement == 15) options.placement = Placement::kEven;
+  options.arc_bits = options.ring_size_min == 255 ? 7 : 8;
   return options;
 }
 
@@ -81,6 +83,11 @@ void TakeSteps(Input* input, HashRing::Builder* builder,
 std::vector<Point> PointsOf(const HashRing& ring) {
   const internal::Vnodes& vnodes = internal::RingAccess::Of(ring).vnodes;
   std::vector<Point> points;
+  // An arc is like a point at its last token.
+  if (const auto& rep = internal::RingAccess::Of(ring); rep.is_even()) {
+    for (uint32_t arc = 0; arc < rep.arcs.size(); ++arc)
+      points.push_back({rep.arcs.LastTokenOf(arc), rep.arcs.owner(arc)});
+  }
   for (size_t v = 0; v < vnodes.size(); ++v)
     points.push_back({vnodes.token(v), vnodes.owner(v)});
   return points;
@@ -118,6 +125,16 @@ void CheckWalks(const HashRing& ring) {
       std::equal(list.begin(), list.end(), walked.begin(), walked.end()));
   const auto zones = ring.PreferZones("key", absl::MakeSpan(into));
   FUZZ_CHECK(zones.size() == walked.size() && zones[0] == walked[0]);
+}
+
+// With kEven, the table and the scans agree with sorting all nodes.
+void CheckArc(const HashRing& ring, uint8_t arc) {
+  const auto& rep = internal::RingAccess::Of(ring);
+  if (!rep.is_even()) return;
+  const std::vector<NodeIndex> order = rep.race.OrderAt(arc);
+  FUZZ_CHECK(rep.arcs.owner(arc) == order[0]);
+  internal::Race::Cursor cursor(rep.race, arc, 1);
+  for (const NodeIndex node : order) FUZZ_CHECK(cursor.Next() == node);
 }
 
 void CheckEqual(const HashRing& a, const HashRing& b) {
@@ -199,6 +216,7 @@ void Run(Input input) {
     CheckEqual(kept, Fresh(kept, options));
     CheckLookups(after);
     CheckWalks(after);
+    CheckArc(after, static_cast<uint8_t>(after.Fingerprint()));
     CheckDiff(before, after);
     CheckLoad(after, &load);
     if (input.Byte() % 4 == 0) kept = after;

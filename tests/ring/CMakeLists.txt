@@ -10,7 +10,7 @@ endif()
 trivet_test(
   NAME ring_test QUICK
   SOURCES batch_test.cc bounded_load_test.cc build_test.cc change_test.cc diff_test.cc
-          digest_test.cc foreign_model.cc foreign_ring_test.cc foreign_test.cc
+          digest_test.cc even_test.cc foreign_model.cc foreign_ring_test.cc foreign_test.cc
           golden_test.cc hash_tag_test.cc key_hash_test.cc
           lookup_test.cc model.cc movement_test.cc shared_ring_test.cc
           tie_test.cc vnodes_test.cc walk_test.cc zone_diff_test.cc

@@ -123,6 +123,25 @@ TEST(RingAllocation, ReadingDoesNotAllocate) {
   EXPECT_EQ(count, 0u);
 }
 
+TEST(RingAllocation, ReadingAnEvenRingDoesNotAllocate) {
+  HashRingOptions options;
+  options.placement = Placement::kEven;
+  options.arc_bits = 8;
+  HashRing::Builder builder(options);
+  for (int i = 0; i < 600; ++i) builder.Add(std::to_string(i));
+  const HashRing ring = MustBuild(builder);
+  BoundedLoad load = BoundedLoad::Create(ring, 0.25).value();
+  std::array<const RingNode*, 300> nodes;
+  const size_t count = AllocationsOf([&] {
+    ring.PreferenceList(kKey, absl::MakeSpan(nodes));
+    ring.PreferZones(kKey, absl::MakeSpan(nodes));
+    int left = 16;
+    ring.FirstWhere(kKey, [&](const RingNode&) { return --left == 0; });
+    for (int i = 0; i < 300; ++i) load.Assign(kKey);
+  });
+  EXPECT_EQ(count, 0u);
+}
+
 TEST(RingAllocation, PlacingUnderABoundDoesNotAllocate) {
   absl::StatusOr<BoundedLoad> load = BoundedLoad::Create(RingOf(2000), 0.25);
   ASSERT_TRUE(load.ok()) << load.status();

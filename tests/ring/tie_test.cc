@@ -16,6 +16,7 @@
 
 #include "absl/types/span.h"
 #include "gtest/gtest.h"
+#include "src/ring/lookup.h"
 #include "src/ring/ring_rep.h"
 #include "src/ring/vnodes_build.h"
 #include "tests/ring/model.h"
@@ -43,6 +44,7 @@ HashRing WithPoints(const Points& points, size_t nodes) {
   rep->vnodes.Build(nodes, points.size(), [&](auto visit) {
     for (const auto& [token, owner] : points) visit(token, owner);
   });
+  rep->lookups = internal::LookupsFor(internal::BestInstructionSet(), *rep);
   return internal::RingAccess::Make(std::move(rep));
 }
 

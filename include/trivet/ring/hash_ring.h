@@ -102,15 +102,15 @@ class TRIVET_EXPORT HashRing {
   NodeSpan PreferenceList(std::string_view key, NodeSpan into) const&;
   NodeSpan PreferZones(std::string_view key, NodeSpan into) const&;
 
-  // Returns the nodes, sorted bytewise by id. With a placement other than
-  // kTrivet, they are in the order in which they were added.
+  // Returns the nodes, sorted bytewise by id. With a compatible placement,
+  // they are in the order in which they were added.
   absl::Span<const RingNode> nodes() const& ABSL_ATTRIBUTE_LIFETIME_BOUND;
 
-  // Returns the fraction of the circle that each node owns, in the order of
+  // Returns the fraction of all hashes that each node owns, in the order of
   // nodes(). The values are exact, apart from rounding to double.
   std::vector<double> Shares() const;
 
-  // Returns the number of points on the ring.
+  // Returns the number of points on the ring, or with kEven of arcs.
   size_t vnode_count() const;
 
   // Returns a digest of the nodes, weights, zones and the options that the
@@ -154,7 +154,8 @@ class TRIVET_EXPORT HashRing::Builder {
   // - a weight is 0, an id is empty, or an id or zone exceeds 255 bytes
   // - Add repeats an id, or Set or Remove names an id that is not a member
   // - the ring would have no nodes, no points, or more than 2^24 points
-  // - an option or the total weight is out of range (see placement.h)
+  // - an option, the total weight or the number of nodes is out of range (see
+  //   placement.h)
   //
   // All checks run before any point is allocated, so the members may come from
   // untrusted input.
@@ -203,12 +204,14 @@ class TRIVET_EXPORT HashRing::NodeWalk {
   friend class HashRing;
   NodeWalk(const Rep* rep, Token token);
   bool Visit(NodeIndex node);
+  NodeIndex NextOnArc();
 
   const Rep* rep_;                  // Null: the walk is over.
   uint32_t line_, slot_;            // The current point.
   size_t visited_count_ = 0;        // Includes the current node.
   uint32_t visited_[16] = {};       // Visited nodes, as a list or a bitmap.
   std::vector<uint32_t> overflow_;  // A bitmap that replaces a full list.
+  NodeIndex node_;                  // The current node.
 };
 
 template <typename Keep>

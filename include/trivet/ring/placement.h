@@ -36,9 +36,8 @@ struct RingNode {
   // arbitrary bytes, compared and hashed without normalisation.
   std::string id;
 
-  // The node's relative share of the keys. At least 1. With kTrivet, raising
-  // the weight only adds points, so a change of weight moves keys only to or
-  // from this node.
+  // The node's relative share of the keys. At least 1. With kTrivet and kEven,
+  // a change of weight moves keys only to or from this node.
   uint32_t weight = 1;
 
   // The failure domain, at most 255 bytes. HashRing::PreferZones spreads
@@ -58,8 +57,8 @@ struct RingNode {
 // placements, but never changes an existing one. src/ring/DESIGN.md has the
 // formulas.
 //
-// All values except kTrivet are compatible placements: they match another
-// program bit for bit, including its defects. With these:
+// All values except kTrivet and kEven are compatible placements: they match
+// another program bit for bit, including its defects. With these:
 // - A node's id must be the text that the other program hashes.
 // - Order matters. Add nodes in the order of that program's configuration.
 // - HashRing::nodes() keeps the order in which nodes were added.
@@ -116,6 +115,16 @@ enum class Placement {
   // Defects: with an FNV hash, the points lie in clusters and the shares are
   // very uneven.
   kKetamaUnweighted,
+
+  // Gives more even shares than kTrivet, with the same guarantees: the order of
+  // Add does not matter, and no key moves between unchanged nodes. It has no
+  // points. It cuts the circle into equal arcs (see arc_bits), and each arc
+  // ranks all nodes; that ranking is its "ring order". Large weights take no
+  // memory. A ring has at most 65,534 nodes.
+  //
+  // Costs: finding the nodes after the owner takes time linear in the number of
+  // nodes. Every change is a full build, and Diff returns many short ranges.
+  kEven,
 };
 
 // The hash of a key with a ketama placement, named as in twemproxy and
@@ -156,7 +165,7 @@ struct HashRingOptions {
   uint32_t ring_size_max = 8388608;
 
   // A hash key of up to 4096 bytes. It must be empty unless the placement is
-  // kTrivet. Without a secret, anyone can compute the placement.
+  // kTrivet or kEven. Without a secret, anyone can compute the placement.
   //
   // A secret makes it impractical to choose many keys that map to one node, as
   // long as the attacker cannot guess it or observe where keys go. Use at least
@@ -164,6 +173,11 @@ struct HashRingOptions {
   std::string secret;
 
   KeyHash key_hash = KeyHash::kDefault;
+
+  // kEven has 2^arc_bits arcs of 2 bytes each, and requires 8 to 24. The other
+  // placements ignore it. Allow 1,000 arcs for each node that the ring will
+  // ever have, because changing this value moves nearly all keys.
+  uint32_t arc_bits = 20;
 };
 
 TRIVET_NAMESPACE_END

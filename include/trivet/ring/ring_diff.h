@@ -74,7 +74,7 @@ struct RangeTransfer {
 // range.through. Adjacent ranges with the same source and destination are
 // merged. The result is empty if and only if no token changes owner. `from` is
 // the owner in `before`, even if that node was removed. Takes time linear in
-// the points of both rings.
+// the points or arcs of both rings.
 // REQUIRES: both rings have the same placement, key hash and secret.
 TRIVET_EXPORT std::vector<RangeTransfer> Diff(const HashRing& before,
                                               const HashRing& after);
@@ -82,7 +82,8 @@ TRIVET_EXPORT std::vector<RangeTransfer> Diff(const HashRing& before,
 // As above, for data stored on the first `replicas` nodes of each key's
 // preference list, or on all nodes if there are fewer. Returns a transfer for
 // each node that enters a range's list, sorted by range.through and then by
-// `to`. Takes O(points of both rings x replicas) time.
+// `to`. Takes O(points of both rings x replicas) time. With kEven, it computes
+// the list of every arc in both rings.
 //
 // `from` is chosen from the range's list in `before`. It is:
 // 1. the first node that is also on the list in `after`, or else
