@@ -20,7 +20,8 @@ processors() {
 ring_on() {
   "$1-linux-gnu-g++" -std=c++17 -O2 -static -Wall -Wextra -Werror \
     -I. -Iinclude -Ibuild/processors/include tests/ring/processor_check.cc \
-    src/ring/token.cc src/ring/md5.cc src/ring/crc32.cc -o "build/processors/$1"
+    src/ring/token.cc src/ring/md5.cc src/ring/crc32.cc src/ring/race.cc \
+    -o "build/processors/$1"
   "qemu-$1-static" "build/processors/$1"
 }
 

@@ -10,7 +10,8 @@ endif()
 trivet_test(
   NAME ring_test QUICK
   SOURCES batch_test.cc bounded_load_test.cc build_test.cc change_test.cc diff_test.cc
-          digest_test.cc even_test.cc foreign_model.cc foreign_ring_test.cc foreign_test.cc
+          digest_test.cc even_golden_test.cc even_test.cc
+          foreign_model.cc foreign_ring_test.cc foreign_test.cc
           golden_test.cc hash_tag_test.cc key_hash_test.cc
           lookup_test.cc model.cc movement_test.cc shared_ring_test.cc
           tie_test.cc vnodes_test.cc walk_test.cc zone_diff_test.cc
@@ -36,7 +37,8 @@ endif()
 add_executable(
   ring_processor_check
   processor_check.cc ${PROJECT_SOURCE_DIR}/src/ring/crc32.cc
-  ${PROJECT_SOURCE_DIR}/src/ring/md5.cc ${PROJECT_SOURCE_DIR}/src/ring/token.cc)
+  ${PROJECT_SOURCE_DIR}/src/ring/md5.cc ${PROJECT_SOURCE_DIR}/src/ring/race.cc
+  ${PROJECT_SOURCE_DIR}/src/ring/token.cc)
 trivet_compile_options(ring_processor_check)
 target_include_directories(ring_processor_check PRIVATE ${PROJECT_SOURCE_DIR}
                                                 ${PROJECT_SOURCE_DIR}/include)
@@ -44,6 +46,6 @@ target_include_directories(ring_processor_check SYSTEM
                            PRIVATE ${TRIVET_XXHASH_INCLUDE_DIR})
 add_dependencies(sanitized ring_processor_check)
 add_test(NAME RingProcessor.FindsWhatEveryOtherFinds
-         COMMAND ring_processor_check)
+         COMMAND ring_processor_check WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
 set_tests_properties(RingProcessor.FindsWhatEveryOtherFinds PROPERTIES LABELS
                                                                        unit)

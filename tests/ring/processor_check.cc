@@ -16,14 +16,17 @@
 #include <string_view>
 #include <vector>
 
+#include "src/ring/arc_table.h"
 #include "src/ring/crc32.h"
 #include "src/ring/instruction_set.h"
 #include "src/ring/line.h"
 #include "src/ring/md5.h"
 #include "src/ring/point.h"
+#include "src/ring/race.h"
 #include "src/ring/token.h"
 #include "src/ring/vnodes.h"
 #include "src/ring/vnodes_build.h"
+#include "tests/ring/even_golden.h"
 #include "trivet/ring/hash_ring.h"
 
 namespace trivet {
@@ -135,11 +138,31 @@ int WrongLanes() {
   return wrong;
 }
 
+// Counts the differences from the golden file of Placement::kEven.
+int WrongEvenRings() {
+  const std::vector<even_golden::Ring> rings = even_golden::Read();
+  int wrong = rings.size() != even_golden::kRings;
+  for (const even_golden::Ring& ring : rings) {
+    const uint32_t bits = ring.options.arc_bits;
+    const internal::TokenHash hash(ring.options.secret);
+    const internal::Race race(ring.nodes, hash, bits,
+                              internal::BestInstructionSet());
+    internal::ArcTable arcs(bits);
+    race.FindOwners(arcs.owners());
+    const auto owner_of = [&](Token token) { return arcs.OwnerAt(token); };
+    wrong += even_golden::DigestOf(bits, owner_of) != ring.digest;
+    internal::Race::Cursor cursor(race, arcs.ArcOf(hash.OfKey(ring.key)), 1);
+    for (const NodeIndex node : ring.list) wrong += cursor.Next() != node;
+  }
+  return wrong;
+}
+
 int Run() {
   std::mt19937_64 random(1);
   const int slots =
       WrongSlots<uint16_t>(&random) + WrongSlots<uint32_t>(&random);
-  const int owners = WrongOwners(100, 160) + WrongOwners(70000, 1);
+  const int owners = WrongOwners(100, 160) + WrongOwners(70000, 1) +
+                     WrongEvenRings();
   const uint64_t digest = DigestOfTokens();
   const int lanes = WrongLanes();
   std::printf("wrong slots: %d, owners: %d, lanes: %d; digest: %llu\n", slots,
