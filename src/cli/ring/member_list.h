@@ -58,6 +58,10 @@ class MemberList {
   std::string pool() const {
     return overrides_ == nullptr ? "" : overrides_->pool;
   }
+  // Whether the command line leaves the choice of placement to the file.
+  bool needs_placement() const {
+    return overrides_ != nullptr && !overrides_->placement.has_value();
+  }
   bool has_chosen_pool() const { return has_chosen_pool_; }
 
   MembersFile file;
@@ -76,6 +80,7 @@ class MemberList {
   NodeChecker checker_;
   bool has_chosen_pool_ = false;
   uint64_t weight_sum_ = 0;
+  uint32_t weight_divisor_ = 0;  // The greatest common one.
   std::string port_hint_;  // For errors that a port read as a weight causes.
   // By the hash of the id, so that each id is in memory only once.
   std::unordered_multimap<size_t, Place> places_;
@@ -100,6 +105,7 @@ absl::Status ParseJsonMembers(std::string_view text, MemberList* members);
 
 // Other programs' files, which none of the parsers above accepts. Each test
 // looks only for a mark of its format.
+bool IsNginxFile(std::string_view text);
 bool IsTwemproxyFile(std::string_view text);
 absl::Status ParseTwemproxyFile(std::string_view text, MemberList* members);
 bool IsServiceListing(std::string_view text);  // Of Kubernetes or Consul.

@@ -126,6 +126,15 @@ class RowScanner {
       if (Take(open)) return QuotedWord(close);
     }
     const std::string_view start = rest_;
+    // Between other separators, the comma of "2,0" is a decimal one.
+    const char separator =
+        row_.separator == ' ' ? table_separator_ : row_.separator;
+    if (separator != ' ' && separator != ',') {
+      const std::string_view cell =
+          rest_.substr(0, rest_.find_first_of(";|\t "));
+      if (WeightOf(cell).has_value() || MayBeThousands(cell))
+        rest_.remove_prefix(cell.size());
+    }
     while (!AtWordEnd()) rest_.remove_prefix(1);
     return std::string(start.substr(0, start.size() - rest_.size()));
   }
@@ -184,14 +193,32 @@ bool IsHostAndPort(std::string_view text) {
           (text[0] == '[' && text[colon - 1] == ']'));
 }
 
+bool MayBeThousands(std::string_view text) {
+  const size_t point = text.find_first_of(".,");
+  return point <= 3 && text.size() == point + 4 &&
+         NumberOf(text.substr(0, point)) > 0U &&
+         NumberOf(text.substr(point + 1)).has_value();
+}
+
+// Moves the point in the text, because a double would round off a fraction.
 std::optional<uint32_t> WeightOf(std::string_view text) {
-  // Not "2.000", which is two thousand in many countries.
-  const size_t point = std::min(text.find('.'), text.size());
-  const std::string_view fraction = text.substr(point);
-  if (!fraction.empty() && fraction != ".0" && fraction != ".00") {
+  constexpr size_t kDigitsMax = 64;
+  if (MayBeThousands(text)) return std::nullopt;
+  const size_t e = text.find_first_of("eE");
+  std::string_view power = e == text.npos ? "0" : text.substr(e + 1);
+  const bool is_negative = power.substr(0, 1) == "-";
+  if (is_negative || power.substr(0, 1) == "+") power.remove_prefix(1);
+  const size_t shift = NumberOf(power).value_or(kDigitsMax);
+  std::string digits(text.substr(0, e));
+  size_t point = std::min(digits.find_first_of(".,"), digits.size());
+  if (point == 0 || point + 1 == digits.size() || shift >= kDigitsMax ||
+      (is_negative && shift > point))
     return std::nullopt;
-  }
-  const std::optional<uint32_t> weight = NumberOf(text.substr(0, point));
+  digits.erase(point, 1);
+  point = is_negative ? point - shift : point + shift;
+  if (digits.find_first_not_of('0', point) != digits.npos) return std::nullopt;
+  digits.resize(point, '0');
+  const std::optional<uint32_t> weight = NumberOf(digits);
   return weight == 0U ? std::nullopt : weight;
 }
 

@@ -47,7 +47,12 @@ std::optional<Column> ColumnNamed(const std::string& heading);
 // "HOST:PORT" or "[ADDRESS]:PORT". A bare IPv6 address is neither.
 bool IsHostAndPort(std::string_view text);
 
-// Reads "2" or "2.0". nullopt unless the number is whole and in 1..2^32 - 1.
+// Whether `text` is like "9.000" or "9,000", whose value depends on the
+// country.
+bool MayBeThousands(std::string_view text);
+
+// Reads "2", "2.0", "2,00" or "2E+00". nullopt unless the number is whole,
+// unambiguous and in 1..2^32 - 1.
 std::optional<uint32_t> WeightOf(std::string_view text);
 
 }  // namespace cli

@@ -6,6 +6,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <numeric>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -18,6 +19,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
 #include "absl/strings/string_view.h"
 #include "src/cli/ring/member_list.h"
 #include "src/cli/ring/member_row.h"
@@ -127,11 +129,44 @@ absl::Status ParseAnyFormat(std::string_view text, MemberList* members) {
   return ParseMemberLines(text, members);
 }
 
+absl::Status RefuseEnvoyFile(std::string_view, MemberList*) {
+  return absl::InvalidArgumentError(
+      "trivet does not read Envoy's configuration; list the hosts of one "
+      "cluster in their order, one 'ADDRESS:PORT [weight]' per line, and use "
+      "--placement envoy");
+}
+
+absl::Status RefuseKubernetesYaml(std::string_view, MemberList*) {
+  return absl::InvalidArgumentError(
+      "trivet reads Kubernetes objects only as JSON; use `kubectl get "
+      "endpoints NAME -o json`");
+}
+
+// Whether YAML or JSON has the key `name`, outside a comment.
+bool HasKey(std::string_view text, std::string_view name) {
+  for (const absl::string_view line :
+       absl::StrSplit(internal::Sv(text), '\n')) {
+    const size_t at = line.substr(0, line.find('#')).find(internal::Sv(name));
+    if (at == line.npos) continue;
+    const absl::string_view rest = line.substr(at + name.size());
+    if (absl::StartsWith(rest, ":") || absl::StartsWith(rest, "\":"))
+      return true;
+  }
+  return false;
+}
+
 using Parser = absl::Status (*)(std::string_view, MemberList*);
 
 // Returns null if `text` has no mark of another program's file.
 Parser WholeFileParserOf(std::string_view text) {
+  if (!IsJson(text) && IsNginxFile(text)) return ParseNginxMembers;
   if (IsJson(text) && IsServiceListing(text)) return ParseServiceListing;
+  for (const char* const key :
+       {"static_resources", "dynamic_resources", "lb_endpoints", "lb_policy",
+        "lbEndpoints", "lbPolicy"}) {
+    if (HasKey(text, key)) return RefuseEnvoyFile;
+  }
+  if (!IsJson(text) && HasKey(text, "apiVersion")) return RefuseKubernetesYaml;
   if (IsTwemproxyFile(text)) return ParseTwemproxyFile;
   return !IsJson(text) && HasSrvRecords(text) ? ParseSrvRecords : nullptr;
 }
@@ -157,6 +192,11 @@ absl::Status Decode(std::string bytes, std::string* text) {
 absl::Status SetWeight(std::string_view text, RingNode* node) {
   node->weight = WeightOf(text).value_or(0);
   if (node->weight > 0) return absl::OkStatus();
+  if (MayBeThousands(text)) {
+    return absl::InvalidArgumentError(absl::StrCat(
+        "weight ", Brief(text), " of node ", Brief(node->id),
+        " may be thousands or a decimal number; save it without a separator"));
+  }
   return absl::InvalidArgumentError(
       absl::StrCat("weight ", Brief(text), " of node ", Brief(node->id),
                    " is not a whole number from 1 to 4294967295"));
@@ -202,6 +242,7 @@ absl::Status MemberList::Add(RingNode node, size_t offset) {
     file.notes.push_back(absl::StrCat(LineAndColumn(offset), ": ", doubt));
   }
   weight_sum_ += node.weight;
+  weight_divisor_ = std::gcd(weight_divisor_, node.weight);
   file.nodes.push_back(std::move(node));
   return options_may_follow ? absl::OkStatus() : CheckPoints(offset);
 }
@@ -265,7 +306,9 @@ absl::StatusOr<size_t> MemberList::ChoosePool(
 absl::Status MemberList::CheckPoints(size_t offset) const {
   if (overrides_ == nullptr || file.nodes.empty()) return absl::OkStatus();
   const HashRingOptions options = overrides_->AppliedTo(file.options);
-  if (options.placement == Placement::kEnvoy) return absl::OkStatus();
+  if (options.placement == Placement::kEnvoy ||
+      options.placement == Placement::kEven)
+    return absl::OkStatus();
   uint64_t units = weight_sum_;
   uint64_t points_each = options.vnodes_per_weight;
   if (options.placement == Placement::kKetamaUnweighted) {
@@ -279,14 +322,22 @@ absl::Status MemberList::CheckPoints(size_t offset) const {
   if (points_each == 0 || units <= internal::kPointsMax / points_each) {
     return absl::OkStatus();
   }
+  std::string way_out =
+      "use fewer nodes, smaller weights or a smaller --vnodes";
+  if (options.placement == Placement::kTrivet &&
+      weight_sum_ > file.nodes.size()) {
+    if (weight_divisor_ > 1)
+      way_out =
+          absl::StrCat("divide the weights by their common factor, so far ",
+                       weight_divisor_);
+    way_out += "; --placement even takes any weights";
+  }
   return Reject(
-      offset,
-      absl::StrCat("too many points for ", file.nodes.size(),
-                   " nodes of total weight ", weight_sum_,
-                   " with vnodes_per_weight ", options.vnodes_per_weight,
-                   "; the limit is ", internal::kPointsMax,
-                   "; use fewer nodes, smaller weights or a smaller --vnodes",
-                   port_hint_));
+      offset, absl::StrCat("too many points for the first ", file.nodes.size(),
+                           " nodes of total weight ", weight_sum_,
+                           " with vnodes_per_weight ",
+                           options.vnodes_per_weight, "; the limit is ",
+                           internal::kPointsMax, "; ", way_out, port_hint_));
 }
 
 absl::Status MemberList::Reject(size_t offset, std::string_view reason) const {
@@ -311,6 +362,26 @@ std::string MemberList::LineAndColumn(size_t offset) const {
 
 absl::StatusOr<RingNode> ParseMember(std::string_view text) {
   return ParseNode(text, 1, 3, "a member is 'id [weight [zone]]'");
+}
+
+std::string InPlainForm(const std::string& text, const MembersFile& file) {
+  if (!file.written_for.has_value()) return text;
+  const bool is_nginx = file.written_for == Placement::kNginx;
+  const bool has_dash =
+      absl::StartsWith(absl::StripLeadingAsciiWhitespace(text), "- ");
+  const absl::StatusOr<MembersFile> read =
+      ParseMembers(is_nginx   ? text + ";"
+                   : has_dash ? text
+                              : "- " + text);
+  if (!read.ok() || read->written_for != file.written_for ||
+      read->nodes.size() != 1)
+    return text;
+  const RingNode& node = read->nodes[0];
+  // twemproxy hashes all of a name, but the placement drops a last ":11211".
+  const bool loses_port = !is_nginx && file.is_whole_pool &&
+                          absl::EndsWith(node.id, ":11211") &&
+                          Words(text).back() == node.id;
+  return absl::StrCat(node.id, loses_port ? ":11211 " : " ", node.weight);
 }
 
 absl::StatusOr<RingNode> ParseWeight(std::string_view text) {

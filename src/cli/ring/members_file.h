@@ -51,6 +51,10 @@ struct MembersFile {
 // Parses "id", "id weight" or "id weight zone". Fails with kInvalidArgument.
 absl::StatusOr<RingNode> ParseMember(std::string_view text);
 
+// If `text` is one server in the form of the program that `file` was written
+// for, returns it as "id weight". Otherwise returns `text`.
+std::string InPlainForm(const std::string& text, const MembersFile& file);
+
 // Reads a node's new weight: "id weight", and nothing else.
 absl::StatusOr<RingNode> ParseWeight(std::string_view text);
 

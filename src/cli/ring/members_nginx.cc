@@ -67,6 +67,35 @@ std::string_view TakeToken(std::string_view* text) {
   return take(end);
 }
 
+// Returns the size of the Lua string or comment at the start of `code`, or else
+// 1. The result may exceed the size of `code`.
+size_t LuaTokenSize(std::string_view code) {
+  const bool is_comment = code.substr(0, 2) == "--";
+  const size_t open = is_comment ? 2 : 0;
+  if (code.substr(open, 1) == "[") {  // Perhaps [[...]] or [=[...]=].
+    const size_t second = code.find_first_not_of('=', open + 1);
+    if (second != code.npos && code[second] == '[') {
+      const std::string close = "]" + std::string(second - open - 1, '=') + "]";
+      return std::min(code.find(close, second), code.size()) + close.size();
+    }
+  }
+  if (is_comment) return code.find('\n');
+  if (code[0] != '"' && code[0] != '\'') return 1;
+  return TakeToken(&code).size();
+}
+
+// Removes Lua code through the brace that closes its block. Returns false if
+// there is none.
+bool SkipLua(std::string_view* text) {
+  size_t depth = 1;
+  while (depth > 0 && !text->empty()) {
+    if (text->front() == '{') ++depth;
+    if (text->front() == '}') --depth;
+    text->remove_prefix(std::min(LuaTokenSize(*text), text->size()));
+  }
+  return depth == 0;
+}
+
 std::string Unquoted(std::string_view word) {
   const bool quoted = word.size() > 1 && word.front() == word.back() &&
                       (word[0] == '"' || word[0] == '\'');
@@ -98,6 +127,15 @@ class NginxReader {
         if (depth_ == upstream_depth_) upstream_depth_ = 0;
         --depth_;
       }
+      if (token == "{" && !words_.empty() &&
+          absl::EndsWith(std::string(words_[0]), "_by_lua_block")) {
+        if (!SkipLua(&rest)) {
+          return members_.Reject(OffsetOf(words_[0]),
+                                 "nginx's " + Brief(words_[0]) +
+                                     " has no '}'; pass the whole file");
+        }
+        token = ";";
+      }
       if (token == "{") ++depth_;
       if (words_.empty()) continue;
       absl::Status status = token == "{" ? OpenBlock() : ReadDirective();
@@ -105,19 +143,48 @@ class NginxReader {
       words_.clear();
     }
     if (!words_.empty()) return MissingSemicolon();
-    if (chosen_ == kNone) return absl::OkStatus();
-    if (members_.file.is_whole_pool && !is_consistent_) {
+    return chosen_ == kNone ? absl::OkStatus() : Finish();
+  }
+
+ private:
+  absl::Status Finish() {
+    if (upstream_.empty() && members_.file.nodes.empty() &&
+        IsNginxFile(text_)) {
       return members_.Reject(
-          OffsetOf(method_.empty() ? upstream_ : method_),
-          absl::StrCat("the upstream balances by ",
+          0,
+          "this configuration of nginx has no upstream; pass the file that has "
+          "it, or the output of `nginx -T`");
+    }
+    if (!include_.empty()) {
+      return members_.Reject(
+          OffsetOf(include_),
+          "nginx's \"include\" may add servers, and trivet does not follow it; "
+          "replace it with the lines of that file");
+    }
+    const std::string_view at = method_.empty() ? upstream_ : method_;
+    if (!at.empty() && !is_consistent_ && members_.needs_placement()) {
+      return members_.Reject(
+          OffsetOf(at),
+          absl::StrCat("nginx's upstream balances by ",
                        method_.empty() ? "round robin" : Brief(method_),
-                       "; trivet matches only 'hash KEY consistent;'"));
+                       "; trivet matches only 'hash KEY consistent;'; to put "
+                       "these servers on a ring anyway, give --placement"));
+    }
+    if (is_consistent_) {
+      members_.file.options.placement = Placement::kNginx;
+      members_.file.is_whole_pool = true;
+    }
+    if (is_consistent_ && !service_.empty()) {
+      return members_.Reject(
+          OffsetOf(service_),
+          "with " + Brief(service_) +
+              ", a server of nginx can stand for many addresses, which trivet "
+              "cannot know; list them, or pass the output of `dig SRV`");
     }
     AddNotes();
     return absl::OkStatus();
   }
 
- private:
   void AddNotes() {
     if (!skipped_.empty()) {
       members_.Note(OffsetOf(skipped_), "skipped",
@@ -156,13 +223,16 @@ class NginxReader {
     if (upstreams_.size() - 1 != chosen_) return absl::OkStatus();
     upstream_ = words_.back();
     upstream_depth_ = depth_;
-    skipped_ = {};  // Directives outside the upstream cannot add servers to it.
+    // Directives outside the upstream cannot add servers to it.
+    skipped_ = include_ = {};
     return absl::OkStatus();
   }
 
   absl::Status ReadDirective() {
     if (chosen_ == kNone || depth_ != upstream_depth_)
       return absl::OkStatus();  // Another block's.
+    if (depth_ == 0 && !upstream_.empty() && words_[0] == "include")
+      return absl::OkStatus();
     if (std::count(words_.begin() + 1, words_.end(), "server") > 0) {
       return MissingSemicolon();
     }
@@ -174,9 +244,13 @@ class NginxReader {
     }
     constexpr std::string_view kMethods[] = {"hash", "ip_hash", "least_conn",
                                              "least_time", "random"};
-    if (absl::c_linear_search(kMethods, words_[0])) {
+    if (absl::c_linear_search(kMethods, words_[0]) ||
+        absl::StartsWith(name, "balancer_by_lua")) {
       method_ = words_[0];
-      is_consistent_ = method_ == "hash" && words_.back() == "consistent";
+      is_consistent_ =
+          method_ == "hash" && Unquoted(words_.back()) == "consistent";
+    } else if (name == "include") {
+      include_ = words_[0];
     } else if (skipped_.empty() && (depth_ > 0 || upstream_.empty()) &&
                name != "zone" && !absl::StartsWith(name, "keepalive") &&
                !absl::StartsWith(name, "resolver")) {
@@ -210,12 +284,7 @@ class NginxReader {
         const std::string doubt =
             absl::StrCat("with ", Brief(word), ", ", Brief(node.id),
                          " can stand for many addresses");
-        if (name == "service" && members_.file.is_whole_pool) {
-          return members_.Reject(OffsetOf(words_[i]),
-                                 doubt +
-                                     ", which trivet cannot know; list them, "
-                                     "or pass the output of `dig SRV`");
-        }
+        if (name == "service") service_ = words_[i];
         members_.Note(offset, "resolve",
                       doubt +
                           ", but counts as one node here; to see their shares, "
@@ -223,9 +292,10 @@ class NginxReader {
       } else if (word == "down") {
         members_.Note(
             offset, "down",
-            absl::StrCat("servers that are down, such as ", Brief(node.id),
-                         ", keep their shares here; nginx "
-                         "sends their keys to other servers"));
+            absl::StrCat(
+                "skipped servers that are down, such as ", Brief(node.id),
+                "; nginx sends their keys to the next server on the ring"));
+        return absl::OkStatus();
       } else if (!absl::c_linear_search(kNoEffect, name)) {
         return Reject(words_[i], "unknown parameter " + Brief(word));
       }
@@ -241,6 +311,8 @@ class NginxReader {
   std::string_view upstream_;            // Its name; empty before the block.
   std::string_view method_;   // The directive that chooses the balancing.
   std::string_view skipped_;  // The first directive that may stand for servers.
+  std::string_view include_;  // An "include" among the servers.
+  std::string_view service_;  // A server's "service=".
   size_t depth_ = 0;          // The number of open blocks.
   size_t upstream_depth_ = 0;  // 0 outside the upstream.
   bool is_consistent_ = false;
@@ -264,6 +336,17 @@ bool IsNginxLine(std::string_view line) {
           argument.find_first_of(".:") != argument.npos);
 }
 
+bool IsNginxFile(std::string_view text) {
+  std::string_view previous;
+  for (std::string_view token = TakeToken(&text); !token.empty();
+       previous = std::exchange(token, TakeToken(&text))) {
+    if (token == "{" && (previous == "http" || previous == "stream" ||
+                         previous == "events" || previous == "server"))
+      return true;
+  }
+  return false;
+}
+
 absl::Status ParseNginxMembers(std::string_view text, MemberList* members) {
   members->file.written_for = Placement::kNginx;
   NginxReader names(text, NginxReader::kNone, members);
@@ -274,8 +357,6 @@ absl::Status ParseNginxMembers(std::string_view text, MemberList* members) {
   const absl::StatusOr<size_t> chosen =
       members->ChoosePool(names.upstreams(), "upstream");
   if (!chosen.ok()) return chosen.status();
-  members->file.options.placement = Placement::kNginx;
-  members->file.is_whole_pool = true;
   return NginxReader(text, *chosen, members).Read();
 }
 

@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "src/ring/shares.h"
 #include "trivet/ring/hash_ring.h"
 #include "trivet/ring/placement.h"
 #include "trivet/ring/ring_diff.h"
@@ -99,6 +100,18 @@ Owners::Pair LargestOwners(Token first, Token last, const Owners& owners,
       ->first;
 }
 
+// With equal arcs, the heaviest node is the largest owner of every sector. One
+// arc from each sector shows the nodes and the moves in proportion.
+Circle SampledCircle(const Owners& owners) {
+  Circle circle = {{}, kSectors, true};
+  for (uint64_t i = 0; i < kSectors; ++i) {
+    const Token first = i << (64 - kSectorBits);
+    Append(TurnOf(first), static_cast<double>(i + 1) / kSectors,
+           owners.Of(first), &circle.arcs);
+  }
+  return circle;
+}
+
 }  // namespace
 
 std::vector<std::string> MembersOf(const HashRing& before,
@@ -123,13 +136,15 @@ std::vector<RangeTransfer> StoredRanges(const HashRing& ring, size_t replicas,
 }
 
 Circle CircleOf(const HashRing& before, const HashRing& after) {
+  const Owners owners(before, after);
+  if (internal::HasEqualArcs(before) && before.vnode_count() > kSectors)
+    return SampledCircle(owners);
   std::vector<Token> ends = EndsOf(before);
   const std::vector<Token> more = EndsOf(after);
   ends.insert(ends.end(), more.begin(), more.end());
   std::sort(ends.begin(), ends.end());
   ends.erase(std::unique(ends.begin(), ends.end()), ends.end());
 
-  const Owners owners(before, after);
   Circle circle;
   if (ends.size() <= kSectors) {
     double begin = TurnOf(ends.back()) - 1;

@@ -40,6 +40,7 @@ struct CircleArc {
 struct Circle {
   std::vector<CircleArc> arcs;  // In order; neighbours differ.
   size_t sectors = 0;           // 0: the arcs are exact.
+  bool is_sample = false;       // A sector shows the owners of its first token.
 };
 
 Circle CircleOf(const HashRing& before, const HashRing& after);

@@ -41,8 +41,9 @@ that list and the ring's options:
 
 The file may also be another program's: a nutcracker.yml, with its hash and hash
 tag; an nginx configuration; Kubernetes Endpoints or EndpointSlices as JSON; a
-Consul service; or SRV records from dig. --pool chooses one of several. For
-nginx, --pool also selects its placement.
+Consul service; or SRV records from dig. --pool chooses one of several.
+A file of twemproxy or nginx selects that program's placement, and --add then
+also takes a server in the form of that file.
 
 Without keys, prints each node's share of the ring and its ratio to the fair
 share, which is proportional to the weight. max/mean and min/mean are the
@@ -72,7 +73,8 @@ Fields that describe a change appear only if there is one, "transfers" only with
 fraction of 1; in "moves", each copy of a key counts. Tokens and fingerprints
 are strings of 16 hexadecimal digits. An arc is the token range
 (after, through], which may wrap past zero. Text that is not UTF-8 is printed
-as {"hex": "..."}. Only a ketama placement has "key_hash". With --even:
+as {"hex": "..."}. Only a ketama placement has "key_hash". Only the placement
+even has "arc_bits", and its "points" are its arcs. With --even:
   {"vnodes_per_weight", "points", "bytes", "max_over_mean", "min_over_mean"}
 
 Exit status:
@@ -117,7 +119,7 @@ void AddInputs(CLI::App* app, RingCommand* ring) {
               });
   }
   app->add_option("--placement", ring->placement,
-                  "Placement algorithm: trivet's, or another program's")
+                  "Placement algorithm: trivet, even, or another program's")
       ->check(CLI::IsMember(PlacementNames()));
   app->add_option("--key-hash", ring->key_hash,
                   "With a ketama placement: the hash of a key")
@@ -170,7 +172,8 @@ void AddQueryOptions(CLI::App* app, RingCommand* ring) {
     return true;
   };
   app->add_option("--even", take_bound,
-                  "Find the --vnodes that keeps each share this near to fair")
+                  "Find the --vnodes or --arc-bits that keeps each share this "
+                  "near to fair")
       ->type_name("N%");
 }
 

@@ -153,6 +153,7 @@ absl::Status RunRingCommand(const RingCommand& given, std::ostream& out,
   absl::StatusOr<MembersFile> members = LoadMembers(command);
   if (!members.ok()) return members.status();
   if (command.hash_tag.empty()) command.hash_tag = members->hash_tag;
+  for (std::string& text : command.added) text = InPlainForm(text, *members);
   RingNotes checks(command, notes);
   checks.CheckMembers(*members);
   const absl::StatusOr<HashRing> ring =

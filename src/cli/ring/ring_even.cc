@@ -15,6 +15,7 @@
 #include "src/cli/ring/ring_options.h"
 #include "src/cli/ring/ring_report.h"
 #include "src/ring/point.h"
+#include "src/ring/shares.h"
 #include "src/ring/vnodes.h"
 #include "trivet/ring/hash_ring.h"
 #include "trivet/ring/placement.h"
@@ -41,7 +42,9 @@ void PrintEven(const RingView& view, const NumberOption& option, uint32_t count,
                double percent, bool json, std::ostream& out) {
   const size_t points = view.ring.vnode_count();
   const size_t bytes =
-      points * (internal::Vnodes::IsWide(view.shares.size()) ? 24 : 17);
+      points * (internal::HasEqualArcs(view.ring)              ? 2
+                : internal::Vnodes::IsWide(view.shares.size()) ? 24
+                                                               : 17);
   if (json) {
     out << Json{{option.name, count},
                 {"points", points},
@@ -54,8 +57,8 @@ void PrintEven(const RingView& view, const NumberOption& option, uint32_t count,
   }
   out << absl::StreamFormat(
       "%s %d keeps these %d nodes within %g%% of their fair shares\n"
-      "%d points, %.0f KiB, max/mean %.3f, min/mean %.3f\n",
-      option.flag, count, view.shares.size(), percent, points,
+      "%d %s, %.0f KiB, max/mean %.3f, min/mean %.3f\n",
+      option.flag, count, view.shares.size(), percent, points, view.unit(),
       std::ceil(static_cast<double>(bytes) / 1024), view.max_over_mean,
       view.min_over_mean);
 }
@@ -69,13 +72,18 @@ absl::Status PrintEvenRing(const HashRing& ring, HashRingOptions options,
         "--even needs another placement: ketama_unweighted always has 100 "
         "points a node");
   }
-  const NumberOption& option =
-      kNumberOptions[options.placement == Placement::kEnvoy ? 1 : 0];
+  if (options.key_hash == KeyHash::kCrc32) {
+    return absl::InvalidArgumentError(
+        "--even needs another hash: crc32 has only 15 bits; use crc32a");
+  }
+  const NumberOption& option = *SizeOptionOf(options.placement);
+  const bool has_arcs = options.placement == Placement::kEven;
   uint32_t& count = options.*option.member;
   // Fewer points than the default would be even only by luck.
   count = std::min(count, HashRingOptions().*option.member);
   double best = DistanceOf(RingView(ring));
-  for (; count <= internal::kPointsMax; count = NextPointCount(count)) {
+  for (; count <= internal::kPointsMax;
+       count = has_arcs ? count + 1 : NextPointCount(count)) {
     HashRing::Builder builder(options);
     for (const RingNode& node : ring.nodes()) builder.Add(node);
     const absl::StatusOr<HashRing> built = builder.Build();
@@ -87,9 +95,9 @@ absl::Status PrintEvenRing(const HashRing& ring, HashRingOptions options,
     return absl::OkStatus();
   }
   return absl::InvalidArgumentError(
-      absl::StrFormat("--even %g%% needs more points than a ring can have; "
+      absl::StrFormat("--even %g%% needs more %s than a ring can have; "
                       "these nodes reach %.3g%% at best",
-                      percent, best));
+                      percent, has_arcs ? "arcs" : "points", best));
 }
 
 }  // namespace cli

@@ -46,8 +46,11 @@ void PrintRing(const char* name, const RingView& view,
   if (internal::IsKetama(options.placement))
     fields["key_hash"] =
         NameOfKeyHash(internal::KeyHashOf(options.placement, options.key_hash));
-  for (const NumberOption& option : kNumberOptions)
-    fields[option.name] = options.*option.member;
+  for (const NumberOption& option : kNumberOptions) {
+    if (option.member != &HashRingOptions::arc_bits ||
+        options.placement == Placement::kEven)
+      fields[option.name] = options.*option.member;
+  }
   fields["points"] = view.ring.vnode_count();
   fields["fingerprint"] = JsonHex(view.ring.Fingerprint());
   fields["max_over_mean"] = view.max_over_mean;

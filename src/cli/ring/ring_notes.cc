@@ -22,6 +22,8 @@
 #include "src/cli/text.h"
 #include "src/cli/text_decoder.h"
 #include "src/internal/strings.h"
+#include "src/ring/compatible_placement.h"
+#include "src/ring/shares.h"
 #include "trivet/ring/hash_ring.h"
 #include "trivet/ring/hash_tag.h"
 #include "trivet/ring/placement.h"
@@ -67,7 +69,7 @@ void RingNotes::CheckMembers(const MembersFile& members) {
     Print(absl::StrCat(command_.members_file, ": ", note));
   }
   is_tag_from_file_ = members.hash_tag == command_.hash_tag;
-  if (command_.even > 0 && members.options.placement != Placement::kTrivet &&
+  if (command_.even > 0 && internal::IsCompatible(members.options.placement) &&
       members.options.placement != Placement::kEnvoy &&
       members.options.placement != Placement::kKetamaUnweighted) {
     Print(
@@ -110,17 +112,28 @@ void RingNotes::CheckOptions(const MembersFile& members) {
         options.*option.member != HashRingOptions().*option.member ||
         std::any_of(command_.numbers.begin(), command_.numbers.end(),
                     [&](const auto& n) { return n.first == option.member; });
-    const bool is_envoys = option.member != &HashRingOptions::vnodes_per_weight;
-    if (is_given && options.placement == Placement::kKetamaUnweighted) {
+    const NumberOption* const used = SizeOptionOf(options.placement);
+    const bool is_vnodes = &option == SizeOptionOf(Placement::kTrivet);
+    const Placement own = &option == SizeOptionOf(Placement::kEven)
+                              ? Placement::kEven
+                              : Placement::kEnvoy;
+    if (!is_given || (is_vnodes ? &option == used : own == options.placement))
+      continue;
+    if (used == nullptr) {
       Print(absl::StrCat(option.flag, " has no effect with the placement ",
                          placement));
-    } else if (is_given &&
-               is_envoys != (options.placement == Placement::kEnvoy)) {
-      Print(absl::StrCat(option.flag, " (", option.name,
-                         ") has no effect with the placement ", placement,
-                         is_envoys ? "; it is for --placement envoy"
-                                   : "; use --ring-size-min"));
+      continue;
     }
+    Print(absl::StrCat(option.flag, " (", option.name,
+                       ") has no effect with the placement ", placement,
+                       is_vnodes ? "; use " : "; it is for --placement ",
+                       is_vnodes ? used->flag : NameOf(own)));
+  }
+  has_short_hash_ = options.key_hash == KeyHash::kCrc32;
+  if (has_short_hash_) {
+    Print(
+        "the hash crc32 has only 15 bits, so its keys lie at the very start of "
+        "the circle; twemproxy's crc32a covers all of it");
   }
   if (absl::EndsWith(options.secret, "\n")) {
     Print(command_.secret_file +
@@ -170,9 +183,11 @@ void RingNotes::CheckRing(const HashRing& ring, const char* which) {
     const RingNode& node =
         ring.nodes()[static_cast<size_t>(idle - shares.begin())];
     Print(absl::StrCat("node ", Brief(node.id), " owns no keys", which, " (",
-                       idle_count, " of ", shares.size(),
-                       " nodes own none); raise its weight or the number of "
-                       "points"));
+                       idle_count, " of ", shares.size(), " nodes own none); ",
+                       has_short_hash_ ? "use another hash"
+                       : internal::HasEqualArcs(ring)
+                           ? "raise its weight or --arc-bits"
+                           : "raise its weight or the number of points"));
   }
   if (command_.replicas > shares.size() - idle_count) {
     Print(absl::StrCat("--replicas is ", command_.replicas, ", but only ",

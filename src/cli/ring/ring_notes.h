@@ -46,6 +46,7 @@ class RingNotes {
   std::ostream& out_;
   std::set<std::string_view> key_warnings_;  // Each is printed once.
   bool has_key_line_ = false;
+  bool has_short_hash_ = false;
   bool has_tag_ = false;
   bool is_tag_from_file_ = false;  // Also if there is none.
 };

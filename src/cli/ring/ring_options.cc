@@ -26,6 +26,12 @@ HashRingOptions RingOverrides::AppliedTo(HashRingOptions options) const {
   return options;
 }
 
+const NumberOption* SizeOptionOf(Placement placement) {
+  if (placement == Placement::kKetamaUnweighted) return nullptr;
+  if (placement == Placement::kEven) return &kNumberOptions[3];
+  return &kNumberOptions[placement == Placement::kEnvoy ? 1 : 0];
+}
+
 std::optional<Placement> PlacementOf(std::string_view name) {
   for (const PlacementName& known : kPlacements)
     if (name == known.name) return known.placement;

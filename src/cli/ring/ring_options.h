@@ -31,6 +31,7 @@ inline constexpr PlacementName kPlacements[] = {
     {"ketama_weighted", Placement::kKetamaWeighted},
     {"nginx", Placement::kNginx},
     {"ketama_unweighted", Placement::kKetamaUnweighted},
+    {"even", Placement::kEven},
 };
 
 struct KeyHashName {
@@ -62,7 +63,12 @@ inline constexpr NumberOption kNumberOptions[] = {
      &HashRingOptions::ring_size_min},
     {"ring_size_max", "--ring-size-max", "With envoy: its maximum_ring_size",
      &HashRingOptions::ring_size_max},
+    {"arc_bits", "--arc-bits", "With even: the circle has 2^N arcs",
+     &HashRingOptions::arc_bits},
 };
+
+// Returns the option that makes the shares more even, or null if there is none.
+const NumberOption* SizeOptionOf(Placement placement);
 
 // The options on the command line, which override those in the members file.
 struct RingOverrides {

@@ -12,6 +12,7 @@
 #include "absl/numeric/int128.h"
 #include "absl/types/span.h"
 #include "src/cli/ring/ring_arcs.h"
+#include "src/ring/shares.h"
 #include "trivet/ring/hash_ring.h"
 #include "trivet/ring/placement.h"
 #include "trivet/ring/ring_diff.h"
@@ -20,12 +21,6 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace cli {
 namespace {
-
-// Returns the number of tokens. Unlike shares, these add up without rounding.
-absl::uint128 LengthOf(const TokenRange& range) {
-  const Token length = range.through - range.after;  // Wraps.
-  return length == 0 ? absl::MakeUint128(1, 0) : absl::uint128(length);
-}
 
 double ShareOf(absl::uint128 length) {
   return static_cast<double>(length) * 0x1p-64;
@@ -44,21 +39,37 @@ RingView::RingView(const HashRing& of, size_t replicas, ReplicaPolicy policy)
   min_over_mean = *min;
   max_over_mean = *max;
   if (replicas == 1) return;
+  if (internal::HasEqualArcs(ring)) {  // It would have millions of ranges.
+    stores = internal::SharesOfArcs(ring, replicas,
+                                    policy == ReplicaPolicy::kPreferZones);
+    copies = static_cast<double>(std::min(replicas, nodes.size()));
+    return;
+  }
 
   std::map<std::string, absl::uint128> lengths;
   absl::uint128 total = 0;
   for (const RangeTransfer& stored : StoredRanges(ring, replicas, policy)) {
-    lengths[stored.to] += LengthOf(stored.range);
-    total += LengthOf(stored.range);
+    lengths[stored.to] += internal::KeysIn(ring, stored.range);
+    total += internal::KeysIn(ring, stored.range);
   }
   for (const RingNode& node : nodes)
     stores.push_back(ShareOf(lengths[node.id]));
   copies = ShareOf(total);
 }
 
+const char* RingView::unit() const {
+  return internal::HasEqualArcs(ring) ? "arcs" : "points";
+}
+
 Moves::Moves(const HashRing& before, const HashRing& after, size_t on_nodes,
              ReplicaPolicy policy)
     : replicas(on_nodes), transfers(Diff(before, after, on_nodes, policy)) {
+  const auto has_no_keys = [&](const RangeTransfer& transfer) {
+    return internal::KeysIn(before, transfer.range) == 0;
+  };
+  transfers.erase(
+      std::remove_if(transfers.begin(), transfers.end(), has_no_keys),
+      transfers.end());
   struct Sum {
     absl::uint128 length = 0;
     size_t arcs = 0;
@@ -67,9 +78,9 @@ Moves::Moves(const HashRing& before, const HashRing& after, size_t on_nodes,
   absl::uint128 length = 0;
   for (const RangeTransfer& transfer : transfers) {
     Sum& sum = sums[{transfer.from, transfer.to}];
-    sum.length += LengthOf(transfer.range);
+    sum.length += internal::KeysIn(before, transfer.range);
     sum.arcs += 1;
-    length += LengthOf(transfer.range);
+    length += internal::KeysIn(before, transfer.range);
   }
   share = ShareOf(length);
   for (const auto& [ends, sum] : sums) {

@@ -27,6 +27,8 @@ struct RingView {
   explicit RingView(const HashRing& of, size_t replicas = 1,
                     ReplicaPolicy policy = ReplicaPolicy::kPreferenceList);
 
+  const char* unit() const;  // What HashRing::vnode_count counts.
+
   HashRing ring;
   std::vector<double> shares;   // By NodeIndex.
   std::vector<double> of_fair;  // Each share divided by the fair share.
@@ -43,7 +45,7 @@ struct RingView {
 struct Move {
   std::string from;
   std::string to;
-  double share = 0;  // Of the circle.
+  double share = 0;  // Of all keys.
   size_t arcs = 0;
 };
 
@@ -52,9 +54,9 @@ struct Moves {
         ReplicaPolicy policy);
 
   size_t replicas;
-  double share = 0;         // Of the circle; beyond 1 if keys are copied twice.
+  double share = 0;         // Of all keys; beyond 1 if keys are copied twice.
   std::vector<Move> pairs;  // Sorted by (from, to).
-  std::vector<RangeTransfer> transfers;  // The result of Diff.
+  std::vector<RangeTransfer> transfers;  // Those of Diff that have keys.
 };
 
 struct Change {

@@ -170,11 +170,12 @@ void PrintCircle(const RingReport& report, const Circle& circle,
   }
   const double below = kCentreY + kRadius + 32;
   if (circle.sectors > 0) {
-    PrintText(kCentreX, below, "m",
-              absl::StrFormat("the ring is drawn as %d sectors, each in the "
-                              "colour of its main owner",
-                              circle.sectors),
-              out);
+    PrintText(
+        kCentreX, below, "m",
+        absl::StrFormat("the ring is drawn as %d sectors, each in the "
+                        "colour of its %s owner",
+                        circle.sectors, circle.is_sample ? "first" : "main"),
+        out);
   }
 }
 
@@ -373,9 +374,9 @@ void PrintPairs(const std::vector<Move>& pairs,
 // --- The document ------------------------------------------------------------
 
 std::string Summary(const RingView& view) {
-  return absl::StrFormat("%d nodes, %d points, max/mean %.3f, min/mean %.3f",
+  return absl::StrFormat("%d nodes, %d %s, max/mean %.3f, min/mean %.3f",
                          view.ring.nodes().size(), view.ring.vnode_count(),
-                         view.max_over_mean, view.min_over_mean);
+                         view.unit(), view.max_over_mean, view.min_over_mean);
 }
 
 std::string Subtitle(const RingReport& report) {

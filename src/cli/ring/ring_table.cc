@@ -48,8 +48,8 @@ void PrintRing(const RingView& view, std::ostream& out) {
     out << (nodes[i].zone.empty() ? "" : "  " + Shown(nodes[i].zone)) << "\n";
   }
   out << absl::StreamFormat(
-      "%d nodes, %d points, max/mean %.3f, min/mean %.3f, fingerprint %016x\n",
-      nodes.size(), view.ring.vnode_count(), view.max_over_mean,
+      "%d nodes, %d %s, max/mean %.3f, min/mean %.3f, fingerprint %016x\n",
+      nodes.size(), view.ring.vnode_count(), view.unit(), view.max_over_mean,
       view.min_over_mean, view.ring.Fingerprint());
   if (has_copies) {
     out << absl::StreamFormat(

@@ -211,7 +211,7 @@ TEST_F(Misread, NginxServersAreRead) {
         "user w;\nhttp {\nupstream a\n{\n" + servers +
             "server b backup; }\nserver { return 200 '}'; }\n}",
         std::string("upstream a { server \"10.0.0.1:80\" max_fails=1\nweight=2;"
-                    "server 10.0.0.2:80 down; } # server c;")}) {
+                    "server 10.0.0.2:80; server d down; } # server c;")}) {
     EXPECT_EQ(Nodes(text), "10.0.0.1:80 2|10.0.0.2:80 1|") << text;
   }
   EXPECT_THAT(Said(servers), HasSubstr("use --placement nginx"));
@@ -222,12 +222,12 @@ TEST_F(Misread, NginxServersAreRead) {
                  servers + "keepalive 8;\n}\n}\npid p;"),
             "");
   const std::pair<const char*, const char*> cases[] = {
-      {"server a:1 down;", "servers that are down"},
+      {"server b:1; server a:1 down;", "servers that are down"},
       {"server a:1;server b:1 backup;", "skipped backup"},
       {"upstream a { server b; }", "no 'hash KEY consistent;'"},
       {"least_conn;\nserver a:1;", "no 'hash KEY consistent;'"},
       {"user w;\nupstream a { zone z 1m; server b; include c; }",
-       "skipped the directive \"include\""},
+       "does not follow it"},
       {"keepalive 8;\nserver a:1;\nsever b:1;", "directive \"sever\""},
       {"upstream a {\nserver b;", "has no '}'"},
       {"server a:1\nserver b:1;", "without ';'"},

@@ -24,6 +24,7 @@ namespace trivet {
 namespace whole_files_test {
 namespace {
 
+using ::testing::AllOf;
 using ::testing::HasSubstr;
 
 class WholeFiles : public ::testing::Test {
@@ -67,6 +68,30 @@ constexpr char kPool[] = R"(beta:
    - 10.0.0.3:6379:1 server3
    - 10.0.0.4:6379:1 server4
 )";
+
+TEST_F(WholeFiles, SharesAndMovesAreTrueForCrc32) {
+  const std::string pool =
+      absl::StrReplaceAll(kPool, {{"fnv1a_64", "crc32"}, {":2 ", ":1 "}});
+  command_.removed = {"server3"};
+  EXPECT_THAT(Said(pool),
+              AllOf(HasSubstr("server3           1  100.000%"),
+                    HasSubstr("moves 100.000% of the keys, in 1 arcs"),
+                    HasSubstr("crc32a")));
+  command_.removed = {"server1"};
+  EXPECT_THAT(Said(pool), HasSubstr("moves 0.000% of the keys, in 0 arcs"));
+  command_.replicas = 2;
+  EXPECT_THAT(Said(pool), HasSubstr("4.000   50.000%  100.000%"));
+}
+
+TEST_F(WholeFiles, AddTakesAServerOfTwemproxy) {
+  command_.added = {"server5 2"};
+  const std::string expected = Said(kPool);
+  EXPECT_THAT(expected, HasSubstr("5 nodes"));
+  for (const char* const line : {"h:6375:2 server5", " - h:6375:2 server5"}) {
+    command_.added = {line};
+    EXPECT_EQ(Said(kPool), expected);
+  }
+}
 
 TEST_F(WholeFiles, ATwemproxyPoolHasTwemproxysOwners) {
   command_.keys = {"user:0", "user:256", "user:777", "user:1499",
@@ -138,6 +163,100 @@ TEST_F(WholeFiles, TheKeyHashIsAnOptionOfKetama) {
   EXPECT_THAT(
       Said(R"({"placement": "ketama", "key_hash": "murmur", "nodes": ["a"]})"),
       HasSubstr("\"key_hash\":\"murmur\""));
+}
+
+std::string Upstream(const std::string& more) {
+  return "upstream u { hash $uri consistent; server a:81; " + more + " }\n";
+}
+
+TEST_F(WholeFiles, AnUpstreamAsWrittenHasNginxsOwners) {
+  command_.placement = "nginx";
+  command_.added = {"c:83 2"};
+  const std::string expected = Said("a:81\nb:82\n");
+  EXPECT_THAT(expected, HasSubstr("3 nodes"));
+  command_.placement = "";
+  command_.added = {"server c:83 weight=2;"};
+  const std::string plain = Upstream("server b:82;");
+  const std::string lua = R"(server { set_by_lua_block $x {
+      local t =
+      {"}", '\'}', [[}]], [=[ ]] } ]=]} -- it's }
+      --[[
+      } ]] return #t } }
+  )";
+  for (const std::string& text :
+       {plain, Upstream("server d:84 down; server b:82;"),
+        absl::StrCat("include a;\n", plain, "include b;"),
+        absl::StrCat("http { ", plain, "}"),
+        absl::StrCat("http {\n", lua, plain, lua, "}")}) {
+    EXPECT_THAT(Said(text), ::testing::EndsWith(expected)) << text;
+  }
+}
+
+TEST_F(WholeFiles, ARefusalNamesTheProgramAndTheWayOut) {
+  const std::vector<std::vector<std::string>> cases = {
+      {Upstream("include more.conf;"), "nginx", "replace it with the lines"},
+      {Upstream("balancer_by_lua_block { pick() }"), "nginx", "--placement"},
+      {Upstream("") + "init_by_lua_block { '}", "nginx", "the whole file"},
+      {"upstream u { hash $uri; server a:1; }", "nginx", "--placement"},
+      {"events {}\nhttp {\ninclude conf.d/*;\n}", "no upstream", "nginx -T"},
+      {"static_resources:\n  clusters:\n", "Envoy", "--placement envoy"},
+      {R"({"static_resources": {}})", "Envoy", "ADDRESS:PORT"},
+      {"apiVersion: v1\nkind: Endpoints\n", "Kubernetes", "-o json"}};
+  for (const std::vector<std::string>& one : cases) {
+    EXPECT_THAT(Said(one[0]), AllOf(::testing::StartsWith("error"),
+                                    HasSubstr(one[1]), HasSubstr(one[2])));
+  }
+}
+
+TEST_F(WholeFiles, WholeNumbersAsSpreadsheetsWriteThem) {
+  for (const std::string number :
+       {"20.0", "20,00", "20.0000", "2E+01", "2.000E+01", "2,00e1", "200E-1"}) {
+    EXPECT_THAT(Nodes("id;weight;zone\na;" + number + ";z"),
+                ::testing::StartsWith("a 20z|"))
+        << number;
+  }
+  EXPECT_EQ(Nodes("a 1E+00\nb 1024.000"), "a 1|b 1024|");
+  EXPECT_EQ(Nodes(R"([{"id": "a", "weight": 1.5e1}])"), "a 15|");
+  for (const std::string number :
+       {"1.5", "1.55E+01", "1E-01", "1E", "E1", "0E+00", "5E+09", "1E+999",
+        "1.0.0", "1.00000000000000000001"}) {
+    EXPECT_THAT(Nodes("a " + number), HasSubstr("not a whole number"))
+        << number;
+  }
+  for (const char* const line : {"a 9.000", "a;9,000"})
+    EXPECT_THAT(Nodes(line), HasSubstr("may be thousands or a decimal"));
+}
+
+TEST_F(WholeFiles, LargeWeightsNeedACommonFactorOrTheEvenPlacement) {
+  std::string members;
+  for (int i = 0; i < 8; ++i) absl::StrAppend(&members, "n", i, " 16384\n");
+  EXPECT_THAT(Said(members), HasSubstr("common factor, so far 16384"));
+  command_.placement = "even";
+  EXPECT_THAT(Said(members), HasSubstr("8 nodes, 1048576 arcs, max/mean 1.00"));
+}
+
+TEST_F(WholeFiles, EveryReportTakesTheEvenPlacement) {
+  const std::string members = R"({"placement": "even", "arc_bits": 12, "nodes":
+      [{"id": "a", "zone": "x"}, {"id": "b", "zone": "x"},
+       {"id": "c", "zone": "y"}]})";
+  command_.format = cli::RingCommand::kJson;
+  command_.replicas = 2;
+  command_.zones = true;
+  command_.removed = {"a"};
+  const auto report = nlohmann::json::parse(Said(members));
+  EXPECT_EQ(report["ring"]["arc_bits"], 12);
+  EXPECT_EQ(report["ring"]["nodes"][2]["stores"], 1);
+  EXPECT_EQ(report["moves"]["share"], report["ring"]["nodes"][0]["stores"]);
+  command_.format = cli::RingCommand::kSvg;
+  EXPECT_THAT(Said(members), HasSubstr("its first owner"));
+  command_ = {};
+  command_.even = 0.2;
+  EXPECT_THAT(Said(members), ::testing::StartsWith("--arc-bits 1"));
+  command_.even = 0;
+  command_.numbers = {{&HashRingOptions::vnodes_per_weight, 9}};
+  EXPECT_THAT(Said(members), HasSubstr("placement even; use --arc-bits"));
+  command_.placement = "trivet";
+  EXPECT_THAT(Said(members), HasSubstr("it is for --placement even"));
 }
 
 TEST_F(WholeFiles, PoolChoosesAnUpstreamAndItsPlacement) {
