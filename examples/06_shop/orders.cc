@@ -82,6 +82,34 @@ std::optional<size_t> ColumnNamed(const std::string& field) {
   return std::nullopt;
 }
 
+// Turns "2.0", "2,00" and "2E+00" into "2", and "1,500.00" into "1,500".
+// Returns other text unchanged.
+std::string WithoutDecimals(const std::string& text) {
+  const size_t e = text.find_first_of("eE");
+  std::string digits = text.substr(0, e);
+  const size_t point = std::min(digits.find_last_of(".,"), digits.size());
+  const bool is_grouped = digits.find_first_of(",.' ") < point;
+  int power = 0;
+  if (e != std::string::npos) {
+    // From E+11 on, a spreadsheet has probably rounded the number to fit its
+    // cell.
+    if (is_grouped || !absl::SimpleAtoi(text.substr(e + 1), &power) ||
+        power < 0 || power > 10)
+      return text;
+  } else if (point + 1 >= text.size() || text.find(text[point]) < point ||
+             (point <= (text[0] == '+' ? 4U : 3U) && point + 4 == text.size() &&
+              text[0] != '0')) {
+    return text;  // It has no decimals, or they may be a group of thousands.
+  }
+  const size_t size = point + static_cast<size_t>(power);
+  digits.erase(point, 1);
+  if (digits.find_first_of("0123456789") >= point ||
+      digits.find_first_not_of('0', size) != std::string::npos)
+    return text;
+  digits.resize(size, '0');
+  return digits;
+}
+
 // A header has words and no number. After the first order, it needs known
 // words.
 bool IsHeader(const Fields& fields, bool is_first) {
@@ -89,7 +117,8 @@ bool IsHeader(const Fields& fields, bool is_first) {
   size_t known = 0;
   for (const std::string& field : fields) {
     if (field.empty()) continue;
-    if (field.find_first_not_of("0123456789+-,.' ") == std::string::npos)
+    if (WithoutDecimals(field).find_first_not_of("0123456789+-,.' ") ==
+        std::string::npos)
       return false;
     ++words;
     if (ColumnNamed(field).has_value()) ++known;
@@ -120,8 +149,9 @@ absl::StatusOr<Columns> ParseHeader(const Fields& fields) {
 // Removes thousands separators. "1.500" may also be a decimal number, and so
 // may "1,500", unless commas separate the fields. Those give
 // kFailedPrecondition.
-absl::StatusOr<int64_t> ParseNumber(const char* name, const std::string& text,
+absl::StatusOr<int64_t> ParseNumber(const char* name, const std::string& field,
                                     int64_t least, char separator) {
+  const std::string text = WithoutDecimals(field);
   const size_t first = text.find_first_of(",.' ");
   Fields groups = {text};
   if (first != std::string::npos) groups = absl::StrSplit(text, text[first]);
@@ -132,9 +162,9 @@ absl::StatusOr<int64_t> ParseNumber(const char* name, const std::string& text,
   int64_t number = 0;
   if (!is_whole || !absl::SimpleAtoi(absl::StrJoin(groups, ""), &number) ||
       number < least)
-    return Bad(name, " \"", text.substr(0, 32),
+    return Bad(name, " \"", field.substr(0, 32),
                "\" is not a whole number from ", least);
-  if (groups.size() == 2 &&
+  if (groups.size() == 2 && text == field &&
       (text[first] == '.' || (text[first] == ',' && separator != ','))) {
     return absl::FailedPreconditionError(absl::StrCat(
         name, " \"", text, "\" may be ", number,

@@ -92,6 +92,12 @@ TEST_F(ShopTest, ReadsFilesAsPeopleSaveThem) {
         absl::StrReplaceAll(plain, {{"3,ann", "3,ann\xA0"}}),
         absl::StrReplaceAll(
             plain, {{"300001", "\"300,001\""}, {"2001", "2\u202F001"}}),
+        absl::StrReplaceAll(plain, {{",2,150", ",2.0,1.5E+02"},
+                                    {"300001", "\"300,001.00\""},
+                                    {"2001,0", "2.001E+03,0.00"}}),
+        absl::StrReplaceAll(with(";"), {{";2;150", ";2,00;1,50E+02"},
+                                        {"300001", "300.001,00"}}),
+        absl::StrReplaceAll(plain, {{",1,", ",1E+00,"}}),
         std::string("Unit Price (cents);Qty;Note;SKU;Customer;Order "
                     "ID\n150;2;;tea;ann;1\n"
                     "150;1;gift;tea;\"Bob \"\"B\"\", "
@@ -151,6 +157,13 @@ TEST_F(ShopTest, RefusesWrongInputBeforeItWrites) {
   EXPECT_THAT(Run(2), HasSubstr("the columns must be"));
   Write("1;ann;tea;2;1.500\n");
   EXPECT_THAT(Run(2), HasSubstr("\"1.500\" may be 1500 or a decimal number"));
+  Write("1,ann,tea,9.000,1\n");
+  EXPECT_THAT(Run(2), HasSubstr("\"9.000\" may be 9000 or a decimal number"));
+  for (const char* const price :
+       {"1.55E+01", "1E-01", "E+01", "1.23457E+11", "+150.000"}) {
+    Write(absl::StrCat("1,ann,tea,2,", price, "\n"));
+    EXPECT_THAT(Run(2), HasSubstr("is not a whole number")) << price;
+  }
   Write("hello\n");
   EXPECT_THAT(Run(2), HasSubstr("no line of"));
   EXPECT_FALSE(std::filesystem::exists(data));
