@@ -129,15 +129,17 @@ absl::Status ParseAnyFormat(std::string_view text, MemberList* members) {
   return ParseMemberLines(text, members);
 }
 
-absl::Status RefuseEnvoyFile(std::string_view, MemberList*) {
-  return absl::InvalidArgumentError(
+absl::Status RefuseEnvoyFile(std::string_view, MemberList* members) {
+  return members->Reject(
+      0,
       "trivet does not read Envoy's configuration; list the hosts of one "
       "cluster in their order, one 'ADDRESS:PORT [weight]' per line, and use "
       "--placement envoy");
 }
 
-absl::Status RefuseKubernetesYaml(std::string_view, MemberList*) {
-  return absl::InvalidArgumentError(
+absl::Status RefuseKubernetesYaml(std::string_view, MemberList* members) {
+  return members->Reject(
+      0,
       "trivet reads Kubernetes objects only as JSON; use `kubectl get "
       "endpoints NAME -o json`");
 }
