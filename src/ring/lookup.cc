@@ -66,7 +66,7 @@ struct Finder {
   static Token Hash(std::string_view key) {
     const size_t size = key.size();
     if (size - Min > Max - Min) __builtin_unreachable();
-    return UnkeyedTokenOf(std::string_view(key.data(), size));
+    return UnkeyedTokenOf(key);
   }
 
   template <size_t Min, size_t Max>
