@@ -293,11 +293,12 @@ struct Rendezvous {
 // A table of prime size, filled by the nodes in turns: each takes the next free
 // slot in an order of its own. A few keys move between nodes that stay.
 // Eisenbud et al.: "Maglev", NSDI 2016.
-struct Maglev {
-  static constexpr uint64_t kSlots = 65537;
+template <uint64_t Slots>
+struct MaglevOf {
+  static constexpr uint64_t kSlots = Slots;
   static constexpr uint32_t kFree = UINT32_MAX;
 
-  explicit Maglev(const Size& size) : owners(kSlots, kFree) {
+  explicit MaglevOf(const Size& size) : owners(kSlots, kFree) {
     struct Order {
       uint64_t at;
       uint64_t step;
@@ -320,6 +321,7 @@ struct Maglev {
 
   std::vector<uint32_t> owners;
 };
+using Maglev = MaglevOf<65537>;
 
 // --- Keys --------------------------------------------------------------------
 

@@ -5,8 +5,9 @@
 //
 //   CONTESTANT/MODE/nodes:N/vnodes:160/shortest:BYTES/longest:BYTES
 //
-// MODE is throughput, latency or cold.
+// MODE is throughput, latency, cold, list or build.
 
+#include <algorithm>
 #include <array>
 #include <chrono>
 #include <cstddef>
@@ -14,18 +15,21 @@
 #include <map>
 #include <string>
 #include <string_view>
+#include <type_traits>
 #include <utility>
 #include <vector>
 
+#include "absl/numeric/int128.h"
 #include "absl/types/span.h"
 #include "bench/peers.h"
 #include "bench/workload.h"
 #include "benchmark/benchmark.h"
+#include "src/ring/arc_table.h"
 #include "trivet/ring/hash_ring.h"
+#include "trivet/ring/placement.h"
 
 #ifdef TRIVET_BENCH_LIBMEMCACHED
 #include "bench/libmemcached.h"
-#include "trivet/ring/placement.h"
 #endif
 
 namespace trivet::bench {
@@ -147,6 +151,92 @@ void Cold(benchmark::State& state) {
   }
 }
 
+HashRing EvenRingOf(const Size& size) {
+  HashRingOptions options;
+  options.placement = Placement::kEven;
+  HashRing::Builder builder(options);
+  for (RingNode& node : Members(size.nodes)) builder.Add(std::move(node));
+  return builder.Build().value();
+}
+
+// Maglev with the memory of an even ring: two bytes a slot, on a huge page if
+// they fill one. Like trivet, it is called and not inlined.
+template <uint32_t Slots>
+class MaglevRing {
+ public:
+  explicit MaglevRing(const Size& size) : nodes_(Members(size.nodes)) {
+    const MaglevOf<Slots> table(size);
+    for (size_t i = 0; i < Slots; ++i)
+      owners_[i] = static_cast<uint16_t>(table.owners[i]);
+  }
+  [[gnu::noinline, gnu::flatten]] NodeIndex LookupIndex(
+      std::string_view key) const {
+    return OwnerAt(HashOf(key));
+  }
+  const RingNode& LookupToken(Token token) const {
+    return nodes_[OwnerAt(token)];
+  }
+  std::vector<double> Shares() const {
+    std::vector<double> shares(nodes_.size());
+    for (size_t i = 0; i < Slots; ++i) shares[owners_[i]] += 1.0 / Slots;
+    return shares;
+  }
+
+ private:
+  NodeIndex OwnerAt(Token token) const {
+    return owners_[absl::Uint128High64(absl::uint128(token) * Slots)];
+  }
+
+  static_assert(Slots <= 1 << 20);
+  std::vector<RingNode> nodes_;
+  internal::ArcTable memory_{Slots < 1 << 17 ? 17 : 20};
+  uint16_t* owners_ = memory_.owners();
+};
+
+template <typename Ring>
+void ListOfThree(benchmark::State& state) {
+  const Ring& ring = WarmRing<Ring>(state);
+  const std::string_view* const keys = KeysOf(state);
+  std::array<const RingNode*, 3> list;
+  size_t i = 0;
+  for ([[maybe_unused]] auto step : state)
+    Use(ring.PreferenceList(keys[i++ % kHot], absl::MakeSpan(list))[2]);
+}
+
+// The fullest node over its fair share; and, when one node joins, the keys that
+// move between other nodes for each key that moves to it.
+template <typename Ring>
+struct Quality {
+  explicit Quality(const Size& size) {
+    const Ring& before = Prepare<Ring>(size).ring;
+    const std::vector<double> shares = before.Shares();
+    fullest = *std::max_element(shares.begin(), shares.end()) *
+              static_cast<double>(size.nodes);
+    const Ring after({size.nodes + 1, size.vnodes});
+    const std::string joined = Members(size.nodes + 1).back().id;
+    double needed = 0;
+    for (Token i = 0; i < 1 << 20; ++i) {
+      const std::string& to = after.LookupToken(i << 44).id;
+      if (to != before.LookupToken(i << 44).id)
+        ++(to == joined ? needed : needless);
+    }
+    needless /= needed;
+  }
+
+  double fullest = 0;
+  double needless = 0;
+};
+
+template <typename Ring>
+void Build(benchmark::State& state) {
+  for ([[maybe_unused]] auto step : state)
+    Use(Ring(SizeOf(state)).LookupIndex("key"));
+  const Quality<Ring>& quality = Prepare<Quality<Ring>>(SizeOf(state)).ring;
+  state.counters["fullest"] = quality.fullest;
+  // A counter of 0 would put NaN, which is not JSON, into the statistics.
+  state.counters["moves"] = 1 + quality.needless;
+}
+
 // Google Benchmark owns what RegisterBenchmark allocates.
 // NOLINTBEGIN(clang-analyzer-cplusplus.NewDeleteLeaks)
 Benchmark* Add(const std::string& name, void (*run)(benchmark::State&),
@@ -169,7 +259,19 @@ void Register(const std::string& name, const std::vector<int64_t>& nodes) {
   Add(name + "/cold", Cold<Ring>, nodes, true)->Iterations(4)->UseManualTime();
 }
 
+template <typename Ring>
+void RegisterPlacement(const std::string& name) {
+  Add(name + "/throughput", Throughput<Ring>, {100, 1000}, true);
+  Add(name + "/build", Build<Ring>, {100, 1000}, true);
+  if constexpr (std::is_base_of_v<HashRing, Ring>)
+    Add(name + "/list", ListOfThree<Ring>, {100, 1000}, true);
+}
+
 const bool registered = [] {
+  RegisterPlacement<TrivetRing<RingOf>>("default");
+  RegisterPlacement<TrivetRing<EvenRingOf>>("even");
+  RegisterPlacement<MaglevRing<1048573>>("maglev");
+  RegisterPlacement<MaglevRing<65537>>("small_maglev");
   Register<TrivetRing<RingOf>>("trivet", {90, 1000, 10000});
   Add("batch/throughput", Batches<TrivetRing<RingOf>>, {90, 1000, 10000});
   Add("limit/throughput", Throughput<SearchRing<Limit>>, {90});

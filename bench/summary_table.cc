@@ -2,8 +2,8 @@
 //
 //   summary_table FILE
 //
-// Reads the JSON that summary_bench wrote, and prints two Markdown tables with
-// aligned columns.
+// Reads the JSON that summary_bench wrote, and prints three Markdown tables
+// with aligned columns.
 
 #include <algorithm>
 #include <cmath>
@@ -26,7 +26,8 @@ namespace {
 
 using nlohmann::json;
 
-// The nanoseconds of each round, by the name that NameOf returns.
+// The nanoseconds of each round, by the name that NameOf returns. A
+// counter's values are under that name followed by "/COUNTER".
 using Results = std::map<std::string, std::vector<double>>;
 
 using Row = std::vector<std::string>;
@@ -51,6 +52,11 @@ Results ResultsOf(const json& runs) {
     const bool wall = absl::StrContains(name, "/manual_time");
     results[name.substr(0, name.find("/iterations:"))].push_back(
         run.value(wall ? "real_time" : "cpu_time", 0.0));
+    for (const char* const counter : {"fullest", "moves"}) {
+      if (run.contains(counter))
+        results[absl::StrCat(name, "/", counter)].push_back(
+            run.value(counter, 0.0));
+    }
   }
   return results;
 }
@@ -139,6 +145,27 @@ std::vector<Row> ByKeyLength(const Results& results) {
   return rows;
 }
 
+std::vector<Row> ByPlacement(const Results& results) {
+  std::vector<Row> rows = {{"placement", "nodes", "fullest", "needless moves",
+                            "lookup", "list of 3", "build, ms"}};
+  for (const int nodes : {100, 1000}) {
+    const auto add = [&](const char* name, const char* title) {
+      const auto median = [&](const char* mode, const char* counter = "") {
+        return MedianOf(results, NameOf(name, mode, nodes, {36, 36}) + counter);
+      };
+      rows.push_back(
+          {title, std::to_string(nodes), Format(median("build", "/fullest")),
+           Format(median("build", "/moves") - 1), Format(median("throughput")),
+           Format(median("list")), Format(median("build") / 1e6)});
+    };
+    add("default", "kTrivet");
+    add("even", "kEven");
+    add("maglev", "Maglev, 1,048,573 slots");
+    add("small_maglev", "Maglev, 65,537 slots");
+  }
+  return rows;
+}
+
 void PrintSummary(const json& context, const Results& results,
                   std::ostream& out) {
   out << context.value("processor", "") << ", " << context.value("num_cpus", 0)
@@ -151,6 +178,10 @@ void PrintSummary(const json& context, const Results& results,
   out << "\nBy the length of the keys, at 90 nodes. The limit is the hash and "
          "one load.\n\n";
   PrintTable(ByKeyLength(results), out);
+  out << "\nBy placement, with 36-byte keys. Fullest is the largest share over "
+         "the fair one.\nNeedless moves are for each key that moves to a new "
+         "node.\n\n";
+  PrintTable(ByPlacement(results), out);
   if (results.count(NameOf("libmemcached", "latency", 90, {36, 36})) == 0) {
     out << "\nTo measure libmemcached, install it (Debian: "
            "libmemcached-dev).\n";
