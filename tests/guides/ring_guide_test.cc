@@ -3,6 +3,7 @@
 // The code that src/manual/ring/route-keys.md shows.
 
 #include <array>
+#include <cstddef>
 #include <map>
 #include <set>
 #include <string>
@@ -55,14 +56,31 @@ KeysByNode StoreKeys(const HashRing& ring, unsigned replicas) {
 void CopyKeys(const HashRing& ring, const std::vector<RangeTransfer>& plan,
               KeysByNode& stored) {
   // [copy]
-  for (const RangeTransfer& transfer : plan) {
-    for (const std::string& key : stored[transfer.from]) {
-      if (transfer.range.Contains(ring.TokenOf(key))) {
-        stored[transfer.to].insert(key);
-      }
+  // Each node's keys, sorted by token, so that a range takes a binary search.
+  std::map<std::string, std::multimap<Token, std::string>> sorted;
+  for (const auto& [node, keys] : stored) {
+    for (const auto& key : keys) sorted[node].emplace(ring.TokenOf(key), key);
+  }
+  for (const auto& [range, from, to] : plan) {
+    const auto& keys = sorted[from];
+    auto at = keys.upper_bound(range.after);
+    for (size_t left = keys.size(); left > 0; --left, ++at) {
+      if (at == keys.end()) at = keys.begin();  // A range may wrap past zero.
+      if (!range.Contains(at->first)) break;
+      stored[to].insert(at->second);
     }
   }
   // [/copy]
+}
+
+TEST(RingGuide, TheEvenPlacementTakesLargeWeights) {
+  // [even]
+  HashRingOptions options;
+  options.placement = Placement::kEven;
+  HashRing::Builder builder(options);
+  builder.Add("cache-1", 16384).Add("cache-2", 49152);  // Their megabytes.
+  // [/even]
+  EXPECT_NEAR(builder.Build().value().Shares()[0], 0.25, 0.001);
 }
 
 TEST(RingGuide, RoutesKeysAndSkipsUnhealthyNodes) {
