@@ -19,7 +19,6 @@
 #include "absl/status/status.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "absl/time/clock.h"
 #include "absl/time/time.h"
 #include "trivet/locks.h"
 
@@ -85,6 +84,18 @@ void Print(const Counts& counts, std::ostream& out) {
   if (!out.flush()) throw std::runtime_error("cannot write the counts");
 }
 
+// A part that is counted twice has the same result, so it needs no fence.
+void Store(const Counts& counts, const std::string& folder, int part,
+           const std::string& id) {
+  const std::string draft = absl::StrCat(ResultOf(folder, part), ".", id);
+  std::ofstream out(draft);
+  Print(counts, out);
+  if (id == "doomed") std::raise(SIGKILL);
+  std::filesystem::rename(draft, ResultOf(folder, part));
+  std::cerr << absl::StrCat("\r", 100 * PartsDone(folder) / kParts,
+                            "% counted ");
+}
+
 void Work(const std::string& path, const std::string& folder,
           const std::string& url, const std::string& id) {
   StartOfText(path);
@@ -92,34 +103,20 @@ void Work(const std::string& path, const std::string& folder,
   options.client.lease.ttl = absl::Seconds(3);  // The wait for a dead worker.
   const auto locks = trivet::Locks::Open(url, options).value();
   const auto work = [&](int part, const trivet::HeldLock& /*held*/) {
-    if (std::filesystem::exists(ResultOf(folder, part)))
-      return absl::OkStatus();
-    const std::string draft = absl::StrCat(folder, "/draft-", id, "-", part);
     try {
-      std::ofstream out(draft);
-      Print(Count(path, part), out);
-      if (id == "doomed") std::raise(SIGKILL);
-      // A part that is counted twice has the same result, so it needs no fence.
-      std::filesystem::rename(draft, ResultOf(folder, part));
+      if (!std::filesystem::exists(ResultOf(folder, part)))
+        Store(Count(path, part), folder, part, id);
+      if (PartsDone(folder) == kParts) locks->RequestStop();
     } catch (const std::exception& error) {
-      return absl::UnavailableError(error.what());  // It is logged and retried.
+      std::cerr << absl::StrCat(error.what(), "\n");
+      locks->RequestStop();  // Another worker may succeed.
     }
-    return absl::OkStatus();
+    return absl::OkStatus();  // It is called again after a second.
   };
-  const auto parts =
-      trivet::Partitions::Start(
-          locks.get(),
-          "words-" + std::filesystem::path(folder).filename().string(), kParts,
-          work)
-          .value();
-  // It polls, because no event says that the other workers have finished.
-  for (int failures = 0; PartsDone(folder) < kParts;) {
-    absl::SleepFor(absl::Milliseconds(200));
-    std::cerr << absl::StrCat("\r", 100 * PartsDone(folder) / kParts,
-                              "% counted ");
-    failures += parts->Health().ok() ? 0 : 1;
-    if (failures > 100) throw std::runtime_error(parts->Health().ToString());
-  }
+  const std::string name = std::filesystem::path(folder).filename();
+  trivet::Partitions::Start(locks.get(), name, kParts, work)
+      .value()
+      ->AwaitStop();
 }
 
 void Merge(const std::string& folder) {
