@@ -187,6 +187,7 @@ class World {
         return Step(Received{from, DecisionAck{txn}});
       }
       case 4:
+        Step(Received{from, HorizonNotice{txn.coordinator, txn.number}});
         return Step(Received{from, PrepareRequest{txn, AnyNumber(), "work"}});
       default: {
         constexpr Vote::Kind kKinds[] = {Vote::kYes, Vote::kYes, Vote::kYes,
@@ -325,6 +326,10 @@ class World {
   }
   void CheckSent(PeerId to, const HorizonNotice& notice) {
     CheckHorizon(to, notice.horizon);
+  }
+  void CheckSent(PeerId, const HorizonRequest& request) {  // CO-37
+    FUZZ_CHECK(epoch_ > 1 && request.coordinator == kSelf);
+    FUZZ_CHECK(request.seen == (TxnNumber{epoch_, 1}));
   }
   template <typename Other>
   void CheckSent(PeerId, const Other&) {
