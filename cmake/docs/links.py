@@ -14,7 +14,6 @@ from typing import Any
 from markdown import markdown as render  # type: ignore
 
 ROOT = Path(__file__).resolve().parents[2]
-MANUAL = ROOT / "src" / "manual"
 LINK = re.compile(r"(?<!!)\[([^\]]*)\]\((?![a-z]+:)([^)\s]+)\)")
 COPY = """<!doctype html><meta charset="utf-8"><title>{name}</title>
 <style>:root {{ color-scheme: light dark }} pre {{ overflow: auto }}
@@ -43,19 +42,21 @@ def url_outside(target: Path, to_site: str) -> str:
     return f"{to_site}files/{path}.html"
 
 
-def on_page_markdown(markdown: str, page: Any, **_: Any) -> str:
-    source = Path(page.file.abs_src_path)
-    to_site = "../" * (len(source.relative_to(MANUAL).parts) - 1)
+def on_page_markdown(markdown: str, page: Any, files: Any, **_: Any) -> str:
+    source = Path(page.file.abs_src_path).resolve()
+    to_site = "../" * page.file.src_uri.count("/")
+    pages = {Path(file.abs_src_path).resolve(): file.src_uri for file in files}
 
     def redirect(link: re.Match[str]) -> str:
         path, _, anchor = link[2].partition("#")
         target = (source.parent / path).resolve() if path else source
         if not target.exists() or (anchor and anchor not in anchors_of(target)):
             LOG.warning("%s: the link to %s leads nowhere", source, link[2])
-        if MANUAL in target.parents:
-            return link[0]
+        fragment = f"#{anchor}" if anchor else ""
+        if target in pages:
+            return f"[{link[1]}]({to_site}{pages[target]}{fragment})"
         # As HTML, because mkdocs refuses a link to a file that it does not build.
-        url = url_outside(target, to_site) + (f"#{anchor}" if anchor else "")
+        url = url_outside(target, to_site) + fragment
         return f'<a href="{html.escape(url)}">{link[1]}</a>'
 
     parts = markdown.split("```")  # Every second one is code.

@@ -6,6 +6,7 @@ site_dir: ../../build/docs
 use_directory_urls: false
 hooks:
   - links.py
+  - navigation.py
   - search.py
 plugins:
   - search:
@@ -33,6 +34,7 @@ nav:
       - start/first-ring.md
       - start/first-transaction.md
       - start/first-request.md
+  - Examples: examples/README.md
   - Concepts:
       - concepts/guarantees.md
       - concepts/leases-and-fencing-tokens.md
@@ -90,3 +92,4 @@ nav:
       - reference/host-interfaces.md
       - reference/testkit.md
       - reference/glossary.md
+  - Changelog: CHANGELOG.md
