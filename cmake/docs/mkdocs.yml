@@ -68,6 +68,8 @@ nav:
       - stores/choose.md
       - stores/postgres.md
       - stores/mysql.md
+      - stores/mysql-transactions.md
+      - stores/mysql-operations.md
       - stores/redis.md
       - stores/etcd.md
       - stores/zookeeper.md
