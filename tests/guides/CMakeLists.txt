@@ -21,6 +21,14 @@ if(TARGET trivet_elected AND TARGET trivet_sqlite)
   trivet_test(NAME service_guide_test SOURCES service_guide_test.cc trace_guide_test.cc
               DEPS trivet::elected trivet::inprocess trivet::sqlite)
 endif()
+if(TARGET trivet_cli_lock AND TARGET trivet_cli_txn AND TARGET trivet_elected
+   AND TARGET trivet_sqlite)
+  trivet_test(NAME runbook_test SOURCES lock_runbook_test.cc service_runbook_test.cc
+              DEPS trivet::elected trivet::inprocess trivet::sqlite SQLite3::SQLite3)
+  target_compile_definitions(runbook_test
+                             PRIVATE TRIVET_TOOL="$<TARGET_FILE:trivet_cli>")
+  add_dependencies(runbook_test trivet_cli)
+endif()
 if(TARGET trivet_node)
   trivet_test(NAME node_guide_test SOURCES node_guide_test.cc DEPS trivet::node)
 endif()

@@ -21,17 +21,22 @@ inline std::string TextOfSource(const std::string& path) {
   return text.str();
 }
 
-// The first SQL block of `page` after `words`.
-inline std::string SqlAfter(const std::string& page, const std::string& words) {
+// The first block of `language` in `page` after `words`.
+inline std::string BlockAfter(const std::string& page, const std::string& words,
+                              const std::string& language) {
   const std::string text = TextOfSource(page);
-  const std::string fence = "```sql\n";
+  const std::string fence = "```" + language + "\n";
   const size_t at = text.find(fence, text.find(words));
   if (at == std::string::npos) {
-    ADD_FAILURE() << page << " has no SQL after " << words;
+    ADD_FAILURE() << page << " has no " << language << " after " << words;
     return "";
   }
   const size_t begin = at + fence.size();
   return text.substr(begin, text.find("\n```", begin) - begin);
+}
+
+inline std::string SqlAfter(const std::string& page, const std::string& words) {
+  return BlockAfter(page, words, "sql");
 }
 
 }  // namespace trivet

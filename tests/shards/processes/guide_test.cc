@@ -1,45 +1,23 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// An operator follows src/manual/shards/operate.md, with the tool and real
-// processes.
+// An operator follows src/manual/shards/operate.md and the runbooks for shards,
+// with the tool and real processes.
 
 #include <csignal>
 #include <cstddef>
-#include <fstream>
 #include <map>
 #include <string>
-#include <vector>
 
-#include "absl/strings/match.h"
 #include "absl/strings/str_split.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "tests/shards/processes/gateways.h"
 #include "tests/support/process.h"
-#include "tests/support/real_time.h"
+#include "tests/support/runbook.h"
 
 namespace trivet {
 namespace guide_test {
 namespace {
-
-using ::testing::HasSubstr;
-
-// The numbered steps under a heading of the guide.
-std::vector<std::string> StepsOf(const std::string& heading) {
-  std::ifstream guide("src/manual/shards/operate.md");
-  std::vector<std::string> steps;
-  std::string line;
-  while (std::getline(guide, line) && line != heading) {
-  }
-  while (std::getline(guide, line) && !absl::StartsWith(line, "#")) {
-    if (absl::StartsWith(line, std::to_string(steps.size() + 1) + ". ")) {
-      steps.push_back(line);
-    } else if (absl::StartsWith(line, "   ")) {
-      steps.back() += line.substr(2);
-    }
-  }
-  return steps;
-}
 
 struct ShardGuideTest : ::testing::Test, Gateways {
   // Runs the first `trivet ...` in `text`, and returns what it prints.
@@ -56,8 +34,13 @@ struct ShardGuideTest : ::testing::Test, Gateways {
     EXPECT_EQ(tool.Status(), 0) << tool.said();
     return tool.said();
   }
-  void AwaitOutput(const std::string& step, const char* part) {
-    Eventually([&] { return absl::StrContains(Tool(step), part); });
+
+  // Ignores how the shards are divided, and which node raises an alarm.
+  Runbook Open(const std::string& name) const {
+    return {TRIVET_TOOL,
+            name,
+            {{"URL", url + " --table " + folder}},
+            R"(\d+ \d+ [\d.]+%|\b[1-9]\d*|"[abc]")"};
   }
 };
 
@@ -84,18 +67,13 @@ TEST_F(ShardGuideTest, RestoresTheLastCopy) {
   CopyDisk("none", "b");
   Start("b");  // By its supervisor.
 
-  const std::vector<std::string> steps =
-      StepsOf("### When the last copy is lost");
-  ASSERT_EQ(steps.size(), 6U);
-  AwaitOutput(steps[0], "wait for one of: a b\n");
-  EXPECT_THAT(steps[1], HasSubstr("If one of them still has its latest disk"));
-  EXPECT_THAT(steps[2], HasSubstr("restore the backup"));
+  Runbook book = Open("shard-last-copy-lost");
+  book.Await("status");
   CopyDisk("backup", "a");
-  EXPECT_THAT(steps[3], HasSubstr("Start all nodes"));
   Start("a");
-  AwaitOutput(steps[3], "a: has an empty or outdated disk (a backup");
-  Tool(steps[4], "a");
-  Eventually([&] { return !absl::StrContains(Tool(steps[5]), "wait for"); });
+  book.Await("status");
+  book.Await("accept");  // It fails until c has reported its copies.
+  book.Await("status");
   Audit();
 }
 
@@ -122,13 +100,23 @@ TEST_F(ShardGuideTest, RecoversOnAnEmptyStore) {
     EXPECT_EQ(gateway.Status(), 0) << gateway.said();
   }
   ChangeStore("sqlite://" + folder + "other");
-  const std::vector<std::string> steps =
-      StepsOf("### When the table is lost or restored");
-  ASSERT_EQ(steps.size(), 3U);
+  Runbook book = Open("shard-table-lost");
   for (const char* const id : {"a", "b", "c"}) Start(id);
-  Eventually([&] { return !Report().alarm.empty(); });
-  EXPECT_THAT(Tool(steps[0]), HasSubstr("ALARM: "));
-  EXPECT_THAT(Tool(steps[2]), HasSubstr("recovered"));
+  book.Await("status");
+  book.Run("recover");
+  book.Await("status");
+  Audit();
+}
+
+TEST_F(ShardGuideTest, BringsADeadNodeBack) {
+  for (const char* const id : {"a", "b"}) Start(id);
+  Settle();
+  WriteAll();
+  running.erase("b");
+  Runbook book = Open("shard-node-down");
+  book.Await("status");
+  Start("b");
+  book.Await("status");
   Audit();
 }
 

@@ -7,12 +7,15 @@ trivet_test(NAME database_servers_test
             SOURCES database_crash_test.cc database_evidence_test.cc
                     database_application_test.cc database_guide_test.cc
                     database_interference_test.cc libpqxx_test.cc
-                    database_recovery_test.cc
+                    database_recovery_test.cc database_runbook_test.cc
                     database_operations_test.cc database_rules_test.cc
                     database_tool_test.cc postgres_resource_test.cc two_servers.cc
             DEPS two_databases_main trivet_cli_txn
                  trivet_test_servers ${CMAKE_DL_LIBS}
             LABELS servers TIMEOUT 300 LONG *DatabaseCrashTest.*)
+target_compile_definitions(database_servers_test
+                           PRIVATE TRIVET_TOOL="$<TARGET_FILE:trivet_cli>")
+add_dependencies(database_servers_test trivet_cli)
 # `dev.sh stage fetch_servers` installs it. Debian 12's is too old.
 if(NOT LIBPQXX_ROOT)
   get_filename_component(LIBPQXX_ROOT ${TRIVET_SERVERS}/../libpqxx ABSOLUTE)

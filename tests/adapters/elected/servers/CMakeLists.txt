@@ -3,13 +3,15 @@ set(deps trivet::elected trivet::postgres trivet::sqlite)
 trivet_test_objects(candidate_main SOURCES candidate.cc DEPS ${deps} trivet::node trivet::thread)
 add_executable(candidate)
 target_link_libraries(candidate PRIVATE candidate_main GTest::gtest)
-trivet_test(NAME elected_servers_test SOURCES elected_stores_test.cc six_processes_test.cc
+trivet_test(NAME elected_servers_test
+            SOURCES elected_stores_test.cc move_runbook_test.cc six_processes_test.cc
             DEPS ${deps} trivet::inprocess trivet_cli_txn trivet_test_servers
                  PostgreSQL::PostgreSQL SQLite3::SQLite3
             LABELS servers TIMEOUT 1800 LONG SixProcesses.*)
 target_compile_definitions(elected_servers_test
-                           PRIVATE TRIVET_CANDIDATE="$<TARGET_FILE:candidate>")
-add_dependencies(elected_servers_test candidate)
+                           PRIVATE TRIVET_CANDIDATE="$<TARGET_FILE:candidate>"
+                                   TRIVET_TOOL="$<TARGET_FILE:trivet_cli>")
+add_dependencies(elected_servers_test candidate trivet_cli)
 
 trivet_test(NAME parts_test
             SOURCES evidence_test.cc losses_test.cc pace_test.cc parts_test.cc
