@@ -14,6 +14,7 @@ tests:
           - exp_labels: {name: bad, severity: critical}
             exp_annotations:
               summary: A lease was lost, or its work was stopped. Check the store.
+              runbook: runbooks/lock-store-down.md
   - interval: 1m
     input_series:
       - {series: 'trivet_lock_failed_renewals_total{name="bad"}', values: 0+1x20}
@@ -25,6 +26,7 @@ tests:
           - exp_labels: {name: bad, severity: warning}
             exp_annotations:
               summary: Renewals fail, so a lease may be lost next.
+              runbook: runbooks/lock-store-down.md
   - interval: 1m
     input_series:
       - {series: 'trivet_lock_failed_attempts_total{name="bad"}', values: 0+1x20}
@@ -36,6 +38,7 @@ tests:
           - exp_labels: {name: bad, severity: warning}
             exp_annotations:
               summary: Locks cannot be taken. The process's log has the store's error.
+              runbook: runbooks/lock-store-down.md
   - interval: 1m
     input_series:
       - {series: 'trivet_shards_cluster_waiting{name="bad"}', values: 1+0x20}
@@ -47,6 +50,7 @@ tests:
           - exp_labels: {name: bad, severity: critical}
             exp_annotations:
               summary: Shards have copies only on dead nodes. Run trivet shards status.
+              runbook: runbooks/shard-last-copy-lost.md
   - interval: 1m
     input_series:
       - {series: 'trivet_shards_safety_warnings{name="bad"}', values: 1+0x20}
@@ -58,6 +62,7 @@ tests:
           - exp_labels: {name: bad, severity: warning}
             exp_annotations:
               summary: A node has an unsafe setting. Run trivet shards status.
+              runbook: shards/operate.md#watch
   - interval: 1m
     input_series:
       - {series: 'trivet_shards_cluster_short_of_copies{name="bad"}', values: 1+0x20}
@@ -70,6 +75,7 @@ tests:
           - exp_labels: {name: bad, severity: warning}
             exp_annotations:
               summary: Shards have too few live copies.
+              runbook: runbooks/shard-node-down.md
   - interval: 1m
     input_series:
       - {series: 'trivet_shards_cluster_crowded{name="bad"}', values: 1+0x20}
@@ -82,6 +88,7 @@ tests:
           - exp_labels: {name: bad, severity: warning}
             exp_annotations:
               summary: Shards could be spread over more zones.
+              runbook: shards/replication.md#spread-over-zones
   - interval: 1m
     input_series:
       - {series: 'trivet_shards_read_only{name="bad"}', values: 1+0x20}
@@ -94,6 +101,7 @@ tests:
           - exp_labels: {name: bad, severity: critical}
             exp_annotations:
               summary: Shards refuse writes, because they have fewer than min_copies.
+              runbook: runbooks/shard-node-down.md
   - interval: 1m
     input_series:
       - {series: 'trivet_shards_host_errors{name="bad"}', values: 1+0x20}
@@ -106,6 +114,7 @@ tests:
           - exp_labels: {name: bad, severity: warning}
             exp_annotations:
               summary: A call of the ShardHost fails or hangs.
+              runbook: shards/operate.md#a-sick-node
   - interval: 1m
     input_series:
       - {series: 'trivet_shards_healthy{name="bad"}', values: 0+0x20}
@@ -117,6 +126,7 @@ tests:
           - exp_labels: {name: bad, severity: critical}
             exp_annotations:
               summary: A node does not serve. Its Health() has the cause, such as an alarm about the table.
+              runbook: runbooks/index.md#shards
   - interval: 1m
     input_series:
       - {series: 'trivet_txn_healthy{name="bad"}', values: 0+0x20}
@@ -130,6 +140,7 @@ tests:
           - exp_labels: {name: bad, severity: critical}
             exp_annotations:
               summary: A role neither serves nor stands by. Its Health() has the cause.
+              runbook: runbooks/index.md
   - interval: 1m
     input_series:
       - {series: 'trivet_txn_stuck{name="bad"}', values: 1+0x20}
@@ -142,6 +153,7 @@ tests:
           - exp_labels: {name: bad, severity: critical}
             exp_annotations:
               summary: Recovery cannot finish a transaction. Run trivet txn list.
+              runbook: runbooks/database-branch-stuck.md
   - interval: 1m
     input_series:
       - {series: 'trivet_txn_lost{name="bad"}', values: 1+0x20}
@@ -153,6 +165,7 @@ tests:
           - exp_labels: {name: bad, severity: critical}
             exp_annotations:
               summary: A committed branch is gone. Repair the data.
+              runbook: runbooks/database-fail-over.md
   - interval: 1m
     input_series:
       - {series: 'trivet_txn_mixed{name="bad"}', values: 1+0x20}
@@ -164,6 +177,7 @@ tests:
           - exp_labels: {name: bad, severity: critical}
             exp_annotations:
               summary: A branch has ended against its decision. Repair the data.
+              runbook: runbooks/index.md
   - interval: 1m
     input_series:
       - {series: 'trivet_txn_warnings{name="bad"}', values: 1+0x20}
@@ -176,6 +190,7 @@ tests:
           - exp_labels: {name: bad, severity: warning}
             exp_annotations:
               summary: A role has warnings. Its Status() has the texts.
+              runbook: operate/logging.md#events
   - interval: 1m
     input_series:
       - {series: 'trivet_txn_oldest_in_doubt_seconds{name="bad"}', values: 61+0x20}
@@ -187,6 +202,7 @@ tests:
           - exp_labels: {name: bad, severity: critical}
             exp_annotations:
               summary: A branch keeps its locks and lacks its decision. Start its coordinator.
+              runbook: runbooks/request-stuck.md
   - interval: 1m
     input_series:
       - {series: 'trivet_txn_oldest_unapplied_seconds{name="bad"}', values: 61+0x20}
@@ -198,6 +214,7 @@ tests:
           - exp_labels: {name: bad, severity: critical}
             exp_annotations:
               summary: A decided branch is not applied. Repair its resource.
+              runbook: runbooks/request-stuck.md
   - interval: 1m
     input_series:
       - {series: 'trivet_txn_oldest_unacknowledged_seconds{name="bad"}', values: 61+0x20}
@@ -209,6 +226,7 @@ tests:
           - exp_labels: {name: bad, severity: warning}
             exp_annotations:
               summary: A participant has not answered a commit. Start it.
+              runbook: runbooks/request-stuck.md
   - interval: 1m
     input_series:
       - {series: 'trivet_txn_certificate_expiry_timestamp_seconds{name="bad"}', values: 86400+0x20}
@@ -220,3 +238,4 @@ tests:
           - exp_labels: {name: bad, severity: warning}
             exp_annotations:
               summary: A certificate expires within 14 days. Replace its files.
+              runbook: transactions/over-grpc.md#certificates

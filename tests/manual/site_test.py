@@ -73,7 +73,18 @@ def check_reference(folder: Path) -> None:
     assert not bare, f"classes without an overview: {bare}"
 
 
+def check_runbooks_of_alerts(folder: Path) -> None:
+    rules = (folder / "operate/alerts.yml").read_text("utf-8").split("- alert: ")[1:]
+    assert rules
+    for rule in rules:
+        link = re.search(r"runbook: (\S+)\.md#?(\S*)", rule)
+        assert link, f"no runbook for {rule}"
+        page = (folder / f"{link[1]}.html").read_text("utf-8")
+        assert not link[2] or f'id="{link[2]}"' in page, f"no heading for {link[0]}"
+
+
 def main() -> None:
+    check_runbooks_of_alerts(Path(sys.argv[1]))
     check_reference(Path(sys.argv[1]))
     handler = functools.partial(QuietHandler, directory=sys.argv[1])
     with http.server.ThreadingHTTPServer(("127.0.0.1", 0), handler) as server:
