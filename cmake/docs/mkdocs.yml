@@ -86,6 +86,25 @@ nav:
       - operate/stuck-transactions.md
       - operate/lost-data.md
       - operate/upgrading.md
+  - Runbooks:
+      - runbooks/index.md
+      - runbooks/lock-stuck.md
+      - runbooks/lock-store-down.md
+      - runbooks/lock-store-lost.md
+      - runbooks/job-skipped.md
+      - runbooks/database-branch-stuck.md
+      - runbooks/database-fail-over.md
+      - runbooks/database-lost.md
+      - runbooks/commit-point-lost.md
+      - runbooks/request-stuck.md
+      - runbooks/coordinator-log-lost.md
+      - runbooks/coordinator-log-restored.md
+      - runbooks/participant-data-lost.md
+      - runbooks/role-moved.md
+      - runbooks/participant-gone.md
+      - runbooks/shard-node-down.md
+      - runbooks/shard-table-lost.md
+      - runbooks/shard-last-copy-lost.md
   - Reference:
       - reference/urls.md
       - reference/components.md
