@@ -113,7 +113,9 @@ class PostgresDatabaseImpl final : public PostgresDatabase {
   absl::Status CheckDecisionTable() override { return table_.Check(); }
   absl::StatusOr<DecisionRow> Settle(const TxnId& txn) override {
     if (absl::Status known = EnsureId(); !known.ok()) return known;
-    own_->FollowAddress(/*is_urgent=*/false);  // A copy would lack the row.
+    // A copy would lack the row.
+    absl::Status current = own_->FollowAddress(/*is_urgent=*/false);
+    if (!current.ok()) return current;
     return table_.Settle(txn);
   }
   absl::StatusOr<std::vector<DecisionRow>> ReadDecisions(
@@ -127,7 +129,8 @@ class PostgresDatabaseImpl final : public PostgresDatabase {
       const std::vector<TxnId>& txns) override {
     if (txns.size() == 1 || !EnsureId().ok())
       return Database::SettleDecisionBatch(txns);
-    own_->FollowAddress(/*is_urgent=*/false);
+    // After an error, the batch tries once more, and reports its own.
+    own_->FollowAddress(/*is_urgent=*/false).IgnoreError();
     return table_.SettleBatch(txns);
   }
   absl::StatusOr<std::vector<DecisionRow>> ReadDecisionBatch(

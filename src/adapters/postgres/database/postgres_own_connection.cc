@@ -102,8 +102,8 @@ absl::Status PostgresOwnConnection::CheckPeer(PGconn* other) {
     return own.empty() || own == reply.Value(6);
   };
   if (!status.ok() || is_same_server()) return status;
-  FollowAddress(/*is_urgent=*/true);
-  status = Run("SELECT", false).status;
+  status = FollowAddress(/*is_urgent=*/true);
+  if (status.ok()) status = Run("SELECT", false).status;
   if (!status.ok() || is_same_server()) return status;
   return absl::FailedPreconditionError(
       absl::StrCat("the connection leads to ", ServerOf(other),
@@ -130,14 +130,23 @@ ServerView PostgresOwnConnection::view() {
   return view_;
 }
 
-void PostgresOwnConnection::FollowAddress(bool is_urgent) {
-  if (IsForked()) return;
+absl::Status PostgresOwnConnection::FollowAddress(bool is_urgent) {
+  if (IsForked()) return CheckNotForked();
+  const MonotonicTime asked_at = PollLoop::Now();
   const MutexLock lock(&mu_);
-  if (connection_->handle() == nullptr ||
-      (!is_urgent && PollLoop::Now() < followed_at_ + kAddressCheckLasts))
-    return;
-  if (!target_.RecheckAddress(view()).ok()) connection_->Close();
-  followed_at_ = PollLoop::Now();
+  if (connection_->handle() == nullptr) return FailureSince(asked_at);
+  if (is_urgent || PollLoop::Now() >= followed_at_ + kAddressCheckLasts) {
+    if (!target_.RecheckAddress(view()).ok()) connection_->Close();
+    followed_at_ = PollLoop::Now();
+  }
+  return absl::OkStatus();
+}
+
+// At a silent server, the time-outs of all waiting threads would add up.
+absl::Status PostgresOwnConnection::FailureSince(MonotonicTime asked_at) const {
+  return connection_->handle() == nullptr && asked_at < failed_try_began_
+             ? failure_
+             : absl::OkStatus();
 }
 
 absl::Status PostgresOwnConnection::CheckSame(
@@ -237,9 +246,8 @@ QueryReply PostgresOwnConnection::Exchange(
   if (!reply.status.ok()) return reply;
   const MonotonicTime asked_at = PollLoop::Now();
   const MutexLock lock(&mu_);
-  // At a silent server, the time-outs of all waiting threads would add up.
-  if (connection_->handle() == nullptr && asked_at < failed_try_began_)
-    return failed_try_;
+  reply.status = FailureSince(asked_at);
+  if (!reply.status.ok()) return reply;
   const MonotonicTime began = PollLoop::Now();
   if (connection_->handle() != nullptr &&
       !target_.Recheck(view(), PollLoop::Now()).ok())
@@ -255,7 +263,7 @@ QueryReply PostgresOwnConnection::Exchange(
       });
   if (connection_->handle() == nullptr && !reply.status.ok()) {
     failed_try_began_ = began;
-    failed_try_.status = reply.status;
+    failure_ = reply.status;
   }
   return reply;
 }

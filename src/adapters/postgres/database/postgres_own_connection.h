@@ -83,8 +83,9 @@ class PostgresOwnConnection : ForkGuard {
   }
 
   // Reconnects if the address now leads to another server. Unless `is_urgent`,
-  // it looks at most once a second.
-  void FollowAddress(bool is_urgent);
+  // it looks at most once a second. Fails if another thread has meanwhile tried
+  // in vain to connect.
+  absl::Status FollowAddress(bool is_urgent);
 
   QueryReply Read(const std::string& sql);
 
@@ -116,6 +117,8 @@ class PostgresOwnConnection : ForkGuard {
   QueryReply Exchange(bool is_durable,
                       absl::FunctionRef<QueryReply(PostgresQuery*)> ask);
   absl::StatusOr<PostgresTarget::Connection> Connect();
+  absl::Status FailureSince(MonotonicTime asked_at) const
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   absl::Status CheckSame(const PostgresIdentity& other) const;
   absl::Status Named(const absl::Status& status) const;
   absl::Status ErrorOf(const QueryReply& reply) const;
@@ -137,7 +140,7 @@ class PostgresOwnConnection : ForkGuard {
   // The latest exchange that has left no connection.
   MonotonicTime failed_try_began_ ABSL_GUARDED_BY(mu_) =
       MonotonicTime::InfinitePast();
-  QueryReply failed_try_ ABSL_GUARDED_BY(mu_);
+  absl::Status failure_ ABSL_GUARDED_BY(mu_);
   MonotonicTime followed_at_ ABSL_GUARDED_BY(mu_) =
       MonotonicTime::InfinitePast();
   const std::shared_ptr<PostgresBlockingConnection> connection_
