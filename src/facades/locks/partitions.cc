@@ -32,21 +32,19 @@
 #include "trivet/adapters/backends/locks.h"
 #include "trivet/host/monotonic_time.h"
 #include "trivet/lock/lock_backend.h"
-#include "trivet/lock/lock_client.h"
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 
 class Partitions::Impl : public internal::ForkGuard {
  public:
-  Impl(Locks* locks, std::unique_ptr<LockClient> slot_client,
-       const std::string& name, int count, Work work)
+  Impl(Locks* locks, const std::string& name, int count, Work work)
       : locks_(locks),
         subject_("the partitions " + internal::Quoted(name)),
         prefix_(internal::PartitionPrefix(name)),
         count_(count),
         work_(std::move(work)),
-        slots_(locks, std::move(slot_client), name, count) {}
+        slots_(locks, name, count) {}
 
   ~Impl() {
     Stop();
@@ -54,7 +52,9 @@ class Partitions::Impl : public internal::ForkGuard {
   }
 
   absl::Status Start() {
-    absl::Status polled = slots_.Poll();
+    absl::Status polled = slots_.Open(locks_->options());
+    if (!polled.ok()) return polled;
+    polled = slots_.Poll();
     if (internal::IsPermanent(polled))
       return internal::WithContext(subject_, internal::Unmarked(polled));
     {
@@ -82,6 +82,7 @@ class Partitions::Impl : public internal::ForkGuard {
   static constexpr absl::Duration kPoll = absl::Milliseconds(400);
   static constexpr absl::Duration kLogAfter = absl::Seconds(3);
   static constexpr absl::Duration kStopPatience = absl::Seconds(10);
+  static constexpr int kRestTtls = 4;
 
   struct Leaving {
     int partition;
@@ -89,6 +90,12 @@ class Partitions::Impl : public internal::ForkGuard {
     std::unique_ptr<LockedWorker> worker;
   };
 
+  struct Failures {
+    MonotonicTime first;
+    MonotonicTime last;
+  };
+
+  absl::Duration ttl() const { return locks_->options().client.lease.ttl; }
   MonotonicTime Now() const { return locks_->executor()->Now(); }
 
   void Stop() {
@@ -99,6 +106,7 @@ class Partitions::Impl : public internal::ForkGuard {
   void Run(absl::Status status) {
     internal::ProblemLog log(locks_->event_log(), "lock", subject_);
     for (MonotonicTime next = Now() + kPoll;; status = slots_.Poll()) {
+      status.Update(GiveWayIfAllFail());
       FollowView();
       WatchLeases();
       status.Update(ReapWorkers());
@@ -118,6 +126,45 @@ class Partitions::Impl : public internal::ForkGuard {
     slots_.Leave();
     workers_.clear();
     leaving_.clear();
+  }
+
+  absl::Status RunWork(int partition, const HeldLock& held) {
+    absl::Status result = work_(partition, held);
+    const bool has_failed = !result.ok() && !held.StopRequested();
+    const MonotonicTime now = Now();
+    const internal::MutexLock lock(&mu_);
+    const auto earlier = failing_.extract(partition);
+    const bool continues =
+        earlier && now < earlier.mapped().last + kRestTtls * ttl();
+    if (has_failed)
+      failing_[partition] = {continues ? earlier.mapped().first : now, now};
+    return result;
+  }
+
+  // Fails while this process stays away.
+  absl::Status GiveWayIfAllFail() {
+    if (slots_.view().live.size() > 1 && TakeFailureOfAll()) {
+      away_until_ = Now() + kRestTtls * ttl();
+      slots_.StayAway(away_until_);
+    }
+    if (slots_.view().own.has_value() || Now() >= away_until_)
+      return absl::OkStatus();
+    return absl::UnavailableError(
+        absl::StrCat("the work of all its partitions has kept failing, so this "
+                     "process leaves them to the others for ",
+                     absl::FormatDuration(kRestTtls * ttl())));
+  }
+
+  bool TakeFailureOfAll() {
+    const internal::MutexLock lock(&mu_);
+    for (const auto& [partition, worker] : workers_) {
+      const auto found = failing_.find(partition);
+      if (found == failing_.end()) return false;
+      const auto [first, last] = found->second;
+      if (last < first + ttl() || last + ttl() < Now()) return false;
+    }
+    failing_.clear();
+    return !workers_.empty();
   }
 
   void FollowView() {
@@ -146,7 +193,7 @@ class Partitions::Impl : public internal::ForkGuard {
     if (backend.Traits().notifies || Now() < watch_at_ ||
         is_watching_->exchange(true))
       return;
-    watch_at_ = Now() + locks_->options().client.lease.ttl / 3;
+    watch_at_ = Now() + ttl() / 3;
     // The poll of the slots reports a failing store.
     backend.FindHeld(
         prefix_, count_, watch_at_,
@@ -160,7 +207,7 @@ class Partitions::Impl : public internal::ForkGuard {
     worker =
         std::make_unique<LockedWorker>(locks_, absl::StrCat(prefix_, partition),
                                        [this, partition](const HeldLock& held) {
-                                         return work_(partition, held);
+                                         return RunWork(partition, held);
                                        });
   }
 
@@ -201,6 +248,7 @@ class Partitions::Impl : public internal::ForkGuard {
   std::vector<int> owners_;
   std::map<int, std::unique_ptr<LockedWorker>> workers_;
   std::list<Leaving> leaving_;
+  MonotonicTime away_until_ = MonotonicTime::InfinitePast();
   MonotonicTime watch_at_ = MonotonicTime::InfinitePast();
   const std::shared_ptr<std::atomic<bool>> is_watching_ =
       std::make_shared<std::atomic<bool>>(false);
@@ -208,6 +256,7 @@ class Partitions::Impl : public internal::ForkGuard {
   absl::Mutex mu_;
   bool stopping_ ABSL_GUARDED_BY(mu_) = false;
   absl::Status health_ ABSL_GUARDED_BY(mu_);
+  std::map<int, Failures> failing_ ABSL_GUARDED_BY(mu_);  // In a row.
   const internal::StopListener listener_{locks_, [this] { Stop(); }};
   internal::BackgroundThread thread_;
 };
@@ -231,13 +280,7 @@ absl::StatusOr<std::unique_ptr<Partitions>> Partitions::Start(
       "name", name, 1,
       std::max(locks->backend()->Traits().lock_name_max, added) - added);
   if (!valid.ok()) return valid;
-  const LocksOptions& options = locks->options();
-  auto slot_client = LockClient::Create(
-      locks->executor(), locks->backend(),
-      internal::ProcessLabel(count, options.owner), {options.client.lease});
-  if (!slot_client.ok()) return slot_client.status();
-  auto impl = internal::MakeForkSafe<Impl>(locks, *std::move(slot_client), name,
-                                           count, std::move(work));
+  auto impl = internal::MakeForkSafe<Impl>(locks, name, count, std::move(work));
   if (absl::Status started = impl->Start(); !started.ok()) return started;
   return std::unique_ptr<Partitions>(new Partitions(std::move(impl)));
 }

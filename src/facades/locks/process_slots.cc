@@ -2,7 +2,14 @@
 
 #include "src/facades/locks/process_slots.h"
 
+#include <sys/types.h>
+#include <unistd.h>
+
 #include <algorithm>
+#include <atomic>
+#include <cerrno>
+#include <csignal>
+#include <cstddef>
 #include <map>
 #include <memory>
 #include <optional>
@@ -11,11 +18,14 @@
 #include <utility>
 #include <vector>
 
+#include "absl/base/thread_annotations.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "src/facades/locks/partition_format.h"
+#include "src/internal/plain_mutex.h"
 #include "src/internal/quoted.h"
 #include "src/internal/status.h"
 #include "src/internal/wait.h"
@@ -25,6 +35,7 @@
 #include "trivet/adapters/backends/partitions.h"
 #include "trivet/host/monotonic_time.h"
 #include "trivet/lock/lock_backend.h"
+#include "trivet/lock/lock_backend_wrapper.h"
 #include "trivet/lock/lock_client.h"
 
 namespace trivet {
@@ -52,20 +63,74 @@ absl::StatusOr<T> AskForSlots(const Locks& locks, Start start) {
                                        absl::FormatDuration(kSlotReadTimeout)));
 }
 
+// Whether a slot with this process's own label may belong to this process.
+std::atomic<bool> has_taken_a_slot{false};
+
+// A supervisor restarts a process with the same owner, or with the default
+// "HOST:PID" on the same host. A wrong answer only delays a join.
+bool IsOfPredecessor(const std::string& label, const std::string& own) {
+  if (label == own) return !has_taken_a_slot;
+  const size_t at = own.rfind(':') + 1;
+  pid_t pid = 0;
+  return own.substr(at) == absl::StrCat(getpid()) &&
+         label.compare(0, at, own, 0, at) == 0 &&
+         absl::SimpleAtoi(label.substr(at), &pid) && pid > 0 &&
+         kill(pid, 0) != 0 && errno == ESRCH;
+}
+
 }  // namespace
 
-ProcessSlots::ProcessSlots(const Locks* locks,
-                           std::unique_ptr<LockClient> client,
-                           const std::string& name, int count)
+// A Lease does not show its key, and is not released once it is lost.
+class ProcessSlots::KeyKeeper : public LockBackendWrapper {
+ public:
+  using LockBackendWrapper::LockBackendWrapper;
+
+  void Renew(const LeaseKey& key, absl::Duration ttl, MonotonicTime deadline,
+             Done<std::optional<LeaseGrant>> done) override {
+    {
+      const PlainLock lock(&mu_);
+      renewed_ = key;
+    }
+    LockBackendWrapper::Renew(key, ttl, deadline, std::move(done));
+  }
+
+  std::optional<LeaseKey> TakeRenewed() {
+    const PlainLock lock(&mu_);
+    return std::exchange(renewed_, std::nullopt);
+  }
+
+ private:
+  PlainMutex mu_;
+  std::optional<LeaseKey> renewed_ ABSL_GUARDED_BY(mu_);
+};
+
+ProcessSlots::ProcessSlots(const Locks* locks, const std::string& name,
+                           int count)
     : locks_(*locks),
-      client_(std::move(client)),
+      backend_(std::make_unique<KeyKeeper>(locks->backend())),
       prefix_(ProcessSlotPrefix(name)),
       count_(count),
       started_(locks->executor()->Now()) {}
 
+ProcessSlots::~ProcessSlots() = default;
+
+absl::Status ProcessSlots::Open(const LocksOptions& options) {
+  label_ = ProcessLabel(count_, options.owner);
+  ttl_ = options.client.lease.ttl;
+  auto client = LockClient::Create(locks_.executor(), backend_.get(), label_,
+                                   {options.client.lease});
+  if (!client.ok()) return client.status();
+  client_ = *std::move(client);
+  return absl::OkStatus();
+}
+
 absl::Status ProcessSlots::Poll() {
-  absl::Status status = Read();
-  if (lease_.has_value() && !lease_->CheckHeld().ok()) lease_.reset();
+  if (lease_.has_value() && !lease_->CheckHeld().ok()) {
+    lease_.reset();
+    lost_ = backend_->TakeRenewed();
+  }
+  absl::Status status = ReleaseLostSlot();
+  if (status.ok()) status = Read();
   if (status.ok() && !lease_.has_value()) status = Join();
   if (!status.ok()) return status;
   if (!lease_.has_value()) {
@@ -84,6 +149,26 @@ void ProcessSlots::Leave() {
   lease_->ReleaseAsync(released.Callback());
   released.Wait(kSlotReleaseTimeout);  // After an error, the lease expires.
   lease_.reset();
+}
+
+void ProcessSlots::StayAway(MonotonicTime until) {
+  away_until_ = until;
+  Leave();
+}
+
+// After its restart, etcd gives all leases a new ttl. This process would then
+// count twice, and half of its share would have no owner.
+absl::Status ProcessSlots::ReleaseLostSlot() {
+  if (!lost_.has_value()) return absl::OkStatus();
+  const auto key = std::make_shared<LeaseKey>(*lost_);
+  const auto released =
+      AskForSlots<bool>(locks_, [&](MonotonicTime deadline, const auto& done) {
+        backend_->Release(
+            *key, deadline,
+            [key, done](const absl::StatusOr<bool>& result) { done(result); });
+      });
+  if (released.ok() || IsPermanent(released.status())) lost_.reset();
+  return released.status();
 }
 
 absl::Status ProcessSlots::Read() {
@@ -108,12 +193,14 @@ absl::Status ProcessSlots::Read() {
       TryToTake(slot).IgnoreError();
     } else if (CountOfProcessLabel(label) == count_) {
       live.insert(slot);
+      if (IsOfPredecessor(label, label_)) predecessors_.insert(slot);
     } else {
       stranger_ = label;
     }
   }
   departed_ = std::exchange(live_, live);
   for (const int slot : live) departed_.erase(slot);
+  for (const int slot : departed_) predecessors_.erase(slot);
   const int used = held->empty() ? 0 : *held->rbegin() + 1;
   if (reads_all) {
     read_all_at_ = now + kReadAllSlotsEvery;
@@ -163,7 +250,7 @@ absl::StatusOr<std::optional<Lease>> ProcessSlots::TryToTake(int slot) const {
 
 absl::Status ProcessSlots::Join() {
   absl::Status status = CheckSameCount();
-  if (!status.ok() || IsOnProbation()) return status;
+  if (!status.ok() || MustWaitToJoin()) return status;
   for (int slot = 0; slot < kProcessSlots && !lease_.has_value(); ++slot) {
     if (live_.count(slot) > 0) continue;
     absl::StatusOr<std::optional<Lease>> taken = TryToTake(slot);
@@ -172,6 +259,7 @@ absl::Status ProcessSlots::Join() {
     slot_ = slot;
   }
   if (!lease_.has_value()) return absl::OkStatus();
+  has_taken_a_slot = true;
   // Of two processes that join at once, at least one now sees the other's
   // count.
   live_.clear();
@@ -182,10 +270,14 @@ absl::Status ProcessSlots::Join() {
   return status;
 }
 
-bool ProcessSlots::IsOnProbation() const {
+bool ProcessSlots::MustWaitToJoin() const {
+  if (live_.empty()) return false;
+  const MonotonicTime now = locks_.executor()->Now();
+  if (now < away_until_) return true;
+  // A crash loop then keeps one slot, and not one for each start.
+  if (!predecessors_.empty() && now < started_ + ttl_) return true;
   // After a departure, this process is needed at once.
-  return !live_.empty() && departed_.empty() &&
-         locks_.executor()->Now() < started_ + kProbation;
+  return departed_.empty() && now < started_ + kProbation;
 }
 
 absl::Status ProcessSlots::CheckSameCount() {

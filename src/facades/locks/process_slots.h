@@ -19,9 +19,11 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "absl/time/time.h"
 #include "trivet/adapters/backends/locks.h"
 #include "trivet/config.h"
 #include "trivet/host/monotonic_time.h"
+#include "trivet/lock/lock_backend.h"
 #include "trivet/lock/lock_client.h"
 
 namespace trivet {
@@ -35,39 +37,52 @@ class ProcessSlots {
     std::optional<int> own;  // One of `live`, unless this process stands by.
   };
 
-  // `client` takes the slot's lease, under a ProcessLabel.
-  ProcessSlots(const Locks* locks, std::unique_ptr<LockClient> client,
-               const std::string& name, int count);
+  ProcessSlots(const Locks* locks, const std::string& name, int count);
+  ~ProcessSlots();
+
+  // Call it first, with the options of `locks`.
+  absl::Status Open(const LocksOptions& options);
 
   // Updates the view, which stays as it is while the store fails.
   absl::Status Poll();
   const View& view() const { return view_; }
 
   void Leave();
+  // Leaves, and joins before `until` only if no other process is left.
+  void StayAway(MonotonicTime until);
 
  private:
+  class KeyKeeper;
+
+  absl::Status ReleaseLostSlot();
   absl::Status Read();
   absl::StatusOr<std::set<int>> FindHeld(int count) const;
   absl::StatusOr<std::map<int, std::string>> LabelsOf(
       const std::set<int>& slots) const;
   absl::StatusOr<std::optional<Lease>> TryToTake(int slot) const;
   absl::Status Join();
-  bool IsOnProbation() const;
+  bool MustWaitToJoin() const;
   absl::Status CheckSameCount();
 
   const Locks& locks_;
-  const std::unique_ptr<LockClient> client_;
+  const std::unique_ptr<KeyKeeper> backend_;
+  std::unique_ptr<LockClient> client_;
   const std::string prefix_;
   const int count_;
   const MonotonicTime started_;
+  std::string label_;
+  absl::Duration ttl_;
+  MonotonicTime away_until_ = MonotonicTime::InfinitePast();
 
   View view_;
   std::optional<Lease> lease_;
-  int slot_ = 0;  // Of lease_.
+  int slot_ = 0;                  // Of lease_.
+  std::optional<LeaseKey> lost_;  // The store may still have this lease.
 
   // From the latest Read.
   std::set<int> live_;
   std::set<int> departed_;
+  std::set<int> predecessors_;  // Those of live_ whose process has died here.
   std::optional<std::string> stranger_;  // A label with another count.
 
   // Some stores need a request for each slot, so most reads cover only this

@@ -2,6 +2,8 @@
 
 #include "trivet/adapters/backends/partitions.h"
 
+#include <unistd.h>
+
 #include <atomic>
 #include <future>
 #include <memory>
@@ -64,6 +66,12 @@ class Link : public LockBackendWrapper {
   static absl::Status Error() { return absl::UnavailableError("it is cut"); }
 };
 
+std::unique_ptr<Locks> WithShortLeases(std::unique_ptr<Link> link) {
+  LocksOptions options;
+  options.client.lease.ttl = absl::Seconds(3);
+  return Locks::Open(std::move(link), options).value();
+}
+
 class PartitionsTest : public ::testing::Test {
  protected:
   absl::StatusOr<std::unique_ptr<Partitions>> Start(char process, int count) {
@@ -79,9 +87,7 @@ class PartitionsTest : public ::testing::Test {
 TEST_F(PartitionsTest, ACutOffProcessLosesItsShareAndGetsItBack) {
   auto owned = std::make_unique<Link>(locks_->backend());
   Link& link = *owned;
-  LocksOptions options;
-  options.client.lease.ttl = absl::Seconds(3);
-  const auto far = Locks::Open(std::move(owned), options).value();
+  const auto far = WithShortLeases(std::move(owned));
   link.is_cut = true;
   const auto a =
       Partitions::Start(far.get(), "mail", 8, owners_.WorkOf('a')).value();
@@ -127,12 +133,69 @@ TEST_F(PartitionsTest, WithoutNotificationsEveryLeaseIsWatched) {
   };
   auto owned = std::make_unique<Polled>(locks_->backend());
   const Polled& store = *owned;
-  LocksOptions options;
-  options.client.lease.ttl = absl::Seconds(3);
-  const auto polled = Locks::Open(std::move(owned), options).value();
+  const auto polled = WithShortLeases(std::move(owned));
   const auto a =
       Partitions::Start(polled.get(), "mail", 8, owners_.WorkOf('a')).value();
   EXPECT_TRUE(Eventually([&] { return store.looks >= 2; }));
+}
+
+TEST_F(PartitionsTest, ASlotThatOutlivesItsLeaseIsReleased) {
+  // The store keeps a slot for an hour, although its holder has lost it.
+  struct Reviving : Link {
+    using Link::Link;
+    void Renew(const LeaseKey& key, absl::Duration ttl, MonotonicTime deadline,
+               Done<std::optional<LeaseGrant>> done) override {
+      if (key.lock != "mail.process.0" || has_lost)
+        return Link::Renew(key, ttl, deadline, std::move(done));
+      Link::Renew(key, absl::Hours(1), deadline,
+                  [this, tell = std::move(done)](const auto&) mutable {
+                    is_cut = has_lost = true;
+                    std::move(tell)(absl::UnavailableError("it restarts"));
+                  });
+    }
+    std::atomic<bool> has_lost{false};
+  };
+  auto owned = std::make_unique<Reviving>(locks_->backend());
+  Link& link = *owned;
+  const auto far = WithShortLeases(std::move(owned));
+  const auto a =
+      Partitions::Start(far.get(), "mail", 8, owners_.WorkOf('a')).value();
+  ASSERT_TRUE(Eventually([&] { return link.is_cut.load(); }));
+  LetTimePass(absl::Seconds(6));  // The outage.
+  link.is_cut = false;
+  const auto b = Start('b', 8).value();
+  EXPECT_TRUE(owners_.Await({{'a', 4}, {'b', 4}}));
+}
+
+TEST_F(PartitionsTest, ARestartedProcessWaitsForItsPredecessorsSlot) {
+  // No process has this id.
+  const auto dead = LockClient::Create(locks_->executor(), locks_->backend(),
+                                       "8 partitions: host:2147483647", {})
+                        .value();
+  Lease slot = dead->Lock("mail.process.0", kPatience).value();
+  LocksOptions options = {absl::StrCat("host:", getpid()), {}};
+  options.client.lease.ttl = absl::Hours(1);
+  const auto next =
+      Locks::Open(std::make_unique<Link>(locks_->backend()), options).value();
+  const auto a =
+      Partitions::Start(next.get(), "mail", 8, owners_.WorkOf('a')).value();
+  const auto b = Start('b', 8).value();
+  ASSERT_TRUE(owners_.Await({{'b', 4}}));
+  ASSERT_EQ(slot.Release(), absl::OkStatus());
+  EXPECT_TRUE(owners_.Await({{'a', 4}, {'b', 4}}));
+}
+
+TEST_F(PartitionsTest, AProcessWhoseWorkAlwaysFailsGivesWay) {
+  const auto sick = WithShortLeases(std::make_unique<Link>(locks_->backend()));
+  const auto a =
+      Partitions::Start(sick.get(), "mail", 4, [](int, const HeldLock&) {
+        return absl::UnavailableError("no relay");
+      }).value();
+  const auto b = Start('b', 4).value();
+  EXPECT_TRUE(owners_.Await({{'b', 4}}));
+  Eventually([&] {
+    return absl::StrContains(a->Health().message(), "to the others for 12s");
+  });
 }
 
 TEST_F(PartitionsTest, AProcessWithoutASlotStandsBy) {
