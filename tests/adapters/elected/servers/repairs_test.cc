@@ -362,7 +362,7 @@ TEST_F(Service, AnAuditDoesNotOverwriteATallyThatIsBeingRestored) {
   // acknowledgement. The one after it has not.
   const std::string waiting =
       "FROM pg_stat_activity WHERE datname = 'east' AND wait_event_type = "
-      "'Lock'";
+      "'Lock' AND xact_start IS NOT NULL";
   std::string first;
   Eventually([&] {
     first =

@@ -116,6 +116,20 @@ uint64_t TokenInTheEnd(LockBackend* backend, const LeaseKey& key) {
   return TokenOf(answer);
 }
 
+// CLUSTER SLOTS omits a new replica until gossip has brought its first offset.
+void AwaitListed(const RedisCluster& cluster, size_t replica) {
+  for (size_t i = 0; i < cluster.size(); ++i) {
+    Eventually([&] {
+      return absl::StrContains(
+          cluster.Run(
+              i, {"EVAL", "return cjson.encode(redis.call('CLUSTER', 'SLOTS'))",
+                  "0"}),
+          absl::StrCat(",", cluster.ports()[replica], ","));
+    });
+  }
+}
+void AwaitListed(const RedisSentinels& /*group*/, size_t /*replica*/) {}
+
 template <typename Group>
 struct RedisDefaultsTest : ::testing::Test {};
 using Groups = ::testing::Types<RedisSentinels, RedisCluster>;
@@ -125,6 +139,7 @@ TYPED_TEST_SUITE(RedisDefaultsTest, Groups);
 TYPED_TEST(RedisDefaultsTest, ARollingRestartStopsNoLockAndGivesOneHolder) {
   TypeParam group;
   const size_t replica = group.size() / 2;
+  AwaitListed(group, replica);
   const auto backend = Open(group.options());
   const auto is_healthy = [&] { return backend->SafetyWarnings().empty(); };
   const LeaseKey held = {"{b}held", "a", ""};
