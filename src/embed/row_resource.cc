@@ -37,7 +37,6 @@
 #include "trivet/embed/rows.h"
 #include "trivet/host/log_store.h"
 #include "trivet/txn/audit.h"
-#include "trivet/txn/coordinator.h"
 #include "trivet/txn/resource.h"
 #include "trivet/txn/transaction.h"
 

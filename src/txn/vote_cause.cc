@@ -5,8 +5,8 @@
 #include <string_view>
 
 #include "src/txn/below_horizon.h"
-#include "trivet/txn/coordinator.h"
 #include "trivet/txn/resource.h"
+#include "trivet/txn/transaction.h"
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN

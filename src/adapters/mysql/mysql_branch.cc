@@ -23,7 +23,6 @@
 #include "src/adapters/mysql/mysql_prepared.h"
 #include "src/adapters/mysql/mysql_primary.h"
 #include "src/adapters/mysql/mysql_query.h"
-#include "src/adapters/mysql/mysql_tables.h"
 #include "src/databases/decision_format.h"
 #include "src/databases/retry_cause.h"
 #include "src/internal/random.h"
