@@ -12,7 +12,6 @@
 #include "gtest/gtest.h"
 #include "tests/support/temp_dir.h"
 #include "trivet/service.h"
-#include "trivet/txn/coordinator.h"
 #include "trivet/txn/coordinator_machine.h"
 
 namespace trivet {

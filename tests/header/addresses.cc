@@ -129,6 +129,7 @@
 #include "trivet/host/versioned_store_wrapper.h"
 #include "trivet/lock/lock_backend_wrapper.h"
 #include "trivet/lock/once_options.h"
+#include "trivet/txn/coordinator_client.h"
 #include "trivet/txn/repair.h"
 #include "trivet/txn/resource_wrapper.h"
 #include "trivet/txn/txn_observer.h"

@@ -18,7 +18,6 @@
 #include "trivet/host/event_log.h"
 #include "trivet/host/monotonic_time.h"
 #include "trivet/host/transport.h"
-#include "trivet/txn/coordinator.h"
 #include "trivet/txn/coordinator_machine.h"
 #include "trivet/txn/participant_machine.h"
 #include "trivet/txn/resource.h"

@@ -2,6 +2,7 @@
 
 #include "src/txn/request_machine.h"
 
+#include <cstddef>
 #include <cstdint>
 #include <list>
 #include <optional>

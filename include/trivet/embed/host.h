@@ -36,7 +36,6 @@
 #include "trivet/embed/storage.h"
 #include "trivet/host/executor.h"
 #include "trivet/lock/lock_client.h"
-#include "trivet/txn/coordinator.h"
 #include "trivet/txn/coordinator_machine.h"
 #include "trivet/txn/participant_machine.h"
 #include "trivet/txn/role_status.h"

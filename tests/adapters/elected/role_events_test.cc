@@ -21,7 +21,6 @@
 #include "trivet/adapters/thread/thread_executor.h"
 #include "trivet/host/event_log.h"
 #include "trivet/host/process_log.h"
-#include "trivet/txn/coordinator.h"
 #include "trivet/txn/transaction.h"
 
 namespace trivet {
