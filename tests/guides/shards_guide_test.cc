@@ -114,11 +114,13 @@ absl::Status Put(ShardNode& node, KeyValueHost& host, uint64_t seen,
   if (!rows.ok()) return rows.status();
   (*rows)[key] = value;
   const ShardStamp stamp = pass->NextStamp();
+  absl::Status all_copied;
   for (const std::string& follower : pass->others()) {
-    absl::Status copied = host.network->Install(follower, stamp, *rows);
+    const absl::Status copied = host.network->Install(follower, stamp, *rows);
     node.NoteWrite(*pass, follower, copied);
-    if (!copied.ok()) return copied;
+    all_copied.Update(copied);
   }
+  if (!all_copied.ok()) return all_copied;
   return host.disk->Save(shard, *rows);
 }
 // [/put]

@@ -11,6 +11,7 @@
 #include <atomic>
 #include <cstdint>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -53,6 +54,14 @@ class ShardGate {
     stamp_.epoch = epoch;
     stamp_.order = 0;
     others_ = std::move(others);
+    reversed_.assign(others_.rbegin(), others_.rend());
+    first_has_failed_ = false;
+  }
+
+  // Later passes list `node` last. A host that stops at the first error then
+  // still tries both followers. REQUIRES: a pass exists.
+  void NoteFailure(std::string_view node) {
+    if (!others_.empty()) first_has_failed_ = node == others_.front();
   }
 
   absl::Status Read() const {
@@ -103,9 +112,11 @@ class ShardGate {
     return stamp_;
   }
 
-  // These are constant while a pass exists.
+  // The results stay valid while a pass exists.
   ShardId shard() const { return stamp_.shard; }
-  const std::vector<std::string>& others() const { return others_; }
+  const std::vector<std::string>& others() const {
+    return first_has_failed_ ? reversed_ : others_;
+  }
 
  private:
   absl::Status Refusal(ShardAccess access) const {
@@ -130,11 +141,13 @@ class ShardGate {
 
   std::atomic<ShardAccess> access_{ShardAccess::kElsewhere};
   std::atomic<uint32_t> passes_{0};
+  std::atomic<bool> first_has_failed_{false};
   mutable PlainMutex mu_;
   std::string refusal_ ABSL_GUARDED_BY(mu_);
   OnDrained on_drained_ ABSL_GUARDED_BY(mu_);
   ShardStamp stamp_;  // The latest that was issued or admitted.
   std::vector<std::string> others_;
+  std::vector<std::string> reversed_;
 };
 
 }  // namespace internal

@@ -22,10 +22,10 @@ namespace {
 using ::testing::HasSubstr;
 
 struct ShardSickNodeTest : ShardOperationsTest {
-  void Found(std::string_view names, uint32_t replicas) {
+  void Found(std::string_view names, uint32_t replicas, uint32_t shards = 24) {
     options = ShardOptions::Durable(nullptr, replicas);
     options.create_table = notes_writes = notes_own_writes = true;
-    options.shards = 24;
+    options.shards = shards;
     Begin(names, replicas);
   }
   // Writes every key once a second, until all succeed.
@@ -43,6 +43,10 @@ struct ShardSickNodeTest : ShardOperationsTest {
       for (const auto& [shard, live] : Report().short_of_copies)
         ASSERT_GE(live, least);
     }
+  }
+  char Leader() {
+    Report();
+    return router.Find("k").node[0];
   }
   void HangDisk(char name) {
     volume(name).mark.hangs = true;
@@ -150,6 +154,15 @@ TEST_F(ShardSickNodeTest, ANodeWithOneOfTwoCopiesThatReachesNoPeerGivesWay) {
   Found("abcd", 2);
   machines['a'].is_cut_off = true;
   EXPECT_TRUE(WritesReturnWithin(25)) << Notes();
+}
+
+// This host stops at the first follower that fails.
+TEST_F(ShardSickNodeTest, ALeaderOfOneShardWithoutPeersEvictsNoHealthyCopy) {
+  Found("abc", 3, /*shards=*/1);
+  const char leader = Leader();
+  machines[leader].is_cut_off = true;
+  EXPECT_TRUE(WritesReturnWithin(12)) << Notes();
+  ExpectHealth(leader, "reaches no other node");
 }
 
 TEST_F(ShardSickNodeTest, S60_AFaultOfTheWholeNetworkCostsOneCopy) {
