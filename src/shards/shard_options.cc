@@ -32,7 +32,10 @@ ShardOptions ShardOptions::Stateless() {
   options.stateless = options.create_table = options.begin_anew = true;
   options.kept_data = false;
   // A move sends nothing, so little is gained by avoiding one.
-  options.moves = options.moves_per_node = 1024;
+  options.moves = options.moves_per_node = 4096;
+  // Many receivers write the table in turn, and none must be given up
+  // meanwhile.
+  options.patience = absl::Seconds(4);
   options.steady = options.poll = options.give_up_after = absl::Seconds(1);
   return options;
 }
@@ -48,8 +51,8 @@ absl::Status ShardOptions::Validate() const {
        CheckLimit("replicas", replicas, 1, internal::kReplicasMax),
        CheckLimit("min_copies", min_copies, 1, replicas),
        CheckDuration("rebuild_after", rebuild_after, {}, day),
-       CheckLimit("moves", moves, 1, 1024),
-       CheckLimit("moves_per_node", moves_per_node, 1, 1024),
+       CheckLimit("moves", moves, 1, 4096),
+       CheckLimit("moves_per_node", moves_per_node, 1, 4096),
        CheckDuration("ttl", ttl, absl::Milliseconds(100), day),
        CheckDuration("give_up_after", give_up_after, {}, day),
        CheckDuration("steady", steady, {}, day),

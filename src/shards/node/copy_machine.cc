@@ -112,6 +112,13 @@ bool CopyMachine::IsSaved(const StepContext& context) const {
   return context.record == nullptr || context.record->Covers(shard_);  // S33
 }
 
+// A shard without data needs no Send, so a failing Open must not keep it here.
+bool CopyMachine::MovesUnopened(const StepContext& context,
+                                const ShardRow& row) const {
+  return context.options.stateless && row.is_moving() && row.epoch == epoch_ &&
+         failures_ > 0;
+}
+
 CopyMachine::Phase CopyMachine::Next(const StepContext& context,
                                      const ShardRow& row) {
   const ShardTable& table = context.table;
@@ -127,6 +134,7 @@ CopyMachine::Phase CopyMachine::Next(const StepContext& context,
     case Phase::kClosed:
       if (!is_listed) return Phase::kLeftover;
       if (row.is_offered() || resigned_in_ == row.epoch) break;
+      if (MovesUnopened(context, row)) return Phase::kSent;
       if (!drained_ || !MayCall(context)) break;
       return Open(context, row);
     case Phase::kLeftover:
@@ -235,6 +243,11 @@ void CopyMachine::OnCallDone(MonotonicTime now, bool ok, bool more) {
   } else if (phase_ == Phase::kDropping) {
     phase_ = ok ? Phase::kIdle : Retry(now, kCallRetry, Phase::kLeftover);
   }
+}
+
+bool CopyMachine::HasFailedToSend(const ShardRow& row) const {
+  return row.is_moving() && row.epoch == epoch_ && phase_ == Phase::kOpen &&
+         failures_ >= kSendAttempts;
 }
 
 ShardAccess CopyMachine::Access(const StepContext& context,

@@ -58,6 +58,9 @@ class TRIVET_EXPORT CopyMachine {
   bool DelaysStrike(const ShardOptions& options, const ShardTable& table,
                     MonotonicTime now) const;
   bool is_opening() const { return phase_ == Phase::kOpening; }
+  bool is_sending() const { return phase_ == Phase::kSending; }
+  // Whether all attempts to send the shard in the move of `row` have failed.
+  bool HasFailedToSend(const ShardRow& row) const;
 
  private:
   enum class Phase {
@@ -82,6 +85,7 @@ class TRIVET_EXPORT CopyMachine {
     return access >= ShardAccess::kWrite;
   }
 
+  bool MovesUnopened(const StepContext& context, const ShardRow& row) const;
   bool IsSaved(const StepContext& context) const;
   bool MayCall(const StepContext& context) const {
     return context.IsDue(retry_at_) && IsSaved(context);

@@ -160,13 +160,16 @@ bool FailingCopies::IsStuckWithOwnDisk(const StepContext& context) const {
 
 bool FailingCopies::IsCutOff(const StepContext& context) const {
   const std::string& self = context.table.members[context.me].id;
+  MonotonicTime success = MonotonicTime::InfinitePast();
   for (const auto& [id, at] : succeeded_at_) {
-    if (id != self && context.now < at + evict_after_ / 2) return false;
+    if (id != self) success = std::max(success, at);
   }
+  if (context.now - evict_after_ / 2 < success) return false;
   size_t failing = 0;
   bool is_due = false;
   for (const auto& [id, streak] : streaks_) {
     if (id == self || context.now > streak.last + context.options.ttl) continue;
+    if (streak.last <= success) continue;  // That was the peer's fault.
     ++failing;
     is_due = is_due || streak.last >= streak.first + evict_after_;
   }

@@ -52,6 +52,9 @@ class TRIVET_EXPORT FailingCopies {
   // it cannot evict itself.
   bool IsStuckWithOwnDisk(const StepContext& context) const;
 
+  // The only node whose writes have failed for long, or kNoMember.
+  MemberIndex SoleFailingNode(const StepContext& context) const;
+
   // One for each node.
   std::vector<ShardHostError> Errors(MonotonicTime now) const;
 
@@ -66,7 +69,6 @@ class TRIVET_EXPORT FailingCopies {
   };
 
   bool IsDue(const StepContext& context, const Streak& streak) const;
-  MemberIndex SoleFailingNode(const StepContext& context) const;
   bool Replace(const StepContext& context, ShardTable* next) const;
 
   // Longer than it takes to declare a dead node dead.

@@ -94,7 +94,7 @@ void ShardMachine::Step(MonotonicTime now, Event&& event, Effects* effects) {
           : MonotonicTime::InfinitePast();
   effects->stopped = !stopped_.ok();
   effects->members = table_.members.size();
-  effects->any_failing = !failing_.empty();
+  effects->any_failing = !failing_.empty() || sickness_.awaits_delivery();
 }
 
 void ShardMachine::AdvanceRegisters(const StepContext& context) {
@@ -136,6 +136,7 @@ bool ShardMachine::AdvanceCopies(const StepContext& context,
   } else if (const auto* const drained = std::get_if<Drained>(&event)) {
     affected = affected.subspan(drained->shard, 1);
   } else if (std::holds_alternative<Hinted>(event) ||
+             std::holds_alternative<Reached>(event) ||
              std::holds_alternative<Written>(event) ||
              (done != nullptr && done->which != Register::kRecord &&
               has_table_)) {
@@ -315,6 +316,8 @@ void ShardMachine::Adopt(ShardTable table) {
     return status_.Hurry();
   }
   const bool was_member = IsMember();
+  if (options_.min_copies > 1)
+    sickness_.Observe(table_, table, table.Find(id_));
   table_ = std::move(table);
   // The wait for a recovery must not count against the time to enter.
   if (!has_table_ && restore_.guard().has_recovered()) waiting_since_ = now_;
@@ -352,6 +355,7 @@ void ShardMachine::Exchange(const StepContext& context) {
 }
 
 void ShardMachine::On(const Written& event) {
+  if (event.status.ok() && event.node != id_) sickness_.OnDelivered();
   failing_.OnWrite(now_, event.shard, event.node, event.status);
   failing_.Observe(table_);
 }
@@ -364,12 +368,15 @@ void ShardMachine::On(const DiskGone& event) {
 void ShardMachine::On(const CallDone& event) {
   host_.OnCallDone(now_, event.shard, event.status);
   if (event.was_reached) sickness_.OnReached(now_);
-  if (copies_[event.shard].is_opening()) {
-    sickness_.OnOpenDone(now_, event.shard,
-                         table_.rows[event.shard].IsLedBy(me_),
-                         event.status.ok());
-  }
-  copies_[event.shard].OnCallDone(now_, event.status.ok(), event.more);
+  CopyMachine& copy = copies_[event.shard];
+  const ShardRow& row = table_.rows[event.shard];
+  const bool ok = event.status.ok();
+  if (copy.is_opening())
+    sickness_.OnOpenDone(now_, event.shard, row.IsLedBy(me_), ok);
+  if (ok && (copy.is_sending() || event.more)) sickness_.OnDelivered();
+  copy.OnCallDone(now_, ok, event.more);
+  if (options_.min_copies > 1 && copy.HasFailedToSend(row))
+    sickness_.OnMoveFailed(now_, table_.members[row.to].session);
 }
 
 void ShardMachine::On(const Drained& event) {

@@ -96,11 +96,12 @@ class TRIVET_EXPORT ShardMachine {
   struct DiskGone {
     absl::Status cause;
   };
-  struct Hinted {};  // There may be a newer table.
+  struct Reached {};  // The first call of Admit.
+  struct Hinted {};   // There may be a newer table.
   struct Ticked {};
   using Event = std::variant<Leases, LeaseEnded, ReadDone, WriteDone,
                              RegisterDone, CallDone, Drained, WeightSet,
-                             Written, DiskGone, Hinted, Ticked>;
+                             Written, DiskGone, Reached, Hinted, Ticked>;
   using Effects = ShardEffects;
 
   // The sessions of this process count up from `random`. `zone` is empty unless
@@ -134,6 +135,7 @@ class TRIVET_EXPORT ShardMachine {
   void On(const WeightSet& event);
   void On(const Written& event);
   void On(const DiskGone& event);
+  void On(const Reached&) { sickness_.OnReached(now_); }
   void On(const Hinted&) { exchange_.WantRead(); }
   void On(const Ticked&) {}
 

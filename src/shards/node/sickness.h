@@ -7,6 +7,7 @@
 #ifndef TRIVET_SRC_SHARDS_NODE_SICKNESS_H_
 #define TRIVET_SRC_SHARDS_NODE_SICKNESS_H_
 
+#include <cstdint>
 #include <map>
 #include <string>
 
@@ -28,6 +29,16 @@ class TRIVET_EXPORT Sickness {
   void OnOpenDone(MonotonicTime now, ShardId shard, bool leads, bool ok);
   // Another node has called Admit.
   void OnReached(MonotonicTime now) { reached_at_ = now; }
+  // A write or a shard of this node has arrived on another.
+  void OnDelivered();
+  // Whether OnDelivered would change anything.
+  bool awaits_delivery() const { return has_lost_copy_ || !unsent_.empty(); }
+  void OnMoveFailed(MonotonicTime now, uint64_t receiver_session) {
+    unsent_.try_emplace(receiver_session, now);
+  }
+  // `me` is this node in `after`.
+  void Observe(const ShardTable& before, const ShardTable& after,
+               MemberIndex me);
 
   // Returns whether the node begins to give way. REQUIRES: it is a member.
   bool Diagnose(const StepContext& context, const FailingCopies& writes,
@@ -42,9 +53,20 @@ class TRIVET_EXPORT Sickness {
   std::string Describe() const;
 
  private:
-  enum class Symptom { kNone, kSilentDisk, kSlowDisk, kCutOff, kCannotOpen };
+  enum class Symptom {
+    kNone,
+    kSilentDisk,
+    kSlowDisk,
+    kCutOff,
+    kUnreached,
+    kCannotOpen,
+    kOpensWithNoPeer
+  };
 
-  bool CannotOpen(const StepContext& context);
+  Symptom JudgeOpens(const StepContext& context);
+  bool ReachesNoSpare(const StepContext& context,
+                      const FailingCopies& writes) const;
+  bool IsUnreached(const StepContext& context);
   bool MayLeave(const StepContext& context, const ShardRow& row) const;
 
   Symptom symptom_ = Symptom::kNone;
@@ -55,6 +77,11 @@ class TRIVET_EXPORT Sickness {
   std::map<ShardId, MonotonicTime> unopened_;
   bool has_led_ = false;  // One such Open has succeeded in this session.
   MonotonicTime reached_at_ = MonotonicTime::InfinitePast();
+  MonotonicTime follows_since_ = MonotonicTime::InfiniteFuture();
+  // Since the last delivery: when a move to each session first failed, and
+  // whether one of its shards has lost a live copy.
+  std::map<uint64_t, MonotonicTime> unsent_;
+  bool has_lost_copy_ = false;
 };
 
 }  // namespace internal

@@ -37,8 +37,12 @@ void ShardKeeper::Observe(const ShardOptions& options, MonotonicTime now,
   const bool are_established = nodes_.empty() && !table.rows[0].copies.empty();
   const MonotonicTime long_ago = now - kForgetAfterSteadyTimes * options.steady;
   std::map<std::string, History> known;
+  const size_t live_before = std::exchange(live_nodes_, 0);
   for (const ShardMember& member : table.members) {
+    if (member.session != 0) ++live_nodes_;
     History& node = known[member.id] = nodes_[member.id];
+    // A restart after a drain is no sign of a fault.
+    if (options.stateless && member.weight == 0) node.starts = 0;
     if (member.session == 0 || member.session == node.session) continue;
     if (std::exchange(node.may_enter_again, false) &&
         now < node.started + options.poll + 2 * options.ttl) {
@@ -67,6 +71,8 @@ void ShardKeeper::Observe(const ShardOptions& options, MonotonicTime now,
   for (auto at = avoided_.begin(); at != avoided_.end();)
     at = at->second.until <= now ? avoided_.erase(at) : std::next(at);
   ObserveMoves(now + options.avoid_for, table);
+  // A node that has given way may have made those moves fail.
+  if (live_nodes_ < live_before) avoided_.clear();
   if (options.rebuild_after > absl::ZeroDuration())
     absences_.Observe(table, now + options.rebuild_after);
 }

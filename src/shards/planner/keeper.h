@@ -76,6 +76,7 @@ class TRIVET_EXPORT ShardKeeper {
   std::map<std::string, History> nodes_;
   std::map<size_t, Link> moves_;  // By shard.
   std::map<Link, Failure> avoided_;
+  size_t live_nodes_ = 0;
   size_t after_failure_ = 0;  // The shard after the latest that failed.
   Absences absences_;
   std::set<size_t> planned_;  // The shards that move in the latest plan.

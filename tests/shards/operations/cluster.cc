@@ -62,6 +62,34 @@ class Renaming final : public VersionedStore {
   const absl::Status* const write_error_;
 };
 
+// Passes calls on after a delay.
+class Distant final : public VersionedStore {
+ public:
+  Distant(VersionedStore* store, Executor* executor, absl::Duration delay)
+      : store_(*store), executor_(*executor), delay_(delay) {}
+  void Get(std::string key, Done<VersionedValue> done) override {
+    Later([this, key, reply = std::move(done)]() mutable {
+      store_.Get(key, std::move(reply));
+    });
+  }
+  void CompareAndSet(std::string key, uint64_t expected, std::string value,
+                     Done<uint64_t> done) override {
+    Later([this, key, expected, value, reply = std::move(done)]() mutable {
+      store_.CompareAndSet(key, expected, value, std::move(reply));
+    });
+  }
+
+ private:
+  void Later(Executor::Task call) {
+    if (delay_ == absl::ZeroDuration()) return std::move(call)();
+    executor_.PostAt(executor_.Now() + delay_, std::move(call));
+  }
+
+  VersionedStore& store_;
+  Executor& executor_;
+  const absl::Duration delay_;
+};
+
 }  // namespace
 
 void Registers::Get(std::string key, Done<VersionedValue> done) {
@@ -91,7 +119,9 @@ class Process final : public ShardHost {
         name_(name),
         machine_(test->machines[name]),
         id_(machine_.id.empty() ? std::string(1, name) : machine_.id),
-        store_(&test->stores[machine_.url],
+        distant_(&test->stores[machine_.url], host->executor(),
+                 machine_.round_trip),
+        store_(&distant_,
                [hidden = machine_.is_old ? absl::StrCat(host->starts())
                                          : ""](const std::string& key) {
                  return key == "shards" ? key : key + hidden;
@@ -203,6 +233,7 @@ class Process final : public ShardHost {
   const char name_;
   Machine& machine_;
   const std::string id_;
+  Distant distant_;
   Renaming store_;
   Renaming lock_store_;
   CasLockBackend locks_;

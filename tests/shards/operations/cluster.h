@@ -68,11 +68,12 @@ struct Machine {
   bool is_old = false;
   std::function<void(ShardOptions*)> configure;
   Volume volume;
-  bool is_full = false;      // Refuses data from other nodes.
-  bool is_cut_off = false;   // It reaches the store, but no other node.
-  bool is_slow = false;      // Its writes time out, but it takes whole shards.
-  int slow_every = 1;        // With `is_slow`: only each nth write times out.
-  absl::Status lease_error;  // Of each write to the store of locks.
+  bool is_full = false;       // Refuses data from other nodes.
+  bool is_cut_off = false;    // It reaches the store, but no other node.
+  bool is_slow = false;       // Its writes time out, but it takes whole shards.
+  int slow_every = 1;         // With `is_slow`: only each nth write times out.
+  absl::Status lease_error;   // Of each write to the store of locks.
+  absl::Duration round_trip;  // To the store of the table.
   int writes = 0;
   Process* process = nullptr;
 };

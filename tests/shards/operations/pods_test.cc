@@ -5,6 +5,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <set>
 #include <string>
 #include <string_view>
 
@@ -28,7 +29,7 @@ struct ShardPodTest : ShardOperationsTest {
     options = ShardOptions::Stateless();
     options.shards = 64;
     tells = false;
-    for (const char name : std::string_view("abcdef")) {
+    for (const char name : std::string_view("abcdefghijkl")) {
       machines[name].has_local = false;
       machines[name].configure = [this, name](ShardOptions* own) {
         own->on_lost = [this, name](ShardId shard) {
@@ -40,6 +41,8 @@ struct ShardPodTest : ShardOperationsTest {
     fault = [this](char name, std::string_view call, ShardId shard) {
       if (call == "Open") {
         EXPECT_EQ(owners.emplace(shard, name).first->second, name);
+        if (broken.count(name) > 0)
+          return absl::UnavailableError("no database");
       }
       return absl::OkStatus();
     };
@@ -103,6 +106,7 @@ struct ShardPodTest : ShardOperationsTest {
   }
 
   std::map<ShardId, char> owners;  // From Open until on_lost.
+  std::set<char> broken;           // Their Open fails.
 };
 
 TEST_F(ShardPodTest, S57_APodThatIsCutOffIsToldBeforeAnotherOpens) {
@@ -131,6 +135,60 @@ TEST_F(ShardPodTest, ThousandsOfShardsFollowAScaleOutAndADrain) {
   node('a').SetWeight(0);
   EXPECT_LT(Share("bcd"), absl::Seconds(10));
   Await([&] { return node('a').HasLeft(); });
+}
+
+TEST_F(ShardPodTest, TwelvePodsShareADistantStore) {
+  options.shards = 4096;
+  for (auto& [name, machine] : machines)
+    machine.round_trip = absl::Milliseconds(100);
+  Launch("abc");
+  Start("defghijkl");
+  EXPECT_LT(Share("abcdefghijkl"), absl::Seconds(12));
+  for (const char name : std::string_view("abcdefghi")) node(name).SetWeight(0);
+  EXPECT_LT(Share("jkl"), absl::Seconds(12));
+}
+
+TEST_F(ShardPodTest, CleanRestartsUnderOneIdGetNoSlower) {
+  Launch("abc");
+  for (int restarts = 0; restarts < 5; ++restarts) {
+    node('c').SetWeight(0);
+    Await([&] { return node('c').HasLeft(); });
+    Kill("c");
+    Start("c");
+    ExpectHealth('c', "OK");
+    EXPECT_LT(Share("abc"), absl::Seconds(6));
+  }
+}
+
+TEST_F(ShardPodTest, APodWhoseOpenFailsGivesWay) {
+  broken = {'c'};
+  Launch("abc");
+  EXPECT_LT(Share("ab"), absl::Seconds(22));
+  Wait(options.avoid_for / 2);
+  EXPECT_EQ(Owned('c'), 0U);
+  ExpectHealth('c', "could open none of its shards");
+  node('c').SetWeight(0);
+  Wait(2 * options.poll);
+  EXPECT_TRUE(node('c').HasLeft());
+}
+
+TEST_F(ShardPodTest, APodWhoseOpenFailsCanBeDrained) {
+  broken = {'c'};
+  Launch("abc");
+  node('c').SetWeight(0);
+  Wait(absl::Seconds(4));
+  EXPECT_TRUE(node('c').HasLeft());
+  EXPECT_EQ(Write(1), kKeys);
+}
+
+TEST_F(ShardPodTest, PodsRecoverAfterOpenHasFailedOnAll) {
+  broken = {'a', 'b', 'c'};
+  Launch("abc");
+  Wait(absl::Seconds(50));
+  broken.clear();
+  Wait(absl::Seconds(3));
+  EXPECT_EQ(Write(1), kKeys);
+  EXPECT_LT(Share("abc"), options.avoid_for);
 }
 
 TEST_F(ShardPodTest, ShardsWithoutAnOwnerGoToAllLivePods) {

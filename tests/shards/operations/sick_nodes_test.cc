@@ -48,6 +48,10 @@ struct ShardSickNodeTest : ShardOperationsTest {
     Report();
     return router.Find("k").node[0];
   }
+  void LoseNode(char name) {
+    Kill({&name, 1});
+    Fill(3);
+  }
   void HangDisk(char name) {
     volume(name).mark.hangs = true;
     ExpectHealth(name, "the local store has not answered");
@@ -163,6 +167,81 @@ TEST_F(ShardSickNodeTest, ALeaderOfOneShardWithoutPeersEvictsNoHealthyCopy) {
   machines[leader].is_cut_off = true;
   EXPECT_TRUE(WritesReturnWithin(12)) << Notes();
   ExpectHealth(leader, "reaches no other node");
+}
+
+TEST_F(ShardSickNodeTest, ANodeThatLeadsNothingRestartsWithoutANetwork) {
+  Found("abc", 3, /*shards=*/1);
+  const char follower = Leader() == 'a' ? 'b' : 'a';
+  machines[follower].is_cut_off = true;
+  Kill({&follower, 1});
+  Start({&follower, 1});
+  ExpectHealth(follower, "OK");
+  ASSERT_EQ(Member(follower).copies, 1U);
+  EXPECT_TRUE(WritesReturnWithin(40)) << Notes();
+  ExpectHealth(follower, "was reached by no other node");
+}
+
+TEST_F(ShardSickNodeTest, AnIdleFollowerStays) {
+  Found("abc", 3, /*shards=*/1);
+  Kill("abc");
+  Start("abc");
+  Wait(3 * options.ttl);
+  for (int step = 0; step < 12; ++step, Wait(options.ttl))
+    ASSERT_TRUE(Report().short_of_copies.empty()) << Notes();
+}
+
+TEST_F(ShardSickNodeTest, ANodeWithoutPeersLeavesShardsThatLackACopy) {
+  Found("abcd", 3);
+  LoseNode('d');
+  machines['b'].is_cut_off = true;
+  EXPECT_TRUE(WritesReturnWithin(25)) << Notes();
+}
+
+TEST_F(ShardSickNodeTest, ANodeRestartsWithoutANetworkWhileAnotherIsDown) {
+  Found("abcd", 3);
+  LoseNode('d');
+  machines['b'].is_cut_off = true;
+  Kill("b");
+  Start("b");
+  EXPECT_TRUE(WritesReturnWithin(40)) << Notes();
+}
+
+TEST_F(ShardSickNodeTest, ALeaderWhoseFollowersFailInTurnStays) {
+  Found("abcd", 3, /*shards=*/3);
+  LoseNode('d');
+  machines['c'].is_cut_off = true;
+  Kill("c");
+  Start("c");
+  for (int second = 0; second < 20; ++second, Wait(absl::Seconds(1))) {
+    Write(2);
+    for (const char name : {'a', 'b'})
+      ASSERT_EQ(node(name).Health(), absl::OkStatus());
+  }
+}
+
+TEST_F(ShardSickNodeTest, ANodeLosesItsPeersWhileAnotherReboots) {
+  Found("abc", 3);
+  LoseNode('c');
+  machines['a'].is_cut_off = true;
+  Start("c");
+  EXPECT_TRUE(WritesReturnWithin(50)) << Notes();
+  machines['a'].is_cut_off = false;
+  ExpectAllCopies("abc", 2);
+}
+
+TEST_F(ShardSickNodeTest, ALeaderThatReachesNeitherFollowerNorSpareGivesWay) {
+  Found("abc", 2, /*shards=*/1);
+  machines[Leader()].is_cut_off = true;
+  EXPECT_TRUE(WritesReturnWithin(45)) << Notes();
+}
+
+TEST_F(ShardSickNodeTest, ShardsThatLackACopySurviveAFaultOfTheWholeNetwork) {
+  Found("abcde", 3);
+  LoseNode('e');
+  for (auto& [name, machine] : machines) machine.is_cut_off = true;
+  ExpectCopiesWhileWritesFail(1);
+  for (auto& [name, machine] : machines) machine.is_cut_off = false;
+  ExpectAllCopies("abcd", 3);
 }
 
 TEST_F(ShardSickNodeTest, S60_AFaultOfTheWholeNetworkCostsOneCopy) {
