@@ -276,7 +276,8 @@ TEST_P(MysqlRecoveryTest, TheManualsRebuildKeepsAReplicaRunning) {
   Eventually([&] { return bank.all.Recover().ok(); });
   AwaitReplica(replica, mysql);
   ExpectMoved(commits);
-  EXPECT_EQ(MysqlSession(replica).Run("SELECT COUNT(*) FROM trivet_branch"),
+  EXPECT_EQ(MysqlSession(replica).Run(
+                "SELECT COUNT(*) FROM trivet_branch WHERE xid > ''"),
             absl::StrCat(commits.load()));
 }
 

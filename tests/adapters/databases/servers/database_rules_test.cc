@@ -50,6 +50,8 @@ TEST_F(DatabaseRulesTest, RecoveryLeavesYoungBranchesAlone) {
 }
 
 TEST_F(DatabaseRulesTest, TheRowDecidesEvenIfTheXidIsAssignedAgain) {
+  // A first commit stores its span, and so makes its own xid durable.
+  ASSERT_EQ(service.Move()->decision, Decision::kCommit);
   Once(kDecision, kBefore, [&](PGconn*) { east.Kill(); });
   const Outcome outcome = service.Move().value();
   EXPECT_EQ(outcome.decision, std::nullopt);
@@ -62,12 +64,16 @@ TEST_F(DatabaseRulesTest, TheRowDecidesEvenIfTheXidIsAssignedAgain) {
     Session(east).Run("UPDATE account SET money = money");
   EXPECT_TRUE(service.all.Recover().ok());
   EXPECT_EQ(service.all.OutcomeOf(outcome.id).value(), Decision::kAbort);
-  ExpectMoved(0);
+  ExpectMoved(1);
 }
 
 TEST_F(DatabaseRulesTest, TheRowStaysUntilEveryBranchHasCommitted) {
   Once("COMMIT PREPARED", kBefore, [&](PGconn*) { west.Kill(); });
   EXPECT_EQ(service.Move()->decision, Decision::kCommit);
+  EXPECT_FALSE(service.all.Recover().ok());
+  EXPECT_EQ(Session(east).Run(
+                "SELECT count(*) FROM trivet_decision WHERE finished IS NULL"),
+            "1");
   west.Start();
   EXPECT_TRUE(service.all.Recover().ok());
   ExpectMoved(1);
