@@ -171,12 +171,14 @@ class World {
   }
 
   void Call(const std::string& key) {
+    // Compilers evaluate two arguments in different orders.
+    const uint64_t seed = Pick(1000);
     calls_[key] = std::make_shared<CallMachine>(
         internal::RemoteCall{"bank",
                              {std::nullopt, key},
                              {{"east", key}, {"west", key}},
                              absl::Milliseconds(300 << Pick(5))},
-        &known_, Now(), Pick(1000));
+        &known_, Now(), seed);
   }
 
   // --- The front end's network -----------------------------------------------
