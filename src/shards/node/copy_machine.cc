@@ -32,11 +32,12 @@ namespace {
 constexpr int kSendAttempts = 5;
 constexpr absl::Duration kSendRetry = absl::Milliseconds(100);
 constexpr absl::Duration kCallRetry = absl::Milliseconds(10);
-// Enough for a receiver to read the plan, or for the two writes of a move.
+// The time between the starts of two leaders' moves. It is long enough for a
+// receiver to read the plan, or for a move's two writes of the table.
 constexpr absl::Duration kTurn = absl::Milliseconds(20);
 
-// Leaders start their moves in turns. Concurrent moves would retry their writes
-// of the table while their shards are paused.
+// Leaders start their moves one after another. Otherwise their writes of the
+// table would conflict, and be retried while their shards are paused.
 absl::Duration TimeUntilTurn(const ShardTable& table, MemberIndex me) {
   std::set<MemberIndex> leaders = {me};
   for (const ShardRow& row : table.rows) {
@@ -54,7 +55,8 @@ bool AwaitsLateNodes(const StepContext& context, const ShardRow& row) {
          !context.IsDue(context.late->until());
 }
 
-// Returns "" unless the gate needs the table to explain its refusals.
+// Returns the error message for requests that `access` refuses, or "" if the
+// gate can build the message without the table.
 std::string RefusalText(const StepContext& context, ShardId shard,
                         ShardAccess access) {
   const ShardRow& row = context.table.rows[shard];
@@ -95,7 +97,9 @@ void CopyMachine::Advance(const StepContext& context) {
 void CopyMachine::StopLeading(const StepContext& context) {
   host_leads_ = kept_session_ = false;
   if (context.options.on_lost == nullptr) return;
-  resigned_in_ = epoch_;  // A lease that is renewed late keeps its epoch.
+  // A late renewal of the lease starts no new epoch. The node must still not
+  // serve again before another Open.
+  resigned_in_ = epoch_;
   context.effects->calls.push_back({ShardEffects::Call::kLose, shard_, {}});
 }
 
@@ -112,7 +116,8 @@ bool CopyMachine::IsSaved(const StepContext& context) const {
   return context.record == nullptr || context.record->Covers(shard_);  // S33
 }
 
-// A shard without data needs no Send, so a failing Open must not keep it here.
+// Whether to move the shard although its Open has failed. A stateless shard
+// needs no Send, so a failing Open must not keep it on this node.
 bool CopyMachine::MovesUnopened(const StepContext& context,
                                 const ShardRow& row) const {
   return context.options.stateless && row.is_moving() && row.epoch == epoch_ &&
@@ -206,7 +211,8 @@ CopyMachine::Phase CopyMachine::Open(const StepContext& context,
   }
   if (std::exchange(epoch_, row.epoch) != row.epoch) {
     context.effects->gates.emplace_back(std::move(start));
-    failures_ = 0;  // Or every later move would be cancelled at once.
+    // Otherwise the old failures would cancel every later move at once.
+    failures_ = 0;
   }
   context.effects->calls.push_back(std::move(open));
   kept_session_ = true;
@@ -269,7 +275,9 @@ ShardAccess CopyMachine::Access(const StepContext& context,
     if (phase_ >= Phase::kSealed && phase_ <= Phase::kSent)
       return ShardAccess::kRead;  // S8
   }
-  // A call to a dead receiver outlasts its move. No other node has led since.
+  // A call that sends to a dead receiver can still run after its move was
+  // cancelled. Reads are safe meanwhile: this node has kept its session, so no
+  // other node has led the shard.
   if (leads && is_sending && kept_session_) return ShardAccess::kRead;
   if (context.table.IsLost(row)) return ShardAccess::kLost;
   const MemberIndex leader = context.table.NextLeader(row);
@@ -295,8 +303,8 @@ void CopyMachine::UpdateGate(const StepContext& context) {
       ShardEffects::Gate{shard_, access, drain, std::move(refusal)});
 }
 
-// S58. A strike would bring no write back, and would leave this node with the
-// only copy.
+// S58. With so few live nodes, the shard would refuse writes after a strike
+// too, and this node would have the only listed copy.
 bool CopyMachine::DelaysStrike(const ShardOptions& options,
                                const ShardTable& table,
                                MonotonicTime now) const {
@@ -329,7 +337,8 @@ CopyMachine::RowChange CopyMachine::NextChange(
   // The failures of an earlier epoch say nothing about this move.
   if (!row.is_offered() && row.epoch != epoch_ && phase_ == Phase::kClosed)
     return nullptr;
-  // A leader that cannot even open its shard must not block other moves either.
+  // The leader also cancels a move if its Open keeps failing, because the move
+  // would block other moves.
   const bool gives_up =
       row.is_offered()
           ? context.IsDue(give_up_at_)

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// CopyMachine: the state of one shard on one node. A new epoch leads to
-// kClosed.
+// CopyMachine: the state of one shard on one node. When the shard gets a new
+// epoch, an open copy returns to kClosed and is opened again.
 //
 //                                             kSendingAhead
 //                                                  | ^
@@ -35,11 +35,13 @@ class TRIVET_EXPORT CopyMachine {
  public:
   explicit CopyMachine(ShardId shard) : shard_(shard) {}
 
-  // Takes all possible steps towards the table's row.
+  // Makes every change of phase that the shard's row in the table now allows.
   void Advance(const StepContext& context);
 
-  // `more` is the answer of SendAhead.
+  // Reports the result of a call of the host. `more` is true if SendAhead has
+  // asked to be called again.
   void OnCallDone(MonotonicTime now, bool ok, bool more = false);
+  // Reports that no pass is left. `drain` is from ShardEffects::Gate.
   void OnDrained(uint64_t drain) {
     drained_ = drained_ || (drain == drain_ && !GivesPasses(access_));
   }
@@ -47,14 +49,16 @@ class TRIVET_EXPORT CopyMachine {
   bool WantsChange(const StepContext& context) const {
     return NextChange(context) != nullptr;
   }
-  // Applies the wanted change, if any, to the table that is written next.
+  // If WantsChange, changes the shard's row in `next`, the table that the node
+  // is about to write.
   void Change(const StepContext& context, ShardTable* next);
-  // Stops serving if this node does not lead the shard in `next`. That write
-  // may take effect long before its reply arrives.
+  // Call it before `next` is written. Stops serving if `next` takes the lead
+  // away from this node, because the write may take effect long before its
+  // reply arrives.
   void BeforeWrite(const StepContext& context, const ShardTable& next);
 
-  // Whether it keeps dead copies listed, because too few nodes are live to
-  // replace them.
+  // Whether this node leaves the shard's dead copies in the table for now,
+  // because too few nodes are live to replace them (S58).
   bool DelaysStrike(const ShardOptions& options, const ShardTable& table,
                     MonotonicTime now) const;
   bool is_opening() const { return phase_ == Phase::kOpening; }
@@ -64,20 +68,20 @@ class TRIVET_EXPORT CopyMachine {
 
  private:
   enum class Phase {
-    kIdle,
-    kReceiving,
-    kClosed,
-    kOpening,
-    kOpen,
-    kSendingAhead,
-    kSealed,
-    kSending,
-    kSent,
-    kOffered,
-    kLeftover,
-    kDropping
+    kIdle,          // The node has no copy.
+    kReceiving,     // The node is the receiver of a move.
+    kClosed,        // The node may have data, and has not opened it.
+    kOpening,       // ShardHost::Open is running.
+    kOpen,          // The node serves as the leader or as a follower.
+    kSendingAhead,  // ShardHost::SendAhead is running, and writes go on.
+    kSealed,        // The leader gives out no passes, and waits for the last.
+    kSending,       // ShardHost::Send is running.
+    kSent,          // The receiver has all data, so the leader can offer it.
+    kOffered,       // The write of the offer is pending.
+    kLeftover,      // The table does not list the data that the node may have.
+    kDropping       // ShardHost::Drop is running.
   };
-  // What the receiver has of the shard.
+  // How much of the shard SendAhead has sent to the receiver.
   enum class Progress { kNothing, kSome, kNearlyAll };
   using RowChange = void (ShardTable::*)(ShardRow*) const;
 
@@ -105,20 +109,25 @@ class TRIVET_EXPORT CopyMachine {
   Phase phase_ = Phase::kClosed;  // An earlier process may have left data.
   uint64_t epoch_ = 0;
   ShardAccess access_ = ShardAccess::kElsewhere;
-  uint64_t gate_epoch_ = 0;  // Of the row that the gate last followed.
+  uint64_t gate_epoch_ = 0;  // The row's epoch at the last UpdateGate.
   uint64_t drain_ = 0;
-  bool drained_ = true;  // No pass exists, and the gate gives none.
+  bool drained_ = true;  // No pass exists, and the gate gives out none.
   bool move_seen_ = false;
   Progress progress_ = Progress::kNothing;
-  bool kept_session_ = false;  // Since the latest Open began.
-  bool host_leads_ = false;    // From an Open as the leader until on_lost.
-  // The node has given up the lead in this epoch, and needs a new one to serve.
+  // The node has been a member without a break since the latest Open began.
+  bool kept_session_ = false;
+  // True from an Open as the leader until StopLeading.
+  bool host_leads_ = false;
+  // The epoch in which the node has given up the lead. It serves again only in
+  // a later epoch.
   std::optional<uint64_t> resigned_in_;
-  MonotonicTime strike_at_ = MonotonicTime::InfiniteFuture();  // See S58.
+  // When the node stops delaying the strike of dead copies (S58).
+  MonotonicTime strike_at_ = MonotonicTime::InfiniteFuture();
   int failures_ = 0;
   MonotonicTime retry_at_ = MonotonicTime::InfinitePast();
-  MonotonicTime give_up_at_ =
-      MonotonicTime::InfinitePast();  // On a seal or offer.
+  // When the leader stops waiting for passes to end, or for the receiver to
+  // take an offer.
+  MonotonicTime give_up_at_ = MonotonicTime::InfinitePast();
 };
 
 }  // namespace internal

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// FalseDeaths: notices that a keeper keeps declaring this node dead while it
-// holds its lease. That keeper then has its leases in another store. A single
-// such death proves nothing, because a store may have lost the lease.
+// FalseDeaths: notices that the keeper repeatedly declares this node dead
+// although the node holds its lease. This means that the keeper uses a
+// different lock store. A single such death proves nothing, because the store
+// may have lost the lease.
 //
 // Thread safety: thread-compatible.
 
@@ -22,13 +23,14 @@ namespace internal {
 
 class FalseDeaths {
  public:
-  // `grant` identifies the lease that the node holds.
+  // Records a false death. `grant` identifies the lease that the node holds.
   void Add(MonotonicTime now, uint64_t grant) {
     if (std::exchange(grant_, grant) != grant) first_ = now;
     last_ = now;
   }
 
-  // Whether the lease was renewed between two deaths, and the last is recent.
+  // Whether the false deaths continue: two were more than `ttl` apart under the
+  // same lease, and the latest is recent.
   bool GoOn(MonotonicTime now, absl::Duration ttl) const {
     constexpr int kRecentTtls = 6;
     return last_ > first_ + ttl && now < last_ + kRecentTtls * ttl;
@@ -36,7 +38,7 @@ class FalseDeaths {
 
  private:
   uint64_t grant_ = 0;
-  MonotonicTime first_;  // Under that lease.
+  MonotonicTime first_;  // The first death under the lease `grant_`.
   MonotonicTime last_;
 };
 

@@ -48,7 +48,7 @@ void HostCalls::OnCallDone(MonotonicTime now, ShardId shard,
                            const absl::Status& status) {
   std::optional<Attempt> attempt = Take(shard);
   if (!attempt.has_value()) return;
-  // The passes that overlapped a SendAhead may outlast it.
+  // Passes that were given out during a SendAhead may still exist after it.
   if (attempt->drain != 0)
     running_.emplace(shard, Attempt{Kind::kPass, now, {}, attempt->drain});
   const auto kind = static_cast<size_t>(attempt->kind);
@@ -61,7 +61,8 @@ void HostCalls::OnCallDone(MonotonicTime now, ShardId shard,
   }
   if (attempt->kind == Kind::kSendAhead) return;  // The move may yet fail.
   failed_.erase({shard, false});
-  // A failed move is cancelled, and the Open that follows does not mend it.
+  // An Open follows each cancelled move, so its success does not show that the
+  // move would work now.
   if (attempt->kind != Kind::kOpen) failed_.erase({shard, true});
 }
 
@@ -73,7 +74,7 @@ void HostCalls::OnGate(MonotonicTime now, const ShardEffects::Gate& gate) {
   }
   const auto wait = running_.find(gate.shard);
   if (gate.access != ShardAccess::kWrite || wait == running_.end()) return;
-  if (wait->second.kind != Kind::kPass) {  // A SendAhead goes on.
+  if (wait->second.kind != Kind::kPass) {  // A SendAhead is still running.
     wait->second.drain = 0;
     return;
   }
@@ -84,7 +85,8 @@ void HostCalls::OnGate(MonotonicTime now, const ShardEffects::Gate& gate) {
 }
 
 void HostCalls::OnDrained(ShardId shard, uint64_t drain) {
-  // The passes ended in time, and a busy executor has delayed this report.
+  // If this wait was recorded as a failure, take that back: the passes did end,
+  // and a busy executor may only have delayed this report.
   const auto late = failed_.find({shard, true});
   if (late != failed_.end() && late->second.kind == Kind::kPass &&
       late->second.drain == drain)
@@ -136,7 +138,7 @@ std::vector<ShardHostError> HostCalls::Errors(MonotonicTime now,
     const char* const call =
         std::array{"Open", "Send", "Drop", "SendAhead",
                    "Pass"}[static_cast<size_t>(attempt->kind)];
-    // The first word is part of the stored status; see node_format.cc.
+    // TopicOf in node_format.cc parses the first word, so it must not change.
     std::string text = absl::StrCat(call, " of shard ", shard);
     if (!attempt->peers.empty()) {
       absl::StrAppend(&text, attempt->kind == Kind::kOpen ? " with " : " to ",

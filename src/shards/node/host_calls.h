@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// HostCalls: counts the calls of a node's host, and remembers those that fail
-// or hang. A wait for passes counts as a call, because the host holds them.
+// HostCalls: counts a node's calls of its ShardHost, and remembers the calls
+// that fail or hang. A wait for passes is tracked like a call, because it is
+// the host that holds the passes.
 
 #ifndef TRIVET_SRC_SHARDS_NODE_HOST_CALLS_H_
 #define TRIVET_SRC_SHARDS_NODE_HOST_CALLS_H_
@@ -35,8 +36,8 @@ class TRIVET_EXPORT HostCalls {
   void OnGate(MonotonicTime now, const ShardEffects::Gate& gate);
   void OnDrained(ShardId shard, uint64_t drain);
 
-  // At most one for each shard, the latest first. Leaves out the calls whose
-  // failures in a row took less than `lasting`.
+  // Returns the calls that fail or hang, at most one for each shard, the latest
+  // first. Leaves out a call that has been failing for less than `lasting`.
   std::vector<ShardHostError> Errors(MonotonicTime now,
                                      absl::Duration lasting = {}) const;
   const ShardCounters& counters() const { return counters_; }
@@ -45,7 +46,8 @@ class TRIVET_EXPORT HostCalls {
   enum class Kind { kOpen, kSend, kDrop, kSendAhead, kPass };
   struct Attempt {
     Kind kind;
-    MonotonicTime began;  // For a failure, the first one in a row.
+    // If the call has failed several times in a row, the start of the first.
+    MonotonicTime began;
     std::vector<std::string> peers = {};
     uint64_t drain = 0;
     MonotonicTime ended = MonotonicTime::InfiniteFuture();
@@ -58,11 +60,12 @@ class TRIVET_EXPORT HostCalls {
 
   const std::string self_;
   const absl::Duration slow_after_;
-  // A failure that is not repeated in this time no longer blocks anything.
+  // A failure is forgotten after this time. A call that has not been retried by
+  // then is no longer needed.
   const absl::Duration forget_after_;
   std::map<ShardId, Attempt> running_;
-  // By shard, and whether a move failed. Its Open may fail and succeed
-  // meanwhile.
+  // The key is the shard, and whether the call was part of a move. The two
+  // kinds are separate, so that a successful Open does not erase a failed move.
   std::map<std::pair<ShardId, bool>, Attempt> failed_;
   ShardCounters counters_;
 };

@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// LateNodes: the nodes that this process has found dead as it restarted. After
-// a power failure they are probably still booting. A shard that needs one of
-// them for `min_copies` keeps that copy for `rebuild_after`, because it then
-// takes writes as soon as the node is back, without being sent again.
+// LateNodes: the nodes that were dead when this process restarted, or soon
+// after. After a power failure they are probably still booting. If a shard
+// needs such a node to reach `min_copies`, the node's copy stays in the table
+// for `rebuild_after`. The shard then takes writes as soon as the node is back,
+// and no data has to be sent.
 //
 // Thread safety: thread-compatible.
 
@@ -27,7 +28,8 @@ namespace internal {
 
 class LateNodes {
  public:
-  // A node counts if it is dead before `declared_by`, and is awaited `until`.
+  // Nodes that are seen dead before `declared_by` count as late. Shards wait
+  // for them until the time `until`.
   void Begin(MonotonicTime declared_by, MonotonicTime until) {
     declared_by_ = declared_by;
     until_ = until;
@@ -44,13 +46,14 @@ class LateNodes {
     }
   }
 
-  // The late nodes for which the row waits, if until() has not passed.
+  // Returns the late nodes that the shard of `row` waits for. The caller must
+  // check that until() has not passed.
   std::vector<std::string> AwaitedBy(const ShardOptions& options,
                                      const ShardTable& table,
                                      const ShardRow& row) const {
     const size_t live = table.LiveCopies(row);
     if (live >= options.min_copies) return {};
-    // A shard that lacks a copy needs a move in any case.
+    // A shard that lacks a copy needs a move anyway, so waiting saves nothing.
     if (row.copies.size() < table.replicas &&
         AvailableNodes(table, row) >= options.min_copies)
       return {};

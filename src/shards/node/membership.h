@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Membership: where one process stands towards the table.
+// Membership: tracks whether this process is a member of the table.
 //
 //   kNew -> kFirstEntry -> kMember -> kGivingWay
 //                           ^   |        |
 //                           |   v        v
 //                     kReentry <- kOutside
 //
-// membership.cc has all transitions. A member serves only while its lease
-// lasts.
+// membership.cc lists all transitions. A member serves only while it holds its
+// lease.
 
 #ifndef TRIVET_SRC_SHARDS_NODE_MEMBERSHIP_H_
 #define TRIVET_SRC_SHARDS_NODE_MEMBERSHIP_H_
@@ -25,24 +25,25 @@ class TRIVET_EXPORT Membership {
  public:
   enum class State {
     kNew,         // No table has shown a session of this process.
-    kFirstEntry,  // The same, and it has proposed one under its present lease.
-    kMember,      // The table shows that session.
+    kFirstEntry,  // Like kNew, but it has proposed one under its lease.
+    kMember,      // The table shows the session that it has proposed.
     kOutside,     // It has been a member, and needs a new session.
-    kReentry,     // It has proposed that session.
+    kReentry,     // It has been a member, and has proposed a new session.
     kGivingWay,   // It cannot serve, and leaves its shards to other nodes.
   };
   enum class Event {
     kProposed,      // The process writes a new session.
     kShown,         // A table shows the latest session that it has proposed.
-    kShownEarlier,  // A table shows an earlier one.
-    kNotShown,      // A table shows none of them.
+    kShownEarlier,  // A table shows an earlier session of this process.
+    kNotShown,      // A table shows no session of this process.
     kLeaseEnded,
     kFellSick,
-    kResumed,  // It no longer gives way.
+    kResumed,  // The process no longer gives way.
     kTableForgotten,
   };
 
-  // The sessions count up from `process`, which is not 0.
+  // `process` is the first session of this process, and must not be 0. Later
+  // sessions count up from it.
   explicit Membership(uint64_t process) : process_(process) {}
 
   void On(Event event);
@@ -57,7 +58,8 @@ class TRIVET_EXPORT Membership {
     return !Is(State::kNew) && !Is(State::kFirstEntry);
   }
   uint64_t process() const { return process_; }
-  // Whether the latest proposal was this session, under this lease.
+  // Whether `session` is the latest proposal, and was proposed under the lease
+  // `grant`.
   bool IsLatest(uint64_t session, uint64_t grant) const {
     return session == process_ + sessions_ - 1 && grant == grant_;
   }

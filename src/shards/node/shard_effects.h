@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What a ShardMachine asks its driver to do, in the order of the fields.
+// ShardEffects: the actions that a ShardMachine asks its driver to perform. The
+// driver performs them in the order of the fields.
 
 #ifndef TRIVET_SRC_SHARDS_NODE_SHARD_EFFECTS_H_
 #define TRIVET_SRC_SHARDS_NODE_SHARD_EFFECTS_H_
@@ -21,19 +22,19 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
-// Which requests a shard accepts. kWrite and kAdmit hand out passes.
-// kRead is for a move, and kTooFewCopies also accepts reads.
+// Which requests a node accepts for a shard.
 enum class ShardAccess {
-  kElsewhere,
-  kLost,
-  kNone,
-  kRead,
-  kTooFewCopies,
-  kWrite,
-  kAdmit
+  kElsewhere,     // None, because another node leads the shard.
+  kLost,          // None, because all copies are on dead nodes.
+  kNone,          // None, because this node is not ready.
+  kRead,          // Only reads, during a move.
+  kTooFewCopies,  // Only reads, because the shard is below `min_copies`.
+  kWrite,         // Reads and writes. Each write gets a pass.
+  kAdmit          // Data from the leader. Each message gets a pass.
 };
 
-// Tells which part of the machine has called a register.
+// Names the part of the machine that has read or written a register, so that
+// the reply is routed back to that part.
 enum class Register {
   kCounter,
   kStatus,
@@ -49,17 +50,20 @@ struct ShardEffects {
   struct Gate {
     ShardId shard;
     ShardAccess access;
-    uint64_t drain;            // If not 0: report it once no pass is left.
+    // If not 0, the driver reports a Drained event with this number once the
+    // shard has no pass left.
+    uint64_t drain;
     std::string refusal = {};  // The message for kLost and kTooFewCopies.
   };
-  // Starts an epoch in the gate. No pass exists.
+  // Starts an epoch in the shard's gate. It is issued only when no pass exists.
   struct NewEpoch {
     ShardId shard;
     uint64_t epoch;
     std::vector<std::string> others;
   };
   struct Call {
-    // The first two call Open, and the last ShardOptions::on_lost.
+    // kLead and kFollow call ShardHost::Open. kLose calls
+    // ShardOptions::on_lost.
     enum Kind { kLead, kFollow, kSend, kDrop, kSendAhead, kLose };
     Kind kind;
     ShardId shard;
@@ -73,21 +77,22 @@ struct ShardEffects {
   struct RegisterCall {
     Register which = Register::kStatus;
     std::string key;
-    std::optional<Write> write = std::nullopt;  // Otherwise a read.
+    std::optional<Write> write = std::nullopt;  // Empty for a read.
     bool is_local = false;  // The key is in ShardOptions::local.
   };
-  using Sessions = std::map<uint64_t, std::string>;  // With their nodes' ids.
+  using Sessions = std::map<uint64_t, std::string>;  // Session to node id.
 
   void Clear() { *this = {}; }
 
   std::vector<std::variant<Gate, NewEpoch>> gates;
-  uint64_t version = 0;  // Of the node's table.
+  uint64_t version = 0;  // The version of the node's table.
   MonotonicTime serve_until = MonotonicTime::InfinitePast();
   std::vector<RegisterCall> registers;
   bool stopped = false;
-  std::optional<Sessions> watch;  // Replaces the watched leases.
-  size_t members = 0;             // Of the table.
-  bool any_failing = false;       // The host should report good writes too.
+  std::optional<Sessions> watch;  // If set, replaces the watched sessions.
+  size_t members = 0;             // The number of members in the table.
+  // Whether the machine also needs Written events for successful writes.
+  bool any_failing = false;
   bool read = false;
   std::optional<Write> write;
   std::vector<Call> calls;

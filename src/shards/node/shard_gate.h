@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// ShardGate: admits the requests for one shard and counts their passes, so that
-// requests never wait for the machine.
+// ShardGate: admits or refuses the requests for one shard, and counts their
+// passes. Requests use only the gate, so they never wait for the ShardMachine.
 //
 // Thread safety: thread-safe.
 
@@ -35,7 +35,8 @@ class ShardGate {
 
   explicit ShardGate(ShardId shard) : stamp_{shard} {}
 
-  // Calls `on_drained`, if set, once no pass is left. A later call cancels it.
+  // Calls `on_drained`, if set, once no pass is left. The next SetAccess
+  // discards a callback that has not run yet.
   void SetAccess(ShardAccess access, std::string refusal,
                  OnDrained on_drained) {
     {
@@ -58,8 +59,9 @@ class ShardGate {
     first_has_failed_ = false;
   }
 
-  // Later passes list `node` last. A host that stops at the first error then
-  // still tries both followers. REQUIRES: a pass exists.
+  // Makes later passes list `node` last, so that a host which stops at the
+  // first error still tries both followers.
+  // REQUIRES: a pass exists.
   void NoteFailure(std::string_view node) {
     if (!others_.empty()) first_has_failed_ = node == others_.front();
   }
@@ -71,8 +73,9 @@ class ShardGate {
                : Refusal(access);
   }
 
-  // Write and Admit begin a pass if they succeed. Write takes no lock: either
-  // SetAccess sees its pass, or it sees the new access.
+  // Write and Admit begin a pass if they succeed. Write needs no lock, because
+  // it counts its pass and then checks the access again: either a concurrent
+  // SetAccess sees the pass, or Write sees the new access.
   absl::Status Write() {
     if (const ShardAccess access = access_; access != ShardAccess::kWrite)
       return Refusal(access);
@@ -105,7 +108,8 @@ class ShardGate {
     std::move(on_drained)();
   }
 
-  // Only a leader advances the order.
+  // Returns the current stamp, after raising its order if `advance`. Only a
+  // leader may set `advance`.
   ShardStamp Stamp(bool advance) {
     const PlainLock lock(&mu_);
     if (advance) ++stamp_.order;
@@ -145,7 +149,7 @@ class ShardGate {
   mutable PlainMutex mu_;
   std::string refusal_ ABSL_GUARDED_BY(mu_);
   OnDrained on_drained_ ABSL_GUARDED_BY(mu_);
-  ShardStamp stamp_;  // The latest that was issued or admitted.
+  ShardStamp stamp_;  // The latest stamp that was issued or admitted.
   std::vector<std::string> others_;
   std::vector<std::string> reversed_;
 };

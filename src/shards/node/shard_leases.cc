@@ -42,15 +42,16 @@ absl::Status ShardLeases::Start(LockBackend* backend, Report report) {
 }
 
 void ShardLeases::Stop() {
-  std::unique_ptr<LockClient>
-      client;  // Runs callbacks, so it is destroyed unlocked.
+  // Declared before the lock, so that it is destroyed after the mutex is
+  // released. Its destructor runs callbacks that take the mutex.
+  std::unique_ptr<LockClient> client;
   const PlainLock lock(&mu_);
   node_.lease.reset();
   keeper_.lease.reset();
   client.swap(client_);
 }
 
-// Picks up renewals, and repeats requests that failed.
+// Reports the renewals of the leases, and repeats lock requests that failed.
 void ShardLeases::Tick() {
   const PlainLock lock(&mu_);
   if (client_ == nullptr) return;
@@ -60,7 +61,8 @@ void ShardLeases::Tick() {
     StartWatches({}, absl::InfiniteDuration());
   } else if (!watches_.empty() && !is_listing_ &&
              now > granted_at_ + 2 * ttl_) {
-    // After an outage of the store, the others need time for their leases too.
+    // The delay after this node's own grant lets the other nodes regain their
+    // leases after an outage of the store.
     is_listing_ = true;
     backend_->ListHeld(table_ + "/node/", now + ttl_,
                        [weak = weak_from_this(), executor = executor_](
@@ -95,10 +97,11 @@ void ShardLeases::OnListed(
 void ShardLeases::Update() {
   Hold(table_ + "/node/" + id_, absl::InfiniteDuration(), &node_);
   if (node_.lease.has_value()) {
-    const MonotonicTime now =
-        executor_->Now();  // Before ValidFor reads the clock.
+    // Read the clock before ValidFor does, so that `until` is never too late.
+    const MonotonicTime now = executor_->Now();
     state_.until = now + node_.lease->ValidFor();
-    // In a crowd, about four nodes wait at a time, each for twelve ticks.
+    // In a large cluster, a node starts to wait for the keeper's lock at
+    // random, and waits for twelve ticks. About four nodes then wait at a time.
     if (!IsCrowd()) {
       Hold(table_ + "/keeper", absl::InfiniteDuration(), &keeper_);
     } else if (keeper_.lease.has_value() ||
@@ -113,7 +116,8 @@ void ShardLeases::Update() {
     keeper_.lease.reset();
   }
   state_.is_keeper = keeper_.lease.has_value();
-  // The store has answered the keeper's request, so its last error is over.
+  // The store has answered the request for the keeper's lock, so an earlier
+  // error no longer applies.
   if (node_.lease.has_value() && keeper_.waiting.has_value() &&
       absl::IsDeadlineExceeded(keeper_.waiting->status()))
     state_.error = absl::OkStatus();
@@ -172,7 +176,8 @@ void ShardLeases::StartWatches(const std::set<std::string>& held,
     const std::string name = table_ + "/node/" + request.id;
     if (request.waiting.has_value() || held.count(name) > 0) continue;
     request.is_bounded = wait != absl::InfiniteDuration();
-    // The lease is released at once, so that the node can restart.
+    // The callback releases a granted lease at once, so that the watched node
+    // can restart.
     request.waiting = client_->LockAsync(
         name, wait, [this, session = key](const absl::StatusOr<Lease>& lease) {
           const PlainLock lock(&mu_);

@@ -1,13 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// ShardLeases: a node's use of locks, reported as events of its machine.
+// ShardLeases: acquires and watches the leases that a node needs, and reports
+// their changes as events of the ShardMachine. There are two kinds of locks:
 //
-//   TABLE/node/ID   held by the node. The keeper waits for it: a grant proves
-//                   that the session which it saw earlier has ended.
-//   TABLE/keeper    held by one of the nodes
+//   TABLE/node/ID   Held by the node with that id. The keeper also requests
+//                   this lock. A grant proves that the node's session, as the
+//                   keeper saw it before the request, has ended.
+//   TABLE/keeper    Held by the node that is the keeper.
 //
-// In a large cluster, only a few nodes wait for the keeper's lease at a time,
-// and the keeper waits only for nodes that a listing of the leases lacks.
+// In a large cluster, only a few nodes wait for the keeper's lock at a time.
+// The keeper then lists the held leases, and requests only the locks of nodes
+// that are missing from that list.
 //
 // Thread safety: thread-safe.
 
@@ -47,7 +50,8 @@ namespace internal {
 
 class ShardLeases : public std::enable_shared_from_this<ShardLeases> {
  public:
-  // Runs under the mutex, and must not call this object.
+  // The callback runs under this object's mutex, so it must not call this
+  // object.
   using Report = std::function<void(ShardMachine::Event)>;
 
   ShardLeases(Executor* executor, std::string id, const ShardOptions& options)
@@ -65,10 +69,10 @@ class ShardLeases : public std::enable_shared_from_this<ShardLeases> {
 
  private:
   struct Request {
-    std::string id;  // Of a watched node.
+    std::string id;  // The watched node, if this is a watch.
     std::optional<LockClient::Waiting> waiting;
     std::optional<Lease> lease;
-    bool is_bounded = false;  // The wait ends by itself.
+    bool is_bounded = false;  // The wait has a time-out.
   };
 
   void Tick();
@@ -96,7 +100,8 @@ class ShardLeases : public std::enable_shared_from_this<ShardLeases> {
   LockBackend* backend_ ABSL_GUARDED_BY(mu_) = nullptr;
   bool can_list_ ABSL_GUARDED_BY(mu_) = true;
   bool is_listing_ ABSL_GUARDED_BY(mu_) = false;
-  MonotonicTime granted_at_ ABSL_GUARDED_BY(mu_);  // The node's lease.
+  // When the node's own lease was last granted.
+  MonotonicTime granted_at_ ABSL_GUARDED_BY(mu_);
   Report report_ ABSL_GUARDED_BY(mu_);
   std::unique_ptr<LockClient> client_ ABSL_GUARDED_BY(mu_);  // Null after Stop.
   ShardMachine::Leases state_ ABSL_GUARDED_BY(mu_);

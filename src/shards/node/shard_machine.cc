@@ -64,7 +64,8 @@ void ShardMachine::Step(MonotonicTime now, Event&& event, Effects* effects) {
   effects_ = effects;
   const size_t first_gate = effects->gates.size();
   const size_t first_call = effects->calls.size();
-  // A node that has stopped still reports why.
+  // A node that has stopped still handles the replies of registers, so that it
+  // can write the cause into its status.
   if (stopped_.ok() || std::holds_alternative<RegisterDone>(event))
     std::visit([this](const auto& e) { On(e); }, event);
   if (keeps_leftovers_until_.has_value() && IsMember() &&
@@ -126,7 +127,8 @@ StepContext ShardMachine::Context() {
           &late_};
 }
 
-// Returns whether one of the copies that `event` concerns wants a change.
+// Advances the copies that `event` affects. Returns whether any of them needs a
+// change of the table.
 bool ShardMachine::AdvanceCopies(const StepContext& context,
                                  const Event& event) {
   absl::Span<CopyMachine> affected(copies_.data(), table_.rows.size());
@@ -178,7 +180,8 @@ StatusMachine::Role ShardMachine::StatusRole() const {
     const bool is_listed = membership_.Is(Membership::State::kMember);
     return is_listed ? Role::kWaiting : Role::kNone;
   }
-  // A dead predecessor's lease would have ended by now.
+  // The lease of a dead predecessor would have expired after two ttls, so a
+  // running process must hold it.
   const bool is_twin = stopped_.ok() && leases_.grants == 0 &&
                        me_ != kNoMember &&
                        now_ > waiting_since_ + 2 * options_.ttl;
@@ -213,7 +216,8 @@ void ShardMachine::OnCheckDone(const RegisterDone& event) {
     status_.Hurry();
   if (event.which == Register::kRecord && has_table_)
     restore_.Observe(Context());
-  // A read follows each call of these two.
+  // The table is read again after each write of the head and each round of
+  // floor reads. After a failure, delay that read.
   if (event.which != Register::kHead && event.which != Register::kFloors)
     return;
   if (absl::IsAborted(event.stored.status())) {
@@ -231,7 +235,8 @@ void ShardMachine::OnHeadRead(const absl::StatusOr<VersionedValue>& stored) {
 }
 
 void ShardMachine::On(const ReadDone& event) {
-  // The hints of a large cluster must not keep the store busy.
+  // An idle node pauses between reads, for longer in a larger cluster.
+  // Otherwise hints would make the nodes overload the store.
   const bool is_idle =
       IsMember() && moves_ == MovePart::kNoMoves && !exchange_.is_writing();
   const TableExchange::Read& read =
@@ -244,7 +249,8 @@ void ShardMachine::On(const ReadDone& event) {
     return;
   }
   absl::StatusOr<ShardTable> table = DecodeShardTable(*event.stored);
-  // A read that began before the node created the table finds none.
+  // This read began before the node created the table, so its empty result is
+  // outdated.
   if (version == 0 && read.known == 0 && table_.version != 0) return;
   if (absl::IsUnimplemented(table.status())) {
     stopped_ = table.status();
@@ -277,7 +283,8 @@ void ShardMachine::Obey(const absl::StatusOr<Clearance>& clearance) {
   if (clearance.ok() && *clearance == Clearance::kHalt) ForgetTable();
 }
 
-// The rows stay, so that the copies can close.
+// Stops trusting the table. Its rows are kept, because the CopyMachines need
+// them to close their shards.
 void ShardMachine::ForgetTable() {
   keeper_ = ShardKeeper(/*is_after_recovery=*/true);
   if (!std::exchange(has_table_, false)) return;
@@ -299,7 +306,8 @@ void ShardMachine::On(const WriteDone& event) {
     return Adopt(std::move(table));
   }
   exchange_.OnWriteFailed(now_, event.version.status());
-  // A paused shard must not wait.
+  // Back off after a conflict, unless this node sends or receives a shard. That
+  // shard may be paused until the write succeeds.
   if (absl::IsAborted(event.version.status()) &&
       (!IsMember() || moves_ < MovePart::kActs)) {
     exchange_.PauseAfterConflict(now_, table_.members.size(), random_.Next());
@@ -310,7 +318,8 @@ void ShardMachine::On(const WriteDone& event) {
 void ShardMachine::Adopt(ShardTable table) {
   may_report_ = true;
   if (const absl::Status layout = CheckLayout(options_, table); !layout.ok()) {
-    // With its lease, the node can still write the cause into its status.
+    // Stop only once the node has its lease, which it needs to write the cause
+    // into its status.
     if (HasLease()) stopped_ = layout;
     exchange_.Reject(layout);
     return status_.Hurry();
@@ -319,7 +328,8 @@ void ShardMachine::Adopt(ShardTable table) {
   if (options_.min_copies > 1)
     sickness_.Observe(table_, table, table.Find(id_));
   table_ = std::move(table);
-  // The wait for a recovery must not count against the time to enter.
+  // Restart the timer, so that the wait for a recovery does not use up the time
+  // that Join allows for entering.
   if (!has_table_ && restore_.guard().has_recovered()) waiting_since_ = now_;
   has_table_ = true;
   exchange_.EndWrite();
@@ -403,8 +413,9 @@ void ShardMachine::UpdateWatches() {
   if (sessions != watched_) effects_->watch = watched_ = std::move(sessions);
 }
 
-// Enters, or else ends the predecessor's session, so that live copies strike
-// it. A node that waits may hold the keeper's lease, so it does that work too.
+// Enters the table if the node may. Otherwise it ends the node's previous
+// session, so that the live copies can strike this node's copies. A node that
+// waits to enter may hold the keeper's lease, so it also plans moves.
 void ShardMachine::Join(const StepContext& context) {
   const bool stays_away = GivesWay() && StaysAway(context);
   const Clearance disk = restore_.JudgeDisk();
@@ -420,13 +431,15 @@ void ShardMachine::Join(const StepContext& context) {
   exchange_.Propose(Context(), std::move(next));
 }
 
-// Whether other nodes have yet to take over shards that this one must not keep.
+// Whether this node must wait to enter until other nodes have taken over its
+// shards.
 bool ShardMachine::MustYield(const StepContext& context) const {
   const bool is_looping = (status_.is_in_crash_loop() &&
                            OthersCanTakeWrites(options_, table_, me_)) ||
                           GivesWay();
   if (!is_looping && !restore_.counter().must_yield()) return false;  // S18
-  // The keeper starts lost shards elsewhere, if a node is ready for them.
+  // With `begin_anew`, give the keeper time to restart this node's lost shards
+  // on other nodes.
   const bool awaits_keeper =
       is_looping && table_.begin_anew &&
       !context.IsDue(waiting_since_ + options_.ttl + options_.poll);
@@ -451,7 +464,8 @@ bool ShardMachine::StaysAway(const StepContext& context) {
     membership_.On(Membership::Event::kResumed);
     return false;
   }
-  // A drained node gets no shards, and must enter to finish its drain.
+  // A drained node need not stay away, because it gets no shards. It must enter
+  // to finish its drain.
   return table_.IsLive(me_) ||
          (Weight() > 0 && !context.IsDue(sickness_.away_until()));
 }

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// ShardMachine: one node's protocol, without I/O, clock or thread. It changes
-// the table on behalf of its CopyMachines and its ShardKeeper, through its
-// TableExchange. It uses a table and enters it only as its RestoreChecks allow.
+// ShardMachine: one node's protocol, as a state machine without I/O, clock or
+// thread. Its CopyMachines and its ShardKeeper decide how to change the table,
+// and its TableExchange schedules the reads and writes. The node uses a table,
+// and enters it, only if its RestoreChecks allow that.
 //
 // shard_machine_report.cc has the methods that describe the state.
 
@@ -59,7 +60,7 @@ class TRIVET_EXPORT ShardMachine {
     bool is_keeper = false;
     absl::Status error = {};
   };
-  struct LeaseEnded {  // Of a watched session.
+  struct LeaseEnded {  // The lease of a watched session has ended.
     std::string id;
     uint64_t session;
   };
@@ -72,14 +73,14 @@ class TRIVET_EXPORT ShardMachine {
   };
   struct RegisterDone {
     Register which;
-    absl::StatusOr<VersionedValue> stored;  // Without the value after a write.
+    absl::StatusOr<VersionedValue> stored;  // After a write, only the version.
   };
   struct CallDone {
     ShardId shard;
     absl::Status status;
-    bool more = false;  // The answer of SendAhead.
-    bool was_reached =
-        false;  // Admit was called since the previous call ended.
+    bool more = false;  // SendAhead has asked to be called again.
+    // Whether a peer has called Admit since the previous host call ended.
+    bool was_reached = false;
   };
   struct Drained {
     ShardId shard;
@@ -88,7 +89,7 @@ class TRIVET_EXPORT ShardMachine {
   struct WeightSet {
     uint32_t weight;
   };
-  struct Written {  // By the host, on one copy.
+  struct Written {  // The host reports the result of a write on one copy.
     ShardId shard;
     std::string node;
     absl::Status status;
@@ -96,16 +97,16 @@ class TRIVET_EXPORT ShardMachine {
   struct DiskGone {
     absl::Status cause;
   };
-  struct Reached {};  // The first call of Admit.
-  struct Hinted {};   // There may be a newer table.
+  struct Reached {};  // A peer has called Admit for the first time.
+  struct Hinted {};   // The store may have a newer table.
   struct Ticked {};
   using Event = std::variant<Leases, LeaseEnded, ReadDone, WriteDone,
                              RegisterDone, CallDone, Drained, WeightSet,
                              Written, DiskGone, Reached, Hinted, Ticked>;
   using Effects = ShardEffects;
 
-  // The sessions of this process count up from `random`. `zone` is empty unless
-  // the options spread over zones.
+  // The sessions of this process are derived from `random`. `zone` must be
+  // empty unless ShardOptions::spread_over_zones is set.
   ShardMachine(std::string id, uint32_t weight, ShardOptions options,
                uint64_t random, std::string zone = "");
 
@@ -167,7 +168,7 @@ class TRIVET_EXPORT ShardMachine {
   void Exchange(const StepContext& context);
   void TrackHost(size_t first_gate, size_t first_call);
 
-  // The notes that are also SafetyWarnings.
+  // Returns the status notes that SafetyWarnings also reports.
   std::vector<NodeStatus::Note> UnsafeOptions() const;
   std::string ZonesErrorText() const;
   std::string WhyNoMember() const;
@@ -178,7 +179,7 @@ class TRIVET_EXPORT ShardMachine {
 
   const ShardOptions options_;
   const std::string id_;
-  uint32_t weight_;  // While the node is not drained.
+  uint32_t weight_;  // Applies only while the node is not drained.
   Membership membership_;
   // S50: set while the node keeps the copies that the table does not list.
   std::optional<MonotonicTime> keeps_leftovers_until_;
@@ -194,13 +195,15 @@ class TRIVET_EXPORT ShardMachine {
   Sickness sickness_;
   FalseDeaths false_deaths_;
   LateNodes late_;
-  // The start of the process, or the latest grant of its lease.
+  // When the process started, or when its lease was last granted.
   MonotonicTime waiting_since_ = MonotonicTime::InfiniteFuture();
 
-  ShardTable table_;              // Without rows until it is read.
-  bool has_table_ = false;        // And has not lost its trust in it.
-  bool may_report_ = false;       // The store has this node's cluster.
-  uint64_t forgotten_clock_ = 0;  // The highest of the tables that it forgot.
+  ShardTable table_;        // Has no rows until the first read.
+  bool has_table_ = false;  // `table_` has been read, and is still trusted.
+  // The node may write its status, because the store belongs to its cluster.
+  bool may_report_ = false;
+  // The highest clock of the tables that ForgetTable has discarded.
+  uint64_t forgotten_clock_ = 0;
   MemberIndex me_ = kNoMember;
   MovePart moves_ = MovePart::kNoMoves;
   std::vector<CopyMachine> copies_;
@@ -211,7 +214,7 @@ class TRIVET_EXPORT ShardMachine {
 
   MonotonicTime now_;
   MonotonicTime wakeup_ = MonotonicTime::InfiniteFuture();
-  Effects* effects_ = nullptr;  // During Step.
+  Effects* effects_ = nullptr;  // Valid only during Step.
 };
 
 }  // namespace internal

@@ -190,7 +190,7 @@ std::vector<std::string> ShardMachine::SafetyWarnings() const {
 }
 
 std::vector<Problem> ShardMachine::Problems() const {
-  // An ordinary start or take-over is over by then.
+  // A normal start or take-over ends within this time.
   const absl::Duration settled = 2 * (options_.ttl + options_.give_up_after);
   std::vector<Problem> problems;
   if (const absl::Status health = Health(); !health.ok()) {
@@ -207,7 +207,7 @@ std::vector<Problem> ShardMachine::Problems() const {
     problems.push_back({"read_only",
                         "it " + ReadOnlyText(shards, options_.min_copies), "",
                         settled});
-  // Calls fail for a moment whenever a peer has an older table.
+  // Leave out brief failures, which are normal while a peer has an older table.
   std::vector<ShardHostError> errors =
       host_.Errors(now_, options_.poll + 2 * options_.patience);
   if (errors.empty()) errors = failing_.Errors(now_);
@@ -312,7 +312,8 @@ std::vector<NodeStatus::Note> ShardMachine::Notes() const {
   }
   size_t errors = 0;
   for (const ShardHostError& error : HostErrors()) {
-    // Calls fail for a moment whenever a peer has an older table.
+    // Leave out brief failures, which are normal while a peer has an older
+    // table.
     if (error.age < options_.patience || ++errors > kHostErrorNotesMax)
       continue;
     notes.push_back(

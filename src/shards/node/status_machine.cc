@@ -24,7 +24,8 @@ namespace {
 using Drain = NodeStatus::Drain;
 
 constexpr uint64_t kShortRunsMax = 3;
-constexpr int kTwinPolls = 3;  // A twin that misses as many beats is gone.
+// A twin counts as gone once it has not raised its count for this many polls.
+constexpr int kTwinPolls = 3;
 
 }  // namespace
 
@@ -72,7 +73,9 @@ NodeStatus StatusMachine::Update(const StepContext& context, Notes notes) {
   saves_wanted_ = role_ != Role::kTwin;
   counts_ = role_ >= Role::kReady;
   if (role_ == Role::kTwin) {
-    twin_beats_ = ++next.twin_beats;  // Cleared at once if it gets the lease.
+    // Remember the count. If this process gets the lease, it then clears the
+    // count at once, and does not mistake it for another twin's.
+    twin_beats_ = ++next.twin_beats;
     return next;
   }
   if (std::exchange(twin_beats_, stored_.twin_beats) != stored_.twin_beats)

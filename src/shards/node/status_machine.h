@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// StatusMachine: keeps the register TABLE/status/ID. The node tells operators
-// there what is wrong, and finds what must outlast a process: a drain, and the
-// number of short runs. Every `poll` it reads the register, and writes it if it
-// has to change. No data depends on this register, so its errors stop nothing.
+// StatusMachine: maintains the register TABLE/status/ID. The register has the
+// node's notes for operators, and two facts that must outlast a process:
+// whether the node is drained, and how many of its latest runs were short. In
+// one round every `poll`, the machine reads the register, and writes it if it
+// has to change. No data depends on the register, so its errors do not stop the
+// node.
 //
 //   step      the call             then
 //   kIdle     none                 kReading, when a round is due
@@ -11,8 +13,8 @@
 //   kRead     none                 kWriting if it has to change, else kIdle
 //   kWriting  write the register   kIdle
 //
-// An error leads to kIdle, and to a new round within a second; a conflict, at
-// once. No round begins while the role is kNone.
+// An error leads to kIdle, and a new round starts within a second. After a
+// conflict it starts at once. No round starts while the role is kNone.
 
 #ifndef TRIVET_SRC_SHARDS_NODE_STATUS_MACHINE_H_
 #define TRIVET_SRC_SHARDS_NODE_STATUS_MACHINE_H_
@@ -39,10 +41,14 @@ namespace internal {
 class TRIVET_EXPORT StatusMachine {
  public:
   enum class Role {
-    kNone,     // The process has no lease.
-    kTwin,     // It has waited for so long that another must have its id.
-    kWaiting,  // It has an unproven disk, has stopped, or is refused its lease.
-    kReady,    // It could enter.
+    kNone,  // The process has no lease.
+    // The process has waited for its lease for so long that another process
+    // must have the same id.
+    kTwin,
+    // The process cannot enter: its disk is not proven, it has stopped, or the
+    // lock store refuses its lease.
+    kWaiting,
+    kReady,  // The process may enter the table.
     kMember
   };
   using Notes = absl::FunctionRef<std::vector<NodeStatus::Note>()>;
@@ -61,11 +67,12 @@ class TRIVET_EXPORT StatusMachine {
   bool is_drained() const {
     return wanted_.value_or(drain_) != NodeStatus::Drain::kNone;
   }
-  // A restart now would lose a drain that should outlast it.
+  // Whether a lasting drain is not stored yet, so that a restart would lose it.
   bool is_drain_unsaved() const {
     return wanted_ == NodeStatus::Drain::kLasting;
   }
-  // The register counts this run, or cannot be written.
+  // Whether this run has been counted in the register, or the attempt to count
+  // it has failed.
   bool has_counted() const { return has_counted_; }
   bool is_in_crash_loop() const;
   const absl::Status& error() const { return error_; }
@@ -77,27 +84,31 @@ class TRIVET_EXPORT StatusMachine {
   void EndRound();
 
   const std::string key_;
-  const uint64_t process_;  // Tells this process from earlier ones.
+  const uint64_t process_;  // Distinguishes this process from earlier ones.
   Role role_ = Role::kNone;
   Step step_ = Step::kIdle;
   MonotonicTime next_round_ = MonotonicTime::InfinitePast();
   NodeStatus stored_;     // As last read.
-  uint64_t version_ = 0;  // Of `stored_`.
-  absl::Status error_;    // The latest, until a round ends.
+  uint64_t version_ = 0;  // The version of `stored_`.
+  absl::Status error_;    // The latest error, until a round succeeds.
 
-  NodeStatus::Drain drain_ = NodeStatus::Drain::kNone;  // Of the last round.
-  std::optional<NodeStatus::Drain> wanted_;  // By SetDrain, and not yet stored.
-  bool saves_wanted_ = false;                // This round stores it.
+  // The drain that the latest round has determined.
+  NodeStatus::Drain drain_ = NodeStatus::Drain::kNone;
+  // The argument of SetDrain, until it is stored.
+  std::optional<NodeStatus::Drain> wanted_;
+  bool saves_wanted_ = false;  // The current round stores `wanted_`.
 
-  uint64_t earlier_runs_ = 0;  // Short ones in a row, before this process.
-  bool counts_ = false;        // This round counts the run.
-  bool has_counted_ = false;   // A round has, or has failed to.
-  // From then on, this run is no short one.
+  uint64_t earlier_runs_ = 0;  // Consecutive short runs before this process.
+  bool counts_ = false;        // The current round counts this run.
+  bool has_counted_ = false;   // See has_counted().
+  // The time from which this run no longer counts as short.
   MonotonicTime long_run_at_ = MonotonicTime::InfiniteFuture();
 
-  // A twin is another process with this id. It raises a count in each round.
+  // A twin is another process with this node's id. In each of its rounds it
+  // raises the count NodeStatus::twin_beats.
   uint64_t twin_beats_ = 0;  // The count as last seen.
-  MonotonicTime twin_gone_at_ = MonotonicTime::InfinitePast();  // If it stays.
+  // The twin counts as gone at this time, unless the count changes again.
+  MonotonicTime twin_gone_at_ = MonotonicTime::InfinitePast();
 };
 
 }  // namespace internal

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// StepContext: the inputs and outputs of one step of a ShardMachine, which its
-// parts share.
+// StepContext: the inputs and outputs of one step of a ShardMachine. The
+// machine passes it to each of its parts.
 
 #ifndef TRIVET_SRC_SHARDS_NODE_STEP_CONTEXT_H_
 #define TRIVET_SRC_SHARDS_NODE_STEP_CONTEXT_H_
@@ -22,7 +22,8 @@ namespace internal {
 inline constexpr absl::Duration kStoreRetry = absl::Milliseconds(200);
 inline constexpr absl::Duration kFastPoll = absl::Milliseconds(50);
 
-// Whether a receiver keeps its old copy until Send replaces it.
+// Whether the receiver of a move keeps its outdated copy until Send replaces
+// it, instead of dropping that copy first.
 inline bool ReusesLeftovers(const ShardOptions& options,
                             const ShardTable& table) {
   return !table.begin_anew && options.rebuild_after > absl::ZeroDuration();
@@ -32,7 +33,7 @@ class LateNodes;
 class RecordMachine;
 
 struct StepContext {
-  // Also asks to be woken at `when`.
+  // Whether the time `when` has come. If not, schedules a wake-up for then.
   bool IsDue(MonotonicTime when) const {
     if (now < when) *wakeup = std::min(*wakeup, when);
     return now >= when;
@@ -46,9 +47,10 @@ struct StepContext {
   MonotonicTime* wakeup;
   ShardEffects* effects;
   const RecordMachine* record = nullptr;  // Null without ShardOptions::local.
-  // The table may still show nodes as live that died while this one was away.
+  // S50: the node must keep the copies that the table does not list. It has
+  // just entered, and the table may still show dead nodes as live.
   bool keeps_leftovers = false;
-  bool had_counter = false;  // See ClusterHead::marked.
+  bool had_counter = false;  // The node's id is in ClusterHead::marked.
   const LateNodes* late = nullptr;
 };
 

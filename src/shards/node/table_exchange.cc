@@ -54,7 +54,8 @@ const TableExchange::Read& TableExchange::OnRead(
   }
   read_at_ = context.now;
   read_pause_ = pause;
-  // False hints must not keep the store busy.
+  // The read found nothing new. Pause, so that false hints cannot overload the
+  // store.
   if (stored->version <= read_.known) read_pause_ += absl::Milliseconds(5);
   return read_;
 }
@@ -64,7 +65,8 @@ void TableExchange::PauseAfterError(MonotonicTime now) {
   read_pause_ = kStoreRetry;
 }
 
-// Without the pause, the conflicts grow with the square of the rivals.
+// `rivals` is the number of nodes that may write at the same time. Without a
+// random pause, the number of conflicts grows with its square.
 void TableExchange::PauseAfterConflict(MonotonicTime now, size_t rivals,
                                        uint64_t random) {
   constexpr size_t kMillisecondsForEach = 8;

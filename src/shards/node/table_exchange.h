@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// TableExchange: a node's pending read and write of the table, at most one of
-// each. It decides when each is sent and repeated, and not what it means.
+// TableExchange: schedules a node's reads and writes of the table, with at most
+// one of each pending. It decides when a request is sent and repeated. The
+// ShardMachine interprets the results.
 
 #ifndef TRIVET_SRC_SHARDS_NODE_TABLE_EXCHANGE_H_
 #define TRIVET_SRC_SHARDS_NODE_TABLE_EXCHANGE_H_
@@ -27,41 +28,44 @@ class TRIVET_EXPORT TableExchange {
  public:
   struct Read {
     uint64_t known = 0;  // The version that the node had when the read began.
-    uint64_t grant = 0;  // The lease that it had.
+    uint64_t grant = 0;  // The lease that the node held when the read began.
     MonotonicTime began;
-    VersionedValue head;  // Each read of the table begins with the head.
+    VersionedValue head;  // TABLE/head, which is read before the table.
   };
 
-  // Starts a read if one is wanted, or if the last is `poll` old.
+  // Starts a read if WantRead has asked for one, or if the last read is `poll`
+  // old.
   void AdvanceRead(const StepContext& context, absl::Duration poll,
                    uint64_t grant);
   void OnHead(const StepContext& context, VersionedValue head);
-  // If the read has succeeded, the next begins no sooner than after `pause`.
+  // Ends the read. After a success, the next read waits for at least `pause`.
   const Read& OnRead(const StepContext& context,
                      const absl::StatusOr<VersionedValue>& stored,
                      absl::Duration pause);
-  // The read has succeeded, but the node cannot use its result.
+  // Records why the node cannot use the result of a successful read.
   void Reject(absl::Status cause) { read_error_ = std::move(cause); }
   void WantRead() { wants_read_ = true; }
   // These two delay the next read.
   void PauseAfterError(MonotonicTime now);
   void PauseAfterConflict(MonotonicTime now, size_t rivals, uint64_t random);
 
-  // The version of `table` is the expected one. REQUIRES: no write is pending.
+  // Schedules a write of `table`. The compare-and-set expects `table.version`.
+  // REQUIRES: no write is pending.
   void Propose(const StepContext& context, ShardTable table);
   void AdvanceWrite(const StepContext& context);
-  // Whether a reply is for the pending write. A node proposes one table for
-  // each version.
+  // Whether the reply to a write that expected this version belongs to the
+  // pending write. The version identifies the write, because a node proposes
+  // only one table for each version.
   bool Awaits(uint64_t expected) const;
   // Ends the write, and returns its table.
   ShardTable OnWritten(uint64_t version);
   void OnWriteFailed(MonotonicTime now, const absl::Status& error);
   void RepeatWriteAfterRead() { send_at_ = read_at_ + kStoreRetry; }
-  // Call it once the version has changed, so that the write can no longer
-  // succeed.
+  // Abandons the pending write. Call it once the table's version has changed,
+  // because only then can the write no longer succeed.
   void EndWrite();
 
-  // A write may still take effect.
+  // Whether a write may still take effect.
   bool is_writing() const { return is_writing_; }
   const absl::Status& read_error() const { return read_error_; }
   const absl::Status& error() const {
@@ -69,11 +73,12 @@ class TRIVET_EXPORT TableExchange {
   }
 
  private:
-  Read read_;  // The latest.
+  Read read_;  // The latest read.
   bool is_reading_ = false;
   bool wants_read_ = true;
   MonotonicTime read_at_ = MonotonicTime::InfinitePast();
-  absl::Duration read_pause_;  // From `read_at_` to a read that is wanted.
+  // The time from `read_at_` until a read that WantRead has asked for.
+  absl::Duration read_pause_;
   absl::Status read_error_;
 
   ShardTable proposal_;

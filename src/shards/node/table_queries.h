@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What a table means for one node, as pure functions.
+// Pure functions that answer one node's questions about a table.
 
 #ifndef TRIVET_SRC_SHARDS_NODE_TABLE_QUERIES_H_
 #define TRIVET_SRC_SHARDS_NODE_TABLE_QUERIES_H_
@@ -18,27 +18,29 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
-// The part that a node has in the moves under way, from least to most.
+// How far a node is involved in the moves under way, from least to most.
 enum class MovePart {
   kNoMoves,
   kBystander,
-  kActs,       // It sends or receives a shard.
-  kAwaitsPeer  // The same, and the other node of a move writes next.
+  kActs,       // The node sends or receives a shard.
+  kAwaitsPeer  // Like kActs, and its peer in a move must write next.
 };
 MovePart PartInMoves(const ShardTable& table, MemberIndex me);
 
 // Fails if a node with these options cannot use the table.
 absl::Status CheckLayout(const ShardOptions& options, const ShardTable& table);
 
-// Adds the live nodes that have to react to a change of the table.
+// Adds to `ids` the live nodes that must react to the change from `before` to
+// `after`.
 void AddAffected(const ShardTable& before, const ShardTable& after,
                  std::set<std::string>* ids);
 
-// The live nodes that have a copy of the shard, or could get one.
+// Counts the live nodes that have a copy of the shard, or could get one.
 size_t AvailableNodes(const ShardTable& table, const ShardRow& row);
 
-// False if all nodes are in a crash loop, and enough of them have left their
-// shards already.
+// Whether at least `min_copies` live nodes besides `me` have shards. Always
+// true if `min_copies` is 1. If all nodes are in a crash loop, this check keeps
+// the last ones from giving up their shards too (S28).
 bool OthersCanTakeWrites(const ShardOptions& options, const ShardTable& table,
                          MemberIndex me);
 

@@ -24,8 +24,9 @@ TRIVET_NAMESPACE_BEGIN
 namespace internal {
 namespace {
 
-// Entries without a member are removed once there are more. Some belong to
-// nodes that are about to enter, and those write theirs again.
+// The register may have this many more entries than the table has members.
+// Beyond that, the entries of non-members are removed. A node that was about to
+// enter then writes its entry again.
 constexpr size_t kSpareZonesMax = 128;
 
 }  // namespace
@@ -75,7 +76,8 @@ void ZoneMachine::OnDone(const StepContext& context,
     next_read_ = MonotonicTime::InfinitePast();
     return;
   }
-  // Otherwise a new session has appeared since the read began.
+  // Observe resets `next_read_` if a new session appears during the read. The
+  // result may then lack that node's zone.
   const bool is_fresh = next_read_ != MonotonicTime::InfinitePast();
   absl::StatusOr<NodeZones> read =
       result.ok() ? DecodeZones(*result) : result.status();

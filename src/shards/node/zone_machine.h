@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// ZoneMachine: keeps this node's entry in the register TABLE/zones, and reads
-// the others' for the planner. A node publishes its zone before it enters the
-// table. Reading the register after each new session therefore finds that
-// node's zone. No data depends on the register, so its errors stop nothing.
+// ZoneMachine: maintains this node's entry in the register TABLE/zones, and
+// reads the other nodes' zones for the planner. A node publishes its zone
+// before it enters the table, so a read after each new session finds that
+// node's zone. No data depends on the register, so its errors do not stop the
+// node.
 
 #ifndef TRIVET_SRC_SHARDS_NODE_ZONE_MACHINE_H_
 #define TRIVET_SRC_SHARDS_NODE_ZONE_MACHINE_H_
@@ -39,8 +40,8 @@ class TRIVET_EXPORT ZoneMachine {
   void OnDone(const StepContext& context,
               const absl::StatusOr<VersionedValue>& result);
 
-  // The zones are as new as the table and include this node's, or the register
-  // has failed.
+  // Whether zones() is as new as the table and includes this node's zone. Also
+  // true after an error of the register, so that the node does not wait for it.
   bool is_current() const { return zone_.empty() || is_current_; }
   const NodeZones& zones() const { return zones_; }
   const absl::Status& error() const { return error_; }
