@@ -32,7 +32,8 @@ constexpr std::string_view kRecordMagic = "TVR1";
 constexpr std::string_view kDateMagic = "TVT1";
 constexpr std::string_view kAnswerMagic = "TVA1";
 
-// Most copies were last opened in their row's epoch, and so take one byte.
+// A record stores each copy's epoch XOR this value. Most copies were last
+// opened in their row's epoch, so the result takes one byte.
 uint64_t RowEpoch(const NodeRecord& record, size_t shard) {
   return record.has_table() ? record.table.rows[shard].epoch : 0;
 }

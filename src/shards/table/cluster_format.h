@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The values that let a cluster outlive its table. All are version 1
-// (tests/golden/shard_cluster_v1.txt).
+// The stored values with which a cluster detects a lost or restored table, and
+// rebuilds it. DESIGN.md explains them under "Recovery". All formats are
+// version 1 (tests/golden/shard_cluster_v1.txt).
 //
 //   head    "TVH1" | u64 cluster | u64 era | u64 alarm | cause
 //                  | answered | marked | crc
@@ -15,9 +16,10 @@
 //                  | is_behind | u64 alarm | u64 loss | mark | body
 //                  | u64 date | crc
 //
-// Numbers are varints unless marked, and a string follows its size. `table` and
-// `mark` are strings in the formats of table_format.h and node_format.h.
-// `answered` and `marked` are each a count and the ids in ascending order.
+// Numbers are varints unless marked, and each string is preceded by its size.
+// `table` and `mark` are strings in the formats of table_format.h and
+// node_format.h. `answered` and `marked` are each a count, followed by the ids
+// in ascending order.
 
 #ifndef TRIVET_SRC_SHARDS_TABLE_CLUSTER_FORMAT_H_
 #define TRIVET_SRC_SHARDS_TABLE_CLUSTER_FORMAT_H_
@@ -42,31 +44,33 @@ namespace internal {
 
 // Stored in TABLE/head.
 struct ClusterHead {
-  uint64_t cluster = 0;  // Random. 0: there is no head.
+  uint64_t cluster = 0;  // A random id. 0 means that there is no head.
   uint64_t era = 0;      // Equals `cluster` until the first recovery.
-  uint64_t alarm = 0;    // Random. Unless it is 0, all nodes stop.
+  uint64_t alarm = 0;  // 0, or the random id of an alarm that stops all nodes.
   std::string cause = {};
   std::set<std::string> answered = {};  // The nodes that answered the alarm.
-  // The members that have had a mark. It outlasts a node's own registers.
+  // The nodes that have had a mark. This list survives even if a node's own
+  // registers are deleted (S53).
   std::set<std::string> marked = {};
 };
 
 // Stored in TABLE/floor/ERA/ID. See record_machine.h.
 struct NodeFloor {
-  // A process that has saved records, from the table with this clock on.
+  // A process of this node that has saved records. `first_clock` is the clock
+  // of the first table that it saved.
   struct Run {
     uint64_t id = 0;
     uint64_t first_clock = 0;
   };
 
   uint64_t clock = 0;
-  std::vector<Run> runs = {};  // The latest ones, oldest first.
+  std::vector<Run> runs = {};  // The latest processes, oldest first.
 };
 
 // Stored on a node's disk. See record_machine.h.
 struct NodeRecord {
-  // For each copy on the disk, the epoch last opened; 0 if it was only
-  // received.
+  // For each shard that has a copy on the disk, the epoch in which the node
+  // last opened it. 0 means that the copy was received and never opened.
   using Held = std::vector<std::optional<uint64_t>>;
 
   bool has_table() const { return !table.rows.empty(); }
@@ -79,28 +83,32 @@ struct NodeRecord {
   }
 
   uint64_t cluster = 0;
-  ShardTable table = {};  // The latest that the node has acted on.
+  ShardTable table = {};  // The latest table that the node has acted on.
   Held held = {};
-  uint64_t run = 0;  // The process that saved it. An answer leaves it out.
+  // The process that saved the record. A NodeAnswer does not store this field.
+  uint64_t run = 0;
 };
 
 // Stored in TABLE/answer/ID. See answer_machine.h.
 struct NodeAnswer {
-  uint64_t process = 0;   // As in NodeStatus.
-  uint32_t replicas = 0;  // These three are the node's options.
+  uint64_t process = 0;  // As in NodeStatus.
+  // These three are copied from the ShardOptions of the node.
+  uint32_t replicas = 0;
   uint32_t min_copies = 0;
   bool has_local = false;
-  bool is_behind = false;  // It waits with an empty disk or a backup.
-  uint64_t alarm = 0;      // The one that it answers.
-  uint64_t loss = 0;       // The LossDigest of its table.
-  DiskCounter mark = {};   // From its disk, with `alarm` or `is_behind`.
-  NodeRecord record = {};  // With `alarm`. Otherwise at most `held`.
-  uint64_t date = 0;       // With `mark`. 0: unknown.
+  bool is_behind = false;  // The node waits with an empty disk or a backup.
+  uint64_t alarm = 0;      // The alarm that the node answers, or 0.
+  uint64_t loss = 0;       // The LossDigest of the node's table.
+  // The mark on the node's disk. Set only if `alarm` or `is_behind` is set.
+  DiskCounter mark = {};
+  // Complete if `alarm` is set. Otherwise at most `held` is filled in.
+  NodeRecord record = {};
+  uint64_t date = 0;  // The date of `mark`, or 0 if it is unknown.
 };
 
 inline constexpr char kLocalRecordKey[] = "shard-record";
-// When the node last raised its mark, by its own clock. It tells a backup from
-// a later disk.
+// Holds the time of day at which the node last raised its mark. It
+// distinguishes a backup from a newer disk.
 inline constexpr char kLocalDateKey[] = "shard-date";
 TRIVET_EXPORT std::string HeadKey(const std::string& table);
 TRIVET_EXPORT std::string FloorKey(const std::string& table, uint64_t era,
@@ -117,7 +125,7 @@ TRIVET_EXPORT std::string EncodeRecord(const NodeRecord& record);
 TRIVET_EXPORT std::string EncodeDate(uint64_t seconds);
 TRIVET_EXPORT std::string EncodeAnswer(const NodeAnswer& answer);
 
-// These work like DecodeDiskCounter.
+// These handle missing and damaged values as DecodeDiskCounter does.
 TRIVET_EXPORT absl::StatusOr<ClusterHead> DecodeHead(
     const VersionedValue& stored);
 TRIVET_EXPORT absl::StatusOr<NodeFloor> DecodeFloor(

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The frame of each value that shards store: four bytes that name the format,
-// the body, and the little-endian CRC-32C of all bytes before it.
+// The frame around each value that this module stores. A value consists of four
+// bytes that name its format (the magic), the body, and the little-endian
+// CRC-32C of the magic and the body.
 
 #ifndef TRIVET_SRC_SHARDS_TABLE_FRAME_H_
 #define TRIVET_SRC_SHARDS_TABLE_FRAME_H_
@@ -21,13 +22,14 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
-// `bytes` are the magic and the body.
+// Appends the checksum to `bytes`, which must hold the magic and the body.
 inline std::string WithChecksum(std::string bytes) {
   ByteWriter(&bytes).U32(Crc32c(bytes));
   return bytes;
 }
 
-// Returns a reader of the body, which has failed if `value` is damaged.
+// Returns a reader of the body. If `value` is damaged, that reader is already
+// in the failed state.
 //   kUnimplemented  The value is intact, but has another magic.
 inline absl::StatusOr<ByteReader> ReadFrame(std::string_view magic,
                                             std::string_view value) {
@@ -40,7 +42,7 @@ inline absl::StatusOr<ByteReader> ReadFrame(std::string_view magic,
       "a newer version of trivet wrote it; upgrade this one");
 }
 
-// Fails `reader` unless the next varint is below `end`.
+// Reads a varint, and fails `reader` unless the number is below `end`.
 template <typename Number>
 Number ReadBelow(uint64_t end, ByteReader* reader) {
   const uint64_t value = reader->Varint();
@@ -48,7 +50,8 @@ Number ReadBelow(uint64_t end, ByteReader* reader) {
   return static_cast<Number>(reader->ok() ? value : 0);
 }
 
-// A register that was never written gives the default value.
+// Checks the frame, and decodes the body with `read_body`. Returns a default
+// Value if the register was never written.
 template <typename Value, typename ReadBody>
 absl::StatusOr<Value> DecodeRegister(std::string_view magic,
                                      const VersionedValue& stored,

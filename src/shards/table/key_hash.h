@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Maps keys to shards. Users' stored data depends on it, so it never changes.
+// Maps keys to shards. The mapping must never change, because users' stored
+// data depends on it.
 
 #ifndef TRIVET_SRC_SHARDS_TABLE_KEY_HASH_H_
 #define TRIVET_SRC_SHARDS_TABLE_KEY_HASH_H_

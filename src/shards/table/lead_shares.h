@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// LeadShares: compares how many shards each node leads with its share. The live
-// nodes divide the shards by weight.
+// LeadShares: compares the number of shards that each node leads with its
+// share, which is the number that it should lead. The shares of the live nodes
+// are proportional to their weights.
 
 #ifndef TRIVET_SRC_SHARDS_TABLE_LEAD_SHARES_H_
 #define TRIVET_SRC_SHARDS_TABLE_LEAD_SHARES_H_
@@ -43,24 +44,26 @@ class LeadShares {
     Add(to);
   }
 
-  // Negative below the share.
+  // How far the node is above its share, in units of 1/kShard of a shard.
+  // Negative if it is below.
   int64_t Excess(MemberIndex member) const {
     return leads_[member] - shares_[member];
   }
 
-  // Whether it evens out the leaders if `to` leads a shard of `from`.
+  // Whether leaders would be spread more evenly if `to` led one of the shards
+  // that `from` leads.
   bool ShouldPass(MemberIndex from, MemberIndex to) const {
     return Excess(from) > 0 && Excess(to) < 0 &&
            Excess(from) - Excess(to) > kShard;
   }
 
-  // Whether the node misses its share by a tenth plus one shard.
+  // Whether the node is off its share by at least a tenth of it plus one shard.
   bool IsFarOff(MemberIndex member) const {
     return std::abs(Excess(member)) >= kShard + shares_[member] / 10;
   }
 
  private:
-  static constexpr int64_t kShard = 1024;  // The unit of these numbers.
+  static constexpr int64_t kShard = 1024;  // One shard, in fixed point.
 
   std::vector<int64_t> shares_;
   std::vector<int64_t> leads_;

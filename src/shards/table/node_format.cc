@@ -29,8 +29,8 @@ constexpr std::string_view kCounterMagic = "TVM1";
 constexpr std::string_view kStatusMagic = "TVN1";
 constexpr std::string_view kZonesMagic = "TVZ1";
 
-// Released nodes state a topic only by these words, and released tools look for
-// them. So they are part of the format.
+// The stored note has no field for its topic. Existing releases write and look
+// for exactly these words, so the words are part of the format.
 NodeStatus::Topic TopicOf(const NodeStatus::Note& note) {
   if (note.kind == kHostErrorNote && absl::StartsWith(note.text, "Open "))
     return NodeStatus::Topic::kOpenFails;

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The two registers of each node (tests/golden/shard_node_v1.txt), and the one
-// with the zones of all (tests/golden/shard_zones_v1.txt). All are version 1.
+// The formats of each node's mark and status (tests/golden/shard_node_v1.txt),
+// and of the register with all nodes' zones (tests/golden/shard_zones_v1.txt).
+// All are version 1.
 //
 //   mark    "TVM1" | table | id | u64 series | count | table_version
 //                  | is_accepted | must_yield | crc
@@ -10,8 +11,8 @@
 //   note    kind | shard + 1, or 0 | text
 //   zones   "TVZ1" | count, pairs of id and zone in the order of the ids | crc
 //
-// Numbers are varints unless marked, and a string follows its size. See frame.h
-// for `crc`.
+// Numbers are varints unless marked, and each string is preceded by its size.
+// See frame.h for `crc`.
 
 #ifndef TRIVET_SRC_SHARDS_TABLE_NODE_FORMAT_H_
 #define TRIVET_SRC_SHARDS_TABLE_NODE_FORMAT_H_
@@ -33,19 +34,23 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
-// Stored in TABLE/disk/ID, and on the node's disk. See counter_machine.h.
-// Messages and the manual call its value the node's mark.
+// A node's mark, as messages and the manual call it. Stored in TABLE/disk/ID
+// and on the node's disk. See counter_machine.h.
 struct DiskCounter {
   std::string table;
   std::string id;
   uint64_t series = 0;  // Random, so it differs between clusters.
   uint64_t count = 0;
-  uint64_t table_version = 0;  // Up to 0.7, the latest that the node had seen.
-  bool is_accepted = false;    // An operator admits the waiting disk.
-  bool must_yield = false;     // This disk was admitted, and has not entered.
+  // The latest version of the table that the node has seen. 0 if the node keeps
+  // a record, which releases up to 0.7 did not.
+  uint64_t table_version = 0;
+  bool is_accepted = false;  // An operator has accepted the waiting disk.
+  // The disk was accepted, and the node has not yet entered the table with it.
+  bool must_yield = false;
 };
 
-// A process is named by its first session, and counts up from there.
+// Whether `session` belongs to `process`. A process is identified by its first
+// session, and its later sessions count up from that number.
 inline bool IsSessionOf(uint64_t process, uint64_t session) {
   return process != 0 && session - process <= UINT32_MAX;
 }
@@ -53,7 +58,7 @@ inline bool IsSessionOf(uint64_t process, uint64_t session) {
 // Stored in TABLE/status/ID. See status_machine.h.
 struct NodeStatus {
   enum class Drain { kNone, kUntilRestart, kLasting };
-  // What a note means for a decision.
+  // Classifies the notes on which the operator's commands base a decision.
   enum class Topic {
     kOther,
     kOpenFails,        // ShardHost::Open fails or hangs.
@@ -70,9 +75,9 @@ struct NodeStatus {
   bool IsOf(uint64_t session) const { return IsSessionOf(process, session); }
 
   Drain drain = Drain::kNone;
-  uint64_t twin_beats = 0;  // A second process with the node's id raises it.
-  uint64_t process = 0;     // The first session of the writer.
-  uint64_t short_runs = 0;  // Of the latest processes, in a row.
+  uint64_t twin_beats = 0;  // Raised by a second process with the node's id.
+  uint64_t process = 0;     // The first session of the process that wrote this.
+  uint64_t short_runs = 0;  // How many of the latest runs in a row were short.
   std::vector<Note> notes = {};
 };
 
@@ -90,8 +95,9 @@ TRIVET_EXPORT std::string EncodeDiskCounter(const DiskCounter& mark);
 TRIVET_EXPORT std::string EncodeStatus(const NodeStatus& status);
 TRIVET_EXPORT std::string EncodeZones(const NodeZones& zones);
 
-// A register that was never written gives the default value.
-// kDataLoss: damaged. kUnimplemented: a later version.
+// These return a default value if the register was never written.
+//   kDataLoss       The value is damaged.
+//   kUnimplemented  A newer version of trivet wrote it.
 TRIVET_EXPORT absl::StatusOr<DiskCounter> DecodeDiskCounter(
     const VersionedValue& stored);
 TRIVET_EXPORT absl::StatusOr<NodeStatus> DecodeStatus(

@@ -137,7 +137,8 @@ void ShardTable::Offer(ShardRow* row) const {
   row->copies.push_back(row->to);
   if (row->instead == row->leader()) return;  // S2
   RemoveCopy(row->instead, row);
-  // Only now are the leader and the receiver known to have equal data.
+  // The leader may swap roles with the receiver only now, when the two are
+  // known to have equal data.
   if (LeadShares(*this).ShouldPass(row->leader(), row->to))
     std::swap(row->copies.front(), row->copies.back());  // S26
   ClearMove(row);

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// ShardTable: which nodes hold each shard, and the changes that nodes may make.
-// Each change rests only on the table and on facts that stay true, so its
-// compare-and-set may arrive late. S1, S2 and so on are in DESIGN.md.
+// ShardTable: which nodes hold each shard, and the changes that nodes may make
+// to that. Each change depends only on the table and on facts that stay true,
+// so it is still correct if its compare-and-set arrives late. The rules S1, S2
+// and so on are in DESIGN.md.
 
 #ifndef TRIVET_SRC_SHARDS_TABLE_SHARD_TABLE_H_
 #define TRIVET_SRC_SHARDS_TABLE_SHARD_TABLE_H_
@@ -42,21 +43,22 @@ struct ShardRow {
   }
   MemberIndex leader() const { return copies.empty() ? kNoMember : copies[0]; }
   bool is_moving() const { return to != kNoMember; }
-  // The leader has stopped serving, and `to` may take its place.
+  // Whether the leader has stopped serving, so that `to` may take its place.
   bool is_offered() const { return Has(to); }
 
   bool IsLedBy(MemberIndex member) const {
     return member != kNoMember && leader() == member && !is_offered();
   }
 
-  // Within an epoch a row can gain a move, but not lose it.
+  // Orders the states of a row in time. Within one epoch a move can begin, but
+  // it cannot end.
   std::pair<uint64_t, bool> age() const { return {epoch, is_moving()}; }
 
   uint64_t epoch = 0;
-  // Each has every acknowledged write.
+  // The leader comes first. Each copy has every acknowledged write.
   Copies copies = {};
-  MemberIndex to = kNoMember;       // Gets a copy from the leader,
-  MemberIndex instead = kNoMember;  // which replaces this one.
+  MemberIndex to = kNoMember;       // The receiver of the move, if any.
+  MemberIndex instead = kNoMember;  // The copy that `to` will replace, if any.
 };
 
 struct TRIVET_EXPORT ShardTable {
@@ -65,11 +67,13 @@ struct TRIVET_EXPORT ShardTable {
     return member != kNoMember && members[member].session != 0;
   }
   size_t LiveCopies(const ShardRow& row) const;
-  // The shard has copies, but all on dead nodes.
+  // Whether the shard has copies, but all are on dead nodes.
   bool IsLost(const ShardRow& row) const {
     return !row.copies.empty() && LiveCopies(row) == 0;
   }
-  // After a double failure, an operator may need a copy that is not listed.
+  // Whether nodes must keep copies of the shard that the table no longer lists.
+  // While the shard lacks copies, a second failure could make an operator need
+  // them.
   bool NeedsLeftovers(const ShardRow& row) const {
     return !begin_anew && LiveCopies(row) < replicas;
   }
@@ -79,41 +83,49 @@ struct TRIVET_EXPORT ShardTable {
   // The live node that leads the shard or is about to.
   MemberIndex NextLeader(const ShardRow& row) const;
 
-  // By a process that holds its node's lease.
+  // Gives a node its new session. Called by the process that holds the node's
+  // lease.
   void Enter(const ShardMember& self, bool kept_data);
-  // With Enter, by a node that no live node shares a shard with. Removes the
-  // dead copies at once, so that none returns beside an accepted disk.
+  // Strikes the dead copies of the member's shards. A node with an accepted
+  // disk calls it after Enter, in the same write, so that no dead copy can
+  // return beside the accepted one (S18).
+  // REQUIRES: no other live node shares a shard with the member.
   void TakeOver(MemberIndex member);
-  // With Enter, by a stateless node that has seen epochs up to `seen` in a
-  // table which is now lost.
+  // Gives a new epoch to each shard whose epoch is not above `seen`. A
+  // stateless node calls it with Enter, after a table with epochs up to `seen`
+  // was lost.
   void RaiseEpochsAbove(uint64_t seen);
-  // By the keeper or a successor, after the member's lease has ended.
+  // Declares the member dead. Called after the member's lease has ended, by the
+  // keeper or by the node's next process.
   void End(MemberIndex member);
-  // By the keeper. Removes dead members without copies; returns whether any.
+  // Removes the dead members that have no copies, and returns whether there
+  // were any. Called by the keeper.
   bool RemoveUnused();
 
-  // By NextLeader: removes the dead copies.
+  // Removes the dead copies. Called by the row's NextLeader.
   void Strike(ShardRow* row) const;
-  // By the leader, once `to` has all data and writes have stopped. A leader
-  // above its share becomes the follower of `to`.
+  // Adds the receiver of the move to the copies. Called by the leader, once
+  // writes have stopped and the receiver has all data. A leader that leads more
+  // than its share may become a follower of the receiver (S26).
   void Offer(ShardRow* row) const;
-  // By `to`, for an offered shard.
+  // Makes the receiver of an offered shard its leader. Called by that receiver.
   void Take(ShardRow* row) const;
-  // Ends a move. Withdraws the offer, if there is one.
+  // Cancels the move and its offer, if any, and starts a new epoch.
   void Cancel(ShardRow* row) const;
-  // By the leader, for a copy whose writes fail. If that is its own, it offers
-  // the shard to its first follower.
+  // Removes a copy whose writes fail. Called by the leader. If the copy is the
+  // leader's own, the shard is offered to the first follower instead.
   void Evict(MemberIndex copy, ShardRow* row) const;
   void NewEpoch(ShardRow* row) const {
     row->epoch = std::max(version, clock) + 1;  // S37
   }
 
-  // Call it once the table is known to be stored, under this version.
+  // Updates `version` and `clock`. Call it once the table is known to be
+  // stored.
   void SetStored(uint64_t stored_version);
-  // Identifies the lost shards with their epochs. 0 if there is none.
+  // Returns a hash of the lost shards and their epochs, or 0 if none is lost.
   uint64_t LossDigest() const;
 
-  uint64_t version = 0;  // Of the register; not part of the value.
+  uint64_t version = 0;  // The register's version. It is not encoded.
   uint32_t replicas = 1;
   bool begin_anew = false;
   std::vector<ShardMember> members;

@@ -30,33 +30,37 @@ namespace internal {
 
 TRIVET_EXPORT std::string EncodeShardTable(const ShardTable& table);
 
-// kNotFound: never written. kDataLoss: damaged. kUnimplemented: a later
-// version.
+// Errors:
+//   kNotFound       The table was never written.
+//   kDataLoss       The value is damaged.
+//   kUnimplemented  A newer version of trivet wrote it.
 TRIVET_EXPORT absl::StatusOr<ShardTable> DecodeShardTable(
     const VersionedValue& stored);
 
-// Bounds the size of a table with these members. Epochs follow the table's
-// versions, which start at the time in some stores. The bound holds until the
-// version is twice `version`, and at least until 2^35.
+// Returns an upper bound on the encoded size of a table with these members. The
+// size depends on `version`, because epochs exceed the table's version, and
+// some stores start their versions at the current time. The bound holds until
+// the table's version reaches twice `version` or 2^35, whichever is larger.
 TRIVET_EXPORT size_t ShardTableSizeMax(const ShardOptions& options,
                                        const std::vector<ShardMember>& members,
                                        uint64_t version);
 
-// A table without members.
 // Fails if a node's record of the table could outgrow `table_size_max`, on a
 // store whose versions are as large as `version`.
 absl::Status CheckRecordFits(const ShardOptions& options,
                              const std::vector<ShardMember>& members,
                              uint64_t version);
 
+// Returns a table without members.
 TRIVET_EXPORT ShardTable NewShardTable(const ShardOptions& options);
 
-// For a table that is missing beside its head.
+// The error for a table that is missing although TABLE/head exists.
 absl::Status MissingTableError();
 
-// "it went back from WHAT FROM to TO".
+// Returns "it went back from WHAT FROM to TO".
 std::string WentBackText(const char* what, uint64_t from, uint64_t to);
-// For a node that cannot ask for a recovery.
+// The error for a table that has gone back, on a node that cannot raise the
+// alarm.
 absl::Status TableWentBackError(const std::string& text);
 
 // Adds the table's name to an error.
