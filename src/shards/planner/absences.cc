@@ -43,7 +43,8 @@ void Absences::Await(const ShardTable& table, MonotonicTime now,
     if (!table.IsLive(node)) {
       if (now < absence.until) input->awaited[shard] = kNoMember;
     } else if (table.members[node].weight > 0) {
-      // An overdue copy goes to its node now, or else to another.
+      // Once the wait is over, the copy goes to its former node only if that
+      // node can take it now. Otherwise the planner chooses another node.
       const bool is_overdue = now >= absence.until;
       if (is_overdue && input->trusted.count(node) > 0)
         input->steady[node] = true;

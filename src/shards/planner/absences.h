@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Absences: remembers from which dead node each shard has just lost a copy, for
-// ShardOptions::rebuild_after. The table has no room for that, so each node
-// learns it by comparing the tables that it reads. A keeper that has started
-// since then rebuilds such a shard at once, on any node.
+// Absences: remembers the dead node on which each shard has just lost a copy,
+// so that the shard can wait for that node for ShardOptions::rebuild_after. The
+// table does not store this, so each node learns it by comparing the tables
+// that it reads. A keeper that started after the loss does not know the node,
+// and rebuilds the copy at once on any node.
 
 #ifndef TRIVET_SRC_SHARDS_PLANNER_ABSENCES_H_
 #define TRIVET_SRC_SHARDS_PLANNER_ABSENCES_H_
@@ -24,16 +25,18 @@ namespace internal {
 
 class Absences {
  public:
-  // Call it with each new table. Copies that it has lost are awaited `until`.
+  // Call it with each new table. A copy that has disappeared since the previous
+  // table is awaited until the time `until`.
   void Observe(const ShardTable& table, MonotonicTime until);
 
-  // Fills in PlanInput::awaited, after `steady` and `trusted`. A trusted node
-  // counts as steady once a copy for it is overdue.
+  // Fills in PlanInput::awaited. PlanInput::steady and `trusted` must already
+  // be set. If a trusted node has returned and the wait for it is over, this
+  // also marks that node as steady.
   void Await(const ShardTable& table, MonotonicTime now,
              PlanInput* input) const;
 
-  // For each dead node that shards still wait for: their number, and until
-  // when.
+  // For each dead node that shards still wait for, returns the number of those
+  // shards and the end of the wait.
   std::map<std::string, std::pair<size_t, MonotonicTime>> Waits(
       MonotonicTime now) const;
 

@@ -33,7 +33,8 @@ constexpr int kForgetAfterSteadyTimes = 64;
 
 void ShardKeeper::Observe(const ShardOptions& options, MonotonicTime now,
                           const ShardTable& table) {
-  // The members of a running cluster need not prove themselves to a new node.
+  // If this is the first table and the cluster is already running, its members
+  // count as steady at once.
   const bool are_established = nodes_.empty() && !table.rows[0].copies.empty();
   const MonotonicTime long_ago = now - kForgetAfterSteadyTimes * options.steady;
   std::map<std::string, History> known;
@@ -71,7 +72,8 @@ void ShardKeeper::Observe(const ShardOptions& options, MonotonicTime now,
   for (auto at = avoided_.begin(); at != avoided_.end();)
     at = at->second.until <= now ? avoided_.erase(at) : std::next(at);
   ObserveMoves(now + options.avoid_for, table);
-  // A node that has given way may have made those moves fail.
+  // A node has died or given way. It may have caused the failed moves, so allow
+  // them again.
   if (live_nodes_ < live_before) avoided_.clear();
   if (options.rebuild_after > absl::ZeroDuration())
     absences_.Observe(table, now + options.rebuild_after);
@@ -91,14 +93,16 @@ void ShardKeeper::ObserveMoves(MonotonicTime avoid_until,
   }
   for (size_t shard = 0; shard < table.rows.size(); ++shard) {
     const ShardRow& row = table.rows[shard];
-    // A move that a death interrupts says nothing about its link.
+    // Do not track a move while a copy is dead, because its failure would not
+    // be the fault of the two nodes.
     if (row.is_moving() && table.LiveCopies(row) == row.copies.size())
       moves_[shard] = {table.members[row.leader()].session,
                        table.members[row.to].session};
   }
 }
 
-// A node that has lost a copy to its failures gets no new one for a while.
+// A node that was evicted because its writes failed gets no new copy for a
+// while.
 void ShardKeeper::ObserveEvictions(const ShardOptions& options,
                                    MonotonicTime now, const ShardTable* table) {
   const ShardTable before =
@@ -107,7 +111,8 @@ void ShardKeeper::ObserveEvictions(const ShardOptions& options,
        ++shard) {
     const ShardRow& old = before.rows[shard];
     const ShardRow& row = table->rows[shard];
-    // A leader plans a move only to replace a failing copy.
+    // A move that the keeper did not plan comes from the shard's leader, which
+    // starts one only to replace a failing copy.
     if (!old.is_moving() && row.instead != kNoMember &&
         row.instead != row.leader() && planned_.count(shard) == 0)
       Distrust(options, now, table->members[row.instead].id);
@@ -158,8 +163,9 @@ bool ShardKeeper::Act(const ShardOptions& options, MonotonicTime now,
     if (now >= node.trusted_at && now < node.ended) input.trusted.insert(i);
     any_steady = any_steady || input.steady.back();
   }
-  // Nodes that start together share the first assignment, which saves moves.
-  // Shards that have lost their owner wait for no node to become steady.
+  // Treat all running nodes as steady in two cases. In the first assignment,
+  // this lets nodes that start together share the shards, which saves moves.
+  // With `begin_anew`, it lets lost shards restart without a wait.
   if ((any_steady && table->rows[0].copies.empty()) ||
       (table->begin_anew && table->LossDigest() != 0)) {
     for (size_t i = 0; i < input.steady.size(); ++i)

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // ShardKeeper: declares nodes dead and plans moves. Every node observes the
-// table, and the one with the keeper's lease acts. Two keepers do no harm.
+// table, but only the node with the keeper's lease acts. Two keepers at once do
+// no harm, because each change is a compare-and-set.
 
 #ifndef TRIVET_SRC_SHARDS_PLANNER_KEEPER_H_
 #define TRIVET_SRC_SHARDS_PLANNER_KEEPER_H_
@@ -26,7 +27,8 @@ namespace internal {
 
 class TRIVET_EXPORT ShardKeeper {
  public:
-  // After a recovery each node enters again, and that is no restart.
+  // After a recovery every node enters again. With `is_after_recovery`, those
+  // entries do not count as restarts.
   explicit ShardKeeper(bool is_after_recovery = false)
       : is_after_recovery_(is_after_recovery) {}
 
@@ -34,21 +36,24 @@ class TRIVET_EXPORT ShardKeeper {
   void Observe(const ShardOptions& options, MonotonicTime now,
                const ShardTable& table);
 
-  // Also call it with each new table, or with null unless this node is the
-  // keeper. Only that one sees every move, and can tell an eviction from it.
+  // Call it with each new table on the keeper, and with null on other nodes.
+  // Only the keeper knows every planned move, so only it can distinguish an
+  // eviction from a move.
   void ObserveEvictions(const ShardOptions& options, MonotonicTime now,
                         const ShardTable* table);
 
   void OnLeaseEnded(MonotonicTime now, const std::string& id, uint64_t session);
 
-  // Returns whether the table changed.
+  // Ends the sessions of dead nodes and plans moves. Returns whether the table
+  // changed.
   bool Act(const ShardOptions& options, MonotonicTime now, ShardTable* table,
            const NodeZones& zones = {});
 
   const Absences& absences() const { return absences_; }
 
  private:
-  using Link = std::pair<uint64_t, uint64_t>;  // Sessions: from, to.
+  // The sessions of a move's sender and receiver.
+  using Link = std::pair<uint64_t, uint64_t>;
   struct History {
     uint64_t session = 0;
     int starts = 0;
@@ -56,15 +61,18 @@ class TRIVET_EXPORT ShardKeeper {
     MonotonicTime steady_at = MonotonicTime::InfinitePast();
     MonotonicTime ended = MonotonicTime::InfiniteFuture();
     int evictions = 0;
-    bool may_enter_again = false;  // Without a new wait.
-    int processes = 1;  // Those of `starts` that were not a mere new lease.
-    // Until then, it has restarted or failed too recently to get a missing
-    // copy.
+    // The node's next session may be caused by a recovery, and then starts no
+    // new wait.
+    bool may_enter_again = false;
+    // How many of `starts` were new processes, and not only new leases.
+    int processes = 1;
+    // Until this time the node is not given a missing copy, because it has
+    // recently crashed repeatedly or lost a copy to failed writes.
     MonotonicTime trusted_at = MonotonicTime::InfinitePast();
   };
   struct Failure {
     MonotonicTime until;
-    size_t shard;  // Or kEveryShard, once two have failed.
+    size_t shard;  // kEveryShard once a second move has failed.
   };
 
   void ObserveMoves(MonotonicTime avoid_until, const ShardTable& table);
@@ -77,10 +85,10 @@ class TRIVET_EXPORT ShardKeeper {
   std::map<size_t, Link> moves_;  // By shard.
   std::map<Link, Failure> avoided_;
   size_t live_nodes_ = 0;
-  size_t after_failure_ = 0;  // The shard after the latest that failed.
+  size_t after_failure_ = 0;  // The shard after the last failed move's shard.
   Absences absences_;
   std::set<size_t> planned_;  // The shards that move in the latest plan.
-  ShardTable previous_;       // Without rows unless this node is the keeper.
+  ShardTable previous_;       // Has rows only while this node is the keeper.
 };
 
 }  // namespace internal

@@ -48,7 +48,7 @@ class Planner {
         loads_[copy].excess += copy == row.to ? 0 : 1;
       if (row.is_moving()) CountMove(row);
     }
-    if (takers_.empty()) {  // Missing copies do not wait for one.
+    if (takers_.empty()) {  // Rebuilds do not wait for a steady node.
       PlanMoves(&Planner::RebuildIfUrgent);
       PlanMoves(&Planner::Rebuild);
       return changed_;
@@ -62,7 +62,8 @@ class Planner {
     if (zones_.matter()) PlanMoves(&Planner::Spread);
     PlanMoves(&Planner::Balance<Goal::kWithLeads>);
     PlanMoves(&Planner::Balance<Goal::kDirect>);
-    // Copies and leaders are uneven until an awaited node has its shards again.
+    // Skip the fine balancing while shards wait for a node. Copies and leaders
+    // are uneven anyway until that node has its shards again.
     if (!input_.awaited.empty()) return changed_;
     if (moves_ == 0) PlanMoves(&Planner::Balance<Goal::kDetour>);
     if (moves_ == 0) PlanRelay();
@@ -73,8 +74,8 @@ class Planner {
  private:
   enum class Goal {
     kWithLeads,  // Replaces a leader only if that evens out the leaders.
-    kDirect,
-    kDetour  // Through a third node, where no direct move is possible.
+    kDirect,     // Moves a copy from above a quota to below one.
+    kDetour      // Goes through a third node, if no direct move is possible.
   };
   struct Load {
     int64_t excess = 0;  // Copies above the quota, once all moves are done.
@@ -94,7 +95,9 @@ class Planner {
   void CountMove(const ShardRow& row) {
     ++loads_[row.to].excess;
     if (row.instead != kNoMember) --loads_[row.instead].excess;
-    if (table_.LiveCopies(row) == 0) return;  // It must not block other moves.
+    // The move of a lost shard cannot proceed, so it must not count against the
+    // limits on moves.
+    if (table_.LiveCopies(row) == 0) return;
     ++loads_[row.to].receives;
     ++loads_[row.leader()].sends;
     ++moves_;
@@ -166,8 +169,9 @@ class Planner {
     return row.copies.size() >= table_.replicas;
   }
 
-  // The copies that a move may replace, the fullest first. Without zones,
-  // another copy could go nowhere that the fullest cannot.
+  // Returns the copies that a move may replace, with the node that is furthest
+  // above its quota first. Without zones it returns only that first copy,
+  // because every possible receiver can replace it.
   ShardRow::Copies Sources(const ShardRow& row) const {
     ShardRow::Copies sources = row.copies;
     for (auto at = sources.begin(); at != sources.end(); ++at) {
@@ -180,7 +184,8 @@ class Planner {
     return sources;
   }
 
-  // The fewest copies that share the zone of a taker which replaces `instead`.
+  // Among the accepted takers that could replace `instead`, returns the fewest
+  // other copies of the shard that one would have in its zone.
   template <typename Accept>
   size_t FewestNeighbors(const ShardRow& row, MemberIndex instead,
                          Accept accept) const {
@@ -205,12 +210,13 @@ class Planner {
                                       zones_.Neighbors(row, instead);  // S25
   }
 
-  // All rows, starting at input_.first.
+  // Indexes the rows cyclically, so that index 0 is the shard `input_.first`.
   ShardRow& RowAt(size_t i) {
     return table_.rows[(input_.first + i) % table_.rows.size()];
   }
 
-  // Each of the following may begin a move for the row.
+  // Calls `plan`, which may begin a move, for each row that can move. Stops at
+  // the limit on moves.
   void PlanMoves(void (Planner::*plan)(ShardRow*)) {
     for (size_t i = 0; i < table_.rows.size() && moves_ < options_.moves; ++i) {
       if (ShardRow& row = RowAt(i); CanSend(row)) (this->*plan)(&row);
@@ -224,8 +230,8 @@ class Planner {
   void Rebuild(ShardRow* row) {
     if (IsComplete(*row)) return;
     const size_t copies = row->copies.size();
-    // A shard that refuses writes has nothing to lose on a node that is not
-    // steady.
+    // A shard below `min_copies` refuses writes, so it does not wait for a
+    // steady node.
     const bool is_urgent = copies < options_.min_copies;
     const auto awaited = input_.awaited.find(ShardOf(*row));
     if (awaited != input_.awaited.end()) {  // S31
@@ -257,7 +263,8 @@ class Planner {
     if (!IsComplete(*row)) return;
     for (const MemberIndex instead : Sources(*row)) {
       const size_t neighbors = zones_.Neighbors(*row, instead);
-      // The receiver would lead in its place. Its neighbor can move instead.
+      // Replacing the leader would make the receiver the leader. Unless the
+      // leader is above its share, move another copy from its zone instead.
       if (instead == row->leader() && leads_.Excess(instead) <= 0) continue;
       // A node that is leaving gives up its copy even to a fuller zone.
       if (Weight(instead) == 0 ||
@@ -267,7 +274,8 @@ class Planner {
     }
   }
 
-  // If the nodes there are busy, the move is left to a later plan.
+  // Moves a copy to a zone with the fewest other copies of the shard. If the
+  // nodes in those zones are busy, a later plan starts the move.
   void MoveToBestZone(MemberIndex instead, ShardRow* row) {
     const size_t fewest = FewestNeighborsAfterMove(*row, instead);
     const MemberIndex to = Pick(*row, INT64_MAX, [&](MemberIndex member) {
@@ -295,9 +303,10 @@ class Planner {
     }
   }
 
-  // The nodes below their quota may already have every shard of a node above
-  // it. One copy then goes to a relay, which gives them another in the next
-  // plan.
+  // A direct move is impossible if the nodes below their quota already have
+  // every shard of the node above its quota. This moves one copy to a third
+  // node, the relay. The next plan then moves a different shard from the relay
+  // to a node below its quota.
   void PlanRelay() {
     std::set<MemberIndex> relays;
     for (const MemberIndex to : takers_) {
@@ -322,8 +331,8 @@ class Planner {
     }
   }
 
-  // Evens out the leaders and leaves the numbers of copies as they are: one
-  // node gives a shard that it leads, and gets one that the other follows.
+  // Evens out the leaders without changing any node's number of copies. Node A
+  // gives node B a shard that A leads, and gets a shard that B follows.
   void PlanExchanges() {
     for (const MemberIndex from : takers_) {
       for (const MemberIndex to : takers_) {
@@ -351,8 +360,9 @@ class Planner {
     return nullptr;
   }
 
-  // Returns a node with an excess under `below`: an early one of the shard's
-  // walk that is under its quota, or else the emptiest.
+  // Chooses a receiver whose excess is under `below`, or returns kNoMember. It
+  // prefers a node that is below its quota and comes early in the shard's walk
+  // of the ring. Otherwise it chooses the node with the lowest excess.
   template <typename Accept>
   MemberIndex Pick(const ShardRow& row, int64_t below, Accept accept) {
     const auto fits = [&](MemberIndex member, int64_t limit) {
@@ -367,8 +377,9 @@ class Planner {
     }
     if (emptiest == kNoMember || least >= 0) return emptiest;
     if (!ring_.ok()) BuildRing();
-    // A node that lags far behind comes first, or the last shards could not
-    // fill it.
+    // Consider only nodes that lack over half as many copies as the emptiest
+    // node. Otherwise too few shards could be left at the end to fill that
+    // node.
     const int64_t limit = std::min(below, least / 2);
     int steps = 0;
     for (const RingNode& node : ring_->Walk(absl::StrCat(ShardOf(row)))) {
@@ -396,6 +407,7 @@ class Planner {
   ShardTable& table_;
   std::vector<Load> loads_;
   LeadShares leads_;
+  // The live, steady members with a weight above 0.
   std::vector<MemberIndex> takers_;
   absl::StatusOr<HashRing> ring_;
   std::map<std::string, MemberIndex> by_id_;

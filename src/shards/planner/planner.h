@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Chooses the next moves: first to rebuild missing copies, then to spread
-// copies over zones, and then for balance. Quotas say how many copies a node
-// should have, and the ring's walk says which node below its quota gets the
-// next one.
+// copies over zones, and then to balance the nodes. A node's quota says how
+// many copies it should have. A hash ring chooses among the nodes that are
+// below their quota.
 
 #ifndef TRIVET_SRC_SHARDS_PLANNER_PLANNER_H_
 #define TRIVET_SRC_SHARDS_PLANNER_PLANNER_H_
@@ -27,16 +27,18 @@ namespace internal {
 inline constexpr size_t kEveryShard = SIZE_MAX;
 
 struct PlanInput {
-  std::vector<bool>
-      steady;  // By member. The others neither gain nor lose copies.
-  // The shard that must not move between two sessions: from, to.
+  // For each member, whether it has been up for long enough. Balancing gives no
+  // copies to an unsteady member, and takes none from it unless it is drained.
+  std::vector<bool> steady;
+  // Moves that have recently failed. The key has the sessions of the sender and
+  // the receiver. The value is the shard that must not move, or kEveryShard.
   std::map<std::pair<uint64_t, uint64_t>, size_t> avoided = {};
   size_t first = 0;  // The search for moves starts at this shard.
-  // By shard, the node that had its missing copy and should get it back, or
-  // kNoMember while that node is dead.
+  // For each shard that waits for a node, the node that had the missing copy
+  // and should get it back. kNoMember while that node is dead.
   std::map<size_t, MemberIndex> awaited = {};
   Zones zones = {};
-  // These take a missing copy that no steady node can take.
+  // The members that may take a missing copy if no steady member can.
   std::set<MemberIndex> trusted = {};
 };
 

@@ -52,7 +52,7 @@ class QuotaDivider {
  private:
   struct Zone {
     std::vector<MemberIndex> takers;
-    int64_t kept = 0;  // The copies on its other members.
+    int64_t kept = 0;  // The copies on the zone's members that are not takers.
   };
 
   int64_t Weight(MemberIndex member) const {
@@ -89,7 +89,8 @@ class QuotaDivider {
     return sum;
   }
 
-  // Sets the quotas of `takers`. Returns the copies that they have no room for.
+  // Divides `copies` among `takers` by weight, and sets their quotas. Returns
+  // the number of copies that do not fit.
   int64_t Divide(int64_t copies, std::vector<MemberIndex> takers) {
     int64_t weights = 0;
     for (const MemberIndex taker : takers) weights += Weight(taker);
@@ -104,7 +105,8 @@ class QuotaDivider {
       weights -= Weight(takers.back());
     }
     if (weights == 0) return copies;
-    // Quotas are rounded up where that saves a move, then by largest remainder.
+    // Round up first for the nodes that already have the extra copy, which
+    // saves a move. Then round up by the largest remainder.
     std::set<std::tuple<bool, int64_t, MemberIndex>, std::greater<>> rounded;
     int64_t left = copies;
     for (const MemberIndex taker : takers) {
@@ -122,7 +124,7 @@ class QuotaDivider {
 
   const ShardTable& table_;
   const int64_t shards_;
-  int64_t copies_;  // For the takers.
+  int64_t copies_;  // The number of copies to divide among the takers.
   const std::vector<int64_t>& loads_;
   std::vector<int64_t> quotas_;
   std::map<MemberIndex, Zone> zones_;

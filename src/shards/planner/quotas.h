@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A node's quota is the number of copies that it should have. Quotas follow the
-// weights, but no node has two copies of a shard, and no zone has more of them
-// than it must.
+// A node's quota is the number of copies that it should have. Quotas are
+// proportional to the weights, with two limits. No node has two copies of one
+// shard, and no zone has more copies of a shard than is unavoidable.
 
 #ifndef TRIVET_SRC_SHARDS_PLANNER_QUOTAS_H_
 #define TRIVET_SRC_SHARDS_PLANNER_QUOTAS_H_
@@ -18,9 +18,10 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
-// Returns the quota of each member. `loads` has the copies that each has now.
-// `takers` divide the copies among them. A live member of weight 0 gets none,
-// and any other keeps its load.
+// Returns the quota of each member. `loads` has each member's present number of
+// copies. A live member of weight 0 gets the quota 0. Any other member that is
+// not in `takers` keeps its load. The remaining copies are divided among
+// `takers`.
 std::vector<int64_t> Quotas(const ShardTable& table, const Zones& zones,
                             const std::vector<MemberIndex>& takers,
                             const std::vector<int64_t>& loads);

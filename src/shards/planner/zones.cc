@@ -37,7 +37,7 @@ size_t Zones::Neighbors(const ShardRow& row, MemberIndex member,
 }
 
 bool Zones::IsCrowded(const ShardTable& table, const ShardRow& row) const {
-  // The node that an offered shard leaves is still listed.
+  // An offered shard still lists its old leader, so ignore that copy.
   const MemberIndex left = row.is_offered() ? row.instead : kNoMember;
   for (const MemberIndex copy : row.copies) {
     const size_t neighbors = copy == left ? 0 : Neighbors(row, copy, left);

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Zones: which members of one table share a zone. A member without a zone
-// shares it with no other.
+// counts as a zone of its own.
 
 #ifndef TRIVET_SRC_SHARDS_PLANNER_ZONES_H_
 #define TRIVET_SRC_SHARDS_PLANNER_ZONES_H_
@@ -25,16 +25,19 @@ class TRIVET_EXPORT Zones {
   // Whether any two members share a zone.
   bool matter() const { return !first_in_zone_.empty(); }
 
-  // Names a zone by its first member.
+  // Returns the first member in the zone of `member`, which identifies the
+  // zone.
   MemberIndex Of(MemberIndex member) const {
     return matter() ? first_in_zone_[member] : member;
   }
 
-  // The other copies in the zone of `member`, if it replaced `instead`.
+  // Counts the shard's other copies in the zone of `member`. The copy
+  // `instead`, which `member` would replace, is not counted.
   size_t Neighbors(const ShardRow& row, MemberIndex member,
                    MemberIndex instead = kNoMember) const;
 
-  // Whether a live node could take a copy that then has fewer neighbors.
+  // Whether moving a copy to some live node would leave it with fewer other
+  // copies in its zone.
   bool IsCrowded(const ShardTable& table, const ShardRow& row) const;
 
  private:
