@@ -23,7 +23,7 @@ void AnswerMachine::Advance(const StepContext& context,
                             const Question& question, const NodeRecord& record,
                             bool kept_data) {
   if (is_calling_) return;
-  // Also drops a round that was interrupted by the loss of the lease.
+  // A new round also replaces one that the loss of the lease has interrupted.
   if (is_stale_ || !(question == question_)) {
     if (!context.IsDue(retry_at_)) return;
     question_ = question;

@@ -1,15 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// AnswerMachine: keeps the register TABLE/answer/ID, where the operator's
-// commands find what only the node knows. It is written when its Question
-// changes:
+// AnswerMachine: maintains the register TABLE/answer/ID, which gives the
+// operator's commands the facts that only this node knows. The machine writes
+// the register whenever the Question changes. Its content depends on the state:
 //
-//   always                       the node's options, for `set-copies`
-//   with lost shards, or behind  the copies on its disk, for `accept`
-//   during an alarm              its mark, date and record, for `recover`
+//   always                   the node's options, for `set-copies`
+//   while shards are lost,   the copies on the node's disk, for `accept`
+//   or the disk is behind
+//   during an alarm          the node's mark, date and record, for `recover`
 //
-// A round reads the disk's mark and date if it needs them, reads the register,
-// and writes it. After an error it starts again.
+// In one round, the machine reads the disk's mark and date if it needs them,
+// reads the register, and writes the register. After an error the round starts
+// again.
 
 #ifndef TRIVET_SRC_SHARDS_RESTORE_ANSWER_MACHINE_H_
 #define TRIVET_SRC_SHARDS_RESTORE_ANSWER_MACHINE_H_
@@ -48,11 +50,14 @@ class TRIVET_EXPORT AnswerMachine {
   AnswerMachine(std::string key, uint64_t process)
       : key_(std::move(key)), process_(process) {}
 
-  // The register may have been changed by others.
+  // Forces a new round. Call it if another process may have changed the
+  // register.
   void Forget() { is_stale_ = true; }
 
-  // `kept_data`: the disk's data is as new as its mark and its record.
-  // REQUIRES: the process has its lease. In an alarm, it writes no disk.
+  // `kept_data` says whether the data on the disk is as new as its mark and its
+  // record.
+  // REQUIRES: the process has its lease. During an alarm, the process must no
+  // longer write to its disk.
   void Advance(const StepContext& context, const Question& question,
                const NodeRecord& record, bool kept_data);
   void OnDone(const StepContext& context,
@@ -74,8 +79,8 @@ class TRIVET_EXPORT AnswerMachine {
   Step step_ = Step::kIdle;
   bool is_calling_ = false;
   bool is_stale_ = true;
-  Question question_;  // Of the latest round.
-  NodeAnswer answer_;  // During a round.
+  Question question_;  // The question of the latest round.
+  NodeAnswer answer_;  // Valid only during a round.
   uint64_t version_ = 0;
   MonotonicTime retry_at_ = MonotonicTime::InfinitePast();
   absl::Status error_;

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Clearance: the answer of the restore checks about a table or a disk.
+// Clearance: the result of the restore checks for a table or a disk.
 
 #ifndef TRIVET_SRC_SHARDS_RESTORE_CLEARANCE_H_
 #define TRIVET_SRC_SHARDS_RESTORE_CLEARANCE_H_
@@ -12,9 +12,9 @@ TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 enum class Clearance {
-  kServe,  // Nothing shows that it has gone back in time.
-  kWait,   // Facts are missing. The node goes on with what it had before.
-  kHalt    // It may be outdated. The node must not serve from it.
+  kServe,  // There is no sign that the table or disk has gone back in time.
+  kWait,   // The checks are not finished. The node keeps its previous state.
+  kHalt    // The table or disk may be outdated. The node must not use it.
 };
 
 }  // namespace internal

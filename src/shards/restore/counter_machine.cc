@@ -42,8 +42,8 @@ absl::Status ForkedDiskError(const std::string& id) {
 }  // namespace
 
 absl::Status LocalStoreError(const absl::Status& cause) {
-  // A store need not work again after a failed write, so this stops the node
-  // too.
+  // Even a full disk stops the node, because a store is not required to work
+  // again after a failed write.
   if (absl::IsResourceExhausted(cause)) {
     return absl::ResourceExhaustedError(
         absl::StrCat("the local store has no room: ", cause.message(),
@@ -87,7 +87,8 @@ void CounterMachine::OnNewLease() {
 
 void CounterMachine::OnEntered() {
   if (std::exchange(has_entered_, true)) return;
-  if (std::exchange(must_yield_, false))  // The mark must say so too.
+  // Start a round at once, to clear `must_yield` in the stored mark too.
+  if (std::exchange(must_yield_, false))
     next_round_ = MonotonicTime::InfinitePast();
 }
 
@@ -124,7 +125,8 @@ absl::Status CounterMachine::OnDone(
   if (!result.ok()) {
     if (!absl::IsAborted(result.status())) {
       shared_error_ = result.status();
-      // An error that may pass gets the time that an outage of the store has.
+      // An error that may be temporary counts as a refusal only after two ttls,
+      // so that it is treated like an outage of the store.
       const bool is_refusal =
           step_ == Step::kWriteShared && IsPermanent(result.status());
       refused_since_ = std::min(
@@ -163,7 +165,8 @@ absl::Status CounterMachine::Judge(const StepContext& context) {
   // A disk with the count 1 has never served, so it counts as empty.
   if (local_.series != shared_.series && local_.count <= 1)
     local_ = {next_.table, next_.id, shared_.series};
-  // A recovery has given this disk up, and the node has since run on another.
+  // The disk is replaced if a recovery has given it up, and the node has since
+  // run on another disk.
   is_replaced_ = local_.series != shared_.series && shared_.count > 2 &&
                  context.record != nullptr && context.record->has_served() &&
                  context.record->saved().cluster != 0 && !has_risen_;
@@ -177,7 +180,8 @@ absl::Status CounterMachine::Judge(const StepContext& context) {
   }
   if (context.record != nullptr && context.record->is_forked())  // S52
     return ForkedDiskError(next_.id);
-  // The floor and the head show that a missing mark is no first start.
+  // A disk without a mark may be a first start. It is not if the floor or the
+  // head shows that this node has run before.
   const bool has_lost_both =  // S53
       local_.count == 0 && context.record != nullptr &&
       (context.record->has_served() || context.had_counter);
@@ -188,9 +192,12 @@ absl::Status CounterMachine::Judge(const StepContext& context) {
         "the disk was replaced while the node ran, or another process has its "
         "id; start the node again");
   }
-  if (is_behind_) shared_error_ = absl::OkStatus();  // It writes nothing.
+  // A node that is behind does not write the register, so nothing else would
+  // clear an old error.
+  if (is_behind_) shared_error_ = absl::OkStatus();
   must_yield_ = local_.must_yield && !is_behind_ && !has_entered_;
-  // An acceptance from before this process may have meant another disk.
+  // Ignore an acceptance that was stored before this process started, because
+  // it may have been meant for another disk.
   if (!first_version_.has_value()) first_version_ = shared_version_;
   const bool is_accepted =
       shared_.is_accepted && shared_version_ != first_version_;
@@ -201,14 +208,16 @@ absl::Status CounterMachine::Judge(const StepContext& context) {
   return absl::OkStatus();
 }
 
-// Raises the mark, waits, or starts over to see whether the disk was accepted.
+// Begins to raise the mark if the node may. Otherwise it reads both marks again
+// after `poll`, to see whether an operator has accepted the disk.
 absl::Status CounterMachine::Conclude(const StepContext& context,
                                       bool knows_table) {
   const ShardTable& table = context.table;
   const uint64_t seen = std::max(local_.table_version, shared_.table_version);
   if (knows_table && compares_versions_ && table.version < seen)
     return TableWentBackError(WentBackText("version", seen, table.version));
-  // The store may also be a rehearsal's, so a replaced disk keeps its data.
+  // A replaced disk always waits and keeps its data, because this store may be
+  // only a copy that was made to rehearse a recovery.
   const bool waits = is_replaced_ || table.Listings(next_.id) > 0;  // S15
   if (!knows_table || (is_behind_ && waits)) {
     if (context.IsDue(next_round_)) step_ = Step::kReadLocal;

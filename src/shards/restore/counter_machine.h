@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// CounterMachine: proves that a node's disk is the one that it used last. The
-// node keeps a counter, its mark, on that disk and in the register
-// TABLE/disk/ID. It raises both in rounds, while it holds its lease:
+// CounterMachine: proves that a node's disk is the one that the node used last.
+// The node keeps a counter, its mark, both on that disk and in the register
+// TABLE/disk/ID. While it holds its lease, it raises both in rounds:
 //
 //   step          the call             then
 //   kReadLocal    read the disk        kReadShared
@@ -16,7 +16,8 @@
 // An error of the disk stops the node. An error of the register, or a new
 // lease, leads to kReadLocal.
 //
-// An empty disk, a backup and a clone all fall behind the register.
+// An empty disk, a backup and a clone are all detected, because their marks
+// fall behind the register.
 
 #ifndef TRIVET_SRC_SHARDS_RESTORE_COUNTER_MACHINE_H_
 #define TRIVET_SRC_SHARDS_RESTORE_COUNTER_MACHINE_H_
@@ -41,7 +42,7 @@ namespace internal {
 
 absl::Status LocalStoreError(const absl::Status& cause);
 absl::Status SilentDiskError(absl::Duration age);
-// Fails if the disk with this mark has served another node or table.
+// Fails if `mark` shows that its disk has served another node or table.
 absl::Status CheckOwner(const DiskCounter& mark, const std::string& table,
                         const std::string& id);
 
@@ -50,49 +51,55 @@ class TRIVET_EXPORT CounterMachine {
   CounterMachine(const ShardOptions& options, const std::string& id,
                  uint64_t random);
 
-  // Another process may have used this id since the previous lease.
+  // Starts the proof again, because another process may have used this id since
+  // the previous lease.
   void OnNewLease();
   void OnEntered();
-  // For a node without a record, which can only compare the table's versions.
+  // Whether the mark also stores the table's version. A node without a record
+  // needs that version to notice a table that has gone back.
   void SetSavesVersions(bool saves) { saves_versions_ = saves; }
-  // The store may be another, so a mark of 0.7 says nothing about its versions.
+  // Stops comparing the table's version with the one in the mark. A recovery
+  // may have moved the cluster to a store with unrelated versions.
   void OnRecovered() { compares_versions_ = false; }
 
-  // An error from one of these two stops the node.
+  // An error from OnDone or Advance stops the node.
   absl::Status OnDone(const StepContext& context,
                       const absl::StatusOr<VersionedValue>& result);
-  // `knows_table`: the table was read under the present lease.
+  // `knows_table` says whether the table was read under the present lease.
   // REQUIRES: the node has its lease.
   absl::Status Advance(const StepContext& context, bool knows_table);
 
-  // After two rounds, no other disk can match the register.
+  // Whether the mark has risen twice under this lease. No other disk can then
+  // match the register.
   bool is_proven() const { return rounds_ >= 2; }  // S16
-  // Whether the register has ever taken this process's mark.
+  // Whether this process has ever written its mark to the register.
   bool has_risen() const { return has_risen_; }
-  // A backup looks current while the store refuses the mark, so writes must not
-  // be acknowledged for long.
+  // The time at which the node must stop serving because the store refuses its
+  // mark. While the mark does not rise, a backup of the disk would pass as
+  // current although it lacks the latest writes.
   MonotonicTime ServesUntil(const ShardOptions& options) const {
     return refused_since_ + options.poll;
   }
   bool is_behind() const { return is_behind_; }
-  // The error of OnDone was that the register is older than the disk.
+  // Whether OnDone has failed because the register is older than the disk.
   bool is_ahead() const { return is_ahead_; }
   std::string AheadText() const;
   bool is_idle() const { return !calling_since_.has_value(); }
   // Whether the data on the disk is as new as its mark says.
   bool has_kept_data() const { return kept_data_; }
-  // The disk was accepted, so any other live copy is better than its own.
+  // Whether the node must leave its shards to any other live copy, because an
+  // operator has accepted its outdated disk.
   bool must_yield() const { return must_yield_; }
 
-  // Tells an empty disk from a backup.
+  // Says why the disk is behind, for example that it is empty or a backup.
   std::string DescribeDisk() const;
 
-  // For how long a call of the disk has been outstanding.
+  // How long the pending call of the local store has been running, or zero.
   absl::Duration DiskSilence(MonotonicTime now) const {
     return IsLocalStep() ? now - calling_since_.value_or(now)
                          : absl::ZeroDuration();
   }
-  // Why the mark does not rise.
+  // Returns the error that keeps the mark from rising, or OK.
   absl::Status Health(const ShardOptions& options, MonotonicTime now) const;
 
  private:
@@ -117,23 +124,26 @@ class TRIVET_EXPORT CounterMachine {
   DiskCounter shared_;
   uint64_t local_version_ = 0;
   uint64_t shared_version_ = 0;
-  std::optional<uint64_t> first_version_;  // Of the register, in this process.
-  const uint64_t new_series_;              // For a register that has none yet.
-  bool kept_data_;  // The option, until this process has written the disk.
+  // The register's version when this process first read it.
+  std::optional<uint64_t> first_version_;
+  const uint64_t new_series_;  // Used if the register has no series yet.
+  // ShardOptions::kept_data, until this process has written its mark to the
+  // disk. True from then on.
+  bool kept_data_;
 
   Step step_ = Step::kReadLocal;
   std::optional<MonotonicTime> calling_since_;  // While a call is outstanding.
   bool is_outdated_ = false;  // The call began under an earlier lease.
   MonotonicTime next_round_ = MonotonicTime::InfinitePast();
-  uint64_t rounds_ = 0;     // Completed under this lease.
+  uint64_t rounds_ = 0;     // Rounds completed under this lease.
   bool is_behind_ = false;  // The disk is older than the register.
   bool is_ahead_ = false;
   bool is_replaced_ = false;  // The register has the series of a later disk.
   bool saves_versions_ = false;
   bool compares_versions_ = true;
-  bool must_yield_ = false;    // It was accepted, and the node has not entered.
-  bool has_entered_ = false;   // The table, under this lease.
-  absl::Status shared_error_;  // The register's latest, until a round ends.
+  bool must_yield_ = false;    // The disk was accepted; see must_yield().
+  bool has_entered_ = false;   // The node has entered under this lease.
+  absl::Status shared_error_;  // The register's latest error, if it persists.
   MonotonicTime refused_since_ = MonotonicTime::InfiniteFuture();
   bool has_risen_ = false;
 };

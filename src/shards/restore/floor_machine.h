@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // FloorMachine: reads the floors of a table's members, a few at a time, and
-// keeps the highest. A table with a lower clock is not the latest.
+// keeps the highest. A floor is the highest clock that a node has saved, so a
+// table with a lower clock is outdated.
 
 #ifndef TRIVET_SRC_SHARDS_RESTORE_FLOOR_MACHINE_H_
 #define TRIVET_SRC_SHARDS_RESTORE_FLOOR_MACHINE_H_
@@ -29,12 +30,12 @@ class TRIVET_EXPORT FloorMachine {
   void OnDone(const absl::StatusOr<VersionedValue>& result);
 
   bool is_reading() const { return !keys_.empty() || calls_ > 0; }
-  // Of the latest round. An error ends it early.
+  // The results of the reads since Begin. An error ends those reads early.
   uint64_t highest() const { return highest_; }
   const absl::Status& error() const { return error_; }
 
  private:
-  std::vector<std::string> keys_;  // Those that are yet to be read.
+  std::vector<std::string> keys_;  // The keys that are yet to be read.
   size_t calls_ = 0;
   uint64_t highest_ = 0;
   absl::Status error_;

@@ -63,9 +63,10 @@ bool LacksCopies(const ShardTable& table) {
                      });
 }
 
-// The members whose floors a node reads. In a large cluster, reading all would
-// take a number of requests that grows with its square. Those that share a
-// shard with the node come first, because it acts only on such shards.
+// Returns the members whose floors the node `id` reads. Their number is
+// limited, because the cluster's requests would otherwise grow with the square
+// of its size. Members that share a shard with the node come first, because the
+// node acts only on those shards.
 std::set<std::string> Witnesses(const ShardTable& table,
                                 const std::string& id) {
   const MemberIndex me = table.Find(id);
@@ -106,7 +107,8 @@ absl::StatusOr<Clearance> GuardMachine::Judge(const StepContext& context,
   }
   if (const std::string fault = FindFault(context, read); !fault.empty()) {
     if (context.options.stateless && cluster_ == 0) {
-      // By then each other node has noticed it too, or has lost its lease.
+      // After `ttl`, every other node has noticed the fault too, or has lost
+      // its lease.
       paused_until_ = context.now + context.options.ttl;
       return Forget();
     }
@@ -129,7 +131,8 @@ absl::StatusOr<Clearance> GuardMachine::JudgeHead(const Read& read) {
   if (record_.saved().cluster != 0) cluster_ = record_.saved().cluster;
   if (cluster_ == 0) cluster_ = head_.cluster;
   if (head_.cluster == 0) {
-    // An alarm must not stop a cluster that only has no head.
+    // A table without a node in common belongs to another cluster that has no
+    // head. Stop only this node, because an alarm would stop that cluster.
     if (read.table != nullptr &&
         HaveNoCommonNode(*read.table, record_.saved().table))
       return OtherClusterError("another cluster");
@@ -147,7 +150,8 @@ absl::StatusOr<Clearance> GuardMachine::JudgeHead(const Read& read) {
   return finding_.empty() ? Clearance::kServe : Clearance::kHalt;
 }
 
-// The exception to S41. Such a disk has no data, and knows of no later table.
+// Whether this disk has missed a recovery, but has no shard and no table later
+// than the store's. Its node then stops alone and raises no alarm (S41).
 bool GuardMachine::IsSpareFromEarlierEra(const Read& read) const {
   if (read.table == nullptr || !has_recovered() ||
       !record_.is_ahead_of_floor() || record_.has_served())
@@ -157,7 +161,8 @@ bool GuardMachine::IsSpareFromEarlierEra(const Read& read) const {
          FindStepBack(record_.saved().table, *read.table).empty();
 }
 
-// S35. The table was read after everything that it is compared with.
+// Returns why the table cannot be trusted, or "" (S35). The comparisons are
+// valid because the table was read after everything that it is compared with.
 std::string GuardMachine::FindFault(const StepContext& context,
                                     const Read& read) const {
   if (read.version < read.known)
@@ -179,7 +184,9 @@ std::string GuardMachine::FindFault(const StepContext& context,
   return fault;
 }
 
-// A node that has not watched the table cannot tell what it has missed.
+// Returns whether the node must read floors before it trusts the table, and
+// starts those reads. A node that has not been reading the table regularly
+// cannot tell by itself whether the table has gone back.
 bool GuardMachine::AwaitsFloors(const StepContext& context, const Read& read) {
   if (!has_local_ || head_.cluster == 0) return false;
   const bool has_watched =
@@ -237,7 +244,8 @@ void GuardMachine::Advance(const StepContext& context, bool has_answered) {
 std::optional<ClusterHead> GuardMachine::NextHead(const StepContext& context,
                                                   bool has_answered) {
   if (head_.alarm != 0) {
-    // A new process writes it too, so that a recovery notices its answer.
+    // A restarted process writes the head even if its id is already listed, so
+    // that a recovery notices its new answer.
     if (!has_answered || IsListed()) return std::nullopt;
     ClusterHead next = head_;
     next.answered.insert(id_);
@@ -255,7 +263,8 @@ std::optional<ClusterHead> GuardMachine::NextHead(const StepContext& context,
     if (member.id == id_ || head_.marked.count(member.id) > 0)
       next.marked.insert(member.id);
   }
-  // A node that has left may have the best copy of a shard that lacks some.
+  // While shards lack copies, keep the ids of nodes that have left the table.
+  // One of those nodes may have the best remaining copy.
   if (LacksCopies(context.table) &&
       head_.marked.size() <= next.marked.size() + kAbsentNodesMax)
     next.marked.insert(head_.marked.begin(), head_.marked.end());
@@ -306,7 +315,8 @@ absl::Status GuardMachine::Health(const ShardOptions& options,
   if (is_halted() || !had_counter()) status.Update(write_error_);
   if (!is_halted()) return status;
   const std::string text = AlarmText(head_.alarm != 0 ? head_.cause : finding_);
-  // A program may exit on kDataLoss, so that must wait for the answer.
+  // A program may exit on kDataLoss, so report that code only after the node
+  // has answered the alarm.
   if (head_.alarm != 0 && (IsListed() || !has_local_))
     return absl::DataLossError(text);
   return absl::UnavailableError(

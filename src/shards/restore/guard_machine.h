@@ -1,12 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// GuardMachine: decides whether a node believes the table that it has read, and
-// keeps the register TABLE/head. It founds the head, raises the alarm, and
-// enters the node among those that have a mark or have answered. DESIGN.md has
-// the rules, S32 to S36.
+// GuardMachine: decides whether a node may trust the table that it has read,
+// and maintains the register TABLE/head. It creates the head and raises the
+// alarm. It also adds the node's id to the head's lists of nodes that have a
+// mark, and that have answered the alarm. See the rules S32 to S36 in
+// DESIGN.md.
 //
-// Each read of the table begins with the head. The guard writes the head only
-// on the version that it read last, and then asks for another read.
+// The node reads the head before each read of the table. The guard writes the
+// head with a compare-and-set on the version that was read last, and then asks
+// for another read.
 
 #ifndef TRIVET_SRC_SHARDS_RESTORE_GUARD_MACHINE_H_
 #define TRIVET_SRC_SHARDS_RESTORE_GUARD_MACHINE_H_
@@ -41,7 +43,7 @@ class TRIVET_EXPORT GuardMachine {
   struct Read {
     const VersionedValue& head;
     const ShardTable* table;  // Null if it is missing or damaged.
-    uint64_t version;         // Of the table.
+    uint64_t version;         // The table's version.
     uint64_t known;           // The version that the node had before the read.
     MonotonicTime began;
   };
@@ -49,20 +51,23 @@ class TRIVET_EXPORT GuardMachine {
   GuardMachine(const ShardOptions& options, const std::string& id,
                uint64_t random);
 
-  // An error from one of these two stops the node.
+  // An error from Judge or OnDone stops the node.
   absl::StatusOr<Clearance> Judge(const StepContext& context, const Read& read);
   absl::Status OnDone(const StepContext& context, Register which,
                       const absl::StatusOr<VersionedValue>& result);
 
-  // `has_answered`: the node's answer to the present alarm is stored.
+  // `has_answered` says whether the node's answer to the present alarm is
+  // stored.
   void Advance(const StepContext& context, bool has_answered);
 
-  // Stops the cluster. Returns false if this node cannot, because it has no
-  // disk or knows no cluster. The node must then act as after kHalt.
+  // Stops the cluster. The caller must then act as after Clearance::kHalt.
+  // Returns false, and does nothing, if this node has no local store or knows
+  // no cluster.
   bool RaiseAlarm(const std::string& cause);
 
-  // A node that may not read the head keeps no record, like release 0.7.
-  // REQUIRES: it knows no cluster.
+  // A node is headless if the store denies it the right to read the head. It
+  // then keeps no record, like a node of release 0.7.
+  // REQUIRES: a headless node knows no cluster.
   void SetHeadless(bool is_headless) { is_headless_ = is_headless; }
   bool is_headless() const { return is_headless_; }
   bool knows_cluster() const {
@@ -70,21 +75,24 @@ class TRIVET_EXPORT GuardMachine {
   }
 
   bool may_read() const { return !floors_.is_reading() && !is_writing_; }
-  // Whether it has new facts, or a failed write to repeat. Resets the answer.
+  // Whether the guard needs another read of the head and the table, because it
+  // has new facts or must repeat a failed write. Clears that request.
   bool TakeWishToRead() { return std::exchange(wants_read_, false); }
 
-  // The store's table has passed all checks, also those against the disk.
+  // Whether the table has passed all checks, including those against the disk.
   bool is_convinced() const { return is_convinced_; }
   bool is_halted() const { return head_.alarm != 0 || !finding_.empty(); }
-  // A stateless node has found that the table went back, and will start anew.
+  // Whether this stateless node has found that the table went back, and is
+  // waiting before it starts over.
   bool IsPaused(MonotonicTime now) const { return now < paused_until_; }
   bool may_create_table() const { return cluster_ == 0; }
-  // The alarm that the node may answer with its disk now, or 0.
+  // Returns the alarm that the node may now answer with its disk's record, or
+  // 0.
   uint64_t AlarmToAnswer() const;
   bool has_recovered() const { return head_.era != head_.cluster; }
-  // The head says that a process with this id has had a mark.
+  // Whether the head says that a process with this id has had a mark.
   bool had_counter() const { return head_.marked.count(id_) > 0; }
-  // About how many nodes write the head at once.
+  // Estimates how many nodes write the head at the same time.
   size_t rivals() const {
     return head_.answered.size() + record_.saved().table.members.size();
   }
@@ -118,19 +126,20 @@ class TRIVET_EXPORT GuardMachine {
 
   ClusterHead head_;  // As last read.
   uint64_t head_version_ = 0;
-  bool is_head_fresh_ = false;  // It was read after the latest write.
+  bool is_head_fresh_ = false;  // `head_` was read after the latest write.
   bool is_writing_ = false;
   bool is_headless_ = false;
   absl::Status write_error_;
-  uint64_t cluster_ = 0;     // From the record, or else from the first head.
+  // The node's cluster id, from its record or else from the first head it read.
+  uint64_t cluster_ = 0;
   std::string finding_;      // The cause of an alarm that is not stored yet.
-  uint64_t listed_for_ = 0;  // This process has added its id to that alarm.
+  uint64_t listed_for_ = 0;  // The alarm for which this process added its id.
   uint64_t writing_for_ = 0;
 
-  // When the node last saw the table, or the floors in its place.
+  // When the node last read the table, or last finished reading the floors.
   MonotonicTime watched_at_ = MonotonicTime::InfinitePast();
-  uint64_t floor_ = 0;          // The highest that it has read in this era.
-  bool has_own_floor_ = false;  // It was compared with the record.
+  uint64_t floor_ = 0;          // The highest floor read in this era.
+  bool has_own_floor_ = false;  // Its own floor was compared with its record.
   bool is_convinced_ = false;
   bool wants_read_ = false;
   MonotonicTime paused_until_ = MonotonicTime::InfinitePast();

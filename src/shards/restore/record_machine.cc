@@ -31,7 +31,8 @@ namespace internal {
 
 namespace {
 
-// What the disk holds once a CopyMachine has acted on the row.
+// Returns the shard's entry in NodeRecord::held for the time after the
+// CopyMachine has acted on `row`. `held` is the present entry.
 std::optional<uint64_t> HeldAfter(const ShardOptions& options,
                                   const ShardTable& table, const ShardRow& row,
                                   MemberIndex me,
@@ -42,7 +43,9 @@ std::optional<uint64_t> HeldAfter(const ShardOptions& options,
   return table.NeedsLeftovers(row) ? held : std::nullopt;
 }
 
-// A backup was saved by the run of its time, or just after the next one began.
+// Whether the record was saved against another copy of the store. An ordinary
+// backup was saved by the process that the floor lists for the backup's clock.
+// At the clock where one process follows another, either may have saved it.
 bool IsOfOtherHistory(const NodeRecord& record, const NodeFloor& floor) {
   if (!record.HoldsAny()) return false;
   for (auto run = floor.runs.rbegin(); run != floor.runs.rend(); ++run) {
@@ -83,7 +86,9 @@ void RecordMachine::Observe(const ShardOptions& options,
     const std::optional<uint64_t> held = saved_.HeldEpoch(shard);
     wanted_[shard] = HeldAfter(options, table, row, me, held);
     if (keeps_leftovers && !wanted_[shard].has_value()) wanted_[shard] = held;
-    // Taking an offer needs no record, and the shard's writes wait for it.
+    // Do not save the record only because a shard is offered to this node.
+    // Taking the offer needs no record, and the shard's writes are paused until
+    // then.
     const bool matters =
         held.has_value() && (row.to != me || !row.is_offered());
     is_unsaved_[shard] =
@@ -178,7 +183,7 @@ void RecordMachine::OnFloor(MonotonicTime now,
   if (!result.ok()) floor = result.status();
   if (result.ok() && !was_writing) floor = DecodeFloor(*result);
   if (result.ok() && absl::IsDataLoss(floor.status()))
-    floor = NodeFloor();  // As if lost.
+    floor = NodeFloor();  // Treat a damaged floor as a missing one.
   floor_error_ = absl::IsAborted(floor.status())
                      ? absl::OkStatus()
                      : OfRegister(FloorKey(table_, era_, id_), floor.status());

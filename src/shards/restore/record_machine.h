@@ -1,16 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// RecordMachine: keeps the node's record on its disk, and its floor in the
-// store. The record has the latest table that the node has acted on, and the
-// copies that the disk holds. The floor has that table's clock, and the
-// processes that have saved records.
+// RecordMachine: maintains the node's record on its disk, and the node's floor
+// in the shared store. The record has the latest table that the node has acted
+// on, and lists the copies on the disk. The floor has that table's clock, and
+// lists the processes that have saved records.
 //
 //   step          the call               then
 //   kReadCounter  read the disk's mark   kReadRecord
-//   kReadRecord   read the record        kForget after 0.7, else kIdle
+//   kReadRecord   read the record        kForget if release 0.7 ran last,
+//                                        else kIdle
 //   kForget       write it without rows  kIdle
-//   kIdle         none                   kReadFloor if that is unknown; to
-//                                        save, kWriteFloor or kWriteRecord
+//   kIdle         none                   kReadFloor if the floor is unknown;
+//                                        kWriteFloor or kWriteRecord if the
+//                                        record must be saved
 //   kReadFloor    read the floor         kIdle
 //   kWriteFloor   raise the floor        kWriteRecord
 //   kWriteRecord  write the record       kIdle
@@ -46,7 +48,8 @@ class TRIVET_EXPORT RecordMachine {
  public:
   RecordMachine(const ShardOptions& options, std::string id, uint64_t run);
 
-  // A head without a cluster stops all calls of the store.
+  // Uses the floor of the head's cluster and era from now on. If `head` has no
+  // cluster, the machine makes no more calls of the shared store.
   void Follow(const ClusterHead& head);
   // Call it with each new table. See StepContext::keeps_leftovers.
   void Observe(const ShardOptions& options, const ShardTable& table,
@@ -56,30 +59,32 @@ class TRIVET_EXPORT RecordMachine {
   absl::Status OnDone(const StepContext& context,
                       const absl::StatusOr<VersionedValue>& result);
 
-  // Whether the node may open, drop, send or receive the shard.
+  // Whether the saved record is up to date for the shard. Only then may the
+  // node open, drop, send or receive it (S33).
   bool Covers(ShardId shard) const { return !is_unsaved_[shard]; }
 
   bool is_loaded() const { return step_ >= Step::kIdle; }
   bool is_idle() const { return step_ == Step::kIdle; }
-  // Empty for the disk of another node, for which `owner` has the error.
+  // Empty if the disk belongs to another node. owner() then returns the error.
   const NodeRecord& saved() const { return saved_; }
   const absl::Status& owner() const { return owner_; }
   bool has_floor() const { return floor_.has_value(); }
-  // Whether a process with this id has saved a table, on whatever disk.
+  // Whether a process with this id has saved a table, on this or another disk.
   bool has_served() const { return floor_.has_value() && floor_->clock > 0; }
   bool is_ahead_of_floor() const {
     return floor_.has_value() && floor_->clock < saved_.table.clock;
   }
-  // Whether a process that this store does not know has saved the disk's
-  // copies. One of the two is then a copy that went its own way.
+  // Whether the record was saved by a process that the floor does not list for
+  // that time (S52). The disk was then last used with another copy of the
+  // store.
   bool is_forked() const { return is_forked_; }
 
-  // For how long a call of the disk has been outstanding.
+  // How long the pending call of the local store has been running, or zero.
   absl::Duration DiskSilence(MonotonicTime now) const {
     return IsLocalStep() ? now - calling_since_.value_or(now)
                          : absl::ZeroDuration();
   }
-  // Why the record cannot be read or saved.
+  // Returns the error that keeps the record from being read or saved, or OK.
   absl::Status Health(const ShardOptions& options, MonotonicTime now) const;
 
  private:
@@ -103,7 +108,7 @@ class TRIVET_EXPORT RecordMachine {
 
   const std::string table_;
   const std::string id_;
-  const uint64_t run_;  // Names this process.
+  const uint64_t run_;  // Identifies this process.
   Step step_ = Step::kReadCounter;
   std::optional<MonotonicTime> calling_since_;  // While a call is outstanding.
   absl::Status owner_;
@@ -111,16 +116,16 @@ class TRIVET_EXPORT RecordMachine {
 
   NodeRecord saved_;
   uint64_t saved_version_ = 0;
-  NodeRecord next_;               // While it is written.
-  NodeRecord::Held wanted_;       // For the latest table.
+  NodeRecord next_;               // The record that is being written.
+  NodeRecord::Held wanted_;       // The copies that the latest table needs.
   std::vector<bool> is_unsaved_;  // By shard.
   bool is_any_unsaved_ = false;
 
   uint64_t cluster_ = 0;
   uint64_t era_ = 0;
-  bool is_outdated_ = false;  // The call of the floor began before Follow.
+  bool is_outdated_ = false;  // The pending floor call began before Follow.
   std::optional<NodeFloor> floor_;
-  NodeFloor next_floor_;  // While it is written.
+  NodeFloor next_floor_;  // The floor that is being written.
   bool is_forked_ = false;
   uint64_t floor_version_ = 0;
   absl::Status floor_error_;

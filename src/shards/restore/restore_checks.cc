@@ -31,7 +31,8 @@ RestoreChecks::RestoreChecks(const ShardOptions& options, const std::string& id,
 
 absl::StatusOr<VersionedValue> RestoreChecks::OnHead(
     const ShardOptions& options, const absl::StatusOr<VersionedValue>& head) {
-  // Rights that were granted for an earlier release do not cover the head.
+  // Access rights that were set up for an earlier release may not cover the
+  // head.
   const bool is_denied = absl::IsPermissionDenied(head.status());
   if (is_denied && has_local_ && !guard_.record().is_loaded()) return head;
   if (!head.ok() && (!is_denied || guard_.knows_cluster()))
@@ -73,7 +74,8 @@ absl::StatusOr<Clearance> RestoreChecks::OnDone(
 absl::StatusOr<Clearance> RestoreChecks::OnCounterDone(
     const StepContext& context, const absl::StatusOr<VersionedValue>& result) {
   absl::Status status = counter_.OnDone(context, result);
-  // A disk that this store has never known must not stop its cluster.
+  // Only a disk of this cluster may raise the alarm. Otherwise a node with a
+  // wrong URL could stop another cluster.
   const bool is_of_cluster =
       guard_.record().saved().cluster != 0 || counter_.has_risen();
   if (counter_.is_ahead() && is_of_cluster &&  // S35
@@ -111,7 +113,8 @@ void RestoreChecks::Advance(const StepContext& context, bool has_table,
   if (has_lease && alarm != 0) {
     answer_.Advance(context, {alarm}, record, counter_.has_kept_data());
   } else if (has_lease && has_table && (is_member || counter_.is_behind())) {
-    // A node that only tries its URL must leave no answer in a foreign store.
+    // Other nodes write no answer, so that a node with a wrong URL leaves none
+    // in another cluster's store.
     answer_.Advance(context, {0, is_member ? loss_ : 0, counter_.is_behind()},
                     record, counter_.has_kept_data());
   }

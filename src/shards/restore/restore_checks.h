@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // RestoreChecks: decides whether the store or this node's disk has gone back in
-// time. It drives the machines of this folder, and gives the node one answer, a
-// Clearance. An error in its place stops the node for good.
+// time. It drives the other machines of this folder, and combines their results
+// into a Clearance. If it returns an error instead of a Clearance, the node
+// stops permanently.
 
 #ifndef TRIVET_SRC_SHARDS_RESTORE_RESTORE_CHECKS_H_
 #define TRIVET_SRC_SHARDS_RESTORE_RESTORE_CHECKS_H_
@@ -37,22 +38,24 @@ class TRIVET_EXPORT RestoreChecks {
   RestoreChecks(const ShardOptions& options, const std::string& id,
                 uint64_t process, uint64_t run, uint64_t series);
 
-  // Returns the head that belongs to the table which is read next. An error
-  // only fails that read.
+  // Takes the result of reading the head, and returns the head with which to
+  // judge the next table. An error fails only this read, and does not stop the
+  // node.
   absl::StatusOr<VersionedValue> OnHead(
       const ShardOptions& options, const absl::StatusOr<VersionedValue>& head);
-  // After kHalt from one of these two, the node must forget its table. `grant`
-  // is the lease under which the read began.
+  // If JudgeTable or OnDone returns kHalt, the node must forget its table.
+  // `grant` identifies the lease under which the read began.
   absl::StatusOr<Clearance> JudgeTable(const StepContext& context,
                                        const GuardMachine::Read& read,
                                        uint64_t grant);
   absl::StatusOr<Clearance> OnDone(
       const StepContext& context, Register which,
       const absl::StatusOr<VersionedValue>& result);
-  // The node may enter only after kServe.
+  // The node may enter the table only if this returns kServe.
   Clearance JudgeDisk() const;
 
-  // Others may have changed this node's registers, as after a lost lease.
+  // Call it if another process may have changed this node's registers, for
+  // example after a lost lease.
   void StartOver();
   void OnEntered() { counter_.OnEntered(); }
   // Call it with each new table, and when StepContext::keeps_leftovers changes.
@@ -64,7 +67,8 @@ class TRIVET_EXPORT RestoreChecks {
   void Advance(const StepContext& context, bool has_table, bool has_lease);
   bool TakeWishToRead() { return guard_.TakeWishToRead(); }
 
-  // Why the cluster has stopped, and why this node's disk is not proven.
+  // AlarmHealth says why the cluster has stopped. DiskHealth says why this node
+  // cannot raise its mark or save its record.
   absl::Status AlarmHealth(const ShardOptions& options,
                            MonotonicTime now) const;
   absl::Status DiskHealth(const ShardOptions& options, MonotonicTime now) const;
@@ -88,9 +92,10 @@ class TRIVET_EXPORT RestoreChecks {
   const bool has_local_;
   GuardMachine guard_;
   AnswerMachine answer_;
-  CounterMachine counter_;    // Idle without ShardOptions::local.
-  uint64_t table_grant_ = 0;  // The lease of the latest read that passed.
-  uint64_t loss_ = 0;         // The table's LossDigest.
+  CounterMachine counter_;  // Idle without ShardOptions::local.
+  // The lease under which the table last passed all checks.
+  uint64_t table_grant_ = 0;
+  uint64_t loss_ = 0;  // The table's LossDigest.
 };
 
 }  // namespace internal
