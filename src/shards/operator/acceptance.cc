@@ -30,7 +30,8 @@ namespace internal {
 
 namespace {
 
-// A node of 0.7 writes no answer, and says this only in its status.
+// A node of release 0.7 writes no answer, so only its status shows that it
+// waits with a backup.
 bool WaitsWithBackup(const NodeStatus& status) {
   return std::any_of(status.notes.begin(), status.notes.end(),
                      [](const NodeStatus::Note& note) {
@@ -38,7 +39,7 @@ bool WaitsWithBackup(const NodeStatus& status) {
                      });
 }
 
-// What the nodes have said about their disks.
+// The copies that remain on the nodes' disks, according to the nodes' answers.
 class Remains {
  public:
   explicit Remains(const ClusterView& view) : table_(*view.table) {
@@ -50,7 +51,8 @@ class Remains {
       if (member.session == 0 &&
           (node.answer.is_behind || node.answer.alarm != 0))
         answer = &node.answer;
-      // Only a node that keeps a record has a floor, and will answer.
+      // Wait only for nodes that will answer. Those keep a record, and so have
+      // a floor.
       const bool is_late = member.session != 0 && node.floor > 0 &&
                            node.mark.table_version == 0 &&
                            (answer == nullptr || answer->loss != loss);
@@ -68,14 +70,16 @@ class Remains {
   std::optional<uint64_t> Held(MemberIndex node, size_t shard) const {
     const NodeAnswer* const answer = answers_[node];
     if (answer == nullptr) return std::nullopt;
-    // A backup from before the records may have any shard that lists it.
+    // A backup without a record does not list its shards. Assume that it has
+    // every shard that the table lists on its node.
     if (answer->record.held.empty() && answer->mark.count > 1 &&
         table_.rows[shard].Has(node))
       return 0;
     return answer->record.HeldEpoch(shard);
   }
 
-  // Whether a listed node besides `except` has not shown its disk.
+  // Whether the row lists a node, other than `except`, that has not reported
+  // what its disk holds.
   bool HasSilentCopy(const ShardRow& row, MemberIndex except) const {
     return std::any_of(row.copies.begin(), row.copies.end(),
                        [&](MemberIndex copy) {
@@ -83,7 +87,8 @@ class Remains {
                        });
   }
 
-  // `preferred` wins a tie, also if no node has the shard.
+  // Returns the node with the best copy of the shard. `preferred` wins a tie,
+  // even if no node has a copy.
   MemberIndex Best(size_t shard, MemberIndex preferred) const {
     const auto rank = [&](MemberIndex node) {
       const std::optional<uint64_t> held = Held(node, shard);
@@ -107,7 +112,8 @@ class Remains {
   }
 
   const ShardTable& table_;
-  NodeAnswer old_backup_;  // Stands for the answer of such a node.
+  // A substitute answer for the nodes for which WaitsWithBackup is true.
+  NodeAnswer old_backup_;
   std::vector<const NodeAnswer*> answers_;  // By member.
   std::vector<std::string> late_;
 };
@@ -122,8 +128,8 @@ absl::Status BetterCopyError(const std::string& id, const std::string& better,
       "as empty"));
 }
 
-// The nodes that have left the table, but whose disks may have a copy from
-// `epoch` or later. A drain says that a node has none.
+// Returns the nodes that have left the table, but whose disks may have a copy
+// from `epoch` or later. A drained node is assumed to have no copies.
 std::vector<std::string> AbsentSince(const ClusterView& view, uint64_t epoch) {
   std::vector<std::string> ids;
   for (const std::string& id : view.head.marked) {
@@ -172,7 +178,9 @@ absl::StatusOr<Acceptance> PlanAcceptance(const ClusterView& view,
                      " and may have the latest disk, so nothing was changed; "
                      "stop the process with the outdated one"));
   }
-  // The operator may know nothing yet about the disks of silent nodes.
+  // Skip the shards that also have a copy on a node that has not reported,
+  // because that copy may be better. If that would skip all of this node's lost
+  // shards, skip none.
   const bool spares_silent = std::any_of(
       table.rows.begin(), table.rows.end(), [&](const ShardRow& row) {
         return table.IsLost(row) && row.Has(node) &&
@@ -181,7 +189,7 @@ absl::StatusOr<Acceptance> PlanAcceptance(const ClusterView& view,
   ShardTable next = table;
   bool is_changed = false;
   size_t own = 0;
-  uint64_t oldest = UINT64_MAX;  // Of the copies that would count.
+  uint64_t oldest = UINT64_MAX;  // The oldest epoch of the chosen copies.
   std::map<std::string, size_t> better;
   for (size_t shard = 0; shard < table.rows.size(); ++shard) {
     ShardRow& row = next.rows[shard];
@@ -193,7 +201,8 @@ absl::StatusOr<Acceptance> PlanAcceptance(const ClusterView& view,
       ++(best == node ? own : better[table.members[best].id]);
       oldest = std::min(oldest, remains.Held(best, shard).value_or(0));
     }
-    // A listed node takes its shards as it enters, unless a live copy is back.
+    // The row needs no change. The node takes the shard over when it enters,
+    // unless another copy is live again by then.
     if (best == node && row.Has(node)) continue;
     is_changed = true;
     next.NewEpoch(&row);

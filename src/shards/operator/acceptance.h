@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Chooses the best copies that are left of lost shards, from the nodes'
-// answers. DESIGN.md explains the rules, under "Recovery".
+// Plans `trivet shards accept`: chooses the best remaining copy of each lost
+// shard, from the nodes' answers. See the rules S18, S48 and S56 in DESIGN.md.
 
 #ifndef TRIVET_SRC_SHARDS_OPERATOR_ACCEPTANCE_H_
 #define TRIVET_SRC_SHARDS_OPERATOR_ACCEPTANCE_H_
@@ -21,14 +21,16 @@ TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 struct Acceptance {
-  std::optional<ShardTable> table;  // If rows must go to other nodes.
-  bool needs_mark = false;          // The node waits until its mark admits it.
+  std::optional<ShardTable> table;  // Set if the table must change.
+  bool needs_mark = false;          // The stored mark must say "accepted".
 };
 
+// Returns the nodes whose registers an acceptance needs.
 // REQUIRES: the view has a table.
 ClusterStore::Ids NodesToAccept(const ClusterView& view);
 
-// Both need a view with a table, and with the registers of NodesToAccept.
+// REQUIRES, for both functions: the view has a table, and the registers of the
+// nodes that NodesToAccept returns.
 TRIVET_EXPORT absl::StatusOr<Acceptance> PlanAcceptance(const ClusterView& view,
                                                         const std::string& id);
 void AddBestCopyNotes(const ClusterView& view,

@@ -30,7 +30,7 @@ namespace internal {
 
 namespace {
 
-// Collects results from any thread. The last one calls `done`.
+// Collects results from any thread. The last call of End calls `done`.
 struct Gathering {
   Gathering(size_t count,
             absl::AnyInvocable<void(ClusterStore::Values) &&> then)
@@ -41,7 +41,7 @@ struct Gathering {
 
   ClusterStore::Values values;
   absl::AnyInvocable<void(ClusterStore::Values) &&> done;
-  std::atomic<size_t> left;  // With one for the caller.
+  std::atomic<size_t> left;  // Pending requests, plus one for the caller.
 };
 
 template <typename Value>
@@ -180,7 +180,8 @@ void ClusterStore::ReadNodes(ClusterView view, const Ids& ids,
 
 void ClusterStore::ReadTrusted(std::function<Ids(const ClusterView&)> choose,
                                ViewDone done) const {
-  // The floors may be compared only with a table that is read after them.
+  // Read the table a second time, after the floors. A floor may rightly be
+  // above a table that was read before it.
   auto judge = [self = *this, done = std::move(done)](
                    absl::StatusOr<ClusterView> first) mutable {
     if (!first.ok()) return std::move(done)(first.status());

@@ -2,7 +2,8 @@
 //
 // ClusterView: the registers of a cluster, as an operator's command reads them.
 //
-// Thread safety: each call passes its view from one callback to the next.
+// Thread safety: a view is never shared. Each call passes it from one callback
+// to the next.
 
 #ifndef TRIVET_SRC_SHARDS_OPERATOR_CLUSTER_VIEW_H_
 #define TRIVET_SRC_SHARDS_OPERATOR_CLUSTER_VIEW_H_
@@ -27,7 +28,8 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
-// A damaged register counts as one that was never written.
+// The registers of one node. A damaged register appears as one that was never
+// written.
 struct NodeView {
   DiskCounter mark;
   uint64_t counter_version = 0;
@@ -38,15 +40,15 @@ struct NodeView {
 };
 
 struct TRIVET_EXPORT ClusterView {
-  // Empty if the node's registers were not read.
+  // Returns an empty view if the node's registers were not read.
   const NodeView& Node(const std::string& id) const;
   // The answer of a live member's present process, or null.
   const NodeAnswer* AnswerOf(const ShardMember& member) const;
 
   ClusterHead head;
   uint64_t head_version = 0;
-  absl::StatusOr<ShardTable> table;  // kNotFound or kDataLoss.
-  uint64_t version = 0;              // Of the table.
+  absl::StatusOr<ShardTable> table;  // An error is kNotFound or kDataLoss.
+  uint64_t version = 0;              // The table's version.
   std::map<std::string, NodeView> nodes;
 };
 
@@ -56,29 +58,32 @@ struct RegisterWrite {
   std::string value;
 };
 
-// A copy of this object travels with each call.
+// Reads and writes the registers of one cluster. Each asynchronous call keeps
+// its own copy of this object.
 struct ClusterStore {
   using Done = absl::AnyInvocable<void(absl::Status) &&>;
   using Ids = std::set<std::string>;
   using Values = std::vector<absl::StatusOr<VersionedValue>>;
   using ViewDone = VersionedStore::Done<ClusterView>;
 
-  // These two make their calls side by side. A conflict gives kAborted.
+  // ReadAll and WriteAll send their requests concurrently. A write that
+  // conflicts gives kAborted.
   void ReadAll(const std::vector<std::string>& keys,
                absl::AnyInvocable<void(Values) &&> done) const;
   void WriteAll(std::vector<RegisterWrite> writes, Done done) const;
 
-  // The head and the table, in any order.
+  // Reads the head and the table, in no particular order.
   void ReadTable(ViewDone done) const;
-  // Adds those of the nodes that the view lacks.
+  // Reads the registers of the nodes in `ids` that `view` lacks, and adds them.
   void ReadNodes(ClusterView view, const Ids& ids, ViewDone done) const;
-  // Both, for a command that relies on the table. Fails during an alarm, and if
-  // one of the chosen nodes has saved a later table.
+  // Reads the table and the registers of the nodes that `choose` returns, for a
+  // command that needs a current table. Fails during an alarm, and if one of
+  // those nodes has saved a later table.
   void ReadTrusted(std::function<Ids(const ClusterView&)> choose,
                    ViewDone done) const;
 
   VersionedStore* store = nullptr;
-  std::string name;  // Of the table.
+  std::string name;  // The table's name.
 };
 
 ClusterStore::Ids MembersOf(const ShardTable& table);

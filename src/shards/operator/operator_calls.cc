@@ -36,7 +36,8 @@ namespace internal {
 
 namespace {
 
-// A node writes its status at most a few times in a row.
+// SetDrained can conflict with the node's own writes of its status, but a node
+// makes only a few of those in a row.
 constexpr int kDrainAttempts = 16;
 
 template <typename Value>
@@ -132,8 +133,8 @@ void OperatorCalls::AcceptDisk(const std::string& id, Done done) const {
         if (plan->table.has_value())
           table.push_back(
               {calls.name, view->version, EncodeShardTable(*plan->table)});
-        // A conflict here means that the node has returned with its latest
-        // disk.
+        // If the write of the mark conflicts, the node has returned with its
+        // latest disk.
         std::vector<RegisterWrite> mark;
         if (plan->needs_mark) {
           DiskCounter accepted = view->Node(id).mark;
@@ -193,7 +194,8 @@ void OperatorCalls::SetCopies(uint32_t copies, Executor* executor,
     if (!view->table.ok() || view->table->begin_anew ||
         copies >= view->table->replicas)
       return calls.WriteCopies(copies, std::move(done));
-    // The copy that remains may be on a node that has just died.
+    // Prove the copies first, because the copy that would remain may be on a
+    // node that has just died.
     CheckAllCopiesExist(
         calls, executor, timeout,
         [calls, copies, done = std::move(done)](absl::Status proof) mutable {
@@ -216,7 +218,8 @@ void OperatorCalls::WriteCopies(uint32_t copies, Done done) const {
     ShardTable next = *view->table;
     next.replicas = copies;
     for (ShardRow& row : next.rows) {
-      // A recovery takes the number from the table with the highest epoch.
+      // The first row always gets a new epoch, because a recovery takes the
+      // number of copies from the table with the highest epoch.
       if (row.copies.size() > copies || &row == next.rows.data())
         next.NewEpoch(&row);
       row.copies.resize(std::min<size_t>(row.copies.size(), copies));
@@ -229,7 +232,8 @@ void OperatorCalls::WriteCopies(uint32_t copies, Done done) const {
 void OperatorCalls::Create(const ShardOptions& options, Done done) const {
   if (absl::Status valid = options.Validate(); !valid.ok())
     return std::move(done)(std::move(valid));
-  // Some stores count their versions in microseconds, and a table can move.
+  // The table must also fit if it later moves to a store that counts its
+  // versions in microseconds.
   constexpr uint64_t kLargeVersion = uint64_t{1} << 52;
   if (const absl::Status fits = CheckRecordFits(options, {}, kLargeVersion);
       !fits.ok()) {
@@ -258,7 +262,8 @@ void OperatorCalls::Create(const ShardOptions& options, Done done) const {
           calls.WriteAll(
               {{HeadKey(calls.name), 0, EncodeHead({cluster, cluster})}},
               [done = std::move(done)](absl::Status head) mutable {
-                // A node that was waiting for the table may write it first.
+                // A conflict is harmless: a node that was waiting for the table
+                // has written the head first.
                 std::move(done)(absl::IsAborted(head) ? absl::OkStatus()
                                                       : std::move(head));
               });

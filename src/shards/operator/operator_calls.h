@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// OperatorCalls: the calls of ShardRouter that are for operators. A copy of the
-// object travels with the call.
+// OperatorCalls: implements the calls of ShardRouter that are for operators.
+// Each asynchronous call keeps its own copy of this object.
 
 #ifndef TRIVET_SRC_SHARDS_OPERATOR_OPERATOR_CALLS_H_
 #define TRIVET_SRC_SHARDS_OPERATOR_OPERATOR_CALLS_H_
@@ -25,7 +25,7 @@ TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 struct OperatorCalls : ClusterStore {
-  // Returns a register's next value.
+  // Computes a register's next value from its present one.
   using Change =
       std::function<absl::StatusOr<std::string>(const VersionedValue&)>;
 
@@ -39,8 +39,10 @@ struct OperatorCalls : ClusterStore {
                absl::Duration timeout,
                VersionedStore::Done<ShardReport> done) const;
 
-  // Reads, changes and writes a register. Starts over after a conflict.
+  // The last step of SetCopies, which checks and writes the table.
   void WriteCopies(uint32_t copies, Done done) const;
+  // Reads, changes and writes a register. Starts over after a conflict, for at
+  // most `attempts` attempts in all.
   void Modify(const std::string& key, int attempts, Change change,
               Done done) const;
 };

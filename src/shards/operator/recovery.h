@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Rebuilds a table from the records with which the nodes have answered an
-// alarm. DESIGN.md explains the rules, under "Recovery".
+// Rebuilds a table from the records that the nodes have published in answer to
+// an alarm. DESIGN.md explains the rules, under "Recovery".
 
 #ifndef TRIVET_SRC_SHARDS_OPERATOR_RECOVERY_H_
 #define TRIVET_SRC_SHARDS_OPERATOR_RECOVERY_H_
@@ -20,14 +20,15 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
-// To be written in this order.
+// The writes of a recovery, which must be made in the order of the fields.
 struct Recovery {
-  ShardTable table;                    // With the version that it replaces.
-  std::vector<RegisterWrite> repairs;  // Of marks and floors.
+  ShardTable table;  // Has the version of the table it replaces.
+  std::vector<RegisterWrite> repairs;  // New marks and floors.
   RegisterWrite head;
 };
 
-// The nodes whose registers PlanRecovery needs, as far as `view` tells.
+// Returns the nodes whose registers PlanRecovery needs, as far as they are
+// known from `view`.
 ClusterStore::Ids NodesToRecover(const ClusterView& view);
 
 // REQUIRES: the head has an alarm.

@@ -43,7 +43,8 @@ class Diagnosis {
     if (!status.ok()) {
       add("no_status", std::string(status.status().message()));
     } else {
-      // A process that does not join leaves its predecessor in the table.
+      // If a new process cannot join, the table still has the session of the
+      // previous process. Show the new process's `not_joined` note anyway.
       bool is_outside = false;
       for (const NodeStatus::Note& note : status->notes) {
         is_outside = is_outside || note.kind == kNotJoinedNote;
@@ -74,7 +75,7 @@ class Diagnosis {
   }
 
  private:
-  // Whether the node's status is that of the process in the table.
+  // Whether the node's status was written by the process that the table lists.
   bool IsCurrent(MemberIndex node) const {
     return table_.IsLive(node) && statuses_[node].ok() &&
            statuses_[node]->IsOf(table_.members[node].session);

@@ -38,8 +38,8 @@ bool Concerns(const ShardTable& table, const ShardRow& row,
   return id.empty() || row.Has(table.Find(id));
 }
 
-// The other nodes with a copy of one of the node's shards, each with the
-// highest epoch of those.
+// Returns the other nodes that share a shard with the node `id`, each with the
+// highest epoch of the shared shards. An empty `id` stands for all shards.
 std::map<std::string, uint64_t> PeersOf(const ShardTable& table,
                                         const std::string& id) {
   std::map<std::string, uint64_t> peers;
@@ -48,7 +48,8 @@ std::map<std::string, uint64_t> PeersOf(const ShardTable& table,
     for (const std::string& peer : table.IdsOf(row))
       peers[peer] = std::max(peers[peer], row.epoch);
   }
-  // Only running nodes can show that the table is right to list none on it.
+  // If the table lists no copy on the node, check all other nodes. Their proofs
+  // show that the table is current.
   if (peers.empty() && !id.empty()) peers = PeersOf(table, "");
   peers.erase(id);
   return peers;
@@ -89,7 +90,8 @@ absl::Status CheckCopies(const ClusterView& view, const std::string& id) {
                    "are rebuilt"));
 }
 
-// A mark shows that a disk is there, and not that its copies can be read.
+// Fails if a peer has no mark, or reports errors of its host. A rising mark
+// shows only that the disk is there, not that its copies can be read.
 absl::Status CheckPeers(const ClusterView& view, const std::string& id) {
   const ShardTable& table = *view.table;
   for (const auto& [peer, epoch] : PeersOf(table, id)) {
@@ -100,7 +102,7 @@ absl::Status CheckPeers(const ClusterView& view, const std::string& id) {
                                       "that needs ShardOptions::local");
     }
     for (const NodeStatus::Note& note : node.status.notes) {
-      // A note without a shard stands for any.
+      // A note that names no shard may concern any shard.
       const bool matters = !note.shard.has_value() ||
                            (note.topic == NodeStatus::Topic::kOpenFails &&
                             *note.shard < table.rows.size() &&
@@ -175,7 +177,8 @@ class StopCheck : public std::enable_shared_from_this<StopCheck> {
     std::vector<std::string> unproven;
     for (const auto& [peer, epoch] : PeersOf(*view.table, id_)) {
       const NodeView& node = view.Node(peer);
-      // One rise may be the last write of a process that is gone.
+      // Require two rises, because a single one may be the last write of a
+      // process that has died.
       const bool has_risen =
           first_.nodes.count(peer) > 0 &&
           node.mark.count >= first_.Node(peer).mark.count + 2;  // S49
@@ -197,7 +200,9 @@ class StopCheck : public std::enable_shared_from_this<StopCheck> {
   Executor* const executor_;
   const MonotonicTime deadline_;
   ClusterStore::Done done_;
-  ClusterView first_;  // Since the node's rows last changed.
+  // The first view since the node's shards last changed. Marks are compared
+  // with it.
+  ClusterView first_;
 };
 
 }  // namespace

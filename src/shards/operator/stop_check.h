@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Proves that other nodes have all the data of one node. The table alone
-// cannot: it lists a node that was killed and wiped a moment ago as live. Such
-// a node raises its mark no more, so the check waits for the marks to rise.
+// Proves that other nodes have all the data of one node. The table is not
+// enough for that, because it still shows a node as live that was killed and
+// wiped a moment ago. Such a node no longer raises its mark, so the check waits
+// until the other nodes' marks have risen.
 
 #ifndef TRIVET_SRC_SHARDS_OPERATOR_STOP_CHECK_H_
 #define TRIVET_SRC_SHARDS_OPERATOR_STOP_CHECK_H_
@@ -18,12 +19,12 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
-// ShardRouter::CanStop.
+// Implements ShardRouter::CanStop.
 void CheckCanStop(const ClusterStore& store, const std::string& id,
                   Executor* executor, absl::Duration timeout,
                   ClusterStore::Done done);
 
-// Asks every node with a copy for the same proof.
+// Requires the same proof from every node that has a copy.
 void CheckAllCopiesExist(const ClusterStore& store, Executor* executor,
                          absl::Duration timeout, ClusterStore::Done done);
 
