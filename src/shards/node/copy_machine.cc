@@ -15,6 +15,7 @@
 #include "src/internal/invariant.h"
 #include "src/shards/message_text.h"
 #include "src/shards/node/late_nodes.h"
+#include "src/shards/node/partial_opens.h"
 #include "src/shards/node/shard_effects.h"
 #include "src/shards/node/step_context.h"
 #include "src/shards/node/table_queries.h"
@@ -30,6 +31,8 @@ namespace internal {
 namespace {
 
 constexpr int kSendAttempts = 5;
+// After so many failures of Open, each follower has had time to read the table.
+constexpr int kFailuresMax = 7;
 constexpr absl::Duration kSendRetry = absl::Milliseconds(100);
 constexpr absl::Duration kCallRetry = absl::Milliseconds(10);
 // The time between the starts of two leaders' moves. It is long enough for a
@@ -87,6 +90,7 @@ void CopyMachine::Advance(const StepContext& context) {
   strike_at_ = is_short ? std::min(strike_at_,
                                    context.now + context.options.rebuild_after)
                         : MonotonicTime::InfiniteFuture();
+  partial_.Observe(context, row);
   while (context.me != kNoMember) {
     const Phase next = Next(context, row);
     if (std::exchange(phase_, next) == next) break;
@@ -205,15 +209,21 @@ CopyMachine::Phase CopyMachine::Open(const StepContext& context,
                                  : ShardEffects::Call::kFollow,
                              shard_,
                              {}};
+  if (epoch_ != row.epoch) {
+    failures_ = 0;  // Failures of an earlier epoch must not cancel a move.
+    partial_.OnNewEpoch();
+  }
+  if (failures_ == kFailuresMax && partial_.IsDue(context, row)) {
+    partial_.Begin();
+    give_up_at_ = context.now + EvictionDelay(context.options);
+  }
   for (const MemberIndex copy : row.copies) {
+    if (copy == partial_.LeftOut(row)) continue;
     open.nodes.push_back(context.table.members[copy].id);
     if (copy != context.me) start.others.push_back(open.nodes.back());
   }
-  if (std::exchange(epoch_, row.epoch) != row.epoch) {
+  if (std::exchange(epoch_, row.epoch) != row.epoch)
     context.effects->gates.emplace_back(std::move(start));
-    // Otherwise the old failures would cancel every later move at once.
-    failures_ = 0;
-  }
   context.effects->calls.push_back(std::move(open));
   kept_session_ = true;
   host_leads_ = row.IsLedBy(context.me);
@@ -232,7 +242,7 @@ CopyMachine::Phase CopyMachine::Close(const StepContext& context) {
 CopyMachine::Phase CopyMachine::Retry(MonotonicTime now,
                                       absl::Duration first_delay, Phase phase) {
   retry_at_ = now + first_delay * (1 << failures_);
-  failures_ = std::min(failures_ + 1, 7);
+  failures_ = std::min(failures_ + 1, kFailuresMax);
   return phase;
 }
 
@@ -243,6 +253,7 @@ void CopyMachine::OnCallDone(MonotonicTime now, bool ok, bool more) {
     if (ok && !more) progress_ = Progress::kNearlyAll;
     phase_ = ok ? Phase::kOpen : Retry(now, kSendRetry, Phase::kOpen);
   } else if (phase_ == Phase::kOpening) {
+    partial_.OnOpenDone(now, ok);
     phase_ = ok ? Phase::kOpen : Retry(now, kCallRetry, Phase::kClosed);
   } else if (phase_ == Phase::kSending) {
     phase_ = ok ? Phase::kSent : Retry(now, kSendRetry, Phase::kOpen);
@@ -261,6 +272,8 @@ ShardAccess CopyMachine::Access(const StepContext& context,
   if (context.me == kNoMember || resigned_in_ == row.epoch)
     return ShardAccess::kNone;
   const bool leads = row.leader() == context.me;
+  // The follower that was left out may lack a value that this copy has.
+  if (leads && partial_.is_partial()) return ShardAccess::kNone;  // S61
   const bool is_sending =
       phase_ == Phase::kSendingAhead || phase_ == Phase::kSending;
   if (row.epoch == epoch_) {
@@ -325,33 +338,88 @@ CopyMachine::RowChange CopyMachine::NextChange(
     const StepContext& context) const {
   const ShardTable& table = context.table;
   const ShardRow& row = table.rows[shard_];
-  if (!row.Has(context.me)) return nullptr;
-  if (row.to == context.me) return &ShardTable::Take;
+  if (!row.Has(context.me)) return RowChange::kNone;
+  if (row.to == context.me) return RowChange::kTake;
   if (table.NextLeader(row) == context.me &&
-      table.LiveCopies(row) < row.copies.size())
-    return MayStrike(context, row) ? &ShardTable::Strike : nullptr;  // S3
-  if (row.leader() != context.me) return nullptr;
-  if (row.is_moving() && phase_ == Phase::kSent) return &ShardTable::Offer;
-  if (resigned_in_ == row.epoch) return &ShardTable::Cancel;
-  if (!row.is_moving()) return nullptr;
-  // The failures of an earlier epoch say nothing about this move.
-  if (!row.is_offered() && row.epoch != epoch_ && phase_ == Phase::kClosed)
-    return nullptr;
-  // The leader also cancels a move if its Open keeps failing, because the move
-  // would block other moves.
-  const bool gives_up =
-      row.is_offered()
-          ? context.IsDue(give_up_at_)
-          : failures_ >= kSendAttempts + (phase_ == Phase::kOpen ? 0 : 2);
-  return gives_up ? &ShardTable::Cancel : nullptr;
+      table.LiveCopies(row) < row.copies.size())  // S3
+    return MayStrike(context, row) ? RowChange::kStrike : RowChange::kNone;
+  if (row.leader() != context.me) return RowChange::kNone;
+  if (row.is_moving() && phase_ == Phase::kSent) return RowChange::kOffer;
+  if (const RowChange remedy = NextRemedy(context, row);
+      remedy != RowChange::kNone)
+    return remedy;
+  if (resigned_in_ == row.epoch) return RowChange::kCancel;
+  if (!row.is_moving()) return RowChange::kNone;
+  bool gives_up = failures_ >= kSendAttempts;
+  if (row.is_offered()) {
+    gives_up = context.IsDue(give_up_at_);
+  } else if (phase_ == Phase::kClosed && row.epoch != epoch_) {
+    gives_up = false;  // Failures of an earlier epoch do not concern this move.
+  } else if (phase_ != Phase::kOpen) {
+    // The move of a shard that does not open must not block other moves.
+    gives_up = failures_ == kFailuresMax && !partial_.is_partial() &&
+               !partial_.IsDue(context, row);
+  }
+  return gives_up ? RowChange::kCancel : RowChange::kNone;
 }
 
-void CopyMachine::Change(const StepContext& context, ShardTable* next) {
+// Returns the change with which a leader gets around a node that it cannot
+// reach, or around its own lack of a network.
+CopyMachine::RowChange CopyMachine::NextRemedy(const StepContext& context,
+                                               const ShardRow& row) const {
+  if (row.is_offered() || row.epoch != epoch_) return RowChange::kNone;
+  const ShardTable& table = context.table;
+  const bool has_failed =
+      partial_.HaveAllFailed(row) ||
+      (partial_.is_partial() && HasFailedToSend(row)) ||
+      (context.is_stranded && row.copies.size() > 1 &&
+       AvailableNodes(table, row) > context.options.min_copies);
+  // Only with three replicas must the next leader's Open equalize the copies.
+  if (has_failed && table.replicas >= 3) return RowChange::kPassLead;  // S62
+  if (!partial_.is_partial() || phase_ != Phase::kOpen) return RowChange::kNone;
+  if (PartialOpens::MayEvict(context, row)) return RowChange::kEvict;
+  if (row.is_moving()) return RowChange::kNone;
+  if (context.sends < context.options.moves_per_node &&
+      ChooseSpare(table, shard_) != kNoMember)
+    return RowChange::kReplace;
+  // The follower may be back by now, so a new epoch opens the shard with it.
+  return context.IsDue(give_up_at_) ? RowChange::kCancel : RowChange::kNone;
+}
+
+bool CopyMachine::Change(const StepContext& context, ShardTable* next) {
   const RowChange change = NextChange(context);
-  if (change == nullptr) return;
-  (next->*change)(&next->rows[shard_]);
+  ShardRow* const row = &next->rows[shard_];
+  switch (change) {
+    case RowChange::kNone:
+      return false;
+    case RowChange::kTake:
+      next->Take(row);
+      break;
+    case RowChange::kStrike:
+      next->Strike(row);
+      break;
+    case RowChange::kOffer:
+      if (row->instead == partial_.LeftOut(*row)) partial_.RestartTimer();
+      next->Offer(row);
+      break;
+    case RowChange::kCancel:
+      next->Cancel(row);
+      break;
+    case RowChange::kPassLead:
+      next->PassLead(row);
+      break;
+    case RowChange::kEvict:
+      partial_.RestartTimer();
+      next->Evict(partial_.LeftOut(*row), row);
+      break;
+    case RowChange::kReplace:
+      row->to = ChooseSpare(context.table, shard_);
+      row->instead = partial_.LeftOut(*row);
+      break;
+  }
   if (phase_ == Phase::kSent) phase_ = Phase::kOffered;
   UpdateGate(context);
+  return change == RowChange::kReplace;
 }
 
 }  // namespace internal

@@ -19,6 +19,7 @@
 #include <optional>
 
 #include "absl/time/time.h"
+#include "src/shards/node/partial_opens.h"
 #include "src/shards/node/shard_effects.h"
 #include "src/shards/node/step_context.h"
 #include "src/shards/table/shard_table.h"
@@ -47,11 +48,11 @@ class TRIVET_EXPORT CopyMachine {
   }
 
   bool WantsChange(const StepContext& context) const {
-    return NextChange(context) != nullptr;
+    return NextChange(context) != RowChange::kNone;
   }
   // If WantsChange, changes the shard's row in `next`, the table that the node
-  // is about to write.
-  void Change(const StepContext& context, ShardTable* next);
+  // is about to write. Returns whether that begins a move.
+  bool Change(const StepContext& context, ShardTable* next);
   // Call it before `next` is written. Stops serving if `next` takes the lead
   // away from this node, because the write may take effect long before its
   // reply arrives.
@@ -62,7 +63,11 @@ class TRIVET_EXPORT CopyMachine {
   bool DelaysStrike(const ShardOptions& options, const ShardTable& table,
                     MonotonicTime now) const;
   bool is_opening() const { return phase_ == Phase::kOpening; }
+  bool is_partial() const { return partial_.is_partial(); }
   bool is_sending() const { return phase_ == Phase::kSending; }
+  bool HaveAllPartialOpensFailed(const ShardRow& row) const {
+    return row.epoch == epoch_ && partial_.HaveAllFailed(row);
+  }
   // Whether all attempts to send the shard in the move of `row` have failed.
   bool HasFailedToSend(const ShardRow& row) const;
 
@@ -83,7 +88,17 @@ class TRIVET_EXPORT CopyMachine {
   };
   // How much of the shard SendAhead has sent to the receiver.
   enum class Progress { kNothing, kSome, kNearlyAll };
-  using RowChange = void (ShardTable::*)(ShardRow*) const;
+  // Most are named after the method of ShardTable that makes the change.
+  enum class RowChange {
+    kNone,
+    kTake,
+    kStrike,
+    kOffer,
+    kCancel,
+    kPassLead,
+    kEvict,    // Of the follower that a partial Open has left out.
+    kReplace,  // Begins a move that replaces that follower.
+  };
 
   static bool GivesPasses(ShardAccess access) {
     return access >= ShardAccess::kWrite;
@@ -104,6 +119,7 @@ class TRIVET_EXPORT CopyMachine {
   bool MayStrike(const StepContext& context, const ShardRow& row) const;
   void UpdateGate(const StepContext& context);
   RowChange NextChange(const StepContext& context) const;
+  RowChange NextRemedy(const StepContext& context, const ShardRow& row) const;
 
   ShardId shard_;
   Phase phase_ = Phase::kClosed;  // An earlier process may have left data.
@@ -123,10 +139,11 @@ class TRIVET_EXPORT CopyMachine {
   std::optional<uint64_t> resigned_in_;
   // When the node stops delaying the strike of dead copies (S58).
   MonotonicTime strike_at_ = MonotonicTime::InfiniteFuture();
+  PartialOpens partial_;
   int failures_ = 0;
   MonotonicTime retry_at_ = MonotonicTime::InfinitePast();
-  // When the leader stops waiting for passes to end, or for the receiver to
-  // take an offer.
+  // When the leader stops waiting for passes to end, for the receiver to take
+  // an offer, or for its turn to begin a move after a partial Open.
   MonotonicTime give_up_at_ = MonotonicTime::InfinitePast();
 };
 

@@ -11,11 +11,12 @@
 
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
-#include "src/internal/backoff.h"
+#include "absl/time/time.h"
 #include "src/internal/quoted.h"
 #include "src/internal/status.h"
 #include "src/shards/message_text.h"
 #include "src/shards/node/step_context.h"
+#include "src/shards/node/table_queries.h"
 #include "src/shards/table/shard_table.h"
 #include "trivet/host/monotonic_time.h"
 #include "trivet/shards/shard_host.h"
@@ -26,26 +27,8 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
-namespace {
-
-// A failed move starts a new epoch, so the next may go to another node. The
-// keeper restores balance and zones later.
-MemberIndex ChooseSpare(const ShardTable& table, size_t shard) {
-  const ShardRow& row = table.rows[shard];
-  std::vector<MemberIndex> spares;
-  for (size_t i = 0; i < table.members.size(); ++i) {
-    const auto node = static_cast<MemberIndex>(i);
-    if (table.IsLive(node) && table.members[i].weight > 0 && !row.Has(node))
-      spares.push_back(node);
-  }
-  if (spares.empty()) return kNoMember;
-  return spares[SplitMix64::Mix(row.epoch + shard) % spares.size()];
-}
-
-}  // namespace
-
 FailingCopies::FailingCopies(const ShardOptions& options)
-    : evict_after_(options.ttl + options.give_up_after + 2 * options.patience),
+    : evict_after_(EvictionDelay(options)),
       shown_for_(std::max(evict_after_, options.avoid_for)) {}
 
 void FailingCopies::OnWrite(MonotonicTime now, ShardId shard,
@@ -84,7 +67,23 @@ void FailingCopies::Observe(const ShardTable& table) {
   if (streaks_.empty()) succeeded_at_.clear();
 }
 
+bool FailingCopies::IsFailing(const StepContext& context,
+                              const std::string& node) const {
+  const auto found = streaks_.find(node);
+  return found != streaks_.end() &&
+         context.now <= found->second.last + context.options.ttl;
+}
+
+void FailingCopies::OnLeaseEnded(const std::string& node, uint64_t session) {
+  const auto found = streaks_.find(node);
+  if (found != streaks_.end() && found->second.session == session)
+    found->second.has_lease = false;
+}
+
 bool FailingCopies::Evict(const StepContext& context, ShardTable* next) const {
+  // A node that may soon prove to be cut off must not evict healthy copies.
+  if (context.options.min_copies > 1 && CountUnreached(context, {}) >= 2)
+    return false;
   const ShardTable& table = next != nullptr ? *next : context.table;
   bool is_found = false;
   for (const auto& [id, streak] : streaks_) {
@@ -127,9 +126,7 @@ bool FailingCopies::Replace(const StepContext& context,
   const MemberIndex failing = SoleFailingNode(context);
   if (failing == kNoMember || failing == context.me) return false;
   const ShardTable& table = next != nullptr ? *next : context.table;
-  size_t sends = 0;
-  for (const ShardRow& row : table.rows)
-    sends += row.leader() == context.me && row.is_moving() ? 1U : 0U;
+  size_t sends = CountSends(table, context.me);
   bool is_found = false;
   for (size_t shard = 0;
        shard < table.rows.size() && sends < context.options.moves_per_node;
@@ -159,21 +156,24 @@ bool FailingCopies::IsStuckWithOwnDisk(const StepContext& context) const {
 }
 
 bool FailingCopies::IsCutOff(const StepContext& context) const {
+  return CountUnreached(context, evict_after_) >= 2;
+}
+
+size_t FailingCopies::CountUnreached(const StepContext& context,
+                                     absl::Duration span) const {
   const std::string& self = context.table.members[context.me].id;
   MonotonicTime success = MonotonicTime::InfinitePast();
   for (const auto& [id, at] : succeeded_at_) {
     if (id != self) success = std::max(success, at);
   }
-  if (context.now - evict_after_ / 2 < success) return false;
-  size_t failing = 0;
-  bool is_due = false;
+  if (context.now - evict_after_ / 2 < success) return 0;
+  size_t count = 0;
   for (const auto& [id, streak] : streaks_) {
-    if (id == self || context.now > streak.last + context.options.ttl) continue;
-    if (streak.last <= success) continue;  // That was the peer's fault.
-    ++failing;
-    is_due = is_due || streak.last >= streak.first + evict_after_;
+    if (id != self && streak.has_lease && IsFailing(context, id) &&
+        streak.last > success && streak.last >= streak.first + span)
+      ++count;
   }
-  return is_due && failing >= 2;
+  return count;
 }
 
 std::vector<ShardHostError> FailingCopies::Errors(MonotonicTime now) const {

@@ -35,17 +35,22 @@ class TRIVET_EXPORT FailingCopies {
   // Call it with each new table. A new process of a node starts clean.
   void Observe(const ShardTable& table);
 
+  // Whether a write has failed on `node` lately. Its lease must then be
+  // watched.
+  bool IsFailing(const StepContext& context, const std::string& node) const;
+  void OnLeaseEnded(const std::string& node, uint64_t session);
+
   void Clear() { streaks_.clear(); }
   bool empty() const { return streaks_.empty(); }
 
-  // Removes the nodes that have failed for long from the shards that
-  // `context.me` leads, down to min_copies. There, it begins moves that replace
-  // a failing follower. Returns whether it found any. With a null `next` it
-  // only looks.
+  // Removes each node that has failed for long from the shards that
+  // `context.me` leads. If a shard has only min_copies copies, begins a move
+  // that replaces the failing follower instead. Returns whether there is any
+  // such change. With a null `next`, changes nothing.
   bool Evict(const StepContext& context, ShardTable* next) const;
 
   // Whether this node itself is the likely cause: its writes have failed for
-  // long on several nodes, and have succeeded on none.
+  // long on several nodes that have their leases, and have succeeded on none.
   bool IsCutOff(const StepContext& context) const;
 
   // Whether only this node's own writes fail, and it leads a shard from which
@@ -55,27 +60,32 @@ class TRIVET_EXPORT FailingCopies {
   // The only node whose writes have failed for long, or kNoMember.
   MemberIndex SoleFailingNode(const StepContext& context) const;
 
-  // One for each node.
+  // Returns one error for each failing node.
   std::vector<ShardHostError> Errors(MonotonicTime now) const;
 
  private:
+  // The recent failures of one node.
   struct Streak {
     ShardId shard = 0;  // Of the latest failure.
     MonotonicTime first;
     MonotonicTime last;
     absl::Status error;
     uint64_t session = 0;
+    bool has_lease = true;
     int successes_needed = 0;  // To end the streak.
   };
 
+  // Counts the peers with a lease on which writes have failed for at least
+  // `span`, and after the last write that succeeded on any peer.
+  size_t CountUnreached(const StepContext& context, absl::Duration span) const;
   bool IsDue(const StepContext& context, const Streak& streak) const;
   bool Replace(const StepContext& context, ShardTable* next) const;
 
-  // Longer than it takes to declare a dead node dead.
   const absl::Duration evict_after_;
   const absl::Duration shown_for_;
   std::map<std::string, Streak> streaks_;
-  std::map<std::string, MonotonicTime> succeeded_at_;  // During streaks.
+  // When a write last succeeded on each node. Kept only while a streak exists.
+  std::map<std::string, MonotonicTime> succeeded_at_;
 };
 
 }  // namespace internal

@@ -124,7 +124,9 @@ StepContext ShardMachine::Context() {
           restore_.record(),
           keeps_leftovers_until_.has_value(),
           restore_.guard().had_counter(),
-          &late_};
+          &late_,
+          sends_,
+          sickness_.is_stranded()};
 }
 
 // Advances the copies that `event` affects. Returns whether any of them needs a
@@ -138,14 +140,13 @@ bool ShardMachine::AdvanceCopies(const StepContext& context,
   } else if (const auto* const drained = std::get_if<Drained>(&event)) {
     affected = affected.subspan(drained->shard, 1);
   } else if (std::holds_alternative<Hinted>(event) ||
-             std::holds_alternative<Reached>(event) ||
              std::holds_alternative<Written>(event) ||
              (done != nullptr && done->which != Register::kRecord &&
               has_table_)) {
     affected = {};
   } else {
     wakeup_ = MonotonicTime::InfiniteFuture();
-    UpdateWatches();
+    UpdateWatches(context);
   }
   bool wants_change = false;
   for (CopyMachine& copy : affected) {
@@ -325,8 +326,6 @@ void ShardMachine::Adopt(ShardTable table) {
     return status_.Hurry();
   }
   const bool was_member = IsMember();
-  if (options_.min_copies > 1)
-    sickness_.Observe(table_, table, table.Find(id_));
   table_ = std::move(table);
   // Restart the timer, so that the wait for a recovery does not use up the time
   // that Join allows for entering.
@@ -342,6 +341,7 @@ void ShardMachine::Adopt(ShardTable table) {
   }
   if (membership_.Is(Membership::State::kMember)) restore_.OnEntered();
   moves_ = PartInMoves(table_, me_);
+  sends_ = CountSends(table_, me_);
   keeper_.Observe(options_, now_, table_);
   keeper_.ObserveEvictions(options_, now_,
                            leases_.is_keeper ? &table_ : nullptr);
@@ -377,14 +377,16 @@ void ShardMachine::On(const DiskGone& event) {
 
 void ShardMachine::On(const CallDone& event) {
   host_.OnCallDone(now_, event.shard, event.status);
-  if (event.was_reached) sickness_.OnReached(now_);
   CopyMachine& copy = copies_[event.shard];
   const ShardRow& row = table_.rows[event.shard];
   const bool ok = event.status.ok();
-  if (copy.is_opening())
-    sickness_.OnOpenDone(now_, event.shard, row.IsLedBy(me_), ok);
+  if (copy.is_opening()) {
+    sickness_.OnOpenDone(now_, event.shard, row.IsLedBy(me_),
+                         ok && !copy.is_partial());
+  }
   if (ok && (copy.is_sending() || event.more)) sickness_.OnDelivered();
   copy.OnCallDone(now_, ok, event.more);
+  if (copy.HaveAllPartialOpensFailed(row)) sickness_.OnPartialOpensFailed();
   if (options_.min_copies > 1 && copy.HasFailedToSend(row))
     sickness_.OnMoveFailed(now_, table_.members[row.to].session);
 }
@@ -403,11 +405,13 @@ void ShardMachine::On(const WeightSet& event) {
   if (event.weight > 0) weight_ = event.weight;
 }
 
-void ShardMachine::UpdateWatches() {
+// A leader watches its failing peers too. If the keeper has died, the table
+// shows that too late for the leader to tell a death from its own fault.
+void ShardMachine::UpdateWatches(const StepContext& context) {
   ShardEffects::Sessions sessions;
   for (const ShardMember& member : table_.members) {
-    if (has_table_ && leases_.is_keeper && member.session != 0 &&
-        member.id != id_)
+    if (has_table_ && member.session != 0 && member.id != id_ &&
+        (leases_.is_keeper || failing_.IsFailing(context, member.id)))
       sessions[member.session] = member.id;
   }
   if (sessions != watched_) effects_->watch = watched_ = std::move(sessions);
@@ -501,13 +505,20 @@ void ShardMachine::Enter() {
 void ShardMachine::ProposeChanges(const StepContext& context,
                                   bool copies_want_change) {
   if (sickness_.Diagnose(context, failing_, restore_.DiskSilence(now_)))
-    return GiveWay();  // S55
+    return GiveWay();                // S55
+  StepContext changing = Context();  // It has the new diagnosis.
+  if (changing.is_stranded != context.is_stranded) {
+    copies_want_change = std::any_of(
+        copies_.begin(), copies_.end(),
+        [&](const CopyMachine& copy) { return copy.WantsChange(changing); });
+  }
   if (!copies_want_change && table_.members[me_].weight == Weight() &&
       !failing_.Evict(context, nullptr))
     return Plan(context);
   ShardTable next = table_;
   next.members[me_].weight = Weight();
-  for (CopyMachine& copy : copies_) copy.Change(context, &next);
+  for (CopyMachine& copy : copies_)
+    changing.sends += copy.Change(changing, &next) ? 1U : 0U;
   failing_.Evict(context, &next);
   for (CopyMachine& copy : copies_) copy.BeforeWrite(context, next);
   exchange_.Propose(Context(), std::move(next));

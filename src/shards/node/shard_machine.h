@@ -79,8 +79,6 @@ class TRIVET_EXPORT ShardMachine {
     ShardId shard;
     absl::Status status;
     bool more = false;  // SendAhead has asked to be called again.
-    // Whether a peer has called Admit since the previous host call ended.
-    bool was_reached = false;
   };
   struct Drained {
     ShardId shard;
@@ -97,12 +95,11 @@ class TRIVET_EXPORT ShardMachine {
   struct DiskGone {
     absl::Status cause;
   };
-  struct Reached {};  // A peer has called Admit for the first time.
-  struct Hinted {};   // The store may have a newer table.
+  struct Hinted {};  // The store may have a newer table.
   struct Ticked {};
   using Event = std::variant<Leases, LeaseEnded, ReadDone, WriteDone,
                              RegisterDone, CallDone, Drained, WeightSet,
-                             Written, DiskGone, Reached, Hinted, Ticked>;
+                             Written, DiskGone, Hinted, Ticked>;
   using Effects = ShardEffects;
 
   // The sessions of this process are derived from `random`. `zone` must be
@@ -127,6 +124,7 @@ class TRIVET_EXPORT ShardMachine {
   void On(const Leases& event);
   void On(const LeaseEnded& event) {
     keeper_.OnLeaseEnded(now_, event.id, event.session);
+    failing_.OnLeaseEnded(event.id, event.session);
   }
   void On(const ReadDone& event);
   void On(const WriteDone& event);
@@ -136,7 +134,6 @@ class TRIVET_EXPORT ShardMachine {
   void On(const WeightSet& event);
   void On(const Written& event);
   void On(const DiskGone& event);
-  void On(const Reached&) { sickness_.OnReached(now_); }
   void On(const Hinted&) { exchange_.WantRead(); }
   void On(const Ticked&) {}
 
@@ -154,7 +151,7 @@ class TRIVET_EXPORT ShardMachine {
   uint32_t Weight() const { return status_.is_drained() ? 0 : weight_; }
   StatusMachine::Role StatusRole() const;
   bool AdvanceCopies(const StepContext& context, const Event& event);
-  void UpdateWatches();
+  void UpdateWatches(const StepContext& context);
   void Join(const StepContext& context);
   bool GivesWay() const {
     return membership_.Is(Membership::State::kGivingWay);
@@ -206,6 +203,7 @@ class TRIVET_EXPORT ShardMachine {
   uint64_t forgotten_clock_ = 0;
   MemberIndex me_ = kNoMember;
   MovePart moves_ = MovePart::kNoMoves;
+  size_t sends_ = 0;  // See StepContext.
   std::vector<CopyMachine> copies_;
   ShardKeeper keeper_;
   ShardEffects::Sessions watched_;

@@ -6,6 +6,7 @@
 #include <cstddef>
 #include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
@@ -26,29 +27,15 @@ namespace internal {
 void Sickness::OnEnter() {
   unopened_.clear();
   unsent_.clear();
-  has_led_ = false;
-  follows_since_ = MonotonicTime::InfiniteFuture();
-}
-
-void Sickness::OnDelivered() {
-  unsent_.clear();
-  has_lost_copy_ = false;
-}
-
-void Sickness::Observe(const ShardTable& before, const ShardTable& after,
-                       MemberIndex me) {
-  for (size_t shard = 0; shard < before.rows.size() && !has_lost_copy_;
-       ++shard) {
-    if (!after.rows[shard].Has(me)) continue;
-    const size_t live = after.LiveCopies(after.rows[shard]);
-    has_lost_copy_ =
-        live < after.replicas && live < before.LiveCopies(before.rows[shard]);
-  }
+  has_led_ = fails_with_each_ = is_stranded_ = false;
 }
 
 void Sickness::OnOpenDone(MonotonicTime now, ShardId shard, bool leads,
                           bool ok) {
-  has_led_ = has_led_ || (leads && ok);
+  if (leads && ok) {
+    has_led_ = true;
+    fails_with_each_ = false;
+  }
   if (leads && !ok) {
     unopened_.try_emplace(shard, now);
   } else {
@@ -56,26 +43,35 @@ void Sickness::OnOpenDone(MonotonicTime now, ShardId shard, bool leads,
   }
 }
 
+// The diagnosis must come before the node passes on the lead of its shards.
+void Sickness::OnPartialOpensFailed() {
+  if (!std::exchange(fails_with_each_, true))
+    next_diagnosis_ = MonotonicTime::InfinitePast();
+}
+
 bool Sickness::Diagnose(const StepContext& context, const FailingCopies& writes,
                         absl::Duration disk_silence) {
   const ShardOptions& options = context.options;
-  // With min_copies=1 a leader can go on alone, so it evicts the others.
+  // With min_copies=1 a leader can go on alone, so it evicts its followers.
   if (options.min_copies > 1 && writes.IsCutOff(context)) {
     symptom_ = Symptom::kCutOff;
   } else {
-    if (context.now < next_diagnosis_) return false;  // These read all rows.
+    if (context.now < next_diagnosis_)
+      return false;  // The checks read all rows.
     next_diagnosis_ = context.now + kStoreRetry;
     symptom_ = JudgeOpens(context);
-    if (symptom_ == Symptom::kNone && IsUnreached(context))
-      symptom_ = Symptom::kUnreached;
     if (ReachesNoSpare(context, writes)) symptom_ = Symptom::kCutOff;
     if (writes.IsStuckWithOwnDisk(context)) symptom_ = Symptom::kSlowDisk;
     if (disk_silence > options.ttl + options.give_up_after)
       symptom_ = Symptom::kSilentDisk;
   }
-  if (symptom_ == Symptom::kNone || IsNeeded(context, context.me)) return false;
+  const bool stays =
+      symptom_ == Symptom::kNone || IsNeeded(context, context.me);
+  is_stranded_ = stays && symptom_ == Symptom::kCutOff;
+  if (stays) return false;
 
-  // Only a return shows whether the fault is gone, and each try pauses writes.
+  // The node learns whether the fault is gone only by taking shards again, and
+  // each such try can pause writes. So the time away doubles with each relapse.
   constexpr int kRelapsesMax = 4;
   const bool is_relapse =
       context.now < away_until_ + options.avoid_for * (1 << kRelapsesMax);
@@ -85,27 +81,22 @@ bool Sickness::Diagnose(const StepContext& context, const FailingCopies& writes,
 }
 
 // An error of Open names no peer. This node is the likely cause if it can open
-// none of the shards that it leads, and either no peer reaches it, or no single
-// peer is in all of those shards. No single peer explains either why two
-// partners have never called it (S14).
+// none of the shards that it leads, and no single peer explains that.
 Sickness::Symptom Sickness::JudgeOpens(const StepContext& context) {
   if (unopened_.empty()) return Symptom::kNone;
   const ShardTable& table = context.table;
-  // Dead peers are declared within this time. If two nodes have the symptom,
-  // the one that has never served goes first.
+  // Dead peers are declared dead within this time. If two nodes have the
+  // symptom, a node that has never served gives way first.
   const MonotonicTime long_ago =
       context.now - LeftoverRetention(context.options) * (has_led_ ? 2 : 1);
+  // For each node, how many of the shards that this node leads it has.
   std::vector<size_t> shared(table.members.size());
-  std::set<MemberIndex> partners;  // Each has the only other copy of a shard.
   bool all_fail = true;
   for (ShardId shard = 0; shard < table.rows.size(); ++shard) {
     const ShardRow& row = table.rows[shard];
     const bool leads = row.IsLedBy(context.me);
     if (!leads || table.LiveCopies(row) < row.copies.size())
       unopened_.erase(shard);
-    if (row.Has(context.me) && row.copies.size() == 2 &&
-        table.LiveCopies(row) == 2)
-      partners.insert(row.copies[leads ? 1 : 0]);
     if (!leads) continue;
     const auto since = unopened_.find(shard);
     all_fail = all_fail && since != unopened_.end() && since->second < long_ago;
@@ -113,15 +104,14 @@ Sickness::Symptom Sickness::JudgeOpens(const StepContext& context) {
   }
   const size_t led = shared[context.me];
   if (!all_fail || led == 0) return Symptom::kNone;
-  if (std::count(shared.begin(), shared.end(), led) == 1 ||
-      (reached_at_ == MonotonicTime::InfinitePast() && table.replicas >= 3 &&
-       partners.size() >= 2))
-    return Symptom::kOpensWithNoPeer;
-  return reached_at_ < long_ago ? Symptom::kCannotOpen : Symptom::kNone;
+  const bool has_no_common_peer =
+      std::count(shared.begin(), shared.end(), led) == 1;
+  return has_no_common_peer || fails_with_each_ ? Symptom::kCannotOpen
+                                                : Symptom::kNone;
 }
 
-// With one follower, a failure may be either node's fault. It is this node's if
-// a move to a third node has failed too.
+// If a shard has one follower, either node may be the cause of a failure. This
+// node is the likely cause if its move to a third node has failed too.
 bool Sickness::ReachesNoSpare(const StepContext& context,
                               const FailingCopies& writes) const {
   if (unsent_.empty()) return false;
@@ -142,26 +132,6 @@ bool Sickness::ReachesNoSpare(const StepContext& context,
       peers.insert(static_cast<MemberIndex>(i));
   }
   return peers.size() >= 2;
-}
-
-// The leader of three copies on disk calls its followers in Open (S14), and
-// each entry causes an Open (S12). So a follower that was never called blocks
-// its shards. It goes after a leader that has never served, and before one that
-// has.
-bool Sickness::IsUnreached(const StepContext& context) {
-  const ShardOptions& options = context.options;
-  if (reached_at_ != MonotonicTime::InfinitePast() || has_led_ ||
-      options.local == nullptr || options.min_copies < 2)
-    return false;
-  const ShardTable& table = context.table;
-  const bool follows = std::any_of(
-      table.rows.begin(), table.rows.end(), [&](const ShardRow& row) {
-        return row.Has(context.me) && !row.IsLedBy(context.me) &&
-               table.LiveCopies(row) >= 3;
-      });
-  follows_since_ = follows ? std::min(follows_since_, context.now)
-                           : MonotonicTime::InfiniteFuture();
-  return follows_since_ < context.now - LeftoverRetention(options) * 3 / 2;
 }
 
 bool Sickness::IsNeeded(const StepContext& context, MemberIndex me) const {
@@ -185,12 +155,8 @@ bool Sickness::MayLeave(const StepContext& context, const ShardRow& row) const {
   const size_t live = context.table.LiveCopies(row);
   if (live < 2 || AvailableNodes(context.table, row) <= min_copies)
     return false;
-  // A fault of the whole network gives every node the other symptoms. It must
-  // cost a shard at most one copy. A copy that was lost before the last
-  // delivery had another cause.
-  const bool fails_with_several =
-      symptom_ == Symptom::kCutOff || symptom_ == Symptom::kOpensWithNoPeer;
-  if (fails_with_several && min_copies > 1 && !has_lost_copy_) return true;
+  // A fault of the whole network gives every node the symptoms that are not
+  // about its own disk. Such a fault must cost a shard at most one copy.
   const bool is_own_fault =
       symptom_ == Symptom::kSilentDisk || symptom_ == Symptom::kSlowDisk;
   return is_own_fault || live >= context.table.replicas;
@@ -199,9 +165,7 @@ bool Sickness::MayLeave(const StepContext& context, const ShardRow& row) const {
 std::string Sickness::Describe() const {
   const char* cause = "has a disk that hung or was too slow";
   if (symptom_ == Symptom::kCutOff) cause = "reaches no other node";
-  if (symptom_ == Symptom::kUnreached) cause = "was reached by no other node";
-  if (symptom_ == Symptom::kCannotOpen || symptom_ == Symptom::kOpensWithNoPeer)
-    cause = "could open none of its shards";
+  if (symptom_ == Symptom::kCannotOpen) cause = "could open none of its shards";
   return absl::StrCat(
       cause,
       ", and leaves its shards to the others; check its disk and its network. "

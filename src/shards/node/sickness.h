@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Sickness: decides when a node that holds its lease cannot serve, whether it
-// may leave its shards to the others, and for how long (S55). To them it is
-// then dead, so a wrong diagnosis costs moves, and no acknowledged write.
+// may leave its shards to the other nodes, and for how long (S55). The others
+// then treat it as dead. So a wrong diagnosis causes needless moves, but loses
+// no acknowledged write.
 
 #ifndef TRIVET_SRC_SHARDS_NODE_SICKNESS_H_
 #define TRIVET_SRC_SHARDS_NODE_SICKNESS_H_
@@ -27,61 +28,53 @@ class TRIVET_EXPORT Sickness {
  public:
   void OnEnter();
   void OnOpenDone(MonotonicTime now, ShardId shard, bool leads, bool ok);
-  // Another node has called Admit.
-  void OnReached(MonotonicTime now) { reached_at_ = now; }
-  // A write or a shard of this node has arrived on another.
-  void OnDelivered();
+  // A shard has failed to open whichever follower was left out.
+  void OnPartialOpensFailed();
+  // A write or a shard of this node has arrived on another node.
+  void OnDelivered() { unsent_.clear(); }
   // Whether OnDelivered would change anything.
-  bool awaits_delivery() const { return has_lost_copy_ || !unsent_.empty(); }
+  bool awaits_delivery() const { return !unsent_.empty(); }
   void OnMoveFailed(MonotonicTime now, uint64_t receiver_session) {
     unsent_.try_emplace(receiver_session, now);
   }
-  // `me` is this node in `after`.
-  void Observe(const ShardTable& before, const ShardTable& after,
-               MemberIndex me);
 
   // Returns whether the node begins to give way. REQUIRES: it is a member.
   bool Diagnose(const StepContext& context, const FailingCopies& writes,
                 absl::Duration disk_silence);
+  // Whether the latest diagnosis found that the node reaches no peer, but must
+  // keep its copies (S60). It then gives up only the lead of its shards (S62).
+  bool is_stranded() const { return is_stranded_; }
 
-  // The rest is for a node that gives way. `me` is its entry in the table, if
-  // it has one.
+  // The remaining methods are for a node that gives way.
   //
-  // Whether the others cannot meet min_copies without it.
+  // Whether the other nodes cannot meet min_copies without this node. `me` is
+  // its entry in the table, or kNoMember.
   bool IsNeeded(const StepContext& context, MemberIndex me) const;
   MonotonicTime away_until() const { return away_until_; }
   std::string Describe() const;
 
  private:
-  enum class Symptom {
-    kNone,
-    kSilentDisk,
-    kSlowDisk,
-    kCutOff,
-    kUnreached,
-    kCannotOpen,
-    kOpensWithNoPeer
-  };
+  enum class Symptom { kNone, kSilentDisk, kSlowDisk, kCutOff, kCannotOpen };
 
   Symptom JudgeOpens(const StepContext& context);
   bool ReachesNoSpare(const StepContext& context,
                       const FailingCopies& writes) const;
-  bool IsUnreached(const StepContext& context);
   bool MayLeave(const StepContext& context, const ShardRow& row) const;
 
   Symptom symptom_ = Symptom::kNone;
+  bool is_stranded_ = false;
   MonotonicTime next_diagnosis_ = MonotonicTime::InfinitePast();
   MonotonicTime away_until_ = MonotonicTime::InfinitePast();
   int relapses_ = 0;
-  // Since when the Open of each shard fails, with this node as the leader.
+  // For each shard that this node leads, since when its Open has been failing.
   std::map<ShardId, MonotonicTime> unopened_;
-  bool has_led_ = false;  // One such Open has succeeded in this session.
-  MonotonicTime reached_at_ = MonotonicTime::InfinitePast();
-  MonotonicTime follows_since_ = MonotonicTime::InfiniteFuture();
-  // Since the last delivery: when a move to each session first failed, and
-  // whether one of its shards has lost a live copy.
+  // An Open as the leader has succeeded in this session.
+  bool has_led_ = false;
+  // OnPartialOpensFailed was called since the last such Open.
+  bool fails_with_each_ = false;
+  // For the session of each receiver, when a move to it first failed. Any
+  // delivery clears the map.
   std::map<uint64_t, MonotonicTime> unsent_;
-  bool has_lost_copy_ = false;
 };
 
 }  // namespace internal

@@ -7,6 +7,7 @@
 #define TRIVET_SRC_SHARDS_NODE_STEP_CONTEXT_H_
 
 #include <algorithm>
+#include <cstddef>
 
 #include "absl/time/time.h"
 #include "src/shards/node/shard_effects.h"
@@ -27,6 +28,12 @@ inline constexpr absl::Duration kFastPoll = absl::Milliseconds(50);
 inline bool ReusesLeftovers(const ShardOptions& options,
                             const ShardTable& table) {
   return !table.begin_anew && options.rebuild_after > absl::ZeroDuration();
+}
+
+// How long a follower must fail before its leader evicts or replaces it. A dead
+// node is declared dead sooner.
+inline absl::Duration EvictionDelay(const ShardOptions& options) {
+  return options.ttl + options.give_up_after + 2 * options.patience;
 }
 
 class LateNodes;
@@ -52,6 +59,9 @@ struct StepContext {
   bool keeps_leftovers = false;
   bool had_counter = false;  // The node's id is in ClusterHead::marked.
   const LateNodes* late = nullptr;
+  size_t sends = 0;  // The number of moving shards that the node leads.
+  // The node reaches no peer, but may not give way. See Sickness.
+  bool is_stranded = false;
 };
 
 }  // namespace internal

@@ -6,9 +6,11 @@
 #include <cstddef>
 #include <set>
 #include <string>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
+#include "src/internal/backoff.h"
 #include "src/shards/table/shard_table.h"
 #include "trivet/shards/shard_options.h"
 
@@ -78,6 +80,25 @@ size_t AvailableNodes(const ShardTable& table, const ShardRow& row) {
       ++count;
   }
   return count;
+}
+
+size_t CountSends(const ShardTable& table, MemberIndex leader) {
+  size_t sends = 0;
+  for (const ShardRow& row : table.rows)
+    sends += row.is_moving() && row.leader() == leader ? 1U : 0U;
+  return sends;
+}
+
+MemberIndex ChooseSpare(const ShardTable& table, size_t shard) {
+  const ShardRow& row = table.rows[shard];
+  std::vector<MemberIndex> spares;
+  for (size_t i = 0; i < table.members.size(); ++i) {
+    const auto node = static_cast<MemberIndex>(i);
+    if (table.IsLive(node) && table.members[i].weight > 0 && !row.Has(node))
+      spares.push_back(node);
+  }
+  if (spares.empty()) return kNoMember;
+  return spares[SplitMix64::Mix(row.epoch + shard) % spares.size()];
 }
 
 bool OthersCanTakeWrites(const ShardOptions& options, const ShardTable& table,

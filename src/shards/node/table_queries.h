@@ -38,6 +38,14 @@ void AddAffected(const ShardTable& before, const ShardTable& after,
 // Counts the live nodes that have a copy of the shard, or could get one.
 size_t AvailableNodes(const ShardTable& table, const ShardRow& row);
 
+// Counts the moving shards that `leader` leads.
+size_t CountSends(const ShardTable& table, MemberIndex leader);
+
+// Returns a live node that could get a copy of the shard, or kNoMember. The
+// choice depends on the epoch, so the move after a failed one may go elsewhere.
+// It ignores balance and zones, which the keeper restores later.
+MemberIndex ChooseSpare(const ShardTable& table, size_t shard);
+
 // Whether at least `min_copies` live nodes besides `me` have shards. Always
 // true if `min_copies` is 1. If all nodes are in a crash loop, this check keeps
 // the last ones from giving up their shards too (S28).

@@ -158,6 +158,11 @@ void ShardTable::Evict(MemberIndex copy, ShardRow* row) const {
   row->instead = copy;
 }
 
+void ShardTable::PassLead(ShardRow* row) const {
+  Cancel(row);
+  std::rotate(row->copies.begin(), row->copies.begin() + 1, row->copies.end());
+}
+
 void ShardTable::SetStored(uint64_t stored_version) {
   version = stored_version;
   clock = 0;

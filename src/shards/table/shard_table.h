@@ -115,6 +115,9 @@ struct TRIVET_EXPORT ShardTable {
   // Removes a copy whose writes fail. Called by the leader. If the copy is the
   // leader's own, the shard is offered to the first follower instead.
   void Evict(MemberIndex copy, ShardRow* row) const;
+  // Makes the first follower the leader, and the leader the last follower.
+  // Called by the leader.
+  void PassLead(ShardRow* row) const;
   void NewEpoch(ShardRow* row) const {
     row->epoch = std::max(version, clock) + 1;  // S37
   }

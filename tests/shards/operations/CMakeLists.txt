@@ -1,9 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
 trivet_test(NAME shards_operations_test
-            SOURCES checks_test.cc cluster.cc copies_test.cc disks_test.cc drain_test.cc
-                    events_test.cc mistakes_test.cc pods_test.cc sick_nodes_test.cc
-                    stalls_test.cc tables_test.cc
-            DEPS trivet::shards trivet::testkit)
+            SOURCES checks_test.cc cluster.cc copies_test.cc cut_off_test.cc
+                    disks_test.cc drain_test.cc events_test.cc mistakes_test.cc
+                    pods_test.cc sick_nodes_test.cc stalls_test.cc tables_test.cc
+            DEPS trivet::shards trivet::testkit LONG OneShard/* ManyShards/*)
 
 if(NOT TARGET trivet_mutants)
   return()
@@ -42,5 +42,7 @@ trivet_shards_bug(56 AnEmptyDiskDoesNotReplaceTheCopyOfAnAbsentNode)
 trivet_shards_bug(58 S58_TheMajorityThatStoppedFirstServes)
 trivet_shards_bug(59 S59_ALeaderThatEvictsItselfStopsReadsFirst)
 trivet_shards_bug(60 S60_AFaultOfTheWholeNetworkCostsOneCopy)
+trivet_shards_bug(61 S61_AShardThatIsOpenWithoutAFollowerServesNothing)
+trivet_shards_bug(62 S62_WithTwoReplicasNoFollowerLeadsBesideItsLeader)
 trivet_shards_bug(37_anew PodsStartAnewOnAnEmptyStore)
 trivet_shards_bug(41_spare AGoneNodeThatReturnsKeepsItsData)

@@ -106,6 +106,8 @@ void Registers::CompareAndSet(std::string key, uint64_t expected,
   if (is_denied && is_denied(key))
     return std::move(done)(absl::PermissionDeniedError(key));
   if (!write_error.ok()) return std::move(done)(write_error);
+  if (fails_write && fails_write(key, value))
+    return std::move(done)(absl::UnavailableError("the write was lost"));
   if (values[key].version != expected)
     return std::move(done)(absl::AbortedError("another version"));
   values[key] = {std::move(value), expected + 1};
@@ -147,7 +149,8 @@ class Process final : public ShardHost {
   void Open(const ShardStamp& stamp, std::vector<std::string> copies,
             Done done) override {
     Run("Open", stamp.shard, std::move(done), [&] {
-      if (test_.options.replicas < 3 || copies[0] != id_)
+      if ((test_.options.replicas < 3 && !test_.equalizes_two) ||
+          copies[0] != id_)
         return absl::OkStatus();
       return Copy(stamp, {copies.begin() + 1, copies.end()},
                   shards()[stamp.shard]);

@@ -46,6 +46,8 @@ struct Registers : VersionedStore {
   bool hangs = false;
   std::vector<std::function<void()>> hung;  // Each completes one such read.
   std::function<bool(const std::string& key)> is_denied;
+  std::function<bool(const std::string& key, const std::string& value)>
+      fails_write;
 };
 
 using Rows = std::map<std::string, int>;
@@ -123,6 +125,7 @@ class ShardOperationsTest : public ::testing::Test {
   ShardOptions options;
   bool notes_writes = false;
   bool notes_own_writes = false;  // On the leader's disk.
+  bool equalizes_two = false;  // Open calls the follower with two replicas too.
   bool tells = true;
   std::map<char, Machine> machines;
   std::map<std::string, Registers> stores;  // By URL.

@@ -12,7 +12,10 @@
 #include "absl/time/time.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "src/shards/table/shard_table.h"
+#include "src/shards/table/table_format.h"
 #include "tests/shards/operations/cluster.h"
+#include "trivet/shards/shard_host.h"
 #include "trivet/shards/shard_options.h"
 
 namespace trivet {
@@ -178,7 +181,7 @@ TEST_F(ShardSickNodeTest, ANodeThatLeadsNothingRestartsWithoutANetwork) {
   ExpectHealth(follower, "OK");
   ASSERT_EQ(Member(follower).copies, 1U);
   EXPECT_TRUE(WritesReturnWithin(40)) << Notes();
-  ExpectHealth(follower, "was reached by no other node");
+  EXPECT_EQ(Member(follower).copies, 0U);
 }
 
 TEST_F(ShardSickNodeTest, AnIdleFollowerStays) {
@@ -250,6 +253,42 @@ TEST_F(ShardSickNodeTest, S60_AFaultOfTheWholeNetworkCostsOneCopy) {
   ExpectCopiesWhileWritesFail(2);
   for (auto& [name, machine] : machines) machine.is_cut_off = false;
   EXPECT_TRUE(WritesReturnWithin(10));
+}
+
+TEST_F(ShardSickNodeTest, S61_AShardThatIsOpenWithoutAFollowerServesNothing) {
+  Found("abc", 3, /*shards=*/1);
+  const char leader = Leader();
+  const std::string rebooting(1, leader == 'a' ? 'b' : 'a');
+  machines[leader == 'c' ? 'b' : 'c'].is_cut_off = true;
+  Kill(rebooting);
+  Await([&] { return Member(rebooting[0]).copies == 0; });
+  bool is_sending = false;
+  fault = [&](char, std::string_view call, ShardId) {
+    is_sending = is_sending || call == "Send";
+    return call == "Send" ? absl::CancelledError() : absl::OkStatus();
+  };
+  Start(rebooting);
+  Await([&] { return is_sending; });
+  EXPECT_EQ(Readable(1), 0U);
+  EXPECT_EQ(Write(2), 0U);
+}
+
+// A follower may have a failed write, and this host's Open does not equalize.
+TEST_F(ShardSickNodeTest, S62_WithTwoReplicasNoFollowerLeadsBesideItsLeader) {
+  Found("abcde", 2);
+  const auto table = [&] {
+    return internal::DecodeShardTable(stores["store"].values["shards"]).value();
+  };
+  const internal::ShardTable before = table();
+  for (auto& [name, machine] : machines) machine.is_cut_off = true;
+  for (int second = 0; second < 40; ++second, Wait(absl::Seconds(1))) {
+    Write(2);
+    const internal::ShardTable now = table();
+    for (size_t shard = 0; shard < now.rows.size(); ++shard) {
+      if (now.rows[shard].copies.size() < 2) continue;
+      ASSERT_EQ(now.IdsOf(now.rows[shard]), before.IdsOf(before.rows[shard]));
+    }
+  }
 }
 
 TEST_F(ShardSickNodeTest, ACrashLoopDelaysNoOverdueRebuild) {

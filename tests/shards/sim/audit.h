@@ -42,7 +42,7 @@ class ShardAudit {
   // A client has seen `value`, so every copy must keep at least that.
   void Acknowledge(ShardId shard, const std::string& key, uint64_t value);
   void CheckCopies(ShardId shard);
-  void CheckOpen(const ShardStamp& stamp,
+  void CheckOpen(const std::string& node, const ShardStamp& stamp,
                  const std::vector<std::string>& copies);
   // `node` would answer a read now.
   void CheckLeader(const std::string& node, ShardId shard);
