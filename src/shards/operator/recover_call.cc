@@ -39,7 +39,7 @@ namespace {
 
 constexpr absl::Duration kAnswerPoll = absl::Milliseconds(250);
 
-// The methods run in their order.
+// One recovery. Its methods run in the order in which they are defined.
 class RecoverCall : public std::enable_shared_from_this<RecoverCall> {
  public:
   RecoverCall(ClusterStore store, ShardRouter::RecoverOptions options,
@@ -113,8 +113,8 @@ class RecoverCall : public std::enable_shared_from_this<RecoverCall> {
     store_.ReadNodes(std::move(view), ids, Then(&RecoverCall::OnAnswers));
   }
 
-  // A node may have gone on elsewhere since its answer, as after a move to this
-  // store that was called off.
+  // Raises a new alarm, so that the nodes answer again. An earlier answer may
+  // be outdated, as when its node has since served on another store.
   void AskAgain(ClusterView&& view) {
     if (alarm_ != 0 && executor_->Now() >= deadline_)
       return Fail(
@@ -178,8 +178,10 @@ class RecoverCall : public std::enable_shared_from_this<RecoverCall> {
   }
 
   void Repair() {
-    store_.WriteAll(std::move(plan_.repairs),
-                    AfterWrite(&RecoverCall::EndAlarm));
+    if (plan_.repairs.empty()) return EndAlarm();
+    std::vector<RegisterWrite> batch = std::move(plan_.repairs.front());
+    plan_.repairs.erase(plan_.repairs.begin());
+    store_.WriteAll(std::move(batch), AfterWrite(&RecoverCall::Repair));
   }
   void EndAlarm() {
     is_ending_ = true;
@@ -201,9 +203,9 @@ class RecoverCall : public std::enable_shared_from_this<RecoverCall> {
   Executor* const executor_;
   const MonotonicTime deadline_;
   VersionedStore::Done<ShardReport> done_;
-  uint64_t alarm_ = 0;  // The one that this call has raised.
+  uint64_t alarm_ = 0;  // The alarm that this call has raised.
   MonotonicTime asked_at_;
-  ClusterStore::Ids earlier_;  // They have answered the alarms before it.
+  ClusterStore::Ids earlier_;  // The nodes that answered earlier alarms.
   bool is_ending_ = false;
   uint64_t cluster_ = 0;
   Recovery plan_;

@@ -57,15 +57,16 @@ struct NamedRow {
   std::string to;
 };
 
-// Whether the disk is the one that the node used last, as far as a store knows
-// that may have gone back.
+// Whether the node last used this disk, as far as the store knows. The store
+// itself may have gone back.
 bool HasLatestCounter(const NodeView& node) {
   const DiskCounter& own = node.answer.mark;
   return own.count > 1 &&
          (own.series != node.mark.series || own.count >= node.mark.count);
 }
 
-// Whether the node has run on another disk since a recovery gave this one up.
+// Whether the node has run on another disk since a recovery gave up the
+// disk with which it has answered.
 bool WasReplaced(const NodeView& node) {
   return node.answer.mark.series != node.mark.series && node.mark.count > 2 &&
          node.floor > 0;
@@ -77,12 +78,21 @@ bool IsAheadOfStore(const NodeView& node) {
   return own.series == node.mark.series && own.count > node.mark.count + 1;
 }
 
-// Whether the disk agrees with the store. If that has gone back, the disk may
-// be from the same backup, and its later epochs are then a second history.
+// Whether the disk's mark agrees with the store. If the store has gone back,
+// the disk may be from the same backup. Its later epochs are then a second
+// history.
 bool IsLevelWithStore(const NodeView& node) {
   return node.answer.mark.series == node.mark.series &&
          HasLatestCounter(node) && !IsAheadOfStore(node);
 }
+
+// Whether the disk has saved a later table than the store knows of (S33).
+bool IsAboveFloor(const NodeView& node) {
+  return node.answer.record.table.clock > node.floor;
+}
+
+// The nodes that hold a shard, by the row under which they hold it.
+using Sides = std::map<NamedRow, std::vector<std::string>>;
 
 class RecoveryPlanner {
  public:
@@ -151,8 +161,9 @@ class RecoveryPlanner {
         "earlier release has none; first run it once on its old store");
   }
 
-  // Epochs exceed the store's versions, so they may grow by a move. A table
-  // that is above the default limit already has nodes with a higher one.
+  // Epochs exceed the store's versions, so the table can grow on another store.
+  // If it exceeded the default size limit before, its nodes have a higher
+  // limit.
   absl::Status CheckStoreFits() const {
     ShardOptions layout;
     layout.shards = static_cast<uint32_t>(newest_->rows.size());
@@ -174,8 +185,8 @@ class RecoveryPlanner {
                                     : record->second->HeldEpoch(shard);
   }
 
-  // The saved rows of which no copy has saved a later epoch. The newest is
-  // last.
+  // Returns the shard's final rows, the newest last. A saved row is final
+  // unless one of the nodes that it lists has saved a later epoch.
   std::set<NamedRow> FinalRows(size_t shard) const {
     std::set<NamedRow> rows;
     bool knows_better = false;
@@ -193,7 +204,7 @@ class RecoveryPlanner {
           std::none_of(row.copies.begin(), row.copies.end(), has_gone_on))
         rows.emplace(record->table, shard);
     }
-    // A backup has no copy that counts, but it proves that its row existed.
+    // A backup's data does not count, but its record proves that a row existed.
     for (const auto& [id, record] : backups_) {
       if (knows_better && IsLevelWithStore(view_.Node(id))) continue;
       const std::vector<ShardRow>& saved = record->table.rows;
@@ -210,7 +221,7 @@ class RecoveryPlanner {
 
   std::vector<std::string> ChooseCopies(size_t shard) {
     const std::set<NamedRow> rows = FinalRows(shard);
-    if (rows.empty()) {  // The records may be older than its first copy.
+    if (rows.empty()) {  // The records may predate the shard's first copy.
       for (const auto& [id, record] : records_)
         witnesses_.merge(MembersOf(record->table));
       return {};
@@ -245,9 +256,10 @@ class RecoveryPlanner {
     return best;
   }
 
-  // Without the marks of a store, a backup looks like its node's latest disk.
-  // But a node that had stopped a minute before the others would have lost its
-  // copies.
+  // Notes each disk that was last used a minute before the shard's other
+  // copies. Such a disk is probably a backup, because a node that is down for
+  // so long loses its copies. Without the store's marks, only the date shows
+  // that.
   void NoteEarlyDisks(const std::vector<std::string>& copies) {
     uint64_t latest = 0;
     for (const std::string& id : copies)
@@ -278,7 +290,7 @@ class RecoveryPlanner {
   std::vector<std::string> OfOneHistory(size_t shard,
                                         const std::set<NamedRow>& rows,
                                         std::vector<std::string> holders) {
-    std::map<NamedRow, std::vector<std::string>> sides;
+    Sides sides;
     for (const std::string& id : holders) {
       NamedRow own(records_.at(id)->table, shard);
       if (!own.Has(id) || rows.count(own) == 0) continue;
@@ -291,15 +303,7 @@ class RecoveryPlanner {
         if (std::find(ids.begin(), ids.end(), kept) != ids.end()) return ids;
       }
     }
-    if (keeps_newest_) {
-      // Epochs from a restored store say nothing about writes.
-      for (auto side = sides.rbegin(); side != sides.rend(); ++side) {
-        for (const std::string& id : side->second) {
-          if (IsAheadOfStore(view_.Node(id))) return side->second;
-        }
-      }
-      return sides.rbegin()->second;
-    }
+    if (keeps_newest_) return NewestSide(sides);
     if (splits_++ > 0) return holders;
     first_split_ = absl::StrCat("shard ", shard, " is");
     for (const auto& [row, ids] : sides) {
@@ -308,6 +312,27 @@ class RecoveryPlanner {
                       NodesText(ids), " in epoch ", row.epoch);
     }
     return holders;
+  }
+
+  // Returns the side with the highest epoch, unless that side may have got its
+  // epoch from a restored store while another side is later than that store.
+  std::vector<std::string> NewestSide(const Sides& sides) const {
+    const auto any = [&](const std::vector<std::string>& ids, auto test) {
+      return std::any_of(ids.begin(), ids.end(), [&](const std::string& id) {
+        return test(view_.Node(id));
+      });
+    };
+    const std::vector<std::string>& highest = sides.rbegin()->second;
+    if (any(highest, IsAboveFloor)) return highest;
+    // Unlike a mark, a floor stays as it is when a recovery is interrupted. A
+    // node without a floor may only have missed an earlier recovery.
+    const auto is_later = [](const NodeView& node) {
+      return IsAheadOfStore(node) || (node.floor > 0 && IsAboveFloor(node));
+    };
+    for (auto side = sides.rbegin(); side != sides.rend(); ++side) {
+      if (any(side->second, is_later)) return side->second;
+    }
+    return highest;
   }
 
   absl::Status CheckComplete() const {
@@ -360,7 +385,8 @@ class RecoveryPlanner {
         "be deleted, so back up those disks"));
   }
 
-  // Its disk could take a shard that it does not hold, so it must be accepted.
+  // Whether the node needs an operator's `accept` before it enters. The new
+  // table may list it for a shard whose data its disk lacks.
   bool IsDemoted(const std::string& id) const {
     return gone_.count(id) > 0 || doubted_.count(id) > 0;
   }
@@ -378,7 +404,7 @@ class RecoveryPlanner {
           indexes.emplace(id, static_cast<MemberIndex>(table.members.size()));
       if (!is_new) return at->second;
       const MemberIndex before = newest_->Find(id);
-      // As a live node, it is not struck before it can enter.
+      // The session keeps peers from striking the node before it has entered.
       const bool is_live = records_.count(id) > 0 && !IsDemoted(id);
       table.members.push_back(
           {id, before != kNoMember ? newest_->members[before].weight : 1,
@@ -394,9 +420,15 @@ class RecoveryPlanner {
     return table;
   }
 
-  std::vector<RegisterWrite> Repairs(const std::string& name,
-                                     const ShardTable& table, uint64_t era) {
+  // A repaired mark no longer shows that its disk was ahead of the store. So
+  // the marks come last, in the order of their nodes' saved tables. If the
+  // recovery is interrupted, its repeat then never takes an earlier disk for
+  // the later one.
+  std::vector<std::vector<RegisterWrite>> Repairs(const std::string& name,
+                                                  const ShardTable& table,
+                                                  uint64_t era) {
     std::vector<RegisterWrite> writes;
+    std::map<uint64_t, std::vector<RegisterWrite>> marks;  // By clock.
     Ids ids = MembersOf(table);
     ids.insert(answered_.begin(), answered_.end());
     for (const std::string& id : ids) {
@@ -426,11 +458,15 @@ class RecoveryPlanner {
                 mark.count + 2};
       }
       mark.is_accepted = false;
-      if (EncodeDiskCounter(mark) != EncodeDiskCounter(node.mark))
-        writes.push_back({DiskCounterKey(name, id), node.counter_version,
-                          EncodeDiskCounter(mark)});
+      if (EncodeDiskCounter(mark) != EncodeDiskCounter(node.mark)) {
+        marks[node.answer.record.table.clock].push_back(
+            {DiskCounterKey(name, id), node.counter_version,
+             EncodeDiskCounter(mark)});
+      }
     }
-    return writes;
+    std::vector<std::vector<RegisterWrite>> batches = {std::move(writes)};
+    for (auto& [clock, batch] : marks) batches.push_back(std::move(batch));
+    return batches;
   }
 
   const ClusterView& view_;
@@ -439,13 +475,14 @@ class RecoveryPlanner {
   const bool keeps_newest_;
   SplitMix64 random_;
   Ids answered_;
-  std::map<std::string, const NodeRecord*> records_;  // Those that count.
-  std::map<std::string, const NodeRecord*> backups_;  // The others.
+  std::map<std::string, const NodeRecord*> records_;  // Of current disks.
+  std::map<std::string, const NodeRecord*> backups_;  // Of other disks.
   const ShardTable* newest_ = nullptr;
   Ids needed_;     // The copies and receivers of final rows.
-  Ids witnesses_;  // They may know of copies that no record has.
-  Ids doubted_;    // The copies of a newest row that none of them holds.
-  std::map<std::string, uint64_t> early_;  // By how many seconds.
+  Ids witnesses_;  // Nodes that may know of copies that no record has.
+  Ids doubted_;    // The nodes of a newest row whose data no node has.
+  // For each disk of NoteEarlyDisks, by how many seconds it is early.
+  std::map<std::string, uint64_t> early_;
   size_t splits_ = 0;
   std::string first_split_;
 };

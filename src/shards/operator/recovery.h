@@ -23,7 +23,8 @@ namespace internal {
 // The writes of a recovery, which must be made in the order of the fields.
 struct Recovery {
   ShardTable table;  // Has the version of the table it replaces.
-  std::vector<RegisterWrite> repairs;  // New marks and floors.
+  // New floors, drains and marks. Each batch must wait for the one before it.
+  std::vector<std::vector<RegisterWrite>> repairs;
   RegisterWrite head;
 };
 

@@ -18,6 +18,7 @@
 #include "src/shards/operator/cluster_view.h"
 #include "src/shards/operator/recovery.h"
 #include "src/shards/table/cluster_format.h"
+#include "src/shards/table/node_format.h"
 #include "src/shards/table/shard_table.h"
 #include "src/shards/table/table_format.h"
 #include "tests/shards/operations/cluster.h"
@@ -408,7 +409,11 @@ TEST_F(ShardTableLossTest, TwoHistoriesNeedAChoice) {
   ExpectAllCopies("ab", 2);
 }
 
-TEST_F(ShardTableLossTest, KeepNewestPassesOverANodeOfTheRestoredStore) {
+// The parameter is a register whose repair fails once, or "".
+struct ShardKeepNewestTest : ShardTableLossTest,
+                             ::testing::WithParamInterface<const char*> {};
+
+TEST_P(ShardKeepNewestTest, PassesOverANodeOfTheRestoredStore) {
   Found("ab", 2);
   Kill("a");
   const Registers backup = store();
@@ -422,11 +427,64 @@ TEST_F(ShardTableLossTest, KeepNewestPassesOverANodeOfTheRestoredStore) {
   Start("a");
   Wait(absl::Minutes(1));
   Start("bc");
+  ExpectAlarm("abc");
+  std::string failing = GetParam();
+  store().fails_write = [&](const std::string& key, const std::string& value) {
+    if (key != failing ||
+        (key == "shards/head" && internal::DecodeHead({value, 1})->alarm != 0))
+      return false;
+    failing.clear();
+    return true;
+  };
   ShardRouter::RecoverOptions choices;
   choices.keep_newest = true;
   ASSERT_EQ(Recover(choices), absl::OkStatus());
+  store().fails_write = nullptr;
+  EXPECT_EQ(failing, "");
   Wait(absl::Minutes(1));
   EXPECT_EQ(Readable(2), kKeys);
+}
+
+INSTANTIATE_TEST_SUITE_P(, ShardKeepNewestTest,
+                         ::testing::Values("", "shards/disk/b", "shards/disk/c",
+                                           "shards/head"));
+
+// The node b has handed its shard to a, and has not saved that. The store has
+// since gone back, so both disks are ahead of their marks.
+TEST_F(ShardTableLossTest, ARepeatOfAnInterruptedRecoveryChoosesTheSameCopy) {
+  internal::ClusterView view = {
+      {1, 1, 3, "", {"a", "b"}}, 1, absl::NotFoundError(""), 0, {}};
+  for (const auto& [id, epoch] : {std::pair("a", 9U), std::pair("b", 5U)}) {
+    internal::NodeView& node = view.nodes[id];
+    node.mark = {"shards", id, 1, 5};
+    node.floor = epoch;
+    node.answer.alarm = 3;
+    node.answer.mark = {"shards", id, 1, 9};
+    node.answer.record = {1, TableOf({id}), {epoch}};
+    node.answer.record.table.clock = epoch;
+    node.answer.record.table.rows[0].epoch = epoch;
+  }
+  ShardRouter::RecoverOptions choices;
+  choices.keep_newest = true;
+  const auto plan = [&] {
+    internal::Recovery recovery =
+        internal::PlanRecovery("shards", view, choices, 1).value();
+    EXPECT_EQ(recovery.table.IdsOf(recovery.table.rows[0]),
+              std::vector<std::string>{"a"});
+    return recovery;
+  };
+  const internal::Recovery first = plan();
+  int repaired = 0;
+  for (const auto& batch : first.repairs) {
+    for (const internal::RegisterWrite& write : batch) {
+      if (!absl::StartsWith(write.key, "shards/disk/")) continue;
+      view.nodes[write.key.substr(write.key.size() - 1)].mark =
+          internal::DecodeDiskCounter({write.value, 1}).value();
+      ++repaired;
+      plan();
+    }
+  }
+  EXPECT_EQ(repaired, 2);
 }
 
 TEST_F(ShardTableLossTest, ADiskThatWasRestoredWithTheStoreErasesNothing) {
