@@ -18,11 +18,13 @@
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 
-// One of the equal parts of the ring's token circle, counted from 0.
+// The number of a shard, counted from 0. The shards divide the range of key
+// hashes into equal parts.
 using ShardId = uint32_t;
 
-// Accompanies all data that one node sends another. A shard's epoch rises
-// whenever its copies change, and `order` counts its leader's stamps.
+// Accompanies all data that one node sends another, so that the receiver can
+// refuse late data. A shard's `epoch` rises whenever its copies change. Within
+// an epoch, `order` rises with each stamp that the leader issues.
 struct ShardStamp {
   ShardId shard = 0;
   uint64_t epoch = 0;
@@ -30,10 +32,13 @@ struct ShardStamp {
 };
 
 // The methods run on the executor and must not block. Calls for one shard never
-// overlap each other, and only SendAhead overlaps a Pass. Call `done` exactly
-// once, on any thread, and with OK only when the result is durable. It never
-// re-enters the host, and may outlive the node. Errors are retried, and
-// ShardNode::HostErrors shows them.
+// overlap each other. Of Open, Send, Drop and SendAhead, only SendAhead can run
+// while the shard has a ShardNode::Pass.
+//
+// Call `done` exactly once, on any thread. Report OK only when the result is
+// durable. `done` never calls back into the host, and you may call it after the
+// node is destroyed. The node retries a call that fails, and
+// ShardNode::HostErrors shows the error.
 class TRIVET_EXPORT ShardHost {
  public:
   using Done = absl::AnyInvocable<void(absl::Status) &&>;
@@ -41,32 +46,38 @@ class TRIVET_EXPORT ShardHost {
 
   virtual ~ShardHost() = default;
 
-  // Prepares to hold the shard in a new epoch; copies[0] leads. Keeps the data
-  // that is here. With three replicas, the leader must first make all copies
-  // equal, with `stamp`: a failed write may have reached only some.
+  // Prepares this node to hold the shard in a new epoch, and keeps the data
+  // that the node already has. `copies` has the ids of the shard's nodes, with
+  // the leader first. With three replicas, a failed write may have reached only
+  // some copies. The leader must therefore make all copies equal before it
+  // calls `done`, and send `stamp` with those messages.
   virtual void Open(const ShardStamp& stamp, std::vector<std::string> copies,
                     Done done) = 0;
 
-  // Replaces the shard on the node `to` by the data here, or brings the rest
-  // after SendAhead. The receiver must pass `stamp` to ShardNode::Admit. Writes
-  // pause meanwhile, so use a time-out. The default sends nothing, which suits
-  // caches and data in a shared database.
+  // Replaces the shard's data on the node `to` with this node's data. After
+  // SendAhead, it sends only the remainder. The receiver must pass `stamp` to
+  // ShardNode::Admit. The shard's writes are paused until `done`, so use a
+  // time-out. The default sends nothing, which suits caches and data in a
+  // shared database.
   virtual void Send(const ShardStamp& stamp, std::string to, Done done);
 
   // Deletes this node's data of the shard, if it has any.
   virtual void Drop(ShardId shard, Done done) = 0;
 
-  // Optional and unreliable: asks `to` to call ShardNode::Heard(version).
-  // Without it, moves wait for the nodes' polls.
+  // Optional: asks the node `to` to call ShardNode::Heard(version). The message
+  // may be lost. Without it, moves are slower, because nodes notice a new table
+  // only when they poll.
   virtual void Tell(std::string to, uint64_t version);
 
-  // Optional: sends one piece of the shard before Send, while writes go on, and
-  // reports whether to be called again. Send the keys in order, and then those
-  // written meanwhile. Report false once one piece is left, or the rest no
-  // longer shrinks. A call may still follow then, if passes delay Send.
+  // Optional: sends one piece of the shard before Send, while writes go on.
+  // Report true to be called again for the next piece. First send all keys in
+  // order, and then the keys that were written meanwhile. Report false once
+  // only one piece remains, or the remainder no longer shrinks. Even after
+  // false, SendAhead may be called again if passes delay Send.
   //
-  // If `first`, both sides start from nothing. It is set for each new move, and
-  // after each error. The default sends nothing, and reports false.
+  // If `first` is true, the sender and the receiver must both start the
+  // transfer from nothing. It is true at the start of each move, and after each
+  // error. The default sends nothing, and reports false.
   virtual void SendAhead(const ShardStamp& stamp, std::string to, bool first,
                          More done);
 };
