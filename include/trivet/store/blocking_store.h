@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// BlockingStore: a store of your own, as two blocking calls. trivet adds the
-// thread and the queue, and builds locks and shards on it.
+// BlockingStore: the interface for adding a store of your own. You implement
+// two blocking methods. trivet calls them from a thread with a queue of
+// requests, and builds locks and shards on them.
 //
-// RegisterStore in trivet/adapters/backends/register_store.h gives it a URL.
-// src/manual/stores/own-store.md shows a whole store.
+// RegisterStore in trivet/adapters/backends/register_store.h gives your store a
+// URL scheme. src/manual/stores/own-store.md shows a whole store.
 
 #ifndef TRIVET_STORE_BLOCKING_STORE_H_
 #define TRIVET_STORE_BLOCKING_STORE_H_
@@ -20,14 +21,17 @@
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 
-// The calls have the contract of VersionedStore. They run one at a time on a
-// thread of trivet's, and must not throw.
+// Get and CompareAndSet have the same contract as in VersionedStore. They run
+// one at a time, on a thread that trivet starts, and must not throw.
 //
-// Give each call a time-out, well below the ttl of your leases, and return
-// kUnavailable when it passes or the store cannot be reached. The requests that
-// have queued up meanwhile then fail with that error, so an outage builds no
-// backlog. kInvalidArgument, kPermissionDenied, kUnauthenticated,
-// kUnimplemented and kDataLoss end a wait for a lock; other errors are retried.
+// Give each call a time-out well below the ttl of your leases. Return
+// kUnavailable if the call times out or the store is unreachable. trivet then
+// fails all queued requests with the same error, so that an outage builds no
+// backlog.
+//
+// A wait for a lock fails if a call returns kInvalidArgument,
+// kPermissionDenied, kUnauthenticated, kUnimplemented or kDataLoss. After any
+// other error, the wait retries.
 class TRIVET_EXPORT BlockingStore {
  public:
   virtual ~BlockingStore() = default;
@@ -36,19 +40,22 @@ class TRIVET_EXPORT BlockingStore {
   virtual absl::StatusOr<VersionedValue> Get(const std::string& key) = 0;
 
   // Writes `value` durably if `key` is still at `expected_version`, and returns
-  // the new, higher version. Returns kAborted if, and only if, it is not.
+  // the new, higher version. Returns kAborted if, and only if, `key` has
+  // another version.
   virtual absl::StatusOr<uint64_t> CompareAndSet(const std::string& key,
                                                  uint64_t expected_version,
                                                  const std::string& value) = 0;
 };
 
-// Starts a thread that calls `store`. Errors:
+// Returns a VersionedStore that owns `store`, and calls it on a new thread.
+// Errors:
 //   kInvalidArgument    `store` is null.
-//   kResourceExhausted  the system has no thread left.
+//   kResourceExhausted  the thread cannot be started.
 //
-// The result is thread-safe. Its callbacks run on that thread, and must not
-// block or destroy it. Its destructor waits for the current call, and fails the
-// others with kUnavailable. In a forked child, every call fails.
+// The returned store is thread-safe. Its callbacks run on the new thread, and
+// must not block or destroy the store. Its destructor waits for the running
+// call, and fails the queued calls with kUnavailable. In a forked child, every
+// call fails.
 TRIVET_EXPORT absl::StatusOr<std::unique_ptr<VersionedStore>>
 MakeVersionedStore(std::unique_ptr<BlockingStore> store);
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Locks: distributed locks from a URL. It owns its threads and its connection.
+// Locks: distributed locks in the store that a URL names. A Locks object owns
+// its threads and its connection to the store.
 //
 //   const auto locks = Locks::Open("redis://redis.internal");
 //   if (!locks.ok()) return locks.status();
@@ -9,11 +10,12 @@
 //         return held.Finished(WriteInvoice(invoice, held.fencing_token()));
 //       });
 //
-// Open one for the process and share it. open_lock_backend.h lists the URLs. In
-// a forked child the copy fails every request with kFailedPrecondition.
+// Open one Locks object for the process, and share it between threads.
+// src/manual/reference/urls.md lists the URLs. In a forked child, the inherited
+// object fails every request with kFailedPrecondition.
 //
-// Thread safety: all classes here are thread-safe. Blocking methods abort the
-// process on a thread of Locks::executor().
+// Thread safety: all classes here are thread-safe. Do not call a blocking
+// method on a thread of Locks::executor(): that call aborts the process.
 
 #ifndef TRIVET_ADAPTERS_BACKENDS_LOCKS_H_
 #define TRIVET_ADAPTERS_BACKENDS_LOCKS_H_
@@ -47,7 +49,8 @@ class StopListener;
 class StopState;
 }  // namespace internal
 
-// The lock, as the work under it sees it. Valid until the work returns.
+// The argument of the work, which is the function that you run under a lock. It
+// gives the work the state of its lease, and is valid until the work returns.
 class TRIVET_EXPORT HeldLock {
  public:
   HeldLock(const HeldLock&) = delete;
@@ -62,24 +65,27 @@ class TRIVET_EXPORT HeldLock {
   // Returns this holder's slot of a shared lock; see Lease::slot.
   int slot() const { return lease_.slot(); }
 
-  // Whether the work should return now: its lease is lost or about to expire,
-  // Locks::RequestStop was called, or its Locks or LockedWorker is being
-  // destroyed. Once true, it stays true.
+  // Returns true if the work should return now. A stop is requested when the
+  // lease is lost or about to expire, when Locks::RequestStop is called, or
+  // when the work's Locks or LockedWorker is being destroyed. Once the result
+  // is true, it stays true.
   bool StopRequested() const;
 
   // Sleeps for `duration`. Returns false as soon as a stop is requested.
   bool SleepFor(absl::Duration duration) const;
 
-  // Calls `callback` once when a stop is requested: on another thread, or
-  // inside this call if one already was. It must not block. It may run while
-  // the work is returning, so it must not refer to the work's local variables.
-  // It never runs after RunLocked has returned.
+  // Calls `callback` once, on another thread, when a stop is requested. If a
+  // stop has already been requested, `callback` runs inside this call.
+  //
+  // `callback` must not block. It may run while the work is returning, so it
+  // must not refer to the work's local variables. It never runs after RunLocked
+  // has returned.
   void OnStop(absl::AnyInvocable<void() &&> callback) const;
 
   // Declares that the work has done all its steps, and returns `result`. If the
-  // lease is still held now, RunLocked and its relatives return the work's own
-  // status, even after a request to stop. Do not call it if the work left
-  // early.
+  // lease is still held at this call, RunLocked and the other Run methods
+  // return the work's own status, even if a stop was requested. Do not call
+  // Finished if the work has skipped steps in order to stop.
   absl::Status Finished(absl::Status result = absl::OkStatus()) const;
 
  private:
@@ -92,23 +98,28 @@ class TRIVET_EXPORT HeldLock {
   mutable std::atomic<bool> has_finished_{false};
 };
 
-// The holder's name, the timing of leases, and a log of connections.
+// The options of Locks::Open.
 struct LocksOptions {
-  std::string owner;  // Shown to other clients. Empty: "HOST:PID".
+  // The name under which other clients see this holder. If it is empty, the
+  // name is "HOST:PID".
+  std::string owner;
+
   LockClientOptions client;
 
-  // If renewals fail, work is asked to stop this long before its lease expires,
-  // unless the process is paused. Not negative. At most a third of the ttl is
-  // used.
+  // If renewals fail, the work is asked to stop this long before its lease
+  // expires. In a paused process, the request can come later. The value must
+  // not be negative, and is capped at a third of the lease's ttl.
   absl::Duration stop_before = absl::Seconds(5);
 
-  // Receives the store's reconnects, fail-overs and skipped servers. Only for a
-  // URL: if you open the backend yourself, set `log` in its options.
+  // Receives an event when the client reconnects, follows a fail-over or skips
+  // a server. Set it only if you pass a URL to Open. If you open the backend
+  // yourself, set `log` in the backend's options.
   ConnectionLog log = nullptr;
 
-  // Lets work call RunLocked or RunShared for its own lock, on its own thread.
-  // The inner work then runs at once, with the same lease and token. Without
-  // this, a nested wait for an exclusive lock fails with kFailedPrecondition.
+  // If true, work may call RunLocked or RunShared, on its own thread, for the
+  // lock that it already holds. The inner work then runs at once, with the same
+  // lease and token. If false, such a nested wait for an exclusive lock fails
+  // with kFailedPrecondition.
   bool reentrant = false;
 };
 
@@ -118,8 +129,8 @@ class TRIVET_EXPORT Locks {
 
   // Opens the store at `url`. Fails like OpenLockBackend and
   // LockClient::Create. Does not wait for a server: the first request reports
-  // connection errors. Only this form needs trivet::backends; the rest of this
-  // header is in trivet::locks.
+  // connection errors. To call this overload, link the CMake target
+  // trivet::backends. The rest of this header needs only trivet::locks.
   static absl::StatusOr<std::unique_ptr<Locks>> Open(std::string_view url,
                                                      LocksOptions options = {});
 
@@ -129,21 +140,22 @@ class TRIVET_EXPORT Locks {
       std::unique_ptr<LockBackend> backend, LocksOptions options = {});
 
   // Calls RequestStop, and waits until other threads have returned from the
-  // blocking methods. Then waits for the store to confirm outstanding
-  // releases, until it has been silent for a second. It repeats a release that
-  // fails, for up to 3 s.
-  // REQUIRES: no Lease, LockedWorker or suspended coroutine still uses this.
+  // blocking methods. Then waits for the store to confirm the pending releases,
+  // but gives up once the store has been silent for a second. A release that
+  // fails is retried for up to 3 s.
+  // REQUIRES: no Lease, LockedWorker or suspended coroutine still uses this
+  // object.
   ~Locks();
 
   Locks(const Locks&) = delete;
   Locks& operator=(const Locks&) = delete;
 
   // Waits up to `timeout` for `lock`. Fails like LockClient::LockAsync. After a
-  // time-out, it spends up to a second more on finding the holder, and names it
-  // in the error.
+  // time-out, the call spends up to one more second looking up the lock's
+  // holder, so that the error message can name the holder.
   absl::StatusOr<Lease> Lock(std::string_view lock, absl::Duration timeout);
 
-  // Makes one attempt. Returns nullopt if another lease holds the lock.
+  // Tries once to take `lock`. Returns nullopt if another lease holds the lock.
   absl::StatusOr<std::optional<Lease>> TryLock(std::string_view lock);
 
   // Waits up to `timeout` to share `lock` with at most `limit` - 1 others.
@@ -153,46 +165,57 @@ class TRIVET_EXPORT Locks {
                                    int limit = kSharedHoldersMax);
 
   // Waits up to `timeout` for `lock`, runs `work` on this thread, and releases
-  // the lock, also if `work` throws. Returns the error of Lock or of `work`. If
-  // `work` returns OK after it was asked to stop or after its lease ended,
-  // returns kAborted, because the work may be incomplete; HeldLock::Finished
-  // prevents that. It also returns kAborted, without a call of `work`, if the
-  // lease ends before the work can start.
+  // the lock, also if `work` throws. Returns the error of Lock, or else the
+  // status of `work`.
+  //
+  // Returns kAborted if `work` returns OK after it was asked to stop or after
+  // its lease has ended, because the work may be incomplete. Work that has done
+  // all its steps can report that with HeldLock::Finished. Also returns
+  // kAborted, without calling `work`, if the lease ends before the work can
+  // start.
   absl::Status RunLocked(std::string_view lock, absl::Duration timeout,
                          Work work);
 
-  // Runs `work` in up to `limit` callers at a time, but in none while RunLocked
-  // has the lock. The name must end in "#shared". Fails like RunLocked.
-  // While other callers are being admitted, it can wait for up to a ttl, even
-  // with a shorter `timeout`.
+  // Like RunLocked, but up to `limit` callers hold `lock` and run their work at
+  // the same time. None of them runs while a caller of RunLocked holds the
+  // lock. The lock's name must end in "#shared". Fails like RunLocked.
+  //
+  // While other callers are in the middle of acquiring the shared lock, this
+  // call can wait for up to a ttl, even if `timeout` is shorter.
   absl::Status RunShared(std::string_view lock, absl::Duration timeout,
                          Work work, int limit = kSharedHoldersMax);
 
-  // Runs `work` in only one of all callers in each `period`. Returns whether
-  // this one ran it. Fails like RunLocked and LockClient::LockOncePer, and with
-  // `until_success` like Lease::MarkDone.
+  // Runs `work` once in each `period`, however many processes make this call.
+  // Returns true if this call ran the work. Fails like RunLocked and
+  // LockClient::LockOncePer. If `options.until_success` is set, it can also
+  // fail like Lease::MarkDone.
   absl::StatusOr<bool> RunOncePer(std::string_view lock, absl::Duration period,
                                   absl::Duration timeout, Work work,
                                   const OnceOptions& options = {});
 
   // Runs `work` unless a run started less than `interval` ago, on the store's
-  // clock. For a daily job, pass about 20 hours. Returns as RunOncePer does.
+  // clock. For a daily job, pass about 20 hours. The result and the errors are
+  // the same as for RunOncePer.
   absl::StatusOr<bool> RunAtMostEvery(std::string_view lock,
                                       absl::Duration interval,
                                       absl::Duration timeout, Work work,
                                       const OnceOptions& options = {});
 
-  // Ends all waits with kCancelled, fails later ones the same way, and asks all
-  // work to stop, also that of LockedWorkers. Work keeps its lock until it
-  // returns, and so does a Lease until it is released. Returns at once. It is
+  // Begins a shutdown, and returns at once. All current and later waits for a
+  // lock fail with kCancelled. All running work is asked to stop, including the
+  // work of LockedWorkers.
+  //
+  // No lock is released by this call: work keeps its lock until it returns, and
+  // a Lease keeps its lock until you release it. RequestStop is
   // async-signal-safe, so a handler of SIGTERM may call it.
   void RequestStop();
 
   // Whether RequestStop was called. It is async-signal-safe.
   bool StopRequested() const;
 
-  // The parts, owned by this object. The client has the asynchronous calls and
-  // the counters, and serves LockAll and LeaderElection.
+  // Return the components that this object owns. Use the client for
+  // asynchronous calls and for counters, and pass it to LockAll and
+  // LeaderElection.
   LockClient* client() const;
   LockBackend* backend() const;
   Executor* executor() const;
@@ -215,13 +238,14 @@ class TRIVET_EXPORT Locks {
                               absl::StatusOr<std::optional<Lease>> taken,
                               Work work, bool until_success);
 
-  // `until_success` has a value for a job.
+  // `until_success` has a value only for RunOncePer and RunAtMostEvery.
   absl::Status RunWithLease(Lease lease, internal::StopState& stop, Work work,
                             std::optional<bool> until_success = std::nullopt);
   absl::Status RunWork(const Lease& lease, internal::StopState& stop, Work work,
                        std::optional<bool> until_success);
 
-  // Returns nullopt unless the call re-enters its thread's lock.
+  // Runs `work` if LocksOptions::reentrant lets it use a lease that this thread
+  // already holds on `lock`. Otherwise returns nullopt.
   std::optional<absl::Status> RunNested(std::string_view lock, bool is_shared,
                                         Work work);
 
@@ -234,10 +258,12 @@ class TRIVET_EXPORT LockedWorker {
  public:
   // When `work` returns, the worker releases the lock, waits for `pause` and
   // competes again. It does the same after any error. `work` must not throw.
-  // `locks` must outlive the worker, which ends after its RequestStop.
+  // `locks` must outlive the worker. The worker stops for good after
+  // Locks::RequestStop.
   //
-  // The thread blocks all signals except faults. A child process that the work
-  // starts inherits that; src/manual/reference/threads.md shows how to undo it.
+  // The worker's thread blocks all signals except faults such as SIGSEGV. A
+  // child process that the work starts inherits this signal mask.
+  // src/manual/reference/threads.md shows how to reset the mask.
   LockedWorker(Locks* locks, std::string lock,
                std::function<absl::Status(const HeldLock&)> work,
                absl::Duration pause = absl::Seconds(1));
@@ -249,16 +275,19 @@ class TRIVET_EXPORT LockedWorker {
   LockedWorker(const LockedWorker&) = delete;
   LockedWorker& operator=(const LockedWorker&) = delete;
 
-  // For health checks: the error of the latest attempt, as from RunLocked. OK
-  // while the work runs, and after a wait that found another holder. An
-  // unreachable store shows within 15 seconds.
+  // Returns the error of the worker's latest attempt to take the lock and run
+  // the work. The errors are those of RunLocked. The status is OK while the
+  // work runs, and also while another process holds the lock. If the store is
+  // unreachable, the status reports that within 15 seconds. Use it for health
+  // checks.
   absl::Status status() const;
 
  private:
   friend class Partitions;
   class Impl;
 
-  // The destructor without its wait, and whether that wait would be over.
+  // AskToStop asks the work to stop, as the destructor does, but does not wait.
+  // HasEnded returns true once the destructor would not have to wait.
   void AskToStop();
   bool HasEnded() const;
 

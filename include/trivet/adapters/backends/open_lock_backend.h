@@ -27,8 +27,8 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 
 // Opens the backend that `url` names. Does not own `executor`, which must
-// outlive the backend; memory, kubernetes, s3 and registered stores use it.
-// Errors:
+// outlive the backend. Only the memory, Kubernetes and S3 backends and the
+// stores added with RegisterStore use the executor. Errors:
 //   kInvalidArgument  `url` is malformed, names an unknown store, or has a part
 //                     that the store does not support.
 //   kUnimplemented    trivet was built without the store's adapter.
@@ -39,7 +39,8 @@ TRIVET_NAMESPACE_BEGIN
 TRIVET_EXPORT absl::StatusOr<std::unique_ptr<LockBackend>> OpenLockBackend(
     std::string_view url, Executor* executor);
 
-// The same, and reports the store's reconnects and fail-overs to `log`.
+// Like OpenLockBackend, but also reports the store's reconnects and fail-overs
+// to `log`.
 TRIVET_EXPORT absl::StatusOr<std::unique_ptr<LockBackend>>
 OpenLockBackendWithLog(std::string_view url, Executor* executor,
                        ConnectionLog log);

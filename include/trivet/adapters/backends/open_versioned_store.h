@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// OpenVersionedStore: opens the registers of a store from its URL.
+// OpenVersionedStore: opens a VersionedStore from a URL. A VersionedStore holds
+// registers, which are values that change only by compare-and-set.
 
 #ifndef TRIVET_ADAPTERS_BACKENDS_OPEN_VERSIONED_STORE_H_
 #define TRIVET_ADAPTERS_BACKENDS_OPEN_VERSIONED_STORE_H_
@@ -16,12 +17,15 @@
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 
-// Takes the URLs of OpenLockBackend and of RegisterStore, and fails like it.
-// Redis, ZooKeeper and memory have no registers, which is kUnimplemented.
+// Opens the store that `url` names. Accepts the same URLs as OpenLockBackend,
+// including schemes added with RegisterStore, and fails like OpenLockBackend.
+// Returns kUnimplemented for Redis, ZooKeeper and memory, which have no
+// registers.
 TRIVET_EXPORT absl::StatusOr<std::unique_ptr<VersionedStore>>
 OpenVersionedStore(std::string_view url);
 
-// The same, and reports the store's reconnects and fail-overs to `log`.
+// Like OpenVersionedStore, but also reports the store's reconnects and
+// fail-overs to `log`.
 TRIVET_EXPORT absl::StatusOr<std::unique_ptr<VersionedStore>>
 OpenVersionedStoreWithLog(std::string_view url, ConnectionLog log);
 

@@ -2,11 +2,13 @@
 //
 // Partitions: divides numbered pieces of work evenly among the live processes.
 //
-// Each partition is an ordinary lock, and has a lock's guarantees. It is for
-// work without data of its own; src/manual/locks/partitions.md is the guide.
+// Each partition is an ordinary lock, and has a lock's guarantees. Use
+// Partitions if no data has to move between processes along with the work. See
+// src/manual/locks/partitions.md.
 //
 // Thread safety: thread-safe. Start, AwaitStop and the destructor block, so do
-// not call them on a thread of Locks::executor(). A forked child owns nothing.
+// not call them on a thread of Locks::executor(). A forked child owns no
+// partitions.
 
 #ifndef TRIVET_ADAPTERS_BACKENDS_PARTITIONS_H_
 #define TRIVET_ADAPTERS_BACKENDS_PARTITIONS_H_
@@ -27,22 +29,25 @@ class TRIVET_EXPORT Partitions {
  public:
   // Each partition needs a thread and a lease in the process that owns it.
   static constexpr int kCountMax = 1024;
-  // Further processes stand by until one of these leaves.
+  // At most this many processes get partitions. Any further process waits until
+  // one of them stops.
   static constexpr int kProcessesMax = 64;
 
-  // Runs like the work of a LockedWorker, on one thread for each partition. It
-  // must return soon after HeldLock::StopRequested. If it returns earlier, it
-  // is called again after a second.
+  // The function that works on one partition. Each partition runs it on a
+  // separate thread, as a LockedWorker does. It must return soon after
+  // HeldLock::StopRequested becomes true. If it returns before that, it is
+  // called again after a second.
   using Work = std::function<absl::Status(int partition, const HeldLock& held)>;
 
   // Runs `work` for this process's share of the partitions 0 to `count` - 1,
-  // until Locks::RequestStop or the destructor. `locks` must outlive the
-  // result. If the store is unreachable, Start succeeds and Health has the
-  // error. It fails with a permanent error of the store, or:
+  // until Locks::RequestStop is called or the result is destroyed. `locks` must
+  // outlive the result. If the store is unreachable, Start succeeds and Health
+  // reports the error. Start fails if the store returns a permanent error, and
+  // with:
   //   kInvalidArgument     An argument is empty, `count` is not 1 to kCountMax,
   //                        or `name` is too long for the store.
   //   kFailedPrecondition  A live process uses `name` with another count.
-  //   kUnimplemented       The backend lacks Inspect.
+  //   kUnimplemented       The backend does not implement LockBackend::Inspect.
   static absl::StatusOr<std::unique_ptr<Partitions>> Start(
       Locks* locks, const std::string& name, int count, Work work);
 
@@ -56,9 +61,11 @@ class TRIVET_EXPORT Partitions {
   // Waits until Locks::RequestStop is called.
   void AwaitStop() const;
 
-  // Fails while the store fails, while work ignores a request to stop, between
-  // a failure of the work and its next call, and after Locks::RequestStop. Does
-  // no I/O.
+  // Does no I/O. Returns OK, or an error in these cases:
+  // * Requests to the store are failing.
+  // * The work of a partition ignores a request to stop.
+  // * The work of a partition has failed, and has not been called again yet.
+  // * Locks::RequestStop has been called.
   absl::Status Health() const;
 
  private:

@@ -33,12 +33,15 @@ struct StoreUrl {
   std::string password;
   std::string host;
   std::string port;
-  std::string servers;  // Not decoded. Use it if a URL may list several.
-  std::string path;     // Includes the leading '/'.
+  // The URL's hosts and ports as they are written, without percent-decoding.
+  // Use this field if a URL may list several servers.
+  std::string servers;
+  std::string path;  // Includes the leading '/'.
   std::map<std::string, std::string> options;
 
-  // Not part of the text: where the caller wants the store's connection events
-  // to go. May be null. It may block, so keep it off the thread that renews.
+  // The caller's log for the store's connection events. It does not come from
+  // the URL, and may be null. A call of `log` may block, so do not make it on
+  // the thread that renews leases.
   ConnectionLog log = nullptr;
 
   // Returns the option's value, or "" if it is absent.
@@ -55,24 +58,26 @@ struct StoreType {
   // A letter, then letters, digits, '+', '-' and '.'. Case is ignored.
   std::string scheme;
 
-  // May be empty for a store that has only locks.
+  // Opens the store's registers. It may be empty if the store has only locks.
   std::function<absl::StatusOr<std::unique_ptr<VersionedStore>>(
       const StoreUrl& url)>
       open_registers;
 
-  // The names of the options that it supports. A URL with any other is refused.
+  // The names of the URL options that the store supports. A URL with any other
+  // option is refused.
   std::vector<std::string> options = {};
 
-  // For a store that has leases of its own. If it is empty, the locks are a
-  // CasLockBackend over the registers. The executor outlives the result.
+  // Opens the store's own LockBackend. If this function is empty, trivet builds
+  // the locks on the store's registers, with a CasLockBackend. `executor`
+  // outlives the returned backend.
   std::function<absl::StatusOr<std::unique_ptr<LockBackend>>(
       const StoreUrl& url, Executor* executor)>
       open_locks = {};
 };
 
-// Adds `type` for the rest of the process's life. It takes precedence over a
-// store of trivet's with the same scheme, so a later release that adds the
-// scheme does not change your program. Errors:
+// Adds `type` for the rest of the process's life. If a built-in store has the
+// same scheme, `type` takes precedence. Your program therefore keeps its store
+// if a later release of trivet adds the scheme. Errors:
 //   kInvalidArgument  the scheme is malformed, or both functions are empty.
 //   kAlreadyExists    this function has already added the scheme.
 //

@@ -2,10 +2,17 @@
 //
 // Database and DatabaseBranch: what a DatabaseTransaction needs from a store.
 // Use PostgresDatabase, MysqlDatabase, SqliteDatabase or ResourceDatabase, or
-// implement these for another. src/databases/DESIGN.md explains the protocol.
+// implement both classes for another kind of database. src/databases/DESIGN.md
+// explains the protocol.
 //
-// Ids and receipts are stored, and consist of letters, digits, '.', '_' and
-// '-'. Every method may block, for a bounded time.
+// One database of a transaction is its *commit point*. It stores the decision
+// as a row in its *decision table*. The other databases prepare their branches.
+// Each prepared branch has a *receipt*: a string by which its database can tell
+// later whether the branch has committed.
+//
+// Database ids and receipts are stored in the decision table, and may contain
+// only letters, digits, '.', '_' and '-'. Every method may block, but only for
+// a bounded time.
 
 #ifndef TRIVET_ADAPTERS_DATABASES_DATABASE_H_
 #define TRIVET_ADAPTERS_DATABASES_DATABASE_H_
@@ -32,40 +39,50 @@ class TRIVET_EXPORT DatabaseBranch {
  public:
   virtual ~DatabaseBranch() = default;
 
-  // For a database that can prepare. Each step has two halves, so that all
-  // branches take it in parallel. AwaitPrepare returns a receipt for
-  // Database::Finish, or "" if there is nothing to commit. If it fails although
-  // the branch was prepared, recovery aborts the branch.
+  // Implement these four methods if the database can prepare. A Start method
+  // sends a request and its Await method waits for the reply, so that all
+  // branches can work in parallel.
+  //
+  // AwaitPrepare returns the branch's receipt, which is later passed to
+  // Database::Finish. It returns "" if the branch has nothing to commit. If
+  // AwaitPrepare fails although the branch was prepared, recovery aborts the
+  // branch.
   virtual void StartPrepare(const TxnId& id);
   virtual absl::StatusOr<std::string> AwaitPrepare();
   virtual void StartFinish(Decision decision);
   virtual absl::Status AwaitFinish();
 
-  // For the commit point. Durably commits the branch together with a new
-  // decision row, which fails if `id` already has one. After kUnavailable it
-  // may have committed; after other errors it has not.
+  // Implement this method if the database can be the commit point. It inserts a
+  // decision row with `id` and `parts`, and durably commits that row together
+  // with the branch. It must fail if `id` already has a row. After
+  // kUnavailable, the branch may have committed. After any other error, it has
+  // not.
   virtual absl::Status CommitWithDecision(const TxnId& id,
                                           const std::string& parts);
 
   // Called after an abort, before the destructor. It may roll back a branch
-  // that is not prepared. An error describes changes that remain, and is added
-  // to Outcome::reason. The default leaves the work to the destructor.
+  // that is not prepared. If some changes cannot be undone, return an error
+  // that describes them. Its message is added to Outcome::reason. The default
+  // does nothing, and leaves the rollback to the destructor.
   virtual absl::Status RollBack() { return absl::OkStatus(); }
 
-  // Called once, before the other methods. A branch that has only sent its
-  // first request reads the reply here, so that BeginAll takes one round trip.
+  // Called once, before the other methods. A branch may send its BEGIN when it
+  // is created, and read the reply only here. DatabaseTransaction::BeginAll
+  // then needs one round trip for all branches.
   virtual absl::Status AwaitBegin() { return absl::OkStatus(); }
 
-  // Like CommitWithDecision, but writes no row. It is for a transaction's only
-  // branch, if CheckDecisionTable has failed with kFailedPrecondition. With the
-  // default, Commit returns that error.
+  // Like CommitWithDecision, but writes no row. It is called if the transaction
+  // has only this branch, and Database::CheckDecisionTable has failed with
+  // kFailedPrecondition. If you do not override it, DatabaseTransaction::Commit
+  // returns the error of CheckDecisionTable.
   virtual absl::Status CommitWithoutDecision() {
     return absl::UnimplementedError("this database needs its decision table");
   }
 };
 
-// A database as recovery sees it, through a connection of its own. The defaults
-// describe one that can neither prepare nor decide. Thread-safe.
+// The operations that recovery needs from a database. They use the Database's
+// own connection, not the caller's. The default methods describe a database
+// that can neither prepare a branch nor be the commit point. Thread-safe.
 class TRIVET_EXPORT Database {
  public:
   // A branch that awaits its decision. `age` is unset if it is unknown.
@@ -81,70 +98,88 @@ class TRIVET_EXPORT Database {
 
   virtual ~Database() = default;
 
-  // The same in every process. At most 100 bytes. It may be empty until
-  // EnsureId has succeeded, and so may can_prepare be false.
+  // Returns the database's id, which has at most 100 bytes and must be the same
+  // in every process. Until EnsureId has succeeded, id() may be empty and
+  // can_prepare() may be false.
   virtual const std::string& id() const = 0;
   virtual absl::Status EnsureId() { return absl::OkStatus(); }
 
-  // For people, such as "shop (PostgreSQL at east.internal)".
+  // Returns a name for messages, such as "shop (PostgreSQL at east.internal)".
   virtual std::string display_name() const { return id(); }
 
   // --- As a prepared branch --------------------------------------------------
   virtual bool can_prepare() const { return false; }
   virtual absl::StatusOr<std::vector<PreparedBranch>> ListPrepared();
 
-  // Idempotent. `receipt` may be empty if it is unknown. kDataLoss: the branch
-  // should commit, but was rolled back or lost.
+  // Commits or rolls back the prepared branch of `txn`. Idempotent. `receipt`
+  // may be empty if it is unknown. Returns kDataLoss if the branch should
+  // commit, but was rolled back or lost.
   virtual absl::Status Finish(const TxnId& txn, Decision decision,
                               const std::string& receipt);
 
   // --- As the commit point ---------------------------------------------------
   virtual bool can_decide() const { return false; }
 
-  // Starts the ids of the transactions that this decides. If several tables of
-  // decisions can share id(), it is id(), '-' and a word that tells them apart.
+  // Returns the prefix of the ids of the transactions that this database
+  // decides. If several decision tables can share one id(), return id(), then
+  // '-', then a word that identifies the table.
   virtual std::string decision_table_id() const { return id(); }
 
-  // kFailedPrecondition: the table of decisions is missing, or recovery could
-  // not use it.
+  // Returns kFailedPrecondition if the decision table is missing, or if
+  // recovery would be unable to use it.
   virtual absl::Status CheckDecisionTable();
 
-  // Returns the row of `txn`, after inserting an abort if there was none. The
-  // row is durable on return. A process also marks its progress with such rows.
+  // Returns the decision row of `txn`. If there is none, first inserts a row
+  // that records an abort. The row is durable on return. trivet also calls
+  // Settle with ids of its own, to record how far a process has got.
   virtual absl::StatusOr<DecisionRow> Settle(const TxnId& txn);
 
-  // Returns the commits that are not marked as finished. If `only` is set,
-  // returns just that transaction's row, finished or not. Writes nothing.
+  // Returns the rows of the commits that are not marked as finished. If `only`
+  // is set, returns just that transaction's row, finished or not. Writes
+  // nothing.
   virtual absl::StatusOr<std::vector<DecisionRow>> ReadDecisions(
       const TxnId* only);
 
-  // These need not be durable. Expire deletes aborts and finished commits after
-  // a day or more, except those that an open transaction could still overturn.
-  // Forget may delete at once. The built-in stores leave that to the first
-  // Expire after a minute, for the sake of replicas that lag.
+  // These three methods clean up the decision table. Their changes need not be
+  // durable.
+  //
+  // MarkFinished records that every branch of `txn` has committed.
+  //
+  // Forget allows the rows of `txns` to be deleted, and may delete them at
+  // once. The built-in databases keep them until the first Expire after a
+  // minute, because a replica may lag.
+  //
+  // Expire deletes the rows of aborts and of finished commits once they are at
+  // least a day old. It must keep a row if a transaction that is still open
+  // could otherwise store the opposite decision.
   virtual absl::Status MarkFinished(const TxnId& txn);
   virtual absl::Status Forget(const std::vector<TxnId>& txns);
   virtual absl::Status Expire();
 
-  // Like MarkFinished, but the row never expires, so a branch that was given up
-  // still commits if its database returns.
+  // Like MarkFinished, but the row never expires. It is called when an operator
+  // gives up on a branch. If the branch's database comes back later, the branch
+  // still commits.
   virtual absl::Status KeepDecision(const TxnId& txn);
 
-  // A number that rises with each fail-over, or 0 if it is unknown. Ids record
-  // it, so that a former primary cannot abort its successor's transactions. The
-  // first returns the latest known value at once, and the second asks.
+  // The generation is a number that rises with each fail-over, or 0 if it is
+  // unknown. Transaction ids record it, so that a former primary cannot abort
+  // the transactions of its successor. generation() returns the latest known
+  // value without I/O. ReadGeneration() asks the server.
   virtual uint64_t generation() { return 0; }
   virtual absl::StatusOr<uint64_t> ReadGeneration() { return generation(); }
 
   // --- Batches ---------------------------------------------------------------
-  // Each gets 1 to 500 different transactions. The defaults make one call for
-  // each, so override them if the database is far away.
+  // Each of these methods gets 1 to 500 different transactions. The default
+  // batch methods make one call for each transaction, so override them if a
+  // round trip to the database is slow.
 
-  // ReadDecisions for each id, in this order or in one snapshot.
+  // Returns the rows that ReadDecisions would return for each of `txns`. It
+  // must read them in the order of `txns`, or all from one snapshot.
   virtual absl::StatusOr<std::vector<DecisionRow>> ReadDecisionBatch(
       const std::vector<TxnId>& txns);
 
-  // These return the results of Settle and Finish, in the order of the input.
+  // SettleDecisionBatch and FinishBranchBatch act like Settle and Finish on
+  // each element. They return the results in the order of the input.
   virtual std::vector<absl::StatusOr<DecisionRow>> SettleDecisionBatch(
       const std::vector<TxnId>& txns);
   // The arguments of one Finish.
@@ -152,43 +187,54 @@ class TRIVET_EXPORT Database {
     TxnId id;
     Decision decision = Decision::kAbort;
     std::string receipt;
-    bool is_listed = true;  // False: it has probably ended already.
+    // False if ListPrepared did not return the branch, so that the branch has
+    // probably ended already.
+    bool is_listed = true;
   };
   virtual std::vector<absl::Status> FinishBranchBatch(
       const std::vector<BranchToFinish>& branches);
 
-  // Sets when Expire deletes these rows. It need not be durable, and never
-  // changes a row of KeepDecision. If a database implements it, Settle and
-  // MarkFinished must keep their rows as kLong does. The default is
-  // kUnimplemented, and a crashed process must then be recovered within a day.
+  // SetRowRetention sets when Expire deletes the rows of `txns`. The change
+  // need not be durable. It must not affect a row that KeepDecision has marked.
+  // If you implement SetRowRetention, Settle and MarkFinished must keep their
+  // rows for as long as kLong does.
+  //
+  // The default returns kUnimplemented. The transactions of a crashed process
+  // must then be recovered within a day.
   enum class RowRetention {
-    kLong,  // After 40 days. It applies only to unfinished commits.
-    kDay,   // This and the others apply only to all other rows.
-    kMinute,
-    kUnfinished,  // Makes a commit unfinished again.
+    // Marks the row of an unfinished commit as finished, and keeps it for 40
+    // days. The other values leave the rows of unfinished commits unchanged.
+    kLong,
+    kDay,         // Keeps the row for a day.
+    kMinute,      // Keeps the row for a minute.
+    kUnfinished,  // Marks a finished commit as unfinished again.
   };
   virtual absl::Status SetRowRetention(const std::vector<TxnId>& txns,
                                        RowRetention retention);
 
-  // Whether the row has had kLong for over a day. Release 0.8 deletes a commit
-  // that it has finished after that time.
+  // Returns whether the row of `txn` has had the retention kLong for over a
+  // day. Recovery needs to know this, because a process of release 0.8 deletes
+  // a commit's row a day after it has finished that commit.
   virtual absl::StatusOr<bool> HasRowOutlivedADay(const TxnId& txn);
 
   // --- Commits that a fail-over has lost -------------------------------------
-  // With the defaults, only the loss of an unfinished commit is noticed.
+  // Unless you override these methods, recovery notices a lost branch only if
+  // its commit is not yet marked as finished.
 
-  // As the commit point: returns the next few thousand commits in a fixed
-  // order, finished or not, except those of KeepDecision. `after` is the last
-  // one of the previous call, or null. Returns none at the end.
+  // Called on a commit point, to page through its commit rows in a fixed order.
+  // Returns the next few thousand rows, finished or not, except the rows that
+  // KeepDecision has marked. `after` is the last id of the previous page, or
+  // null for the first page. Returns no rows after the last page.
   virtual absl::StatusOr<std::vector<DecisionRow>> ReadCommitsAfter(
       const TxnId* after);
 
-  // As a branch: returns a text that changes whenever the server is restarted
-  // or replaced. It is empty if FindLostReceipts is not implemented.
+  // Called on a database that prepares branches. Returns a string that changes
+  // whenever the server is restarted or replaced. Return "" if you do not
+  // implement FindLostReceipts.
   virtual absl::StatusOr<std::string> ReadServerRun();
 
-  // Returns the receipts whose branches are neither prepared nor committed,
-  // each with an error of the code kDataLoss. Changes no data.
+  // Returns those `receipts` whose branches are neither prepared nor committed.
+  // Maps each of them to a kDataLoss error. Changes no data.
   virtual absl::StatusOr<std::map<std::string, absl::Status>> FindLostReceipts(
       const std::vector<std::string>& receipts);
 };

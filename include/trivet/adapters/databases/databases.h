@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // DatabaseTransaction: one atomic commit over several databases, on your own
-// connections and with ordinary statements. One of the databases stores the
-// decision, so there is no coordinator or log to run.
+// connections and with ordinary statements. Each database's part of the
+// transaction is a *branch*. One of the databases, the *commit point*, stores
+// the decision to commit, so you run no coordinator and no log.
 //
 //   Databases all({east_db.get(), west_db.get()});  // Once for the process.
 //
@@ -37,15 +38,18 @@
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 
-// The timing of recovery, and its log.
+// The options of recovery, which finishes the transactions that a crash or an
+// outage has interrupted.
 struct DatabasesOptions {
-  // Recovery runs at the start and then this often, at least 1 ms apart, and
-  // also when a prepared branch becomes older than `patience`. If
-  // infinite, there is no thread and you call Recover.
+  // The time between two runs of recovery, at least 1 ms. Recovery also runs
+  // when the Databases is created, and when a prepared branch becomes older
+  // than `patience`. If the interval is infinite, no recovery thread is
+  // started, and you must call Recover yourself.
   absl::Duration recovery_interval = absl::Seconds(5);
 
-  // Recovery leaves younger prepared branches alone, because their process is
-  // probably still committing. Any value is safe; a small one causes aborts.
+  // Recovery skips a prepared branch that is younger than this, because its
+  // process is probably still committing. 0 to 1 h. Every value is safe, but a
+  // small value makes recovery abort transactions that would have committed.
   absl::Duration patience = absl::Seconds(5);
 
   // Receives the findings of recovery. Null means ProcessLog(). Not owned; must
@@ -72,9 +76,11 @@ struct DatabasesStatus {
 
     TxnId id;
     State state = kInDoubt;
-    // Its display_name, or its id if this process has not reached it.
+    // The display_name of the branch's database, or the database's id if this
+    // process has not reached that database.
     std::string database;
-    // Since it was prepared, or else since this process first saw it.
+    // The time since the branch was prepared. If that is unknown, the time
+    // since this process first saw the branch.
     absl::Duration age;
     absl::Status last_error;
   };
@@ -95,45 +101,58 @@ struct DatabaseCounters {
 // of crashed processes. Thread-safe. In a forked child, every call fails.
 class TRIVET_EXPORT Databases {
  public:
-  // Does not own the databases, which must outlive this. Health and every Begin
-  // report invalid arguments.
+  // Does not own the databases, which must outlive this. If an argument is
+  // invalid, Health and every Begin return the error.
   explicit Databases(const std::vector<Database*>& databases,
                      DatabasesOptions options = {});
 
-  // Waits for the first run of recovery, or for a later run's current step, and
-  // then records in each commit point that its transactions have ended.
-  // REQUIRES: no DatabaseTransaction uses this.
+  // Waits until the first run of recovery is complete. A later run is stopped
+  // after its current step. Then records in each commit point that this
+  // object's transactions have ended.
+  // REQUIRES: no DatabaseTransaction uses this object.
   ~Databases();
 
   Databases(const Databases&) = delete;
   Databases& operator=(const Databases&) = delete;
 
-  // Settles a transaction whose Outcome had no decision. Returns nullopt while
-  // its commit point is unreachable. Ask within a month, or within a day while
-  // a process of release 0.8 runs. Ask only about such transactions: a commit
-  // whose row is gone may read as an abort.
-  //   kInvalidArgument  The commit point is not one of these databases.
-  //   kNotFound         Commit has already reported its decision.
-  //   kFailedPrecondition  Another schema or copy of the file decides, or the
-  //                     table of decisions has lost the rows of that time.
-  //                     After a day, also for an abort that had prepared no
-  //                     branch.
+  // Returns the decision of a transaction whose commit had an unknown outcome.
+  // If the transaction has not committed, this call aborts it. Returns nullopt
+  // while the transaction's commit point is unreachable.
+  //
+  // Call it within a month of the commit, or within a day if any process still
+  // runs release 0.8. Do not call it for other transactions: once the row with
+  // a decision has been deleted, a commit may be reported as an abort. Errors:
+  //   kInvalidArgument     The commit point is not one of these databases.
+  //   kNotFound            Commit has already reported the decision.
+  //   kFailedPrecondition  The outcome cannot be determined. The decision is in
+  //                        another schema or in another copy of the SQLite
+  //                        file, or the decision table has lost the rows from
+  //                        the time of the transaction. After a day, an aborted
+  //                        transaction that had prepared no branch also gets
+  //                        this error.
   absl::StatusOr<std::optional<Decision>> OutcomeOf(const TxnId& id);
 
   // Runs recovery once, on this thread. Returns the first error.
   absl::Status Recover();
 
-  // The findings of the latest recovery; alert on all three. Stuck lists the
-  // ids of transactions that it could not finish, because a database is down or
-  // is not one of these. Their rows may stay locked. Another service's commit
-  // that locks no row in these databases leaves Health OK. These calls wait up
-  // to 2 s for the first run of recovery. Until a database that was opened
-  // lazily has answered, Health is kUnavailable.
+  // These methods return the findings of the latest run of recovery. Alert on
+  // all three. Each waits up to 2 s for the first run.
+  //
+  // Health returns the error of that run. It is kUnavailable until every
+  // database from OpenLazily has answered. An unfinished commit of another
+  // service leaves Health OK if it locks no row in these databases.
+  //
+  // Lost lists the committed transactions that are missing in a database.
+  //
+  // Stuck lists the ids of the transactions that recovery could not finish,
+  // because one of their databases is down or was not passed to this object.
+  // The rows that those transactions changed may stay locked.
   absl::Status Health() const;
   std::vector<LostBranch> Lost() const;
   std::vector<std::string> Stuck() const;
 
-  // The same findings in one snapshot, with a cause for each branch.
+  // Returns the findings of the latest run of recovery as one snapshot, with a
+  // cause for each unfinished branch.
   DatabasesStatus Status() const;
 
   DatabaseCounters Counters() const;
@@ -144,8 +163,9 @@ class TRIVET_EXPORT Databases {
   std::shared_ptr<Impl> impl_;
 };
 
-// Thread-compatible. It uses its connections only on the calling thread, and
-// they must outlive it.
+// One transaction over several databases. Thread-compatible. It uses your
+// connections only on the calling thread. The connections must outlive the
+// transaction.
 class TRIVET_EXPORT DatabaseTransaction {
  public:
   explicit DatabaseTransaction(Databases* databases);
@@ -156,48 +176,64 @@ class TRIVET_EXPORT DatabaseTransaction {
   DatabaseTransaction(const DatabaseTransaction&) = delete;
   DatabaseTransaction& operator=(const DatabaseTransaction&) = delete;
 
-  // Adds one branch. The method On of each built-in SQL database returns one.
+  // A function that adds one branch to a transaction. To get one, call the
+  // method On of a PostgresDatabase, MysqlDatabase or SqliteDatabase.
   using BranchStart = std::function<absl::Status(DatabaseTransaction*)>;
 
-  // Has the effect of each database's Begin, in this order, but waits for all
-  // servers at once. After an error, which is that of a Begin, every branch has
-  // been rolled back. An element must run no statement of its own.
+  // Begins all `branches`, as if you called each database's Begin in this
+  // order, but waits for the servers in parallel. If a Begin fails, BeginAll
+  // rolls back every branch and returns that error. A BranchStart that you
+  // write yourself must run no statement besides calling Begin.
   absl::Status BeginAll(const std::vector<BranchStart>& branches);
 
-  // Commits all branches or none, and blocks until that is done. OK only if it
-  // has committed. After kUnknown it may have; recovery then finishes it one
-  // way or the other. After kDataLoss it has committed, but a branch was rolled
-  // back by hand or lost; see Databases::Lost. After any other error, it was
-  // rolled back:
-  //   kAborted             A conflict or an outage. Run it again.
-  //   kFailedPrecondition  It was refused, for example by a constraint.
-  //   The errors of Commit.
+  // Commits all branches or none, and blocks until that is done. Returns OK
+  // only if the transaction has committed. Errors:
+  //   kUnknown             The transaction may have committed. Recovery will
+  //                        commit all of its branches or none.
+  //   kDataLoss            The transaction has committed, but a branch was
+  //                        rolled back by hand or lost. See Databases::Lost.
+  //   kAborted             A conflict or an outage has rolled the transaction
+  //                        back. Run it again.
+  //   kFailedPrecondition  The transaction was refused, for example by a
+  //                        constraint, and was rolled back.
+  // It also returns the errors of Commit, after which the transaction has been
+  // rolled back.
   absl::Status CommitOrError();
 
-  // The same, with the details. The result is OK also after a rollback, so
-  // check Outcome::decision or Outcome::ToStatus. After kCommit
-  // the changes are visible in every database, unless `reason` names one that
-  // recovery must finish. An Outcome without a decision means that the commit
-  // point became unreachable; see Databases::OutcomeOf. After kAbort,
-  // `retry_cause` tells whether to run the transaction again.
+  // Like CommitOrError, but returns the whole Outcome. The status is OK even
+  // after a rollback, so check Outcome::decision or Outcome::ToStatus. The
+  // decision is one of:
+  //   kCommit  The changes are visible in every database, unless
+  //            Outcome::reason names a database that recovery must finish.
+  //   kAbort   Outcome::retry_cause tells whether to run the transaction again.
+  //   unset    The commit point became unreachable, so the outcome is unknown.
+  //            See Databases::OutcomeOf.
   //
-  // An error means that everything was rolled back. It is the error of a failed
-  // Begin, or kFailedPrecondition: no branch can store the decision, its table
-  // is missing or unfit and there are several branches, or Commit was called
-  // before. It is kUnavailable if that table could not be checked; run the
-  // transaction again.
+  // An error means that every branch was rolled back. Commit returns the error
+  // of an earlier Begin that failed, or:
+  //   kFailedPrecondition  No branch's database can store the decision. Or
+  //                        there are several branches, and the decision table
+  //                        is missing or unusable. Or Commit was already
+  //                        called.
+  //   kUnavailable         The decision table could not be checked. Run the
+  //                        transaction again.
   absl::StatusOr<Outcome> Commit();
 
-  // After a commit with an unknown outcome: the id for Databases::OutcomeOf.
+  // Returns the transaction's id. Pass it to Databases::OutcomeOf after a
+  // commit with an unknown outcome.
   //
-  // A transaction on one database needs no table of decisions. Without one, it
-  // ends with a plain commit and leaves no record. OutcomeOf then fails with
-  // kInvalidArgument, and only your own data shows the outcome.
+  // A transaction on one database needs no decision table. If the table is
+  // missing, the transaction ends with a plain commit and leaves no record.
+  // OutcomeOf then fails with kInvalidArgument, and only your own data shows
+  // the outcome.
   const TxnId& id() const;
 
-  // For implementations of Database. Calls `begin` and keeps its branch.
-  //   kInvalidArgument     It has joined already, or is not in Databases.
-  //   kFailedPrecondition  It is the second one that cannot prepare.
+  // For implementations of Database. Calls `begin`, and adds the branch that it
+  // returns to this transaction. Errors:
+  //   kInvalidArgument     `database` has already joined this transaction, or
+  //                        was not passed to the Databases.
+  //   kFailedPrecondition  `database` cannot prepare, and the transaction
+  //                        already has a database that cannot prepare.
   absl::Status Join(
       Database* database,
       absl::FunctionRef<absl::StatusOr<std::unique_ptr<DatabaseBranch>>()>

@@ -2,8 +2,9 @@
 //
 // ResourceDatabase: lets a Resource, such as a SqliteResource or a folder of
 // files, take part in a DatabaseTransaction. It needs no Participant and no
-// log. Do not share the resource with a Participant, which would abort these
-// branches. The SQL resources refuse that; see Resource::JoinDatabases.
+// log. Do not also give the resource to a Participant, because the Participant
+// would abort the branches of DatabaseTransactions. PostgresResource and
+// SqliteResource refuse to be used in both ways; see Resource::JoinDatabases.
 //
 // Thread safety: thread-safe.
 
@@ -29,17 +30,19 @@ TRIVET_NAMESPACE_BEGIN
 
 class TRIVET_EXPORT ResourceDatabase : public Database {
  public:
-  // The work is stored with the decision, so keep it short.
+  // The limit in bytes for the `work` of Add. The work is stored in the row
+  // with the decision, so keep it short.
   static constexpr size_t kWorkSizeMax = size_t{64} << 10;
 
   // `name` must be unique and the same after a restart: up to 90 letters,
-  // digits, '.', '_' and '-'. Does not own `resource`. A call to it fails if it
-  // takes longer than `timeout`.
+  // digits, '.', '_' and '-'. Does not own `resource`. A call to the resource
+  // fails if it takes longer than `timeout`.
   ResourceDatabase(const std::string& name, Resource* resource,
                    absl::Duration timeout = absl::Seconds(5));
 
-  // Has Commit prepare and apply `work`. Fails like DatabaseTransaction::Join,
-  // and with kInvalidArgument if `work` is too long.
+  // Adds a branch with `work` to `txn`. When `txn` commits, the resource
+  // prepares and applies the work. Fails like DatabaseTransaction::Join, and
+  // with kInvalidArgument if `work` is too long.
   absl::Status Add(std::string work, DatabaseTransaction* txn);
 
   const std::string& id() const override { return id_; }

@@ -12,7 +12,7 @@
 //     return rows[0][0].text;
 //   };
 //
-// Thread safety: a session is for the thread that runs your function.
+// Thread safety: use a session only on the thread that runs your function.
 
 #ifndef TRIVET_ADAPTERS_DATABASES_SQL_SESSION_H_
 #define TRIVET_ADAPTERS_DATABASES_SQL_SESSION_H_
@@ -55,23 +55,27 @@ struct TRIVET_EXPORT SqlValue {
   SqlValue(const std::optional<T>& value)
       : SqlValue(value.has_value() ? SqlValue(*value) : SqlValue()) {}
 
-  // Any bytes: a BLOB in SQLite, a bytea in PostgreSQL. Text cannot have NUL.
+  // Returns a value of arbitrary bytes: a BLOB in SQLite, or a bytea in
+  // PostgreSQL. Use it for data that may contain NUL, which text cannot.
   static SqlValue Blob(std::string bytes);
 
-  // Returns kInteger if `digits` fit into `number`, and kText otherwise.
+  // Returns a value of type kInteger if `digits` is an integer that fits into
+  // int64_t, and a value of type kText otherwise.
   static SqlValue Numeric(std::string digits);
 
   bool is_null() const { return type == kNull; }
 
-  // PostgreSQL's booleans read as the integers 0 and 1, and its numerics as by
-  // Numeric. Its dates, arrays and other types read as kText.
+  // A PostgreSQL boolean is returned as the integer 0 or 1. A PostgreSQL
+  // numeric is converted by Numeric. Dates, arrays and other types are returned
+  // as kText.
   Type type = kNull;
   std::string text;    // The bytes, or the number as text. Empty for kNull.
   int64_t number = 0;  // For kInteger.
   double real = 0;     // For kInteger and kReal.
 };
 
-// Valid until your function returns.
+// The open transaction that is passed to your function. It is valid until your
+// function returns.
 class TRIVET_EXPORT SqlSession {
  public:
   using Row = std::vector<SqlValue>;
@@ -83,27 +87,30 @@ class TRIVET_EXPORT SqlSession {
   // its rows. Statements that begin or end a transaction fail.
   //
   // After an error, this and all later calls return no rows, and the resource
-  // reports that error in place of whatever your function returns. So check for
-  // rows before you index them, but do not tell errors from empty results.
+  // reports that error in place of whatever your function returns. Check that a
+  // row exists before you index it. You need not distinguish an error from an
+  // empty result.
   std::vector<Row> Run(const std::string& sql, const Row& parameters = {});
 
   // Like Run, for a statement that returns exactly one row. Returns status()
   // after an error, kNotFound if there is no row, and kInternal if there are
-  // several. The last two leave status() OK, and are yours to return or handle.
+  // several. kNotFound and kInternal leave status() OK, so your function must
+  // return or handle these two errors itself.
   absl::StatusOr<Row> RunForOneRow(const std::string& sql,
                                    const Row& parameters = {});
 
-  // OK, or the first error:
+  // Returns OK, or the error of the first statement that failed:
   //   kFailedPrecondition  The data is at fault: it violates a constraint, a
   //                        column cannot hold it, or a trigger raised an error.
   //   kInternal            The statement is wrong, or does not fit the schema
-  //                        or the role's rights.
+  //                        or the database user's rights.
   //   kUnavailable         Any other failure.
   const absl::Status& status() const { return status_; }
 
-  // The id, request key and trace of the branch that your function runs for.
-  // All are empty in SqliteResource::Transact. The trace is not stored, so
-  // `confirm` and `cancel` lack it after a restart or a new term.
+  // Returns the transaction id, request key and trace of the branch that your
+  // function runs for. All three are empty in SqliteResource::Transact. The
+  // trace is not stored, so it is empty in SqliteResource's `confirm` and
+  // `cancel` after the participant has restarted or been elected again.
   const TxnContext& context() const { return context_; }
 
  protected:
@@ -119,11 +126,11 @@ class TRIVET_EXPORT SqlSession {
   TxnContext context_;
 };
 
-// Does the work of one branch, and returns its result. An error undoes its
-// statements and votes no. kUnavailable, kAborted, kDeadlineExceeded,
-// kResourceExhausted and kInternal mean that a retry may succeed. Any other
-// error is a refusal, which the caller gets from Outcome::RefusalStatus. An
-// exception counts as kInternal.
+// Does the work of one branch, and returns its result. If the function returns
+// an error, its statements are undone and the participant votes no.
+// kUnavailable, kAborted, kDeadlineExceeded, kResourceExhausted and kInternal
+// mean that a retry may succeed. Any other error is a refusal, which the caller
+// gets from Outcome::RefusalStatus. An exception counts as kInternal.
 //
 // It may block. It may run again for the same work, so it must change nothing
 // but the database.

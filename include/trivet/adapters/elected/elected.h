@@ -1,19 +1,27 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// ElectedCoordinator and ElectedParticipant: a role that keeps itself running.
+// ElectedCoordinator and ElectedParticipant: a coordinator or participant,
+// called a *role*, that is elected among several processes and reopened after
+// failures.
 //
-// Start one in each candidate process, with the same name and store. The
-// candidate that gets the lease claims the log and serves; that is a *term*. If
-// it loses the lease or a write fails, it closes the role, releases the lease
-// and competes again. After kDataLoss it stops and never tries again. Safety
-// rests on the log's epochs and the resource's fence, never on the lease. See
+// Start the role in each process that may run it, with the same name and store.
+// Each of these processes is a *candidate*. The candidate that gets the role's
+// lease claims the role's log and serves. The time for which it serves is a
+// *term*. The other candidates are *standbys*.
+//
+// If the serving candidate loses the lease or a write fails, it closes the
+// role, releases the lease and competes again. After kDataLoss it stops for
+// good. Safety does not depend on the lease: the log's epochs and the
+// resource's fence refuse the writes of an earlier term. See
 // src/manual/transactions/across-services.md.
 //
 // Thread safety: thread-safe. Each candidate opens its role on a thread of its
-// own. On the network's executor, use the methods that end in Async: there,
-// RunOnce and LookUp fail, and Stop does not drain. Stop and AwaitServing wait
-// there for at most 10 s, but Start and the destructor can take longer. In a
-// forked child, every call fails or does nothing.
+// own. In a forked child, every call fails or does nothing.
+//
+// On a thread of RoleNetwork::executor, use the methods whose names end in
+// Async. On such a thread, RunOnce and LookUp fail, and Stop does not wait for
+// unfinished transactions. Stop and AwaitServing block that thread for at most
+// 10 s, but Start and the destructor can block it for longer.
 
 #ifndef TRIVET_ADAPTERS_ELECTED_ELECTED_H_
 #define TRIVET_ADAPTERS_ELECTED_ELECTED_H_
@@ -55,11 +63,13 @@ namespace internal {
 struct RoleStore;
 }  // namespace internal
 
-// An executor, and a transport that has Register and Unregister: an
-// InProcessTransport, a GrpcTransport or your own. Both must outlive the role.
-// The role calls Register(role, receiver) and Unregister(role) on its own
-// thread. A receiver that is called after Unregister drops the envelope.
+// The executor and the transport that a role uses. Both must outlive the role.
 // With a Node, pass node->executor() and node->transport().
+//
+// The transport is an InProcessTransport, a GrpcTransport, or your own class
+// with the methods Register(role, receiver) and Unregister(role). The role
+// calls these methods on its own thread. If the transport calls a receiver
+// after Unregister, the receiver drops the envelope.
 struct RoleNetwork {
   using Receiver = absl::AnyInvocable<void(Envelope) const>;
   using CallDone = absl::AnyInvocable<void(std::string reply) &&>;
@@ -82,13 +92,13 @@ struct RoleNetwork {
   Executor* executor;
   Transport* transport;
   std::function<void(const std::string& role, Receiver receiver)> route;
-  // Returns an error if this process may not speak for `role`.
+  // Returns an error if this process may not send envelopes as `role`.
   std::function<absl::Status(const std::string& role)> check;
-  // The transport reaches no other process. The roles on it then follow their
-  // coordinator to the process in which that is elected.
+  // True if the transport reaches no other process. All roles on the transport
+  // then serve in the process in which their coordinator is elected.
   bool is_in_process;
-  // These are set for a transport that has RouteCalls and ConnectToAllPeers, as
-  // GrpcTransport does.
+  // These two functions are set only for a transport that has RouteCalls and
+  // ConnectToAllPeers, as GrpcTransport does.
   std::function<void(const std::string& role, CallHandler handler)> route_calls;
   std::function<void()> connect_all;
 
@@ -116,65 +126,81 @@ struct RoleNetwork {
 
 // Where a role's lease and log are, and the timing of its election.
 struct ElectedOptions {
-  // Where the lease and the log are:
-  //   postgres://..., etcd://...  both; for candidates on any machines
-  //   sqlite:///FILE              the lease; the log is in FILE.logs/NAME
-  //   file:///FOLDER              the log, FOLDER/NAME; its file lock elects
-  // With a log in files, a standby takes over from a dead process, but not from
-  // a paused one. open_lock_backend.h has the syntax.
+  // The URL of the store for the role's lease and log:
+  //   postgres://..., etcd://...  The server keeps the lease and the log. The
+  //                               candidates may be on any machines.
+  //   sqlite:///FILE              FILE keeps the lease. The log is in
+  //                               FILE.logs/NAME.
+  //   file:///FOLDER              The log is in FOLDER/NAME. The candidate that
+  //                               gets the log's file lock is elected.
+  // NAME is the role's name. With sqlite: and file:, a standby takes over from
+  // a dead process, but not from a paused one. src/manual/reference/urls.md has
+  // the syntax of the URLs.
   std::string store;
 
-  // Lets Start create a missing log, and FOLDER but not its parents. It may
-  // stay on; src/manual/transactions/across-services.md says what happens with
-  // a wrong URL.
+  // If true, Start creates a missing log. For a file: URL it also creates
+  // FOLDER, but not FOLDER's parents. You may leave this set in production.
+  // src/manual/transactions/across-services.md describes what then happens if
+  // the URL is wrong.
   bool create = false;
 
-  // Elects in place of `store`, for example with Redis. Any backend is safe. It
-  // must outlive the role. Its RequestStop, which a signal handler may call,
-  // stops the role.
+  // If set, the election uses these Locks in place of `store`, for example
+  // Locks on Redis. Every backend is safe for this. The Locks must outlive the
+  // role. Locks::RequestStop stops the role, and a signal handler may call it.
   Locks* locks = nullptr;
 
-  absl::Duration pause =
-      absl::Milliseconds(200);  // Between terms; 1 ms to 1 h.
+  // How long a candidate waits after a term before it competes again. 1 ms to
+  // 1 h.
+  absl::Duration pause = absl::Milliseconds(200);
 
-  // How long a standby waits for a dead or paused leader, unless `locks` is
-  // set. A participant also ends its term if its resource fails for this long.
+  // The ttl of the role's lease: how long a standby waits for a serving
+  // candidate that is dead or paused. If `locks` is set, the ttl of those Locks
+  // applies instead. A participant also ends its term if its resource keeps
+  // failing for `lease_ttl`.
   absl::Duration lease_ttl = absl::Seconds(15);
 
-  // How long a term that is told to end may go on finishing its transactions.
-  // The next term finishes the rest. 0 to infinite.
+  // How long a role that is asked to stop may go on finishing its transactions.
+  // The next term finishes the remaining transactions. 0 to infinite.
   absl::Duration drain_timeout = absl::Seconds(5);
 
-  // A role refuses a copy of its log or data with kDataLoss, and names the
-  // copy's place. If the copy has replaced the original, as after pg_dump or
-  // pg_upgrade, run `trivet txn move`, or list that place here. It is safe to
-  // leave the entry.
+  // The locations to which the role's log or data has been moved on purpose.
+  //
+  // A role that is started on a copy of its log or data fails with kDataLoss,
+  // and the error names the copy's location. If the copy has replaced the
+  // original, as after pg_dump or pg_upgrade, add that location to this list or
+  // run `trivet txn move`. It is safe to leave the location in the list.
   std::vector<std::string> moved_to = {};
 
-  // Makes a standby answer a request at once, with kUnavailable and the
-  // leader's `candidate`. Otherwise the request waits for an election.
+  // If true, a standby fails a request at once with kUnavailable, and the error
+  // has the `candidate` name of the serving process. If false, the request
+  // waits for the standby to be elected.
   bool standby_refuses = false;
 
-  // What other candidates call this one, such as the address for your clients.
-  // Empty: "HOST:PID". With `locks`, it is their LocksOptions::owner.
+  // The name under which other candidates report this one, such as the address
+  // that your clients connect to. If it is empty, the name is "HOST:PID". If
+  // `locks` is set, the name is the LocksOptions::owner of those Locks.
   std::string candidate = {};
 
-  // Opens your own log, in place of one in `store`. Then `locks` elects, or
-  // `store`, which may be the URL of any lock store. A log that is not
-  // LogStore::IsShared needs neither: return kFailedPrecondition while another
-  // process has it open. Return kNotFound for a missing log unless `create`.
+  // If set, this function opens the role's log, and no log is kept in `store`.
+  // It must return kNotFound if the log is missing and `create` is false.
   //
-  // Start calls it once. The role's thread calls it before each term, and drops
-  // the log afterwards, possibly with appends pending. You may keep the log and
-  // return it again. Each `name` needs a separate log: a participant with a
-  // Resource::Identity::place also opens NAME.home.
+  // The election then uses `locks`, or else `store`, which may be the URL of
+  // any lock store. If the log's LogStore::IsShared is false, you may leave
+  // both unset. The function must then return kFailedPrecondition while another
+  // process has the log open.
+  //
+  // Start calls the function once. The role's thread calls it again before each
+  // term, and drops its pointer to the log after the term, possibly while
+  // appends are pending. You may keep the log and return it again. Return a
+  // separate log for each `name`: a participant whose resource reports a
+  // Resource::Identity::place also opens a second log, NAME.home.
   using OpenLog = std::function<absl::StatusOr<std::shared_ptr<LogStore>>(
       const std::string& name, bool create)>;
   OpenLog open_log = nullptr;
 
   // For a coordinator: the front ends that may call it through a
-  // CoordinatorClient. By default none may. Each can run any work at any
-  // participant.
+  // CoordinatorClient. List the names under which they call. By default no
+  // front end may call. A listed front end can run any work at any participant.
   std::vector<std::string> callers = {};
 };
 
@@ -190,35 +216,42 @@ class TRIVET_EXPORT ElectedRole {
   ElectedRole(const ElectedRole&) = delete;
   ElectedRole& operator=(const ElectedRole&) = delete;
 
-  // OK while this candidate serves. Otherwise the reason why it does not:
-  //   kUnavailable  It stands by, is about to open the role, or its resource
-  //                 fails.
-  //   kCancelled    It was stopped.
+  // Returns OK while this candidate serves. Otherwise returns the reason why it
+  // does not:
+  //   kUnavailable  The candidate is a standby or is about to open the role, or
+  //                 its resource is failing.
+  //   kCancelled    The candidate was stopped.
   //   kDataLoss     The log or the resource needs an operator. This is final.
-  //   Any error that ended its latest try. It tries again.
+  // Any other error has ended the candidate's latest attempt to serve. The
+  // candidate will try again.
   absl::Status Health() const;
 
-  // Whether it waits for another candidate, and its data and certificate passed
-  // their last check. A
-  // process is healthy if this holds or Health() is OK.
+  // Returns true if this candidate is waiting for another one to stop serving,
+  // and its own data and certificate passed their last check. A process is
+  // healthy if IsStandby() is true or Health() is OK.
   bool IsStandby() const;
 
-  // Waits up to `timeout` until Health() is OK or final, and returns it.
+  // Waits up to `timeout` until this candidate serves or has stopped for good.
+  // Then returns Health().
   absl::Status AwaitServing(absl::Duration timeout) const;
 
-  // The serving role's unfinished work and warnings, with Health().
+  // Returns the serving role's unfinished work and warnings, together with
+  // Health().
   RoleStatus Status() const;
 
-  // The sums over all of this candidate's terms.
+  // Returns the counters, summed over all of this candidate's terms.
   TxnCounters Counters() const;
 
-  // Drains the role, closes it for good, and releases the lease, so that a
-  // standby takes over at once. Returns false if that left work unfinished.
-  // Stop coordinators before their participants. Idempotent.
+  // Lets the role finish its transactions for up to
+  // ElectedOptions::drain_timeout. Then closes the role for good and releases
+  // the lease, so that a standby takes over at once. Returns false if
+  // transactions were left unfinished. Stop coordinators before their
+  // participants. Idempotent.
   bool Stop();
 
   // Like Stop, but it returns immediately, and passes the result to `done` on
-  // the executor. From then on, the destructor has nothing to wait for.
+  // the executor. Once `done` is called, the destructor has nothing to wait
+  // for.
   void StopAsync(absl::AnyInvocable<void(bool is_drained) &&> done);
 
  protected:
@@ -233,55 +266,64 @@ class TRIVET_EXPORT ElectedCoordinator final : public ElectedRole {
  public:
   // Starts a candidate for the coordinator `name`, and does not wait for the
   // election. `name` has 1 to 200 bytes, and does not end in ".home". Leave
-  // options.epoch unset. Each term passes its Untold() commits to `on_untold`,
-  // if set, and then forgets them. Fails like Locks::Open, or with:
+  // options.epoch unset.
+  //
+  // A term may find commits in the log that it has not reported to any caller;
+  // see Coordinator::Untold. It passes each of them to `on_untold`, if that is
+  // set, and then forgets them.
+  //
+  // Fails like Locks::Open, or with:
   //   kInvalidArgument  An argument is invalid, or the store cannot keep a log.
   //   kNotFound         There is no log, and `create` is not set.
-  // An unreachable store fails it only with `create`.
+  // If the store is unreachable, Start fails only if `elected.create` is set.
   static absl::StatusOr<std::unique_ptr<ElectedCoordinator>> Start(
       RoleNetwork network, std::string name, ElectedOptions elected,
       CoordinatorOptions options = {},
       std::function<void(const TxnId&)> on_untold = nullptr);
 
-  // Like Start with elected.open_log, but elected.store must be empty. Only
-  // Start needs trivet::elected. The rest of this header is in trivet::roles,
-  // which loads no store's client library.
+  // Like Start, but `elected.open_log` must be set and `elected.store` must be
+  // empty. Use it to avoid loading the stores' client libraries: Start needs
+  // the CMake target trivet::elected, but the rest of this header needs only
+  // trivet::roles.
   static absl::StatusOr<std::unique_ptr<ElectedCoordinator>> StartOnOwnLog(
       RoleNetwork network, std::string name, ElectedOptions elected,
       CoordinatorOptions options = {},
       std::function<void(const TxnId&)> on_untold = nullptr);
 
   // Runs `branches` with the request key `key` (see RunOptions) until they
-  // commit or are refused, through time-outs and new terms. On a standby it
-  // waits to be elected. The Outcome is a commit with its results, or a
-  // refusal, so OK does not mean that it has committed.
-  //   kDeadlineExceeded, kCancelled, kDataLoss
-  //       The request may have committed. Repeat it, on any candidate. The
-  //       message has the last cause.
-  //   kUnavailable
-  //       The same, from a standby with ElectedOptions::standby_refuses.
-  //   kResourceExhausted
-  //       The same, but pause first. The service is overloaded, and the call
-  //       has waited for its turn for half of its time.
-  //   kAborted
-  //       The same. A participant has refused it several times, but fails to
-  //       apply an earlier commit that might change that. The message has both.
-  //   kInvalidArgument, kNotFound
-  //       As from Coordinator::RunAsync, `key` is empty, or this thread is the
-  //       executor's.
+  // commit or are refused. It retries after time-outs and across terms. On a
+  // standby, it waits until this candidate is elected. The Outcome is either a
+  // commit with its results or a refusal, so an OK status does not mean that
+  // the request has committed. Errors:
+  //   kDeadlineExceeded, kCancelled, kDataLoss The request may have committed.
+  //   Repeat it with the same key, on any candidate. The message says why the
+  //   last attempt failed.
+  //   kUnavailable This candidate is a standby, and
+  //   ElectedOptions::standby_refuses is set. The request may have committed.
+  //   Repeat it.
+  //   kResourceExhausted The service is overloaded: the call has been queued
+  //   for half of `timeout`. The request may have committed. Pause, then repeat
+  //   it.
+  //   kAborted A participant has refused the request several times, but it also
+  //   keeps failing to apply an earlier commit that might change its answer.
+  //   The message gives both causes. The request may have committed. Repeat it.
+  //   kInvalidArgument, kNotFound The causes are the same as for
+  //   Coordinator::RunAsync. Also, `key` may be empty, or the call was made on
+  //   a thread of the executor.
   absl::StatusOr<Outcome> RunOnce(const std::string& key,
                                   const std::vector<Branch>& branches,
                                   absl::Duration timeout);
 
-  // Like RunOnce, but OK only for a commit, whose results it returns in the
-  // order of the branches. A refusal is kFailedPrecondition, or
-  // kAlreadyExists if the key has committed with other branches.
+  // Like RunOnce, but succeeds only if the request has committed. Returns the
+  // results in the order of `branches`. A refusal is reported as
+  // kFailedPrecondition, or as kAlreadyExists if the key has committed with
+  // other branches.
   absl::StatusOr<std::vector<std::string>> RunOnceOrError(
       const std::string& key, const std::vector<Branch>& branches,
       absl::Duration timeout);
 
-  // Like the two above, with the key and the trace from `options`. Its
-  // prepare_timeout limits each try.
+  // Like RunOnce and RunOnceOrError, but take the request key and the trace
+  // from `options`. `options.prepare_timeout` limits each attempt.
   absl::StatusOr<Outcome> RunOnceWith(const RunOptions& options,
                                       const std::vector<Branch>& branches,
                                       absl::Duration timeout);
@@ -290,16 +332,19 @@ class TRIVET_EXPORT ElectedCoordinator final : public ElectedRole {
       absl::Duration timeout);
 
   // Asks `participant` whether `key` has committed, and runs no work. Returns
-  // its stored result, or nullopt. It waits while a try with the key is
-  // prepared, but does not cancel one that is on its way. Fails like RunOnce,
-  // or with kUnimplemented if the resource lacks FindKey.
+  // the result that the participant has stored for the key, or nullopt if the
+  // key has not committed. LookUp waits while a branch with the key is
+  // prepared. It does not cancel an attempt that has not reached the
+  // participant yet, so the key can still commit later. Fails like RunOnce, or
+  // with kUnimplemented if the participant's resource does not implement
+  // FindKey.
   absl::StatusOr<std::optional<std::string>> LookUp(
       const std::string& key, const std::string& participant,
       absl::Duration timeout);
 
   // Like RunOnceWith and LookUp, but they return immediately, and call `done`
-  // on the executor. A token gives a future or an awaitable; see
-  // trivet/host/completion.h.
+  // on the executor. To get a future or an awaitable, pass a completion token
+  // in place of `done`; see trivet/host/completion.h.
   void RunOnceAsync(RunOptions options, std::vector<Branch> branches,
                     absl::Duration timeout, Coordinator::RunDone done);
   template <typename Token, typename = typename Token::IsCompletionToken>
@@ -317,17 +362,20 @@ class TRIVET_EXPORT ElectedCoordinator final : public ElectedRole {
   void LookUpAsync(const std::string& key, const std::string& participant,
                    absl::Duration timeout, LookUpDone done);
 
-  // Serves a CoordinatorClient over your own network; a GrpcTransport does that
-  // by itself. `call` has the bytes of its Carrier, and `caller` is the name
-  // that you have authenticated, for ElectedOptions::callers. It does not
-  // block. `done` gets the bytes to send back, also for an error, on any thread
-  // or inside the call. It must not block.
+  // Handles one call of a CoordinatorClient that has arrived over your own
+  // network. With a GrpcTransport, you need not call this. `call` has the bytes
+  // that the client passed to its Carrier. `caller` is the sender's name, which
+  // you must have authenticated. It is checked against ElectedOptions::callers.
+  //
+  // ServeCall does not block. It passes the bytes of the reply to `done`, even
+  // if the call has failed. `done` runs on any thread or inside ServeCall, and
+  // must not block.
   void ServeCall(const std::string& caller, std::string_view call,
                  RoleNetwork::CallDone done);
 
-  // Calls `use` if the role is open here, and returns whether it did. The term
-  // cannot end meanwhile, so `use` must not block, call this object or keep the
-  // reference.
+  // Calls `use` if the role is open in this process, and returns whether `use`
+  // was called. The term cannot end while `use` runs, so `use` must not block,
+  // call this object or keep the reference.
   bool With(absl::FunctionRef<void(Coordinator&)> use) const;
 
  private:
@@ -343,9 +391,10 @@ class TRIVET_EXPORT ElectedParticipant final : public ElectedRole {
  public:
   // Starts a candidate for the participant `name`. Fails like
   // ElectedCoordinator::Start. `resource` must outlive the role, and each
-  // candidate needs an object of its own. With a shared log, as in etcd,
-  // this calls Resource::Fence with epoch 0, and fails with kFailedPrecondition
-  // if that is not implemented.
+  // candidate needs a Resource object of its own. If the log is shared between
+  // machines, as in etcd, the resource must implement Resource::Fence. Start
+  // checks this by calling Fence with epoch 0, and fails with
+  // kFailedPrecondition if Fence is not implemented.
   static absl::StatusOr<std::unique_ptr<ElectedParticipant>> Start(
       RoleNetwork network, std::string name, Resource* resource,
       ElectedOptions elected, ParticipantOptions options = {});
@@ -355,7 +404,7 @@ class TRIVET_EXPORT ElectedParticipant final : public ElectedRole {
       RoleNetwork network, std::string name, Resource* resource,
       ElectedOptions elected, ParticipantOptions options = {});
 
-  // Calls `use` if the role is open here, under the rules of
+  // Calls `use` if the role is open in this process, under the rules of
   // ElectedCoordinator::With.
   bool With(absl::FunctionRef<void(Participant&)> use) const;
 

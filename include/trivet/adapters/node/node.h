@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Node: everything a process needs to take part in transactions with other
-// processes: threads, a log for each role, and the network.
+// processes: threads, the network, and a log for each role. A role is a
+// coordinator or a participant.
 //
 //   NodeOptions options;
 //   options.directory = "/var/lib/bank";
@@ -16,7 +17,8 @@
 // See src/manual/transactions/over-grpc.md and examples/10_three_processes.
 //
 // Thread safety: thread-safe. Its methods block, so do not call them from its
-// executor. A forked child may only destroy its copy.
+// executor. In a forked child, the only valid use of the inherited Node is to
+// destroy it.
 
 #ifndef TRIVET_ADAPTERS_NODE_NODE_H_
 #define TRIVET_ADAPTERS_NODE_NODE_H_
@@ -51,9 +53,10 @@ struct NodeOptions {
   // Each role's log is in DIRECTORY/ROLE. Not needed if you supply all logs.
   std::string directory;
 
-  // Creates missing logs, and `directory` but not its parents. Set it only for
-  // the first start: otherwise an unmounted disk looks like a new node, which
-  // has lost its votes and decisions.
+  // If true, missing logs are created. `directory` is created too, but its
+  // parents are not. Set this only for the node's first start. If it stays set
+  // and the disk is not mounted, the node starts with empty logs, without the
+  // votes and decisions that it has made.
   bool create_logs = false;
 
   GrpcTransportOptions net;
@@ -72,11 +75,11 @@ class TRIVET_EXPORT Node {
   Node(const Node&) = delete;
   Node& operator=(const Node&) = delete;
 
-  // Recovers a role from its log and connects it. The node owns the role, and
-  // `resource` must outlive it. Fails like the role's Open and
-  // FileLogStore::Open, or with:
-  //   kInvalidArgument  `name` cannot be the name of a directory, or the
-  //                     certificate does not let this node speak for it.
+  // Recovers the role `name` from its log, and connects the role to the
+  // transport. The node owns the role. `resource` must outlive the role. Fails
+  // like the role's Open and FileLogStore::Open, or with:
+  //   kInvalidArgument  `name` cannot be the name of a directory, or the node's
+  //                     TLS certificate is not valid for that role.
   //   kNotFound         There is no log, and create_logs is not set.
   //   kAlreadyExists    This node has a role of that name.
   absl::StatusOr<Participant*> AddParticipant(
@@ -85,9 +88,11 @@ class TRIVET_EXPORT Node {
   absl::StatusOr<Coordinator*> AddCoordinator(
       const std::string& name, const CoordinatorOptions& options = {});
 
-  // Adds a role on your own log, such as one in PostgreSQL or etcd that
-  // standbys share. `log` must outlive the role. With standbys, `resource` must
-  // implement Resource::Fence; Participant::Status warns if it does not.
+  // Like the methods above, but the role uses your `log`, which must outlive
+  // the role. For example, pass a log in PostgreSQL or etcd that the role
+  // shares with standby processes. If a participant has standbys, its
+  // `resource` must implement Resource::Fence. Otherwise Participant::Status
+  // shows a warning.
   absl::StatusOr<Participant*> AddParticipant(const std::string& name,
                                               Resource* resource,
                                               const ParticipantOptions& options,
@@ -96,19 +101,22 @@ class TRIVET_EXPORT Node {
                                               const CoordinatorOptions& options,
                                               LogStore* log);
 
-  // Destroys the role, if it exists. When it returns, the role's log and
-  // resource are no longer used, and the role can be added again. Other threads
-  // may be calling the node meanwhile, but not the role itself.
+  // Destroys the role, if it exists. When Remove returns, the role's log and
+  // resource are no longer used, and the role can be added again. During
+  // Remove, other threads may call the node, but must not call the role.
   void Remove(const std::string& name);
 
-  // For a clean shutdown. Drains the coordinators, which refuse new
-  // transactions from now on, and then the participants, which vote no. Waits
-  // up to `patience`, and returns whether all have finished their work and
-  // Health is OK. If not, each role's Status() lists the rest. To serve again,
-  // remove the roles and add them.
+  // Lets the roles finish their transactions before a shutdown. First the
+  // coordinators refuse new transactions and finish their current ones. Then
+  // the participants vote no on new work and finish their current work.
+  //
+  // Waits up to `patience` in total. Returns true if all roles have finished
+  // and Health is OK. Otherwise each role's Status() lists its unfinished work.
+  // To serve again, remove the roles and add them again.
   bool Drain(absl::Duration patience);
 
-  // OK, or the error of a role that has stopped, with its name.
+  // Returns OK, or the error of a role that has stopped. The message names that
+  // role.
   absl::Status Health() const;
 
   Executor* executor() const;
@@ -120,26 +128,32 @@ class TRIVET_EXPORT Node {
   std::shared_ptr<Impl> impl_;
 };
 
-// How a front end reaches an elected coordinator over gRPC.
+// The options of OpenCoordinatorClient. They tell a front end how to reach an
+// elected coordinator over gRPC. A front end is a process that sends requests
+// to a coordinator in another process.
 struct CoordinatorClientOptions {
   std::string coordinator;  // The role's name.
 
-  // Of all its candidates, separated by commas, as in their `net.peers`.
+  // The addresses of all processes that are candidates for the coordinator,
+  // separated by commas, as in NodeOptions::net.peers.
   std::string addresses;
 
-  // One of the coordinator's ElectedOptions::callers. Front ends share it. With
-  // `tls`, their certificate must have it as a DNS name.
+  // The name under which this front end calls. It must be listed in the
+  // coordinator's ElectedOptions::callers. Several front ends may use the same
+  // name. With `tls`, the front end's certificate must have it as a DNS name.
   std::string caller;
 
-  // As in GrpcTransportOptions. Changed files are used within a second.
+  // These fields have the same meaning as in GrpcTransportOptions. If the TLS
+  // files change, the client uses the new files within a second.
   std::optional<TlsFiles> tls = std::nullopt;
   bool allow_plaintext = false;
   std::function<std::string(std::string_view role)> certificate_name = nullptr;
 };
 
-// Returns a client, which needs no Node. It connects at its first call.
+// Returns a client for the coordinator. The client needs no Node, and connects
+// at its first call. Errors:
 //   kInvalidArgument     An option or a PEM file is invalid, or the certificate
-//                        lacks the caller's name or clientAuth.
+//                        lacks the caller's name or the key usage clientAuth.
 //   kFailedPrecondition  The process was forked after trivet used gRPC.
 TRIVET_EXPORT absl::StatusOr<std::unique_ptr<CoordinatorClient>>
 OpenCoordinatorClient(const CoordinatorClientOptions& options);
