@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// AsioExecutor: runs trivet's tasks on a Boost.Asio io_context. Its run() goes
-// on while a LockClient or another driver uses this executor, and no longer.
-// See src/manual/locks/coroutines.md.
+// AsioExecutor: runs trivet's tasks on a Boost.Asio io_context. The executor
+// keeps io_context::run() from returning while a LockClient or another trivet
+// object uses it, and no longer. See src/manual/locks/coroutines.md.
 //
 // Thread safety: thread-safe.
 
@@ -113,8 +113,8 @@ class AsioExecutor final : public Executor {
       std::make_shared<internal::Ending::Listener>(
           [ending = ending_](bool is_usable) { ending->Announce(is_usable); });
   bool keeps_running_ = true;
-  // Asio's own timers stop while the machine is suspended, and a stale one
-  // would keep run() from returning.
+  // Asio's own timers stop while the machine is suspended, and a timer that is
+  // no longer needed would keep run() from returning.
   const std::unique_ptr<ThreadExecutor> timers_;
 };
 

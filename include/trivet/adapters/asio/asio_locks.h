@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// OpenAsioLocks: a LockClient that belongs to an io_context. Link
-// trivet::backends too. See src/manual/locks/coroutines.md.
+// OpenAsioLocks: a LockClient that belongs to an io_context. To use it, also
+// link the CMake target trivet::backends. See src/manual/locks/coroutines.md.
 //
 // Thread safety: thread-safe.
 
@@ -36,7 +36,8 @@ struct AsioLocks {
     auto own_executor = AsioExecutor::Create(io);
     if (!own_executor.ok()) return own_executor.status();
     parts->executor = *std::move(own_executor);
-    parts->executor->keeps_running_ = false;  // The result does that.
+    // The returned pointer keeps run() from returning, not the executor.
+    parts->executor->keeps_running_ = false;
     auto own_backend = OpenLockBackend(url, parts->executor.get());
     if (!own_backend.ok()) return own_backend.status();
     parts->backend = *std::move(own_backend);
@@ -73,21 +74,23 @@ struct AsioLocks {
 }  // namespace internal
 
 // Opens the store at `url`, and returns a client whose callbacks run on `io`.
-// `io` owns the client, with its threads and connections, until CloseAsioLocks,
-// so a coroutine may keep a plain pointer to it. The destructor of `io`
-// releases its locks. run() goes on while a copy of the result exists. Fails
-// like OpenLockBackend and LockClient::Create.
+// `io` owns the client, with its threads and connections, until you call
+// CloseAsioLocks. A coroutine may therefore keep a plain pointer to the client.
+// Destroying `io` releases the client's locks. io.run() does not return while a
+// copy of the returned shared_ptr exists. Fails like OpenLockBackend and
+// LockClient::Create.
 inline absl::StatusOr<std::shared_ptr<LockClient>> OpenAsioLocks(
     boost::asio::io_context& io, std::string_view url, std::string owner,
     const LockClientOptions& options = {}) {
   return internal::AsioLocks::Open(io, url, std::move(owner), options);
 }
 
-// Ends the waits of a client from OpenAsioLocks with kCancelled, releases its
-// locks and closes its connections. Later calls of the client fail, and it is
-// destroyed with the last copy of `client`. Blocks until the store has
-// answered, for up to LeaseOptions.request_timeout. Does nothing if `io` does
-// not own `client`. REQUIRES: no other thread is inside a call of the client.
+// Closes a client from OpenAsioLocks: ends its waits with kCancelled, releases
+// its locks and closes its connections. Later calls of the client fail. The
+// client is destroyed with the last copy of its shared_ptr. Blocks until the
+// store has answered, for up to LeaseOptions.request_timeout. Does nothing if
+// `io` does not own `client`.
+// REQUIRES: no other thread is inside a call of the client.
 inline void CloseAsioLocks(boost::asio::io_context& io,
                            const std::shared_ptr<LockClient>& client) {
   internal::AsioLocks::Close(io, client.get());

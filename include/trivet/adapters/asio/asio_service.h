@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// AsioService: what trivet keeps inside an Asio context, so that it ends with
-// that context. It is no public interface.
+// AsioService: holds trivet's state inside an Asio context, so that the state
+// is destroyed with the context. It is not a public interface.
 //
 // Thread safety: thread-safe.
 
@@ -21,13 +21,15 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
-// It may outlive its context. Nothing reaches the context once `is_open` is
-// cleared.
+// The state that trivet shares with one Asio context. It may outlive the
+// context. Once `is_open` is false, trivet no longer uses the context.
 struct AsioLink {
   std::mutex mu;
   bool is_open = true;
-  std::map<void*, std::shared_ptr<void>> handlers;     // Of pending calls.
-  std::map<const void*, std::shared_ptr<void>> owned;  // By their clients.
+  // The completion handlers of pending calls.
+  std::map<void*, std::shared_ptr<void>> handlers;
+  // The objects that OpenAsioLocks has created, keyed by their LockClient.
+  std::map<const void*, std::shared_ptr<void>> owned;
   Ending ending;
 };
 
@@ -49,7 +51,8 @@ class AsioService : public boost::asio::execution_context::service {
 
  private:
   void shutdown() override {
-    std::map<void*, std::shared_ptr<void>> dropped;  // Destroyed unlocked.
+    // The handlers are destroyed after the mutex is released.
+    std::map<void*, std::shared_ptr<void>> dropped;
     {
       const std::lock_guard<std::mutex> lock(link_->mu);
       link_->is_open = false;

@@ -30,8 +30,9 @@ TRIVET_NAMESPACE_BEGIN
 
 namespace internal {
 
-// A handler that waits for its result. Its context owns it, as for Asio's own
-// operations, so it never runs after that context's end.
+// A completion handler that waits for its result. The handler's Asio context
+// owns it, as it owns the handlers of Asio's own operations. The handler
+// therefore never runs after the context has been destroyed.
 template <typename Handler>
 class AsioPending {
  public:
@@ -100,10 +101,11 @@ class AsioToken {
 
   explicit AsioToken(Token token) : token_(std::move(token)) {}
 
-  // The handler takes the function's result. It runs as a separate task of its
-  // own executor, which counts as busy until then. If it has none, it runs on
-  // the io_context of the caller's AsioExecutor. It is dropped if its context
-  // is destroyed first.
+  // Starts `call`, and passes its result to the token's completion handler. The
+  // handler runs as a separate task on its associated executor, which has
+  // outstanding work until then. A handler without an associated executor runs
+  // on the io_context of the caller's AsioExecutor. The handler is dropped if
+  // its context is destroyed first.
   template <typename Result, typename Call>
   auto Start(Call call) const {
     // The coroutine may resume and free its own copy before `start` returns.

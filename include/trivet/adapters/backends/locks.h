@@ -49,8 +49,9 @@ class StopListener;
 class StopState;
 }  // namespace internal
 
-// The argument of the work, which is the function that you run under a lock. It
-// gives the work the state of its lease, and is valid until the work returns.
+// The function that you run under a lock is called the *work*. It gets a
+// HeldLock, which reports the state of its lease. The HeldLock is valid until
+// the work returns.
 class TRIVET_EXPORT HeldLock {
  public:
   HeldLock(const HeldLock&) = delete;
@@ -185,10 +186,9 @@ class TRIVET_EXPORT Locks {
   absl::Status RunShared(std::string_view lock, absl::Duration timeout,
                          Work work, int limit = kSharedHoldersMax);
 
-  // Runs `work` once in each `period`, however many processes make this call.
-  // Returns true if this call ran the work. Fails like RunLocked and
-  // LockClient::LockOncePer. If `options.until_success` is set, it can also
-  // fail like Lease::MarkDone.
+  // Of all callers in one `period`, only one runs `work`. Returns true if this
+  // call ran the work. Fails like RunLocked and LockClient::LockOncePer. If
+  // `options.until_success` is set, it can also fail like Lease::MarkDone.
   absl::StatusOr<bool> RunOncePer(std::string_view lock, absl::Duration period,
                                   absl::Duration timeout, Work work,
                                   const OnceOptions& options = {});

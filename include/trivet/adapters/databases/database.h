@@ -149,9 +149,10 @@ class TRIVET_EXPORT Database {
   // once. The built-in databases keep them until the first Expire after a
   // minute, because a replica may lag.
   //
-  // Expire deletes the rows of aborts and of finished commits once they are at
-  // least a day old. It must keep a row if a transaction that is still open
-  // could otherwise store the opposite decision.
+  // Expire deletes the rows of aborts and of finished commits after a day or
+  // more, unless Forget or SetRowRetention has set another time. It must keep a
+  // row if a transaction that is still open could otherwise store the opposite
+  // decision.
   virtual absl::Status MarkFinished(const TxnId& txn);
   virtual absl::Status Forget(const std::vector<TxnId>& txns);
   virtual absl::Status Expire();
@@ -187,7 +188,7 @@ class TRIVET_EXPORT Database {
     TxnId id;
     Decision decision = Decision::kAbort;
     std::string receipt;
-    // False if ListPrepared did not return the branch, so that the branch has
+    // False if ListPrepared no longer returns the branch. The branch has then
     // probably ended already.
     bool is_listed = true;
   };

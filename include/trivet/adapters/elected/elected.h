@@ -294,22 +294,25 @@ class TRIVET_EXPORT ElectedCoordinator final : public ElectedRole {
   // commit or are refused. It retries after time-outs and across terms. On a
   // standby, it waits until this candidate is elected. The Outcome is either a
   // commit with its results or a refusal, so an OK status does not mean that
-  // the request has committed. Errors:
-  //   kDeadlineExceeded, kCancelled, kDataLoss The request may have committed.
-  //   Repeat it with the same key, on any candidate. The message says why the
-  //   last attempt failed.
-  //   kUnavailable This candidate is a standby, and
-  //   ElectedOptions::standby_refuses is set. The request may have committed.
-  //   Repeat it.
-  //   kResourceExhausted The service is overloaded: the call has been queued
-  //   for half of `timeout`. The request may have committed. Pause, then repeat
-  //   it.
-  //   kAborted A participant has refused the request several times, but it also
-  //   keeps failing to apply an earlier commit that might change its answer.
-  //   The message gives both causes. The request may have committed. Repeat it.
-  //   kInvalidArgument, kNotFound The causes are the same as for
-  //   Coordinator::RunAsync. Also, `key` may be empty, or the call was made on
-  //   a thread of the executor.
+  // the request has committed.
+  //
+  // After these errors the request may have committed. Repeat it with the same
+  // key, on any candidate:
+  //   kDeadlineExceeded, kCancelled, kDataLoss
+  //       The message says why the last attempt failed.
+  //   kUnavailable
+  //       This is a standby, and ElectedOptions::standby_refuses is set.
+  //   kResourceExhausted
+  //       The service is overloaded: the call has been queued for half of
+  //       `timeout`. Pause before you repeat the request.
+  //   kAborted
+  //       A participant has refused the request several times, but it also
+  //       keeps failing to apply an earlier commit that might change its
+  //       answer. The message gives both causes.
+  //
+  // RunOnce fails with kInvalidArgument or kNotFound in the same cases as
+  // Coordinator::RunAsync. It also fails if `key` is empty, or if it is called
+  // on a thread of the executor.
   absl::StatusOr<Outcome> RunOnce(const std::string& key,
                                   const std::vector<Branch>& branches,
                                   absl::Duration timeout);

@@ -8,11 +8,13 @@
 //   if (!store.ok()) return store.status();
 //   return (*store)->Write("/report-fence", token, {{"/report", "done"}});
 //
-// Tokens from any lock backend work. The fence holds ToString(token). To adopt
-// a new generation, overwrite it by hand.
+// Tokens from any lock backend work. The fence's value is ToString(token). To
+// make the fence accept tokens of a new generation, overwrite that value by
+// hand.
 //
-// Keys are used as they are, without EtcdOptions.prefix. Keep them outside a
-// lock's own range, PREFIX NAME/, where any key counts as a holder.
+// Keys are used as they are, without EtcdOptions.prefix. Do not use keys that
+// start with the prefix, a lock's name and '/', because any key in that range
+// counts as a holder of that lock.
 //
 // Thread safety: thread-safe. Read and Write block until etcd answers.
 
@@ -35,7 +37,8 @@ TRIVET_NAMESPACE_BEGIN
 
 class TRIVET_EXPORT EtcdFence {
  public:
-  // New values by key. nullopt deletes, and it is no error if nothing is there.
+  // New values by key. nullopt deletes the entry. Deleting a missing entry is
+  // not an error.
   using Changes = std::map<std::string, std::optional<std::string>>;
 
   // Does not connect. Fails like EtcdLockBackend::Open.
@@ -43,13 +46,16 @@ class TRIVET_EXPORT EtcdFence {
       const EtcdOptions& options);
   ~EtcdFence();
 
-  // Admits `token` to `fence` and applies all of `changes`, or does nothing. A
-  // new holder should first write no changes: that shuts out its predecessor
-  // before it reads. Returns the errors of CheckFence and of EtcdLockBackend,
-  // and:
-  //   kInvalidArgument  A key is empty,
-  //                     `changes` contains `fence`, or there are more than 100
-  //                     changes or 1,000,000 bytes.
+  // Checks `token` against the highest token stored at `fence`. If the token is
+  // admitted, stores it and applies all of `changes` atomically. Otherwise
+  // changes nothing.
+  //
+  // Before a new holder reads any data, it should call Write with empty
+  // `changes`. The fence then refuses the previous holder's writes.
+  //
+  // Returns the errors of CheckFence and of EtcdLockBackend, and:
+  //   kInvalidArgument  A key is empty, `changes` contains `fence`, or there
+  //                     are more than 100 changes or 1,000,000 bytes.
   //   kDataLoss         `fence` holds something other than a token.
   //   kUnavailable      The write may or may not take effect.
   absl::Status Write(const std::string& fence, FencingToken token,

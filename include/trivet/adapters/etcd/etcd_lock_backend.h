@@ -10,9 +10,10 @@
 //   auto client = LockClient::Create(&executor, backend->get(), "host-7", {});
 //
 // Tokens are kMonotonic. A majority of etcd's members commits each grant, so
-// tokens never decrease while etcd keeps its data. Give a cluster restored from
-// a backup a new cluster token, as etcd's manual advises. Its grants then have
-// a different FencingToken.generation.
+// tokens never decrease while etcd keeps its data. If you restore a cluster
+// from a backup, give it a new --initial-cluster-token, as etcd's manual
+// advises. The restored cluster's fencing tokens then have a different
+// FencingToken.generation.
 //
 // With EtcdLayout::kPlain, the locks are compatible with `etcdctl lock`, etcd's
 // v3lock service and the Go client's concurrency.Mutex: all of them wait in one

@@ -22,8 +22,9 @@ TRIVET_NAMESPACE_BEGIN
 enum class EtcdLayout {
   // Accepts any name, and escapes '/' and '%'.
   kTrivet,
-  // Keeps the name, to share locks with `etcdctl lock` and concurrency.Mutex.
-  // "/trivet" and the names below it get kInvalidArgument.
+  // Uses the name unchanged, to share locks with `etcdctl lock` and
+  // concurrency.Mutex. Requests for "/trivet", or for a name that starts with
+  // "/trivet/", fail with kInvalidArgument.
   kPlain,
 };
 
@@ -34,8 +35,9 @@ struct EtcdOptions {
   // not be combined with TLS.
   std::vector<std::string> endpoints = {"127.0.0.1:2379"};
 
-  // Empty for no login. The client also works while etcd's authentication is
-  // off, and logs in as soon as it is switched on.
+  // Leave these empty to connect without a login. A client with a login also
+  // works while etcd's authentication is off, and logs in as soon as
+  // authentication is switched on.
   std::string username;
   std::string password;
 
@@ -48,24 +50,27 @@ struct EtcdOptions {
   std::string cert_file;
   std::string key_file;
 
-  // The prefix of all keys that trivet writes, at most 512 bytes. If a cluster
-  // has several prefixes, start each with '/' and let none be a prefix of
-  // another.
+  // The prefix of all keys that trivet writes, at most 512 bytes. If you use
+  // several prefixes in one cluster, start each with '/' and let none be a
+  // prefix of another.
   std::string prefix;
 
-  // How long a request may take, in 1 ms..1 min. After that it fails with
-  // kUnavailable and the client moves to the next endpoint. A renewal waits for
-  // at most an eighth of its ttl, or 250 ms if that is longer.
+  // How long a request may take, from 1 ms to 1 min. After that it fails with
+  // kUnavailable and the client moves to the next endpoint. The time-out of a
+  // lease's renewal is also capped at an eighth of the ttl or 250 ms, whichever
+  // is longer.
   absl::Duration answer_timeout = absl::Seconds(2);
 
-  // Alternatives to `password`, used again for each new connection. The file
-  // holds one line. The function may block. It runs on background threads,
-  // possibly several at once, and the destructor waits for it. Its errors
-  // become those of the requests.
+  // Alternatives to `password`. For each new connection, trivet reads
+  // `password_file`, which holds one line, or calls `password_function`. The
+  // function may block. It runs on background threads, possibly on several at
+  // once, and the client's destructor waits for it. If the function fails, the
+  // requests fail with its error.
   std::string password_file = {};
   std::function<absl::StatusOr<std::string>()> password_function = nullptr;
 
-  // Optional. Receives reconnects, fail-overs and skipped servers.
+  // Optional. Receives an event when the client reconnects, follows a fail-over
+  // or skips a server.
   ConnectionLog log = nullptr;
 
   // Affects only locks.

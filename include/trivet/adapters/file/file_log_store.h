@@ -18,11 +18,11 @@
 // thread on each. A callback must not block or destroy the log.
 //
 // Several owners in one process may share the object, each with its own Claim.
-// A later claim fences the earlier owner. While the object exists, no other
-// object in any process can open the directory.
+// After a new Claim, the earlier owner's appends are refused. While the object
+// exists, no other object in any process can open the directory.
 //
-// Append fails with kAborted if it is fenced. Its other errors leave the log
-// unusable until it is claimed again:
+// Append fails with kAborted if a later Claim has replaced the caller's epoch.
+// Its other errors leave the log unusable until it is claimed again:
 //   kInvalidArgument    A record exceeds record_size_max. No record of that
 //                       append is written.
 //   kResourceExhausted  The disk is full.
@@ -109,7 +109,8 @@ class TRIVET_EXPORT FileLogStore : public LogStore {
               Durability durability, AppendDone done) override;
   void Trim(Epoch epoch, LogIndex first_needed) override;
   size_t RecordSizeMax() const override;
-  // Waits up to 2 ms for a forced append.
+  // Delays the records for up to 2 ms, so that they can share the sync of the
+  // next kForced append.
   void AppendWithNextSync(Epoch epoch, std::vector<std::string> records,
                           AppendDone done) override;
 

@@ -49,20 +49,22 @@ class TRIVET_EXPORT FileVersionedStore : public VersionedStore {
   static constexpr size_t kValueSizeMax = size_t{256} << 10;
 
   // Creates an empty store in `directory`. Fails like FileLogStore::Create.
-  // Versions restart, so never use this to replace a lost store while one of
-  // its fencing tokens may still be in use.
+  // Versions start again from the beginning, so never use Create to replace a
+  // lost store while one of its fencing tokens may still be in use.
   static absl::StatusOr<std::unique_ptr<FileVersionedStore>> Create(
       std::string directory);
 
   // Opens the store in `directory`. Fails like FileLogStore::Open, with any
   // error from reading the log, or with kDataLoss if its records are not
-  // registers. Also kDataLoss if it is the `local` store of a shard node, and a
-  // backup was unpacked over it: the node's data is then older than its mark.
+  // registers. Open also returns kDataLoss if this is a shard node's
+  // ShardOptions::local store and a backup was unpacked over its files. The
+  // node's data may then be older than the store says.
   static absl::StatusOr<std::unique_ptr<FileVersionedStore>> Open(
       std::string directory);
 
-  // Open, or Create if there is no store. Use it for ShardOptions::local, where
-  // the node notices a store that was lost. Never use it for leases.
+  // Calls Open, or Create if there is no store. Use it for ShardOptions::local,
+  // because a shard node notices if its store was lost. Never use it for
+  // leases.
   static absl::StatusOr<std::unique_ptr<FileVersionedStore>> OpenOrCreate(
       std::string directory);
 

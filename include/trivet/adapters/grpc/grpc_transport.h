@@ -13,7 +13,8 @@
 // Node sets this up together with threads and logs. See
 // src/manual/transactions/over-grpc.md for certificates and failures.
 //
-// Thread safety: thread-safe. A forked child's copy does nothing.
+// Thread safety: thread-safe. In a forked child, the inherited transport does
+// nothing.
 
 #ifndef TRIVET_ADAPTERS_GRPC_GRPC_TRANSPORT_H_
 #define TRIVET_ADAPTERS_GRPC_GRPC_TRANSPORT_H_
@@ -56,12 +57,15 @@ struct TlsFiles {
 //
 // An address is "HOST:PORT", "[IPV6]:PORT" or "unix:PATH".
 struct GrpcTransportOptions {
-  // Port 0 picks a free one. Empty: no server of its own; see AddTo.
+  // The address of the transport's server. Port 0 picks a free port. If
+  // `listen` is empty, the transport starts no server; AddTo lets it use a
+  // server of yours.
   std::string listen;
 
-  // The address of each role. Separate those of standbys by commas; each gets a
-  // copy of every envelope. A host name with several IP addresses reaches only
-  // one of them, so each standby needs a name of its own.
+  // The address of each role. If a role has standbys, list all of its
+  // addresses, separated by commas. Each address gets a copy of every envelope.
+  // A host name with several IP addresses reaches only one of them, so each
+  // standby needs a name of its own.
   std::map<std::string, std::string> peers;
 
   // Without TLS, any process that can connect can pose as any role. Only
@@ -74,11 +78,12 @@ struct GrpcTransportOptions {
   // role itself. It must be thread-safe and must not block.
   std::function<std::string(std::string_view role)> certificate_name;
 
-  // Names plus payload, 1 byte to 1 GiB. Use the same limit in all processes.
+  // The maximum size of an envelope, counting its two role names and its
+  // payload: 1 byte to 1 GiB. Use the same limit in all processes.
   size_t envelope_size_max = size_t{3} << 20;
 
-  // Per address, in bytes and envelopes. A full queue drops its oldest
-  // envelope.
+  // The limits of each address's outgoing queue, in bytes and in envelopes. A
+  // full queue drops its oldest envelope.
   size_t queue_size_max = size_t{16} << 20;
   size_t queue_length_max = 4096;
 
@@ -94,7 +99,8 @@ struct GrpcTransportOptions {
   absl::Duration queue_age_max = absl::Seconds(5);
 };
 
-// One address of one role. The numbers count envelopes.
+// The state of the connection to one address of one role. The numbers count
+// envelopes.
 struct GrpcPeerState {
   std::string role;
   std::string address;
@@ -107,7 +113,7 @@ struct GrpcPeerState {
 
 // Totals since the transport was created.
 //
-// All but `received` count dropped envelopes.
+// All fields except `received` count dropped envelopes.
 struct GrpcTransportCounters {
   uint64_t received = 0;
   uint64_t no_address = 0;  // Outgoing, for an unknown role.
@@ -121,12 +127,13 @@ class TRIVET_EXPORT GrpcTransport : public Transport {
  public:
   using Receiver = InProcessTransport::Receiver;
 
-  // Starts listening. A peer is connected with its first envelope. `executor`
-  // must outlive the transport.
+  // Starts listening. The transport connects to a peer when it first sends an
+  // envelope to that peer. `executor` must outlive the transport. Errors:
   //   kInvalidArgument     An option or a PEM file is invalid, or the
-  //                        certificate is unfit; see ReloadCertificates.
-  //   kUnavailable         It cannot listen on the address, or on one of this
-  //                        machine's addresses of that name.
+  //                        certificate is unusable; see ReloadCertificates.
+  //   kUnavailable         The transport cannot listen on `options.listen`. For
+  //                        a host name, it must be able to listen on each local
+  //                        address of that name.
   //   kFailedPrecondition  The process was forked after trivet used gRPC.
   static absl::StatusOr<std::unique_ptr<GrpcTransport>> Create(
       Executor* executor, GrpcTransportOptions options);
@@ -134,25 +141,28 @@ class TRIVET_EXPORT GrpcTransport : public Transport {
   // Calls Stop, and waits for running receivers.
   ~GrpcTransport() override;
 
-  // As in InProcessTransport: receivers run on the executor.
+  // These methods work as in InProcessTransport. Receivers run on the executor.
   void Register(std::string role, Receiver receiver);
   void Unregister(std::string_view role);
 
-  // Passes the calls of front ends for the coordinator `role` to `handler`, on
-  // gRPC's threads. With TLS, the client's certificate names `caller`. A null
-  // handler removes the route, but does not wait for a running one.
-  // ElectedCoordinator calls this by itself.
+  // Passes each call of a CoordinatorClient for the coordinator `role` to
+  // `handler`, on one of gRPC's threads. With TLS, the transport has verified
+  // that the client's certificate has the name `caller`. A null `handler`
+  // removes the route, without waiting for a handler that is running.
+  // ElectedCoordinator calls this method for you.
   using CallHandler =
       std::function<void(const std::string& caller, std::string call,
                          absl::AnyInvocable<void(std::string reply) &&> done)>;
   void RouteCalls(const std::string& role, CallHandler handler);
 
-  // Connects to the peers that have had no envelope yet, so that Diagnose tells
-  // whether they can be reached. An elected role calls this by itself.
+  // Connects to the peers to which nothing has been sent yet, so that Diagnose
+  // can report whether they are reachable. ElectedCoordinator and
+  // ElectedParticipant call this method for you.
   void ConnectToAllPeers();
 
   void Send(Envelope envelope) override;
 
+  // Checks whether an envelope could be sent from `from` to `to`. Errors:
   //   kNotFound            `to` has no address and was never registered here.
   //   kInvalidArgument     The envelope exceeds envelope_size_max, `to` has no
   //                        valid address, or CheckCertificate(from) fails.
@@ -160,35 +170,43 @@ class TRIVET_EXPORT GrpcTransport : public Transport {
   absl::Status CheckRoute(const std::string& from, const std::string& to,
                           size_t payload_size) const override;
 
-  // Peers(), Counters() and the certificate's expiry.
+  // Returns the data of Peers() and Counters(), and the time at which the
+  // certificate expires.
   TransportStatus Diagnose() const override;
 
   // Returns kInvalidArgument if peers would reject envelopes from `role`,
-  // because the certificate lacks its name or clientAuth. OK without TLS.
+  // because the certificate lacks the role's name or the key usage clientAuth.
+  // Without TLS, returns OK.
   absl::Status CheckCertificate(const std::string& role) const;
 
   // Replaces the addresses of `role`; "" removes them. Envelopes queued for a
   // removed address are lost. Peers() reports an invalid address.
   void SetPeer(const std::string& role, const std::string& address);
 
-  // Receives through your server, and sets its keep-alive arguments. With
-  // `tls`, that server must verify client certificates. Call Stop before its
-  // Shutdown, and destroy it before the transport.
+  // Makes the transport receive envelopes through the gRPC server that you
+  // build with `builder`, and sets that server's keep-alive arguments. With
+  // `tls`, your server must verify client certificates. Call Stop before the
+  // server's Shutdown, and destroy the server before the transport.
   void AddTo(grpc::ServerBuilder* builder);
 
-  // Reads the PEM files again for new connections, and restarts its own server.
-  // The transport does this by itself within 2 s after the files have changed.
-  // After an error the previous ones stay in use. kInvalidArgument means that a
-  // file is damaged, the key does not match, or the certificate is not valid
-  // now or lacks serverAuth or clientAuth; or that, unlike the previous one, it
-  // lacks a registered role or is not signed by `ca`. A trivet built without
-  // OpenSSL inspects no certificate, here or elsewhere.
+  // Reads the PEM files again for new connections, and restarts the transport's
+  // own server. The transport also does this automatically, within 2 s after
+  // the files change. After an error, the previous certificates stay in use.
+  // Returns kInvalidArgument in these cases:
+  // * A file is damaged, or the key does not match the certificate.
+  // * The certificate is not valid now, or lacks serverAuth or clientAuth.
+  // * The certificate lacks a registered role that the previous one had.
+  // * The certificate is not signed by `ca`, although the previous one was.
+  //
+  // If trivet was built without OpenSSL, none of the transport's methods
+  // inspects the certificate.
   absl::Status ReloadCertificates();
 
-  // Ends all streams and its own server. Later envelopes are dropped.
+  // Closes all streams, and stops the transport's own server. Later envelopes
+  // are dropped.
   void Stop();
 
-  int port() const;  // Of its own server.
+  int port() const;  // The port of the transport's own server.
   std::vector<GrpcPeerState> Peers() const;
   GrpcTransportCounters Counters() const;
 

@@ -8,9 +8,9 @@
 //   net.Send({"bank", "shard-a", "..."});
 //   net.Unregister("shard-a");  // From here on shard_a may be destroyed.
 //
-// Envelopes are delivered on the executor, never inside Send. Those from one
-// role to another arrive one at a time and in order. An envelope is dropped if
-// its destination is not registered when its turn comes.
+// Envelopes are delivered on the executor, never inside Send. Envelopes from
+// one role to another arrive one at a time and in order. An envelope is dropped
+// if its destination is not registered when its turn comes.
 //
 // Thread safety: thread-safe.
 
@@ -48,8 +48,8 @@ class TRIVET_EXPORT InProcessTransport : public Transport {
 
   // Stops delivery to `role` and waits for calls of its receiver on other
   // threads, so do not hold a mutex that the receiver needs. The receiver
-  // itself may call this. Its captures may be destroyed slightly later, on the
-  // thread of the last delivery.
+  // itself may call Unregister. The receiver's captures may be destroyed
+  // slightly later, on the thread of the last delivery.
   void Unregister(std::string_view role);
 
   void Send(Envelope envelope) override;

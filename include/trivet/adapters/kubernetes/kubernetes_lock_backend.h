@@ -7,16 +7,17 @@
 //   if (!backend.ok()) return backend.status();
 //   auto client = LockClient::Create(&executor, backend->get(), "pod-7", {});
 //
-// A lock is the Lease of the same name, so trivet and client-go's leader
-// election exclude each other. It needs the verbs get, create and update on
-// leases. The protocol is that of CasLockBackend: waiters poll, in no
-// particular order. A ttl is 1 s to 1 year.
+// Each lock is stored in the Lease object of the same name, so trivet and
+// client-go's leader election exclude each other. The client's account needs
+// the verbs get, create and update on leases. The backend uses the protocol of
+// CasLockBackend. Waiters poll, and are served in no particular order. A ttl is
+// 1 s to 1 year.
 //
 // Fence strength: kMonotonic, unless the cluster's etcd is restored. Never
 // delete a Lease that is held. See src/manual/stores/kubernetes.md.
 //
 // Errors:
-//   kInvalidArgument     A name or ttl is out of range, or the server is no
+//   kInvalidArgument     A name or ttl is out of range, or the server is not a
 //                        Kubernetes API server.
 //   kUnavailable         The server is unreachable, busy or did not reply.
 //   kUnauthenticated     The server rejects the token or the certificate.
@@ -26,8 +27,9 @@
 //                        than 4 MiB.
 //   kUnimplemented       The Lease is used for coordinated leader election.
 //   kFailedPrecondition  The call was made in a forked child.
-// For one minute, a request that has worked before reports kUnavailable in
-// place of kUnauthenticated, kPermissionDenied and kNotFound.
+// If the same request has succeeded before, kUnauthenticated, kPermissionDenied
+// and kNotFound are reported as kUnavailable for the first minute, so that
+// callers retry.
 //
 // Thread safety: thread-safe. Callbacks run on one of the backend's threads or
 // inside the call. They must not block or destroy the backend.
@@ -48,9 +50,10 @@ TRIVET_NAMESPACE_BEGIN
 
 class TRIVET_EXPORT KubernetesLockBackend : public LockBackend {
  public:
-  // Does not connect; the first request reports connection errors. `executor`
-  // supplies the clock, and must outlive the backend. The destructor waits for
-  // the requests in flight, and fails the others with kUnavailable.
+  // Creates a backend without connecting. The first request reports connection
+  // errors. `executor` supplies the clock, and must outlive the backend. The
+  // backend's destructor waits for the requests in flight, and fails the queued
+  // requests with kUnavailable. Open fails with:
   //   kInvalidArgument  An option or one of its files is invalid, or there is
   //                     no `server` and the process is not in a pod.
   static absl::StatusOr<std::unique_ptr<KubernetesLockBackend>> Open(

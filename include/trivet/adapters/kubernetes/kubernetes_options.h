@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // KubernetesOptions: the API server, the credentials and the namespace. In a
-// pod, the defaults are right.
+// pod, you need not change the defaults.
 
 #ifndef TRIVET_ADAPTERS_KUBERNETES_KUBERNETES_OPTIONS_H_
 #define TRIVET_ADAPTERS_KUBERNETES_KUBERNETES_OPTIONS_H_
@@ -25,32 +25,39 @@ struct KubernetesOptions {
   std::string service_account_dir =
       "/var/run/secrets/kubernetes.io/serviceaccount";
 
-  // A bearer token, read again for each request. It needs https.
+  // A file with a bearer token, read again for each request. It requires an
+  // https server.
   std::string token_file;
 
   // PEM files, read again for each new connection. Without `ca_file`, the
-  // system's authorities are trusted. The other two are a client certificate.
+  // system's authorities are trusted. `cert_file` and `key_file` add a client
+  // certificate.
   std::string ca_file;
   std::string cert_file;
   std::string key_file;
 
-  // Starts the name of each object. At most 128 bytes.
+  // The prefix for the name of each Lease or ConfigMap. At most 128 bytes.
   std::string prefix;
 
-  // How long a request may take, in 1 ms..1 min. A renewal waits for at most an
-  // eighth of its ttl, or 250 ms if that is longer.
+  // How long a request may take, from 1 ms to 1 min. The time-out of a lease's
+  // renewal is also capped at an eighth of the ttl or 250 ms, whichever is
+  // longer.
   absl::Duration answer_timeout = absl::Seconds(2);
 
-  // How far the API servers' clocks may differ or jump. A lease that was not
-  // renewed for its ttl, this long and a second is taken over at the first try.
-  // If infinite, a contender must watch a lease for its ttl.
+  // How far the API servers' clocks may differ or jump. A client takes over a
+  // lease at its first attempt if the server's clock shows no renewal for the
+  // lease's ttl, plus `clock_skew`, plus one second. If `clock_skew` is
+  // infinite, a client must first see the lease stay unchanged for a whole ttl.
   absl::Duration clock_skew = absl::Minutes(1);
 
-  // Until the server has been reached once, a closed port or an unknown name
-  // ends a wait at once. Set this to retry instead. A pod always retries.
+  // By default, a wait for a lock fails at once if the server's port is closed
+  // or its host name is unknown, unless the client has reached the server
+  // before. If this is true, the wait retries instead. If `server` is empty, as
+  // in a pod, the wait always retries.
   bool wait_for_server = false;
 
-  // Optional. Receives lost connections and reconnects.
+  // Optional. Receives an event when the client loses its connection or
+  // reconnects.
   ConnectionLog log = nullptr;
 };
 

@@ -2,9 +2,9 @@
 //
 // KubernetesVersionedStore: registers in ConfigMaps, for shards.
 //
-// It needs the verbs get, create and update on configmaps. A register's version
-// is its resourceVersion. A ConfigMap that trivet did not create is never
-// overwritten; requests for its key fail with kDataLoss.
+// The client's account needs the verbs get, create and update on configmaps. A
+// register's version is its resourceVersion. A ConfigMap that trivet did not
+// create is never overwritten; requests for its key fail with kDataLoss.
 //
 // See kubernetes_lock_backend.h for the other errors and thread safety.
 
@@ -29,7 +29,7 @@ class TRIVET_EXPORT KubernetesVersionedStore : public VersionedStore {
   static constexpr size_t kKeySizeMax = size_t{2} << 10;
   static constexpr size_t kValueSizeMax = size_t{1} << 20;
 
-  // Opens the store. Connects and fails like KubernetesLockBackend::Open.
+  // Creates a store without connecting. Fails like KubernetesLockBackend::Open.
   static absl::StatusOr<std::unique_ptr<KubernetesVersionedStore>> Open(
       const KubernetesOptions& options = {});
 };

@@ -8,15 +8,16 @@
 //     queue       lease B, until 14.5 s    notified next
 //                 lease C, until 13.1 s
 //
-// The backend is fair: a refused lease is queued, and a free lock is granted
-// only to the head of the queue. A queue entry lasts for the requested ttl, and
-// each repeated Acquire extends it. The head is notified when the lock is
-// released or expires, or when its predecessor leaves the queue of a free lock.
+// The backend is fair: a request that is refused joins a queue, and a free lock
+// is granted only to the head of the queue. A queue entry lasts for the
+// requested ttl, and each repeated Acquire extends it. The head is notified
+// when the lock is released or expires, or when the entry before it leaves the
+// queue while the lock is free.
 //
 // The backend uses the executor's clock, so it works in virtual time. Tokens
 // increase for the lifetime of the object, which keeps a small record for every
-// lock name it has seen. A new object starts at 1 again, so tokens must not
-// outlive it.
+// lock name it has seen. A new object starts at 1 again, so do not store tokens
+// beyond the object's lifetime.
 //
 // AwaitRelease callbacks run on the executor, and all others inside the call.
 //

@@ -4,12 +4,14 @@
 // take part in a DatabaseTransaction, as a branch or as the commit point. See
 // trivet/adapters/databases/databases.h and src/manual/stores/mysql.md.
 //
-// Check the result of each of your statements. A failed one undoes only itself,
-// and Commit would commit the others. Only InnoDB tables roll back.
+// Check the result of each of your statements. A failed statement does not
+// abort the transaction, so Commit would still commit the other statements.
+// Only InnoDB tables roll back.
 //
 // trivet closes your connection if the server does not answer one of trivet's
-// statements within answer_timeout, or if it must leave a prepared branch to
-// recovery. Check mysql_ping before you reuse it after an error.
+// statements within answer_timeout, or if trivet must leave a prepared branch
+// for recovery to finish. After an error, call mysql_ping before you reuse the
+// connection.
 //
 // Thread safety: thread-safe.
 
@@ -37,29 +39,36 @@ class TRIVET_EXPORT MysqlDatabase : public Database {
   // connection for recovery. Fails like the first request of a
   // MysqlLockBackend, and with:
   //   kFailedPrecondition  The server does not sync each commit.
-  //   kUnimplemented       The server is a node of Galera, or is too old.
-  //   kPermissionDenied    On MySQL, also without XA_RECOVER_ADMIN.
+  //   kUnimplemented       The server is a Galera node, or is too old.
+  //   kPermissionDenied    The user lacks a privilege. On MySQL, the user also
+  //                        needs XA_RECOVER_ADMIN.
   static absl::StatusOr<std::unique_ptr<MysqlDatabase>> Open(
       const MysqlOptions& options);
 
   // Like Open, but connects at the first use, so that a service can start while
-  // this database is down. Begin and Databases::Health report the errors.
+  // this database is down. Begin and Databases::Health then report the errors
+  // that Open would return.
   static absl::StatusOr<std::unique_ptr<MysqlDatabase>> OpenLazily(
       const MysqlOptions& options);
 
   // Begins an XA transaction on your `connection` and adds it to `txn`. The
-  // connection must come from libmariadb and lead to the same server as Open's.
-  // Set an isolation level before this call. Until the transaction ends,
-  // waits for rows and tables last at most 4 to 6 s, which ends deadlocks
-  // across databases, and wait_timeout is at most 60 s. Fails like
-  // DatabaseTransaction::Join, and with:
-  //   kFailedPrecondition  A transaction is open, a result is unread, or the
-  //                        connection has MYSQL_OPT_RECONNECT or is Oracle's.
+  // connection must come from libmariadb and lead to the server that was passed
+  // to Open. If you set an isolation level, do so before this call.
+  //
+  // Until the transaction ends, a wait for a locked row or table lasts at most
+  // 4 to 6 s, which ends deadlocks across databases. The connection's
+  // wait_timeout is at most 60 s during that time.
+  //
+  // Fails like DatabaseTransaction::Join, and with:
+  //   kFailedPrecondition  The connection has an open transaction or an unread
+  //                        result, has MYSQL_OPT_RECONNECT set, or comes from
+  //                        Oracle's libmysqlclient.
   //   kUnavailable         The connection is broken.
   virtual absl::Status Begin(st_mysql* connection,
                              DatabaseTransaction* txn) = 0;
 
-  // Begin, as an element for DatabaseTransaction::BeginAll.
+  // Returns a function that calls Begin with `connection`. Pass it to
+  // DatabaseTransaction::BeginAll.
   DatabaseTransaction::BranchStart On(st_mysql* connection) {
     return [this, connection](DatabaseTransaction* txn) {
       return Begin(connection, txn);

@@ -16,8 +16,8 @@
 //     ENGINE=InnoDB ROW_FORMAT=DYNAMIC;
 //
 // The resource's row stays locked until the commit, so writes commit in token
-// order. A deadlock or a statement such as CREATE TABLE ends your transaction;
-// admit the token again in the next one.
+// order. A deadlock or a statement such as CREATE TABLE ends your transaction.
+// Call AdmitInMysql again in the next transaction.
 //
 // Thread safety: the same as for the connection.
 
@@ -36,9 +36,10 @@ struct st_mysql;  // NOLINT(readability-identifier-naming)
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 
-// Admits `token` to `resource`, which is any name of at most 2,048 bytes. Takes
-// effect when the open transaction on `connection` commits. The connection must
-// come from libmariadb. Blocks for two round trips.
+// Checks `token` against the highest token that `resource` has seen, and stores
+// it if it is admitted. `resource` is any name of at most 2,048 bytes. The
+// stored token takes effect when the open transaction on `connection` commits.
+// The connection must come from libmariadb. Blocks for two round trips.
 //
 // Returns the errors of CheckFence, errors from the server, and:
 //   kInvalidArgument     The name is too long.

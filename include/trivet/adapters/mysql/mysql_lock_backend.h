@@ -11,14 +11,15 @@
 //
 // Each lock is a row in the table trivet_lease, which is created if it is
 // missing. A grant, a renewal and a release take one round trip each, and
-// concurrent requests share one. Waiters poll, in no particular order. A ttl is
-// 1 ms to 1 year.
+// concurrent requests can share a round trip. Waiters poll, and are served in
+// no particular order. A ttl is 1 ms to 1 year.
 //
 // Fence strength: kMonotonic. A fail-over to a lagging replica can lose a
-// grant, so that two clients hold the lock. Tokens follow the server's clock,
-// so they still increase if the clocks differ by less than the fail-over takes.
-// Leases expire by that clock too; do not set it forward while they are held.
-// See src/manual/stores/mysql.md.
+// grant, so that two clients hold the lock. Tokens are derived from the
+// server's clock. They still increase after such a fail-over, provided that the
+// two servers' clocks differ by less than the duration of the fail-over. Leases
+// also expire by the server's clock, so do not set it forward while leases are
+// held. See src/manual/stores/mysql.md.
 //
 // Errors:
 //   kInvalidArgument     A name or ttl is out of range.
@@ -51,9 +52,9 @@ TRIVET_NAMESPACE_BEGIN
 
 class TRIVET_EXPORT MysqlLockBackend : public LockBackend {
  public:
-  // Does not connect; the first request reports connection errors. The
-  // destructor waits for the requests in flight, and fails the others with
-  // kUnavailable.
+  // Creates a backend without connecting. The first request reports connection
+  // errors. The backend's destructor waits for the requests in flight, and
+  // fails the queued requests with kUnavailable. Open fails with:
   //   kInvalidArgument  An option or one of its files is invalid.
   static absl::StatusOr<std::unique_ptr<MysqlLockBackend>> Open(
       const MysqlOptions& options);

@@ -19,22 +19,24 @@ TRIVET_NAMESPACE_BEGIN
 
 struct MysqlOptions {
   // A primary and its replicas, as "HOST:PORT" or "[ADDRESS]:PORT"; or the
-  // absolute path of a Unix socket. The client uses the one that accepts
-  // writes, so set read_only on all others.
+  // absolute path of a Unix socket. The client uses the server that accepts
+  // writes, so set read_only on all other servers.
   std::vector<std::string> endpoints = {"127.0.0.1:3306"};
 
-  // Holds trivet's tables, and must exist. 1 to 64 letters, digits, '_', '$'
-  // and '-'.
+  // The database for trivet's tables. It must exist. Its name has 1 to 64
+  // letters, digits, '_', '$' and '-'.
   std::string database;
 
-  // An empty user name means that of the process.
+  // If `username` is empty, the client logs in with the name of the operating
+  // system user that runs the process.
   std::string username;
   std::string password;
 
-  // Alternatives to `password`, used again for each new connection. The file
-  // holds one line. The function may block. It runs on background threads,
-  // possibly several at once, and the destructor waits for it. Its errors
-  // become those of the requests.
+  // Alternatives to `password`. For each new connection, trivet reads
+  // `password_file`, which holds one line, or calls `password_function`. The
+  // function may block. It runs on background threads, possibly on several at
+  // once, and the client's destructor waits for it. If the function fails, the
+  // requests fail with its error.
   std::string password_file;
   std::function<absl::StatusOr<std::string>()> password_function = nullptr;
 
@@ -47,25 +49,32 @@ struct MysqlOptions {
   std::string cert_file;
   std::string key_file;
 
-  // How long a statement may take, in 1 ms..1 min. After that it fails with
-  // kUnavailable and its connection is closed. A renewal waits for at most an
-  // eighth of its ttl, or 250 ms if that is longer.
+  // How long a statement may take, from 1 ms to 1 min. After that it fails with
+  // kUnavailable and its connection is closed. The time-out of a lease's
+  // renewal is also capped at an eighth of the ttl or 250 ms, whichever is
+  // longer.
   absl::Duration answer_timeout = absl::Seconds(5);
 
-  // Until a server has been reached once, closed ports or unknown names end a
-  // wait for a lock at once. Set this to retry instead.
+  // By default, a wait for a lock fails at once if the servers' ports are
+  // closed or their host names are unknown, unless the client has reached a
+  // server before. If this is true, the wait retries instead.
   bool wait_for_server = false;
 
-  // Optional. Receives reconnects, fail-overs and skipped servers.
+  // Optional. Receives an event when the client reconnects, follows a fail-over
+  // or skips a server.
   ConnectionLog log = nullptr;
 
-  // With `tls` and `ca_file`, clear this to accept any certificate of that
-  // authority, such as the one that MySQL makes for itself. It needs
-  // libmariadb 3.3, and fails with kUnimplemented on a later one.
+  // If false, the client accepts any certificate that the authority in
+  // `ca_file` has signed, whatever its host name. Use this for the certificate
+  // that MySQL generates for itself. It requires `tls`, `ca_file` and
+  // libmariadb 3.3. With any other version of libmariadb, Open fails with
+  // kUnimplemented.
   bool verify_host_name = true;
 
-  // If false, requests for locks fail with kNotFound while their table is
-  // missing, and the client records nothing in trivet_primary.
+  // If false, the client does not create the table trivet_lease, and requests
+  // for locks fail with kNotFound while the table is missing. The client then
+  // also writes nothing to trivet_primary, the table in which trivet records
+  // fail-overs.
   bool create_lease_table = true;
 };
 

@@ -2,11 +2,14 @@
 //
 // MysqlVersionedStore: registers in the table trivet_register, for shards.
 //
-// Versions follow the server's clock in microseconds, so they also rise across
-// a deletion. A server that does not sync each commit is refused with
-// kFailedPrecondition. InnoDB shows a commit before it is on disk, so the first
-// read of another client's write costs a sync too, and readers need INSERT and
-// UPDATE on the table trivet_sync.
+// Versions are derived from the server's clock in microseconds, so they keep
+// increasing even if a row is deleted and written again. A server that does not
+// sync each commit to disk is refused with kFailedPrecondition.
+//
+// InnoDB makes a commit visible before it is on disk. The first read of another
+// client's write therefore forces a disk sync, by writing to the table
+// trivet_sync. Even a client that only reads needs INSERT and UPDATE on that
+// table.
 //
 // See mysql_lock_backend.h for the other errors and thread safety.
 
@@ -31,7 +34,7 @@ class TRIVET_EXPORT MysqlVersionedStore : public VersionedStore {
   static constexpr size_t kKeySizeMax = size_t{2} << 10;
   static constexpr size_t kValueSizeMax = size_t{1} << 20;
 
-  // Opens the store. Connects and fails like MysqlLockBackend::Open.
+  // Creates a store without connecting. Fails like MysqlLockBackend::Open.
   static absl::StatusOr<std::unique_ptr<MysqlVersionedStore>> Open(
       const MysqlOptions& options);
 };

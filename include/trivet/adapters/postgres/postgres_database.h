@@ -3,17 +3,19 @@
 // PostgresDatabase: lets a PostgreSQL database, version 13 or newer, take part
 // in a DatabaseTransaction. See trivet/adapters/databases/databases.h.
 //
-// A branch needs max_prepared_transactions above 0, unless it is the commit
-// point. The commit point needs this table in PostgresOptions.schema, with the
-// rights SELECT, INSERT, UPDATE and DELETE:
+// The server needs max_prepared_transactions above 0, unless this database is
+// the commit point, which stores the transaction's decision. A commit point
+// needs the following table in PostgresOptions.schema, and its user needs
+// SELECT, INSERT, UPDATE and DELETE on the table:
 //
 //   CREATE TABLE trivet_decision (
 //     txn text PRIMARY KEY, parts text, finished timestamptz);
 //
 // If the server does not answer one of trivet's statements within
 // answer_timeout, trivet shuts that connection down. Check PQstatus before you
-// reuse it. Deferred checks count against that time; if they are slow, run SET
-// CONSTRAINTS ALL IMMEDIATE before Commit.
+// reuse the connection. Deferred constraints are checked during the commit,
+// within the same time-out. If they are slow, run SET CONSTRAINTS ALL IMMEDIATE
+// before Commit.
 //
 // Thread safety: thread-safe.
 
@@ -38,32 +40,41 @@ class TRIVET_EXPORT PostgresDatabase : public Database {
  public:
   // Connects, and keeps that connection for recovery. Fails like the first
   // request of a PostgresLockBackend. Connect directly, or through a pool that
-  // has no other clients: those could all be waiting for recovery.
+  // only trivet uses. Other clients could fill a shared pool while they wait
+  // for rows that only recovery can unlock.
   static absl::StatusOr<std::unique_ptr<PostgresDatabase>> Open(
       const PostgresOptions& options);
 
   // Like Open, but connects at the first use, so that a service can start while
-  // this database is down. Begin and Databases::Health report the errors.
+  // this database is down. Begin and Databases::Health then report the errors
+  // that Open would return.
   static absl::StatusOr<std::unique_ptr<PostgresDatabase>> OpenLazily(
       const PostgresOptions& options);
 
-  // Begins a transaction on your `connection` and adds it to `txn`. It has a
-  // lock_timeout of about 5 s, which ends deadlocks across databases, and an
-  // idle_in_transaction_session_timeout of 60 s. Shorter settings of the
-  // connection stay, and SET LOCAL changes both. Do not commit it yourself.
+  // Begins a transaction on your `connection` and adds it to `txn`. Do not
+  // commit that transaction yourself.
+  //
+  // Begin sets a lock_timeout of about 5 s, which ends deadlocks across
+  // databases, and an idle_in_transaction_session_timeout of 60 s. A shorter
+  // time-out that is already set on the connection stays in effect. You can
+  // change both time-outs with SET LOCAL.
+  //
   // Fails like DatabaseTransaction::Join, and with:
-  //   kFailedPrecondition  A transaction is open, or the connection has another
-  //                        database or user than Open's.
+  //   kFailedPrecondition  The connection already has an open transaction, or
+  //                        its database or user differs from the one passed to
+  //                        Open.
   //   kUnavailable         The connection is broken, or commits are waiting for
   //                        a synchronous standby.
   virtual absl::Status Begin(pg_conn* connection, DatabaseTransaction* txn) = 0;
 
-  // Like Begin, but takes over the open transaction and sets no time-outs.
-  // After an error, that transaction is still yours to roll back. It may run a
-  // query, so set the isolation level before you call it.
+  // Like Begin, but takes over the transaction that is already open on
+  // `connection`, and sets no time-outs. If Adopt fails, you must roll that
+  // transaction back yourself. Adopt may run a query, so set the isolation
+  // level before you call it.
   virtual absl::Status Adopt(pg_conn* connection, DatabaseTransaction* txn) = 0;
 
-  // Begin, as an element for DatabaseTransaction::BeginAll.
+  // Returns a function that calls Begin with `connection`. Pass it to
+  // DatabaseTransaction::BeginAll.
   DatabaseTransaction::BranchStart On(pg_conn* connection) {
     return [this, connection](DatabaseTransaction* txn) {
       return Begin(connection, txn);

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// AdmitInPostgres: checks fencing tokens for data stored in PostgreSQL. It is
-// FencingGate in SQL. The highest token is stored in the same database as the
-// data it protects, and is updated in the same transaction.
+// AdmitInPostgres: checks fencing tokens for data stored in PostgreSQL. It
+// makes the same check as FencingGate, but in SQL. The highest token is stored
+// in the same database as the data it protects, and is updated in the same
+// transaction.
 //
 //   BEGIN;                                         -- your connection
 //   AdmitInPostgres(connection, "report", token)   -- refused: ROLLBACK
@@ -24,11 +25,13 @@
 //     WHERE f.generation = excluded.generation AND f.token <= excluded.token;
 //
 // The statement locks the resource's row until the commit, so writes commit in
-// token order. At levels stricter than READ COMMITTED, a transaction that
-// waited for the row may fail with a serialization error. Retry it as usual.
+// token order. At isolation levels stricter than READ COMMITTED, a transaction
+// that waited for the row may fail with a serialization error. Retry it as
+// usual.
 //
-// The COMMIT is yours. If its wait for a synchronous standby is cancelled,
-// PostgreSQL only warns, and a fail-over may lose the token with the data.
+// You run the COMMIT yourself. If the COMMIT's wait for a synchronous standby
+// is cancelled, PostgreSQL only sends a warning. A fail-over may then lose both
+// the token and the data.
 //
 // Thread safety: the same as for the connection.
 
@@ -46,9 +49,10 @@ struct pg_conn;  // libpq's own name for a PGconn.
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 
-// Admits `token` to `resource`, which is any name of at most 2,048 bytes. Takes
-// effect when the open transaction on `connection` commits. Blocks for one
-// round trip, or two if the token is rejected.
+// Checks `token` against the highest token that `resource` has seen, and stores
+// it if it is admitted. `resource` is any name of at most 2,048 bytes. The
+// stored token takes effect when the open transaction on `connection` commits.
+// Blocks for one round trip, or two if the token is rejected.
 //
 // Returns the errors of CheckFence, errors from PostgreSQL, and:
 //   kInvalidArgument     The name is too long, or the token exceeds 2^63 - 1.

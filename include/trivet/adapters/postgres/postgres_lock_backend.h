@@ -10,11 +10,11 @@
 //   auto client = LockClient::Create(&executor, backend->get(), "host-7", {});
 //
 // Each lock is a row in the table trivet_lease, which is created if it is
-// missing. If the user may not create tables, see
-// src/manual/stores/postgres.md for the definition. Each operation takes one
-// transaction and one round trip, which concurrent requests share. The backend
-// needs no session state, so it works behind a pooler, even in transaction
-// mode.
+// missing. If the user may not create tables, see src/manual/stores/postgres.md
+// for the definition. Each operation takes one transaction and one round trip.
+// Concurrent requests can share the same transaction and round trip. The
+// backend needs no session state, so it works behind a pooler, even in
+// transaction mode.
 //
 // Fence strength: kMonotonic. A grant is reported only after it is on disk, and
 // on the standbys that synchronous_standby_names requires. A fail-over to a
@@ -27,13 +27,14 @@
 // clock, only extends a lease, by at most its ttl.
 //
 // Waiters learn of a release through NOTIFY, on a second connection, and also
-// poll. Behind a pooler trivet does not LISTEN, and notices a release within
-// answer_timeout.
+// poll. Behind a pooler, trivet does not use LISTEN, and a waiter notices a
+// release within answer_timeout.
 //
-// Waiters are served in no particular order at first. After 250 ms, the one
+// Waiters are served in no particular order at first. After 250 ms, the waiter
 // that has waited longest reserves the next grant, in the table
-// trivet_reservation. Locks also work for a user that cannot use that table,
-// but a distant waiter can then starve.
+// trivet_reservation. Locks also work if the database user has no access to
+// that table, but a waiter with a slow network path to the server may then
+// never get the lock.
 //
 // Errors:
 //   kInvalidArgument     A name or ttl is out of range.

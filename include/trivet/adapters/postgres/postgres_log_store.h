@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A LogStore in PostgreSQL, which a role shares with standbys on other
-// machines.
+// A LogStore in PostgreSQL, which a coordinator or participant can share with
+// its standbys on other machines.
 //
 //   absl::StatusOr<std::unique_ptr<LogStore>> shared =
 //       OpenPostgresLog(PostgresOptions(), "bank");
@@ -28,16 +28,18 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 
 // Creates an empty log, and the tables if they are missing. `name` has 1 to 512
-// bytes. Blocks. kAlreadyExists: there is a log of that name.
+// bytes. The call blocks. Returns kAlreadyExists if a log of that name exists.
 TRIVET_EXPORT absl::StatusOr<std::unique_ptr<LogStore>> CreatePostgresLog(
     const PostgresOptions& options, const std::string& name);
 
-// Opens a log without claiming it. Blocks. kNotFound: it does not exist. It is
-// not created, because a lost log must not be mistaken for an empty one.
+// Opens the log `name` without claiming it. The call blocks. Returns kNotFound
+// if the log does not exist. A missing log is not created, because a lost log
+// must not be mistaken for an empty one.
 TRIVET_EXPORT absl::StatusOr<std::unique_ptr<LogStore>> OpenPostgresLog(
     const PostgresOptions& options, const std::string& name);
 
-// Visits the retained records without disturbing the log's writer.
+// Calls `visit` for each record that the log still holds. It does not claim the
+// log, so the log's current writer can continue.
 TRIVET_EXPORT absl::Status ReadPostgresLog(const PostgresOptions& options,
                                            const std::string& name,
                                            LogStore::Visitor visit);

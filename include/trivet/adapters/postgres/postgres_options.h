@@ -20,11 +20,13 @@ struct PostgresOptions {
   // A libpq connection string, "host=db.internal dbname=shop user=locks", or a
   // URI, "postgresql://locks@db.internal/shop". libpq takes missing parameters
   // from PGHOST, PGPASSWORD, ~/.pgpass and so on. If several hosts are listed,
-  // the primary is used. All addresses of a name are tried.
+  // the primary is used. If a host name has several addresses, all of them are
+  // tried.
   //
   // The server's certificate and host name are verified (sslmode=verify-full),
-  // unless it is at a loopback address or a Unix socket, or this string sets
-  // another sslmode. PGSSLMODE cannot weaken that.
+  // unless the server is at a loopback address or a Unix socket, or this string
+  // sets another sslmode. The environment variable PGSSLMODE cannot weaken the
+  // verification.
   std::string connection;
 
   // The schema of trivet's tables. Clients exclude each other only if they use
@@ -34,23 +36,27 @@ struct PostgresOptions {
 
   // If PostgreSQL is silent this long while a request is pending, the
   // connection is closed and the requests sent on it fail with kUnavailable. 10
-  // ms to 1 min. A renewal waits for at most an eighth of its ttl, or 250 ms if
-  // that is longer.
+  // ms to 1 min. The time-out of a lease's renewal is also capped at an eighth
+  // of the ttl or 250 ms, whichever is longer.
   absl::Duration answer_timeout = absl::Seconds(5);
 
-  // Alternatives to a password in `connection`, used again for each new
-  // connection. The file holds one line. The function may block. It runs on
-  // background threads, possibly several at once, and the destructor waits for
-  // it. Its errors become those of the requests.
+  // Alternatives to a password in `connection`. For each new connection, trivet
+  // reads `password_file`, which holds one line, or calls `password_function`.
+  // The function may block. It runs on background threads, possibly on several
+  // at once, and the client's destructor waits for it. If the function fails,
+  // the requests fail with its error.
   std::string password_file = {};
   std::function<absl::StatusOr<std::string>()> password_function = nullptr;
 
-  // Optional. Receives reconnects, fail-overs and skipped servers.
+  // Optional. Receives an event when the client reconnects, follows a fail-over
+  // or skips a server.
   ConnectionLog log = nullptr;
 
-  // For locks. Without `listen`, waiters are woken over the one connection.
-  // Without `create_lease_table`, requests fail with kNotFound if it is
-  // missing.
+  // These two options affect only locks. If `listen` is false, the backend
+  // opens no second connection for notifications, and waiters are notified over
+  // its main connection. If `create_lease_table` is false, the backend does not
+  // create the table trivet_lease, and requests fail with kNotFound while the
+  // table is missing.
   bool listen = true;
   bool create_lease_table = true;
 };

@@ -3,14 +3,18 @@
 // PostgresResource: a Resource made of one function that runs ordinary SQL.
 //
 // Each branch is a prepared transaction at READ COMMITTED, which keeps its row
-// locks until the decision. The resource has a fence, an identity, markers and
-// request keys. See src/manual/transactions/across-services.md.
+// locks until the decision. The resource implements the optional parts of
+// Resource: the fence against former processes, the identity of its data, the
+// markers that reveal a lost commit, and request keys. See
+// src/manual/transactions/across-services.md.
 //
 // The server needs max_prepared_transactions > 0. The connection must be
 // direct, not through a pooler, because the fence belongs to a session. All
-// standbys must log in as the same role. Your function must not release
-// advisory locks that it has not taken. Its SET lasts for one branch, but
-// within a stored procedure it must be SET LOCAL.
+// processes of one participant must log in as the same database user.
+//
+// Your function must not release advisory locks that it has not taken. A SET
+// statement in your function lasts only for that branch. Inside a stored
+// procedure, use SET LOCAL.
 //
 // Thread safety: thread-safe. Each connection has a thread, which also runs the
 // callbacks. In a forked child, every call fails.
@@ -34,22 +38,28 @@ TRIVET_NAMESPACE_BEGIN
 struct PostgresResourceOptions {
   // How many branches run your function at once, 1 to 256. With 1, all
   // participants lock rows in the coordinator's order, which avoids deadlocks
-  // between them. Raise it for a distant server or slow SQL. As many
-  // connections, and two more, finish branches and watch their waits.
+  // between them. Raise it for a distant server or slow SQL. The resource opens
+  // up to 2 * `connections` + 2 connections in total. The additional ones
+  // commit or roll back prepared branches, and monitor the branches' waits for
+  // locks.
   int connections = 1;
 
-  // A wait for a row fails after half to all of this time. That ends a deadlock
-  // between two servers, which neither of them can detect. A branch with a
-  // request key gives way sooner; see "Under load" in the guide. 2 ms to 1 h.
+  // A wait for a locked row fails after a random time between half of
+  // `lock_timeout` and all of it. This ends a deadlock between two servers,
+  // which neither server can detect. A branch with a request key may stop
+  // waiting sooner; see "Under load" in
+  // src/manual/transactions/across-services.md. 2 ms to 1 h.
   absl::Duration lock_timeout = absl::Seconds(1);
 
-  // Limits each of your statements, and a branch's wait for a free connection.
-  // With a request key, that wait has half of it. 1 ms to 1 h.
+  // The time-out for each of your statements, and for a branch's wait for a
+  // free connection. A branch with a request key waits only half as long for a
+  // connection. 1 ms to 1 h.
   absl::Duration statement_timeout = absl::Seconds(5);
 
   // A request key is remembered for at least this long after its branch ran, by
-  // the server's clock. A step of that clock shortens it by a tenth, and by
-  // another tenth at each restart. Scans delete older keys and markers. 1 s to
+  // the server's clock. If that clock jumps forward, the retention shrinks by
+  // at most a tenth, and by another tenth at each restart of the resource. The
+  // participant's periodic scans delete older keys and markers. 1 s to
   // infinite.
   absl::Duration key_retention = absl::Hours(24);
 };
@@ -60,8 +70,8 @@ class TRIVET_EXPORT PostgresResource : public Resource {
   // missing. Blocks. Returns the error of connecting, or:
   //   kInvalidArgument     `work` is empty, or an option is invalid.
   //   kFailedPrecondition  The server cannot prepare, or is behind a pooler.
-  // The destructor waits for running calls, drops the queued ones, and must not
-  // run in a callback.
+  // The resource's destructor waits for running calls and drops the queued
+  // ones. Do not destroy the resource in one of its callbacks.
   static absl::StatusOr<std::unique_ptr<PostgresResource>> Open(
       const PostgresOptions& server, SqlWork work,
       PostgresResourceOptions options = {});

@@ -11,10 +11,10 @@
 // If you only need locks, prefer PostgresLockBackend. It uses the server's
 // clock, so it can take over an expired lease immediately.
 //
-// Each register is a row in the table trivet_register. A write is reported or
-// read only after it is on disk, and on the synchronous standbys. So Get can
-// fail while such a standby is down. See postgres_lock_backend.h for options,
-// errors and thread safety.
+// Each register is a row in the table trivet_register. A write is confirmed to
+// its writer, or returned by Get, only after it is on disk and on the
+// synchronous standbys. Get can therefore fail while a synchronous standby is
+// down. See postgres_lock_backend.h for options, errors and thread safety.
 
 #ifndef TRIVET_ADAPTERS_POSTGRES_POSTGRES_VERSIONED_STORE_H_
 #define TRIVET_ADAPTERS_POSTGRES_POSTGRES_VERSIONED_STORE_H_
@@ -34,8 +34,8 @@ TRIVET_NAMESPACE_BEGIN
 
 class TRIVET_EXPORT PostgresVersionedStore : public VersionedStore {
  public:
-  // In bytes. A larger key or value fails with kInvalidArgument, and nothing is
-  // written.
+  // Limits in bytes. A larger key or value fails with kInvalidArgument, and
+  // nothing is written.
   static constexpr size_t kKeySizeMax = size_t{2} << 10;
   static constexpr size_t kValueSizeMax = size_t{256} << 10;
 

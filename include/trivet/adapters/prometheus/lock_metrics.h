@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// NewLockMetrics: exports what lock clients do to a prometheus-cpp registry.
+// NewLockMetrics: exports the activity of lock clients to a prometheus-cpp
+// registry.
 //
 //   const std::unique_ptr<LockObserver> metrics =
 //       NewLockMetrics(&registry, "billing");

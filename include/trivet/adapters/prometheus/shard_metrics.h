@@ -25,8 +25,8 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 
 // Returns a thread-safe collectable that reads the nodes at each scrape. The
-// keys become the values of the label "name". Remove it from the exposer before
-// you destroy a node.
+// keys of `nodes` become the values of the label "name". Remove the collectable
+// from the exposer before you destroy a node.
 TRIVET_EXPORT std::shared_ptr<prometheus::Collectable> NewShardMetrics(
     std::map<std::string, const ShardNode*> nodes);
 

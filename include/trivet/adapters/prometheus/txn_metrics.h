@@ -36,8 +36,9 @@ TRIVET_NAMESPACE_BEGIN
 
 class ElectedCoordinator;
 
-// Converts from a pointer to an ElectedCoordinator or ElectedParticipant, so
-// that this component need not link theirs.
+// The metrics of one elected role. It is created implicitly from a pointer to
+// an ElectedCoordinator or ElectedParticipant. This indirection lets the
+// metrics library work without linking the library of those classes.
 struct ElectedMetricSource {
   ElectedMetricSource() = default;
   template <typename Role>
@@ -68,7 +69,7 @@ struct TxnMetricSources {
 };
 
 // Returns a thread-safe collectable that reads the sources at each scrape.
-// Remove it from the exposer before you destroy a source.
+// Remove the collectable from the exposer before you destroy a source.
 TRIVET_EXPORT std::shared_ptr<prometheus::Collectable> NewTxnMetrics(
     TxnMetricSources sources);
 

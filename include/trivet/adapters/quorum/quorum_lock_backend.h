@@ -11,20 +11,23 @@
 //   Acquire, Renew, ---+--> member 2   granted --+--> 2 of 3: granted
 //   Release            +--> member 3   silent
 //
-// The algorithm is Redlock (S. Sanfilippo, "Distributed Locks with Redis").
-// Every request goes to all N members at once. It completes as soon as no
-// missing reply can change its result. A majority is N / 2 + 1, so up to
-// (N - 1) / 2 dead or slow members do not delay a grant.
+// The algorithm is Redlock (S. Sanfilippo, "Distributed Locks with Redis"). The
+// backends are called members. Every request goes to all N members at once. It
+// completes as soon as no missing reply can change its result.
+//
+// A majority is N / 2 + 1, so up to (N - 1) / 2 dead or slow members do not
+// delay a grant. The members' replies give these results:
 //
 //   a majority granted                       a grant with the shortest ttl
-//   the same, but that ttl has passed        kUnavailable
+//   a majority granted, but the ttl is over  kUnavailable
 //   refusals alone rule out a majority       nullopt
 //   too many failed, or the deadline passed  kUnavailable, with the counts
 //
-// A grant's ttl counts from the request, as on each member. A repeated Acquire
-// goes to all members again; if it fails, the earlier grant stays valid. Any
-// other unsuccessful Acquire is released on every member, including members
-// that reply later. Each attempt uses a new lease id on the members, so such a
+// A grant's ttl counts from the time of the request, as it does on each member.
+// If the holder repeats its Acquire, the request goes to all members again, and
+// a failure leaves the earlier grant valid. After any other unsuccessful
+// Acquire, the backend sends a release to every member, including members that
+// reply later. Each attempt uses a new lease id on the members, so such a
 // release cannot end a later grant. A renewal needs a majority, and does not
 // reacquire the lock on members that have lost the lease.
 //
@@ -35,11 +38,12 @@
 //               every FencingGate refuses. To protect data, use a single
 //               backend with fencing.
 //
-// If contenders split the members between them, the one with the first member
-// asks the others again while its rivals release them. So list the members in
-// the same order everywhere. Otherwise, or if a rival stalls, all may be
-// refused although the lock has no holder. These repeats can delay a refusal by
-// 150 ms and four requests.
+// Competing callers can split the members so that none has a majority. The
+// caller that got the first member in the list then asks the other members
+// again, while the other callers release their grants. These repeats can delay
+// a refusal by 150 ms plus the time of four requests. List the members in the
+// same order in every process. If the orders differ, or if a caller stalls,
+// every caller may be refused although the lock has no holder.
 //
 // Waiters poll, and are served in no particular order. Traits() has the
 // strictest limits of all members. Requests also fail with kInvalidArgument if

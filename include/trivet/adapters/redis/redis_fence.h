@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// RedisFenceLua: checks fencing tokens for data stored in Redis. It is
-// FencingGate in Lua. The highest token is stored at a key that you choose, and
-// is updated in the same script as the data it protects.
+// RedisFenceLua: checks fencing tokens for data stored in Redis. It makes the
+// same check as FencingGate, but in Lua. The highest token is stored at a key
+// that you choose, and is updated in the same script as the data it protects.
 //
 //   const std::string script = std::string(RedisFenceLua()) + R"lua(
 //     local refused = trivet_admit(KEYS[1], ARGV[1], ARGV[2])
@@ -15,7 +15,8 @@
 // Tokens from any lock backend work. GENERATION and TOKEN are the two fields of
 // FencingToken in decimal. All 64 bits are compared, although Lua's numbers
 // have only 53. The key holds a hash with the fields `generation` and `token`.
-// To adopt a new generation, write those fields by hand.
+// To make the fence accept tokens of a new generation, write those fields by
+// hand.
 //
 // If Redis loses its most recent writes, it loses the tokens admitted for those
 // writes too.

@@ -16,10 +16,11 @@
 //
 // Fence strength: kMonotonicUnlessDataLost. Tokens increase as long as Redis
 // keeps its data, including across restarts. If Redis loses all data, tokens
-// get a new FencingToken.generation, which a gate does not compare with the old
-// one. If it loses only recent writes, as in a fail-over or a restart from a
-// snapshot, it can grant a lock that is still held. The new token is larger, so
-// a gate that has seen it rejects the earlier holder's writes.
+// get a new FencingToken.generation, and a fence refuses tokens whose
+// generation differs from the one that it has stored. If Redis loses only
+// recent writes, as in a fail-over or a restart from a snapshot, it can grant a
+// lock that is still held. The new token is larger, so a fence that has seen it
+// rejects the earlier holder's writes.
 //
 // Leases expire by the server's wall clock. Do not set that clock forward while
 // leases are held. Evicting a lease frees its lock, so maxmemory-policy must be
@@ -27,9 +28,9 @@
 // keys.
 //
 // Waiters are notified of a release through pub/sub, on a second connection.
-// They also retry when the last lease seen is due to expire. They are served in
-// no particular order, until one has waited for 250 ms. The one that has waited
-// longest then reserves the next grant.
+// They also retry when the holder's lease is due to expire. Waiters are served
+// in no particular order at first. After 250 ms, the waiter that has waited
+// longest reserves the next grant.
 //
 // Errors:
 //   kInvalidArgument     A name or ttl is out of range.
@@ -40,8 +41,9 @@
 //   kPermissionDenied    The user lacks a permission.
 //   kResourceExhausted   The server is out of memory.
 //   kDataLoss            One of trivet's keys holds invalid data.
-//   kUnimplemented       The server is older than 7.0, or of another kind than
-//                        the options say.
+//   kUnimplemented       The server is older than 7.0, or its kind (single
+//                        server, Sentinel or cluster) does not match the
+//                        options.
 //   kNotFound            No Sentinel knows the master name.
 //   kFailedPrecondition  The call was made in a forked child.
 //   kInternal            Redis returned an error that trivet does not know.

@@ -31,7 +31,8 @@ enum class RedisLayout {
 };
 
 struct RedisOptions {
-  // A name or an address. All addresses of a name are tried.
+  // A host name or an IP address. If the name has several addresses, all of
+  // them are tried.
   std::string host = "127.0.0.1";
   int port = 6379;          // 1 to 65535.
   std::string unix_socket;  // If set, replaces host and port.
@@ -44,9 +45,9 @@ struct RedisOptions {
   bool tls = false;
 
   // If Redis is silent this long while a request is pending, the connection is
-  // closed and its pending requests fail with kUnavailable. 1 ms to 1 min. A
-  // renewal waits for at most an eighth of its ttl, or 250 ms if that is
-  // longer.
+  // closed and its pending requests fail with kUnavailable. 1 ms to 1 min. The
+  // time-out of a lease's renewal is also capped at an eighth of the ttl or 250
+  // ms, whichever is longer.
   absl::Duration answer_timeout = absl::Seconds(5);
 
   // If true, requests fail with kInvalidArgument when Redis may evict keys, or
@@ -55,30 +56,33 @@ struct RedisOptions {
   bool strict = false;
 
   // How long Redis keeps a lock's last token after its lease has ended: 1 s to
-  // 365 days, or infinite. Tokens still only rise. It must be infinite while
-  // clients older than 0.2 use the same locks.
+  // 365 days, or infinite. Tokens keep increasing even after Redis has deleted
+  // the last token. The value must be infinite while clients older than trivet
+  // 0.2 use the same locks.
   absl::Duration fence_retention = absl::Hours(1);
 
   // With `tls`, the server's certificate must be signed by an authority in
-  // `ca_file`, or by one that the system trusts if that is empty. It must match
-  // the host, or `server_name` if that is set. `cert_file` and `key_file` add a
-  // client certificate. The files are PEM, and are read again for each new
-  // connection.
+  // `ca_file`, or by one that the system trusts if `ca_file` is empty. The
+  // certificate must match the host, or `server_name` if that is set.
+  // `cert_file` and `key_file` add a client certificate. The files are PEM, and
+  // are read again for each new connection.
   std::string ca_file = {};
   std::string cert_file = {};
   std::string key_file = {};
   std::string server_name = {};
 
-  // Alternatives to `password`, used again for each new connection. The file
-  // holds one line. The function may block. It runs on background threads,
-  // possibly several at once, and the destructor waits for it. Its errors
-  // become those of the requests.
+  // Alternatives to `password`. For each new connection, trivet reads
+  // `password_file`, which holds one line, or calls `password_function`. The
+  // function may block. It runs on background threads, possibly on several at
+  // once, and the client's destructor waits for it. If the function fails, the
+  // requests fail with its error.
   std::string password_file = {};
   std::function<absl::StatusOr<std::string>()> password_function = nullptr;
 
   // Redis Sentinel: the Sentinels as "HOST:PORT", and their name for the
-  // master. They replace `host` and `port`. Sentinels have their own login,
-  // none by default, and the same TLS settings as the master.
+  // master. They replace `host` and `port`. The client logs in to the Sentinels
+  // with the sentinel_* credentials, or without a login if those are empty. It
+  // uses the same TLS settings as for the master.
   std::vector<std::string> sentinels = {};
   std::string master_name = {};
   std::string sentinel_username = {};
@@ -95,22 +99,25 @@ struct RedisOptions {
 
   // Under Sentinel and in a cluster, a write waits for all replicas that can be
   // promoted. A silent replica is skipped after about 1 to 3 s.
-  // SafetyWarnings() reports that, because a fail-over can then give a lock two
-  // holders. On a single server, a write waits for none.
+  // SafetyWarnings() reports a skipped replica, because a fail-over can then
+  // give a lock two holders. On a single server, a write waits for no replica.
   //
-  // With 1 to 64, a grant or renewal must also reach this many replicas (WAIT),
-  // and fails with kUnavailable otherwise. Set it to the number of all replicas
-  // of each master, promotable or not, and a fail-over cannot give a lock two
-  // holders. While fewer are connected, no lock is granted or renewed.
+  // If `min_replicas` is 1 to 64, a grant or renewal must also reach that many
+  // replicas (WAIT), or it fails with kUnavailable. So no lock is granted or
+  // renewed while fewer replicas are connected. To ensure that a fail-over
+  // cannot give a lock two holders, set it to the number of replicas of each
+  // master, including replicas that cannot be promoted.
   int min_replicas = 0;
 
-  // Optional. Receives reconnects, fail-overs and skipped servers.
+  // Optional. Receives an event when the client reconnects, follows a fail-over
+  // or skips a server.
   ConnectionLog log = nullptr;
 
-  // Precedes "trivet:" in all keys and channels, such as "shop:" for the ACL
-  // `~shop:* &shop:*`. All clients of a lock need the same prefix. In the plain
-  // layout, a lease's key stays the lock's name. In a cluster, the prefix must
-  // not contain '{'.
+  // A prefix that is put before "trivet:" in all keys and channels. For
+  // example, "shop:" matches the ACL `~shop:* &shop:*`. All clients of a lock
+  // need the same prefix. With RedisLayout::kPlain, a lease's key is still the
+  // lock's name without the prefix. In a cluster, the prefix must not contain
+  // '{'.
   std::string prefix = {};
 };
 

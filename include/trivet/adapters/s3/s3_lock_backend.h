@@ -9,18 +9,19 @@
 //       S3LockBackend::Open(options, &executor);
 //   if (!backend.ok()) return backend.status();
 //
-// Each lock is one object. The protocol is that of CasLockBackend: waiters
-// poll, in no particular order. A ttl is 1 s to 1 year. Some servers ignore the
-// conditions of a write, so the backend probes the server before its first
-// write, which takes 0.3 s. It is tested on MinIO, and not on Amazon S3.
+// Each lock is one object. The backend uses the protocol of CasLockBackend.
+// Waiters poll, and are served in no particular order. A ttl is 1 s to 1 year.
+// Some servers ignore the conditions of a write, so before its first write the
+// backend probes whether the server enforces them. The probe takes 0.3 s. The
+// backend is tested on MinIO, but not on Amazon S3.
 //
-// Fence strength: kMonotonic, also if an older version of an object is
-// restored. Never delete an object that is held. src/manual/stores/s3.md has
+// Fence strength: kMonotonic, even if an older version of an object is
+// restored. Never delete the object of a held lock. src/manual/stores/s3.md has
 // the limits.
 //
 // Errors:
 //   kInvalidArgument     A name or ttl is out of range, the region is wrong, or
-//                        the server is no S3 server.
+//                        the server is not an S3 server.
 //   kUnavailable         The server is unreachable, busy or did not reply.
 //   kUnauthenticated     The server rejects the credentials.
 //   kPermissionDenied    A right is missing; the message names it.
@@ -28,8 +29,9 @@
 //   kDataLoss            The object is not trivet's, or has more than 4 MiB.
 //   kUnimplemented       The server failed the probe.
 //   kFailedPrecondition  The call was made in a forked child.
-// For one minute, a request that has worked before reports kUnavailable in
-// place of kUnauthenticated, kPermissionDenied and kNotFound.
+// If the same request has succeeded before, kUnauthenticated, kPermissionDenied
+// and kNotFound are reported as kUnavailable for the first minute, so that
+// callers retry.
 //
 // Thread safety: thread-safe. Callbacks run on one of the backend's threads or
 // inside the call. They must not block or destroy the backend.
@@ -50,9 +52,10 @@ TRIVET_NAMESPACE_BEGIN
 
 class TRIVET_EXPORT S3LockBackend : public LockBackend {
  public:
-  // Does not connect; the first request reports connection errors. `executor`
-  // supplies the clock, and must outlive the backend. The destructor waits for
-  // the requests in flight, and fails the others with kUnavailable.
+  // Creates a backend without connecting. The first request reports connection
+  // errors. `executor` supplies the clock, and must outlive the backend. The
+  // backend's destructor waits for the requests in flight, and fails the queued
+  // requests with kUnavailable. Open fails with:
   //   kInvalidArgument  An option or one of its files is invalid, or there are
   //                     no credentials.
   static absl::StatusOr<std::unique_ptr<S3LockBackend>> Open(

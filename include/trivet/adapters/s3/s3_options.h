@@ -24,62 +24,78 @@ struct S3Credentials {
 };
 
 struct S3Options {
-  // The bucket must exist. trivet writes below PREFIX/. Both may have letters,
-  // digits, '-', '_' and '.'; the prefix, of at most 512 bytes, also '/' and
-  // any of "=+,:@~!()".
+  // The bucket must exist. The names of trivet's objects start with `prefix`
+  // and '/'. Both fields may contain letters, digits, '-', '_' and '.'. The
+  // prefix has at most 512 bytes, and may also contain '/' and any of
+  // "=+,:@~!()".
   std::string bucket;
   std::string prefix;
 
-  // If empty, AWS_REGION or AWS_DEFAULT_REGION; then us-east-1 with an
-  // endpoint, and the profile's region without one.
+  // If empty, the region comes from the environment variable AWS_REGION or
+  // AWS_DEFAULT_REGION. If neither is set, it is us-east-1 when an endpoint is
+  // given, and otherwise the region in the AWS profile.
   std::string region;
 
-  // "http[s]://HOST[:PORT][/PATH]". If empty,
-  // AWS_ENDPOINT_URL_S3, AWS_ENDPOINT_URL, or else Amazon S3 in `region`.
+  // The server, as "http[s]://HOST[:PORT][/PATH]". If empty, it comes from
+  // AWS_ENDPOINT_URL_S3 or AWS_ENDPOINT_URL. If neither is set, trivet uses
+  // Amazon S3 in `region`.
   std::string endpoint;
 
-  // A PEM file, read again for each new connection. If empty, AWS_CA_BUNDLE or
-  // the profile's ca_bundle. Without any, the system's authorities are trusted.
+  // A PEM file with the trusted authorities, read again for each new
+  // connection. If empty, trivet uses AWS_CA_BUNDLE or the profile's ca_bundle.
+  // If neither is set, the system's authorities are trusted.
   std::string ca_file;
 
-  // Set at most one of these three. Without any, and without a `profile`,
-  // trivet uses AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and AWS_SESSION_TOKEN;
-  // or else the file AWS_SHARED_CREDENTIALS_FILE or ~/.aws/credentials. After
-  // these come the other settings of the profile, a web identity and a
-  // container's endpoint. trivet has no built-in metadata address.
+  // Set at most one of the next three fields. If you set none of them and no
+  // `profile`, trivet uses the first of these sources that is set:
+  // 1. AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and AWS_SESSION_TOKEN.
+  // 2. The keys in the file AWS_SHARED_CREDENTIALS_FILE or ~/.aws/credentials.
+  // 3. The profile's other settings, such as credential_process.
+  // 4. A web identity token.
+  // 5. A container's credentials endpoint.
   //
-  // Each request reads the file or calls the function, so let that cache. It
-  // runs on the store's threads, several at once, and may block briefly. Its
-  // errors become those of the requests.
+  // trivet does not ask the instance metadata service.
+  //
+  // Each request reads `credentials_file` or calls `credentials_function`, so
+  // the function should cache its result. The function runs on the store's
+  // threads, possibly on several at once, and may block briefly. If it fails,
+  // the request fails with its error.
   S3Credentials credentials;
   std::string credentials_file;
   std::function<absl::StatusOr<S3Credentials>()> credentials_function = nullptr;
 
-  // The file's section. If empty, AWS_PROFILE or else "default".
+  // The AWS profile, which is a section of the credentials file. If empty,
+  // trivet uses AWS_PROFILE, or "default" if that is not set.
   std::string profile;
 
-  // How long a request may take, in 1 ms..1 min. A renewal waits for at most an
-  // eighth of its ttl, or 250 ms if that is longer.
+  // How long a request may take, from 1 ms to 1 min. The time-out of a lease's
+  // renewal is also capped at an eighth of the ttl or 250 ms, whichever is
+  // longer.
   absl::Duration answer_timeout = absl::Seconds(2);
 
-  // How far the servers' clocks may differ or jump. A lease that was not
-  // renewed for its ttl, this long and a second is taken over at the first try.
-  // If infinite, a contender must watch a lease for its ttl.
+  // How far the servers' clocks may differ or jump. A client takes over a lease
+  // at its first attempt if the server's clock shows no renewal for the lease's
+  // ttl, plus `clock_skew`, plus one second. If `clock_skew` is infinite, a
+  // client must first see the lease stay unchanged for a whole ttl.
   absl::Duration clock_skew = absl::Minutes(1);
 
-  // Until the server has been reached once, a closed port or an unknown name
-  // ends a wait at once. Set this to retry instead.
+  // By default, a wait for a lock fails at once if the server's port is closed
+  // or its host name is unknown, unless the client has reached the server
+  // before. If this is true, the wait retries instead.
   bool wait_for_server = false;
 
-  // Optional. Receives lost connections and reconnects.
+  // Optional. Receives an event when the client loses its connection or
+  // reconnects.
   ConnectionLog log = nullptr;
 
-  // For a bucket policy that demands encryption headers: "AES256", "aws:kms" or
-  // "aws:kms:dsse", and for the last two optionally the key.
+  // Set these if the bucket's policy demands encryption headers.
+  // `server_side_encryption` is "AES256", "aws:kms" or "aws:kms:dsse". With the
+  // last two values, `kms_key_id` may name the key.
   std::string server_side_encryption = {};
   std::string kms_key_id = {};
 
-  // Without another endpoint, use the profile's endpoint_url.
+  // If true, trivet uses the profile's endpoint_url, unless `endpoint` or an
+  // environment variable names an endpoint.
   bool use_profile_endpoint = false;
 };
 

@@ -3,10 +3,12 @@
 // S3VersionedStore: registers in an S3-compatible bucket, for shards.
 //
 // A register's first version is the server's time in microseconds, so versions
-// also rise across a deletion. An object that trivet did not write is never
-// overwritten; requests for its key fail with kDataLoss.
+// keep increasing even if an object is deleted and written again. An object
+// that trivet did not write is never overwritten; requests for its key fail
+// with kDataLoss.
 //
-// See s3_lock_backend.h for the probe, the other errors and thread safety.
+// See s3_lock_backend.h for the test of conditional writes, the other errors
+// and thread safety.
 
 #ifndef TRIVET_ADAPTERS_S3_S3_VERSIONED_STORE_H_
 #define TRIVET_ADAPTERS_S3_S3_VERSIONED_STORE_H_
@@ -29,7 +31,7 @@ class TRIVET_EXPORT S3VersionedStore : public VersionedStore {
   static constexpr size_t kKeySizeMax = size_t{2} << 10;
   static constexpr size_t kValueSizeMax = size_t{1} << 20;
 
-  // Opens the store. Connects and fails like S3LockBackend::Open.
+  // Creates a store without connecting. Fails like S3LockBackend::Open.
   static absl::StatusOr<std::unique_ptr<S3VersionedStore>> Open(
       const S3Options& options);
 };

@@ -3,9 +3,11 @@
 // SqliteDatabase: lets a SQLite file take part in a DatabaseTransaction. See
 // trivet/adapters/databases/databases.h.
 //
-// SQLite cannot prepare, so it is always the commit point, and a transaction
-// can have one such file. Changes to attached files are not covered. Give your
-// connections a busy timeout, because recovery writes to the file too.
+// SQLite cannot prepare a transaction, so the file is always the commit point,
+// which stores the decision. A transaction can therefore include only one
+// SQLite file. Changes to attached files are not covered by the atomic commit.
+// Give your connections a busy timeout, because recovery writes to the file
+// too.
 //
 // Thread safety: thread-safe.
 
@@ -29,7 +31,7 @@ TRIVET_NAMESPACE_BEGIN
 class TRIVET_EXPORT SqliteDatabase : public Database {
  public:
   // Opens a connection for recovery, and adds the tables trivet_decision and
-  // trivet_identity if they are missing.
+  // trivet_identity if they are missing. Errors:
   //   kNotFound            There is no such file.
   //   kFailedPrecondition  One of those tables was changed or dropped.
   static absl::StatusOr<std::unique_ptr<SqliteDatabase>> Open(
@@ -40,16 +42,19 @@ class TRIVET_EXPORT SqliteDatabase : public Database {
   static absl::StatusOr<std::unique_ptr<SqliteDatabase>> OpenUnchanged(
       const std::string& path);
 
-  // Runs BEGIN IMMEDIATE on your `connection` and adds it to `txn`. Leaves the
-  // connection at PRAGMA synchronous = EXTRA. Do not commit it yourself. While
-  // recovery needs the write lock, it first waits for that, up to 12 s. Fails
-  // like DatabaseTransaction::Join, and with:
-  //   kFailedPrecondition  A transaction is open, the connection has another
-  //                        file, or its journal_mode is OFF or MEMORY.
+  // Runs BEGIN IMMEDIATE on your `connection` and adds it to `txn`. Do not
+  // commit that transaction yourself. Sets PRAGMA synchronous = EXTRA on the
+  // connection, and does not reset it afterwards. If recovery needs the file's
+  // write lock, Begin first waits up to 12 s for recovery. Fails like
+  // DatabaseTransaction::Join, and with:
+  //   kFailedPrecondition  The connection already has an open transaction, is
+  //                        connected to another file, or has the journal_mode
+  //                        OFF or MEMORY.
   //   kUnavailable         Another connection holds the write lock.
   virtual absl::Status Begin(sqlite3* connection, DatabaseTransaction* txn) = 0;
 
-  // Begin, as an element for DatabaseTransaction::BeginAll.
+  // Returns a function that calls Begin with `connection`. Pass it to
+  // DatabaseTransaction::BeginAll.
   DatabaseTransaction::BranchStart On(sqlite3* connection) {
     return [this, connection](DatabaseTransaction* txn) {
       return Begin(connection, txn);

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// AdmitInSqlite: checks fencing tokens for data stored in SQLite. It is
-// FencingGate in SQL. The highest token is stored in the same database as the
-// data it protects, and is updated in the same transaction.
+// AdmitInSqlite: checks fencing tokens for data stored in SQLite. It makes the
+// same check as FencingGate, but in SQL. The highest token is stored in the
+// same database as the data it protects, and is updated in the same
+// transaction.
 //
 //   BEGIN IMMEDIATE;                         -- your connection
 //   AdmitInSqlite(db, "report", token)       -- refused: ROLLBACK
@@ -37,8 +38,10 @@ struct sqlite3;  // SQLite's own name for a connection.
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 
-// Admits `token` to `resource`, which may be any name. Takes effect when the
-// open transaction on `db` commits. Creates the table if it is missing.
+// Checks `token` against the highest token that `resource` has seen, and stores
+// it if it is admitted. `resource` may be any name. The stored token takes
+// effect when the open transaction on `db` commits. Creates the table if it is
+// missing.
 //
 // Returns the errors of CheckFence, errors from SQLite, and:
 //   kInvalidArgument     The token exceeds 2^63 - 1.

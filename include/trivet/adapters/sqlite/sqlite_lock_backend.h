@@ -13,11 +13,11 @@
 //   process B --+
 //
 // Leases expire by the time since boot, which cannot be set and keeps counting
-// while the machine is suspended. Each row identifies the clock that wrote it
-// by boot id and time namespace. The clock differs after a reboot, or between
-// containers with their own time namespaces. In that case times are not
-// compared: a contender takes over after it has seen the row unchanged for the
-// row's full ttl.
+// while the machine is suspended. Each row records the boot id and time
+// namespace of the clock that wrote it. That clock differs from a reader's
+// clock after a reboot, or between containers with their own time namespaces.
+// The reader then ignores the row's expiry time, and takes the lock only after
+// it has seen the row unchanged for the row's full ttl.
 //
 // Fence strength: kMonotonic. A grant is reported only after it is on disk, and
 // a lock's row is never deleted, so tokens keep increasing across crashes and
@@ -26,13 +26,13 @@
 //
 // The file is a SQLite database in WAL mode and may contain other tables. It
 // must be on a local disk, because WAL does not work on a network file system.
-// It must have only one name: create no hard links, and give containers its
-// folder, never the file alone. Any process that can write the file can take
-// any lease in it.
+// The file must have only one name, so create no hard links to it. Mount its
+// whole folder into a container, never the file alone. Any process that can
+// write the file can take any lease in it.
 //
-// Waiters are served in order and notified of a release. A waiter that leaves a
-// free lock untaken for 500 ms is passed over until it asks again. Concurrent
-// requests share one transaction.
+// Waiters are served in order and notified of a release. If the next waiter
+// does not take the free lock within 500 ms, it is skipped until it asks again.
+// Concurrent requests share one transaction.
 //
 // Errors:
 //   kInvalidArgument     A name or ttl is out of range.

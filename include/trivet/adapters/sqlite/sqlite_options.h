@@ -13,8 +13,8 @@ TRIVET_NAMESPACE_BEGIN
 
 struct SqliteOptions {
   // How long an operation waits for another process's write lock before it
-  // fails with kUnavailable. 1 ms to 1 min. Use a ttl of several times this
-  // value.
+  // fails with kUnavailable. 1 ms to 1 min. Give your leases a ttl of several
+  // times this value.
   absl::Duration busy_timeout = absl::Seconds(1);
 
   // If true, Open fails with kInvalidArgument when the file is on a network

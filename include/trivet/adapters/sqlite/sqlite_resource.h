@@ -2,15 +2,19 @@
 //
 // SqliteResource: a Resource made of three functions that run SQL on a file.
 //
-// SQLite cannot keep a transaction prepared, so a branch commits a reservation
-// before it votes. Each `reserve` that succeeds is followed by exactly one
-// `confirm` or `cancel` that succeeds, also after a crash. The resource has a
-// fence, an identity, markers and request keys. See
-// src/manual/transactions/across-services.md.
+// SQLite cannot keep a transaction prepared, so a branch works in two steps.
+// Before the vote, your function `reserve` sets aside what the branch needs,
+// and that change is committed. After the decision, `confirm` or `cancel` runs.
+// Each successful `reserve` is followed by exactly one successful `confirm` or
+// `cancel`, even after a crash.
+//
+// The resource implements the optional parts of Resource: the fence against
+// former processes, the identity of its data, the markers that reveal a lost
+// commit, and request keys. See src/manual/transactions/across-services.md.
 //
 // The functions and all callbacks run on one thread of the resource. Up to 256
-// waiting calls share a transaction and its sync. A file serves one
-// participant, and must be on a local disk.
+// waiting calls share one transaction and one disk sync. Each file can serve
+// only one participant, and must be on a local disk.
 //
 // Thread safety: thread-safe. In a forked child, every call fails.
 
@@ -36,31 +40,37 @@ TRIVET_NAMESPACE_BEGIN
 struct SqliteResourceOptions {
   using Finish = std::function<void(SqlSession& sql, const std::string& work)>;
 
-  // Creates a missing file. A participant notices if that replaces its data.
+  // If true, Open creates the file if it is missing. A participant whose data
+  // was lost still notices that the new file is not its own.
   bool create = false;
 
-  // Statements that run at every Open, such as CREATE TABLE IF NOT EXISTS.
-  // Run a migration that may not repeat, such as ADD COLUMN, with Transact.
+  // Statements that run at every Open, such as CREATE TABLE IF NOT EXISTS. Use
+  // Transact for a migration that must run only once, such as ADD COLUMN.
   std::string schema;
 
   // Checks the work and sets aside everything that it needs.
   SqlWork reserve;
 
-  // These use up or return the reservation, and cannot refuse. If a statement
-  // fails, the function is undone and retried; Participant::Status shows why.
+  // `confirm` uses up the reservation after a commit, and `cancel` gives it
+  // back after an abort. Neither can refuse. If a statement fails, the
+  // function's changes are undone and the function is retried.
+  // Participant::Status shows the error.
   Finish confirm;
   Finish cancel;
 
   // A request key is remembered for at least this long, by this machine's wall
-  // clock. A step of that clock shortens it by a tenth, and by another tenth at
-  // each restart. Scans delete older keys and markers. 1 s to infinite.
+  // clock. If that clock jumps forward, the retention shrinks by at most a
+  // tenth, and by another tenth at each restart of the resource. The
+  // participant's periodic scans delete older keys and markers. 1 s to
+  // infinite.
   absl::Duration key_retention = absl::Hours(24);
 
   SqliteOptions file = {};
 
-  // Enforces foreign keys in the functions and in Transact, at the end of each.
-  // `schema` runs without them, so that it can rebuild a table. The PRAGMA has
-  // no effect here, and only adds one of the SafetyWarnings.
+  // If true, foreign keys are checked at the end of each `reserve`, `confirm`,
+  // `cancel` and Transact. They are not checked for `schema`, so that it can
+  // rebuild a table. PRAGMA foreign_keys has no effect in your SQL. If the
+  // PRAGMA disagrees with this option, SafetyWarnings reports that.
   bool foreign_keys = false;
 };
 
@@ -70,12 +80,14 @@ class TRIVET_EXPORT SqliteResource : public Resource {
   // like SqliteLockBackend::Open, or with:
   //   kNotFound         There is no such file, and `create` is not set.
   //   kInvalidArgument  An option is invalid, or the schema fails.
-  // The destructor completes the queued calls, and must not run in a callback.
+  // The resource's destructor completes the queued calls. Do not destroy the
+  // resource in one of its callbacks.
   static absl::StatusOr<std::unique_ptr<SqliteResource>> Open(
       const std::string& path, SqliteResourceOptions options);
 
-  // Runs `function` in a local transaction, and waits until that is durable.
-  // Returns the session's error, which undoes it. It may run more than once.
+  // Runs `function` in a local transaction, and waits until the commit is
+  // durable. If a statement fails, the transaction is rolled back and Transact
+  // returns SqlSession::status(). `function` may run more than once.
   // REQUIRES: not called by one of the resource's functions or callbacks.
   virtual absl::Status Transact(std::function<void(SqlSession&)> function) = 0;
 };

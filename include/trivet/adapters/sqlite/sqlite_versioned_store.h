@@ -32,8 +32,8 @@ TRIVET_NAMESPACE_BEGIN
 
 class TRIVET_EXPORT SqliteVersionedStore : public VersionedStore {
  public:
-  // In bytes. A larger key or value fails with kInvalidArgument, and nothing is
-  // written.
+  // Limits in bytes. A larger key or value fails with kInvalidArgument, and
+  // nothing is written.
   static constexpr size_t kKeySizeMax = size_t{4} << 10;
   static constexpr size_t kValueSizeMax = size_t{256} << 10;
 
@@ -48,7 +48,8 @@ class TRIVET_EXPORT SqliteVersionedStore : public VersionedStore {
   void CompareAndSet(std::string key, uint64_t expected_version,
                      std::string value, Done<uint64_t> done) override;
 
-  // Reports a network file system, as LockBackend::SafetyWarnings does.
+  // Returns a warning if the file is on a network file system, as
+  // LockBackend::SafetyWarnings does.
   std::vector<std::string> SafetyWarnings() const;
 
  private:

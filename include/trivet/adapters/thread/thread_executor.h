@@ -55,7 +55,8 @@ class TRIVET_EXPORT ThreadExecutor : public Executor {
   void Post(Task task) override;
   void PostAt(MonotonicTime when, Task task) override;
   bool MayBlock() const override;
-  std::string ClockName() const override;  // From Linux's /proc, or else "".
+  // On Linux, the name is read from /proc. Elsewhere it is "".
+  std::string ClockName() const override;
 
  private:
   class Impl;

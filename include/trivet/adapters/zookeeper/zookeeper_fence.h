@@ -8,13 +8,15 @@
 //   if (!store.ok()) return store.status();
 //   return (*store)->Write("/report-fence", token, {{"/report", "done"}});
 //
-// Tokens from any lock backend work. The fence holds ToString(token). To adopt
-// a new generation, overwrite it by hand.
+// Tokens from any lock backend work. The fence's value is ToString(token). To
+// make the fence accept tokens of a new generation, overwrite that value by
+// hand.
 //
 // Paths are absolute printable ASCII, and ignore ZooKeeperOptions.base. New
 // nodes are persistent. A node's parent must exist or be part of the same
-// write. With a login, new nodes are accessible only to that login and to those
-// in their parent's ACL, unless that ACL names only the world.
+// write. If the options have a login, a new node is accessible only to that
+// login and to the identities in the parent's ACL. A parent's ACL that names
+// only `world` is not inherited.
 //
 // Thread safety: thread-safe. Read and Write block until ZooKeeper answers.
 
@@ -37,8 +39,8 @@ TRIVET_NAMESPACE_BEGIN
 
 class TRIVET_EXPORT ZooKeeperFence {
  public:
-  // New values by path. nullopt deletes, and it is no error if nothing is
-  // there.
+  // New values by path. nullopt deletes the entry. Deleting a missing entry is
+  // not an error.
   using Changes = std::map<std::string, std::optional<std::string>>;
 
   // Does not connect. Fails like ZooKeeperLockBackend::Open.
@@ -46,10 +48,14 @@ class TRIVET_EXPORT ZooKeeperFence {
       const ZooKeeperOptions& options);
   ~ZooKeeperFence();
 
-  // Admits `token` to `fence` and applies all of `changes`, or does nothing. A
-  // new holder should first write no changes: that shuts out its predecessor
-  // before it reads. Returns the errors of CheckFence and of
-  // ZooKeeperLockBackend, and:
+  // Checks `token` against the highest token stored at `fence`. If the token is
+  // admitted, stores it and applies all of `changes` atomically. Otherwise
+  // changes nothing.
+  //
+  // Before a new holder reads any data, it should call Write with empty
+  // `changes`. The fence then refuses the previous holder's writes.
+  //
+  // Returns the errors of CheckFence and of ZooKeeperLockBackend, and:
   //   kInvalidArgument  A path is invalid, a deleted node has children,
   //                     `changes` contains `fence`, or there are more than 100
   //                     changes or 1,000,000 bytes.

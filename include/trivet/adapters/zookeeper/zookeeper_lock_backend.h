@@ -65,7 +65,8 @@ class TRIVET_EXPORT ZooKeeperLockBackend : public LockBackend {
   // Creates a backend without connecting. The first request reports connection
   // errors. Fails with:
   //   kInvalidArgument    An option is invalid.
-  //   kUnimplemented      `sasl` is set, or `tls` in a build without OpenSSL.
+  //   kUnimplemented      `sasl` is set, or `tls` is set in a build without
+  //                       OpenSSL.
   //   kResourceExhausted  A thread or file descriptor cannot be created.
   static absl::StatusOr<std::unique_ptr<ZooKeeperLockBackend>> Open(
       const ZooKeeperOptions& options = {});
@@ -93,7 +94,8 @@ class TRIVET_EXPORT ZooKeeperLockBackend : public LockBackend {
   void ListHeld(const std::string& prefix, MonotonicTime deadline,
                 Done<std::vector<HeldLease>> done) override;
 
-  // Reports kUnimplemented: an entry does not expire while its session lives.
+  // Always fails with kUnimplemented, because a holder's queue entry does not
+  // expire while the holder's session is alive.
   void BreakLease(const LeaseKey& key, FencingToken token,
                   MonotonicTime deadline, Done<bool> done) override;
 

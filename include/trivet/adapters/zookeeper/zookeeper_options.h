@@ -22,9 +22,10 @@ TRIVET_NAMESPACE_BEGIN
 enum class ZooKeeperLayout {
   // Accepts any name, and escapes characters such as '/' and '%'.
   kTrivet,
-  // Keeps the name, to share locks with Curator and kazoo: their lock on
-  // "/trivet/account/7" is "account/7" here. A name that is no valid path, or
-  // that looks like a queue entry, gets kInvalidArgument.
+  // Uses the name unchanged, to share locks with Curator and kazoo. With the
+  // default `base`, their lock "/trivet/account/7" is trivet's lock
+  // "account/7". A name that is not a valid path, or that looks like an entry
+  // of a lock's queue, fails with kInvalidArgument.
   kPlain,
 };
 
@@ -36,40 +37,43 @@ struct ZooKeeperOptions {
   // The parent of all lock nodes.
   std::string base = "/trivet";
 
-  // Credentials for digest authentication. With them, a new lock's node is
-  // accessible only to this login and to those in the ACL of `base`, unless
-  // that ACL names only the world. Without them, it is accessible to every
-  // client.
+  // Credentials for digest authentication. With credentials, a new lock's node
+  // is accessible only to this login and to the identities in the ACL of
+  // `base`. An ACL that names only `world` is not inherited. Without
+  // credentials, the node is accessible to every client.
   std::string username;
   std::string password;
 
   // ZooKeeper ends all leases of this backend after this long without a
-  // heartbeat. A ttl may be at most half of it; the adapter's DESIGN.md says
-  // why. Must be in 100 ms..1 h, and should be at least four server ticks. The
-  // server clamps it to its own range, 4 s..40 s by default.
+  // heartbeat. A lease's ttl may be at most half of this time-out;
+  // src/adapters/zookeeper/DESIGN.md explains why. The time-out must be 100 ms
+  // to 1 h, and should be at least four server ticks. The server clamps it to
+  // its own range, which is 4 s to 40 s by default.
   absl::Duration session_timeout = absl::Seconds(30);
 
   bool tls = false;   // Never falls back to plain text.
   bool sasl = false;  // Not supported: Open fails with kUnimplemented.
 
   // With `tls`, the server's certificate must be signed by an authority in
-  // `ca_file`, or by one that the system trusts if that is empty. It must match
-  // the host, or `server_name` if that is set. `cert_file` and `key_file` add a
-  // client certificate. The files are PEM, and are read again for each new
-  // connection.
+  // `ca_file`, or by one that the system trusts if `ca_file` is empty. The
+  // certificate must match the host, or `server_name` if that is set.
+  // `cert_file` and `key_file` add a client certificate. The files are PEM, and
+  // are read again for each new connection.
   std::string ca_file = {};
   std::string cert_file = {};
   std::string key_file = {};
   std::string server_name = {};
 
-  // Alternatives to `password`, used again for each new connection. The file
-  // holds one line. The function may block. It runs on background threads,
-  // possibly several at once, and the destructor waits for it. Its errors
-  // become those of the requests.
+  // Alternatives to `password`. For each new connection, trivet reads
+  // `password_file`, which holds one line, or calls `password_function`. The
+  // function may block. It runs on background threads, possibly on several at
+  // once, and the client's destructor waits for it. If the function fails, the
+  // requests fail with its error.
   std::string password_file = {};
   std::function<absl::StatusOr<std::string>()> password_function = nullptr;
 
-  // Optional. Receives reconnects, fail-overs and skipped servers.
+  // Optional. Receives an event when the client reconnects, follows a fail-over
+  // or skips a server.
   ConnectionLog log = nullptr;
 
   ZooKeeperLayout layout = ZooKeeperLayout::kTrivet;
