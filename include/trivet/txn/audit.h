@@ -1,9 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The values of an audit, in which a coordinator and a participant compare how
-// many commits they have. A difference means that the data or the log has gone
-// back in time, or that a branch was finished by hand. src/txn/DESIGN.md has
-// the rules, under "Markers and audits".
+// The inputs and the result of an audit, which detects lost commits.
+//
+// With each commit, a participant's resource stores a marker: a row with the
+// transaction's id. An audit compares the markers with the number of commits in
+// the coordinator's log. A difference means that the data or the log was
+// restored to an earlier state, or that a branch was finished by hand.
+//
+// src/txn/DESIGN.md has the rules, under "Markers and audits". PrepareRequest,
+// in txn_message.h, explains the term "horizon".
 //
 // Thread safety: values.
 
@@ -23,27 +28,32 @@ TRIVET_NAMESPACE_BEGIN
 
 // A coordinator's account of its transactions with one participant.
 struct CommitStatement {
-  TxnNumber origin;  // Changes whenever the coordinator begins to count anew.
-  TxnNumber next;    // No transaction at or above it has begun.
+  // Identifies the start of the count. It changes whenever the coordinator
+  // begins a new count.
+  TxnNumber origin;
+  TxnNumber next;  // No transaction at or above this number has begun.
   std::vector<TxnNumber> undecided;
-  std::vector<TxnNumber> unacknowledged;  // These have committed.
-  uint64_t acknowledged = 0;              // The number of all other commits.
+  std::vector<TxnNumber> unacknowledged;  // Committed, but not acknowledged.
+  uint64_t acknowledged = 0;              // The number of acknowledged commits.
 };
 
 // What Resource::Audit compares with its markers.
 //
-// Its numbers are those of one coordinator.
+// All transaction numbers in one request belong to the same coordinator.
 struct AuditRequest {
-  TxnNumber horizon;  // The coordinator's.
-  // Missing if the coordinator is silent, or its release is 0.7 or older.
+  TxnNumber horizon;  // The coordinator's horizon.
+  // nullopt if the coordinator does not answer, or runs release 0.7 or older.
   std::optional<CommitStatement> statement;
   // The commits for which Resource::Apply has returned kDataLoss.
   std::vector<TxnNumber> lost;
-  // The data's horizon may rise up to this number.
+  // The resource stores a horizon of its own, below which it keeps only a count
+  // of the markers. The audit may raise that horizon up to this number.
   TxnNumber advance_to;
-  // If set, nothing is compared. The branches below it are no longer audited.
+  // If set, the call compares nothing. Instead it exempts the branches below
+  // this number from all later audits.
   std::optional<TxnNumber> waive_below;
-  // The commit that the participant applied last. The data must have it.
+  // The commit that the participant applied last. The resource must have a
+  // marker for it.
   std::optional<TxnNumber> last_commit;
 };
 
@@ -51,11 +61,12 @@ struct AuditRequest {
 struct AuditResult {
   // False if the statement is older than the data, and so proves nothing.
   bool is_conclusive = false;
-  // The data shows that all numbers below this one have been issued. If it has
-  // more commits than the statement, this is the start of the epoch after the
-  // statement's, which stops that coordinator.
+  // The resource's data proves that the coordinator has issued all numbers
+  // below this one. If the data has more commits than the statement, the
+  // coordinator's log is outdated. `seen` is then raised to the start of the
+  // next epoch, which makes the coordinator stop.
   TxnNumber seen;
-  // Describes what differs. It is empty if nothing does.
+  // Describes the difference that the audit found. Empty if there is none.
   std::string finding;
 };
 

@@ -64,12 +64,14 @@ class TRIVET_EXPORT Coordinator {
   //
   // `name` is the coordinator's transport address, 1 to 479 bytes. A
   // coordinator and its standbys share the name and the log, and each passes
-  // its lease's fencing token as options.epoch. The log fences off a deposed
-  // coordinator, so safety depends only on the log, not on the lease.
+  // its lease's fencing token as options.epoch. Once a standby has claimed the
+  // log, the log refuses the previous coordinator's appends. Safety therefore
+  // depends only on the log, not on the lease.
   //
-  // An empty log gets an id here and from then on opens only under `name`. Do
-  // not replace a lost log with an empty one while participants may be in
-  // doubt: a coordinator ignores inquiries about another log's transactions.
+  // Open writes an id into an empty log. From then on, the log can be opened
+  // only under `name`. Do not replace a lost log with an empty one while
+  // participants may be in doubt: a coordinator ignores inquiries about another
+  // log's transactions.
   //
   // Returns any error of LogStore::Claim, or:
   //   kInvalidArgument  `name` or `options` is invalid, or `options` needs
@@ -97,9 +99,9 @@ class TRIVET_EXPORT Coordinator {
   //                        work exceeds max_work_bytes; the key or the trace is
   //                        too long; or the timeout is not positive and finite.
   //   kResourceExhausted   max_in_flight transactions are in flight.
-  //   kFailedPrecondition  The coordinator has stopped or is draining. This is
-  //                        no refusal, unlike the same code from
-  //                        Outcome::ToStatus. RunOnceAsync keeps them apart.
+  //   kFailedPrecondition  The coordinator has stopped or is draining.
+  //                        Outcome::ToStatus uses the same code for refused
+  //                        work. RunOnceAsync does not have this ambiguity.
   //   kCancelled           The coordinator was destroyed; see Destruction.
   //   Any error of Transport::CheckRoute, for an undeliverable branch.
   void RunAsync(std::vector<Branch> branches, RunDone done);
@@ -121,9 +123,9 @@ class TRIVET_EXPORT Coordinator {
     return RunAsync(std::move(branches), RunOptions(), token);
   }
 
-  // Runs `branches` with options.key until they commit or are refused, through
-  // conflicts, time-outs and overload. The Outcome is a commit or a refusal.
-  // options.prepare_timeout limits each try.
+  // Runs `branches` under the request key options.key, and retries after
+  // conflicts, time-outs and overload. The Outcome is either a commit or a
+  // refusal (see Vote::is_refusal). options.prepare_timeout limits each try.
   //   kInvalidArgument, kNotFound  As from RunAsync, or the key is empty.
   // After any other error the request may have committed, so repeat it:
   //   kDeadlineExceeded   `timeout` has passed. The message has the last cause.
@@ -147,26 +149,29 @@ class TRIVET_EXPORT Coordinator {
   // REQUIRES: executor->MayBlock().
   absl::StatusOr<Outcome> Run(std::vector<Branch> branches);
 
-  // Like Run, but OK only for a commit, whose Outcome::results it returns. Also
-  // fails like Outcome::ToStatus. A coordinator that has stopped or is draining
-  // gives kUnavailable here, so that kFailedPrecondition means a refusal.
+  // Like Run, but returns the Outcome::results of a commit. For any other
+  // outcome, returns the error of Outcome::ToStatus. If the coordinator has
+  // stopped or is draining, the error is kUnavailable, so kFailedPrecondition
+  // always means that the work was refused.
   absl::StatusOr<std::vector<std::string>> RunOrError(
       std::vector<Branch> branches);
 
-  // Returns kCommit for a commit that is still retained, nullopt for an
-  // undecided transaction, and kNotFound otherwise. Returns kInvalidArgument if
-  // `id` belongs to another coordinator or log.
+  // Returns kCommit if the coordinator still remembers the commit of `id`,
+  // nullopt if the transaction is undecided, and kNotFound otherwise. Returns
+  // kInvalidArgument if `id` belongs to another coordinator or log.
   //
-  // kNotFound does not prove an abort, because finished commits are dropped
-  // too. To make retries safe, set RunOptions::key. kNotFound
-  // does mean abort if the transaction had two or more branches, its Outcome
-  // had no decision, Forget was not called for it, and the log has since been
-  // reopened.
+  // kNotFound does not prove an abort, because the coordinator also forgets
+  // finished commits. To make retries safe, set RunOptions::key.
+  //
+  // kNotFound proves an abort only in one case: the transaction had two or more
+  // branches, its Outcome had no decision, Forget was not called for it, and
+  // the log has since been reopened.
   absl::StatusOr<std::optional<Decision>> OutcomeOf(const TxnId& id) const;
 
-  // Untold returns the commits recovered from the log, which this coordinator
-  // has not reported to any caller. Each is retained until Forget releases it.
-  // Forget ignores undecided and unknown ids.
+  // Untold returns the commits that Open recovered from the log, and that this
+  // coordinator has not reported to any caller. The coordinator remembers each
+  // of them until you pass its id to Forget. Forget ignores undecided and
+  // unknown ids.
   std::vector<TxnId> Untold() const;
   void Forget(const TxnId& id);
 
@@ -176,14 +181,16 @@ class TRIVET_EXPORT Coordinator {
   void Receive(Envelope envelope);
 
   // Refuses new transactions from now on. Calls `done` once every outcome has
-  // been reported, and either every yes-voter has acknowledged its commits or
-  // the coordinator has stopped. There is no timeout.
+  // been reported and the participants have acknowledged every commit. If the
+  // coordinator has stopped, it does not wait for acknowledgements. There is no
+  // timeout.
   void Drain(absl::AnyInvocable<void() &&> done);
 
-  // Returns OK, or the reason why the coordinator stopped permanently: kAborted
-  // if it was fenced, kDataLoss if its log is older than a participant's, as
-  // after a restore from a backup, otherwise the log's error. A stopped
-  // coordinator sends nothing. To recover, destroy it and call Open again.
+  // Returns OK, or the reason why the coordinator stopped permanently. The code
+  // is kAborted if another process has claimed the log. It is kDataLoss if the
+  // log is older than a participant's, as after a restore from a backup. Any
+  // other code is an error of the log. A stopped coordinator sends nothing. To
+  // recover, destroy it and call Open again.
   absl::Status Health() const;
 
   // Calls `callback` on the executor once Health() is no longer OK. Destroying

@@ -31,15 +31,15 @@ class TRIVET_EXPORT CoordinatorClient {
  public:
   using ReplyDone = absl::AnyInvocable<void(absl::StatusOr<std::string>) &&>;
 
-  // Carries `call` to ElectedCoordinator::ServeCall in the process at
-  // `address`, and passes that reply or an error to `done` within `timeout`.
-  // `done` may run on any thread, inside the call, or after the client is
-  // destroyed. The network may delay or repeat a call.
+  // A function that sends `call` to ElectedCoordinator::ServeCall in the
+  // process at `address`. Within `timeout`, it must pass ServeCall's reply or
+  // an error to `done`. `done` may run on any thread, inside the call, or after
+  // the client is destroyed. The network may delay or repeat a call.
   //
-  // It must be thread-safe. It may block, but the client then cannot ask other
-  // candidates while a frozen one is silent. The client retries every error,
-  // until all candidates have returned kInvalidArgument, kPermissionDenied,
-  // kUnauthenticated or kUnimplemented.
+  // The function must be thread-safe. It may block, but then one candidate that
+  // does not answer keeps the client from asking the others. The client retries
+  // after every error, and gives up early only if all candidates have returned
+  // kInvalidArgument, kPermissionDenied, kUnauthenticated or kUnimplemented.
   using Carrier =
       std::function<void(const std::string& address, std::string call,
                          absl::Duration timeout, ReplyDone done)>;
@@ -55,13 +55,14 @@ class TRIVET_EXPORT CoordinatorClient {
   CoordinatorClient(const CoordinatorClient&) = delete;
   CoordinatorClient& operator=(const CoordinatorClient&) = delete;
 
-  // These block, and have the results of the methods of ElectedCoordinator.
-  // They find the leader, also while it changes. After a refusal, no earlier
-  // call with that key can commit. A time-out above 24 h counts as 24 h. There
-  // are three further errors:
+  // These methods block, and return the same results as the ElectedCoordinator
+  // methods with the same names. They find the current leader, and keep looking
+  // for it during a fail-over. Once a request is refused, no earlier call with
+  // its key can still commit. A time-out above 24 h counts as 24 h. There are
+  // three further errors:
   //   kPermissionDenied  ElectedOptions::callers does not list this caller.
-  //   kUnauthenticated   Its certificate does not have its name. A failed
-  //                      TLS handshake is retried like an outage.
+  //   kUnauthenticated   The caller's certificate lacks the caller's name. A
+  //                      failed TLS handshake is retried like an outage.
   //   kUnimplemented     All candidates run release 0.8.
   absl::StatusOr<Outcome> RunOnce(const std::string& key,
                                   const std::vector<Branch>& branches,

@@ -12,15 +12,15 @@
 //                                             Ended, forgotten
 //
 // A transaction commits if and only if every participant votes yes or read-only
-// in time. With a request key, all must cast the same one of these votes.
+// in time. With a request key, the votes must be all yes or all read-only.
 //
 // Invariants (C4 holds by construction; the others are asserted):
 //   C1  No abort is sent to a yes-voter between a durable CommitDecided and
 //       Ended.
 //   C2  No DecisionNotice(kCommit) is sent before CommitDecided is durable.
-//   C3  Abort is presumed for an unknown id only in replies to participants,
-//       after replay, and for a number already begun in this or an earlier
-//       epoch.
+//   C3  The machine treats an unknown id as aborted only in a reply to a
+//       participant, and only after it has replayed the log. The id's number
+//       must have been issued, in this or an earlier epoch.
 //   C4  Nothing is sent under an epoch before LogStore::Claim returned it.
 //   C5  Only the first vote of a participant counts.
 //
@@ -85,8 +85,9 @@ struct TRIVET_EXPORT CoordinatorOptions {
   // bytes. A log that rejects a record stops the coordinator.
   size_t max_branches = 1024;
 
-  // Both are optional. Not owned; they must outlive the role. Without a log, an
-  // elected role and a role of a Node use ProcessLog().
+  // Both pointers are optional and not owned. The objects must outlive the
+  // coordinator. If `event_log` is null, an ElectedCoordinator and a
+  // coordinator of a Node use ProcessLog().
   const EventLog* event_log = nullptr;
   TxnObserver* observer = nullptr;
 
@@ -96,7 +97,8 @@ struct TRIVET_EXPORT CoordinatorOptions {
 
 class TRIVET_EXPORT CoordinatorMachine {
  public:
-  struct Share {  // A Branch, with its participant interned.
+  // A Branch that has a PeerId in place of the participant's name.
+  struct Share {
     PeerId participant{};
     std::string work;
   };
@@ -107,10 +109,12 @@ class TRIVET_EXPORT CoordinatorMachine {
     uint64_t call = 0;  // Chosen by the caller; echoed in Finished or Refused.
     MonotonicTime deadline;
     std::vector<Share> shares;
-    std::string key = {};  // This and the next two: see RunOptions.
+    // `key`, `is_look_up` and `trace` are as in RunOptions.
+    std::string key = {};
     bool is_look_up = false;
     std::string trace = {};
-    bool is_observed = false;  // Its steps appear in Effects::observed.
+    // Whether to report the transaction's steps in Effects::observed.
+    bool is_observed = false;
   };
   // A caller asks to abort its transaction.
   //
@@ -119,7 +123,7 @@ class TRIVET_EXPORT CoordinatorMachine {
   struct AbortRequested {
     uint64_t call = 0;
   };
-  // Releases a recovered commit.
+  // Lets the machine forget a commit that it recovered from the log.
   struct ForgetRequested {  // See Coordinator::Forget.
     TxnNumber number;
   };
@@ -152,11 +156,12 @@ class TRIVET_EXPORT CoordinatorMachine {
     enum Kind { kBegin, kVote, kDecision, kApplied, kEnd };
     Kind kind = kBegin;
     TxnNumber number;
-    std::string key;  // This and the next: for kBegin.
+    std::string key;  // `key` and `trace` are set for kBegin.
     std::string trace;
     PeerId participant{};  // For kVote and kApplied.
     Vote vote;
-    std::optional<Decision> decision;  // This and the next: for kDecision.
+    // `decision` and `reason` are set for kDecision.
+    std::optional<Decision> decision;
     std::string reason;
   };
   // What the driver must do after a step.
@@ -170,7 +175,8 @@ class TRIVET_EXPORT CoordinatorMachine {
 
   // `recovered` holds the records that Claim visited, oldest first, and is
   // empty for a new log. The first Step, with any event, resends every
-  // undelivered commit or writes a new log's LogIdentity.
+  // undelivered commit. For a new log, it writes the LogIdentity record
+  // instead.
   // REQUIRES: options.Validate().ok(), and self.name contains '#'.
   CoordinatorMachine(RoleIdentity self, CoordinatorOptions options,
                      uint64_t jitter_seed,

@@ -69,8 +69,9 @@ class TRIVET_EXPORT Participant {
   //   kDataLoss         The log is damaged, belongs to a coordinator or another
   //                     participant, or does not match Resource::Identify.
   //   kUnimplemented    A newer version of trivet wrote the log.
-  //   kDeadlineExceeded An append has taken a minute, or 10 s on the executor's
-  //                     thread. A log that completes there needs OpenAsync.
+  //   kDeadlineExceeded An append to the log took a minute, or 10 s if Open
+  //                     runs on the executor's thread. If the log needs that
+  //                     thread to finish an append, use OpenAsync.
   static absl::StatusOr<std::unique_ptr<Participant>> Open(
       Executor* executor, Transport* transport, LogStore* log,
       Resource* resource, std::string name, ParticipantOptions options);
@@ -78,7 +79,8 @@ class TRIVET_EXPORT Participant {
   // Like Open, but it returns immediately and calls `done` on the executor. No
   // thread waits for an append. LogStore::Claim, Resource::Identify and
   // Resource::Fence run in tasks of the executor; an ElectedParticipant calls
-  // them on a thread of its own. The pointers must stay valid until `done`.
+  // them on a thread of its own. The pointers must stay valid until `done` is
+  // called.
   using OpenDone =
       absl::AnyInvocable<void(absl::StatusOr<std::unique_ptr<Participant>>) &&>;
   static void OpenAsync(Executor* executor, Transport* transport, LogStore* log,
@@ -113,42 +115,49 @@ class TRIVET_EXPORT Participant {
   // first, the request is ignored.
   //
   // For an id in Verdicts(), Resolve removes the entry and ignores `decision`.
-  // The coordinator must have answered first, because the participant needs the
-  // entry to handle a late commit.
+  // This is allowed only after the coordinator's own decision has arrived,
+  // because the participant needs the entry to handle a late commit.
   //   kNotFound            `id` is neither in doubt nor in Verdicts().
   //   kFailedPrecondition  The participant stopped, or `id` is in Verdicts()
   //                        and the coordinator has not answered.
   absl::Status Resolve(const TxnId& id, Decision decision);
 
   // Verdicts returns the durable heuristic decisions that have not been
-  // removed. If `answer` differs from `decision`, the outcome is mixed.
+  // removed. If `answer` differs from `decision`, the outcome is mixed: this
+  // branch did the opposite of its transaction, and its data needs repair.
   struct Verdict {
     TxnId id;
-    Decision decision = Decision::kAbort;  // The operator's.
-    std::optional<Decision> answer;        // The coordinator's, once known.
+    // The operator's decision.
+    Decision decision = Decision::kAbort;
+    // The coordinator's decision, once it is known.
+    std::optional<Decision> answer;
   };
   std::vector<Verdict> Verdicts() const;
 
   // Votes no on new branches from now on. Calls `done` on the executor once
-  // every other branch is applied and every commit acknowledged, or the
+  // every existing branch is applied and every commit acknowledged, or the
   // participant has stopped. There is no timeout: a branch in doubt waits for
   // its coordinator, and a failing Apply is retried.
   void Drain(absl::AnyInvocable<void() &&> done);
 
-  // Returns OK, or the reason why the participant stopped permanently: kAborted
-  // if it was deposed, kDataLoss if a commit revealed that its previous log was
-  // lost, otherwise the log's error. A stopped participant sends nothing and no
-  // longer calls its resource. To recover, destroy it and call Open again,
-  // which deposes a successor.
+  // Returns OK, or the reason why the participant stopped permanently. The code
+  // is kAborted if another process has taken over the log or the resource. It
+  // is kDataLoss if a commit revealed that the participant's previous log was
+  // lost. Any other code is an error of the log.
+  //
+  // A stopped participant sends nothing and no longer calls its resource. To
+  // recover, destroy it and call Open again. If another process has taken over,
+  // that Open deposes it.
   absl::Status Health() const;
 
   // Calls `callback` on the executor once Health() is no longer OK. Destroying
   // a participant that has not stopped does not call it.
   void OnStop(absl::AnyInvocable<void() &&> callback);
 
-  // Lists the branches that are in doubt, unapplied or mixed. Warns if
-  // ListPrepared fails, or if the log is shared and the resource has no fence,
-  // and adds Resource::SafetyWarnings. Sorts all branches in memory, so call it
+  // Lists the branches that are in doubt, unapplied or mixed. The result has a
+  // warning if ListPrepared fails, or if the log is shared and the resource
+  // does not implement Fence. It also has the warnings of
+  // Resource::SafetyWarnings. The call sorts all branches in memory, so call it
   // at the rate of a health check.
   RoleStatus Status() const;
 

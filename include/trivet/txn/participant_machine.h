@@ -17,6 +17,9 @@
 //        forgotten <-- a horizon above it durable --  Done    DecisionAck once
 //                                                             Resolved(commit)
 //                                                             is durable
+//
+// PrepareRequest, in txn_message.h, explains the horizon.
+//
 // Invariants (P5 holds by construction; P1 to P4 and P6 are asserted):
 //   P1  VoteReply(kYes) is sent only after Prepared is durable.
 //   P2  In doubt, the machine never decides by itself, however long it takes.
@@ -25,10 +28,11 @@
 //       forgotten it, and presume abort.
 //   P4  A PrepareRequest below the coordinator's horizon, or for an id already
 //       resolved, is never passed to the host.
-//   P5  A horizon is durable before any Resolved below it is trimmed.
+//   P5  A Resolved record is trimmed only after a horizon above its number is
+//       durable.
 //   P6  A branch is not forgotten before Apply has returned OK.
-//   P7  No call of an older epoch changes a fenced resource. The host keeps
-//       this one: it calls Resource::Fence before the first Step.
+//   P7  No call of an older epoch changes a fenced resource. The host ensures
+//       this by calling Resource::Fence before the first Step.
 //
 // src/txn/DESIGN.md has the full state table, and tests/txn/scripts has an
 // example of each row.
@@ -66,29 +70,34 @@ class EventLog;  // In trivet/host/event_log.h.
 // A participant's retry intervals and limits.
 struct TRIVET_EXPORT ParticipantOptions {
   // Bounds of the backoff for asking a coordinator for a decision or a horizon.
-  // A branch in doubt keeps rows locked, so it waits at most twice inquire_min.
-  // So does a failed Resource::ListPrepared.
+  // A branch in doubt keeps rows locked, so the pause between its inquiries is
+  // at most twice inquire_min. A failed Resource::ListPrepared is retried
+  // within that time too.
   absl::Duration inquire_min = absl::Milliseconds(500);
   absl::Duration inquire_max = absl::Seconds(30);
   // Bounds of the backoff for retrying a failed Resource::Apply. After
-  // kUnavailable, it waits at most 20 times apply_retry_min.
+  // kUnavailable, the pause is at most 20 * apply_retry_min.
   absl::Duration apply_retry_min = absl::Milliseconds(50);
   absl::Duration apply_retry_max = absl::Seconds(10);
-  // How long a horizon may wait to share a forced append before it gets its
-  // own.
+  // The participant logs a coordinator's new horizon together with the next
+  // forced append. If no such append comes within this time, the horizon gets
+  // an append of its own.
   absl::Duration horizon_delay = absl::Seconds(1);
   // The interval between calls of Resource::ListPrepared.
   absl::Duration orphan_scan = absl::Seconds(30);
-  // Unfinished branches, 1 to 2^24. At the limit, the participant votes no.
+  // The limit on unfinished branches, 1 to 2^24. At the limit, the participant
+  // votes no.
   size_t max_in_flight = 65536;
 
-  // For a branch's work and result together; at most 2^30. A larger branch gets
-  // a no vote. Open requires a RecordSizeMax of at least max_work_bytes + 1024
-  // bytes. A log that rejects a record stops the participant.
+  // The size limit for a branch's work and result together; at most 2^30. A
+  // larger branch gets a no vote. Open requires a RecordSizeMax of at least
+  // max_work_bytes + 1024 bytes. A log that rejects a record stops the
+  // participant.
   size_t max_work_bytes = 1 << 20;
 
-  // Both are optional. Not owned; they must outlive the role. Without a log, an
-  // elected role and a role of a Node use ProcessLog().
+  // Both pointers are optional and not owned. The objects must outlive the
+  // participant. If `event_log` is null, an ElectedParticipant and a
+  // participant of a Node use ProcessLog().
   const EventLog* event_log = nullptr;
   TxnObserver* observer = nullptr;
 
@@ -163,7 +172,8 @@ class TRIVET_EXPORT ParticipantMachine {
 
   // `recovered` holds the records that Claim visited, oldest first. The first
   // Step, with any event, inquires about in-doubt transactions and repeats
-  // every Apply that may not have finished, or writes a new log's LogOwner.
+  // every Apply that may not have finished. For a new log, it writes the
+  // LogOwner record instead.
   // REQUIRES: options.Validate().ok(). Unless `recovered` is empty, it contains
   // a LogOwner, and every LogOwner in it names self.name.
   ParticipantMachine(const RoleIdentity& self, ParticipantOptions options,
@@ -191,8 +201,8 @@ class TRIVET_EXPORT ParticipantMachine {
   // from `decision`, the outcome is mixed.
   struct Verdict {
     TxnKey txn;
-    Decision decision = Decision::kAbort;  // The operator's.
-    std::optional<Decision> answer;        // The coordinator's.
+    Decision decision = Decision::kAbort;  // The operator's decision.
+    std::optional<Decision> answer;        // The coordinator's decision.
   };
   std::vector<Verdict> Verdicts() const;
 
@@ -201,14 +211,15 @@ class TRIVET_EXPORT ParticipantMachine {
   // Returns the error of the last Listed event, or OK.
   absl::Status scan_error() const;
   // Returns the coordinators whose latest audit has failed, with the error.
-  // That is kDeadlineExceeded if the coordinator does not answer.
+  // The error is kDeadlineExceeded if the coordinator does not answer.
   std::vector<Audited> FailedAudits() const;
   // Returns whether an Appended or Listed event is outstanding.
   bool awaits_host() const;
 
   // Returns the number of branches that the host has not finished.
   size_t in_flight() const;
-  // Returns the number of finished branches kept until a horizon passes them.
+  // Returns the number of finished branches that the machine still remembers.
+  // It forgets a branch once the coordinator's horizon is above its number.
   size_t remembered() const;
 
  private:

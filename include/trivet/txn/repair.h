@@ -1,23 +1,27 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The repairs of `trivet txn`, as functions on any LogStore and Resource. See
-// src/manual/operate/lost-data.md and stuck-transactions.md for the steps.
+// Functions that do the repairs of the `trivet txn` command on any LogStore and
+// Resource. See src/manual/operate/lost-data.md and stuck-transactions.md for
+// the steps.
 //
 //   auto accepted = AcceptLoss({{"shard-a", &log, &tables}});
 //
-// Each function takes the roles that this process can reach, and one is enough.
-// With more roles, it checks them against each other.
+// Each function takes the roles (coordinators and participants) whose logs and
+// data this process can reach. One role is enough. Given several, the function
+// checks them against each other.
 //
-// Destroy those roles first, and open them again afterwards. A LogStore is read
-// by claiming it, so every function deposes a role that is still running. It
-// may also fence a resource that fits its log, as Participant::Open does. To
-// watch a running role, use its Status().
+// Destroy each role's Coordinator or Participant object first, and open it
+// again afterwards. The functions must claim a LogStore to read it, which
+// deposes a role that is still running. If a resource matches its log, they may
+// also call Resource::Fence, as Participant::Open does. To watch a running
+// role, use its Status().
 //
 // The functions block. After an error or a crash, repeat the call. Each returns
 // any error of a log or resource, or:
-//   kInvalidArgument   A role is incomplete, or its log has another owner.
-//   kDeadlineExceeded  A callback is overdue; see RepairOptions. It may still
-//                      run later, which is safe.
+//   kInvalidArgument   A StoppedRole lacks a required field, or its log belongs
+//                      to another role.
+//   kDeadlineExceeded  A log or resource did not call back within
+//                      RepairOptions::timeout. A late callback is safe.
 //
 // Thread safety: calls that share no log or resource may overlap.
 
@@ -48,13 +52,14 @@ struct StoppedRole {
   // Null for a coordinator, and for a participant whose data is gone for good.
   Resource* resource = nullptr;
 
-  // The epoch to claim, as in the role's options. If those take a lease's
-  // token, pass a new token for each call.
+  // The epoch to claim, as in the role's options. If the role normally uses a
+  // lease's fencing token, pass a new token for each call.
   Epoch epoch = 0;
 
-  // Only for a resource whose Audit you have written yourself. Describes its
-  // stored findings, or returns "". If `accept` is true, it also corrects the
-  // markers and counts, and deletes the findings.
+  // Needed only if you have implemented Resource::Audit yourself. The function
+  // describes the findings that the resource's audits have stored, or returns
+  // "" if there are none. If `accept` is true, it also corrects the markers and
+  // counts, and deletes the findings.
   std::function<absl::StatusOr<std::string>(bool accept)> review_findings = {};
 };
 
@@ -62,7 +67,7 @@ struct StoppedRole {
 struct RepairOptions {
   absl::Duration timeout = absl::Seconds(30);  // For each callback.
 
-  // Set it if those callbacks run on the calling thread's event loop. It is
+  // Set `poll` if the callbacks run on the calling thread's event loop. It is
   // called repeatedly during a wait, and must run that loop once, without
   // blocking.
   std::function<void()> poll = {};
@@ -75,13 +80,14 @@ struct StoredTransaction {
     std::string participant;
     std::string state;         // For people, as `trivet txn show` prints it.
     bool is_prepared = false;  // It is neither committed nor rolled back.
-    std::optional<Decision> decision;  // That this participant has stored.
+    // The decision that this participant has stored, if any.
+    std::optional<Decision> decision;
     std::optional<std::string> work;
   };
 
   TxnId id;
-  // The coordinator's, if a log or a marker shows it. nullopt does not prove an
-  // abort.
+  // The coordinator's decision, if a log or a marker shows it. nullopt does not
+  // prove an abort.
   std::optional<Decision> decision;
   std::vector<Part> branches;
 };
@@ -107,8 +113,8 @@ TRIVET_EXPORT absl::StatusOr<StoredTransaction> InspectTransaction(
 
 // `trivet txn resolve`: decides the prepared branches of `id`. Each participant
 // applies the decision after its next Open, at the latest. This cannot be
-// undone, and breaks atomicity if a role that is not given has decided
-// otherwise.
+// undone, and breaks atomicity if a role that is missing from `roles` has
+// decided otherwise.
 //   kNotFound            These roles have no record of `id`.
 //   kFailedPrecondition  A given role contradicts `decision`, no branch is
 //                        prepared, or a branch needs RestoreCommit.
@@ -116,40 +122,47 @@ TRIVET_EXPORT absl::Status ResolveTransaction(
     const std::vector<StoppedRole>& roles, const TxnId& id, Decision decision,
     const RepairOptions& options = {});
 
-// `trivet txn accept`: lets roles open again that have stopped with kDataLoss.
-// This cannot be undone, and repairs no data, so never call it unattended.
-// Returns the accepted losses, and the commits whose branch is gone, as far as
-// markers show that. Repair those by hand, because the logs now forget their
-// work.
+// `trivet txn accept`: accepts a loss of data, so that the roles that stopped
+// with kDataLoss can open again. This cannot be undone, and repairs no data, so
+// never call it unattended. Returns the accepted losses. It also returns the
+// committed transactions whose branch was lost, as far as the markers reveal
+// them. Repair the data of those transactions by hand, because the logs no
+// longer keep their work.
 //
-// Without the coordinator's log, the participant's next audit may find more.
-// It then stops again, and needs a second call.
+// If `roles` lacks the coordinator, the participant's next audit may find a
+// further loss. The participant then stops again, and you must call AcceptLoss
+// again.
 //   kNotFound            These roles show no loss.
 //   kFailedPrecondition  A commit can still be saved; the message says how.
 TRIVET_EXPORT absl::StatusOr<RepairReport> AcceptLoss(
     const std::vector<StoppedRole>& roles, const RepairOptions& options = {});
 
-// Writes a commit back into a participant's log that has lost it. Without
-// markers, a participant stops whenever its coordinator sends such a commit.
-// The coordinator's Status() lists the ids as kUnacknowledged.
+// Writes a commit back into a participant's log that has lost it. A participant
+// whose resource has no markers stops whenever its coordinator sends such a
+// commit. The coordinator's Status() lists these commits as kUnacknowledged.
 //
 // If the resource still has the branch, this call commits it with `work`,
 // which may be empty if Apply does not read it. Otherwise the branch counts as
 // applied.
-//   kFailedPrecondition  The log has an abort of `id`, or other work. Or the
-//                        role needs AcceptLoss first, or has markers.
+//   kFailedPrecondition  The log has an abort of `id`, or different work for
+//                        `id`. The code is also returned if the role needs
+//                        AcceptLoss first, or its resource has markers.
 TRIVET_EXPORT absl::Status RestoreCommit(const StoppedRole& participant,
                                          const TxnId& id,
                                          const std::string& work,
                                          const RepairOptions& options = {});
 
 // `trivet txn retire`: makes the given coordinators stop waiting for
-// `participant`, which must never return with its prepared branches. A commit
-// that it has not applied stays half committed. If `roles` has it without a
-// resource, beside its coordinators, its log forgets its branches. Returns what
-// was ended.
-//   kNotFound            Nothing in these roles awaits it.
-//   kFailedPrecondition  It has a prepared branch, or a loss to accept.
+// `participant`. That participant must never run again with its prepared
+// branches. If it has not applied a commit, that transaction stays committed
+// only at the other participants.
+//
+// If `roles` has the participant with a null resource, and also has its
+// coordinators, the call ends the branches in the participant's log too.
+// Returns a description of each change.
+//   kNotFound            None of the roles waits for `participant`.
+//   kFailedPrecondition  `participant` has a prepared branch, or a loss that
+//                        needs AcceptLoss first.
 TRIVET_EXPORT absl::StatusOr<std::vector<std::string>> RetireParticipant(
     const std::vector<StoppedRole>& roles, const std::string& participant,
     const RepairOptions& options = {});

@@ -43,8 +43,9 @@ class ResourceData;
 // Call `done` exactly once, on any thread or inside the call. Report kYes or OK
 // only once the result is durable. `done` may re-enter the resource, so do not
 // call it while holding a mutex that these methods need. It is safe to call or
-// destroy `done` after the participant is destroyed. No `done` may outlive both
-// the resource and the executor on which the resource completes its calls.
+// destroy `done` after the participant is destroyed. Every `done` must be
+// called or destroyed by the time that both the resource and its executor are
+// destroyed.
 //
 // Identify, Fence and FenceWithMarkers may block, but must not wait for the
 // host's event loop: a participant may be opened on the loop's thread.
@@ -55,10 +56,10 @@ class TRIVET_EXPORT Resource {
   virtual ~Resource() = default;
 
   // Lists the transactions that are prepared for this participant. Called at
-  // Open and then every ParticipantOptions::orphan_scan. The participant asks
-  // the coordinator about listed ids that it does not know, which a crash
-  // before it logged the vote leaves behind. An error is retried at the next
-  // scan.
+  // Open and then every ParticipantOptions::orphan_scan. If the participant
+  // does not know a listed id, it asks the coordinator for the decision. A
+  // crash between Prepare and the logging of the vote leaves such an id behind.
+  // An error is retried at the next scan.
   virtual void ListPrepared(
       absl::AnyInvocable<void(absl::StatusOr<std::vector<TxnId>>) &&> done) = 0;
 
@@ -74,9 +75,10 @@ class TRIVET_EXPORT Resource {
   // has answered, and some stores, such as RocksDB, recover prepared
   // transactions without their locks.
   //
-  // If another branch has a row, vote kNo with the obstacle Vote::kConflict, or
-  // wait without delaying that branch's Apply. Limit the wait, because two
-  // transactions can wait for each other at different participants.
+  // If another branch has locked a row, vote kNo with the obstacle
+  // Vote::kConflict, or wait without delaying that branch's Apply. Limit the
+  // wait, because two transactions can wait for each other at different
+  // participants.
   virtual void Prepare(const TxnId& id, std::string work,
                        absl::AnyInvocable<void(Vote) &&> done) = 0;
 
@@ -87,15 +89,17 @@ class TRIVET_EXPORT Resource {
   virtual void Apply(const TxnId& id, Decision decision, std::string work,
                      absl::AnyInvocable<void(absl::Status) &&> done) = 0;
 
-  // Shuts out the earlier processes of `participant`. Implement it if the
-  // participant has standbys: without it, a deposed process that is still
-  // running goes on preparing and applying beside its successor.
+  // Stops the processes that served as `participant` earlier from changing the
+  // data. Implement it if the participant has standbys. Otherwise a deposed
+  // process that is still running goes on preparing and applying at the same
+  // time as its successor.
   //
   // Participant::Open calls it after claiming the log at `epoch`, and before
-  // any method with a `done`. It may block. Store `epoch` durably, unless the
-  // stored one is as large. Each later call belongs to the epoch that this
-  // object had when the call was made, and must compare that with the stored
-  // one atomically with its own change.
+  // any method with a `done`. It may block. Store `epoch` durably with the
+  // data, unless the stored epoch is at least as large. Also remember `epoch`
+  // in this object. Each later call must note the object's epoch when the call
+  // is made. It must then compare that epoch with the stored one, in the same
+  // atomic step as its change to the data.
   //
   // After OK, no call of a smaller epoch changes anything, in any process:
   // Prepare votes no, and Apply and ListPrepared fail with kAborted. That code
@@ -133,24 +137,29 @@ class TRIVET_EXPORT Resource {
   static constexpr char kKeyInProgress[] =
       "another transaction with this key is in progress";
 
-  // Ties the resource to one log. Participant::Open stores the id in the log.
-  // It fails with kDataLoss, and rolls nothing back, if the log or the data was
-  // lost or belongs to another installation, or if one of them is older than
-  // the other's last Open. It calls this before Fence, and then waits for two
-  // appends. It may block. Implement it only together with Fence. A wrapper
-  // must forward this method.
+  // Identify returns the identity of the data, which ties the resource to one
+  // log. Participant::Open calls it before Fence, stores the id in the log, and
+  // then waits for two appends.
+  //
+  // Open fails with kDataLoss, and rolls nothing back, if the log and the data
+  // do not match. That happens if either one was lost, belongs to another
+  // installation, or was restored from before the last Open.
+  //
+  // Identify may block. Implement it only together with Fence. A wrapper must
+  // forward this method.
   //   kUnimplemented  The resource has no identity. Open checks nothing.
   struct Identity {
-    std::string id;   // 1 to 256 random bytes, stored when the data was new.
-    Epoch epoch = 0;  // The last one that Fence stored, or 0.
+    std::string id;  // 1 to 256 random bytes, stored when the data was new.
+    // The epoch that Fence stored last, or 0.
+    Epoch epoch = 0;
 
     // Optional: where the data is, such as an absolute path. It must be the
-    // same for all candidates, and differ for a copy. ElectedParticipant uses
-    // it to refuse copies.
+    // same in the participant and all its standbys, and differ for a copy of
+    // the data. ElectedParticipant uses it to refuse such a copy.
     std::string place = {};
 
-    // Whether the resource implements FenceWithMarkers. A participant then
-    // warns if a wrapper does not forward that method.
+    // Whether the resource implements FenceWithMarkers. If it does, the
+    // participant warns if a wrapper does not forward that method.
     bool has_markers = false;
   };
   virtual absl::StatusOr<Identity> Identify(
@@ -158,17 +167,20 @@ class TRIVET_EXPORT Resource {
     return absl::UnimplementedError("the resource does not implement Identify");
   }
 
-  // ResourceDatabase calls this in place of Identify and Fence, until it has
-  // succeeded. From then on, every process that passes the same `database` may
-  // use the data at once, and a Participant must be refused: it would abort
-  // their branches. It may block. A wrapper must forward this method.
+  // Marks the resource as a database for DatabaseTransaction. ResourceDatabase
+  // calls this method in place of Identify and Fence, and repeats it until it
+  // succeeds. From then on, all processes that pass the same `database` may use
+  // the data concurrently. The resource must then refuse a Participant, which
+  // would abort the branches of those processes. This method may block. A
+  // wrapper must forward this method.
   //   kFailedPrecondition  The resource serves a Participant.
   virtual absl::Status JoinDatabases(const std::string& /*database*/) {
     return absl::OkStatus();
   }
 
-  // Dangers that do not stop the resource, each with its remedy.
-  // Participant::Status shows them. It must not block.
+  // Returns a text for each unsafe condition that does not stop the resource,
+  // with its remedy. Participant::Status shows the texts. This method must not
+  // block.
   virtual std::vector<std::string> SafetyWarnings() const { return {}; }
 
   // Returns the result that was stored with `key`, or nullopt if the key has
@@ -183,25 +195,32 @@ class TRIVET_EXPORT Resource {
         absl::UnimplementedError("the resource does not implement FindKey"));
   }
 
-  // The next two let a participant notice a lost commit. PostgresResource and
-  // SqliteResource implement them, by the rules under "Markers and audits" in
-  // src/txn/DESIGN.md. A wrapper must forward both.
+  // FenceWithMarkers and Audit let a participant notice a lost commit.
+  // PostgresResource and SqliteResource implement them, by the rules under
+  // "Markers and audits" in src/txn/DESIGN.md. A wrapper must forward both.
   //
-  // Like Fence, which Participant::Open calls if this one is kUnimplemented.
-  // Each branch of this epoch then commits a marker row with its id. Apply
-  // needs no `work`, and fails with kDataLoss for a commit that has neither a
-  // branch nor a marker. If the stored epoch had no markers, each coordinator's
-  // branches below its id in `waivers` are not audited. Fails with kDataLoss
-  // while the data has a loss that an audit has found, and no operator has
-  // accepted.
+  // FenceWithMarkers does all that Fence does, and turns markers on. If it
+  // returns kUnimplemented, Participant::Open calls Fence instead.
+  //
+  // Each branch of this epoch commits a marker, a row with its id, together
+  // with its changes. Apply then needs no `work`. It must fail with kDataLoss
+  // if it is to commit an id that has neither a prepared branch nor a marker.
+  //
+  // If the previous epoch wrote no markers, audits must skip the branches that
+  // ran without them. For each id in `waivers`, these are the branches of that
+  // id's coordinator with a lower number.
+  //
+  // FenceWithMarkers fails with kDataLoss if an audit has found a loss that no
+  // operator has accepted yet.
   virtual absl::Status FenceWithMarkers(const std::string& /*participant*/,
                                         Epoch /*epoch*/,
                                         const std::vector<TxnId>& /*waivers*/) {
     return absl::UnimplementedError("the resource has no markers");
   }
 
-  // Compares the markers with the coordinator's statement, and stores a
-  // finding. Calls for one coordinator never overlap. Fails like ListPrepared.
+  // Compares the markers with the coordinator's count of commits (see audit.h),
+  // and stores any difference as a finding. Calls for one coordinator never
+  // overlap. Fails like ListPrepared.
   virtual void Audit(
       const std::string& /*coordinator*/, AuditRequest /*request*/,
       absl::AnyInvocable<void(absl::StatusOr<AuditResult>) &&> done) {
@@ -220,10 +239,13 @@ class TRIVET_EXPORT Resource {
         "the resource does not implement OpenForRepair");
   }
 
-  // A hint: `id` has aborted while its Prepare or PrepareOnce may still queue
-  // or run. The resource may drop or cancel that work, and must still call its
-  // `done`. After a yes vote, Apply follows as usual. Unlike the other calls,
-  // this one overlaps with those for `id`. Ignore an id that has voted. It must
+  // A hint that transaction `id` has aborted while its Prepare or PrepareOnce
+  // may still be queued or running. The resource may drop or cancel that work,
+  // but must still call its `done`. If the resource votes yes anyway, Apply
+  // follows as usual.
+  //
+  // Unlike the other methods, this one may overlap with another call for `id`.
+  // Ignore the hint if the resource has already voted on `id`. This method must
   // not block. A wrapper should forward this method.
   virtual void InterruptAbortedBranch(const TxnId& /*id*/) {}
 };

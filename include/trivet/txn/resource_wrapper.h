@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // ResourceWrapper: a Resource that forwards every call to another one. Derive
-// from it to change or observe some methods. The others reach the target, also
-// those that a later release adds.
+// from it to change or observe some methods. All other methods are forwarded to
+// the target, including methods that a later release adds.
 //
 // A participant calls PrepareOnce instead of Prepare for a transaction with a
 // key, and FenceWithMarkers instead of Fence if the target has markers. To see
 // every branch or every fence, override both methods of the pair.
 //
-// Thread safety: that of the target.
+// Thread safety: the same as the target's.
 
 #ifndef TRIVET_TXN_RESOURCE_WRAPPER_H_
 #define TRIVET_TXN_RESOURCE_WRAPPER_H_

@@ -34,9 +34,9 @@ struct UnfinishedBranch {
   std::string peer;    // The transport address of the branch's other role.
   absl::Duration age;  // In this state, or since Open if recovered.
 
-  // For kUnapplied, the last error of Apply, or that Prepare is overdue. For
-  // kInDoubt and kUnacknowledged, why the transport cannot reach `peer`, or one
-  // of its standbys. OK if no error is known.
+  // For kUnapplied: the last error of Apply, or an error saying that Prepare is
+  // overdue. For kInDoubt and kUnacknowledged: why the transport cannot reach
+  // `peer` or one of its standbys. OK if no error is known.
   absl::Status last_error;
 };
 
@@ -47,15 +47,16 @@ struct RoleStatus {
   // also unapplied has two entries.
   std::vector<UnfinishedBranch> unfinished;
 
-  // Dangers that do not stop the role, each with its remedy.
+  // Describes each problem that does not stop the role, and its remedy.
   std::vector<std::string> warnings;
 
-  // From Transport::Diagnose.
+  // When this process's certificate expires, as Transport::Diagnose reports it.
   absl::Time certificate_expiry = absl::InfiniteFuture();
 
-  // The warning that another process might not have: the resource fails every
-  // branch, no connected peer is heard, or the certificate has expired. An
-  // elected role gives way if this lasts. OK if there is none.
+  // A problem that may be limited to this process, or OK if there is none. It
+  // is set if the resource fails every branch, if no message arrives from any
+  // connected peer, or if the certificate has expired. If the problem lasts, an
+  // elected role resigns so that a standby can take over.
   absl::Status obstacle = {};
 };
 

@@ -76,7 +76,7 @@ struct TRIVET_EXPORT TxnId {
 
 // Ties a transaction to the request that it runs for.
 struct TxnContext {
-  TxnId id;           // Each try of a request has another one.
+  TxnId id;           // Each try of a request has a new id.
   std::string key;    // RunOptions::key, or empty.
   std::string trace;  // RunOptions::trace, or empty.
 };
@@ -94,23 +94,25 @@ struct RunOptions {
   std::optional<absl::Duration> prepare_timeout;
 
   // The request key, which makes a retry safe after any crash. Of all
-  // transactions with one key, at most one takes effect. The others abort, or
-  // commit with its results and change nothing. Repeat a key only with the same
-  // branches, and only while the resources remember it. Every resource must
-  // implement Resource::PrepareOnce. Empty means no key.
+  // transactions with one key, at most one takes effect. Each of the others
+  // either aborts, or changes nothing and reports a commit with the first one's
+  // results. Repeat a key only with the same branches, and only while the
+  // resources remember it. Every resource must implement Resource::PrepareOnce.
+  // Empty means no key.
   static constexpr size_t kKeyBytesMax = 256;
   std::string key = {};
 
-  // Runs no work, and only asks each participant's Resource::FindKey about
-  // `key`. A commit has the stored results. A refusal with the reason
-  // kKeyNotFound means that a participant lacks the key. A participant of
-  // release 0.7 or older does not answer.
+  // If true, the transaction runs no work. It only looks up `key` with each
+  // participant's Resource::FindKey. If all participants have the key, the
+  // Outcome is a commit with the stored results. If one lacks the key, the
+  // Outcome is a refusal with the reason kKeyNotFound. A participant of release
+  // 0.7 or older does not answer.
   bool is_look_up = false;
   static constexpr char kKeyNotFound[] = "the key has not committed";
 
   // Any text that helps to follow the request, such as a W3C traceparent. It
   // reaches TxnObserver, SqlSession::context and TraceOfBranch. It is neither
-  // stored nor compared, so a repeat of a key may have another one. A
+  // stored nor compared, so a repeat of a key may have a different trace. A
   // participant of release 0.8 or older ignores it.
   static constexpr size_t kTraceBytesMax = 1024;
   std::string trace = {};
@@ -123,8 +125,9 @@ struct Vote {
     kNo,        // Will not commit. The transaction aborts.
     kReadOnly,  // Changed nothing and does not need the decision.
   };
-  // A longer reason is truncated. A refusal's has the second limit, and ends
-  // with a note if it was cut. A peer of release 0.8 applies the first to both.
+  // The size limits of `reason`, which is truncated if it is longer. A refusal
+  // has the limit kRefusalBytesMax, and its reason ends with a note if it was
+  // cut. A peer that runs release 0.8 cuts every reason at kReasonBytesMax.
   static constexpr size_t kReasonBytesMax = 256;
   static constexpr size_t kRefusalBytesMax = 16384;
 
@@ -138,22 +141,25 @@ struct Vote {
   // With kNo: the work itself was rejected, so a retry would not help.
   bool is_refusal = false;
 
-  // With any other kNo: tells RunOnce when to try again.
+  // With a kNo that is not a refusal: the cause, from which RunOnce decides
+  // when to retry.
   enum Obstacle {
     kNoObstacle,
     kOverload,  // Too many branches wait. Send fewer at a time.
     kHeldRow,   // Something outside of the service holds a lock. Pause.
-    // Another branch has a row or the request key, so the resource has not
-    // failed. The coordinator sees kNoObstacle, and RunOnce retries soon.
+    // Another branch has locked a row or the request key. This does not count
+    // as a failure of the resource. The coordinator receives it as kNoObstacle,
+    // and RunOnce retries soon.
     kConflict,
     // Only the participant sets this. The resource has refused the work, but
-    // fails to apply an earlier commit that might change its answer.
+    // the refusal is not final: Apply keeps failing for an earlier commit,
+    // whose changes might make the work acceptable.
     kFailingCommit,
   };
   Obstacle obstacle = kNoObstacle;
 
-  // With a refusal: becomes the code of Outcome::RefusalStatus. kOk counts as
-  // the default.
+  // With a refusal: becomes the code of Outcome::RefusalStatus. kOk is treated
+  // as kFailedPrecondition.
   absl::StatusCode refusal_code = absl::StatusCode::kFailedPrecondition;
 
   Vote() = default;
@@ -183,33 +189,40 @@ struct TRIVET_EXPORT Outcome {
   //                        it with the same request key.
   absl::Status ToStatus() const;
 
-  // After a refusal: the error that the participant's function has returned,
-  // with its own code and nothing added to its text. Otherwise OK.
+  // After a refusal, returns the error with which the participant's function
+  // rejected the work. Its code and its message are unchanged. After any other
+  // outcome, returns OK.
   absl::Status RefusalStatus() const;
 
   TxnId id;
   // nullopt if the log failed while writing the decision. Reopen the
   // coordinator and call OutcomeOf(id).
   std::optional<Decision> decision;
-  // Why it did not commit: a no vote's reason, or the coordinator's own.
+  // Why the transaction did not commit. The text comes from a participant's no
+  // vote, or from the coordinator.
   std::string reason;
   // Set by DatabaseTransaction. A Coordinator leaves it at kNone.
   RetryCause retry_cause = RetryCause::kNone;
 
   // After a Coordinator's commit: each branch's Vote::result, in the order of
-  // the branches. The coordinator does not log them; see RunOptions::key.
+  // the branches. The coordinator does not log the results. To get them again
+  // after a crash, use RunOptions::key.
   std::vector<std::string> results = {};
   // After an abort: whether it was a refusal; see Vote::is_refusal. In a
-  // DatabaseTransaction, a violated constraint is one.
+  // DatabaseTransaction, a violated constraint is a refusal.
   bool is_refusal = false;
   // The participant whose no vote gave `reason`, if there is one.
   std::string no_voter = {};
   // Whether an earlier transaction has committed the request key, so that this
-  // one changed nothing. After a commit, that one had the same branches. After
-  // a refusal, it had other work or other participants.
+  // transaction changed nothing. If this Outcome is a commit, the earlier
+  // transaction had the same branches. If it is a refusal, the earlier
+  // transaction had other work or other participants.
   bool key_has_committed = false;
-  Vote::Obstacle obstacle = Vote::kNoObstacle;  // Of that no vote.
-  // This too. It has the default if a role runs release 0.8.
+  // The Vote::obstacle of the no vote from `no_voter`.
+  Vote::Obstacle obstacle = Vote::kNoObstacle;
+  // The Vote::refusal_code of the no vote from `no_voter`. It is always
+  // kFailedPrecondition if the coordinator or that participant runs release
+  // 0.8.
   absl::StatusCode refusal_code = absl::StatusCode::kFailedPrecondition;
   // After a time-out: the participants whose votes were missing.
   std::vector<std::string> silent = {};

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// TxnCounters: a Coordinator's or Participant's traffic since Open. trivet
-// writes no diagnostic log, so poll Counters() to monitor a role.
+// TxnCounters: a Coordinator's or Participant's traffic since Open. Poll
+// Counters() to monitor a role.
 //
 // Thread safety: a value.
 
@@ -22,7 +22,8 @@ struct TxnCounters {
   uint64_t envelopes_received = 0;
   uint64_t messages_received = 0;  // Excludes dropped messages.
 
-  // Several records share an append, which is forced if any of them is.
+  // Several records share an append. The append is forced (synced to disk) if
+  // any of its records is forced.
   uint64_t appends = 0;
   uint64_t records_forced = 0;
   uint64_t records_lazy = 0;

@@ -4,7 +4,8 @@
 //
 // Effects are independent of each other. If a message depends on a durable
 // record, the machine emits it only after that record's Appended event. A
-// driver therefore has one rule:
+// driver, the code that passes events to a machine and performs its effects,
+// therefore has one rule:
 //
 //   Perform the effects of a step in any order, or lose them in a crash. Log
 //   writes keep their ticket order, also from step to step.
@@ -42,10 +43,13 @@ struct RoleIdentity {
   // address, '#', and the id in the log's LogIdentity (a new id if the log is
   // empty).
   std::string name;
-  PeerId self{};             // `name`, interned.
-  Epoch epoch = 0;           // The result of LogStore::Claim.
-  bool has_fence = false;    // For a participant: Resource::Fence returned OK.
-  bool has_markers = false;  // So did Resource::FenceWithMarkers.
+  // The PeerId that stands for `name`.
+  PeerId self{};
+  Epoch epoch = 0;  // The result of LogStore::Claim.
+  // For a participant: whether Resource::Fence returned OK.
+  bool has_fence = false;
+  // For a participant: whether Resource::FenceWithMarkers returned OK.
+  bool has_markers = false;
 };
 
 // A record read back at recovery.
@@ -60,7 +64,7 @@ struct PendingBranch {
   UnfinishedBranch::State state = UnfinishedBranch::kInDoubt;
   PeerId peer{};
   MonotonicTime since;
-  absl::Status last_error = {};  // Of Resource::Apply.
+  absl::Status last_error = {};  // The last error of Resource::Apply.
 };
 
 // --- Events of both roles ----------------------------------------------------
@@ -74,8 +78,8 @@ struct Received {
 
 // The write with `ticket` completed, and `index` is that record's position.
 // kAborted means that the writer is fenced and the record was not written.
-// After any other error it may have been written. Deliver one Appended per
-// LogWrite, in ticket order; events out of order are ignored.
+// After any other error, the record may have been written. Deliver one Appended
+// per LogWrite, in ticket order; events out of order are ignored.
 struct Appended {
   uint64_t ticket = 0;
   absl::StatusOr<LogIndex> index;

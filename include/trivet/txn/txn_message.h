@@ -11,16 +11,18 @@
 //        | <----------------- HorizonRequest - |   (no recent horizon)
 //        | -- HorizonNotice -----------------> |
 //
-// The last two also travel the other way: a new term asks for an audit with a
-// HorizonRequest, and the participant's HorizonNotice says that it has passed.
-// Both carry the first number of that term. Release 0.8 ignores them.
+// HorizonRequest and HorizonNotice also travel in the opposite direction. A
+// coordinator that has begun a new epoch sends a HorizonRequest to ask for an
+// audit (see audit.h). The participant replies with a HorizonNotice once the
+// audit has passed. Both messages then carry the first transaction number of
+// the new epoch. Release 0.8 ignores them in this direction.
 //
 // The protocol (src/txn/DESIGN.md) tolerates lost, duplicated, delayed and
 // reordered messages.
 //
 // A payload is a sequence of versioned frames, so one envelope can carry many
-// messages. The encoding (src/txn/codec.h) spells out names and is stable
-// (tests/golden/txn_message_v1).
+// messages. The encoding (src/txn/codec.h) contains the roles' names, not
+// PeerIds, and is stable (tests/golden/txn_message_v1).
 //
 // Thread safety: values.
 
@@ -41,13 +43,13 @@
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 
-// A role's name, interned by the machine's driver. A PeerId is valid only
-// within the process; messages and records are encoded with names. A
-// coordinator's name includes its log's id. A participant's name is its
-// address.
+// A number that stands for a role's name. The machine's driver assigns it. A
+// PeerId is valid only within the process; messages and records are encoded
+// with names. A coordinator's name includes its log's id. A participant's name
+// is its address.
 enum class PeerId : uint32_t {};
 
-// A TxnId with the coordinator's name interned.
+// A TxnId that has a PeerId in place of the coordinator's name.
 struct TxnKey {
   PeerId coordinator{};
   TxnNumber number;
@@ -66,18 +68,21 @@ struct TxnKey {
   }
 };
 
-// Asks a participant to prepare `work` and vote. The coordinator needs nothing
-// more from this participant for numbers below `horizon`. The participant
-// refuses requests below the horizon, so that it cannot mistake a late
-// duplicate for new work.
+// Asks a participant to prepare `work` and vote.
+//
+// `horizon` is the smallest transaction number for which the coordinator may
+// still need a vote or an ack from this participant. The participant may forget
+// finished branches below the horizon. It refuses requests below the horizon,
+// so that it cannot mistake a late duplicate for new work.
 struct PrepareRequest {
   TxnKey txn;
   TxnNumber horizon;
   std::string work;
-  std::string key = {};  // This and the next: see RunOptions.
+  // `key` and `is_look_up` are as in RunOptions.
+  std::string key = {};
   bool is_look_up = false;
   // With a key: the commits that this participant has not acknowledged, oldest
-  // first. It applies them before it runs `work`.
+  // first. The participant applies them before it runs `work`.
   std::vector<TxnNumber> after = {};
   std::string trace = {};  // See RunOptions.
 };
@@ -109,8 +114,8 @@ struct DecisionInquiry {
 // forget its finished transactions, or a statement for an audit.
 struct HorizonRequest {
   PeerId coordinator{};
-  // If set, asks for a statement. The participant knows that all numbers below
-  // this one have been issued.
+  // If set, the request asks for a CommitStatement. The participant knows that
+  // all numbers below this one have been issued.
   std::optional<TxnNumber> seen = std::nullopt;
 };
 // Announces a coordinator's horizon, with a statement if one was requested.

@@ -16,8 +16,8 @@
 //   OnBegin --> OnVote ... --> OnDecision --> OnApplied ... --> OnEnd
 //
 // Each OnBegin gets its OnEnd, at the latest when the role is destroyed. The
-// steps between them may be missing. Look-ups, and the transactions that a role
-// has recovered from its log, are not reported.
+// steps between them may be missing. Look-ups of a request key, and the
+// transactions that a role has recovered from its log, are not reported.
 
 #ifndef TRIVET_TXN_TXN_OBSERVER_H_
 #define TRIVET_TXN_TXN_OBSERVER_H_
@@ -59,8 +59,8 @@ class TRIVET_EXPORT TxnObserver {
                           std::optional<Decision> /*decision*/,
                           std::string_view /*reason*/) {}
 
-  // A participant has applied the decision. A coordinator learns that only for
-  // a commit.
+  // A participant has applied the decision. On a coordinator, this method is
+  // called only for commits.
   virtual void OnApplied(const ObservedTxn& /*txn*/,
                          std::string_view /*participant*/) {}
 

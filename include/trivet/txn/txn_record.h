@@ -8,8 +8,8 @@
 //                                outcome was reported
 //                 Forgotten      lazy, after Coordinator::Forget
 //                 HorizonPassed  forced, if a participant's horizon shows that
-//                                the log is outdated; it does not open until
-//                                one with the horizon 0.0 accepts that
+//                                the log is outdated. Open then fails until a
+//                                repair appends a HorizonPassed of 0.0
 //   participant   LogOwner       lazy, first in a new log, always retained
 //                 Prepared       forced, before VoteReply(kYes)
 //                 Resolved       after the host applied it. A commit is forced,
@@ -28,8 +28,8 @@
 // Replay must tolerate duplicate records and a missing prefix, because
 // compaction appends the live records again and then trims the log.
 //
-// The encoding (src/txn/codec.h) spells out names, and is versioned and stable
-// (tests/golden/txn_record_v1).
+// The encoding (src/txn/codec.h) contains the roles' names, not PeerIds. It is
+// versioned and stable (tests/golden/txn_record_v1).
 //
 // Thread safety: values.
 
@@ -59,8 +59,9 @@ struct LogIdentity {
 struct CommitDecided {
   TxnKey txn;
   std::vector<PeerId> yes_voters;
-  // Only for the number 0.0, which is no transaction and is always Ended. That
-  // record stores how many commits each participant has had.
+  // Used only in a special record with the transaction number 0.0, which stores
+  // how many commits each participant has had. No real transaction has that
+  // number, and an Ended record always follows.
   std::vector<uint64_t> counts = {};
 };
 // Every yes-voter has acknowledged the commit, so the coordinator may drop it.
@@ -85,7 +86,9 @@ struct Resolved {  // The coordinator's decision.
 struct Applied {
   TxnKey txn;
 };
-// A horizon that a coordinator has sent, or that a participant has shown it.
+// In a participant's log: a horizon that the coordinator has sent (see
+// PrepareRequest). In a coordinator's log: a number by which a participant has
+// shown that this log is outdated.
 struct HorizonPassed {
   PeerId coordinator{};
   TxnNumber horizon;
@@ -100,9 +103,9 @@ struct Heuristic {  // An operator's decision.
 struct LogOwner {
   std::string participant;
 
-  // For a resource with an identity: its id, and the bounds of the epoch that
-  // it has stored. Participant::Open forces these records, and the last one
-  // counts.
+  // Set if the resource implements Identify: the resource's id, and the range
+  // in which its stored epoch must lie. Participant::Open writes such a record
+  // with a forced append. If the log has several, the last one applies.
   std::string resource = {};
   uint64_t epoch_min = 0;
   uint64_t epoch_max = 0;
