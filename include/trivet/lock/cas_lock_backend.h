@@ -6,28 +6,32 @@
 //   contender        reads v9    reads v9    reads v9
 //                    |<------- ttl --------->| CAS(v9 -> lease B, token 10)
 //
-// Each lock has one register, which holds the lease id, the ttl and a heartbeat
-// counter. A contender takes the lock over only after it has seen the register
-// stay unchanged for the whole stored ttl. It counts from the *reply* to the
-// first read that returned this version, so clocks are never compared. The
-// fencing token is the version that the grant replaced, plus one. It is stored
-// in the value, and renewals keep it.
+// Each lock has one register (a key of the VersionedStore), which holds the
+// lease id, the ttl and a heartbeat counter. A contender takes the lock over
+// only after it has seen the register stay unchanged for the whole stored ttl.
+// It counts from the *reply* to the first read that returned this version, so
+// clocks are never compared. The fencing token is the version that the grant
+// replaced, plus one. It is stored in the value, and renewals keep it.
 //
-// A process that tries only once, as a cron job does, cannot watch for that
-// long. It takes over from a dead holder in either of two ways:
+// A process that tries only once, as a cron job does, cannot watch the register
+// for a whole ttl. It takes over from a dead holder in one of two ways:
 //
 //   * At once, if the store reports a VersionedValue::age of at least the ttl.
-//     A process that has read the register within a ttl ignores a new age.
-//   * Otherwise the first process leaves the start of its watch in a second
-//     register, "trivet/seen/NAME". A process that tries a ttl and a second
-//     later takes over, if it has the same Executor::ClockName(). For a
-//     ThreadExecutor, that means the same machine since its last boot.
+//     A process that polls more often than once a ttl ignores the age of a new
+//     version, and relies on its own reads.
+//   * Otherwise, the first process writes the time at which it saw the lease
+//     into a second register, "trivet/seen/NAME". Another process takes over if
+//     it finds the lease unchanged at least ttl + 1 s after that time. Both
+//     must have the same Executor::ClockName(). For a ThreadExecutor, that
+//     means the same machine since its last boot.
 //
-// Delete a lock's register, "trivet/lock/NAME", only while it is free.
-// Otherwise a process that has lately seen it held recreates it as held for one
-// ttl, but any other gets the lock at once. Tokens still rise if the store's
-// versions do, as in etcd, PostgreSQL and SQLite. A free register that has gone
-// back to an earlier version is treated like a deleted one.
+// Delete a lock's register, "trivet/lock/NAME", only while the lock is free. If
+// you delete the register of a held lock, the result depends on which process
+// asks next. A process that recently saw the lock held recreates the register
+// as held for one ttl. Any other process gets the lock at once. Tokens still
+// rise if the store's versions keep rising after a deletion, as in etcd,
+// PostgreSQL and SQLite. A register that was restored to an earlier, free
+// version is treated like a deleted one.
 //
 // A register that holds anything but a trivet lease is never overwritten.
 // Requests for that lock fail with kDataLoss, or with kUnimplemented if a newer

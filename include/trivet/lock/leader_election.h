@@ -56,13 +56,15 @@ class TRIVET_EXPORT LeaderEvents {
   // The leader lost its lease and is a candidate again.
   virtual void OnDeposed(absl::Status why) = 0;
 
-  // The campaign ended because of an error that cannot pass: an invalid name, a
-  // store that is unfit (kUnimplemented), or LockClient::CancelWaits.
+  // The campaign ended because of a permanent error: the name is invalid, the
+  // store lacks a required feature (kUnimplemented), or LockClient::CancelWaits
+  // was called.
   virtual void OnCampaignFailed(absl::Status why) = 0;
 
-  // The store has refused the candidate, for example for a missing right. The
-  // campaign goes on after a pause, which grows to 10 s. A store that is down
-  // is reported once, after some seconds. CheckLeading has both errors too.
+  // An attempt to get the lock has failed, for example because a permission is
+  // missing. The campaign goes on after a pause, which grows up to 10 s. If the
+  // store is down, this method is called once, after a few seconds.
+  // CheckLeading reports both kinds of error too.
   // NOLINTNEXTLINE(performance-unnecessary-value-param): like the others.
   virtual void OnCampaignError(absl::Status /*why*/) {}
 };
@@ -79,13 +81,14 @@ class TRIVET_EXPORT LeaderElection {
   LeaderElection(const LeaderElection&) = delete;
   LeaderElection& operator=(const LeaderElection&) = delete;
 
-  // Becomes a candidate until Resign. Does nothing in a candidate or leader.
+  // Becomes a candidate until Resign. Does nothing if this object is already a
+  // candidate or the leader.
   void Campaign();
 
   // Ends the campaign, and any leadership, immediately. Does not call
-  // OnDeposed. In a leader, `done` behaves as in Lease::ReleaseAsync and runs
-  // after any LeaderEvents callback in progress. Otherwise it runs inside this
-  // call.
+  // OnDeposed. If this object is the leader, `done` behaves as in
+  // Lease::ReleaseAsync and runs after any LeaderEvents callback in progress.
+  // Otherwise it runs inside this call.
   void ResignAsync(absl::AnyInvocable<void(absl::Status) &&> done);
   absl::Status Resign();  // REQUIRES: executor->MayBlock().
 
@@ -98,8 +101,8 @@ class TRIVET_EXPORT LeaderElection {
 
   // CheckLeading returns OK if this candidate is certainly the leader now, and
   // otherwise kFailedPrecondition with the reason. term() returns the leader's
-  // fencing token; in a non-leader its value is 0, which every gate refuses.
-  // Neither does I/O.
+  // fencing token. If this candidate is not the leader, the token's value is 0,
+  // which every FencingGate refuses. Neither does I/O.
   absl::Status CheckLeading() const;
   FencingToken term() const;
 

@@ -25,9 +25,10 @@
 //   L3  One machine is one acquisition. All its retries use the same lease id.
 //   L4  An unknown outcome counts as neither "free" nor "held": the machine
 //       retries or releases. Giving up also releases.
-//   L5  A grant or a place in the queue that arrives after giving up, releasing
-//       or losing is released. A late reply never revives a lost lease. The
-//       first token is kept.
+//   L5  If a grant or a place in the store's queue arrives after the machine
+//       has given up, released or lost the lease, the machine releases it. A
+//       late reply never revives a lost lease. A held lease keeps its first
+//       token.
 //   L6  Hints (MaybeFreed) may be lost, late, duplicated or spurious.
 //   L7  The machine renews after min(renew_after, granted_ttl / 3), so two
 //       attempts fit into the validity. A renewal never shortens the validity.
@@ -75,9 +76,12 @@ class TRIVET_EXPORT LeaseMachine {
   // The client asks for the lock.
   struct Started {  // REQUIRES: is the first event, and occurs once.
     MonotonicTime give_up_at;
-    bool wait = true;                   // If false, makes one attempt only.
-    bool finish_first_attempt = false;  // Also if it outlasts `give_up_at`.
-    absl::Duration poll = {};  // If longer, the pause between attempts.
+    bool wait = true;  // If false, makes one attempt only.
+    // If true, the first attempt is finished even if it outlasts `give_up_at`.
+    bool finish_first_attempt = false;
+    // Raises LeaseOptions::retry_min and retry_max to at least this value while
+    // the machine waits for the lock.
+    absl::Duration poll = {};
   };
   struct Cancelled {};         // Stops acquiring; keeps a held lease.
   struct ReleaseRequested {};  // Stops acquiring, or releases.
@@ -128,8 +132,9 @@ class TRIVET_EXPORT LeaseMachine {
   // REQUIRES: `now` does not decrease from step to step.
   void Step(MonotonicTime now, Event&& event, Effects* effects);
 
-  // Optional; call it before Step with LockBackend::Progress. An attempt to
-  // acquire does not time out while that number changes, up to 15 time-outs.
+  // Optional. Pass the value of LockBackend::Progress before each Step. If that
+  // value has changed when an attempt to acquire times out, the attempt gets
+  // another request_timeout. This happens at most 14 times for one attempt.
   void NoteProgress(uint64_t progress) { progress_ = progress; }
 
   // Returns when the next Ticked event is due, or InfiniteFuture if none is.
@@ -138,18 +143,20 @@ class TRIVET_EXPORT LeaseMachine {
   LeaseState state() const { return state_; }
   FencingToken fencing_token() const { return token_; }
 
-  // While the machine waits: why its latest attempt failed, as it would report
-  // on giving up now. OK before the first attempt has ended.
+  // While the machine waits for the lock, returns why its latest attempt
+  // failed. The machine would report this error if it gave up now. OK before
+  // the first attempt has ended.
   absl::Status wait_status() const {
     return IsPending() && attempts_ > 0 ? last_error_ : absl::OkStatus();
   }
 
-  // While the lease is held: why its latest renewal failed, or OK.
+  // While the lease is held, returns why its latest renewal failed, or OK.
   absl::Status renewal_status() const {
     return state_ == LeaseState::kHeld ? last_error_ : absl::OkStatus();
   }
 
-  // The lease may be relied on strictly before this. InfinitePast unless held.
+  // Returns the time at which the lease stops being valid, or InfinitePast if
+  // the lease is not held.
   MonotonicTime valid_until() const { return valid_until_; }
 
   // Returns true if the state is terminal and every request has had its reply.
@@ -200,11 +207,15 @@ class TRIVET_EXPORT LeaseMachine {
   MonotonicTime valid_until_ = MonotonicTime::InfinitePast();
   absl::Duration renew_every_;
   absl::Status last_error_;  // Reported if the wait or the lease ends now.
-  absl::Status last_reply_;  // To an Acquire or a Renew, even a late one.
+  // The status of the latest reply to an Acquire or a Renew, even if it was
+  // late.
+  absl::Status last_reply_;
 
   MonotonicTime now_ = MonotonicTime::InfinitePast();
-  MonotonicTime act_at_ = MonotonicTime::InfiniteFuture();    // Send, time out.
-  MonotonicTime limit_at_ = MonotonicTime::InfiniteFuture();  // State ends.
+  // When to send the next request, or to time out the awaited one.
+  MonotonicTime act_at_ = MonotonicTime::InfiniteFuture();
+  // When the current state ends at the latest.
+  MonotonicTime limit_at_ = MonotonicTime::InfiniteFuture();
 
   bool wait_ = true;
   bool in_doubt_ = false;      // An Acquire had an unknown outcome.
@@ -220,8 +231,9 @@ class TRIVET_EXPORT LeaseMachine {
   absl::Duration poll_;
   std::vector<Sent> sent_;  // The newest unanswered requests.
   uint64_t progress_ = 0;
-  uint64_t progress_before_ = 0;  // When the awaited request's timer was set.
-  int extensions_ = 0;            // Of that timer.
+  // The value of progress_ when the awaited request's timer was set.
+  uint64_t progress_before_ = 0;
+  int extensions_ = 0;  // How often that timer was extended.
 };
 
 TRIVET_NAMESPACE_END

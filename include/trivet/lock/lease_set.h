@@ -49,7 +49,7 @@ class TRIVET_EXPORT LeaseSet {
   const std::vector<Lease>& leases() const { return leases_; }
 
   // Returns the token for `lock`. If `lock` is not in the set, the token's
-  // value is 0, which every gate refuses.
+  // value is 0, which every FencingGate refuses.
   FencingToken fencing_token(std::string_view lock) const;
 
   // CheckHeld returns the first error of Lease::CheckHeld, or OK if all leases

@@ -15,8 +15,9 @@
 //                backend's clock.
 //   Fenced       Each new lease on a lock has a larger token than every earlier
 //                lease on it: across expiry, release, restart, and deletion of
-//                whatever directory the lock lives in. How far this can be
-//                trusted is Traits().fence, and that is checked too.
+//                whatever directory the lock lives in. Traits().fence states
+//                how reliably this holds, and the suite checks that statement
+//                too.
 //   Idempotent   Acquire with the lease_id that holds the lock returns that
 //                same grant again, token unchanged. A reply may be lost; the
 //                request may be repeated.
@@ -24,8 +25,9 @@
 //                lock. Renewing a free lock is refused, never granted.
 //   Not before   A lease never ends earlier than `granted_ttl` after the
 //                request that granted or renewed it reached the backend.
-//   In line      Where Traits().fair: a refused lease_id keeps its place in the
-//                queue until it is granted, released, or its ttl runs out.
+//   In line      If Traits().fair is true, a refused lease_id keeps its place
+//                in the queue until it is granted, released, or its ttl runs
+//                out.
 //
 // Thread safety: implementations must allow every method from any thread, also
 // from inside `done`.
@@ -73,10 +75,12 @@ struct LeaseHolder {
   FencingToken token;
   bool is_broken = false;  // See LockBackend::BreakLease.
 
-  // Until the lease expires without a renewal, if the backend knows that.
+  // The time left until the lease expires unless it is renewed. nullopt if the
+  // backend cannot tell.
   std::optional<absl::Duration> remaining = std::nullopt;
 
-  // What a client other than trivet calls itself, if the backend knows that.
+  // The name of a holder that is not a trivet client. Empty if the backend
+  // cannot tell.
   std::string foreign_name = {};
 };
 
@@ -88,10 +92,12 @@ struct HeldLease {
 
 // What the caller of LockBackend::AcquireWithIntent does after a refusal.
 struct AcquireIntent {
-  // It gives up. The backend then need not put it into a queue.
+  // True if the caller gives up after a refusal. The backend then need not add
+  // the caller to a queue.
   bool is_try = false;
-  // Otherwise it waits, and has done so for this long. A backend without a
-  // queue may reserve the next grant for the caller that has waited longest.
+  // If `is_try` is false: how long the caller has already waited for the lock.
+  // A backend without a queue may reserve the next grant for the caller that
+  // has waited longest.
   absl::Duration waited = absl::ZeroDuration();
 };
 
@@ -158,24 +164,26 @@ class TRIVET_EXPORT LockBackend {
                        Done<std::optional<LeaseHolder>> done);
 
   // Describes settings of the store that can give a lock two holders, such as a
-  // Redis that evicts keys. A LockClient logs them. A backend with a server
-  // knows them once it has answered a request. Never blocks. The default
-  // returns none.
+  // Redis that evicts keys. A LockClient logs them. A backend learns a server's
+  // settings by the time the server has answered its first request. Never
+  // blocks. The default returns none.
   virtual std::vector<std::string> SafetyWarnings() const { return {}; }
 
   // Reports the held locks whose names start with `prefix`, in any order, as
-  // Inspect would. The list is no snapshot. kResourceExhausted: there are more
-  // than kListedMax. The marks of jobs do not count, and those beyond that many
-  // may be left out. The default reports kUnimplemented.
+  // Inspect would. The list is not an atomic snapshot. Fails with
+  // kResourceExhausted if there are more than kListedMax such locks. The leases
+  // that store the records of jobs (see LockOncePer) do not count toward this
+  // limit. If there are more than kListedMax of those leases, the rest may be
+  // left out. The default reports kUnimplemented.
   static constexpr size_t kListedMax = 10'000;
   virtual void ListHeld(const std::string& prefix, MonotonicTime deadline,
                         Done<std::vector<HeldLease>> done);
 
-  // Ends the lease on `key.lock` that has `token`, for an operator. The lease
+  // Lets an operator end the lease on `key.lock` that has `token`. The lease
   // can no longer be renewed or released, so its holder loses it at the next
-  // renewal. It keeps the lock until it expires, as "Not before" demands.
-  // Reports false if no such lease holds the lock. Ignores the other fields of
-  // `key`. The default reports kUnimplemented.
+  // renewal. The lock stays taken until the lease expires, as the clause "Not
+  // before" demands. Reports false if no such lease holds the lock. Ignores the
+  // other fields of `key`. The default reports kUnimplemented.
   virtual void BreakLease(const LeaseKey& key, FencingToken token,
                           MonotonicTime deadline, Done<bool> done);
 
@@ -185,39 +193,45 @@ class TRIVET_EXPORT LockBackend {
   // block or call trivet. The default never changes.
   virtual uint64_t Progress() const { return 0; }
 
-  // Of the locks `prefix`0 to `prefix`N, where N is `count` - 1, reports the
-  // numbers of those that may be held, in any order. It must show every grant
-  // that completed before this call and has not ended. With the default,
-  // kUnimplemented, callers of a shared lock acquire each slot instead.
+  // Checks the `count` locks whose names are `prefix` followed by a number from
+  // 0 to `count` - 1. Reports the numbers of the locks that may be held, in any
+  // order. The result must include every lease that was granted before this
+  // call and has not ended. Shared locks use this method to find their held
+  // slots. The default reports kUnimplemented, and the client then tries to
+  // acquire each slot instead.
   virtual void FindHeld(const std::string& prefix, int count,
                         MonotonicTime deadline, Done<std::vector<int>> done);
 
-  // Reports the time of day on the server that has `key.lock`. With the
-  // default, kUnimplemented, LockAtMostEvery uses the caller's clock.
+  // Reports the time of day on the server that stores `key.lock`. The default
+  // reports kUnimplemented, and LockAtMostEvery then uses the caller's clock.
   virtual void ReadClock(const LeaseKey& key, MonotonicTime deadline,
                          Done<absl::Time> done);
 
-  // Like Acquire, which the default calls. A LockClient uses it for exclusive
-  // locks. `intent` may affect only fairness and speed, never exclusion. The
-  // backend may refuse a waiter or a try while a free lock is briefly reserved
-  // for another. LockBackendWrapper forwards it, like all other methods.
+  // Like Acquire, but also tells the backend whether the caller will wait. The
+  // default calls Acquire. A LockClient uses this method for exclusive locks.
+  // `intent` may affect only fairness and speed, never exclusion. The backend
+  // may refuse a free lock while that lock is briefly reserved for another
+  // waiter. LockBackendWrapper forwards this method, like all others.
   virtual void AcquireWithIntent(const LeaseKey& key, absl::Duration ttl,
                                  AcquireIntent intent, MonotonicTime deadline,
                                  Done<std::optional<LeaseGrant>> done);
 
  protected:
-  // Call it first in a destructor. A LockClient that still uses this backend
-  // then releases its leases, and shuts down. Otherwise they only expire.
+  // Call this first in your backend's destructor. Each LockClient that still
+  // uses the backend then releases its leases and shuts down. Without this
+  // call, those leases stay held until they expire.
   void ShutDownClients() { ending_.Announce(/*is_usable=*/true); }
 
-  // For the destructor of a backend that answers on its own threads: waits, for
-  // up to their request_timeout, for the releases of destroyed clients.
+  // Call this in the destructor of a backend that completes requests on its own
+  // threads. It waits for the releases that destroyed clients have sent, for up
+  // to each client's request_timeout.
   void AwaitLastReleases() { releases_.Announce(/*is_usable=*/true); }
 
  private:
   friend class LockClient;
 
-  // A wrapper's target, whose AwaitLastReleases covers the wrapper's clients.
+  // A wrapper returns its target here. The target's AwaitLastReleases then also
+  // waits for the releases of the wrapper's clients.
   virtual LockBackend* NextToAwaitReleases() { return nullptr; }
 
   internal::Ending ending_;

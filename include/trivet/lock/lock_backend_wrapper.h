@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // LockBackendWrapper: a LockBackend that forwards every call to another one.
-// Derive from it to change or observe some methods. The others reach the
-// target, also those that a later release adds.
+// Derive from it to change or observe some methods. All other methods are
+// forwarded to the target, including methods that a later release adds.
 //
 // Destroy the clients first, then the wrapper, then the target. The target may
 // still complete calls when the wrapper is gone, so a callback that an override
 // passes to it must not refer to the wrapper.
 //
-// Thread safety: that of the target.
+// Thread safety: the same as the target's.
 
 #ifndef TRIVET_LOCK_LOCK_BACKEND_WRAPPER_H_
 #define TRIVET_LOCK_LOCK_BACKEND_WRAPPER_H_
@@ -94,8 +94,10 @@ class TRIVET_EXPORT LockBackendWrapper : public LockBackend {
  protected:
   LockBackend* target() const { return target_; }
 
-  // For an override of Acquire that calls the target itself, or later. Returns
-  // the intent once, if the call came through AcquireWithIntent.
+  // Returns the intent of the running Acquire call if that call came through
+  // AcquireWithIntent, and otherwise nullopt. Only the first TakeIntent gets
+  // the intent. An override of Acquire needs it if the override calls the
+  // target directly, or saves the request to forward it later.
   std::optional<AcquireIntent> TakeIntent() const { return intent_.Take(); }
 
  private:

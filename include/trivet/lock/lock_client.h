@@ -62,7 +62,7 @@ namespace internal {
 class RunningWork;
 }  // namespace internal
 
-// The largest limit of a shared lock.
+// The largest number of holders that a shared lock can have.
 inline constexpr int kSharedHoldersMax = 64;
 
 // Holds a lock until released, lost or destroyed. Move-only; a moved-from Lease
@@ -80,8 +80,8 @@ class TRIVET_EXPORT Lease {
   std::string_view lock_name() const;
   FencingToken fencing_token() const;
 
-  // For a lease from LockShared, a number below its limit that no other holder
-  // has. Otherwise -1.
+  // For a lease from LockShared, returns a number from 0 to `limit` - 1 that no
+  // other holder has. For any other lease, returns -1.
   int slot() const;
 
   // CheckHeld returns OK if the lease is certainly held now, and otherwise
@@ -104,18 +104,23 @@ class TRIVET_EXPORT Lease {
   // lease stays held and renewed. REQUIRES: !why.ok().
   void CountAsLost(absl::Status why);
 
-  // Records that a job has succeeded, for a lease from LockOncePer or
-  // LockAtMostEvery. Call it before the release. For any other held lease it
-  // does nothing. With `until_success` it retries for up to a ttl, and fails
-  // with kUnavailable, the backend's permanent error, or kFailedPrecondition if
-  // the lease has ended. After an error, another caller may repeat the work.
-  // Without that option only operators see the record, so its errors are
-  // ignored.
+  // Records that a job has succeeded. Call it on a lease from LockOncePer or
+  // LockAtMostEvery, before the release. For any other held lease it does
+  // nothing.
+  //
+  // With OnceOptions::until_success, the call retries for up to a ttl. It fails
+  // with kUnavailable or the backend's permanent error, or with
+  // kFailedPrecondition if the lease has ended. After an error, another caller
+  // may repeat the work.
+  //
+  // Without until_success, the result is recorded only for operators to read,
+  // so errors are ignored.
   void MarkDoneAsync(absl::AnyInvocable<void(absl::Status) &&> done);
   absl::Status MarkDone();  // REQUIRES: executor->MayBlock().
 
-  // The same for a job that has failed, only for operators. The record keeps
-  // about 24 characters of `cause`.
+  // Like MarkDoneAsync, but records that the job has failed. The failure is
+  // recorded only for operators to read. The record keeps about 24 characters
+  // of `cause`.
   void MarkFailedAsync(std::string_view cause,
                        absl::AnyInvocable<void(absl::Status) &&> done);
   absl::Status MarkFailed(std::string_view cause);
@@ -161,8 +166,8 @@ struct LockClientOptions {
   // The weakest acceptable fence. Use kMonotonic if the tokens protect data.
   FenceStrength require_fence = FenceStrength::kNone;
 
-  // Both are optional. Not owned; they must outlive the client. Without a log,
-  // Locks use ProcessLog().
+  // Both pointers are optional and not owned. The objects must outlive the
+  // client. If `event_log` is null, the class Locks uses ProcessLog().
   LockObserver* observer = nullptr;
   const EventLog* event_log = nullptr;
 };
@@ -200,41 +205,49 @@ class TRIVET_EXPORT LockClient {
       Executor* executor, LockBackend* backend, std::string owner,
       LockClientOptions options);
 
-  // A client also shuts down like this if its AsioExecutor, its io_context or
-  // one of trivet's backends is destroyed first. Later calls fail.
+  // The top of this file describes the shutdown. A client also shuts down if
+  // its AsioExecutor, its io_context or its backend is destroyed first,
+  // provided that the backend is one of trivet's. Later calls on the client
+  // then fail.
   ~LockClient();
 
   // Waits up to `timeout` for `lock`. A zero timeout makes one attempt. The
-  // first attempt is always finished, or fails once the store has been
-  // silent for LeaseOptions.request_timeout.
+  // first attempt may outlast `timeout`. It ends when the store answers, or has
+  // been silent for LeaseOptions::request_timeout.
   //   kDeadlineExceeded  Another lease still held the lock.
   //   kUnavailable       The backend failed or did not reply in time.
   //   kInvalidArgument   The name is not 1 to Traits().lock_name_max bytes, or
   //                      `timeout` is negative.
   // A permanent backend error, such as kPermissionDenied or kDataLoss, ends the
   // wait at once and keeps its code. If the name ends in "#shared", the call
-  // also waits for the holders from LockShared, and admits no new ones.
+  // also waits until all leases from LockShared have ended. Meanwhile,
+  // LockShared grants no new ones.
   //
-  // This client's callers get any other lock in the order of their calls, and
-  // share one place in the store's queue. If they follow each other closely,
-  // that place outlasts the last time-out by up to a second. Inside the work of
-  // Locks::RunLocked for the same lock, the blocking form fails at once with
-  // kFailedPrecondition.
+  // For any other name, the callers on this client get the lock in the order of
+  // their calls. Together they take one place in the store's queue. If calls
+  // follow each other closely, the client keeps that place for up to a second
+  // after the last caller has timed out.
+  //
+  // Lock fails at once with kFailedPrecondition if it is called from the work
+  // that Locks::RunLocked runs under the same lock.
   Waiting LockAsync(std::string_view lock, absl::Duration timeout,
                     LockDone done);
   absl::StatusOr<Lease> Lock(std::string_view lock, absl::Duration timeout);
 
-  // Makes one attempt. The result is OK, but nullopt, if another lease holds
-  // the lock; Lock with a zero timeout makes that an error. Other errors are
-  // those of LockAsync.
+  // Makes one attempt. If another lease holds the lock, the result is nullopt,
+  // whereas Lock with a zero timeout returns an error. Other errors are those
+  // of LockAsync.
   void TryLockAsync(std::string_view lock, TryLockDone done);
   absl::StatusOr<std::optional<Lease>> TryLock(std::string_view lock);
 
-  // Waits up to `timeout` to share `lock` with at most `limit` - 1 others,
-  // while no lease from LockAsync holds it. If callers pass different limits,
-  // the largest bounds their total. Even with less time, the call waits for
-  // other callers that are being admitted, until none has been for a second. It
-  // fails like LockAsync, and:
+  // Waits up to `timeout` for a shared lease on `lock`. At most `limit` shared
+  // leases exist at a time, and none while a lease from LockAsync holds the
+  // lock. If callers pass different limits, the largest limit bounds the number
+  // of holders.
+  //
+  // Callers are admitted one at a time. While others are being admitted, the
+  // call may wait beyond `timeout`, until no caller has been admitted for a
+  // second. It fails like LockAsync, and:
   //   kInvalidArgument   The name does not end in "#shared", or `limit` is not
   //                      1 to kSharedHoldersMax.
   Waiting LockSharedAsync(std::string_view lock, absl::Duration timeout,
@@ -244,21 +257,26 @@ class TRIVET_EXPORT LockClient {
                                    int limit = kSharedHoldersMax);
 
   // Takes `lock` for a job that runs once in each `period`. The result is
-  // nullopt if that period is done; an observer sees a wait that gave up with
-  // kAlreadyExists. The call waits up to `timeout` for the lock, but at least a
-  // second, and then up to a ttl for the job's record, which lasts for a year.
-  // It fails like LockAsync, and:
-  //   kDeadlineExceeded  Also before `timeout`, once a caller for a later
-  //                      period waits or has run, unless OnceOptions::at is
-  //                      set. This run is then missed.
+  // nullopt if that period is already done (see OnceOptions::until_success). A
+  // LockObserver sees this case as OnGiveUp with kAlreadyExists.
+  //
+  // The store keeps a record of the job's runs for a year. The call waits up to
+  // `timeout` for the lock, but at least a second. It may then wait up to a ttl
+  // more for the record. It fails like LockAsync, and:
+  //   kDeadlineExceeded  Also returned if a caller for a later period is
+  //                      waiting or has run. This period's run is then missed.
+  //                      That case can occur before `timeout`, but never if
+  //                      OnceOptions::at is set.
   //   kInvalidArgument   `period` is not whole seconds from 1 s to 364 days, or
   //                      the name ends in "#shared".
   //   kUnimplemented     The backend lacks Inspect, fencing tokens, or leases
   //                      of more than a day.
-  //   kOutOfRange        The period is older than the job's record, and `at` is
-  //                      set or the store's clock is later.
-  //   kAborted           The record's write has an unknown outcome, so the
-  //                      period may be used up. A cancellation can do that too.
+  //   kOutOfRange        The job's record does not reach back to this period,
+  //                      so the job may already have run in it. Check
+  //                      OnceOptions::at and this host's clock.
+  //   kAborted           The write of the record has an unknown outcome, so the
+  //                      period may count as done without a run. A cancelled
+  //                      call can have the same effect.
   Waiting LockOncePerAsync(std::string_view lock, absl::Duration period,
                            absl::Duration timeout, TryLockDone done,
                            const OnceOptions& options = {});
@@ -267,8 +285,9 @@ class TRIVET_EXPORT LockClient {
       const OnceOptions& options = {});
 
   // Like LockOncePer, but the result is nullopt if a run started less than
-  // `interval` ago. That is measured on the store's clock, if the backend has
-  // ReadClock; and otherwise from OnceOptions::at. All intervals are one job.
+  // `interval` ago. The interval is measured on the store's clock if the
+  // backend implements ReadClock, and otherwise from OnceOptions::at. All calls
+  // for one `lock` share one record of runs, even if their intervals differ.
   Waiting LockAtMostEveryAsync(std::string_view lock, absl::Duration interval,
                                absl::Duration timeout, TryLockDone done,
                                const OnceOptions& options = {});

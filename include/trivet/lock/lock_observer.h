@@ -38,7 +38,7 @@ struct LockCounters {
   uint64_t grants = 0;
   uint64_t give_ups = 0;  // Waits that timed out, failed or were cancelled.
   uint64_t releases = 0;
-  uint64_t losses = 0;    // Includes work that was stopped for failed renewals.
+  uint64_t losses = 0;    // Includes the leases of Lease::CountAsLost.
   uint64_t renewals = 0;  // Replies to renewals, failed ones included.
   uint64_t failed_renewals = 0;
   absl::Duration wait_time;      // Summed over grants and give_ups.
@@ -72,8 +72,9 @@ class TRIVET_EXPORT LockObserver {
   virtual void OnLoss(std::string_view /*lock*/, const absl::Status& /*why*/,
                       absl::Duration /*held*/) {}
 
-  // A request to acquire `lock` has got an error from the backend. The callers
-  // of one lock share their requests, and may go on waiting.
+  // A request to acquire `lock` has failed with an error from the backend. One
+  // request may serve several callers that wait for the lock, and those callers
+  // may go on waiting.
   virtual void OnFailedAcquireRequest(std::string_view /*lock*/,
                                       const absl::Status& /*error*/) {}
 };

@@ -18,7 +18,8 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 
 namespace internal {
-// Passes the default of OnceOptions::at to the field after it.
+// Carries the default value of OnceOptions::at to the initializer of
+// OnceOptions::default_at.
 inline std::optional<absl::Time>& DefaultTimeOfThisThread() {
   thread_local std::optional<absl::Time> time;
   return time;
@@ -29,15 +30,17 @@ struct OnceOptions {
   // Returns `at` if you have changed it, and otherwise the present time.
   absl::Time TimeOfCall() const { return at == default_at ? absl::Now() : at; }
 
-  // If false, a run uses up its period when it starts, even if it then fails or
-  // crashes. If true, only a run that succeeds does, so other callers repeat
-  // the work until then. That work must be safe to repeat.
+  // If false, a period counts as done as soon as a run starts, even if that run
+  // then fails or crashes. If true, a period counts as done only when a run
+  // succeeds, and other callers repeat the work until then. That work must be
+  // safe to repeat.
   bool until_success = false;
 
-  // Any time in the period. Periods count from the start of 1970 in UTC. Unless
-  // you change it, each call uses its own time, so the object can be reused.
-  // Pass the scheduled time if you know it: a caller that is delayed into the
-  // next period otherwise takes that one.
+  // Selects the period to run for: the one that contains this time. Periods
+  // count from the start of 1970 in UTC. If you leave the default, each call
+  // uses the time of that call, so the object can be reused. Pass the scheduled
+  // time if you know it. Otherwise a caller that is delayed into the next
+  // period runs for that next period.
   absl::Time at = internal::DefaultTimeOfThisThread().emplace(absl::Now());
 
   // Do not set this. It tells whether `at` still has its default.
