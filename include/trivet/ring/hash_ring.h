@@ -92,8 +92,8 @@ class TRIVET_EXPORT HashRing {
 
   // Choose the nodes for the replicas of `key`. Both methods fill `into` with
   // distinct nodes and return the filled prefix, which is shorter than `into`
-  // only if too few nodes have points. A shorter list is a prefix of a longer
-  // one. Neither method allocates.
+  // only if too few nodes have points. For one key, the list for a small `into`
+  // is a prefix of the list for a larger one. Neither method allocates.
   //
   // PreferenceList takes the first nodes of Walk(key). PreferZones follows the
   // same walk in rounds: it takes one node from every zone, then a second from
@@ -102,15 +102,17 @@ class TRIVET_EXPORT HashRing {
   NodeSpan PreferenceList(std::string_view key, NodeSpan into) const&;
   NodeSpan PreferZones(std::string_view key, NodeSpan into) const&;
 
-  // Returns the nodes, sorted bytewise by id. With a compatible placement,
-  // they are in the order in which they were added.
+  // Returns the nodes, sorted bytewise by id. With a placement that matches
+  // another program (see placement.h), they are in the order in which they were
+  // added.
   absl::Span<const RingNode> nodes() const& ABSL_ATTRIBUTE_LIFETIME_BOUND;
 
   // Returns the fraction of all hashes that each node owns, in the order of
   // nodes(). The values are exact, apart from rounding to double.
   std::vector<double> Shares() const;
 
-  // Returns the number of points on the ring, or with kEven of arcs.
+  // Returns the number of points on the ring. With Placement::kEven, returns
+  // the number of arcs.
   size_t vnode_count() const;
 
   // Returns a digest of the nodes, weights, zones and the options that the

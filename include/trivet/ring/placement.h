@@ -108,19 +108,20 @@ enum class Placement {
 
   // Matches libmemcached 1.1.4 with MEMCACHED_BEHAVIOR_KETAMA, or another
   // consistent distribution without weights. The id is as for kKetamaWeighted.
-  // Each server has 100 points, which come from the key's hash function too.
-  // Every weight must be 1, because libmemcached otherwise turns to
-  // kKetamaWeighted.
+  // Each server has 100 points, which are computed with the same hash function
+  // as the keys. Every weight must be 1, because libmemcached otherwise
+  // switches to kKetamaWeighted.
   //
   // Defects: with an FNV hash, the points lie in clusters and the shares are
   // very uneven.
   kKetamaUnweighted,
 
   // Gives more even shares than kTrivet, with the same guarantees: the order of
-  // Add does not matter, and no key moves between unchanged nodes. It has no
-  // points. It cuts the circle into equal arcs (see arc_bits), and each arc
-  // ranks all nodes; that ranking is its "ring order". Large weights take no
-  // memory. A ring has at most 65,534 nodes.
+  // Add does not matter, and no key moves between unchanged nodes. This
+  // placement has no points. It cuts the circle into equal arcs (see arc_bits),
+  // and ranks all nodes separately for each arc. An arc's ranking takes the
+  // place of the ring order in HashRing::Walk. Large weights take no memory. A
+  // ring has at most 65,534 nodes.
   //
   // Costs: finding the nodes after the owner takes time linear in the number of
   // nodes. Every change is a full build, and Diff returns many short ranges.
@@ -128,11 +129,12 @@ enum class Placement {
 };
 
 // The hash of a key with a ketama placement, named as in twemproxy and
-// libmemcached. Where they read a byte as a char, trivet matches their builds
-// for x86-64, in which it is signed.
+// libmemcached. Some of their hash functions read each byte as a char. trivet
+// treats that char as signed, as their builds for x86-64 do.
 enum class KeyHash {
-  // kMd5; for kKetamaUnweighted it is libmemcached's default, kOneAtATime. The
-  // placements other than ketama allow only this value.
+  // Means kMd5, except with kKetamaUnweighted, where it means libmemcached's
+  // default, kOneAtATime. Placements other than the ketama ones allow only
+  // kDefault.
   kDefault,
   kMd5,
   kFnv1a64,  // twemproxy's default.
@@ -164,8 +166,9 @@ struct HashRingOptions {
   uint32_t ring_size_min = 1024;
   uint32_t ring_size_max = 8388608;
 
-  // A hash key of up to 4096 bytes. It must be empty unless the placement is
-  // kTrivet or kEven. Without a secret, anyone can compute the placement.
+  // A secret for the hash function, of up to 4096 bytes. It must be empty
+  // unless the placement is kTrivet or kEven. Without a secret, anyone can
+  // compute the placement.
   //
   // A secret makes it impractical to choose many keys that map to one node, as
   // long as the attacker cannot guess it or observe where keys go. Use at least
@@ -174,9 +177,10 @@ struct HashRingOptions {
 
   KeyHash key_hash = KeyHash::kDefault;
 
-  // kEven has 2^arc_bits arcs of 2 bytes each, and requires 8 to 24. The other
-  // placements ignore it. Allow 1,000 arcs for each node that the ring will
-  // ever have, because changing this value moves nearly all keys.
+  // kEven cuts the circle into 2^arc_bits arcs, which take 2 bytes each. The
+  // value must be 8 to 24. The other placements ignore it. Allow 1,000 arcs for
+  // each node that the ring will ever have, because changing this value moves
+  // nearly all keys.
   uint32_t arc_bits = 20;
 };
 
