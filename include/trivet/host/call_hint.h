@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // CallHint: carries a value through a virtual method that has no parameter for
-// it. A wrapper can thus route a variant of a method through the user's
-// override of the plain one. The value is lost if the override forwards the
-// call later, so safety must not depend on it. It is no public interface.
+// it. For example, LockBackendWrapper::AcquireWithIntent calls the user's
+// override of Acquire, and passes the intent in a CallHint. The value is lost
+// if the override forwards the call after it has returned, so safety must not
+// depend on the value. This class is internal to trivet.
 //
 // Thread safety: each thread has its own hint.
 
@@ -55,8 +56,8 @@ class CallHint {
     return slot;
   }
 
-  // Each shared library may have its own copy of Current, so an object picks
-  // one.
+  // Each shared library may have its own copy of Current. This pointer makes
+  // all calls on one object use the same copy.
   Slot& (*current_)() = Current;
 };
 

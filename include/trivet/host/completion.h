@@ -92,8 +92,9 @@ class Await {
 #endif
 
 #ifdef __cpp_lib_jthread
-// For the calls that wait for a lock: a stop request ends the wait with
-// kCancelled. It does not release a lock that was already granted.
+// Wraps another token, for the calls that wait for a lock. A stop request ends
+// the wait with kCancelled. It does not release a lock that was already
+// granted.
 template <typename Token>
 class Cancellable {
  public:

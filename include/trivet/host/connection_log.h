@@ -25,18 +25,20 @@ struct ConnectionEvent {
     kConnected,      // For the first time, or to the same server as before.
     kServerChanged,  // A fail-over, or a move to another listed server.
     kConnectionLost,
-    kServerSkipped,  // It is unreachable, silent or unfit. Not repeated while
-                     // the cause stays the same.
+    // A server is unreachable, does not answer, or cannot be used. The event is
+    // not repeated while the cause stays the same.
+    kServerSkipped,
   };
 
   Kind kind;
   std::string message;  // Names the server and the cause, never a password.
 };
 
-// Each store calls it on a thread of its own, in order, so it may block without
-// delaying a request. While 1,000 events wait, later ones are dropped, and the
-// next message says how many. The store's destructor waits for the remaining
-// calls. It must not throw, or destroy the store.
+// Each store calls its ConnectionLog on a dedicated thread, with the events in
+// order. The callback may therefore block without delaying a request. If 1,000
+// events are queued, later ones are dropped, and the next message says how
+// many. The store's destructor waits for the remaining calls. The callback must
+// not throw, or destroy the store.
 using ConnectionLog = std::function<void(const ConnectionEvent&)>;
 
 TRIVET_NAMESPACE_END

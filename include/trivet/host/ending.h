@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Ending: lets an executor or a backend shut down the clients that still use
-// it, so that objects may be destroyed in any order. It is no public interface.
+// it, so that objects may be destroyed in any order. This class is internal to
+// trivet.
 //
 // Thread safety: thread-safe.
 
@@ -23,13 +24,14 @@ namespace internal {
 
 class Ending {
  public:
-  // The argument says whether the object that ends can still be called.
+  // The argument says whether the executor or backend that is being destroyed
+  // can still be called.
   using Listener = std::function<void(bool is_usable)>;
 
   Ending() = default;
   ~Ending() { Announce(/*is_usable=*/false); }
 
-  // Listeners stay with the original.
+  // Copying does not copy the listeners.
   Ending(const Ending& /*other*/) noexcept {}
   // NOLINTNEXTLINE(bugprone-unhandled-self-assignment, cert-oop54-cpp)
   Ending& operator=(const Ending& /*other*/) noexcept { return *this; }
@@ -57,8 +59,9 @@ class Ending {
   }
 
  private:
-  // The state machines include this header, and may not reach <mutex>. Callers
-  // meet here only while they create clients, and for a few instructions.
+  // A spin lock. The state machines include this header, and must not include
+  // <mutex>. Threads contend for the lock only while they create clients, and
+  // hold it for a few instructions.
   class Guard {
    public:
     explicit Guard(std::atomic<bool>* is_busy) : is_busy_(*is_busy) {

@@ -41,12 +41,14 @@ struct TRIVET_EXPORT LogEvent {
 
   Level level = Level::kWarning;
 
-  // These two stay the same in later releases, so alerts can match them. The
-  // end of a problem has the problem's level, and its name with "_ended".
+  // `part` and `name` stay the same in later releases, so alerts can match
+  // them. When a problem ends, trivet logs an event with the same level, and
+  // with "_ended" appended to the name.
   std::string part;  // Such as "lock".
   std::string name;  // Such as "store_failing".
 
-  // For people. It has no control character, password or work of a request.
+  // A description for people. It never contains a control character, a password
+  // or a request's work.
   std::string message;
 };
 
@@ -62,7 +64,8 @@ class TRIVET_EXPORT EventLog {
                     LogEvent::Level level = LogEvent::Level::kWarning)
       : callback_(std::move(callback)), level_(level) {}
 
-  // Objects that are already open may omit events below the earlier level.
+  // Changes the level. If you lower it, objects that are already open may still
+  // omit the events below the previous level.
   void set_level(LogEvent::Level level) { level_ = level; }
 
   // Returns whether an event of `level` reaches the callback.

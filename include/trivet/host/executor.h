@@ -39,7 +39,8 @@ class TRIVET_EXPORT Executor {
   //
   // Read the system's clock at each call. A loop's cached time, such as uv_now,
   // stands still inside a task, so a stalled holder would trust an expired
-  // lease. So would one on the time of day, which can be set back.
+  // lease. Do not use the time of day either: setting it back has the same
+  // effect.
   virtual MonotonicTime Now() const = 0;
 
   // Runs `task` once, soon, never inside this call. Tasks posted by one thread
@@ -61,18 +62,22 @@ class TRIVET_EXPORT Executor {
   // Identifies the clock of Now() to other processes, in at most 256 bytes. Two
   // executors that return the same name must agree on the time to within a
   // second, so the name changes with each boot. CasLockBackend uses it to
-  // continue a wait that an earlier process began. The default, "", shares the
-  // clock with no other executor. On a store without VersionedValue::age, a
-  // process that lives for less than a ttl then never takes over from a dead
-  // holder. With CLOCK_BOOTTIME, return /proc/sys/kernel/random/boot_id.
+  // continue a wait that an earlier process began. If Now() reads
+  // CLOCK_BOOTTIME, return the content of /proc/sys/kernel/random/boot_id.
+  //
+  // The default, "", means that no other executor has the same clock. A process
+  // that lives for less than a ttl can then take over from a dead holder only
+  // if the store reports VersionedValue::age.
   virtual std::string ClockName() const { return ""; }
 
-  // For event loops that end when they have no work. Each LockClient,
-  // ShardNode, Coordinator and Participant holds the result until it is
+  // Override this if your event loop ends when it has no work. Return an object
+  // that keeps the loop running while the object exists. Each LockClient,
+  // ShardNode, Coordinator and Participant holds such an object until it is
   // destroyed.
   virtual std::shared_ptr<void> KeepRunning() { return nullptr; }
 
-  // For trivet's own executors that may end before a LockClient.
+  // Internal. It lets one of trivet's own executors shut down the LockClients
+  // that still use it when it is destroyed.
   virtual internal::Ending* ending() { return nullptr; }
 };
 

@@ -51,10 +51,12 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 
 // The position of a record in a log. The first record ever appended is 1.
-// Indexes continue after a trim, even one that leaves no record, and a restart.
+// Indexes never start again: not after a restart, and not after a trim that
+// removes every record.
 using LogIndex = uint64_t;
 
-// Identifies one incarnation of the log's writer. Never reused.
+// The number with which a writer claims the log. Each claim has a higher epoch
+// than all earlier ones.
 using Epoch = uint64_t;
 
 // The guarantee that a successful append gives.

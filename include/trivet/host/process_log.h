@@ -12,8 +12,8 @@
 // default), info or debug.
 //
 // A separate thread writes the events, so a blocked stderr or callback delays
-// nothing else. That thread exists only while events wait. If thousands wait,
-// later ones are dropped, and the log then says how many.
+// nothing else. That thread exists only while events are queued. If thousands
+// are queued, later ones are dropped, and the log then says how many.
 //
 // Thread safety: thread-safe. A forked child keeps its parent's callback.
 
@@ -32,7 +32,7 @@ TRIVET_EXPORT const EventLog* ProcessLog();
 // Sends the process's log to `callback`, or to stderr again if that is null.
 // `level` applies unless TRIVET_LOG is set. The callback gets one event at a
 // time. It may block, but must not throw or call this function. It may run
-// while the process exits, so let it own what it uses.
+// while the process exits, so it must own every object that it uses.
 //
 // Calls FlushProcessLog first, and waits for a running call of the previous
 // callback.
@@ -40,8 +40,9 @@ TRIVET_EXPORT void RedirectProcessLog(
     EventLog::Callback callback,
     LogEvent::Level level = LogEvent::Level::kWarning);
 
-// Waits for up to a second until all events are written, and returns whether
-// they are. exit() does that too; call it before _exit() or abort().
+// Waits for up to a second until all events are written, and returns false on
+// time-out. exit() flushes the log automatically. Call this function before
+// _exit() or abort().
 TRIVET_EXPORT bool FlushProcessLog();
 
 TRIVET_NAMESPACE_END

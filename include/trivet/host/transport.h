@@ -33,7 +33,8 @@ struct Envelope {
 
 // A transport's state, for monitoring.
 struct TransportStatus {
-  // One address of one role. The numbers count envelopes.
+  // The connection to one address of one role. `queued`, `written` and
+  // `dropped` count envelopes.
   struct Link {
     std::string role;
     std::string address;
@@ -46,17 +47,20 @@ struct TransportStatus {
   std::vector<Link> links;
 
   uint64_t received = 0;
-  // The envelopes dropped outside of any link, by cause, such as "too_large".
+  // The number of dropped envelopes that no Link counts. The key is the cause,
+  // such as "too_large".
   std::map<std::string, uint64_t> dropped;
 
   // When this process's certificate, or one that it depends on, expires.
   absl::Time certificate_expiry = absl::InfiniteFuture();
-  // Why a replacement of that certificate is not in use.
+  // If a new certificate was supplied but is not in use, the reason. Otherwise
+  // OK.
   absl::Status certificate_error = {};
   bool certificate_has_expired = false;
 
   // The roles that run in this process, and so need no link. An elected role
-  // gives way if a link to any other role has failed, and none is connected.
+  // resigns if it has no connected link, and a link to a role outside this list
+  // has failed.
   std::vector<std::string> local_roles = {};
 };
 
@@ -82,9 +86,10 @@ class TRIVET_EXPORT Transport {
   // The other methods are optional. They must be thread-safe, and must neither
   // block nor call a role. TransportWrapper forwards them.
 
-  // Returns an error if Send would drop such an envelope however often it were
-  // repeated. A destination that is only down is OK. A coordinator refuses a
-  // transaction with this error.
+  // Returns an error if Send would always drop an envelope with these names and
+  // this payload size. Returns OK if the destination is merely down. After an
+  // error, the coordinator does not begin the transaction, and returns that
+  // error to its caller.
   virtual absl::Status CheckRoute(const std::string& /*from*/,
                                   const std::string& /*to*/,
                                   size_t /*payload_size*/) const {

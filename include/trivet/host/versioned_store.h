@@ -18,23 +18,25 @@
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 
-// A register's content. Version 0 means "never written", with an empty value.
+// The content of a register, which is one key of the store. Version 0 means
+// "never written", with an empty value.
 struct VersionedValue {
   std::string value;
   uint64_t version = 0;
 
-  // At least this much time has passed since the write, or 0 if that is
-  // unknown. CasLockBackend takes over at once from a holder that has not
-  // written for its ttl, so too large an age gives a lock two holders. Measure
-  // it on the store's clock, and subtract its rounding and its largest jump.
+  // A lower bound on the time since the last write, or 0 if the store cannot
+  // tell. If the age is at least the lease's ttl, CasLockBackend takes the lock
+  // over at once. Too large an age therefore gives a lock two holders. Measure
+  // the age on the store's clock, and subtract that clock's rounding error and
+  // the largest jump that it can make.
   absl::Duration age = absl::ZeroDuration();
 };
 
 // Contract: each key is a linearizable register, and its version strictly
 // increases with every successful write. Keys are never deleted, so a version
 // is never reused. CasLockBackend derives fencing tokens from the versions. If
-// an operator can delete a key, start it again above its old versions, for
-// example at the store's time in microseconds.
+// an operator can delete a key, give the recreated key a version above all its
+// old ones, for example the store's time in microseconds.
 //
 //   Atomic   The comparison and the write are one step of the store, also
 //            against other processes.
@@ -62,9 +64,10 @@ class TRIVET_EXPORT VersionedStore {
   virtual void CompareAndSet(std::string key, uint64_t expected_version,
                              std::string value, Done<uint64_t> done) = 0;
 
-  // For a store on a local disk: fails once its files are no longer the ones
-  // that it has opened, as after a late mount. A ShardNode asks its `local`
-  // store before each request, so this must be thread-safe and must not wait.
+  // Optional, for a store on a local disk. Returns an error if the store's
+  // paths no longer lead to the files that it opened, as when a disk is mounted
+  // over them. A ShardNode calls this method on its `local` store before each
+  // request, so it must be thread-safe and must not block.
   virtual absl::Status CheckMedium() const { return absl::OkStatus(); }
 };
 

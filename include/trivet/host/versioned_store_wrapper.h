@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // VersionedStoreWrapper: a VersionedStore that forwards every call to another
-// one. Derive from it to change or observe some methods. The others reach the
-// target, also those that a later release adds.
+// one. Derive from it to change or observe some methods. All other methods are
+// forwarded to the target, including methods that a later release adds.
 //
-// Thread safety: that of the target.
+// Thread safety: the same as the target's.
 
 #ifndef TRIVET_HOST_VERSIONED_STORE_WRAPPER_H_
 #define TRIVET_HOST_VERSIONED_STORE_WRAPPER_H_
