@@ -2,12 +2,13 @@
 //
 // Host: one node of your server. It coordinates transactions, takes part in
 // them with the rows of its store, and takes locks. You supply a KeyValueStore,
-// a function that sends bytes to another node, and a wake-up of your loop. See
-// src/manual/transactions/own-server.md and examples/15_own_server.
+// a function that sends bytes to another node, and a function that wakes your
+// event loop. See src/manual/transactions/own-server.md and
+// examples/15_own_server.
 //
-// `send` and each `done` run inside Poll, and may call or destroy the Host. An
-// exception from one of them leaves Poll, and loses no other work. Only Open
-// and the destructor wait for the store.
+// `send` and each `done` run inside Poll, and may call or destroy the Host. If
+// one of them throws, the exception propagates out of Poll, and no other work
+// is lost. Only Open and the destructor wait for the store.
 //
 // While the store's writes fail, requests wait and the node votes no. Work
 // resumes by itself once they succeed again.
@@ -48,38 +49,44 @@ namespace embed {
 
 // What your server supplies to a Host. Only `name` and `send` are required.
 struct HostOptions {
-  // The node's name, which is its Branch::participant. It belongs to the store
-  // for good, so do not use an address that can change. 1 to 256 bytes, and not
-  // ending in ".coordinator": trivet adds that to name the node's coordinator.
+  // The node's name, which callers use as Branch::participant. The name is
+  // saved in the store and can never change, so do not use an address that can.
+  // It must be 1 to 256 bytes long. It must not end in ".coordinator", because
+  // trivet appends that suffix to name the node's coordinator.
   std::string name;
 
-  // Starts to carry `bytes` to Host::Deliver of `node`, as one message. It must
-  // not block. It may lose, repeat or reorder messages, so drop them while
-  // `node` is unreachable or unknown. It is never called for this node itself.
+  // Sends `bytes` to `node` as one message. Your server on `node` must pass the
+  // message to Host::Deliver. `send` must not block. It may lose, repeat or
+  // reorder messages, so drop them while `node` is unreachable or unknown. It
+  // is never called for this node itself.
   std::function<void(const std::string& node, std::string bytes)> send;
 
-  // Makes the loop call Poll; see PolledExecutor::Create. It may run before
-  // Open has returned, and Poll must still follow. Without it, watch fd().
+  // Makes the loop call Poll; see PolledExecutor::Create. It may be called
+  // before Open has returned, and the loop must then call Poll afterwards. If
+  // `wake` is null, call Poll whenever fd() is readable.
   std::function<void()> wake;
 
-  // Runs this node's branches. Without it, the node refuses them.
+  // Runs this node's branches. If it is null, the node refuses every branch.
   RowWork work;
 
-  // The nodes that store the locks, the same on every node. One node gives
-  // fencing tokens and LockOncePer, but no lock while it is down. Three or more
-  // give locks while a majority runs, with the limits of QuorumLockBackend.
-  // With none, there is no locks().
+  // The names of the nodes that store the locks. The list must be the same on
+  // every node.
+  //
+  // With one node, fencing tokens and LockOncePer work, but no lock is
+  // available while that node is down. With three or more, locks are available
+  // while a majority runs, with the limits of QuorumLockBackend. If the list is
+  // empty, do not call locks().
   std::vector<std::string> lock_nodes;
 
-  // The event_log of `storage` is the default for the other three. Leave
-  // CoordinatorOptions::epoch unset.
+  // The event_log of `storage` is the default for `coordinator`, `participant`
+  // and `locks`. Leave CoordinatorOptions::epoch unset.
   StorageOptions storage;
   CoordinatorOptions coordinator;
   ParticipantOptions participant;
   LockClientOptions locks;
 };
 
-// The state of a Host, for monitoring. The numbers count from Open.
+// The state of a Host, for monitoring. The counters start at 0 at Open.
 struct HostStatus {
   absl::Status health;  // As Host::Health.
   RoleStatus coordinator;
@@ -105,10 +112,11 @@ class TRIVET_EXPORT Host {
   static absl::StatusOr<std::unique_ptr<Host>> Open(KeyValueStore* store,
                                                     HostOptions options);
 
-  // Runs each pending `done`, with kCancelled if it has no result yet. Such a
-  // request may still commit. Does not call `send`, so a lock that is still
-  // held is left to expire. Destroy each Lease first, and stop watching fd().
-  // `wake` may run until this returns.
+  // Runs each pending `done`. A request that has no result yet gets kCancelled,
+  // and may still commit. The destructor does not call `send`, so a lock that
+  // is still held is left to expire. Before you destroy the Host, destroy each
+  // Lease and stop watching fd(). `wake` may be called until the destructor
+  // returns.
   ~Host();
   Host(const Host&) = delete;
   Host& operator=(const Host&) = delete;
@@ -126,9 +134,10 @@ class TRIVET_EXPORT Host {
   // Commits all `branches` or none, and retries until `timeout`. Each branch
   // must name a different node, and the results are in their order.
   //
-  // A `key` takes effect at most once on each node that a branch names. So a
-  // repeat with the same branches, through any Host, only gets the first one's
-  // results. Requests with one key and no node in common both take effect.
+  // A `key` takes effect at most once on each node that a branch names. If you
+  // repeat the request with the same branches, through any Host, it changes
+  // nothing and returns the first request's results. Requests with one key and
+  // no node in common both take effect.
   //   kFailedPrecondition  A RowWork has refused it, and nothing has changed.
   //   kAlreadyExists       The key has committed with other work, or on only
   //                        some of these nodes.
@@ -137,19 +146,19 @@ class TRIVET_EXPORT Host {
   void RunOnceAsync(std::string key, std::vector<Branch> branches,
                     absl::Duration timeout, Done<Results> done);
 
-  // The same with RunOptions, for a trace of up to 1,008 bytes. A refusal is an
-  // Outcome here.
+  // Like RunOnceAsync, but takes RunOptions, whose trace may have up to 1,008
+  // bytes. It reports a refusal as an Outcome, not as an error.
   void RunOnceWithAsync(RunOptions options, std::vector<Branch> branches,
                         absl::Duration timeout,
                         Done<absl::StatusOr<Outcome>> done);
 
-  // Asks `node` for its result of `key`, and runs no work. nullopt means that
-  // the key has not committed there so far.
+  // Asks `node` for the result that it stored for the request `key`. Runs no
+  // work. nullopt means that the key has not committed there so far.
   void LookUpAsync(std::string key, std::string node, absl::Duration timeout,
                    Done<Found> done);
 
-  // Reads or changes this node's rows; see Storage::TransactAsync. It sees each
-  // commit that any node has reported.
+  // Reads or changes this node's rows; see Storage::TransactAsync. `work` sees
+  // every commit that any node has already reported to a caller.
   void TransactAsync(LocalWork work, absl::Duration timeout, LocalDone done);
 
   // Returns the client for the locks of HostOptions::lock_nodes, which the Host
@@ -157,22 +166,26 @@ class TRIVET_EXPORT Host {
   // REQUIRES: lock_nodes is not empty.
   LockClient* locks();
 
-  // Ends the waits for locks, refuses new requests and branches, and finishes
-  // the others, so that no node keeps rows locked for this one. Keep the loop
-  // and the network running until `done`, and then destroy the Host. After
-  // `timeout`, `done` gets kDeadlineExceeded, and the next Open does the rest.
+  // Begins a graceful shutdown. It cancels the waits for locks, and refuses new
+  // requests and branches. It finishes the running ones, so that no other node
+  // keeps rows locked for this node. Keep the loop and the network running
+  // until `done` is called, and then destroy the Host. If `timeout` passes
+  // first, `done` gets kDeadlineExceeded, and the next Open finishes the
+  // remaining work.
   //
   // It also waits until each Lease is destroyed or released, and the lock nodes
-  // have confirmed that. It skips a lock node that has been silent for 2 s.
+  // have confirmed the releases. It does not wait for a lock node that has been
+  // silent for 2 s.
   void StopAsync(absl::Duration timeout, Done<absl::Status> done);
 
   // Returns OK if the node serves, or:
-  //   kUnavailable  The store's writes fail, a failed read fails again a second
-  //                 later, or StopAsync was called.
+  //   kUnavailable  The store's writes are failing, a read has failed twice a
+  //                 second apart, or StopAsync was called.
   //   kDataLoss     A node's store was lost or restored; see StoppedHost.
   absl::Status Health() const;
 
-  // Also lists the unfinished branches. Call it at the rate of a health check.
+  // Returns the health, the counters and the unfinished branches. Call it at
+  // the rate of a health check.
   HostStatus Status() const;
 
  private:

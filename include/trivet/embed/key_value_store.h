@@ -54,16 +54,17 @@ class TRIVET_EXPORT KeyValueStore {
                                        size_t limit) = 0;
 
   // Sets each key to its value, or deletes it for nullopt. Deleting a missing
-  // key is not an error. A crash keeps all of `writes` or none. After OK, they
-  // survive a power cut, and so does all that the store held before.
+  // key is not an error. A crash keeps all of `writes` or none. After OK, these
+  // writes and all earlier data of the store must survive a power cut.
   //
   // After an error, the write may or may not have happened. trivet writes the
   // same keys again, at least once a second, until that succeeds. If your store
   // must be resumed or reopened after an error, do that here.
   virtual absl::Status WriteAndSync(const Writes& writes) = 0;
 
-  // Returns the size of the longest key that the store accepts, at least 300.
-  // Rows refuses a longer one. The default is the limit of LMDB.
+  // Returns the size of the longest key that the store accepts, in bytes. It
+  // must be at least 300. Rows refuses longer keys. The default is the limit of
+  // LMDB.
   virtual size_t KeySizeMax() const { return 511; }
 };
 

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // PolledExecutor: an Executor for any event loop. Its tasks run inside Poll.
-// It has the clock and timers of a ThreadExecutor, whose two threads only wake
-// your loop.
+// It uses a ThreadExecutor for its clock and timers. That executor's two
+// threads only wake your loop.
 //
 // Thread safety: thread-safe. A forked child must not use or destroy its copy.
 
@@ -38,13 +38,14 @@ class TRIVET_EXPORT PolledExecutor final : public Executor {
   PolledExecutor(const PolledExecutor&) = delete;
   PolledExecutor& operator=(const PolledExecutor&) = delete;
 
-  // Becomes readable when Poll has work. Do not read or close it. Returns -1 if
-  // there is a `wake`.
+  // Returns a file descriptor that becomes readable when Poll has work. Do not
+  // read or close it. Returns -1 if Create was given a `wake` function.
   int fd() const;
 
   // Runs tasks that are due, and never waits. After 1,024 tasks it wakes the
-  // loop again and returns. Does nothing while another Poll is running. A
-  // task's exception leaves Poll, and the other tasks stay queued.
+  // loop again and returns. Does nothing while another Poll is running. If a
+  // task throws, the exception propagates out of Poll, and the other tasks stay
+  // queued.
   void Poll();
 
   MonotonicTime Now() const override;

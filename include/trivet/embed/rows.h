@@ -4,9 +4,9 @@
 // not it has a value.
 //
 // Transactions are serializable. A branch locks each row that it reads or
-// writes until its decision, also through a crash. A transaction that needs a
-// locked row waits, and its callback then runs again from the start. So a
-// callback must change nothing but its Rows.
+// writes until the transaction commits or aborts. These locks survive a crash.
+// A transaction that needs a locked row waits, and its callback then runs again
+// from the start. So a callback must change nothing but its Rows.
 //
 // Thread safety: callbacks run on the store's thread, one at a time. A slow one
 // delays all other work of that store, including the renewals of locks. A Rows
@@ -28,9 +28,10 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace embed {
 
-// A call fails if the store does, or if the key is empty, too long or reserved;
-// see KeyValueStore. Get then returns nullopt, and the error replaces the
-// callback's result. So the callback need not check for errors.
+// The callback need not check the calls of Rows for errors. A call fails if the
+// store fails, or if the key is empty, too long or reserved (see
+// KeyValueStore). A failed Get returns nullopt. After any failed call, trivet
+// discards the callback's result and reports the error instead.
 class TRIVET_EXPORT Rows {
  public:
   // Sees this transaction's own writes.
@@ -47,18 +48,18 @@ class TRIVET_EXPORT Rows {
 };
 
 // Runs one Branch::work, and returns its result. The writes take effect if the
-// whole transaction commits. An error aborts it. kUnavailable, kAborted,
-// kDeadlineExceeded, kResourceExhausted and kInternal ask for a retry. Any
-// other code, or an exception, refuses the request.
+// whole transaction commits. An error aborts the transaction. After
+// kUnavailable, kAborted, kDeadlineExceeded, kResourceExhausted or kInternal,
+// the request is retried. Any other code, or an exception, refuses the request.
 using RowWork = std::function<absl::StatusOr<std::string>(
     Rows& rows, const std::string& work)>;
 
 // Runs a transaction on one store. The writes take effect if it returns OK.
 using LocalWork = std::function<absl::StatusOr<std::string>(Rows& rows)>;
 
-// Receives the result of a LocalWork once all that it has read or written is
-// durable. The result may also be one of these errors, of which only the last
-// can have changed a row:
+// Receives the result of a LocalWork once all data that the work has read or
+// written is durable. The result may also be one of the following errors. Only
+// after kUnknown can a row have changed.
 //   kDeadlineExceeded  A row stayed locked. The message names the transaction.
 //   kInvalidArgument   A key is not allowed, or the work is null.
 //   kInternal          The work threw an exception.

@@ -27,8 +27,9 @@ struct HostStores;
 class TRIVET_EXPORT StoppedHost {
  public:
   // `name` is the node's HostOptions::name. Blocks, and fails like Host::Open,
-  // except that it opens after a loss. Does not own `store`, which must outlive
-  // the result. Destroy the result before you open the Host again.
+  // except that it also opens a store that has lost commits. Does not own
+  // `store`, which must outlive the result. Destroy the result before you open
+  // the Host again.
   static absl::StatusOr<std::unique_ptr<StoppedHost>> Open(
       KeyValueStore* store, const std::string& name);
   ~StoppedHost();

@@ -1,16 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Storage: logs, registers and resources in one KeyValueStore. They share one
-// thread and its syncs. Use it to wire roles or locks yourself; a Host has its
-// own.
+// Storage: provides LogStores, Resources and a VersionedStore on top of one
+// KeyValueStore. They all share one thread, and their writes share syncs. Use
+// Storage to set up coordinators, participants or locks yourself. A Host does
+// not need one.
 //
 // If a write fails, all calls fail with kUnavailable until trivet has repeated
 // that write successfully. A log that has failed an append must then be claimed
 // again, as LogStore says.
 //
 // Thread safety: thread-safe, like the objects that it returns. Their callbacks
-// run on the store's thread. Those must not block, throw, or destroy one of
-// these objects. Each destructor waits for the store, and completes the
+// run on the store's thread. The callbacks must not block, throw, or destroy
+// one of these objects. Each destructor waits for the store, and completes the
 // object's pending calls. A forked child must not use or destroy its copies.
 
 #ifndef TRIVET_EMBED_STORAGE_H_
@@ -39,8 +40,8 @@ class LocalTransactions;
 // How long a store keeps request keys, and where it reports its problems.
 struct StorageOptions {
   // A request key is remembered for at least this long after its commit. Only
-  // the time for which the store is open counts, so a wrong time of day expires
-  // nothing. 1 s to infinite.
+  // the time for which the store is open counts, so a wrong time of day cannot
+  // make a key expire. The value must be at least 1 s, and may be infinite.
   absl::Duration key_retention = absl::Hours(24);
 
   // Not owned. Null means ProcessLog().
@@ -63,22 +64,26 @@ class TRIVET_EXPORT Storage {
   Storage(const Storage&) = delete;
   Storage& operator=(const Storage&) = delete;
 
-  // These three do no I/O, and their results may outlive the Storage. Objects
-  // of one kind with the same name have the same data. Use the role's name.
+  // NewLog, NewResource and NewRegisters do no I/O, and their results may
+  // outlive the Storage. Two logs with the same name have the same data, and so
+  // do two resources. Pass the name of the coordinator or participant.
   std::unique_ptr<LogStore> NewLog(std::string name);
 
-  // The resource has a fence, an identity, request keys and markers. All
-  // resources of a store share its rows and their locks. With a null `work`, it
-  // refuses every new branch, which is enough for the functions of repair.h.
+  // The resource implements Fence, Identify, PrepareOnce and FenceWithMarkers.
+  // All resources of a store share its rows and their locks. With a null
+  // `work`, the resource refuses every new branch, which is enough for the
+  // functions of repair.h.
   std::unique_ptr<Resource> NewResource(std::string name, RowWork work);
 
-  // A store has one set of registers, apart from its rows. They report ages.
+  // Returns access to the store's one set of registers, which is separate from
+  // its rows. The registers report VersionedValue::age.
   std::unique_ptr<VersionedStore> NewRegisters();
 
-  // Runs a local transaction, which waits up to `timeout` for locked rows. Use
-  // it for every other access to rows that branches use: a direct write would
-  // ignore their locks, and a direct read can miss a reported commit. Transact
-  // blocks, and fails with kFailedPrecondition on the store's thread.
+  // Runs a local transaction, which waits up to `timeout` for locked rows.
+  // Outside of a branch, use it for every access to the rows that branches use:
+  // a direct write would ignore their locks, and a direct read can miss a
+  // reported commit. Transact blocks, and fails with kFailedPrecondition on the
+  // store's thread.
   void TransactAsync(LocalWork work, absl::Duration timeout, LocalDone done);
   absl::StatusOr<std::string> Transact(LocalWork work, absl::Duration timeout);
 
