@@ -51,8 +51,9 @@ class TRIVET_EXPORT AtomicityChecker {
   // read-only vote must have been reported through Voted; a no vote need not.
   //
   // A participant that votes read-only and crashes may vote differently when
-  // asked again. With Counted, the checker holds it to the counted vote.
-  // Without Counted, a read-only vote exempts it permanently.
+  // asked again. If you call Counted, the checker judges the participant by the
+  // counted vote. If you do not, a read-only vote exempts the participant from
+  // all later checks of that transaction.
   void Counted(const TxnId& id, std::string_view participant, Vote::Kind vote);
 
   // Records that Resource::Apply resolved a prepared transaction. Do not report

@@ -56,14 +56,17 @@ struct TRIVET_EXPORT FaultOptions {
   absl::Duration delay_tail_max = absl::Seconds(5);
   double envelope_reordering = 0;  // Adds a delay of up to 8 * delay_max.
 
-  // Per call to a service of another host or of the simulation. The caller
-  // gives up after call_timeout, but the request may still take effect.
+  // The probabilities that a request or its reply is lost, for each call to a
+  // service of another host or of the simulation. The caller gives up after
+  // call_timeout, but the request may still take effect.
   double request_loss = 0;
   double reply_loss = 0;  // The request takes effect, but the caller times out.
   absl::Duration call_timeout = absl::Seconds(1);
 
-  // Per second and pair of hosts: the link is cut in both directions, in one
-  // direction, or repeatedly in both for a few milliseconds at a time.
+  // The probabilities, per second and pair of hosts, that their link is cut.
+  // `partition` cuts both directions, and `partition_one_way` cuts one.
+  // `partition_flapping` cuts both repeatedly, for a few milliseconds at a
+  // time.
   double partition = 0;
   double partition_one_way = 0;
   double partition_flapping = 0;
@@ -121,13 +124,14 @@ struct TRIVET_EXPORT FaultOptions {
   double sector_loss = 0;
   double torn_write = 0;  // Only the first part of a sector is written.
   double name_loss = 0;
-  double bit_rot = 0;  // If detected, acts as host_loss. At most one host.
+  // Bit rot that is detected acts as host_loss. It strikes at most one host.
+  double bit_rot = 0;
 
   // --- Lock services --------------------------------------------------------
   // Scenario-defined (see trivet's tests/sim/lock_world.h), per second.
-  // lease_lost ends one lease early; FaultyLockBackend also applies it, per
-  // renewal. session_loss ends all leases of one client, as a store restart
-  // may.
+  // lease_lost ends one lease early. FaultyLockBackend also uses it, as the
+  // probability that a lease ends before each renewal. session_loss ends all
+  // leases of one client, as a store restart may.
   double lease_lost = 0;
   double session_loss = 0;
   double ttl_restored = 0;  // A lease's full ttl starts again.

@@ -48,11 +48,11 @@ struct FaultFilter {
 };
 
 // Receives the scripts of a history. A script lists the inputs and effects of
-// one coordinator or participant from its start to its end. `script` is unique
-// to that start and usable as a file name, such as "007_till_on_desk". The sink
-// should append `text` to that script. Each input arrives before its step runs,
-// so a step that kills the process is recorded too. Its effects arrive
-// afterwards.
+// one coordinator or participant from its start to its end. `script` names one
+// such run of a role, and is usable as a file name, such as "007_till_on_desk".
+// The sink should append `text` to that script. The sink gets each input before
+// the step runs, so a step that kills the process is recorded too. It gets the
+// step's effects afterwards.
 using ScriptSink =
     std::function<void(const std::string& script, std::string_view text)>;
 
@@ -80,8 +80,9 @@ struct History {
   std::string trace;
   uint64_t hash = 0;
   uint64_t events = 0;
-  // Named counts of the work that the scenario checked, such as commits. A
-  // sweep prints their sums, which exposes a scenario that checks nothing.
+  // Named counts of the work that the scenario checked, such as commits.
+  // SimMain prints their sums over all seeds, which exposes a scenario that
+  // checks nothing.
   std::map<std::string, uint64_t> counters;
 };
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// IsolationChecker: checks that no reader sees part of a transaction (IS).
+// IsolationChecker: checks that no reader sees part of a transaction. It
+// reports violations as "IS".
 //
 // trivet guarantees this if each resource holds its locks from its yes vote in
 // Resource::Prepare until Resource::Apply has taken effect. trivet cannot
@@ -35,8 +36,8 @@ class TRIVET_EXPORT IsolationChecker {
  public:
   explicit IsolationChecker(Violations* violations);
 
-  // See AtomicityChecker. A participant that left with a read-only vote is not
-  // expected to show any effect.
+  // These methods are as in AtomicityChecker. A participant that voted
+  // read-only is not expected to show any effect.
   void Knows(const TxnId& id, const std::vector<std::string>& participants);
   void Voted(const TxnId& id, std::string_view participant, Vote::Kind vote);
   void Counted(const TxnId& id, std::string_view participant, Vote::Kind vote);

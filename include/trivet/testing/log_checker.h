@@ -10,13 +10,15 @@
 //   auto coordinator =
 //       Coordinator::Open(host.executor(), host.transport(), &log, "bank", {});
 //
-//   FN          An append under an epoch below a claimed one succeeds only if
-//               it preceded the claim and the claim visited exactly its
-//               records. Epochs only increase, even if a visitor fails.
+//   FN          Once an epoch is claimed, an append with a lower epoch must
+//               fail. The exception is an append that came before the claim, if
+//               the claim visited exactly the appended records. Epochs only
+//               increase, even if a visitor fails.
 //   Prefix      A claim visits, unchanged, every record up to the last
 //               successful forced append, and every record that an earlier
 //               claim visited. Trimmed records are exempt. A trim counts only
-//               under the live epoch, and only for records that existed then.
+//               if it has the latest claimed epoch, and only for the records
+//               that existed at the time of the trim.
 //   Contiguous  A claim starts at or before the first untrimmed record.
 //   Order       Appends complete in the order they were issued.
 //

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// ProgressChecker: checks that all work finishes once faults have stopped
-// (AC5).
+// ProgressChecker: checks that all work finishes once faults have stopped. It
+// reports violations as "AC5".
 //
 //   progress.Expect("no shard is in doubt", [&] { return NobodyInDoubt(); });
 //   progress.Await(&sim, absl::Minutes(1));

@@ -73,7 +73,8 @@ class TRIVET_EXPORT SimHost {
   Transport* transport();
 
   // A log on this host's disk. After a crash, a prefix of the unsynced records
-  // remains in the page cache. A power loss keeps an arbitrary prefix of those.
+  // remains in the page cache. After a power loss, an arbitrary prefix of those
+  // cached records remains.
   LogStore* log(std::string_view file);
 
   // A log that all hosts reach over the network. Accepted records are durable.
@@ -104,10 +105,10 @@ class TRIVET_EXPORT SimHost {
 
   // --- Custom faults --------------------------------------------------------
   // Returns whether your port or mock should inject a fault now. Like a
-  // built-in fault, it has an id (`kind`, this host, `place` and the number of
-  // earlier such calls), appears in the trace and in FaultsFired(), can be
-  // muted, and never occurs after Simulation::Calm(). `kind` must differ from
-  // the names of the built-in classes.
+  // built-in fault, your fault appears in the trace and in FaultsFired(), can
+  // be muted, and never occurs after Simulation::Calm(). Its id consists of
+  // `kind`, this host, `place` and the number of earlier such calls. `kind`
+  // must differ from the names of the built-in classes.
   bool Strikes(std::string_view kind, double probability,
                std::string_view place = {});
 
@@ -134,7 +135,9 @@ class TRIVET_EXPORT SimHost {
   // stack, the process object is destroyed after that code returns. The host
   // stays down until Restart().
   void Crash();
-  void PowerLoss();  // Crash() and drop the page cache, even if down.
+  // Calls Crash() and drops the page cache. The cache is dropped even if the
+  // process is already down.
+  void PowerLoss();
 
   // Runs none of the process's events for `span`. The clock and disks keep
   // going.

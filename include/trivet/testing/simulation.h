@@ -25,8 +25,8 @@
 // seed.
 //
 // Thread safety: none. Use a Simulation only on the thread that created it.
-// Equal seeds give equal histories, provided that the program neither orders by
-// address nor iterates over hash tables that are seeded per process.
+// Equal seeds give equal histories, provided that the program neither sorts by
+// pointer values nor iterates over hash tables that are seeded per process.
 
 #ifndef TRIVET_TESTING_SIMULATION_H_
 #define TRIVET_TESTING_SIMULATION_H_

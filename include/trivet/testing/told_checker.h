@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // ToldChecker: checks that the outcome reported to a caller is the final
-// outcome of the transaction (CL).
+// outcome of the transaction. It reports violations as "CL".
 //
 //   Reported  Requirement
 //   commit    No participant aborts after its counted vote, and every
@@ -41,8 +41,8 @@ class TRIVET_EXPORT ToldChecker {
   // Untold.
   void Told(const TxnId& id, Decision decision);
 
-  // See AtomicityChecker. A read-only vote exempts the participant, unless a
-  // different vote of that participant is counted.
+  // These methods are as in AtomicityChecker. A read-only vote exempts the
+  // participant, unless a different vote of that participant is counted.
   void Knows(const TxnId& id, const std::vector<std::string>& participants);
   void Voted(const TxnId& id, std::string_view participant, Vote::Kind vote);
   void Counted(const TxnId& id, std::string_view participant, Vote::Kind vote);
@@ -51,10 +51,11 @@ class TRIVET_EXPORT ToldChecker {
 
   // Call Finish at the end of a run, when all transactions have settled.
   //
-  // `excused` returns true for a participant that need not commit: either it is
-  // permanently lost, or its coordinator is and the branch is still prepared.
-  // The participant "" stands for the coordinator: return true if it was lost
-  // and so could not report the outcome.
+  // `excused` returns true for a participant that need not commit. That applies
+  // if the participant is permanently lost, or if its coordinator is
+  // permanently lost and the branch is still prepared. The participant ""
+  // stands for the coordinator: return true if the coordinator was lost and so
+  // could not report the outcome.
   using Excused =
       absl::FunctionRef<bool(const TxnId& id, std::string_view participant)>;
   void Finish(Excused excused = [](const TxnId&, std::string_view) {

@@ -39,8 +39,8 @@ class TRIVET_EXPORT ExecutorSubject {
   virtual Executor* executor() = 0;
   virtual Pace pace() const = 0;
 
-  // The maximum number of tasks that run concurrently. The ordering check
-  // allows for that many started tasks overtaking one another.
+  // The maximum number of tasks that run concurrently. The check of the tasks'
+  // order lets up to this many tasks overtake one another.
   virtual int threads() const { return 1; }
 
   // Optional hook: destroys the executor. Returns false if unsupported.

@@ -8,7 +8,7 @@
 //
 // This defines MyExecutor_ExecutorSuite.NowNeverDecreases and so on. A promise
 // that cannot be checked is skipped with its reason, such as the hook to add.
-// So is an expected failure:
+// An expected failure is skipped too:
 //
 //   TRIVET_TEST_CONFORMANCE(MyRedis, LockBackendSuite, MakeRedis,
 //                           {{"FencedAcrossRestart", "it has no disk"}});

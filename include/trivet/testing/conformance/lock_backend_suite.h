@@ -56,11 +56,11 @@ class TRIVET_EXPORT LockBackendSubject {
   // Returns the current time on the clock that deadlines use.
   virtual MonotonicTime Now() const = 0;
 
-  // The ttl of the suite's leases, which it clamps to the limits in Traits().
-  // Promises wait for several ttls, so a real-time subject should return a
-  // short one, but at least ten times the longest request latency. If a step is
-  // delayed by more than a tenth of the ttl, a promise that appears broken is
-  // reported as not checked.
+  // Returns the ttl of the suite's leases. The suite clamps it to the limits in
+  // Traits(). Promises wait for several ttls, so a real-time subject should
+  // return a short one, but at least ten times the longest request latency. If
+  // a step is delayed by more than a tenth of the ttl, a promise that appears
+  // broken is reported as not checked.
   virtual absl::Duration ttl() const { return absl::Seconds(10); }
 
   // Optional hook: shuts down the backend and its store, then reopens them. No
@@ -70,10 +70,11 @@ class TRIVET_EXPORT LockBackendSubject {
   // Optional hook: destroys the backend. Returns false if unsupported.
   virtual bool Destroy() { return false; }
 
-  // Optional hook: a second backend on the same store, as another process would
-  // have. Without it, a backend that sends one request at a time hides a store
-  // that lets two racing writes win. A store that extends its leases when it
-  // restarts needs it too.
+  // Optional hook: returns a second backend on the same store, as another
+  // process would have. The suite uses it to race two requests. If your backend
+  // sends one request at a time, only this hook can reveal a store that lets
+  // both racing writes win. The hook is also needed if the store extends its
+  // leases when it restarts.
   virtual LockBackend* rival() { return nullptr; }
 
   // Optional hook: like Restart, but also discards every write that was not

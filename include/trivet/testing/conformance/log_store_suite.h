@@ -22,7 +22,8 @@
 //   RecordSizeMax  RecordSizeMaxIsTaken
 //
 // Parentheses name the hook or condition that a promise needs, and * means that
-// it needs Stop(kPowerLoss). Without it, the promise is not checked.
+// it needs Stop(kPowerLoss). If the subject lacks that support, the promise is
+// not checked.
 //
 // The suite cannot test that appends are never retried, that checksums detect
 // corruption (kDataLoss), or other failure modes. Trim is only a hint, so the
@@ -65,7 +66,7 @@ class TRIVET_EXPORT LogStoreSubject {
   // flight need not complete.
   //
   // Return true for kPowerLoss only if unsynced writes are really discarded.
-  // Otherwise a missing sync passes; see "Power cuts" in
+  // Otherwise a store that omits a sync passes the suite; see "Power cuts" in
   // src/manual/reference/testkit.md.
   virtual bool Stop(End how) = 0;
 

@@ -13,8 +13,8 @@
 // subject and implementation for each promise. This header needs no test
 // framework; conformance/gtest.h registers promises with GoogleTest.
 //
-// A promise that was not checked proves nothing. If it needs a hook of the
-// subject, its text names that hook.
+// A promise that was not checked proves nothing. If the subject lacks a hook
+// that the promise needs, Finding::text names that hook.
 //
 // If an implementation cannot keep a promise, name it in an ExpectedFailure.
 // The promise must then fail, which keeps the list of exceptions up to date.

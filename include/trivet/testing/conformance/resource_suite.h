@@ -26,9 +26,10 @@
 //                 AKeyOutlivesAPowerCut; all need RestartWithoutUnsyncedWrites
 //
 // Parentheses name the hook or condition that a promise needs, and * means that
-// it needs Restart. Without it, the promise is not checked. Neither are those
-// of a method that the resource does not implement. Like a participant, the
-// suite calls Fence before any other method, also after each Restart.
+// it needs Restart. If the subject lacks that support, the promise is not
+// checked. The suite also skips the promises for methods that the resource does
+// not implement. Like a participant, the suite calls Fence before any other
+// method, also after each Restart.
 //
 // A resource may vote no at any time, and Apply may fail temporarily, so the
 // suite retries for up to Pace::patience(). The suite cannot test that calls

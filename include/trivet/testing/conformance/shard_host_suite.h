@@ -11,8 +11,9 @@
 //   3 copies   InterruptedWriteIsFinished, OpenSpreadsTheHighestWrite
 //
 // The suite runs two or three nodes with one shard, and calls their hosts
-// itself. The last four promises need SetWire, and the last two also Write. It
-// does not test durability. See src/manual/shards/replication.md for the rules.
+// itself. The last four promises above need the hook SetWire, and the last two
+// also need Write. The suite does not test durability. See
+// src/manual/shards/replication.md for the rules.
 
 #ifndef TRIVET_TESTING_CONFORMANCE_SHARD_HOST_SUITE_H_
 #define TRIVET_TESTING_CONFORMANCE_SHARD_HOST_SUITE_H_
@@ -34,7 +35,8 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace testing {
 
-// Hosts that can reach each other as "a" and "b", and with SetWire also as "c".
+// The ShardHosts under test. They must reach each other under the node ids "a"
+// and "b". If the subject implements SetWire, there is also a node "c".
 class TRIVET_EXPORT ShardHostSubject {
  public:
   virtual ~ShardHostSubject() = default;
@@ -46,15 +48,17 @@ class TRIVET_EXPORT ShardHostSubject {
   // is destroyed before the subject, after all calls have completed.
   virtual ShardHost* AddHost(const std::string& id, ShardNode* node) = 0;
 
-  // Access shard 0 of one host directly, without replication. Put is a write
-  // that only this copy gets: SendAhead must notice it, and it has the next
-  // write number. Get returns 0 for a missing key.
+  // Put and Get access shard 0 of one host directly, without replication. Put
+  // writes only to that host's copy. Like any other write, it must take the
+  // copy's next write number, and SendAhead must notice it. Get returns 0 for a
+  // missing key.
   virtual void Put(const std::string& id, const std::string& key,
                    uint64_t value) = 0;
   virtual uint64_t Get(const std::string& id, const std::string& key) = 0;
 
-  // Carries one request to the host `to`. `deliver` hands it over and waits for
-  // its answer. The wire may call it later, again or never, so it must own the
+  // A function of the suite that carries one request to the host `to`. Your
+  // `deliver` passes the request to that host and waits for the answer. The
+  // wire may call `deliver` late, twice or never, so `deliver` must own the
   // request. If the wire returns false, the sender gets an error.
   using Wire =
       std::function<bool(const std::string& to, std::function<void()> deliver)>;
