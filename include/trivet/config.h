@@ -4,7 +4,8 @@
 //
 // Every later release keeps the interfaces of this one; see the README. The
 // binary interface may change with the minor version. The inline namespace and
-// the soname change with it, so a built program keeps the libraries it knows.
+// the soname change with it, so a program that is already built keeps loading
+// the version that it was linked with.
 
 #ifndef TRIVET_CONFIG_H_
 #define TRIVET_CONFIG_H_

@@ -26,7 +26,7 @@
 #include "trivet/lock/lock_observer.h"
 #include "trivet/lock/once_options.h"
 
-// The fences of the stores that are installed.
+// The fencing-token checks for each store whose adapter is installed.
 #if __has_include("trivet/adapters/etcd/etcd_fence.h")
 #include "trivet/adapters/etcd/etcd_fence.h"
 #endif

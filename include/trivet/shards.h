@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Data that moves between nodes by itself. Start with ShardNode. Link
-// trivet::trivet; src/manual/shards/build-a-service.md is the guide.
+// Sharded data that trivet moves between nodes automatically. Start with
+// ShardNode. Link trivet::trivet; src/manual/shards/build-a-service.md is the
+// guide.
 
 #ifndef TRIVET_SHARDS_H_
 #define TRIVET_SHARDS_H_
