@@ -20,6 +20,7 @@
 #include "src/databases/retry_cause.h"
 #include "src/internal/fork_generation.h"
 #include "src/internal/invariant.h"
+#include "src/internal/runbooks.h"
 #include "trivet/adapters/databases/database.h"
 #include "trivet/adapters/databases/databases.h"
 #include "trivet/txn/transaction.h"
@@ -288,9 +289,11 @@ absl::Status DatabaseTransaction::CommitOrError() {
   const absl::StatusOr<Outcome> outcome = Commit();
   if (outcome.ok() && outcome->decision == Decision::kCommit &&
       !impl_->loss().ok()) {
-    return absl::DataLossError(absl::StrCat(
-        "the transaction has committed only in part, so do not run it again: ",
-        impl_->loss().message()));
+    return absl::DataLossError(
+        internal::WithRunbook(internal::runbook::kDatabaseFailOver,
+                              absl::StrCat("the transaction has committed only "
+                                           "in part, so do not run it again: ",
+                                           impl_->loss().message())));
   }
   if (outcome.ok()) return outcome->ToStatus();
   // A user's Database may fail Begin with this code, and nothing has committed.

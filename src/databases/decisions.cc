@@ -18,6 +18,7 @@
 #include "src/databases/decision_format.h"
 #include "src/databases/decision_rule.h"
 #include "src/internal/quoted.h"
+#include "src/internal/runbooks.h"
 #include "trivet/adapters/databases/database.h"
 #include "trivet/txn/transaction.h"
 
@@ -97,7 +98,7 @@ absl::StatusOr<std::vector<Evidence>> ReadEvidence(
 
 // OK for a commit or an abort.
 absl::Status ErrorOfRuling(Ruling ruling, const Database& database,
-                           const TxnId& id) {
+                           const TxnId& id, bool is_unfinished) {
   if (ruling == Ruling::kCommit || ruling == Ruling::kAbort)
     return absl::OkStatus();
   if (ruling == Ruling::kFormerPrimary) {
@@ -115,7 +116,7 @@ absl::Status ErrorOfRuling(Ruling ruling, const Database& database,
         ": in another schema, or in the original of this copied or moved file; "
         "start the service that uses that one, or use trivet txn resolve"));
   }
-  return absl::FailedPreconditionError(absl::StrCat(
+  const std::string why = absl::StrCat(
       database.display_name(), " cannot tell the outcome of ",
       Quoted(id.ToString(), 200), ", because ",
       ruling == Ruling::kDecisionDeleted
@@ -124,7 +125,10 @@ absl::Status ErrorOfRuling(Ruling ruling, const Database& database,
             "emptied or restored, or they have expired",
       ". Put the current data back, or wait if a server is replaying its log. "
       "Otherwise run `trivet txn resolve` without this database: commit if a "
-      "database has the transaction's changes, and else abort"));
+      "database has the transaction's changes, and else abort");
+  // It is no incident if a caller asks about a transaction of long ago.
+  return absl::FailedPreconditionError(
+      is_unfinished ? WithRunbook(runbook::kCommitPointLost, why) : why);
 }
 
 }  // namespace
@@ -142,9 +146,9 @@ std::vector<absl::StatusOr<Database::DecisionRow>> SettleAll(
     std::vector<size_t> places;
     for (size_t i = 0; i < batch.size(); ++i) {
       absl::Status error =
-          evidence.ok()
-              ? ErrorOfRuling(RuleOn((*evidence)[i]), *commit_point, batch[i])
-              : evidence.status();
+          evidence.ok() ? ErrorOfRuling(RuleOn((*evidence)[i]), *commit_point,
+                                        batch[i], are_unfinished)
+                        : evidence.status();
       if (!error.ok()) {
         results.emplace_back(std::move(error));
         continue;

@@ -21,6 +21,7 @@
 #include "src/databases/receipt_audit.h"
 #include "src/databases/recovery_clock.h"
 #include "src/databases/survey.h"
+#include "src/internal/runbooks.h"
 #include "trivet/adapters/databases/database.h"
 #include "trivet/txn/transaction.h"
 
@@ -333,10 +334,14 @@ void DatabaseRecovery::Report(const TxnId& id, Unfinished::State state,
   // Another service's commit, with a database that only that service has.
   const bool is_foreign =
       known == nullptr && survey_.sightings().at(id).prepared.empty();
-  if (!is_foreign) findings_.status.health.Update(error);
+  const absl::Status shown =
+      state == Unfinished::kMixed
+          ? WithRunbook(runbook::kDatabaseFailOver, error)
+          : error;
+  if (!is_foreign) findings_.status.health.Update(shown);
   findings_.status.unfinished.push_back(
       {id, state, known == nullptr ? database : known->display_name(),
-       survey_.sightings().at(id).age, error});
+       survey_.sightings().at(id).age, shown});
   if (state == Unfinished::kMixed)
     findings_.lost.push_back({id, database, std::string(error.message())});
 }

@@ -11,6 +11,7 @@
 #include "absl/strings/str_cat.h"
 #include "src/databases/decision_format.h"
 #include "src/internal/problem_log.h"
+#include "src/internal/runbooks.h"
 #include "trivet/adapters/databases/database.h"
 #include "trivet/adapters/databases/databases.h"
 
@@ -58,19 +59,21 @@ std::vector<Problem> ProblemsOf(const DatabasesStatus& status,
   // The log shows the first branch for each name and database.
   for (const UnfinishedPart& branch : status.unfinished) {
     const bool is_mixed = branch.state == UnfinishedPart::kMixed;
-    problems.push_back({is_mixed ? "mixed"
-                        : branch.state == UnfinishedPart::kInDoubt
-                            ? "in_doubt"
-                            : "unapplied",
-                        absl::StrCat(branch.database,
-                                     is_mixed ? " lacks committed transactions"
-                                              : " has unfinished transactions",
-                                     ", such as ", branch.id.ToString(), ": ",
-                                     CauseOf(branch, databases)),
-                        branch.database,
-                        {},
-                        is_mixed ? absl::StatusCode::kDataLoss
-                                 : absl::StatusCode::kUnavailable});
+    problems.push_back(
+        {is_mixed                                   ? "mixed"
+         : branch.state == UnfinishedPart::kInDoubt ? "in_doubt"
+                                                    : "unapplied",
+         WithRunbook(is_mixed ? runbook::kDatabaseFailOver
+                              : runbook::kDatabaseBranchStuck,
+                     absl::StrCat(branch.database,
+                                  is_mixed ? " lacks committed transactions"
+                                           : " has unfinished transactions",
+                                  ", such as ", branch.id.ToString(), ": ",
+                                  CauseOf(branch, databases))),
+         branch.database,
+         {},
+         is_mixed ? absl::StatusCode::kDataLoss
+                  : absl::StatusCode::kUnavailable});
   }
   return problems;
 }

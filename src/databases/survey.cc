@@ -16,6 +16,7 @@
 #include "src/databases/recovery_clock.h"
 #include "src/databases/retry_cause.h"
 #include "src/internal/quoted.h"
+#include "src/internal/runbooks.h"
 #include "trivet/adapters/databases/database.h"
 #include "trivet/txn/transaction.h"
 
@@ -137,11 +138,14 @@ absl::Status Survey::CheckReached(const Database* database,
   if (const auto down = unreachable_.find(database); down != unreachable_.end())
     return down->second;
   if (database != nullptr) return absl::OkStatus();
-  return absl::NotFoundError(absl::StrCat(
-      "an unfinished transaction involves the database ", Quoted(id, 200),
-      ", which this process has not reached; start it or add it to Databases, "
-      "or, if it is lost or has a new id after a dump or pg_upgrade, use "
-      "trivet txn resolve"));
+  return absl::NotFoundError(WithRunbook(
+      runbook::kDatabaseBranchStuck,
+      absl::StrCat(
+          "an unfinished transaction involves the database ", Quoted(id, 200),
+          ", which this process has not reached; start it or add it to "
+          "Databases, "
+          "or, if it is lost or has a new id after a dump or pg_upgrade, use "
+          "trivet txn resolve")));
 }
 
 bool Survey::IsGone(const Database* database, const TxnId& id) const {

@@ -32,6 +32,7 @@
 #include "src/internal/default_log.h"
 #include "src/internal/invariant.h"
 #include "src/internal/plain_mutex.h"
+#include "src/internal/runbooks.h"
 #include "src/txn/requests.h"
 #include "src/txn/results.h"
 #include "trivet/embed/key_value_store.h"
@@ -68,14 +69,14 @@ absl::Status CheckHostOptions(const HostOptions& options) {
   return status;
 }
 
-// The roles' own remedies do not say where a Host's logs are.
+// The roles' own remedies and runbooks do not say where a Host's logs are.
 absl::Status WithHostRemedy(absl::Status status) {
   if (!absl::IsDataLoss(status)) return status;
   return absl::DataLossError(absl::StrCat(
       "follow \"A lost or restored disk\" in the manual's "
       "transactions/own-server.md, and repair with embed::StoppedHost, because "
       "`trivet txn` cannot open a Host's store. The role reports: ",
-      status.message()));
+      internal::WithoutRunbook(std::string(status.message()))));
 }
 
 absl::Status HostStopping() {

@@ -15,6 +15,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
+#include "src/internal/runbooks.h"
 #include "trivet/host/monotonic_time.h"
 
 namespace trivet {
@@ -65,7 +66,8 @@ void ProblemLog::Write(Level level, std::string name,
                        const std::string& message) const {
   if (!Accepts(level)) return;
   log_->Write({level, part_, std::move(name),
-               subject_.empty() ? message : subject_ + ": " + message});
+               WithRunbookLast(subject_.empty() ? message
+                                                : subject_ + ": " + message)});
 }
 
 void ProblemLog::Update(MonotonicTime now,
@@ -125,7 +127,7 @@ bool ProblemLog::OnAbsent(MonotonicTime now, const std::string& name,
         absl::StrCat("over after ",
                      absl::FormatDuration(
                          absl::Ceil(end - episode->since, absl::Seconds(1))),
-                     "; it was: ", episode->message));
+                     "; it was: ", WithoutRunbook(episode->message)));
   return false;
 }
 

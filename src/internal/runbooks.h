@@ -58,6 +58,11 @@ inline std::string TakeRunbook(std::string* message) {
   return first;
 }
 
+inline std::string WithoutRunbook(std::string message) {
+  TakeRunbook(&message);
+  return message;
+}
+
 // For a message that quotes another error: moves that error's runbook, if it
 // names one, to the end.
 inline std::string WithRunbookLast(std::string message) {

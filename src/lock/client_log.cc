@@ -14,6 +14,7 @@
 #include "absl/time/time.h"
 #include "src/internal/problem_log.h"
 #include "src/internal/quoted.h"
+#include "src/internal/runbooks.h"
 #include "src/internal/status.h"
 #include "src/lock/observation.h"
 #include "trivet/host/event_log.h"
@@ -86,7 +87,7 @@ bool ClientLog::Add(MonotonicTime now, const Observation& seen,
   if (seen.kind == Observation::Kind::kLoss) {
     refusals_count_from_ = now + 2 * ttl_;
     log_.Note(now, LogEvent::Level::kWarning, EventNameOf(seen.kind),
-              MessageOf(seen, lock));
+              WithRunbook(runbook::kLockStoreDown, MessageOf(seen, lock)));
   } else if (log_.Accepts(LogEvent::Level::kDebug)) {
     log_.Write(LogEvent::Level::kDebug, EventNameOf(seen.kind),
                MessageOf(seen, lock));
@@ -114,8 +115,9 @@ void ClientLog::Update(MonotonicTime now,
     // A reconnect fails one request, and its retry succeeds.
     problems.push_back(
         {"store_failing",
-         "locks cannot be taken or renewed: " + LogText(failure_), "",
-         has_ended_call_ ? absl::ZeroDuration() : kProblemPoll,
+         WithRunbook(runbook::kLockStoreDown,
+                     "locks cannot be taken or renewed: " + LogText(failure_)),
+         "", has_ended_call_ ? absl::ZeroDuration() : kProblemPoll,
          failure_.code()});
   }
   AddSafetyWarnings(std::move(safety_warnings), &problems);

@@ -12,6 +12,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "src/internal/runbooks.h"
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
@@ -71,12 +72,14 @@ absl::Status CheckFence(std::optional<FencingToken> highest,
   }
   if (!highest.has_value()) return absl::OkStatus();
   if (token.generation != highest->generation) {
-    return absl::AbortedError(
+    return absl::AbortedError(internal::WithRunbook(
+        internal::runbook::kLockStoreLost,
         "fencing token " + ToString(token) + " has generation " +
-        std::to_string(token.generation) + ", but the resource has seen " +
-        ToString(*highest) +
-        "; the lock's store was rebuilt, so an operator must Adopt the valid "
-        "generation");
+            std::to_string(token.generation) + ", but the resource has seen " +
+            ToString(*highest) +
+            "; the lock's store was rebuilt, so an operator must Adopt the "
+            "valid "
+            "generation"));
   }
   if (token.value < highest->value) {
     return absl::FailedPreconditionError(

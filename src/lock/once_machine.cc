@@ -15,6 +15,7 @@
 #include "absl/time/time.h"
 #include "src/internal/backoff.h"
 #include "src/internal/quoted.h"
+#include "src/internal/runbooks.h"
 #include "src/internal/status.h"
 #include "src/lock/job_exchange.h"
 #include "src/lock/job_names.h"
@@ -277,7 +278,8 @@ absl::Status OnceMachine::Overtaken() const {
                     absl::FormatDuration(absl::Trunc(age, absl::Seconds(1))),
                     " ago, at ", last->Describe());
   }
-  return absl::DeadlineExceededError(why + "; someone else held the lock");
+  return absl::DeadlineExceededError(
+      WithRunbook(runbook::kLockStuck, why + "; someone else held the lock"));
 }
 
 absl::Status OnceMachine::Skipped(const std::string& why) const {

@@ -11,6 +11,7 @@
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
 #include "absl/types/span.h"
+#include "src/internal/runbooks.h"
 #include "trivet/config.h"
 #include "trivet/txn/transaction.h"
 #include "trivet/txn/txn_effects.h"
@@ -25,13 +26,16 @@ namespace internal {
 inline constexpr char kBelowHorizon[] = "finished long ago";
 
 inline absl::Status OutdatedLogError(TxnNumber missing) {
-  return absl::DataLossError(absl::StrCat(
-      "the coordinator's log has gone back in time, so it ends before the "
-      "transaction number ",
-      missing.epoch, ".", missing.sequence,
-      "; it was restored, copied or failed over, and may lack commits. Put the "
-      "current log back, or run `trivet txn accept` with the log and the "
-      "participants' databases, or call AcceptLoss"));
+  return absl::DataLossError(WithRunbook(
+      runbook::kCoordinatorLogRestored,
+      absl::StrCat(
+          "the coordinator's log has gone back in time, so it ends before the "
+          "transaction number ",
+          missing.epoch, ".", missing.sequence,
+          "; it was restored, copied or failed over, and may lack commits. Put "
+          "the "
+          "current log back, or run `trivet txn accept` with the log and the "
+          "participants' databases, or call AcceptLoss")));
 }
 
 // Returns the number in CO-28's record, unless a later one has accepted it.

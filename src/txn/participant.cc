@@ -23,6 +23,7 @@
 #include "src/internal/plain_mutex.h"
 #include "src/internal/problem_log.h"
 #include "src/internal/quoted.h"
+#include "src/internal/runbooks.h"
 #include "src/txn/branch_trace.h"
 #include "src/txn/describe_pending.h"
 #include "src/txn/log_writer.h"
@@ -273,11 +274,14 @@ void Participant::Impl::WarnOfAudits(RoleReport* report) const {
                !symptoms().DescribeReplacement(name).has_value()) {
       report->Warn(
           {"peer_silent",
-           absl::StrCat(
-               "coordinator ", internal::Quoted(peer),
-               " is connected but does not answer; check that it has a leader, "
-               "and "
-               "that it can reach this process at one of its addresses"),
+           internal::WithRunbook(
+               internal::runbook::kRequestStuck,
+               absl::StrCat(
+                   "coordinator ", internal::Quoted(peer),
+                   " is connected but does not answer; check that it has a "
+                   "leader, "
+                   "and "
+                   "that it can reach this process at one of its addresses")),
            peer});
       if (!symptoms().HeardAnyoneLately(executor()->Now()))
         report->status.obstacle.Update(internal::NotHeard());

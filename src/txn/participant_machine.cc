@@ -19,6 +19,7 @@
 #include "absl/time/time.h"
 #include "absl/types/span.h"
 #include "src/internal/invariant.h"
+#include "src/internal/runbooks.h"
 #include "src/txn/below_horizon.h"
 #include "src/txn/participant_state.h"
 #include "src/txn/tally.h"
@@ -373,11 +374,14 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
   void Probe(const TxnKey& txn) {
     // PA-21: either the log was lost, or a successor voted. Only an append can
     // tell, so the owner's record is written again.
-    data_loss_ = absl::DataLossError(absl::StrCat(
-        "transaction ", txn.number.epoch, ".", txn.number.sequence,
-        " was committed with this participant's vote, but its log has no "
-        "record of it; the log was lost or replaced. Put the current log back, "
-        "or call RestoreCommit"));
+    data_loss_ = absl::DataLossError(internal::WithRunbook(
+        internal::runbook::kParticipantDataLost,
+        absl::StrCat(
+            "transaction ", txn.number.epoch, ".", txn.number.sequence,
+            " was committed with this participant's vote, but its log has no "
+            "record of it; the log was lost or replaced. Put the current log "
+            "back, "
+            "or call RestoreCommit")));
     Write(Durability::kForced, owner_, {ParticipantWriteTag::kProbe, txn},
           nullptr);
   }
@@ -648,8 +652,7 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
       const TxnNumber seen = audited.result->seen;
       if (audits_.IsAheadOfStatement(coordinator, seen))
         Send(coordinator, HorizonRequest{coordinator, seen});
-      return Stop(absl::DataLossError(audited.result->finding +
-                                      internal::kAfterAFinding));
+      return Stop(internal::ErrorOfFinding(audited.result->finding));
     }
     const bool was_open = audits_.IsOpenTo(coordinator);
     for (const TxnKey& waived :

@@ -15,6 +15,7 @@
 #include "absl/strings/str_cat.h"
 #include "src/internal/argument_checks.h"
 #include "src/internal/quoted.h"
+#include "src/internal/runbooks.h"
 #include "src/internal/status.h"
 #include "src/txn/log_writer.h"
 #include "src/txn/logged_branches.h"
@@ -107,8 +108,11 @@ ResourceClaim::Step ResourceClaim::Fence(const ClaimedLog& claimed,
     status = resource_->Fence(participant_, claimed.epoch);  // P7
   self->has_fence = !absl::IsUnimplemented(status);
   if (!self->has_fence) return std::nullopt;
-  if (absl::IsDataLoss(status))
-    return WithContext("participant " + Quoted(participant_), status);
+  if (absl::IsDataLoss(status)) {
+    return WithRunbook(
+        runbook::kParticipantDataLost,
+        WithContext("participant " + Quoted(participant_), status));
+  }
   if (!status.ok()) {
     return WithContext(
         absl::StrCat("fencing the resource of participant ",
@@ -142,10 +146,11 @@ absl::Status ResourceClaim::Compare(const LogOwner& owner) {
   }
   const std::string mismatch = DescribeMismatch(owner, identity_);
   if (mismatch.empty()) return absl::OkStatus();
-  return absl::DataLossError(
+  return absl::DataLossError(WithRunbook(
+      runbook::kParticipantDataLost,
       absl::StrCat("participant ", Quoted(participant_), ": ", mismatch,
                    ". If there is no better one, run `trivet txn accept` with "
-                   "the logs and the databases, or call AcceptLoss"));
+                   "the logs and the databases, or call AcceptLoss")));
 }
 
 }  // namespace internal

@@ -14,6 +14,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "src/internal/quoted.h"
+#include "src/internal/runbooks.h"
 #include "src/txn/vote_cause.h"
 #include "trivet/config.h"
 #include "trivet/txn/transaction.h"
@@ -33,8 +34,9 @@ inline std::string CauseOf(const absl::StatusOr<Outcome>& outcome) {
 // Either cause may be empty.
 inline std::string JoinCauses(const std::string& last,
                               const std::string& earlier) {
-  return last + (last.empty() || earlier.empty() ? "" : "; before that: ") +
-         earlier;
+  return WithRunbookLast(
+      last + (last.empty() || earlier.empty() ? "" : "; before that: ") +
+      earlier);
 }
 
 // For the final outcome of a look-up at one participant.

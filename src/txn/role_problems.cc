@@ -12,6 +12,7 @@
 #include "absl/time/time.h"
 #include "src/internal/problem_log.h"
 #include "src/internal/quoted.h"
+#include "src/internal/runbooks.h"
 #include "trivet/host/event_log.h"
 #include "trivet/txn/role_status.h"
 
@@ -56,6 +57,8 @@ Problem ProblemOf(const UnfinishedBranch& branch, int count) {
   absl::StrAppend(&problem.message, ": ", branch.id.ToString(),
                   count > 1 ? absl::StrCat(" and ", count - 1, " more") : "",
                   error.ok() ? "" : "; the last error is " + cause);
+  if (branch.state != UnfinishedBranch::kMixed)
+    problem.message = WithRunbook(runbook::kRequestStuck, problem.message);
   return problem;
 }
 

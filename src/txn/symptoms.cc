@@ -14,6 +14,7 @@
 #include "absl/time/time.h"
 #include "src/internal/plain_mutex.h"
 #include "src/internal/quoted.h"
+#include "src/internal/runbooks.h"
 #include "src/txn/peer_table.h"
 #include "src/txn/role_problems.h"
 #include "src/txn/vote_cause.h"
@@ -79,10 +80,12 @@ std::optional<std::string> Symptoms::DescribeReplacement(
   const auto found = heard_.find(AddressOf(coordinator));
   if (found == heard_.end() || found->second.name == coordinator)
     return std::nullopt;
-  return absl::StrCat(
-      "only the log of ", Whole(coordinator),
-      " can decide, but that coordinator now runs on another log, as ",
-      Whole(found->second.name), kOtherLogRemedy);
+  return WithRunbook(
+      runbook::kCoordinatorLogLost,
+      absl::StrCat(
+          "only the log of ", Whole(coordinator),
+          " can decide, but that coordinator now runs on another log, as ",
+          Whole(found->second.name), kOtherLogRemedy));
 }
 
 bool Symptoms::HeardAnyoneLately(MonotonicTime now) const {
@@ -162,10 +165,12 @@ void Symptoms::NoteInquiryForOtherLog(const std::string& participant,
                                       MonotonicTime now) {
   const PlainLock lock(&mu_);
   other_log_.Add(now);
-  other_log_text_ = absl::StrCat(
-      "participant ", Whole(participant), " awaits a decision from the log of ",
-      Whole(other), ", but this coordinator runs on another log, as ",
-      Whole(self), kOtherLogRemedy);
+  other_log_text_ = WithRunbook(
+      runbook::kCoordinatorLogLost,
+      absl::StrCat("participant ", Whole(participant),
+                   " awaits a decision from the log of ", Whole(other),
+                   ", but this coordinator runs on another log, as ",
+                   Whole(self), kOtherLogRemedy));
 }
 
 void Symptoms::Warn(MonotonicTime now, RoleReport* report) const {
@@ -189,11 +194,14 @@ void Symptoms::Warn(MonotonicTime now, RoleReport* report) const {
       continue;
     report->Warn(
         {"peer_silent",
-         absl::StrCat("participant ", Whole(participant),
-                      " has sent no vote in time for the last ", streak.count,
-                      " transactions; check that its leader runs, is reachable "
-                      "at one of its "
-                      "addresses, and is not stuck in its resource"),
+         WithRunbook(
+             runbook::kRequestStuck,
+             absl::StrCat(
+                 "participant ", Whole(participant),
+                 " has sent no vote in time for the last ", streak.count,
+                 " transactions; check that its leader runs, is reachable "
+                 "at one of its "
+                 "addresses, and is not stuck in its resource")),
          participant});
   }
   if (other_log_.IsRecent(now)) report->Warn({"other_log", other_log_text_});

@@ -13,9 +13,11 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "src/internal/quoted.h"
+#include "src/internal/runbooks.h"
 #include "src/txn/codec.h"
 #include "trivet/txn/audit.h"
 #include "trivet/txn/transaction.h"
@@ -109,6 +111,10 @@ Difference Compare(const Tally& tally, const AuditRequest& request,
   return difference;
 }
 
+// A finding begins with these words if the coordinator's log lacks commits, and
+// the data has lost no prepared branch.
+constexpr char kLogOfCoordinator[] = "the log of ";
+
 std::string Explain(const std::string& coordinator,
                     const Difference& difference) {
   constexpr size_t kShownMax = 20;
@@ -136,7 +142,7 @@ std::string Explain(const std::string& coordinator,
                      ", so it was restored, failed over or replaced"));
   } else if (difference.missing < 0) {
     facts.push_back(absl::StrCat(
-        "the log of ", name, " lacks ", -difference.missing,
+        kLogOfCoordinator, name, " lacks ", -difference.missing,
         " of the commits in the data, so that log has gone back in "
         "time, or a branch was committed by hand"));
   }
@@ -324,8 +330,17 @@ absl::Status CheckNoStoredLoss(const std::string& coordinator,
       CompareAgain(tables->ReadTally().value_or(Tally()), tables);
   if (!tables->status().ok()) return tables->status();
   if (!difference.ok() || !difference->IsInData()) return difference.status();
-  return absl::DataLossError(Explain(coordinator, *difference) +
-                             kAfterAFinding);
+  return ErrorOfFinding(Explain(coordinator, *difference));
+}
+
+absl::Status ErrorOfFinding(const std::string& finding) {
+  return absl::DataLossError(WithRunbook(
+      absl::StartsWith(finding, kLogOfCoordinator)
+          ? runbook::kCoordinatorLogRestored
+          : runbook::kParticipantDataLost,
+      finding + ". Put the current data or log back, or run `trivet txn "
+                "accept` with the logs and the databases, or call AcceptLoss; "
+                "then restart the participant"));
 }
 
 absl::StatusOr<Review> ReviewAgainstLogs(const std::string& coordinator,

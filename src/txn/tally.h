@@ -86,9 +86,8 @@ TRIVET_EXPORT absl::StatusOr<std::string> ReviewFinding(
 TRIVET_EXPORT absl::Status CheckNoStoredLoss(const std::string& coordinator,
                                              MarkerTables* tables);
 
-inline constexpr char kAfterAFinding[] =
-    ". Put the current data or log back, or run `trivet txn accept` with the "
-    "logs and the databases, or call AcceptLoss; then restart the participant";
+// The kDataLoss with which a participant stops after an audit has found a loss.
+TRIVET_EXPORT absl::Status ErrorOfFinding(const std::string& finding);
 
 // What the logs of a coordinator and a participant record of their commits.
 struct LoggedAccount {

@@ -69,8 +69,10 @@ TEST_F(LockRunbookTest, ProbesAStoreThatDoesNotAnswer) {
 
 TEST_F(LockRunbookTest, ResetsAFenceAfterTheStoreIsLost) {
   const SqliteFile data(folder.Sub("data.db"));
-  const auto admit = [&](const char* resource, uint64_t value) {
+  const auto admit = [&](const char* resource, uint64_t value,
+                         uint64_t generation = 0) {
     FencingToken token;
+    token.generation = generation;
     token.value = value;
     EXPECT_EQ(data.Run("BEGIN IMMEDIATE"), "");
     absl::Status admitted = AdmitInSqlite(data.get(), resource, token);
@@ -82,6 +84,7 @@ TEST_F(LockRunbookTest, ResetsAFenceAfterTheStoreIsLost) {
 
   Runbook book = Open("lock-store-lost");
   book.ExpectShows("## Symptom", admit("report", 1).ToString());
+  book.ExpectNamedBy(admit("report", 1, /*generation=*/7).ToString());
   book.Run("lock run");
   EXPECT_EQ(data.Run(SqlAfter(book.page(), "Compare")), "0.31");
   EXPECT_EQ(data.Run(SqlAfter(book.page(), "Reset each fence")), "");

@@ -185,6 +185,7 @@ TEST_F(ServiceRunbookTest, AcceptsARestoredCoordinatorLog) {
   Start();
   Runbook book = Open("coordinator-log-restored");
   book.ExpectShows("## Symptom", AwaitLoss(*bank));
+  book.ExpectNamedBy(AwaitLoss(*bank));
   Stop();
   book.Run("list");
   book.Run("accept");
@@ -204,6 +205,7 @@ TEST_F(ServiceRunbookTest, RepairsARestoredParticipant) {
   Start();
   Runbook book = Open("participant-data-lost");
   book.ExpectShows("## Symptom", AwaitLoss(*west));
+  book.ExpectNamedBy(AwaitLoss(*west));
   Stop();
   book.Run("list");
   book.Run("accept");

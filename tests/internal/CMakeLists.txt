@@ -3,7 +3,7 @@ trivet_test(
   NAME internal_test QUICK
   SOURCES backoff_test.cc bytes_test.cc call_gate_test.cc
           crc32c_test.cc fork_generation_test.cc pump_test.cc random_test.cc status_test.cc wait_test.cc
-          problem_log_test.cc
+          problem_log_test.cc runbooks_test.cc
   DEPS trivet::host absl::cord absl::strings)
 if(NOT TRIVET_PORTABLE_ONLY)
   target_sources(internal_test PRIVATE batch_thread_test.cc)

@@ -74,6 +74,7 @@ TEST_F(ClientLogTest, AnOutageOfAnHourTakesThreeLines) {
               ElementsAre("lock.store_failing", "lock.lease_lost",
                           "lock.store_failing_ended"));
   EXPECT_THAT(events.Text(), HasSubstr("lost on the way"));
+  EXPECT_THAT(events.Text(), HasSubstr(" (runbook: lock-store-down)\n"));
   EXPECT_THAT(events.Text(), HasSubstr(R"(lock "a\nb")"));
 }
 

@@ -181,6 +181,7 @@ TEST_F(JobClocksTest, AWaiterLeavesWhenALaterCallerWaits) {
   const absl::Status missed = Await(waiter).status();
   EXPECT_TRUE(absl::IsDeadlineExceeded(missed));
   EXPECT_THAT(missed.message(), HasSubstr("this run is missed"));
+  EXPECT_THAT(missed.message(), HasSubstr(" (runbook: lock-stuck)"));
   EXPECT_EQ(Held().size(), 2U) << "it has removed its own note";
 }
 

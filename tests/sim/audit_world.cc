@@ -24,6 +24,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
+#include "src/internal/runbooks.h"
 #include "src/txn/codec.h"
 #include "src/txn/commit_counts.h"
 #include "src/txn/log_lag.h"
@@ -251,7 +252,7 @@ class World {
 
   void Alarm(const absl::Status& why) {
     ++alarms_;
-    sim_.Note(why.ToString());
+    sim_.Note(internal::WithoutRunbook(why.ToString()));
     if (!has_happened_ || mishap_ < kRollbackByHand)
       violations_.Add("False alarm", why.ToString());
   }

@@ -27,6 +27,7 @@
 #include "absl/time/time.h"
 #include "src/databases/decision_format.h"
 #include "src/databases/recovery_clock.h"
+#include "src/internal/runbooks.h"
 #include "tests/sim/history.h"
 #include "tests/sim/sql_server.h"
 #include "trivet/adapters/databases/database.h"
@@ -211,7 +212,8 @@ class World {
     if (service->is_recovering || !Start(service)) return;
     ++service->calls;
     service->is_recovering = true;
-    sim_.Note("recovery: " + service->all->Recover().ToString());
+    sim_.Note("recovery: " +
+              internal::WithoutRunbook(service->all->Recover().ToString()));
     service->is_recovering = false;
     --service->calls;
     if (has_had_disaster_) return;

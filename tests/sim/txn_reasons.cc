@@ -19,6 +19,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
+#include "src/internal/runbooks.h"
 #include "src/txn/codec.h"
 #include "src/txn/describe.h"
 #include "tests/sim/sim_database.h"
@@ -251,7 +252,8 @@ bool TxnWorld::IsFenced(std::string_view log, Epoch epoch,
 
 void TxnWorld::Stopped(const SimHost& host, std::string_view role,
                        std::optional<Epoch> epoch, const absl::Status& health) {
-  sim_.Note(absl::StrCat(std::string(role), " stopped: ", health.ToString()));
+  sim_.Note(absl::StrCat(std::string(role), " stopped: ",
+                         internal::WithoutRunbook(health.ToString())));
   const bool is_fenced = epoch && IsFenced(role, *epoch, health);
   if (!host.IsUp()) return;  // Also if its disk has rotted.
   if (epoch.has_value()) {

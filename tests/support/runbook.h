@@ -40,7 +40,8 @@ class Runbook {
   // paths and random ids. A host name before a colon is no such id.
   Runbook(const std::string& tool, const std::string& name, Variables variables,
           const std::string& varying)
-      : page_("src/manual/runbooks/" + name + ".md"),
+      : name_(name),
+        page_("src/manual/runbooks/" + name + ".md"),
         variables_(std::move(variables)),
         varying_(R"(\B/[\w./-]+|\b[0-9a-f]{8,}\b(?![\w.-]*:\d)|)" + varying) {
     Set("TOOL", tool);
@@ -93,6 +94,14 @@ class Runbook {
   // Expects that the page's first `text` block after `words` shows `message`.
   void ExpectShows(const std::string& words, const std::string& message) const {
     Check({words, BlockAfter(page_, words, "text")}, {0, message + "\n"}, 0);
+  }
+
+  // Expects that `message` ends with this page's name, and names no other.
+  void ExpectNamedBy(const std::string& message) const {
+    EXPECT_EQ(
+        message.substr(std::min(message.find(" (runbook: "), message.size())),
+        " (runbook: " + name_ + ")")
+        << message;
   }
 
  private:
@@ -170,6 +179,7 @@ class Runbook {
     return true;
   }
 
+  const std::string name_;
   const std::string page_;
   Variables variables_;
   const std::regex varying_;

@@ -4,6 +4,8 @@
 
 #include <gtest/gtest.h>
 
+#include <cstddef>
+#include <set>
 #include <string>
 
 #include "tests/tidy/rules.h"
@@ -46,6 +48,20 @@ TEST_P(TreeRuleTest, HoldsInTheTree) {
 
 INSTANTIATE_TEST_SUITE_P(HouseRules, TreeRuleTest,
                          testing::ValuesIn(TreeRules()), NameOf<TreeRule>);
+
+TEST(TidyTest, ErrorsCanNameEachRunbookAndNoOtherPage) {
+  std::set<std::string> named = {"src/manual/runbooks/index.md"};
+  ForEachMatch(TheTree().at("src/internal/runbooks.h").text, "= \"[a-z-]+\";",
+               [&](size_t, const std::string& match) {
+                 named.insert("src/manual/runbooks/" +
+                              match.substr(3, match.size() - 5) + ".md");
+               });
+  std::set<std::string> pages;
+  for (const auto& [path, source] : TheTree()) {
+    if (source.IsBelow("src/manual/runbooks")) pages.insert(path);
+  }
+  EXPECT_EQ(named, pages);
+}
 
 // A rule that is shown no file holds of nothing.
 TEST(TidyTest, TheTreeIsReallyRead) {

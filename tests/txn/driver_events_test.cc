@@ -174,6 +174,7 @@ TEST_F(TxnEventsTest, ABranchInDoubtIsLoggedUntilItsCoordinatorReturns) {
   Wait(60);
   EXPECT_THAT(events.Names(),
               ElementsAre("txn.in_doubt", "txn.in_doubt_ended"));
+  EXPECT_THAT(events.Text(), HasSubstr(" (runbook: request-stuck)\n"));
 }
 
 TEST_F(TxnEventsTest, AFailingResourceIsLoggedWithoutItsText) {

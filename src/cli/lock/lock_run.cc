@@ -25,6 +25,7 @@
 #include "src/cli/text.h"
 #include "src/facades/locks/holder.h"
 #include "src/internal/quoted.h"
+#include "src/internal/runbooks.h"
 #include "src/lock/lease_timing.h"
 #include "trivet/adapters/backends/locks.h"
 #include "trivet/host/executor.h"
@@ -217,11 +218,13 @@ class Supervisor {
         child.Send({SIGTERM, false});
         const absl::Status held = lease.CheckHeld();
         const absl::Status renewal = lease.renewal_status();
-        reporter_.Print(absl::StrCat(
-            "the lock ", Brief(run_.lock), " is lost: ",
-            held.ok() ? "it could not be renewed" : WithoutLockName(held),
-            renewal.ok() ? "" : ": ", renewal.message(),
-            "; stopping the command"));
+        reporter_.Print(internal::WithRunbook(
+            internal::runbook::kLockStoreDown,
+            absl::StrCat(
+                "the lock ", Brief(run_.lock), " is lost: ",
+                held.ok() ? "it could not be renewed" : WithoutLockName(held),
+                renewal.ok() ? "" : ": ", renewal.message(),
+                "; stopping the command")));
         // If the lease has not expired yet, kill the command before it does.
         const absl::Duration left = valid_until - now;
         kill_at =
@@ -292,8 +295,14 @@ class Supervisor {
 }  // namespace
 
 int ReportError(Reporter& reporter, const absl::Status& error) {
-  reporter.Print(std::string(error.message()));
-  return absl::IsUnavailable(error) ? kLockUnavailable : kLockError;
+  const std::string message(error.message());
+  if (!absl::IsUnavailable(error)) {
+    reporter.Print(message);
+    return kLockError;
+  }
+  reporter.Print(
+      internal::WithRunbook(internal::runbook::kLockStoreDown, message));
+  return kLockUnavailable;
 }
 
 int RunUnderLock(const LockRun& run) {

@@ -16,6 +16,7 @@
 #include "absl/time/time.h"
 #include "src/internal/plain_mutex.h"
 #include "src/internal/quoted.h"
+#include "src/internal/runbooks.h"
 #include "src/internal/wait.h"
 #include "src/lock/backend_checks.h"
 #include "src/lock/inspect_all.h"
@@ -98,14 +99,15 @@ absl::Status HolderNames::AddTo(const absl::Status& error,
     const auto [known, is_new] = recent_.try_emplace(std::string(lock));
     if (others_wait && !is_new) {
       if (known->second.empty()) return error;
-      return absl::DeadlineExceededError(absl::StrCat(
-          error.message(), "; its holder a moment ago", known->second));
+      return absl::DeadlineExceededError(WithRunbookLast(absl::StrCat(
+          error.message(), "; its holder a moment ago", known->second)));
     }
   }
   const std::string holders = ReadHolders(lock, backend, executor);
   const PlainLock guard(&mu_);
   recent_[std::string(lock)] = holders;
-  return absl::DeadlineExceededError(absl::StrCat(error.message(), holders));
+  return absl::DeadlineExceededError(
+      WithRunbookLast(absl::StrCat(error.message(), holders)));
 }
 
 }  // namespace internal

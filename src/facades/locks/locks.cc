@@ -25,6 +25,7 @@
 #include "src/internal/default_log.h"
 #include "src/internal/fork_generation.h"
 #include "src/internal/quoted.h"
+#include "src/internal/runbooks.h"
 #include "src/internal/status.h"
 #include "src/internal/wait.h"
 #include "src/lock/lease_timing.h"
@@ -45,12 +46,16 @@ using internal::RunningWork;
 
 absl::Status StoppedError(const Lease& lease, internal::StopState& stop) {
   const absl::Status renewal = lease.renewal_status();
-  return absl::AbortedError(absl::StrCat(
-      "lock ", internal::Quoted(lease.lock_name()),
-      ": the work was asked to stop, because ",
-      stop.ran_out() ? "the lease was not renewed in time"
-                     : "its Locks or LockedWorker is shutting down",
-      renewal.ok() ? "" : ": ", renewal.message()));
+  const bool ran_out = stop.ran_out();
+  const std::string why =
+      absl::StrCat("lock ", internal::Quoted(lease.lock_name()),
+                   ": the work was asked to stop, because ",
+                   ran_out ? "the lease was not renewed in time"
+                           : "its Locks or LockedWorker is shutting down",
+                   renewal.ok() ? "" : ": ", renewal.message());
+  return absl::AbortedError(
+      ran_out ? internal::WithRunbook(internal::runbook::kLockStoreDown, why)
+              : why);
 }
 
 }  // namespace

@@ -31,6 +31,7 @@
 #include "src/internal/fork_generation.h"
 #include "src/internal/problem_log.h"
 #include "src/internal/quoted.h"
+#include "src/internal/runbooks.h"
 #include "src/internal/status.h"
 #include "src/internal/wait.h"
 #include "src/txn/calls/call_desk.h"
@@ -283,7 +284,8 @@ void ElectedRole::Impl::TakeRequests(absl::Duration prepare_timeout) {
     const absl::Status health = election_.Health();
     if (!health.ok())
       return internal::JoinCauses(std::string(health.message()), cause);
-    return cause + SiblingsThatDoNotServe(network_.transport, branches);
+    return internal::WithRunbookLast(
+        cause + SiblingsThatDoNotServe(network_.transport, branches));
   };
   if (election_.options().standby_refuses) {
     ports.check_standby = [this](auto done) {

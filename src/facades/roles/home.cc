@@ -17,6 +17,7 @@
 #include "absl/strings/str_cat.h"
 #include "src/facades/role_format.h"
 #include "src/facades/roles/role_log.h"
+#include "src/internal/runbooks.h"
 #include "src/txn/log_writer.h"
 #include "trivet/host/log_store.h"
 #include "trivet/txn/resource.h"
@@ -41,12 +42,13 @@ absl::Status CheckPlace(const char* what, const std::string& home,
   if (home == now || home.empty() || now.empty() || HasNoOriginal(home, now) ||
       std::find(moved_to.begin(), moved_to.end(), now) != moved_to.end())
     return absl::OkStatus();
-  return absl::DataLossError(
+  return absl::DataLossError(WithRunbook(
+      runbook::kRoleMoved,
       absl::StrCat("its ", what, " in '", now, "' is a copy of that in '", home,
                    "'; use the original, or, if this copy has replaced it, ",
                    absl::StartsWith(now, "/") ? "remove the original"
                                               : "run `trivet txn move`",
-                   " or add '", now, "' to ElectedOptions.moved_to"));
+                   " or add '", now, "' to ElectedOptions.moved_to")));
 }
 
 }  // namespace
@@ -75,7 +77,7 @@ absl::StatusOr<HomeLog> HomeLog::Check(
           : absl::OkStatus();
   if (!status.ok() && !data.ok())
     return absl::DataLossError(
-        absl::StrCat(status.message(), "; ", data.message()));
+        WithRunbookLast(absl::StrCat(status.message(), "; ", data.message())));
   status.Update(data);
   if (!status.ok()) return status;
   HomeLog checked(std::move(log->store));
@@ -97,9 +99,11 @@ absl::Status HomeLog::CheckData(const RoleLog& logs, const std::string& role,
   if (!home.ok() || home->data_id.empty()) return absl::OkStatus();
   if (home->data_id == data.id)
     return CheckPlace("data", home->data, data.place, moved_to);
-  return absl::DataLossError(absl::StrCat(
-      "its data in '", data.place, "' is not that of its log, which is in '",
-      home->data, "'; check the location of both"));
+  return absl::DataLossError(
+      WithRunbook(runbook::kParticipantDataLost,
+                  absl::StrCat("its data in '", data.place,
+                               "' is not that of its log, which is in '",
+                               home->data, "'; check the location of both")));
 }
 
 absl::Status HomeLog::Settle(const AppendWait& wait) {

@@ -38,6 +38,7 @@
 #include "src/internal/call_gate.h"
 #include "src/internal/mutex_lock.h"
 #include "src/internal/problem_log.h"
+#include "src/internal/runbooks.h"
 #include "src/internal/status.h"
 #include "src/internal/wait.h"
 #include "src/txn/describe_pending.h"
@@ -116,9 +117,9 @@ class TermsOf final : public Terms {
     const auto role =
         open_(watched == nullptr ? log.store.get() : watched.get());
     if (absl::IsDataLoss(role.status()) && !here->log.empty()) {
-      return absl::DataLossError(absl::StrCat(
+      return absl::DataLossError(WithRunbookLast(absl::StrCat(
           role.status().message(), " (the log is in '", here->log,
-          here->data.empty() ? "" : "', the data in '", here->data, "')"));
+          here->data.empty() ? "" : "', the data in '", here->data, "')")));
     }
     const absl::Status status =
         role.ok() ? home->Settle(election_.append_wait()) : role.status();

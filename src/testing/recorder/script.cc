@@ -14,6 +14,7 @@
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
+#include "src/internal/runbooks.h"
 #include "src/testing/recorder/transcript.h"
 #include "src/txn/describe.h"
 #include "src/txn/log_lag.h"
@@ -133,7 +134,9 @@ std::string FormatCommonEffects(const TxnEffects& effects,
     absl::StrAppend(&text, "trim-before ", effects.trim_before, "\n");
   }
   if (effects.stopped.has_value()) {
-    absl::StrAppend(&text, "stopped ", effects.stopped->ToString(), "\n");
+    // A script must outlive the name of a runbook.
+    absl::StrAppend(&text, "stopped ",
+                    WithoutRunbook(effects.stopped->ToString()), "\n");
   }
   return text;
 }

@@ -10,6 +10,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
+#include "src/internal/runbooks.h"
 #include "src/internal/shown.h"
 #include "src/internal/status.h"
 #include "src/txn/logged_branches.h"
@@ -87,7 +88,7 @@ absl::StatusOr<std::string> HostData::ReviewOtherLoss(bool accept) {
     return loss;
   }
   if (role_.review_findings) return role_.review_findings(accept);
-  if (!accept) return std::string(fenced_.message());
+  if (!accept) return WithoutRunbook(std::string(fenced_.message()));
   return absl::UnimplementedError("cannot accept the loss in the markers of " +
                                   Brief(role_.name) + kHowToReachMarkers);
 }

@@ -343,8 +343,10 @@ TEST_F(SqliteDatabaseTest, StatusListsUnappliedAndMixedBranches) {
   EXPECT_EQ(first.last_error, error);
 
   error = absl::DataLossError("gone");
-  EXPECT_EQ(all.Recover(), error);
-  EXPECT_EQ(all.Status().health, error);
+  const absl::Status shown =
+      absl::DataLossError("gone (runbook: database-fail-over)");
+  EXPECT_EQ(all.Recover(), shown);
+  EXPECT_EQ(all.Status().health, shown);
   EXPECT_EQ(all.Status().unfinished.at(0).state, Unfinished::kMixed);
   EXPECT_GE(all.Status().unfinished.at(0).age, first.age);
 

@@ -35,6 +35,7 @@
 #include "src/internal/guarded.h"
 #include "src/internal/quoted.h"
 #include "src/internal/random.h"
+#include "src/internal/runbooks.h"
 #include "src/txn/tally.h"
 #include "trivet/adapters/databases/sql_session.h"
 #include "trivet/txn/audit.h"
@@ -258,10 +259,13 @@ absl::Status PostgresResourceStatements::WarnOfForsaken(
                     count == 1 ? " branch" : " branches", " prepared in ",
                     target_.name, "; ");
   }
-  if (!text.empty())
-    text +=
-        "start it, or use `trivet txn resolve` and then `trivet txn retire`"
-        ", or ResolveTransaction and RetireParticipant";
+  if (!text.empty()) {
+    text = WithRunbook(
+        runbook::kParticipantGone,
+        text +
+            "start it, or use `trivet txn resolve` and then `trivet txn retire`"
+            ", or ResolveTransaction and RetireParticipant");
+  }
   server_.Warn(PostgresServerState::kForsaken, std::move(text));
   return absl::OkStatus();
 }

@@ -173,6 +173,8 @@ TEST_F(DatabaseRecoveryTest, ALaggingFailOverIsReportedUntilItIsGivenUp) {
   Service service = OnStandby();
   EXPECT_THAT(service.all.Recover().ToString(),
               HasSubstr("lost in a fail-over"));
+  EXPECT_THAT(service.all.Health().ToString(),
+              HasSubstr("(runbook: database-fail-over)"));
   EXPECT_THAT(service.all.Lost(), SizeIs(5));
   for (const LostBranch& lost : service.all.Lost())
     ASSERT_TRUE(service.east_db->KeepDecision(lost.id).ok());

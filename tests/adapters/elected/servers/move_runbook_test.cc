@@ -51,7 +51,9 @@ TEST(MoveRunbookTest, AParticipantServesFromACopyOfItsDatabase) {
       R"(\b\d{4,}\b)");  // PostgreSQL's ids.
   book.Run("list");
   ASSERT_EQ(Session(server).Run("CREATE DATABASE shop2 TEMPLATE shop"), "");
-  book.ExpectShows("## Symptom", serve_from("shop2").ToString());
+  const std::string error = serve_from("shop2").ToString();
+  book.ExpectShows("## Symptom", error);
+  book.ExpectNamedBy(error);
   book.Run("move");
   EXPECT_EQ(serve_from("shop2"), absl::OkStatus());
   book.Run("list");

@@ -74,7 +74,9 @@ TEST_P(ServiceLossTest, AParticipantIsRenamed) {
     roles.erase("east");
   } else {
     data.erase("east");
-    AwaitWarning(Start("east2"), "\"east\" is not running, and keeps 1 branch");
+    AwaitWarning(Start("east2"),
+                 "\"east\" is not running, and keeps 1 branch.*runbook: "
+                 "participant-gone");
     AwaitCommitAtWest();
     EXPECT_THAT(
         TxnTool(
@@ -423,6 +425,7 @@ TEST_F(Service, BothRolesNameACoordinatorsTwoLogs) {
   where.store = Url("postgres");
   AwaitWarning(Start("east"), old_name + ".*another log, as \"bank#");
   AwaitWarning(*bank, old_name + ".*another log, as \"bank#");
+  AwaitWarning(*bank, "runbook: coordinator-log-lost");
   StartBank();
   Eventually([&] { return InEast("SELECT count(*) FROM entry") == "2"; });
 }
