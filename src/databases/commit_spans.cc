@@ -26,7 +26,8 @@ TRIVET_NAMESPACE_BEGIN
 namespace internal {
 namespace {
 
-// From its first transaction. A crash leaves its rows for kLongRetention.
+// A span lasts this long from its first transaction. If the process crashes,
+// the rows of its last span stay for kLongRetention.
 constexpr std::chrono::seconds kSpanLength(45);
 
 }  // namespace
@@ -34,13 +35,13 @@ constexpr std::chrono::seconds kSpanLength(45);
 TxnId CommitSpans::Enter(Database* commit_point, RecoveryTime now) {
   const std::string stem = Stem(commit_point);
   // If the database cannot prepare, as with SQLite, the caller's branch may
-  // hold the lock that a write needs.
+  // hold the write lock. Writing a begin row here would then block.
   for (bool may_begin = commit_point->can_prepare();; may_begin = false) {
     {
       const MutexLock lock(&mu_);
       Current& current = current_[commit_point];
       mu_.Await(absl::Condition(&current.is_known));
-      // A span serves beyond its time, because Tend may come late.
+      // A span stays in use after it is due, because Tend may replace it late.
       if (Span* const span = Find(commit_point, stem, now - kIdleSpanLength)) {
         if (!std::exchange(span->is_used, true))
           span->due = std::min(span->due, now + kSpanLength);
@@ -54,7 +55,8 @@ TxnId CommitSpans::Enter(Database* commit_point, RecoveryTime now) {
     }
     if (Begin(commit_point, now).ok()) continue;
     const MutexLock lock(&mu_);
-    current_[commit_point].is_known = true;  // Tend repeats and reports it.
+    // Tend retries the begin row, and reports the error.
+    current_[commit_point].is_known = true;
   }
 }
 
@@ -114,7 +116,9 @@ void CommitSpans::ConfirmRollbacks(
 
 void CommitSpans::MarkCommits(Database* commit_point) {
   std::vector<TxnId> kept;
-  std::vector<TxnId> forgotten;  // No end of a span would release these rows.
+  // These rows expire at once or soon, because no span's end will shorten their
+  // retention.
+  std::vector<TxnId> forgotten;
   {
     const MutexLock lock(&mu_);
     for (TxnId& id : std::exchange(unmarked_[commit_point], {})) {
@@ -152,7 +156,8 @@ void CommitSpans::Close(Database* commit_point) {
     const MutexLock lock(&mu_);
     current_[commit_point] = {};
   }
-  EndEarlier(commit_point).IgnoreError();  // The same as after a crash.
+  // After an error, the spans stay open, as they do after a crash.
+  EndEarlier(commit_point).IgnoreError();
 }
 
 std::string CommitSpans::Stem(Database* commit_point) const {
@@ -198,7 +203,8 @@ absl::Status CommitSpans::EndEarlier(Database* commit_point) {
   for (const auto& [name, span] : earlier) {
     absl::Status ended = End(name, span);
     if (absl::IsUnavailable(ended)) return ended;
-    // If an abort cannot be recorded, the span stays as after a crash.
+    // If an abort row cannot be written, the span stays open, as it does after
+    // a crash.
     if (!absl::IsFailedPrecondition(ended)) status.Update(ended);
     const MutexLock lock(&mu_);
     spans_.erase(name);
@@ -206,8 +212,10 @@ absl::Status CommitSpans::EndEarlier(Database* commit_point) {
   return status;
 }
 
-// If a restart undoes a rollback, recovery writes a row and repeats it. That
-// may have happened after the prepare that seemed to confirm it.
+// If a database's restart undoes a rollback, recovery writes an abort row and
+// rolls the branch back again. That second rollback may be later than the
+// prepare that ConfirmRollbacks relied on. So a confirmed rollback counts as
+// durable only if it has no abort row.
 std::vector<TxnId> CommitSpans::DurableRollbacks(const Span& span) {
   std::vector<TxnId> confirmed;
   for (const Rollback& rollback : span.rollbacks) {
@@ -233,7 +241,8 @@ absl::Status CommitSpans::WriteEnd(const std::string& name, const Span& span) {
   return span.commit_point->Settle(EndRow(name)).status();
 }
 
-// If a retention cannot be shortened, those rows only stay longer.
+// An error in shortening a retention is ignored, because it only keeps rows for
+// longer.
 absl::Status CommitSpans::End(const std::string& name, const Span& span) {
   std::vector<TxnId> needless = DurableRollbacks(span);
   if (span.is_used) {

@@ -1,17 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// CommitSpans: the evidence that a missing decision means an abort.
+// CommitSpans: writes the rows from which recovery learns whether a transaction
+// without a decision row has aborted.
 //
-// A process divides its transactions into spans of under a minute, and each id
-// names its span. Two rows in the commit point's table enclose a span:
+// A process divides its transactions into spans of under a minute, and each
+// transaction's id names its span. A begin row and an end row in the commit
+// point's decision table enclose a span:
 //
-//   rows found   a transaction without a decision
-//   only begin   has not committed
-//   end          has ended, and its decision may have been deleted
-//   none         is unknown, because the table has lost rows
+//   the span has       a transaction without a decision row
+//   only a begin row   has not committed
+//   an end row         has ended, and its row may have been deleted
+//   neither row        has an unknown outcome, because the table has lost rows
 //
-// So a span's decisions stay as long as its begin row, until it has an end row.
-// And before it gets that, each abort that had prepared a branch gets a row.
+// Two rules keep this table true. Until a span has an end row, its decision
+// rows are kept as long as its begin row. Before the end row is written, each
+// aborted transaction that had prepared a branch gets an abort row.
 //
 // Thread safety: thread-safe, but only one thread may call MarkCommits, Tend or
 // Close.
@@ -43,12 +46,13 @@ namespace internal {
 // How a transaction has ended.
 struct CommitEnding {
   enum Kind {
-    kCommitted,  // In every database.
+    kCommitted,  // Every database has committed.
     kAborted,    // No branch is prepared, but a rollback may not be durable.
     kOpen,       // A branch is prepared, or may still become so.
   };
   Kind kind = kOpen;
-  std::vector<const Database*> prepared = {};  // Those that gave a receipt.
+  // The databases that have prepared a branch and returned a receipt.
+  std::vector<const Database*> prepared = {};
 };
 
 class TRIVET_EXPORT CommitSpans {
@@ -56,48 +60,54 @@ class TRIVET_EXPORT CommitSpans {
   // For each database, the sequence number of its latest prepared branch.
   using Prepares = std::map<const Database*, uint64_t>;
 
-  // `process` is as in CoordinatorName.
+  // `process` is this process's random id; see CoordinatorName.
   explicit CommitSpans(std::string process) : process_(std::move(process)) {}
 
-  // Returns the id of a new transaction. It may begin a span first, or wait
-  // for the thread that does. If that fails, the id has no span.
+  // Returns the id of a new transaction. If there is no current span, it first
+  // writes a begin row, or waits for the thread that is writing one. If that
+  // write fails, the id names no span.
   TxnId Enter(Database* commit_point, RecoveryTime now);
   void Leave(Database* commit_point, const TxnId& id, CommitEnding ending);
 
-  // A rollback is durable if its database has prepared a later branch, and has
-  // then listed its branches without this one. Its abort row need not last.
-  // `prepares` must be older than the lists that `is_gone` looks at.
+  // ConfirmRollbacks notes which rollbacks are durable, because their abort
+  // rows can be deleted early. A rollback is durable if its database has
+  // prepared a later branch, and afterwards no longer lists the rolled-back
+  // branch.
+  // REQUIRES: `prepares` was taken before the lists that `is_gone` consults.
   Prepares prepares();
   void ConfirmRollbacks(
       const Prepares& prepares,
       absl::FunctionRef<bool(const Database*, const TxnId&)> is_gone);
 
-  // Marks the rows of the transactions that have left as kCommitted as
-  // finished. After an error, recovery finds those rows.
+  // Marks as finished the rows of the transactions that were passed to Leave as
+  // kCommitted. If that fails, recovery finds the rows and marks them.
   void MarkCommits(Database* commit_point);
   // Whether `id` is running, or waits for MarkCommits.
   bool IsInProgress(const TxnId& id);
 
-  // Replaces a span that is due. If `may_end`, it ends the earlier ones. After
-  // an error, the next call tries again.
+  // Begins a new span if the current one is due for replacement. If `may_end`,
+  // it also ends the earlier spans. After an error, the next call tries again.
   absl::Status Tend(Database* commit_point, RecoveryTime now,
                     bool may_end = true);
 
-  // Ends all spans, as far as it can. REQUIRES: every transaction has left.
+  // Ends all spans, and ignores errors.
+  // REQUIRES: Leave has been called for every transaction.
   void Close(Database* commit_point);
 
  private:
   struct Rollback {
     TxnId id;
     std::vector<const Database*> unconfirmed;
-    uint64_t last_sequence;  // Any later transaction follows the rollback.
+    // A transaction with a higher sequence number began after the rollback.
+    uint64_t last_sequence;
   };
   struct Span {
     Database* commit_point;
-    std::string stem;  // Its name without the number.
+    std::string stem;  // The span's name without its number.
     RecoveryTime due;
     bool is_used = false;
-    size_t running = 0;  // Those for which IsInProgress holds.
+    // The number of its transactions for which IsInProgress is true.
+    size_t running = 0;
     std::vector<TxnId> open = {};
     std::vector<Rollback> rollbacks = {};
     std::vector<TxnNumber> commits = {};
@@ -109,7 +119,8 @@ class TRIVET_EXPORT CommitSpans {
   };
 
   std::string Stem(Database* commit_point) const;
-  // Returns the current span, unless it was due before `due_min`.
+  // Returns the current span. Returns null if there is none, if it has another
+  // stem, or if it was due for replacement before `due_min`.
   Span* Find(Database* commit_point, const std::string& stem,
              RecoveryTime due_min) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   absl::Status Begin(Database* commit_point, RecoveryTime now);
@@ -117,7 +128,7 @@ class TRIVET_EXPORT CommitSpans {
   static absl::Status End(const std::string& name, const Span& span);
   static std::vector<TxnId> DurableRollbacks(const Span& span);
   static absl::Status WriteEnd(const std::string& name, const Span& span);
-  // Returns the span that `id` has left, if it has one.
+  // Removes `id` from the transactions in progress. Returns its span, or null.
   Span* Remove(const TxnId& id) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
 
   const std::string process_;
@@ -129,7 +140,8 @@ class TRIVET_EXPORT CommitSpans {
   Prepares prepares_ ABSL_GUARDED_BY(mu_);
   std::map<std::string, Span> spans_ ABSL_GUARDED_BY(mu_);  // By name.
   std::map<Database*, Current> current_ ABSL_GUARDED_BY(mu_);
-  // Tend starts after a first commit, so as not to wait for its write lock.
+  // The commit points that a transaction has finished using. Tend skips the
+  // others, so that it does not wait for the first transaction's write lock.
   std::set<Database*> tended_ ABSL_GUARDED_BY(mu_);
 };
 

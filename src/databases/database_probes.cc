@@ -17,7 +17,8 @@ TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 void DatabaseProbes::Start() {
-  // With two databases, recovery needs both for every prepared branch.
+  // With two databases, recovery needs both of them to finish any branch, so
+  // skipping one gains nothing.
   if (databases_.all().size() <= 2) return;
   const MutexLock lock(&mu_);
   for (Database* const database : databases_.all()) {
@@ -27,7 +28,8 @@ void DatabaseProbes::Start() {
     probe->is_running =
         probe->thread.Start([this, database, probe] { Ask(database, probe); })
             .ok();
-    // Without a thread, recovery itself waits for the database.
+    // If no thread can start, assume that the database is up. Recovery then
+    // waits for it.
     if (!probe->is_running) probe->outage = absl::OkStatus();
   }
 }

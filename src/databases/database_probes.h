@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// DatabaseProbes: asks all databases at once whether they answer. Recovery
-// visits them in turn, so one that is silent would keep the rows of the others
-// locked until its time-out.
+// DatabaseProbes: checks in parallel which databases answer. Recovery visits
+// the databases one after another. Without the probes, a silent database would
+// delay recovery until a time-out, and rows in the other databases would stay
+// locked meanwhile.
 //
 // Thread safety: thread-compatible.
 
@@ -35,11 +36,11 @@ class DatabaseProbes {
   // `databases` must outlive this. The destructor waits for all probes.
   explicit DatabaseProbes(DatabaseSet* databases) : databases_(*databases) {}
 
-  // Starts a probe of each database that has none running.
+  // Starts a probe of each database whose previous probe has ended.
   void Start();
 
-  // Waits up to `timeout` for the probes. Until a probe ends, the error of the
-  // one before it holds.
+  // Waits up to `timeout` for the probes. For a probe that is still running,
+  // the result has the previous probe's error, or else "no answer yet".
   Answers Await(absl::Duration timeout);
 
  private:

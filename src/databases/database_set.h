@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// DatabaseSet: finds the databases of a process by the ids that are stored.
+// DatabaseSet: the databases of one Databases object. It finds them by the ids
+// that appear in transaction ids and decision rows.
 //
 // Thread safety: thread-safe.
 
@@ -23,12 +24,13 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
-// Whether `id` names the table of `database`, so that a missing row is an
-// abort. Ids of version 1 name only the database; Database::Settle deals with
-// that.
+// Whether `id` names the decision table of `database`. Only in that table can a
+// missing row mean an abort. An id of version 1 names a database instead of a
+// table, and Database::Settle then handles all of that database's tables.
 TRIVET_EXPORT bool Decides(const Database& database, const TxnId& id);
 
-// Also true if `id` names another table of `database` or of a copy of it.
+// Like Decides, but also true if `id` names another decision table in
+// `database`, or a table in a copy of `database`.
 TRIVET_EXPORT bool MayHoldDecision(const Database& database, const TxnId& id);
 
 class DatabaseSet {
@@ -37,17 +39,18 @@ class DatabaseSet {
 
   const std::vector<Database*>& all() const { return all_; }
 
-  // Learns and checks the id of `database`. Blocks only until that has
-  // succeeded once. kInvalidArgument: it is no member, or its id is invalid or
-  // taken.
+  // Reads and checks the id of `database`. After the first success, it no
+  // longer blocks. kInvalidArgument: `database` is not in this set, or its id
+  // is invalid or belongs to another database.
   absl::Status Admit(Database* database);
 
   bool IsAdmitted(const Database* database);
 
-  // Database::CheckDecisionTable. REQUIRES: it is a member.
+  // Calls Database::CheckDecisionTable. REQUIRES: `database` is in this set.
   absl::Status CheckDecisionTable(Database* database);
 
-  // These search the admitted databases, and return null if none fits.
+  // These search the databases for which Admit has succeeded. They return null
+  // if none matches.
   Database* Find(const std::string& id);
   Database* FindCommitPoint(const TxnId& id);
 

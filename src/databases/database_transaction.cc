@@ -36,7 +36,8 @@ class DatabaseTransaction::Impl : public internal::ForkGuard {
       Database* database,
       absl::FunctionRef<absl::StatusOr<std::unique_ptr<DatabaseBranch>>()>
           begin) {
-    // The error sticks, so that an ignored Begin cannot cause a partial commit.
+    // The error is kept for Commit, so that a caller that ignores a failed
+    // Begin cannot commit the other branches alone.
     error_.Update(CheckNewMember(database));
     if (!error_.ok()) return error_;
     auto branch = begin();
@@ -56,7 +57,8 @@ class DatabaseTransaction::Impl : public internal::ForkGuard {
       if (error_.ok()) error_.Update(start(txn));
     }
     begins_all_ = false;
-    // Also after an error, so that no connection keeps an unread reply.
+    // This runs after an error too, so that no connection keeps an unread
+    // reply.
     for (size_t i = first; i < members_.size(); ++i)
       error_.Update(members_[i].branch->AwaitBegin());
     if (!error_.ok()) members_.clear();
@@ -83,7 +85,8 @@ class DatabaseTransaction::Impl : public internal::ForkGuard {
     End(&*commit_point);
     const bool finished =
         outcome_.decision.has_value() && Finish(*outcome_.decision);
-    // While any branch is prepared, a missing row would abort it.
+    // While a branch may be prepared, the transaction stays kOpen, so that its
+    // row is kept. Without the row, recovery would abort that branch.
     if (finished && !may_be_prepared_) {
       ending_.kind = outcome_.decision == Decision::kCommit
                          ? internal::CommitEnding::kCommitted
@@ -143,8 +146,9 @@ class DatabaseTransaction::Impl : public internal::ForkGuard {
     absl::Status error;
     for (Database* const candidate : Candidates()) {
       absl::Status fit = all_.CheckDecisionTable(candidate);
-      // The commit point must not depend on a passing error, because a
-      // consistent restore point locks only that database's table.
+      // A transient error must not move the commit point to another database.
+      // An operator who makes a consistent restore point locks only the usual
+      // commit point's table.
       if (absl::IsUnavailable(fit)) return fit;
       error.Update(fit);
       if (!fit.ok()) continue;
@@ -161,11 +165,13 @@ class DatabaseTransaction::Impl : public internal::ForkGuard {
         "its decision");
   }
 
-  // Returns false if the database cannot do that.
+  // Commits a transaction's only branch without a decision row. Returns false
+  // if the database does not support that.
   bool CommitAlone(Member* member) {
     const absl::Status status = member->branch->CommitWithoutDecision();
     if (absl::IsUnimplemented(status)) return false;
-    // The id names no table, because one that is created later would abort it.
+    // The id must not name a decision table. If that table were created later,
+    // the missing row would read as an abort.
     outcome_.id = {"unrecorded", {0, 1}};
     if (!absl::IsUnavailable(status))
       outcome_.decision = status.ok() ? Decision::kCommit : Decision::kAbort;
@@ -175,12 +181,13 @@ class DatabaseTransaction::Impl : public internal::ForkGuard {
           "; without trivet_decision, OutcomeOf cannot tell, so look for its "
           "changes in the database";
     End(member);
-    all_.EndCommit(/*commit_point=*/nullptr, outcome_, {});  // It only counts.
+    // This only updates the counters.
+    all_.EndCommit(/*commit_point=*/nullptr, outcome_, {});
     return true;
   }
 
-  // Returns whether all members agreed. Recovery aborts a branch whose reply
-  // was lost.
+  // Returns whether every member has prepared or is read-only. If a reply was
+  // lost and the branch is prepared, recovery aborts it later.
   bool Prepare() {
     for (const Member& member : members_)
       member.branch->StartPrepare(outcome_.id);
@@ -211,7 +218,7 @@ class DatabaseTransaction::Impl : public internal::ForkGuard {
     Blame(commit_point, status);
   }
 
-  // Returns whether every prepared branch has the decision.
+  // Returns whether every prepared branch has applied the decision.
   bool Finish(Decision decision) {
     for (Member& member : members_) {
       if (receipts_.count(member.database->id()) == 0) {
@@ -235,7 +242,9 @@ class DatabaseTransaction::Impl : public internal::ForkGuard {
     return finished;
   }
 
-  // Destroys the member's branch, and reports what an abort could not undo.
+  // Destroys the member's branch. After an abort, it rolls the branch back
+  // first, and adds any changes that could not be undone to the outcome's
+  // reason.
   void End(Member* member) {
     const std::unique_ptr<DatabaseBranch> branch = std::move(member->branch);
     if (outcome_.decision != Decision::kAbort) return;
@@ -243,7 +252,8 @@ class DatabaseTransaction::Impl : public internal::ForkGuard {
     if (undone.ok()) return;
     absl::StrAppend(&outcome_.reason, "; ", member->database->display_name(),
                     ": ", undone.message());
-    outcome_.retry_cause = RetryCause::kNone;  // A retry would repeat them.
+    // A retry would repeat the changes that were not undone.
+    outcome_.retry_cause = RetryCause::kNone;
     outcome_.is_refusal = true;
   }
 
@@ -265,8 +275,9 @@ class DatabaseTransaction::Impl : public internal::ForkGuard {
   absl::Status loss_;
   Outcome outcome_;
   internal::CommitEnding ending_;
-  bool may_be_prepared_ = false;  // A member that has given no receipt.
-  internal::Receipts receipts_;   // Of the prepared members.
+  // Whether a member that returned no receipt may be prepared anyway.
+  bool may_be_prepared_ = false;
+  internal::Receipts receipts_;  // Of the prepared members.
 };
 
 DatabaseTransaction::DatabaseTransaction(Databases* databases)
@@ -296,7 +307,8 @@ absl::Status DatabaseTransaction::CommitOrError() {
                                            impl_->loss().message())));
   }
   if (outcome.ok()) return outcome->ToStatus();
-  // A user's Database may fail Begin with this code, and nothing has committed.
+  // A user's Database may fail Begin with kUnknown. The caller would take that
+  // code for an unknown outcome, although nothing has committed.
   if (absl::IsUnknown(outcome.status()))
     return absl::InternalError(outcome.status().message());
   return outcome.status();

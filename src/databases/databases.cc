@@ -65,7 +65,8 @@ Databases::Impl::Impl(const std::vector<Database*>& databases,
       invalid_.Update(absl::InvalidArgumentError(
           database->display_name() + " was passed to Databases twice"));
     }
-    // The others are admitted at their first use, because that may block.
+    // A database whose id is not yet known is admitted at its first use,
+    // because reading the id may block.
     if (!database->id().empty()) invalid_.Update(databases_.Admit(database));
   }
   if (invalid_.ok() && options.recovery_interval < absl::InfiniteDuration()) {
@@ -138,7 +139,8 @@ bool Databases::Impl::HasReported(const TxnId& id) {
 
 void Databases::Impl::Run(absl::Duration interval) {
   constexpr absl::Duration kMarkEvery = absl::Milliseconds(250);
-  // A row that two runs see counts as abandoned.
+  // Recovery treats an unfinished row as abandoned once two runs have seen it.
+  // This pause gives the row's own process time to finish it.
   constexpr absl::Duration kPauseMin = absl::Seconds(1);
   const absl::Duration step = std::min(interval, kMarkEvery);
   internal::RecoveryTime ended = Now();
@@ -164,8 +166,9 @@ void Databases::Impl::Run(absl::Duration interval) {
   }
 }
 
-// Meanwhile it finishes the branches of the databases that have answered. It
-// reports nothing, because a slow answer is no problem.
+// While it waits for a slow database, this finishes the prepared branches in
+// the databases that have answered. It reports no errors, because a slow answer
+// is not yet a problem.
 internal::Outages Databases::Impl::AwaitProbes(
     internal::DatabaseProbes* probes) {
   constexpr absl::Duration kPromptAnswer = absl::Milliseconds(500);
@@ -196,7 +199,8 @@ absl::Status Databases::Impl::Recover(const internal::Outages& outages) {
   auto findings = recovery_.Run(outages, [&](const TxnId& id) {
     if (spans_.IsInProgress(id)) return true;
     const internal::MutexLock lock(&mu_);
-    // The first run is the only one of a short job.
+    // The destructor does not interrupt the first run, because a short job has
+    // no second one.
     is_cut_short = stopping_ && has_recovered_;
     return is_cut_short;
   });
@@ -208,7 +212,8 @@ absl::Status Databases::Impl::Recover(const internal::Outages& outages) {
   for (Database* const database : survey.reached())
     findings.status.health.Update(
         spans_.Tend(database, Now(), recovery_.may_delete_rows()));
-  // A run that the destructor cuts short would seem to end the problems.
+  // An interrupted run has incomplete findings, so the log would wrongly report
+  // that problems have ended.
   if (!is_cut_short) {
     log_.Update(
         MonotonicTime() + absl::FromChrono(findings.time.time_since_epoch()),
@@ -297,7 +302,8 @@ absl::StatusOr<std::optional<Decision>> Databases::OutcomeOf(const TxnId& id) {
   }
   auto row = internal::SettleOne(commit_point, id);
   if (absl::IsFailedPrecondition(row.status())) {
-    impl_->Recover().IgnoreError();  // A prepared branch is more evidence.
+    // The recovery run may find a prepared branch, which can prove an abort.
+    impl_->Recover().IgnoreError();
     row = internal::SettleOne(commit_point, id);
   }
   if (absl::IsUnavailable(row.status())) return std::nullopt;

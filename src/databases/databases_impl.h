@@ -46,13 +46,14 @@ class Databases::Impl : public internal::ForkGuard {
   }
   internal::DatabaseSet& databases() { return databases_; }
 
-  // Database::CheckDecisionTable. An unfit table is remembered until the next
-  // recovery, so that commits can try other databases first.
+  // Calls Database::CheckDecisionTable. If the table is unusable, HasUnfitTable
+  // returns true until the next run of recovery, so that commits try other
+  // databases first.
   absl::Status CheckDecisionTable(Database* database);
   bool HasUnfitTable(const Database* database);
 
-  // Recovery skips a transaction between these calls. One that stores no
-  // decision has only the second, with a null `commit_point`.
+  // Recovery skips a transaction between these two calls. A transaction that
+  // stores no decision calls only EndCommit, with a null `commit_point`.
   TxnId StartCommit(Database& commit_point);
   void EndCommit(Database* commit_point, const Outcome& outcome,
                  internal::CommitEnding ending);
@@ -76,7 +77,8 @@ class Databases::Impl : public internal::ForkGuard {
   internal::CommitSpans spans_{sources_.process};
   absl::Status invalid_;
 
-  // Also held while rows are marked, so that a scan's rows outlast its run.
+  // Also held by MarkCommits, so that the rows which a run of recovery has seen
+  // stay unfinished until that run ends.
   internal::PlainMutex recovery_mu_;
   internal::DatabaseRecovery recovery_ ABSL_GUARDED_BY(recovery_mu_);
   internal::ProblemLog log_ ABSL_GUARDED_BY(recovery_mu_);
@@ -84,7 +86,8 @@ class Databases::Impl : public internal::ForkGuard {
   absl::Mutex mu_;
   std::set<const Database*> unfit_ ABSL_GUARDED_BY(mu_);
   std::set<TxnId> unknown_ ABSL_GUARDED_BY(mu_);
-  // Own transactions that may still be prepared: since when, and where.
+  // This process's transactions that may still have prepared branches. Each has
+  // the time at which its Commit ended, and the databases of those branches.
   std::map<TxnId,
            std::pair<internal::RecoveryTime, std::vector<const Database*>>>
       left_open_ ABSL_GUARDED_BY(mu_);

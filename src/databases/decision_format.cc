@@ -23,7 +23,8 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
-// So an id with a generation is no longer than one without.
+// An id with a generation drops this many digits of the process's id, so that
+// it is no longer than an id without a generation.
 constexpr size_t kDroppedDigits = 14;
 
 bool IsDatabaseWord(std::string_view text) {

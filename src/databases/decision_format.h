@@ -5,20 +5,24 @@
 //   id     TABLE#PROCESS/0.SEQUENCE
 //   parts  1 DATABASE=RECEIPT DATABASE=RECEIPT ...
 //
-// TABLE is the commit point's Database::decision_table_id. In ids of version 1
-// it is its Database::id, and they are still recovered. Programs that write
-// version 1 take a TABLE of version 2 for an unknown database, and leave it be.
+// TABLE is the commit point's Database::decision_table_id. In an id of version
+// 1, TABLE is the commit point's Database::id instead; recovery still handles
+// such ids. A program that writes version 1 takes a later TABLE for an unknown
+// database, and does not touch the transaction.
 //
-// PROCESS has 32 hexadecimal digits. In version 3 it is the commit point's
-// Database::generation in hexadecimal, a dot, and the last 18 of those digits.
+// In versions 1 and 2, PROCESS is a random id of 32 hexadecimal digits. In
+// version 3, it is the commit point's Database::generation in hexadecimal, a
+// dot, and the last 18 of those digits.
 //
-// In version 4, a hyphen and the number of a span follow either form. The span
-// has two abort rows, TABLE#PROCESS-begin/0.1 and TABLE#PROCESS-end/0.1.
+// In version 4, either form of PROCESS is followed by a hyphen and the number
+// of a span. The span's begin row and end row are stored as abort rows, with
+// the ids TABLE#PROCESS-begin/0.1 and TABLE#PROCESS-end/0.1.
 //
-// A commit whose branch was found lost has the abort row
-// TABLE#PROCESS-lost.DATABASE/0.SEQUENCE.
+// If recovery finds that DATABASE has lost its branch of a commit, it records
+// the loss as an abort row with the id TABLE#PROCESS-lost.DATABASE/0.SEQUENCE.
 //
-// Epoch 0 tells these ids from those of a Coordinator.
+// The epoch in these ids is always 0, which distinguishes them from the ids of
+// a Coordinator.
 
 #ifndef TRIVET_SRC_DATABASES_DECISION_FORMAT_H_
 #define TRIVET_SRC_DATABASES_DECISION_FORMAT_H_
@@ -36,7 +40,7 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
-// Starts the id of each ResourceDatabase.
+// The id of each ResourceDatabase begins with this.
 inline constexpr char kResourceIdPrefix[] = "resource.";
 
 using Receipts = std::map<std::string, std::string>;  // By database id.
@@ -44,17 +48,18 @@ using Receipts = std::map<std::string, std::string>;  // By database id.
 // Whether `text` is a valid id or receipt: not empty, and only [A-Za-z0-9._-].
 bool IsDatabaseWord(std::string_view text);
 
-// Returns the TABLE of `id`, or "" for a foreign id.
+// Returns the TABLE of `id`, or "" if `id` is not from a DatabaseTransaction.
 TRIVET_EXPORT std::string CommitPointOf(const TxnId& id);
 
-// Returns TABLE#PROCESS. `process` has the 32 digits.
+// Returns TABLE#PROCESS. `process` is the random id of 32 digits.
 TRIVET_EXPORT std::string CoordinatorName(const std::string& table,
                                           uint64_t generation,
                                           const std::string& process);
 TRIVET_EXPORT bool IsOfProcess(const TxnId& id, const std::string& process);
 TRIVET_EXPORT uint64_t GenerationOf(const TxnId& id);  // 0 if it has none.
 
-// See commit_spans.h. `stem` is a CoordinatorName, and `span` a SpanName.
+// See commit_spans.h. `stem` is a result of CoordinatorName, and `span` is a
+// result of SpanName.
 TRIVET_EXPORT std::string SpanName(const std::string& stem, uint64_t number);
 TRIVET_EXPORT bool HasSpan(const TxnId& id);
 TRIVET_EXPORT TxnId BeginRow(const std::string& span);

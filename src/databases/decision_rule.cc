@@ -9,7 +9,8 @@ TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 Ruling RuleOn(const Evidence& evidence) {
-  // A row that has moved with its table is still the decision.
+  // A row decides even if the id names another table, because the table may
+  // have been moved.
   if (evidence.row == Decision::kCommit) return Ruling::kCommit;
   if (evidence.row == Decision::kAbort) return Ruling::kAbort;
   if (evidence.generation_now != 0 &&
@@ -19,7 +20,8 @@ Ruling RuleOn(const Evidence& evidence) {
   if (evidence.span == Evidence::kEnded) return Ruling::kDecisionDeleted;
   if (evidence.may_have_expired) return Ruling::kRowsLost;
   if (evidence.span != Evidence::kNoRows) return Ruling::kAbort;
-  // A fail-over that has lost the begin row has lost the commit too.
+  // The span has no rows. If the generation has changed, a fail-over has lost
+  // the begin row, and so also any later commit row.
   return evidence.generation_now == evidence.generation_then ? Ruling::kRowsLost
                                                              : Ruling::kAbort;
 }

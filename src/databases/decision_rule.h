@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The one rule that leads from the rows of a commit point to a decision.
+// RuleOn: derives a transaction's decision from the rows in its commit point.
+// No other code makes that inference.
 
 #ifndef TRIVET_SRC_DATABASES_DECISION_RULE_H_
 #define TRIVET_SRC_DATABASES_DECISION_RULE_H_
@@ -15,28 +16,30 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
-// What a table of decisions shows about one transaction.
+// What a decision table shows about one transaction.
 struct Evidence {
   std::optional<Decision> row;
-  bool is_own_table = true;  // The id names this table.
+  bool is_own_table = true;  // Whether the transaction's id names this table.
 
   // See commit_spans.h.
   enum Span { kNoSpan, kNoRows, kBegun, kEnded };
   Span span = kNoSpan;
 
-  // Database::generation when the transaction began, and now. 0 is unknown.
+  // The commit point's Database::generation when the transaction began, and
+  // now. 0 means unknown.
   uint64_t generation_then = 0;
   uint64_t generation_now = 0;
 
-  // Its span began over a day ago, and no branch is known to be prepared. A
-  // process of 0.8 may then have finished a commit, and deleted its row.
+  // Whether the transaction's span began over a day ago, and no branch is known
+  // to be prepared. A process of release 0.8 may then have finished a commit
+  // and deleted its row.
   bool may_have_expired = false;
 };
 
 enum class Ruling {
   kCommit,
-  kAbort,  // It holds once Database::Settle has returned no commit.
-  // With the others, the decision is unknown.
+  kAbort,  // Final only after Database::Settle has returned an abort row.
+  // With each of the following, the decision is unknown.
   kFormerPrimary,
   kOtherTable,
   kDecisionDeleted,

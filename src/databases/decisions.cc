@@ -27,8 +27,9 @@ TRIVET_NAMESPACE_BEGIN
 namespace internal {
 namespace {
 
-// The rows that can change the ruling on one of `ids`. Those of the spans come
-// first, because a span records its aborts before it ends.
+// Returns the rows that can change the ruling on one of `ids`. The spans' rows
+// are read first. A span writes its abort rows before its end row, so a reader
+// that sees the end row then sees the abort rows too.
 std::vector<TxnId> RowsToRead(const std::vector<TxnId>& ids,
                               const std::vector<Evidence>& evidence) {
   std::vector<TxnId> wanted;
@@ -96,7 +97,7 @@ absl::StatusOr<std::vector<Evidence>> ReadEvidence(
   return all;
 }
 
-// OK for a commit or an abort.
+// Returns OK for a commit or an abort.
 absl::Status ErrorOfRuling(Ruling ruling, const Database& database,
                            const TxnId& id, bool is_unfinished) {
   if (ruling == Ruling::kCommit || ruling == Ruling::kAbort)
@@ -126,7 +127,8 @@ absl::Status ErrorOfRuling(Ruling ruling, const Database& database,
       ". Put the current data back, or wait if a server is replaying its log. "
       "Otherwise run `trivet txn resolve` without this database: commit if a "
       "database has the transaction's changes, and else abort");
-  // It is no incident if a caller asks about a transaction of long ago.
+  // It is not an incident if a caller asks about a transaction that ended long
+  // ago.
   return absl::FailedPreconditionError(
       is_unfinished ? WithRunbook(runbook::kCommitPointLost, why) : why);
 }
@@ -158,7 +160,8 @@ std::vector<absl::StatusOr<Database::DecisionRow>> SettleAll(
       results.emplace_back();
     }
     if (known.empty()) return;
-    // Also for a row that was read, because that may not be durable yet.
+    // This includes the rows that were just read, because they may not be
+    // durable yet.
     auto rows = commit_point->SettleDecisionBatch(known);
     for (size_t i = 0; i < known.size(); ++i)
       results[places[i]] = std::move(rows.at(i));

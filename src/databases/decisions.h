@@ -19,7 +19,7 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
-// Calls `use` with each run of up to `size` items.
+// Splits `items` into batches of up to `size`, and calls `use` with each batch.
 template <typename T, typename Use>
 void ForEachBatch(const std::vector<T>& items, Use use, ptrdiff_t size = 500) {
   for (auto next = items.begin(); next != items.end();) {
@@ -29,10 +29,14 @@ void ForEachBatch(const std::vector<T>& items, Use use, ptrdiff_t size = 500) {
   }
 }
 
-// Returns the durable decision of each transaction. It inserts an abort where
-// RuleOn allows that. kFailedPrecondition: the table cannot tell.
-// `are_unfinished`: each has just been seen with a prepared branch or its row.
-// REQUIRES: MayHoldDecision, or `commit_point` has had the row.
+// Returns the durable decision of each transaction. If a transaction has no row
+// and RuleOn rules an abort, this inserts an abort row. An element is
+// kFailedPrecondition if the table cannot tell the outcome.
+//
+// Set `are_unfinished` if each transaction has just been seen with a prepared
+// branch or an unfinished row.
+// REQUIRES: for each id, MayHoldDecision is true, or its row has been seen in
+// `commit_point`.
 TRIVET_EXPORT std::vector<absl::StatusOr<Database::DecisionRow>> SettleAll(
     Database* commit_point, const std::vector<TxnId>& ids,
     bool are_unfinished = false);
@@ -42,13 +46,14 @@ inline absl::StatusOr<Database::DecisionRow> SettleOne(Database* commit_point,
   return SettleAll(commit_point, {id}).front();
 }
 
-// For Database::SettleDecisionBatch: the row of each id, or else `missing`.
+// Helps to implement Database::SettleDecisionBatch. Returns the row of each id,
+// in the order of `ids`. An id without a row gets the error `missing`.
 TRIVET_EXPORT std::vector<absl::StatusOr<Database::DecisionRow>> InOrderOf(
     const std::vector<TxnId>& ids,
     const absl::StatusOr<std::vector<Database::DecisionRow>>& rows,
     const absl::Status& missing);
 
-// Database::SetRowRetention, up to the first error.
+// Calls Database::SetRowRetention in batches, and stops at the first error.
 absl::Status RetainAll(Database* commit_point, const std::vector<TxnId>& ids,
                        Database::RowRetention retention);
 

@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // ExpiryClock: the time by which request keys and markers expire. It follows
-// the database's clock, but gains at most a tenth on real time, and a tenth of
-// the retention at each start. A step of the database's clock would otherwise
-// expire every key at once.
+// the database's clock, but limits how fast it advances, because a jump of the
+// database's clock would otherwise expire every key at once. It runs at most a
+// tenth faster than real time. At each start of a process, it can also jump
+// ahead by a tenth of the retention.
 //
 // Thread safety: thread-safe.
 
@@ -29,12 +30,14 @@ class ExpiryClock {
  public:
   using Steady = std::chrono::steady_clock;
 
-  // Longer times would overflow PostgreSQL's timestamps.
+  // The retention is limited to 1,000 years, so that PostgreSQL's timestamps do
+  // not overflow.
   explicit ExpiryClock(absl::Duration retention)
       : retention_(std::min(retention, absl::Hours(24 * 365 * 1000))) {}
 
-  // Returns the time before which rows have expired. Keeps this clock in
-  // `tables`, unless that is null.
+  // Returns the cutoff: rows that are older have expired. `in_database` is the
+  // database's current time. Unless `tables` is null, this clock's time is
+  // stored there for the next process.
   absl::Time Cutoff(absl::Time in_database, Steady::time_point now,
                     SqlMarkers* tables) {
     const std::optional<absl::Time> stored =

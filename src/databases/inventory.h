@@ -23,13 +23,13 @@ struct Inventory {
     std::string name;  // Empty: this user may not list the schema's logs.
   };
 
-  // The first has the schema that was asked for. The others have the remaining
-  // schemas with a decision table.
+  // The first element uses the schema that the caller asked for. There is one
+  // more element for each other schema that has a decision table.
   std::vector<std::unique_ptr<Database>> databases;
   std::vector<Log> logs;
   // The server's other databases in which trivet has prepared branches.
   std::vector<std::string> neighbors;
-  bool is_replica = false;  // Its primary may have more.
+  bool is_replica = false;  // If true, the primary may have newer data.
 };
 
 }  // namespace internal

@@ -27,7 +27,8 @@ absl::Status ReceiptAudit::Continue(const std::vector<Database*>& reached,
   if (is_complete_ && std::exchange(repeats_, false)) cursors_.clear();
   is_complete_ = true;
   for (Database* const table : tables) {
-    if (runs_.size() == runs_.count(table)) continue;  // It has no branches.
+    // Skip the table if no other database has receipts that can be checked.
+    if (runs_.size() == runs_.count(table)) continue;
     const RecoveryTime end = now() + std::chrono::seconds(1);
     absl::Status page;
     while (page.ok() && !cursors_[table].is_at_end && now() < end)
@@ -62,7 +63,7 @@ absl::Status ReceiptAudit::CheckPage(Database* table,
   if (!rows.ok()) return rows.status();
   std::map<std::string, std::multimap<std::string, TxnId>> by_database;
   for (const Database::DecisionRow& row : *rows) {
-    // Recovery reports a damaged row, if it is unfinished.
+    // A damaged row is skipped here. Recovery reports it if it is unfinished.
     for (const auto& [name, receipt] :
          DecodeParts(row.parts.value_or("")).value_or(Receipts()))
       by_database[name].emplace(receipt, row.id);

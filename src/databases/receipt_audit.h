@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// ReceiptAudit: finds finished commits that a database has lost, as in a
-// fail-over to a replica that lags. Whenever it sees a server for the first
-// time, it checks the receipts of all commits that still have their rows.
+// ReceiptAudit: finds finished commits whose branch a database has lost, as in
+// a fail-over to a lagging replica. Whenever a database's server is new to this
+// object or has restarted, the audit checks the receipts in all remaining
+// commit rows.
 //
 // Thread safety: thread-compatible.
 
@@ -33,18 +34,19 @@ class TRIVET_EXPORT ReceiptAudit {
     absl::Status error;
   };
 
-  // Goes on for about a second. `reached` are the databases that answer, and
-  // `tables` those whose decisions can be read. Returns the first error.
+  // Continues the audit for about a second per table. `reached` are the
+  // databases that answer, and `tables` are the databases whose decision tables
+  // can be read. Returns the first error.
   absl::Status Continue(const std::vector<Database*>& reached,
                         const std::vector<Database*>& tables,
                         const RecoveryClock& now, std::vector<Loss>* losses);
 
-  // Checks all rows once more, after it has reached the end.
+  // Makes the audit check all rows again, once the current pass is complete.
   void Repeat() { repeats_ = true; }
 
-  // Whether rows that it has yet to check could show a loss. That is not
-  // assumed of a first look at a large table, or short jobs would never expire
-  // its rows.
+  // Whether recovery must keep expired rows, because unchecked rows could still
+  // show a loss. An incomplete first call of Continue does not count. Otherwise
+  // short jobs would never delete the rows of a large table.
   bool NeedsRows() const { return needs_rows_ || repeats_; }
 
  private:
@@ -57,7 +59,9 @@ class TRIVET_EXPORT ReceiptAudit {
   absl::Status CheckPage(Database* table, const std::vector<Database*>& reached,
                          std::vector<Loss>* losses);
 
-  std::map<const Database*, std::string> runs_;  // Those that can be checked.
+  // The result of Database::ReadServerRun, for each database whose receipts can
+  // be checked.
+  std::map<const Database*, std::string> runs_;
   std::map<const Database*, Cursor> cursors_;
   bool repeats_ = false;
   bool is_complete_ = false;

@@ -60,8 +60,9 @@ uint64_t DatabaseRecovery::FinishPrepared(const Outages& outages,
   return once.findings_.recovered;
 }
 
-// Prepared branches keep rows locked, so they come first. The others get
-// limited time, because more may have become due meanwhile.
+// Transactions with prepared branches come first, because they keep rows
+// locked. The other transactions get limited time, because more prepared
+// branches may become due meanwhile.
 void DatabaseRecovery::RecoverDue(Skip skip) {
   constexpr std::chrono::seconds kTimeForOthers(5);
   constexpr ptrdiff_t kBatch = 160;
@@ -96,7 +97,8 @@ void DatabaseRecovery::Recover(const std::vector<TxnId>& ids, Skip skip) {
     if (skip(id)) continue;
     Job& job = jobs.emplace_back(
         Job{id, &survey_.sightings().at(id), databases_.FindCommitPoint(id)});
-    // A dump gives a PostgreSQL database a new id, and takes its rows along.
+    // A PostgreSQL database that was restored from a dump has a new id, but
+    // still has its rows. So use the database in which the row was found.
     if (job.commit_point == nullptr)
       job.commit_point = databases_.Find(job.sighting->row_in);
     const absl::Status reached =
@@ -142,7 +144,7 @@ void DatabaseRecovery::Decide(Database* commit_point, std::vector<Job>* jobs) {
     Job& job = *own[i];
     const Receipts& prepared = job.sighting->prepared;
     if (!rows[i].ok()) {
-      // The row has expired since the survey, or is another service's.
+      // The row has expired since the survey, or belongs to another service.
       const bool is_out_of_reach =
           absl::IsFailedPrecondition(rows[i].status()) ||
           absl::IsPermissionDenied(rows[i].status());
@@ -163,9 +165,9 @@ void DatabaseRecovery::Decide(Database* commit_point, std::vector<Job>* jobs) {
   }
 }
 
-// If this process was paused since its survey, a transaction may have ended
-// meanwhile, and its decision may have expired. So only a new list confirms a
-// doubt.
+// If this process was paused after its survey, a transaction may have ended
+// meanwhile, and its decision may have expired. So a branch counts as in doubt
+// only if its database still lists it now.
 void DatabaseRecovery::DropEndedBranches(const std::vector<Job*>& jobs) {
   if (jobs.empty()) return;
   for (Database* const database : survey_.reached()) {
@@ -181,7 +183,8 @@ void DatabaseRecovery::DropEndedBranches(const std::vector<Job*>& jobs) {
   }
 }
 
-// A server's evidence of a loss may not survive its next restart.
+// Records each lost branch in a row, because the server's own evidence of the
+// loss may not survive its next restart.
 void DatabaseRecovery::StoreLosses() {
   for (Database* const table : survey_.tables()) {
     std::vector<TxnId> rows;
@@ -256,13 +259,16 @@ void DatabaseRecovery::Finish(const std::string& name, std::vector<Job>* jobs) {
   }
 }
 
-// The rows stay, because their span may never end, and a caller that lost its
-// reply may still ask.
+// The finished rows are kept for kLongRetention. Their span may never get an
+// end row, and a caller that has lost the reply to its commit may still ask for
+// the outcome.
 void DatabaseRecovery::MarkFinished(Database* commit_point,
                                     std::vector<Job>* jobs) {
   std::vector<Job*> own;
   std::vector<TxnId> ids;
-  std::vector<TxnId> returned;  // Prepared again, and their rows may expire.
+  // Commits whose rows were finished, but which have a prepared branch again.
+  // Their rows must not expire.
+  std::vector<TxnId> returned;
   for (Job& job : *jobs) {
     if (job.commit_point != commit_point || job.decision != Decision::kCommit)
       continue;
@@ -273,7 +279,8 @@ void DatabaseRecovery::MarkFinished(Database* commit_point,
       returned.push_back(job.id);
     }
   }
-  // These have an error already, and the next run tries again.
+  // An error is ignored: these jobs have already failed, and the next run tries
+  // again.
   RetainAll(commit_point, returned, Database::RowRetention::kUnfinished)
       .IgnoreError();
   const absl::Status all =
@@ -285,8 +292,9 @@ void DatabaseRecovery::MarkFinished(Database* commit_point,
   }
 }
 
-// A commit with a lost branch becomes unfinished again. Its row then stays, and
-// other processes and the tool show it too.
+// If the audit finds a lost branch, its commit row is marked as unfinished
+// again. The row then does not expire, and other processes and `trivet txn`
+// report the loss too.
 void DatabaseRecovery::Audit() {
   std::vector<ReceiptAudit::Loss> losses;
   const absl::Status status =
@@ -304,12 +312,13 @@ void DatabaseRecovery::Audit() {
   for (const auto& [name, ids] : by_table) {
     findings_.status.health.Update(RetainAll(
         databases_.Find(name), ids, Database::RowRetention::kUnfinished));
-    // That may have failed, or the commit's own process may yet finish the row.
+    // Audit again, because RetainAll may have failed, or the process that
+    // committed may still mark the row as finished.
     audit_.Repeat();
   }
 }
 
-// For an error that concerns the decision and not one branch.
+// Reports an error that concerns the decision, and so all branches of the job.
 void DatabaseRecovery::FailDecision(Job* job, const absl::Status& error) {
   job->status = error;
   for (const auto& [name, receipt] : job->sighting->prepared)
@@ -331,7 +340,8 @@ void DatabaseRecovery::Report(const TxnId& id, Unfinished::State state,
                               const std::string& database,
                               const absl::Status& error) {
   const Database* const known = databases_.Find(database);
-  // Another service's commit, with a database that only that service has.
+  // A commit of another service can involve a database that this process does
+  // not have. That does not make this process unhealthy.
   const bool is_foreign =
       known == nullptr && survey_.sightings().at(id).prepared.empty();
   const absl::Status shown =

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// DatabaseRecovery: finishes what other processes, and failed steps of this
-// one, have left behind. Any number of processes may run it at any time.
+// DatabaseRecovery: finishes the transactions that other processes have left
+// unfinished, and those of this process in which a step has failed. Any number
+// of processes may run it at any time.
 //
 // Thread safety: thread-compatible.
 
@@ -33,7 +34,8 @@ namespace internal {
 class DatabaseRecovery {
  public:
   struct Findings {
-    DatabasesStatus status;  // With the first error, and the ages at `time`.
+    // Has the run's first error. The ages are as of `time`.
+    DatabasesStatus status;
     RecoveryTime time;
     std::vector<LostBranch> lost;
     std::vector<std::string> stuck;
@@ -52,12 +54,14 @@ class DatabaseRecovery {
   // databases in `outages`.
   Findings Run(const Outages& outages, Skip skip);
 
-  // The part of Run that releases row locks. It has no effect on the next Run.
-  // Returns the number of transactions that it has finished.
+  // Finishes only the transactions with prepared branches, because those hold
+  // row locks. It has no effect on the next Run. Returns the number of
+  // transactions that it has finished.
   uint64_t FinishPrepared(const Outages& outages, Skip skip) const;
 
-  // These describe the last run. A database that is down may return as a
-  // replica that lags, and then needs the latest decisions.
+  // These describe the last run. Rows must not be deleted while a database is
+  // down, because a lagging replica may replace it and need the latest
+  // decisions.
   const Survey& survey() const { return survey_; }
   bool may_delete_rows() const { return may_delete_rows_; }
 
@@ -70,7 +74,8 @@ class DatabaseRecovery {
     Sighting* sighting;
     Database* commit_point = nullptr;
     Decision decision = Decision::kAbort;
-    Receipts branches = {};  // Those to finish, once the decision is known.
+    // The branches to finish. Set once the decision is known.
+    Receipts branches = {};
     absl::Status status = {};
     bool is_mixed = false;
   };

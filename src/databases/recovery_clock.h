@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The only source of time and chance for a Databases.
+// The only sources of time and randomness for a Databases.
 
 #ifndef TRIVET_SRC_DATABASES_RECOVERY_CLOCK_H_
 #define TRIVET_SRC_DATABASES_RECOVERY_CLOCK_H_
@@ -24,7 +24,8 @@ struct RecoverySources {
   std::string process = UniqueId();
 };
 
-// If set, a Databases that this thread constructs copies it. For a simulation.
+// Lets a simulation replace the sources. If the pointer is set, each Databases
+// that this thread constructs uses a copy of them.
 TRIVET_EXPORT const RecoverySources*& RecoverySourcesOfThisThread();
 
 }  // namespace internal

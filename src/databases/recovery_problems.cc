@@ -56,7 +56,7 @@ std::vector<Problem> ProblemsOf(const DatabasesStatus& status,
          {},
          status.health.code()});
   }
-  // The log shows the first branch for each name and database.
+  // The log shows only the first branch for each event name and database.
   for (const UnfinishedPart& branch : status.unfinished) {
     const bool is_mixed = branch.state == UnfinishedPart::kMixed;
     problems.push_back(

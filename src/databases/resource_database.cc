@@ -30,8 +30,9 @@
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 
-// Calls the resource. A call that has timed out may still be running, and calls
-// for one transaction must not overlap.
+// Calls the resource, and refuses a call while an earlier one for the same
+// transaction is running. That can happen after a time-out, and a Resource does
+// not allow such calls to overlap.
 class ResourceDatabase::Calls : public std::enable_shared_from_this<Calls> {
  public:
   using Pending = internal::PendingResult<absl::StatusOr<Vote>>;
@@ -86,7 +87,7 @@ class ResourceDatabase::Calls : public std::enable_shared_from_this<Calls> {
     return pending;
   }
 
-  // Returns whether that changed anything.
+  // Returns false if `id` was already in that state.
   bool SetRunning(const TxnId& id, bool running) {
     const internal::MutexLock lock(&mu_);
     return running ? running_.insert(id).second : running_.erase(id) > 0;
@@ -98,7 +99,8 @@ class ResourceDatabase::Calls : public std::enable_shared_from_this<Calls> {
   std::set<TxnId> running_ ABSL_GUARDED_BY(mu_);
 };
 
-// The receipt is "w" and the work in base64url, so that recovery has the work.
+// The receipt is "w" followed by the work in base64url, so that recovery can
+// pass the work to Resource::Apply.
 class ResourceDatabase::Part final : public DatabaseBranch {
  public:
   Part(Calls* calls, std::string work)

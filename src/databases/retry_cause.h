@@ -19,7 +19,8 @@ namespace internal {
 inline constexpr char kRetryCausePayload[] = "trivet/retry-cause";
 
 inline absl::Status WithRetryCause(absl::Status error, RetryCause cause) {
-  // Not a temporary: clang 19 and g++ give that constructor different symbols.
+  // `byte` must not be a temporary, because clang 19 and g++ give Cord's
+  // constructor for rvalue strings different symbol names.
   const std::string byte(1, static_cast<char>(cause));
   error.SetPayload(kRetryCausePayload, absl::Cord(byte));
   return error;
@@ -40,8 +41,8 @@ inline bool MaySucceedLater(const absl::Status& error) {
          error.GetPayload(kNoRefusalPayload).has_value();
 }
 
-// Marks an error of AwaitPrepare whose branch never was, and never will be,
-// prepared. Its abort then needs no row.
+// Marks an error of AwaitPrepare whose branch is not prepared and never will
+// be. The transaction's abort needs no abort row for that branch.
 inline constexpr char kNotPreparedPayload[] = "trivet/not-prepared";
 
 inline absl::Status NeverPrepared(absl::Status error) {

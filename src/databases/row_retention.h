@@ -18,7 +18,8 @@ namespace internal {
 // The number of rows that Database::ReadCommitsAfter returns.
 inline constexpr int kCommitsPerPage = 2000;
 
-// A row's `finished` is the current time plus this many seconds.
+// To give a row `retention`, set its `finished` to the current time plus the
+// returned number of seconds.
 // REQUIRES: `retention` is not kUnfinished.
 constexpr int64_t FinishedOffset(
     Database::RowRetention retention = Database::RowRetention::kLong) {
@@ -28,8 +29,8 @@ constexpr int64_t FinishedOffset(
   return (kLongRetention - kDecisionRetention).count();
 }
 
-// Database::HasRowOutlivedADay holds if `finished` is in the future, but by at
-// most this many seconds.
+// A row with the retention kLong is over a day old if its `finished` is in the
+// future, but by at most this many seconds. See Database::HasRowOutlivedADay.
 inline constexpr int64_t kOffsetAfterADay =
     FinishedOffset() - kDecisionRetention.count();
 

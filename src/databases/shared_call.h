@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// SharedCall: lets many threads share one blocking check. A database has one
-// connection for such checks, so their round trips would otherwise add up.
+// SharedCall: lets many threads share the result of one blocking check. A
+// database has one connection for such checks, so each thread would otherwise
+// wait for the round trips of all threads before it.
 //
 // Thread safety: thread-safe.
 
@@ -23,14 +24,16 @@ namespace internal {
 
 class SharedCall {
  public:
-  // Runs `call`, or returns the result of another thread's. An error counts
-  // only if that call began later, because the caller may have just removed its
-  // cause. So a thread waits for at most two calls.
+  // Runs `call`, or returns the result of another thread's call. Another
+  // thread's error is used only if its call began after Run was entered,
+  // because the caller may just have removed the error's cause. So a thread
+  // waits for at most two calls.
   absl::Status Run(absl::FunctionRef<absl::Status()> call) {
     return Share(call, /*takes_earlier_success=*/true);
   }
 
-  // Like Run, but a success too counts only if its call began later.
+  // Like Run, but another thread's success is also used only if its call began
+  // after RunFromNow was entered.
   absl::Status RunFromNow(absl::FunctionRef<absl::Status()> call) {
     return Share(call, /*takes_earlier_success=*/false);
   }
@@ -63,7 +66,8 @@ class SharedCall {
   std::condition_variable has_ended_;
   uint64_t begun_ ABSL_GUARDED_BY(mu_) = 0;
   uint64_t ended_ ABSL_GUARDED_BY(mu_) = 0;
-  absl::Status result_ ABSL_GUARDED_BY(mu_);  // Of the latest that has ended.
+  // The result of the last call that has ended.
+  absl::Status result_ ABSL_GUARDED_BY(mu_);
 };
 
 }  // namespace internal

@@ -64,7 +64,7 @@ bool SqlMarkers::CoverTerm(Epoch epoch) {
 
 absl::Status SqlMarkers::BeginTerm(Epoch previous, Epoch epoch,
                                    const std::vector<TxnId>& waivers) {
-  // This comes first, because a waiver would erase the evidence.
+  // Check for a loss first, because a waiver would erase its evidence.
   for (const std::string& coordinator : Coordinators()) {
     absl::Status status = CheckNoStoredLoss(coordinator, Of(coordinator));
     if (absl::IsDataLoss(status)) return status;
@@ -94,7 +94,8 @@ void SqlMarkers::WriteClock(absl::Time time) {
       {absl::ToUnixSeconds(time)});
 }
 
-// Numbers rise with time, so the oldest markers need no index of their own.
+// Transaction numbers rise with time, so the primary key finds the oldest
+// markers without an index on their time.
 bool SqlMarkers::DeleteExpired(absl::Time cutoff) {
   bool has_more = false;
   for (const std::string& coordinator : Coordinators()) {
@@ -198,7 +199,8 @@ void SqlMarkers::AddMarker(TxnNumber number) {
   InsertMarker(number, dialect_.now);
 }
 
-// It is dated in the year 9999, and deleted with the next marker that expires.
+// The date in the year 9999 identifies a marker of a loss. DeleteExpired
+// deletes it together with the next later marker that expires.
 void SqlMarkers::AddMarkerOfLoss(TxnNumber number) {
   InsertMarker(number, absl::StrCat(dialect_.from_unix, "(253370764800)"));
 }

@@ -29,11 +29,13 @@ TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 struct SqlDialect {
-  std::string prefix;  // Of a table's name.
+  std::string prefix;  // Precedes each table's name.
   std::string (*literal)(std::string_view text);
-  const char* now;        // The value of trivet_marker.committed.
-  const char* from_unix;  // A function that makes such a value from seconds.
-  const char* age;        // Of such a value, in whole seconds.
+  // The SQL for the current time, in the type of trivet_marker.committed.
+  const char* now;
+  // The SQL function that converts Unix seconds to that type.
+  const char* from_unix;
+  const char* age;  // The SQL for a marker's age in whole seconds.
   // Returns the participant's prepared branches.
   std::function<std::vector<TxnId>(SqlSession&)> list_branches;
 };
@@ -41,15 +43,16 @@ struct SqlDialect {
 class TRIVET_EXPORT SqlMarkers final : public MarkerTables,
                                        public ParticipantMarkers {
  public:
-  // Does not own `sql` and `dialect`. The session keeps any error.
+  // Does not own `sql` and `dialect`. Errors are reported by `sql->status()`.
   SqlMarkers(SqlSession* sql, const SqlDialect* dialect,
              const std::string& participant)
       : sql_(*sql),
         dialect_(*dialect),
         participant_(dialect->literal(participant)) {}
 
-  // Records that the term `epoch`, which follows `previous`, has markers. See
-  // Resource::FenceWithMarkers. Fails only with kDataLoss.
+  // Records that the participant writes markers in the term with `epoch`.
+  // `previous` is the epoch of the term before. See Resource::FenceWithMarkers.
+  // Returns only OK or kDataLoss.
   absl::Status BeginTerm(Epoch previous, Epoch epoch,
                          const std::vector<TxnId>& waivers);
 
@@ -57,8 +60,8 @@ class TRIVET_EXPORT SqlMarkers final : public MarkerTables,
   std::optional<absl::Time> ReadClock();
   void WriteClock(absl::Time time);
 
-  // Deletes one batch of the markers below the horizons that are older than
-  // `cutoff`. Returns whether more may remain.
+  // Deletes one batch of the markers that are below their coordinator's horizon
+  // and older than `cutoff`. Returns whether more may remain.
   bool DeleteExpired(absl::Time cutoff);
 
   std::vector<std::string> Coordinators() override;
@@ -82,8 +85,9 @@ class TRIVET_EXPORT SqlMarkers final : public MarkerTables,
   void AddMarkerOfLoss(TxnNumber number) override;
   void InsertMarker(TxnNumber number, const std::string& time);
 
-  // In `text`, {schema} is the prefix, {participant} and {coordinator} are
-  // literals, and {own} selects their rows.
+  // Runs `text` after replacing its placeholders. {schema} becomes the
+  // dialect's prefix, and {participant} and {coordinator} become SQL literals.
+  // {own} becomes a condition that selects the rows of both.
   std::vector<SqlSession::Row> Run(const std::string& text,
                                    const SqlSession::Row& values = {});
 

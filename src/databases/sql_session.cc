@@ -19,7 +19,7 @@
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 
-// The shortest text that reads back as `value`, in any locale.
+// `text` becomes the shortest text that parses as `value`, in any locale.
 SqlValue::SqlValue(double value) : type(kReal), real(value) {
   std::array<char, 32> digits{};
   const auto end =
@@ -45,7 +45,7 @@ SqlValue SqlValue::Numeric(std::string digits) {
 
 std::vector<SqlSession::Row> SqlSession::Run(const std::string& sql,
                                              const Row& parameters) {
-  // Either database would cut such a text short.
+  // PostgreSQL and SQLite would both cut a text off at a NUL.
   for (size_t i = 0; i < parameters.size(); ++i) {
     if (parameters[i].type == SqlValue::kText &&
         absl::StrContains(parameters[i].text, '\0')) {

@@ -39,12 +39,13 @@ inline Vote VoteWith(Vote::Kind kind, std::string result) {
   return vote;
 }
 
-// For a failure of trivet's own statements. The key may have committed.
+// The vote after one of trivet's own statements has failed. It is not a
+// refusal, because the request's key may already have committed.
 inline Vote VoteRetry(const absl::Status& why) {
   return {Vote::kNo, std::string(why.message())};
 }
 
-// For a failure of the user's function; see SqlWork.
+// The vote after the user's function has failed; see SqlWork.
 inline Vote VoteNo(const absl::Status& why) {
   Vote vote = VoteRetry(why);
   vote.is_refusal = !absl::IsUnavailable(why) && !absl::IsAborted(why) &&
@@ -60,8 +61,9 @@ inline Vote VoteAgainst(Vote::Obstacle obstacle, std::string reason) {
   return vote;
 }
 
-// For a branch that has queued for `patience`. Its transaction would probably
-// time out, and hold rows until then.
+// The vote for a branch that has waited in the queue for `patience`. If the
+// branch began now, its transaction would probably time out, and hold row locks
+// until then.
 inline Vote VoteOverloaded(absl::Duration patience) {
   return VoteAgainst(
       Vote::kOverload,
@@ -73,7 +75,8 @@ inline absl::Status KeyInProgress() {
   return absl::UnavailableError(Resource::kKeyInProgress);
 }
 
-// For a branch that has a marker, or is below the data's horizon.
+// The vote for a branch that already has a marker, or whose number is below the
+// horizon that the database has stored.
 inline Vote VoteTooLate() {
   return {Vote::kNo, "the data is already past this transaction"};
 }
@@ -85,12 +88,12 @@ inline std::string SweepWarning(const absl::Status& why) {
          why.ToString();
 }
 
-// For a branch whose transaction has aborted. The vote is never sent.
+// The vote for a branch whose transaction has aborted. It is never sent.
 inline Vote VoteAborted() {
   return VoteAgainst(Vote::kConflict, "the transaction has aborted");
 }
 
-// For a key that has committed.
+// The vote for a request whose key has already committed.
 inline Vote VoteRepeated(bool is_same_work, std::string result) {
   if (is_same_work) return VoteWith(Vote::kReadOnly, std::move(result));
   return VoteNo(absl::AlreadyExistsError(Resource::kOtherWork));
@@ -100,7 +103,7 @@ inline absl::Status Deposed() {
   return absl::AbortedError("the resource is fenced at another epoch");
 }
 
-// For a call of a resource that has no epoch yet.
+// The error of a call that precedes both Fence and JoinDatabases.
 inline absl::Status NotFenced() {
   return absl::AbortedError(
       "the resource has no epoch; a wrapper around it must forward Fence and "
@@ -111,9 +114,9 @@ inline absl::Status NotMarking() {
   return absl::FailedPreconditionError("Audit needs FenceWithMarkers first");
 }
 
-// In a DatabaseTransaction, a resource stores this in place of a participant's
-// name. Its epoch never rises, because the commit point decides, and no process
-// needs to be shut out.
+// In a DatabaseTransaction, a resource has no participant, so it stores this
+// text as the participant's name. Its epoch is always kDatabaseEpoch: the
+// commit point decides each transaction, so no process needs to be fenced off.
 inline std::string ParticipantOf(const std::string& database) {
   return "the ResourceDatabase " + database;
 }

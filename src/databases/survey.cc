@@ -30,8 +30,10 @@ absl::Status Survey::Take(RecoveryTime now, const Outages& outages) {
       std::all_of(sightings_.begin(), sightings_.end(),
                   [](const auto& entry) { return entry.second.is_due; }))
     return status;
-  // A short job has no second round, so it looks again at once. A row without a
-  // prepared branch can be finished even beside its live process.
+  // A row is normally due once two surveys have seen it. A short job has no
+  // second run of recovery, so the first one scans twice. A row is then due
+  // only if none of its branches is still prepared, because only such a row is
+  // safe to finish while its own process runs.
   status = Scan(now, outages);
   for (auto& [id, sighting] : sightings_) {
     if (sighting.prepared.empty() && !HasNoBranchLeft(id, sighting))
@@ -63,7 +65,8 @@ absl::Status Survey::Scan(RecoveryTime now, const Outages& outages) {
     const absl::Status listed = outages.count(database) > 0
                                     ? outages.at(database)
                                     : ScanBranches(database);
-    // If only the list is locked, the receipts in the decisions still work.
+    // If listing the branches has only timed out on a lock, recovery can still
+    // finish them by the receipts in the commit rows.
     if (listed.ok() || RetryCauseOf(listed) == RetryCause::kLockTimeout) {
       reached_.push_back(database);
       status.Update(ScanRows(database));
@@ -86,7 +89,8 @@ absl::Status Survey::ScanBranches(Database* database) {
   if (!prepared.ok()) return prepared.status();
   std::set<TxnId>& listed = listed_[database];
   for (const Database::PreparedBranch& branch : *prepared) {
-    if (CommitPointOf(branch.id).empty()) continue;  // Not of this protocol.
+    // The branch is not from a DatabaseTransaction.
+    if (CommitPointOf(branch.id).empty()) continue;
     listed.insert(branch.id);
     // A negative age means that the server's clock was set back.
     const absl::Duration age = branch.age.value_or(patience_);
@@ -104,7 +108,9 @@ absl::Status Survey::ScanBranches(Database* database) {
 
 absl::Status Survey::ScanRows(Database* database) {
   const auto rows = database->ReadDecisions(nullptr);
-  // The table is another service's. A commit or a branch that needs it fails.
+  // A table that this process could never read belongs to another service, so
+  // that is no error here. A commit or a branch that needs the table fails
+  // later.
   if (absl::IsPermissionDenied(rows.status()) &&
       once_readable_.count(database) == 0)
     return absl::OkStatus();
@@ -115,7 +121,8 @@ absl::Status Survey::ScanRows(Database* database) {
     Sighting& sighting = See(row.id);
     sighting.row_in = database->id();
     sighting.parts = row.parts.value_or("");
-    // A live process finishes its rows soon, so a new one gets one more round.
+    // A live process finishes its own rows soon, so a row is due only when a
+    // second scan sees it.
     const auto before = previous_.find(row.id);
     if (before != previous_.end() && !before->second.row_in.empty())
       sighting.is_due = true;

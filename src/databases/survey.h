@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Survey: what recovery has seen of the unfinished transactions. It writes
-// nothing.
+// Survey: lists the unfinished transactions in all databases, for recovery. It
+// writes nothing.
 //
 // Thread safety: thread-compatible.
 
@@ -29,15 +29,21 @@ namespace internal {
 // The databases that do not answer, each with its error.
 using Outages = std::map<const Database*, absl::Status>;
 
+// What the survey has seen of one transaction.
 struct Sighting {
   absl::Duration age;
-  Receipts prepared;   // The databases that list it as old enough.
-  std::string row_in;  // The database that has its unfinished commit.
-  std::string parts;   // Of that row.
+  // The databases in which its branch has been prepared for long enough to be
+  // recovered.
+  Receipts prepared;
+  // The id of the database that has its unfinished commit row.
+  std::string row_in;
+  std::string parts;  // The PARTS of that row; see decision_format.h.
   bool is_due = false;
-  // By database. The evidence in the database may not last.
+  // Its lost branches, by database. They are carried over to the next survey,
+  // because the database's evidence may disappear.
   std::map<std::string, absl::Status> lost;
-  std::set<std::string> stored_losses;  // This run has read their LossRow.
+  // The databases whose LossRow this run has read.
+  std::set<std::string> stored_losses;
 };
 
 class Survey {
@@ -48,19 +54,21 @@ class Survey {
 
   absl::Duration patience() const { return patience_; }
 
-  // Replaces all of the below. It sends nothing to the databases in `outages`.
-  // Returns the first error.
+  // Surveys the databases again, and replaces the results of the accessors
+  // below. It sends nothing to the databases in `outages`. Returns the first
+  // error.
   absl::Status Take(RecoveryTime now, const Outages& outages);
 
   std::map<TxnId, Sighting>& sightings() { return sightings_; }
   const std::map<TxnId, Sighting>& sightings() const { return sightings_; }
   const std::vector<Database*>& reached() const { return reached_; }
-  // Those whose decisions it has read.
+  // The databases whose decision tables could be read.
   const std::vector<Database*>& tables() const { return tables_; }
-  // Until the next young branch is old enough.
+  // The time until the next prepared branch is old enough to be recovered.
   absl::Duration next_due() const { return next_due_; }
 
-  // `database` is null if `id` names none of this process.
+  // Returns why the survey has not reached the database with `id`, or OK.
+  // `database` is null if this process has no database with that id.
   absl::Status CheckReached(const Database* database,
                             const std::string& id) const;
 
