@@ -266,6 +266,8 @@ TEST_F(DatabaseEvidenceTest, ATableThatWasCreatedAgainAbortsNothing) {
                 "trivet_decision TO app"),
             "");
   EXPECT_THAT(service.all.Recover().ToString(), HasSubstr("has lost the rows"));
+  EXPECT_THAT(service.all.Health().ToString(),
+              HasSubstr("(runbook: commit-point-lost)"));
   EXPECT_EQ(PreparedIn(west), 1);
   ASSERT_EQ(Session(east).Run("INSERT INTO trivet_decision TABLE saved"), "");
   EXPECT_EQ(service.all.Recover(), absl::OkStatus());
