@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The file log of a role, in a folder that has one for each role.
+// Opens a role's file log, in a folder that has one log for each role.
 
 #ifndef TRIVET_SRC_FACADES_LOG_FOLDER_H_
 #define TRIVET_SRC_FACADES_LOG_FOLDER_H_
@@ -20,8 +20,9 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
-// Opens FOLDER/NAME. With `create`, makes a missing log and `folder`, but not
-// its parents. The error for a missing log names `create_option`.
+// Opens the log `folder`/`name`. With `create`, it creates a missing log and
+// `folder`, but not the folder's parents. Without `create`, the error for a
+// missing log tells the user to set `create_option`.
 inline absl::StatusOr<std::unique_ptr<FileLogStore>> OpenLogInFolder(
     const std::string& folder, const std::string& name, bool create,
     const char* create_option, const FileLogOptions& options) {

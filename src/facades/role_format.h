@@ -22,12 +22,14 @@ inline std::string LockOfRole(const std::string& name) {
   return "trivet-role-" + name;
 }
 
-// The log NAME.home records where the data of the elected role NAME is.
+// The log NAME.home records where the log and the data of the elected role NAME
+// belong; see roles/home.h.
 inline constexpr char kHomeSuffix[] = ".home";
 
 struct Home {
   std::string log;
-  std::string data_id = {};  // This and the next come from Resource::Identity.
+  // `data_id` and `data` are the id and the place in Resource::Identity.
+  std::string data_id = {};
   std::string data = {};
 };
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The forms of Start that take a URL, and so need every store.
+// The Start methods that take a store's URL. They are in a file of their own,
+// because they link every store.
 
 #include <filesystem>
 #include <functional>
@@ -98,7 +99,7 @@ class UrlRoleLog final : public RoleLog {
  private:
   const Store* const row_;
   const StoreUrl url_;
-  const std::string folder_;  // Of a log in files.
+  const std::string folder_;  // Empty unless the logs are files.
 };
 
 absl::StatusOr<RoleStore> FindRoleStore(const ElectedOptions& options) {

@@ -2,11 +2,13 @@
 //
 // DrainingBackend: owns a backend, and lets its last releases finish before
 // destroying it. Otherwise a process that exits right after dropping a Lease,
-// or after a failed wait, could leave locks held for their ttl. The client is
-// gone by then, so this class repeats a release that fails, as in a fail-over.
+// or after a failed wait, could leave locks held for their ttl. The LockClient
+// is already destroyed by then, so this class itself retries a release that
+// fails, for example during a fail-over.
 //
-// In a store with a queue, a waiter's entry becomes the holder by itself, and
-// may last as long as a session. Such a store gets time to change its server.
+// If the store queues its waiters, a queue entry that is left behind later
+// becomes the holder, and may last as long as its session. So this class waits
+// longer for such a store, which gives its client time to switch servers.
 //
 // Thread safety: thread-safe.
 
@@ -54,7 +56,9 @@ class DrainingBackend final : public LockBackend {
 
   ~DrainingBackend() override {
     const std::string problem = Drain();
-    is_closed_ = false;  // The backend takes no more requests.
+    // The backend is about to be destroyed, so its last replies must not start
+    // new releases.
+    is_closed_ = false;
     if (problem.empty() || !may_hold_ || log_ == nullptr) return;
     log_->Write({LogEvent::Level::kWarning, "lock", "not_released",
                  "locks may stay held until their ttl ends, or on ZooKeeper "
@@ -62,8 +66,9 @@ class DrainingBackend final : public LockBackend {
                      problem});
   }
 
-  // Call it before destroying the client. Its last release may overtake an
-  // Acquire, so each that is answered from now on is released here.
+  // Call it before destroying the LockClient. The client's last release may
+  // overtake its Acquire at the store. So from now on, this class sends another
+  // release after each successful reply to an Acquire.
   void Close() { is_closed_ = true; }
 
   LockBackend* inner() const { return backend_.get(); }
@@ -129,7 +134,8 @@ class DrainingBackend final : public LockBackend {
 
   bool MayBeQueued() const { return has_queue_ && may_hold_; }
 
-  // A wait that is cancelled for the exit sends its release just before Close.
+  // Failures from shortly before Close are kept too, because a wait that is
+  // cancelled for the process's exit sends its release just before Close.
   void AddFailure(const LeaseKey& key, const absl::Status& why) {
     constexpr size_t kEarlyFailuresMax = 1000;
     const MonotonicTime until = is_closed_ ? MonotonicTime::InfiniteFuture()
@@ -174,8 +180,10 @@ class DrainingBackend final : public LockBackend {
     due->WaitForNotification();
   }
 
-  // Waits as long as the store is heard from each second, or every 3 s if
-  // this process may be in its queue.
+  // Returns whether all requests were answered. It gives up if the store is
+  // silent for a second, or for 3 s if this process may be in the store's
+  // queue. It also gives up after 10 s of waits in which the store makes
+  // progress but answers none of the requests.
   bool AwaitAnswers() {
     const MutexLock lock(&mu_);
     uint64_t seen = 0;
@@ -236,11 +244,11 @@ class DrainingBackend final : public LockBackend {
   Executor* const executor_;
   const EventLog* const log_;
   const bool has_queue_;
-  // A process that never had a lock or a place in a queue exits without repeats
-  // or a warning.
+  // Whether this process has ever had a lock or a place in a queue. If not, it
+  // exits without retries and without a warning.
   std::atomic<bool> may_hold_{false};
   std::atomic<bool> is_closed_{false};
-  std::atomic<uint64_t> requests_{0};  // Acquire and Release.
+  std::atomic<uint64_t> requests_{0};  // Counts Acquire and Release.
   absl::Mutex mu_;
   uint64_t answers_ ABSL_GUARDED_BY(mu_) = 0;
   std::deque<Failure> failures_ ABSL_GUARDED_BY(mu_);

@@ -27,9 +27,10 @@ TRIVET_EXPORT std::string DefaultOwner();
 // Names the holders of a lock in the error of a wait. Thread-safe.
 class TRIVET_EXPORT HolderNames {
  public:
-  // Adds the holders if `error` is a time-out. Blocks on the store for up to a
-  // second. Those reads would delay the grants of a hot lock, so while
-  // `others_wait`, the calls of some seconds share one.
+  // If `error` is a time-out, appends the lock's holders to its message.
+  // Reading them from the store blocks for up to a second, and would delay the
+  // grants of a hot lock. So if `others_wait`, the calls for one lock share a
+  // single read for up to 5 s.
   absl::Status AddTo(const absl::Status& error, std::string_view lock,
                      bool others_wait, LockBackend* backend,
                      const Executor& executor);

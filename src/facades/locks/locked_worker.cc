@@ -72,7 +72,7 @@ class LockedWorker::Impl : public internal::ForkGuard {
   }
 
  private:
-  // How often status() learns why a wait goes on.
+  // How often a waiting worker updates status() with the reason for the wait.
   static constexpr absl::Duration kStatusInterval = absl::Seconds(5);
 
   // Returns null if the worker is stopping.
@@ -114,7 +114,7 @@ class LockedWorker::Impl : public internal::ForkGuard {
       status_ = result;
       if (stopping_) return;
     }
-    // The client logs a failing store and a lost lease.
+    // LockClient itself logs a failing store and a lost lease.
     const bool is_news = lease.ok() || absl::IsInvalidArgument(result);
     if (lease.ok())
       result = locks_->RunWithLease(*std::move(lease), stop, work_);

@@ -76,10 +76,11 @@ absl::Status HeldLock::Finished(absl::Status result) const {
 }
 
 struct Locks::Impl : internal::ForkGuard {
-  // Runs a blocking call, for whose end the destructor waits.
+  // Runs a blocking call. The destructor of Locks waits for it to return.
   template <typename Call>
   auto Run(Call call) -> decltype(call()) {
-    if (IsForked()) return call();  // The client refuses it.
+    // In a forked child, LockClient returns the error.
+    if (IsForked()) return call();
     if (shutdown.requested() || !calls.Enter())
       return absl::CancelledError("the Locks are shutting down");
     const absl::Cleanup leave = [this] {
@@ -259,7 +260,8 @@ std::optional<absl::Status> Locks::RunNested(std::string_view lock,
   if (outer == nullptr ||
       (!is_shared && outer->mode() == RunningWork::Mode::kShared))
     return std::nullopt;
-  // Its own state, so that its callbacks end when it returns.
+  // The nested work gets its own StopState, so that its OnStop callbacks cannot
+  // run after it has returned.
   const auto stop = std::make_shared<internal::StopState>(executor());
   stop->AttachInside(&outer->stop());
   const absl::Cleanup detach = [&] { stop->Detach(); };
@@ -285,7 +287,8 @@ absl::Status Locks::RunWork(const Lease& lease, internal::StopState& stop,
     return absl::AbortedError(
         absl::StrCat("the work lost its lease: ", held.message()));
   }
-  // Another thread passes RequestStop on, and may not have done so yet.
+  // RequestStop reaches `stop` through another thread, which may not have run
+  // yet. So the shutdown flag is checked too.
   if (stop.requested() ||
       (until_success == true && impl_->shutdown.requested()))
     return StoppedError(lease, stop);
@@ -295,7 +298,8 @@ absl::Status Locks::RunWork(const Lease& lease, internal::StopState& stop,
 absl::Status Locks::RunWithLease(Lease lease, internal::StopState& stop,
                                  Work work, std::optional<bool> until_success) {
   const LeaseOptions& timing = impl_->options.client.lease;
-  // The second term covers a store that grants less than the ttl.
+  // The margin is at most half the lease's remaining time, because a store may
+  // grant less than the ttl.
   stop.Attach(&lease, std::min(internal::StopMarginFor(
                                    timing.ttl, impl_->options.stop_before),
                                lease.ValidFor() / 2));

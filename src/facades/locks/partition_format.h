@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What the processes of one Partitions must agree on, in every release: the
-// names of its locks, the label that states its count, and the assignment.
+// The formats on which all processes of one Partitions must agree, in every
+// release: the names of the locks, the label that states the number of
+// partitions, and the assignment of partitions to processes.
 
 #ifndef TRIVET_SRC_FACADES_LOCKS_PARTITION_FORMAT_H_
 #define TRIVET_SRC_FACADES_LOCKS_PARTITION_FORMAT_H_
@@ -25,7 +26,8 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
-// A number follows each prefix. A live process holds one slot.
+// A lock's name is one of these prefixes, followed by a number. Each live
+// process holds the lock of one process slot.
 inline std::string PartitionPrefix(const std::string& name) {
   return name + ".partition.";
 }
@@ -35,7 +37,7 @@ inline std::string ProcessSlotPrefix(const std::string& name) {
 
 inline constexpr char kAfterPartitionCount[] = " partitions: ";
 
-// The LeaseKey::owner of a slot.
+// Returns the LeaseKey::owner of a process slot's lease.
 inline std::string ProcessLabel(int count, const std::string& owner) {
   return absl::StrCat(count, kAfterPartitionCount, owner)
       .substr(0, kLeaseFieldMax);
@@ -50,8 +52,9 @@ inline std::optional<int> CountOfProcessLabel(const std::string& label) {
   return count;
 }
 
-// Returns each partition's slot, by rendezvous hashing with quotas that differ
-// by at most one. REQUIRES: `slots` is not empty.
+// Returns, for each partition, the slot of the process that should own it. It
+// uses rendezvous hashing, limited so that the processes' numbers of partitions
+// differ by at most one. REQUIRES: `slots` is not empty.
 inline std::vector<int> AssignPartitions(const std::set<int>& slots,
                                          int count) {
   const auto size = static_cast<size_t>(count);

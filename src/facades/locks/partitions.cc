@@ -115,7 +115,9 @@ class Partitions::Impl : public internal::ForkGuard {
         problems.push_back({"partitions_stalled", internal::LogText(status), "",
                             kLogAfter, status.code()});
       log.Update(Now(), problems);
-      status.Update(ErrorOfWorkers());  // They log these themselves.
+      // This comes after the log's update, because the workers log their own
+      // errors.
+      status.Update(ErrorOfWorkers());
       const internal::MutexLock lock(&mu_);
       health_ = status;
       if (mu_.AwaitWithTimeout(absl::Condition(&stopping_), next - Now()))
@@ -141,7 +143,8 @@ class Partitions::Impl : public internal::ForkGuard {
     return result;
   }
 
-  // Fails while this process stays away.
+  // If the work of all its partitions keeps failing, this process gives up its
+  // slot for a while. Returns an error during that time.
   absl::Status GiveWayIfAllFail() {
     if (slots_.view().live.size() > 1 && TakeFailureOfAll()) {
       away_until_ = Now() + kRestTtls * ttl();
@@ -178,23 +181,26 @@ class Partitions::Impl : public internal::ForkGuard {
           owners_[static_cast<size_t>(partition)] == view.own) {
         EnsureWorker(partition);
       } else if (auto former = workers_.extract(partition)) {
-        // Its destructor would let slow work delay the other partitions.
+        // The worker is destroyed only after it has ended. Its destructor waits
+        // for the work, which would delay the other partitions.
         former.mapped()->AskToStop();
         leaving_.push_back({partition, Now(), std::move(former.mapped())});
       }
     }
   }
 
-  // A store without a clock ends a lease only after this process has seen it
-  // unchanged for a ttl. If that began only when the owner's slot had ended, a
-  // kill would cost two ttls. Such a store sends no notifications.
+  // Reads the partitions' leases regularly. On a store without a clock, a lease
+  // expires only after this process has seen it unchanged for a ttl. If this
+  // process first looked after the owner's slot had expired, a killed owner's
+  // partitions would wait for two ttls. Such a store sends no notifications, so
+  // stores that notify are skipped.
   void WatchLeases() {
     LockBackend& backend = *locks_->backend();
     if (backend.Traits().notifies || Now() < watch_at_ ||
         is_watching_->exchange(true))
       return;
     watch_at_ = Now() + ttl() / 3;
-    // The poll of the slots reports a failing store.
+    // Errors are ignored, because ProcessSlots::Poll reports a failing store.
     backend.FindHeld(
         prefix_, count_, watch_at_,
         [flag = is_watching_](const auto& /*held*/) { *flag = false; });
@@ -211,7 +217,8 @@ class Partitions::Impl : public internal::ForkGuard {
                                        });
   }
 
-  // Fails if a partition has no thread, or cannot move.
+  // Destroys the former workers that have ended. Returns an error if a worker's
+  // thread could not start, or if work ignores the request to stop.
   absl::Status ReapWorkers() {
     leaving_.remove_if(
         [](const Leaving& one) { return one.worker->HasEnded(); });
@@ -256,7 +263,8 @@ class Partitions::Impl : public internal::ForkGuard {
   absl::Mutex mu_;
   bool stopping_ ABSL_GUARDED_BY(mu_) = false;
   absl::Status health_ ABSL_GUARDED_BY(mu_);
-  std::map<int, Failures> failing_ ABSL_GUARDED_BY(mu_);  // In a row.
+  // The times of each partition's current series of failures.
+  std::map<int, Failures> failing_ ABSL_GUARDED_BY(mu_);
   const internal::StopListener listener_{locks_, [this] { Stop(); }};
   internal::BackgroundThread thread_;
 };

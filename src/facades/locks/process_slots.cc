@@ -49,9 +49,9 @@ constexpr absl::Duration kReadAllSlotsEvery = absl::Seconds(30);
 constexpr absl::Duration kSlotReadTimeout = absl::Seconds(8);
 constexpr absl::Duration kSlotReleaseTimeout = absl::Seconds(2);
 
-// A killed process keeps its slot, and so its share, for a ttl. One that
-// crashes at each start would collect most of the slots if it could join at
-// once.
+// A new process waits this long before it takes a slot. A killed process keeps
+// its slot, and so its partitions, for a ttl. Without the wait, a program that
+// crashes at each start would collect most of the slots.
 constexpr absl::Duration kProbation = absl::Milliseconds(1500);
 
 template <typename T, typename Start>
@@ -63,11 +63,14 @@ absl::StatusOr<T> AskForSlots(const Locks& locks, Start start) {
                                        absl::FormatDuration(kSlotReadTimeout)));
 }
 
-// Whether a slot with this process's own label may belong to this process.
+// Until this is set, a slot with this process's own label must belong to an
+// earlier process.
 std::atomic<bool> has_taken_a_slot{false};
 
-// A supervisor restarts a process with the same owner, or with the default
-// "HOST:PID" on the same host. A wrong answer only delays a join.
+// Whether `label` is that of a dead process which this process replaces. A
+// supervisor restarts a process either with the same owner, or with the default
+// owner "HOST:PID" on the same host. A wrong answer only changes when this
+// process takes a slot.
 bool IsOfPredecessor(const std::string& label, const std::string& own) {
   if (label == own) return !has_taken_a_slot;
   const size_t at = own.rfind(':') + 1;
@@ -80,7 +83,8 @@ bool IsOfPredecessor(const std::string& label, const std::string& own) {
 
 }  // namespace
 
-// A Lease does not show its key, and is not released once it is lost.
+// Remembers the key of the slot's lease, so that ReleaseLostSlot can release
+// it. A Lease does not expose its key, and sends no release once it is lost.
 class ProcessSlots::KeyKeeper : public LockBackendWrapper {
  public:
   using LockBackendWrapper::LockBackendWrapper;
@@ -136,7 +140,8 @@ absl::Status ProcessSlots::Poll() {
   if (!lease_.has_value()) {
     view_ = {};
   } else if (live_.count(slot_) > 0) {
-    // Otherwise the store has lost the leases, and the others only look dead.
+    // If this process's own slot is missing, the store has lost its leases, and
+    // the other processes only seem dead. The old view then stays.
     view_ = {live_, slot_};
   }
   return absl::OkStatus();
@@ -156,8 +161,9 @@ void ProcessSlots::StayAway(MonotonicTime until) {
   Leave();
 }
 
-// After its restart, etcd gives all leases a new ttl. This process would then
-// count twice, and half of its share would have no owner.
+// After a restart, etcd gives all leases a new ttl, including one that this
+// process considers lost. Without this release, the process would hold two
+// slots, and the partitions of the old slot would have no owner.
 absl::Status ProcessSlots::ReleaseLostSlot() {
   if (!lost_.has_value()) return absl::OkStatus();
   const auto key = std::make_shared<LeaseKey>(*lost_);
@@ -173,7 +179,8 @@ absl::Status ProcessSlots::ReleaseLostSlot() {
 
 absl::Status ProcessSlots::Read() {
   const MonotonicTime now = locks_.executor()->Now();
-  // Any slot may be taken while reads fail.
+  // If this read fails, the next one covers all slots, because any slot may be
+  // taken meanwhile.
   const MonotonicTime due = std::exchange(read_all_at_, now);
   const bool reads_all = due <= now;
   const absl::StatusOr<std::set<int>> held =
@@ -188,8 +195,8 @@ absl::Status ProcessSlots::Read() {
   stranger_.reset();
   for (const auto& [slot, label] : *labels) {
     if (held->count(slot) == 0) {
-      // A store without a clock shows this expired lease to each new process
-      // for a ttl. A grant and its release erase it.
+      // The lease has expired, but a store without a clock would show it to
+      // each new process for a ttl. Taking and releasing the slot erases it.
       TryToTake(slot).IgnoreError();
     } else if (CountOfProcessLabel(label) == count_) {
       live.insert(slot);
@@ -260,8 +267,8 @@ absl::Status ProcessSlots::Join() {
   }
   if (!lease_.has_value()) return absl::OkStatus();
   has_taken_a_slot = true;
-  // Of two processes that join at once, at least one now sees the other's
-  // count.
+  // Read the slots again. If two processes with different numbers of partitions
+  // join at once, at least one of them now sees the other's label.
   live_.clear();
   window_ = std::max(window_, slot_ + 1 + kFreeSlotsInWindow);
   status = Read();
@@ -274,9 +281,11 @@ bool ProcessSlots::MustWaitToJoin() const {
   if (live_.empty()) return false;
   const MonotonicTime now = locks_.executor()->Now();
   if (now < away_until_) return true;
-  // A crash loop then keeps one slot, and not one for each start.
+  // Wait for the predecessor's slot to expire, so that a crash loop holds one
+  // slot instead of one for each start.
   if (!predecessors_.empty() && now < started_ + ttl_) return true;
-  // After a departure, this process is needed at once.
+  // If a process has just left, skip kProbation, because its partitions need an
+  // owner.
   return departed_.empty() && now < started_ + kProbation;
 }
 

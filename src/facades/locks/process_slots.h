@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // ProcessSlots: finds the live processes of a Partitions, and makes this
-// process one of them. Each holds the lease of the lowest slot that was free.
+// process one of them. A slot is a numbered lock. Each process takes the lowest
+// slot that is free, and holds its lease while it runs.
 //
-// Slots decide only which locks a process asks for, so no exclusion depends on
-// them.
+// The slots only determine which partitions' locks a process asks for. Mutual
+// exclusion does not depend on them.
 //
 // Thread safety: thread-compatible. Poll and Leave block.
 
@@ -34,7 +35,8 @@ class ProcessSlots {
  public:
   struct View {
     std::set<int> live;
-    std::optional<int> own;  // One of `live`, unless this process stands by.
+    // This process's slot, which is in `live`. Empty if it has no slot.
+    std::optional<int> own;
   };
 
   ProcessSlots(const Locks* locks, const std::string& name, int count);
@@ -43,12 +45,13 @@ class ProcessSlots {
   // Call it first, with the options of `locks`.
   absl::Status Open(const LocksOptions& options);
 
-  // Updates the view, which stays as it is while the store fails.
+  // Updates view(). After an error, the view stays as it was.
   absl::Status Poll();
   const View& view() const { return view_; }
 
   void Leave();
-  // Leaves, and joins before `until` only if no other process is left.
+  // Gives up this process's slot. Before `until`, Poll takes a slot again only
+  // if no other process has one.
   void StayAway(MonotonicTime until);
 
  private:
@@ -76,17 +79,20 @@ class ProcessSlots {
 
   View view_;
   std::optional<Lease> lease_;
-  int slot_ = 0;                  // Of lease_.
-  std::optional<LeaseKey> lost_;  // The store may still have this lease.
+  int slot_ = 0;  // The slot of lease_.
+  // A lost lease, which the store may still have.
+  std::optional<LeaseKey> lost_;
 
-  // From the latest Read.
+  // The results of the latest Read.
   std::set<int> live_;
   std::set<int> departed_;
-  std::set<int> predecessors_;  // Those of live_ whose process has died here.
-  std::optional<std::string> stranger_;  // A label with another count.
+  // The slots in live_ that a dead predecessor of this process holds.
+  std::set<int> predecessors_;
+  // The label of a process that uses another number of partitions.
+  std::optional<std::string> stranger_;
 
-  // Some stores need a request for each slot, so most reads cover only this
-  // many.
+  // Most reads cover only this many slots, starting at slot 0, because some
+  // stores need one request for each slot.
   int window_ = 0;
   MonotonicTime read_all_at_ = MonotonicTime::InfinitePast();
 };

@@ -2,8 +2,8 @@
 //
 // Shutdown: cancels the waits and stops the work of one Locks.
 //
-// A signal handler may take no mutex, so Request only wakes a thread, which
-// does the rest.
+// Request may be called from a signal handler, which must not take a mutex. So
+// Request only wakes a thread, and that thread does the rest.
 //
 // Thread safety: thread-safe.
 

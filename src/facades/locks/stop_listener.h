@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// StopListener: turns Locks::RequestStop, which only sets a flag, into a call.
+// StopListener: calls a function after Locks::RequestStop, which by itself only
+// sets a flag.
 
 #ifndef TRIVET_SRC_FACADES_LOCKS_STOP_LISTENER_H_
 #define TRIVET_SRC_FACADES_LOCKS_STOP_LISTENER_H_
@@ -16,9 +17,9 @@ namespace internal {
 
 class TRIVET_EXPORT StopListener {
  public:
-  // Calls `on_stop` at most once: on another thread, or here if a stop was
-  // already requested. It must not block or use `locks`, which must outlive
-  // this.
+  // Calls `on_stop` at most once: on another thread, or inside the constructor
+  // if a stop was already requested. `on_stop` must not block, and must not use
+  // `locks`. `locks` must outlive this object.
   StopListener(Locks* locks, std::function<void()> on_stop);
   ~StopListener();  // Waits for a running call.
   StopListener(const StopListener&) = delete;

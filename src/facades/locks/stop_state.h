@@ -2,8 +2,8 @@
 //
 // StopState: decides when one run of work under a lease must stop.
 //
-// Poll reads the clock, so it is right even just after the process was paused.
-// A timer is set only for work that sleeps or registers a callback.
+// Poll reads the clock, so its answer is correct even right after the process
+// was paused. A timer is set only if the work sleeps or registers a callback.
 //
 // Thread safety: thread-safe. Owned by a shared_ptr.
 
@@ -39,7 +39,7 @@ class TRIVET_EXPORT StopState : public std::enable_shared_from_this<StopState> {
   void Attach(Lease* lease, absl::Duration margin);
   void Detach();
 
-  // In place of Attach, for work that is nested in that of `outer`.
+  // Replaces Attach for nested work. This state then stops when `outer` does.
   void AttachInside(StopState* outer);
 
   // Requests a stop and runs the callbacks.
@@ -48,7 +48,8 @@ class TRIVET_EXPORT StopState : public std::enable_shared_from_this<StopState> {
   // Whether a stop has been requested, without checking the lease.
   bool requested();
 
-  // Whether the reason was that the lease had no more than the margin left.
+  // Whether the stop was requested because the lease had no more than the
+  // margin left.
   bool ran_out();
 
   // These implement HeldLock.

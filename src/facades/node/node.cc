@@ -55,10 +55,10 @@ absl::StatusOr<std::unique_ptr<FileLogStore>> OpenRoleLog(
 }
 
 // A coordinator or a participant. Other threads may keep this object after
-// Remove, so they use the role only through the gate.
+// Node::Remove, so they must use the role only while they are inside `gate_`.
 class NodeRole : public std::enable_shared_from_this<NodeRole> {
  public:
-  // OK once the role is being removed.
+  // Returns OK once the role's removal has begun.
   absl::Status Health() {
     absl::Status health;
     Use([&](const auto& role) { health = role.Health(); });
@@ -73,7 +73,8 @@ class NodeRole : public std::enable_shared_from_this<NodeRole> {
     });
   }
 
-  // Returns whether the drain ended in time, and not by the role's removal.
+  // Returns true if the role has drained within `patience`. Returns false if
+  // the role was removed first.
   bool AwaitDrain(absl::Duration patience) {
     const MutexLock lock(&mu_);
     return mu_.AwaitWithTimeout(absl::Condition(&has_drain_ended_), patience) &&
@@ -90,7 +91,7 @@ class NodeRole : public std::enable_shared_from_this<NodeRole> {
   }
 
   bool is_coordinator = false;
-  std::unique_ptr<LogStore> log;  // Null if it is the user's.
+  std::unique_ptr<LogStore> log;  // Null if the user owns the log.
   std::unique_ptr<Coordinator> coordinator;
   std::unique_ptr<Participant> participant;
   std::thread::id remover;  // Guarded by the node's mutex.
@@ -158,9 +159,9 @@ class Node::Impl : public internal::ForkGuard {
     return added;
   }
 
-  // The role stays listed until it is destroyed, so that Add and Remove on
-  // other threads can wait for that. Destroying it waits for user code, which
-  // may call Health, so the mutex is not held.
+  // The role stays in `roles_` until it is destroyed, so that Add and Remove on
+  // other threads can wait for that. The mutex is not held during the
+  // destruction, because that waits for user code, which may call Health.
   void Remove(const std::string& name) {
     std::shared_ptr<NodeRole> role;
     {
@@ -187,8 +188,9 @@ class Node::Impl : public internal::ForkGuard {
   GrpcTransport* transport() const { return transport_.get(); }
 
  private:
-  // Waits while another thread removes the role. That thread may be waiting for
-  // a task of the executor, so such a task does not wait.
+  // Waits while another thread removes the role. On a thread of the executor it
+  // returns at once, because the removing thread may be waiting for the current
+  // task.
   void AwaitRemoval(const std::string& name)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) {
     while (executor_->MayBlock()) {

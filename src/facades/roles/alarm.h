@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Alarm: wakes the thread of a term when something may have changed.
+// Alarm: wakes the thread that runs a role's term, so that it checks whether
+// the term must end.
 //
 // Thread safety: thread-safe.
 

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// CallIntake: admits the calls of front ends to a candidate of a coordinator,
-// and passes them to its current term.
+// CallIntake: receives the calls that CoordinatorClients send to one candidate
+// for a coordinator. It checks that the caller is admitted, and passes each
+// call to the current term.
 //
 // Thread safety: thread-safe.
 

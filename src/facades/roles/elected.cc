@@ -67,7 +67,8 @@ absl::StatusOr<internal::RoleStore> FindNoStore(const ElectedOptions& options) {
       "ElectedOptions.store; elect with ElectedOptions.locks, or call Start");
 }
 
-// Only the participants in this process can be asked why they do not vote.
+// Returns why participants of `branches` do not serve. Only the participants in
+// this process can be asked.
 std::string SiblingsThatDoNotServe(const Transport* transport,
                                    const std::vector<Branch>& branches) {
   std::string causes;
@@ -128,7 +129,7 @@ class ElectedRole::Impl : public internal::ForkGuard {
         election_(name_, std::move(options), std::move(store), events,
                   network_.executor) {}
 
-  // `open` makes the role from the log. A coordinator has no `resource`.
+  // `open` creates the role on its log. For a coordinator, `resource` is null.
   template <typename Role>
   absl::Status Start(Resource* resource,
                      typename internal::TermsOf<Role>::Open open) {
@@ -148,7 +149,7 @@ class ElectedRole::Impl : public internal::ForkGuard {
     return Named(started);
   }
 
-  // REQUIRES: Start had this Role.
+  // REQUIRES: Start was called with the same Role.
   template <typename Role>
   bool With(absl::FunctionRef<void(Role&)> use) const {
     return !IsForked() &&
@@ -163,7 +164,7 @@ class ElectedRole::Impl : public internal::ForkGuard {
     return IsForked() ? TxnCounters() : terms_->Counters();
   }
 
-  // Runs a call for whose end the destructor waits.
+  // Runs a call. The destructor of ElectedRole waits for it to return.
   template <typename Call>
   auto Guarded(Call call) -> decltype(call()) {
     if (IsForked()) return Named(CheckNotForked());
@@ -174,18 +175,20 @@ class ElectedRole::Impl : public internal::ForkGuard {
 
   absl::Status AwaitServing(absl::Duration timeout) {
     return Guarded([&] {
-      // The role may need this thread in order to open.
+      // On a thread of the executor, the wait is limited, because the role may
+      // need this thread in order to open.
       if (timeout > kWaitOnLoop && !network_.executor->MayBlock())
         timeout = kWaitOnLoop;
       return Named(election_.AwaitServing(timeout));
     });
   }
 
-  // For a coordinator, before Start.
+  // Only for a coordinator. Call it before Start.
   void TakeRequests(absl::Duration prepare_timeout);
   internal::Requests& requests() { return *requests_; }
 
-  // For a coordinator: after Start, before each term, and for each call.
+  // Only for a coordinator. Call RouteCalls after Start, OpenDesk before each
+  // term, and ServeCall for each call.
   void RouteCalls();
   void OpenDesk(const Coordinator& role);
   void ServeCall(const std::string& caller, std::string_view call,
@@ -198,8 +201,8 @@ class ElectedRole::Impl : public internal::ForkGuard {
         [&] { return requests_->Await(options, branches, timeout); });
   }
 
-  // On the executor, it gives up after `patience`: the term cannot end while
-  // this thread is inside one of its callbacks.
+  // On a thread of the executor, this gives up after `patience`. The term
+  // cannot end while that thread is inside one of the term's callbacks.
   bool Stop(absl::Duration patience) {
     if (IsForked()) return false;
     if (!election_.HasStopped() && !network_.executor->MayBlock()) {
@@ -230,7 +233,8 @@ class ElectedRole::Impl : public internal::ForkGuard {
     Stop(absl::InfiniteDuration());
     if (requests_ != nullptr) requests_->Close();
     if (IsForked()) return;
-    // The route stays, because a later candidate may have replaced it.
+    // The transport's route for calls is not removed, because a later candidate
+    // may have replaced it with its own.
     routed_->Close();
   }
 
@@ -250,18 +254,20 @@ class ElectedRole::Impl : public internal::ForkGuard {
   const RoleNetwork network_;
   const std::string name_;
   internal::CallGate calls_;
-  std::unique_ptr<internal::Requests> requests_;  // A coordinator's.
+  std::unique_ptr<internal::Requests> requests_;  // Null for a participant.
   std::unique_ptr<internal::Terms> terms_;
   internal::Election election_;
   internal::CallIntake intake_{name_, &election_};
-  // For the transport's calls, which may outlive this object.
+  // Guards the calls from the transport, which may arrive after this object is
+  // destroyed.
   const std::shared_ptr<internal::CallGate> routed_ =
       std::make_shared<internal::CallGate>();
   std::optional<internal::Sibling> sibling_;
   std::vector<internal::Problem> problems_of_term_;  // For FindProblems.
 };
 
-// The problems of a term last until another term or another process takes over.
+// The problems of a term that has ended are still reported, until a new term
+// begins here or another process takes over.
 std::optional<std::vector<internal::Problem>>
 ElectedRole::Impl::FindProblems() {
   if (auto current = terms_->Problems()) {

@@ -39,7 +39,8 @@ absl::Status Opening() {
   return absl::UnavailableError("it is opening its log");
 }
 
-// Without a message, because a request that times out asks Health for one.
+// The message is empty, because a request that times out gets its explanation
+// from Health instead.
 absl::Status NoTerm() { return absl::UnavailableError(""); }
 
 absl::Status SendTo(const std::string& leader) {
@@ -73,7 +74,8 @@ absl::Status Election::CheckMayShare() {
   return fenced;
 }
 
-// A URL tells in advance that its log is shared, and a host's log afterwards.
+// CheckMayShare is called twice. A URL shows in advance that its log is shared,
+// but a log from ElectedOptions::open_log shows it only once it is open.
 absl::Status Election::SetUpLog(bool create) {
   if (absl::Status unfit = CheckMayShare(); !unfit.ok()) return unfit;
   const absl::Status status = log().Open(name_, create).status();
@@ -84,7 +86,8 @@ absl::Status Election::SetUpLog(bool create) {
 
 absl::Status Election::Start(Term term, Check check, Check check_fence) {
   check_fence_ = std::move(check_fence);
-  // Only here, so that a log that is lost later is not replaced.
+  // The log is created only here, so that a log that is lost later is not
+  // replaced by an empty one.
   absl::Status found = SetUpLog(options_.create);
   const bool may_pass =
       !options_.create && absl::IsUnavailable(found) && !IsPermanent(found);
@@ -128,7 +131,7 @@ void Election::Run(const absl::Status& found) {
   if (locks_ != nullptr) return CompeteForLease(locks_);
   absl::Duration unchecked = absl::InfiniteDuration();
   do {
-    Attempt(nullptr).IgnoreError();  // Health has it.
+    Attempt(nullptr).IgnoreError();  // Health reports the error.
     unchecked += options_.pause;
     if (unchecked < options_.lease_ttl / kChecksPerLease) continue;
     RunCheck();
@@ -136,7 +139,9 @@ void Election::Run(const absl::Status& found) {
   } while (Sleep(options_.pause));
 }
 
-// A candidate that has never reached its store must not look like a standby.
+// Retries until the log can be opened, so that a candidate that has never
+// reached its store does not look like a healthy standby. Returns false if the
+// election ends first.
 bool Election::AwaitStore(absl::Status status) {
   while (!status.ok()) {
     if (!Sleep(options_.pause)) return false;
@@ -212,7 +217,8 @@ absl::Status Election::Attempt(const HeldLock* lease) {
   const auto log = store_.log->Open(name_, /*create=*/false);
   absl::Status status = log.ok() ? term_(*log, lease) : log.status();
   no_check.unlock();
-  // Trying again could only disturb the candidates that have the right data.
+  // Another attempt cannot succeed, and would disturb the candidates that have
+  // the right data.
   if (absl::IsDataLoss(status)) End(status);
   const MutexLock lock(&mu_);
   is_elected_ = is_attempting_ = false;
@@ -224,7 +230,8 @@ absl::Status Election::Attempt(const HeldLock* lease) {
 }
 
 void Election::End(const absl::Status& why) {
-  // First, because a host may exit once it sees `why`.
+  // The stop is logged first, because the application may exit as soon as it
+  // sees `why`.
   if (absl::IsDataLoss(why) && !absl::IsDataLoss(Health()))
     events_->NoteStop(why);
   {
@@ -321,8 +328,8 @@ bool Election::Sleep(absl::Duration duration) const {
                                duration);
 }
 
-// The worker's status is OK while an attempt runs, and has its error
-// afterwards.
+// While an attempt runs under the lease, the worker's status is OK, so
+// `last_error_` is used instead.
 absl::Status Election::Obstacle() const {
   if (is_serving_) return trouble_;
   absl::Status obstacle =

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Election: the thread that competes for a role, and runs a term whenever it
-// wins. It keeps the candidate's health.
+// wins. It also tracks the candidate's health.
 //
 // Thread safety: thread-safe, after Start.
 
@@ -40,13 +40,14 @@ namespace internal {
 
 class Election {
  public:
-  // Serves until the term is over, and returns why it is. `lease` is null if
-  // the log's file lock elects.
+  // Serves until the term ends, and returns the reason for the end. `lease` is
+  // null if the election uses the log's file lock instead of a lease.
   using Term =
       std::function<absl::Status(const OpenedLog& log, const HeldLock* lease)>;
 
-  // Runs between this candidate's terms: after each, and every third of
-  // lease_ttl. Returns its health as a standby. kDataLoss is final.
+  // Runs while this candidate has no term: after each term, and then every
+  // third of lease_ttl. Returns the candidate's health as a standby. kDataLoss
+  // ends the election for good.
   using Check = std::function<absl::Status()>;
 
   Election(std::string name, ElectedOptions options, RoleStore store,
@@ -57,27 +58,32 @@ class Election {
         event_log_(event_log),
         events_(std::make_shared<RoleEvents>(event_log, executor, name_)) {}
 
-  // Tells `requests` when a term serves, and when the election is over. Call it
-  // before Start.
+  // Makes the election tell `requests` when a term begins or ends, and when the
+  // election is over. Call it before Start.
   void Inform(Requests* requests);
 
-  // Sets the log up, and fails unless waiting may cure the error.
-  // `check_fence` says whether the role may use a shared log.
+  // Opens or creates the log, and starts the thread. Returns an error if the
+  // log is unusable, unless waiting may cure that error. `check_fence` returns
+  // OK if the role may use a shared log.
   absl::Status Start(Term term, Check check, Check check_fence);
 
   // Returns when the last term has ended and the lease is released.
   void Stop();
-  // Calls `done` at that time, on any thread. Stop must still follow.
+  // Like Stop, but does not block, and calls `done` on any thread. Stop must
+  // still be called afterwards.
   void StopAsync(absl::AnyInvocable<void() &&> done);
   bool HasStopped() const;
 
-  // A wait that ends with the election.
+  // Returns settings that cancel a wait for an append when the election is
+  // over.
   AppendWait append_wait() const;
 
-  // For the term.
+  // The running term calls the following methods.
   void SetServing(bool is_serving);
-  void SetTrouble(absl::Status trouble);  // The health while it serves.
-  // The term ends with this RoleStatus::obstacle, which may quote a request.
+  // Sets the result of Health while the term serves.
+  void SetTrouble(absl::Status trouble);
+  // Records that the term ends because of this RoleStatus::obstacle. Its text
+  // may quote a request, so the log leaves it out.
   void GiveWay(absl::Status obstacle);
   void LogEndOfTerm(const absl::Status& why);
 
@@ -89,15 +95,17 @@ class Election {
   bool IsStandby() const;
   absl::Status AwaitServing(absl::Duration timeout) const;
 
-  // Appends the reason why it can neither serve nor stand by.
+  // If this candidate can neither serve nor stand by, appends the reason.
   void AddProblem(std::vector<Problem>* problems) const;
   RoleEvents& events() const { return *events_; }
 
-  // Calls `done` on any thread: with an error that names the leader if that is
-  // another candidate, and otherwise with OK. After Stop, it may drop `done`.
+  // Calls `done` on any thread. If another candidate leads, `done` gets an
+  // error that names the leader, and otherwise OK. After Stop, `done` may never
+  // be called.
   void RefuseAsStandby(absl::AnyInvocable<void(absl::Status) &&> done) const;
 
-  // Rings when the election is over. Callbacks may keep it for longer.
+  // The alarm rings when the election is over. It is shared, so that callbacks
+  // can use it after this object is destroyed.
   const std::shared_ptr<Alarm>& alarm() const { return alarm_; }
 
   const RoleLog& log() const { return *store_.log; }
@@ -113,7 +121,8 @@ class Election {
   void RunCheck();
   void End(const absl::Status& why);
 
-  // OK for a standby.
+  // Returns why this candidate cannot serve. OK if it serves, or is a healthy
+  // standby.
   absl::Status Obstacle() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   std::string TextOf(const absl::Status& error) const
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
@@ -131,25 +140,27 @@ class Election {
   const EventLog* const event_log_;
   const std::shared_ptr<RoleEvents> events_;
   const std::shared_ptr<Alarm> alarm_ = std::make_shared<Alarm>();
-  // For the store's answers, which may outlive this object.
+  // Guards the callbacks of the store, which may run after this object is
+  // destroyed.
   const std::shared_ptr<CallGate> alive_ = std::make_shared<CallGate>();
   Requests* requests_ = nullptr;
   Term term_;
   Check check_;
   Check check_fence_;  // Null once it has passed.
   std::unique_ptr<Locks> own_locks_;
-  Locks* locks_ = nullptr;  // Null if the log's file lock elects.
+  Locks* locks_ = nullptr;  // Null if the election uses the log's file lock.
 
-  std::mutex attempt_mu_;  // Keeps a check and an attempt apart.
+  std::mutex attempt_mu_;  // Keeps RunCheck and Attempt from overlapping.
 
   mutable absl::Mutex mu_;
   absl::Status end_ ABSL_GUARDED_BY(mu_);  // Why the election is over.
   bool is_serving_ ABSL_GUARDED_BY(mu_) = false;
   absl::Status trouble_ ABSL_GUARDED_BY(mu_);
-  bool is_elected_ ABSL_GUARDED_BY(mu_) = false;  // By a lease.
+  // Whether an attempt is running under the lease.
+  bool is_elected_ ABSL_GUARDED_BY(mu_) = false;
   absl::Status last_error_ ABSL_GUARDED_BY(mu_);  // Of the latest attempt.
   bool has_served_ ABSL_GUARDED_BY(mu_) = false;  // Since the last check.
-  absl::Status unfit_ ABSL_GUARDED_BY(mu_);       // Of the last check.
+  absl::Status unfit_ ABSL_GUARDED_BY(mu_);  // The result of the last check.
   bool is_attempting_ ABSL_GUARDED_BY(mu_) = false;
   absl::Status gave_way_for_ ABSL_GUARDED_BY(mu_);
   const LockedWorker* worker_ ABSL_GUARDED_BY(mu_) = nullptr;

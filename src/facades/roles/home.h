@@ -1,14 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Home: the places where a role's log and its data belong.
+// HomeLog: records the home of a role, which is the location of its log and of
+// its data.
 //
-// A copy has the ids and epochs of its original, so only its place tells it
-// apart. A candidate on a copy of the log wins the copy's lease and decides
-// beside the real leader. One on a copy of the data lacks the latest commits.
+// A copy has the same ids and epochs as its original, so only the location
+// tells them apart. A candidate that runs on a copy of the log wins the lease
+// in that copy, and then decides transactions alongside the real leader. A
+// candidate that runs on a copy of the data lacks the latest commits.
 //
-// The home is the last record of a second log, NAME.home, which is copied along
-// with the first. A record has the version 1 as a byte, and then the three
-// fields below, each after its size as a varint.
+// The home is the last record of a second log, NAME.home, which gets copied
+// together with the role's log. A record is the version 1 as a byte, followed
+// by the three fields of Home, each preceded by its size as a varint.
 //
 // Thread safety: thread-compatible.
 
@@ -35,8 +37,8 @@ namespace internal {
 
 class HomeLog {
  public:
-  // kDataLoss: `here` is not the stored home, and `moved_to` does not list the
-  // place that differs.
+  // Compares `here` with the stored home. kDataLoss: a location differs, and
+  // `moved_to` does not list the new one.
   static absl::StatusOr<HomeLog> Check(
       const RoleLog& logs, const std::string& role, const Home& here,
       const std::vector<std::string>& moved_to);
@@ -47,8 +49,8 @@ class HomeLog {
                                 const Resource::Identity& data,
                                 const std::vector<std::string>& moved_to);
 
-  // Makes `here` the home, and closes the log. Call it once, when the role has
-  // accepted its log and data.
+  // Stores the `here` of Check as the home, and closes the home log. Call it
+  // once, after the role has opened its log and data without an error.
   absl::Status Settle(const AppendWait& wait);
 
  private:
@@ -56,7 +58,8 @@ class HomeLog {
 
   std::shared_ptr<LogStore> log_;
   Epoch epoch_ = 0;
-  std::string unwritten_;  // The record of `here`, unless it is the last one.
+  // The record for Settle to append. Empty if the home is unchanged.
+  std::string unwritten_;
 };
 
 }  // namespace internal

@@ -39,7 +39,7 @@ class LogMemory::Search {
   // A record that was trimmed counts as found.
   bool HasFailed() const { return differs_ || last_.index < wanted_.index; }
 
-  // Above every number that the remembered term has issued.
+  // Higher than every transaction number that the remembered term has issued.
   TxnNumber bound() const { return {wanted_.epoch + 1, 1}; }
   const Record& last() const { return last_; }
 
@@ -68,7 +68,8 @@ class LogMemory::WatchedLog final : public LogStoreWrapper {
       memory_->Remember({*epoch, search.last().index, search.last().bytes});
       return epoch;
     }
-    // An empty log gets a new id, so it cannot contradict the lost one.
+    // An empty log needs no mark. It gets a new log id, so it cannot contradict
+    // the lost log.
     if (search.last().index != 0) {
       absl::Status marked = MarkOutdated(*epoch, search.bound());
       if (!marked.ok()) return marked;
@@ -89,7 +90,8 @@ class LogMemory::WatchedLog final : public LogStoreWrapper {
   }
 
  private:
-  // Other candidates, and this one after a restart, remember nothing.
+  // The mark is written to the log, because other candidates, and this one
+  // after a restart, do not remember the missing record.
   absl::Status MarkOutdated(Epoch epoch, TxnNumber bound) {
     PeerTable peers;
     const HorizonPassed mark = {peers.Intern("outdated"), bound};

@@ -25,13 +25,14 @@ namespace internal {
 
 class LogMemory : public std::enable_shared_from_this<LogMemory> {
  public:
-  // Returns a log that keeps this memory up to date. If the record is missing,
-  // its Claim marks the log as outdated (CO-28) and fails with kDataLoss.
-  // `log` must outlive it.
+  // Returns a wrapper of `log` that updates the remembered record. If `log`
+  // lacks that record, the wrapper's Claim marks the log as outdated (rule
+  // CO-28 in src/txn/DESIGN.md), and fails with kDataLoss. `log` must outlive
+  // the wrapper.
   std::unique_ptr<LogStore> Watch(LogStore* log, AppendWait wait);
 
-  // Reads the log without claiming it. kDataLoss: the record is missing. OK if
-  // `read` is kUnimplemented.
+  // Reads the log through `read`, without claiming it. kDataLoss: the log lacks
+  // the remembered record. Returns OK if `read` fails with kUnimplemented.
   absl::Status Verify(
       const std::function<absl::Status(LogStore::Visitor)>& read) const;
 

@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Patience: decides when a leader with an obstacle lets a standby try.
+// Patience: decides when a leader that has an obstacle, such as a failing
+// resource, ends its term so that a standby can try.
 //
-// The leader cannot know whether a standby exists, or has the same obstacle. So
-// it waits twice as long each time, until it has served for a while without
-// one.
+// The leader cannot know whether a standby exists, or whether the standby has
+// the same obstacle. So the wait doubles each time. It is reset once the leader
+// has served for a while without an obstacle.
 //
 // Thread safety: thread-compatible.
 
@@ -30,7 +31,7 @@ class Patience {
     has_obstacle_ = false;
   }
 
-  // Call it several times within `least`. Returns whether to end the term.
+  // Call it at intervals well below `least`. Returns whether to end the term.
   bool RunsOut(bool has_obstacle, MonotonicTime now) {
     if (has_obstacle != has_obstacle_) since_ = now;
     has_obstacle_ = has_obstacle;

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// ResourceProbe: notices that an elected participant cannot reach its data, so
-// that it reports this and lets a standby try.
+// ResourceProbe: notices when an elected participant cannot reach its resource,
+// so that the participant can report the failure and let a standby try.
 //
 // Thread safety: thread-compatible.
 
@@ -30,8 +30,9 @@ namespace internal {
 
 class ResourceProbe {
  public:
-  // Asks three times in `patience`, and calls `on_answer` on any thread. With a
-  // null `resource`, it never fails.
+  // Probes the resource three times per `patience`, and calls `on_answer` on
+  // any thread after each answer. If `resource` is null, Poll always returns
+  // OK.
   ResourceProbe(Resource* resource, absl::Duration patience, MonotonicTime now,
                 std::function<void()> on_answer)
       : resource_(resource),
@@ -40,8 +41,8 @@ class ResourceProbe {
         asked_(now),
         answered_(now) {}
 
-  // Call it after each answer and at NextPoll. Returns the latest error, if no
-  // success has followed.
+  // Call it after each answer, and at the time that NextPoll returns. Returns
+  // the latest error, unless a probe has succeeded since.
   absl::Status Poll(MonotonicTime now) {
     const bool is_due = resource_ != nullptr && now - asked_ >= patience_ / 3;
     if (!answer_.has_value()) {
@@ -69,13 +70,15 @@ class ResourceProbe {
   }
 
  private:
-  // This call changes no branch, and uses the resource's own connections.
+  // ListPrepared serves as the probe, because it changes no branch, and uses
+  // the resource's own connections.
   void Ask(MonotonicTime now) {
     asked_ = now;
     resource_->ListPrepared(
         [done = answer_.emplace().Callback(),
          tell = on_answer_](const absl::StatusOr<std::vector<TxnId>>& ids) {
-          // With its own code, an error could read as the role's final one.
+          // Every error becomes kUnavailable. A code such as kDataLoss would
+          // look as if the role had stopped for good.
           done(ids.ok() ? absl::OkStatus()
                         : absl::UnavailableError(ids.status().message()));
           tell();

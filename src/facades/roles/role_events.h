@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// RoleEvents: the EventLog of one candidate. It outlasts the terms, so a
-// problem that ends every term is still logged only once.
+// RoleEvents: logs the events of one candidate. It lives longer than the terms,
+// so a problem that ends every term is still logged only once.
 //
 // Thread safety: thread-safe.
 
@@ -44,8 +44,9 @@ class RoleEvents : public std::enable_shared_from_this<RoleEvents>,
             std::string message);
   void NoteStop(const absl::Status& why) const;
 
-  // For each term's Coordinator or Participant. It passes on only the steps of
-  // transactions, and is null if those are not wanted.
+  // Returns the EventLog for each term's Coordinator or Participant. That log
+  // forwards only debug events, which are the steps of transactions. Returns
+  // null if debug events are not wanted.
   const EventLog* log_for_terms() const {
     return log_.Accepts(LogEvent::Level::kDebug) ? &steps_ : nullptr;
   }

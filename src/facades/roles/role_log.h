@@ -24,13 +24,14 @@ namespace internal {
 
 struct OpenedLog {
   std::shared_ptr<LogStore> store;
-  // Where it is, or "" if that is unknown. A copy has another place.
+  // Returns the log's location, or "" if that is unknown. A copy of the log has
+  // another location.
   std::function<absl::StatusOr<std::string>()> place;
-  // PlacedLog::Probe, for a log on a bundled server.
+  // Calls PlacedLog::Probe. Null unless the log is in PostgreSQL or etcd.
   std::function<void(LogStore::AppendDone)> probe = nullptr;
 };
 
-// `name` is that of the role, or of its home log.
+// In each method, `name` is the name of the role, or of its home log.
 class RoleLog {
  public:
   virtual ~RoleLog() = default;
@@ -39,11 +40,13 @@ class RoleLog {
   virtual absl::StatusOr<OpenedLog> Open(const std::string& name,
                                          bool create) const = 0;
 
-  // Does not disturb the log's writer. kUnimplemented: that is impossible.
+  // Reads the log without disturbing its writer. kUnimplemented: this kind of
+  // log cannot be read that way.
   virtual absl::Status Read(const std::string& name,
                             LogStore::Visitor visit) const = 0;
 
-  // A writer does not notice by itself that its files have been deleted.
+  // Fails if the log's files have been deleted, which the log's writer would
+  // not notice by itself.
   virtual absl::Status CheckFilesRemain(const std::string& name) const = 0;
 
   // As LogStore::IsShared. It may be false until Open has succeeded.
@@ -57,7 +60,7 @@ class RoleLog {
 
 // What ElectedOptions::store provides.
 struct RoleStore {
-  std::unique_ptr<RoleLog> log;  // Null with ElectedOptions::open_log.
+  std::unique_ptr<RoleLog> log;  // Null if ElectedOptions::open_log is set.
   // Null if the store has no leases.
   std::function<absl::StatusOr<std::unique_ptr<Locks>>(const LocksOptions&)>
       open_locks;

@@ -27,7 +27,8 @@ struct SiblingList : ForkGuard {
   std::set<const Sibling*> all;
 };
 
-// A forked child gets a new list, because its parent's may be locked.
+// A forked child gets a new list, because the mutex of the inherited list may
+// be locked.
 SiblingList& ThisProcessesSiblings() {
   static std::atomic<SiblingList*> current{nullptr};
   SiblingList* list = current.load();
@@ -60,7 +61,8 @@ absl::Status Sibling::CheckCoordinatorIsHere(const Transport* transport) {
   SiblingList& list = ThisProcessesSiblings();
   const std::lock_guard lock(list.mu);
   const Sibling* first = nullptr;
-  bool stands_by = false;  // All candidates with that name do.
+  // Whether all candidates with the name of `first` are standbys.
+  bool stands_by = false;
   for (const Sibling* one : list.all) {
     if (one->transport_ != transport || !one->is_coordinator_ ||
         !one->election_.Sleep(absl::ZeroDuration()))

@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Sibling: lets the candidates on one InProcessTransport see each other.
+// Sibling: lets the candidates that share an InProcessTransport see each other.
 //
 // That transport reaches no other process. If two processes each win some of
-// the roles, neither can serve. So all roles follow one coordinator, the first
-// by name, to the process in which it is elected.
+// the roles, neither process can serve a request. So all roles move to the
+// process in which one coordinator is elected: the coordinator whose name sorts
+// first.
 //
 // Thread safety: thread-safe.
 
@@ -22,7 +23,7 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
-// Lists a candidate for as long as this object lives.
+// Registers a candidate for as long as this object lives.
 class Sibling {
  public:
   // `election` must outlive this object.
@@ -32,7 +33,7 @@ class Sibling {
   Sibling(const Sibling&) = delete;
   Sibling& operator=(const Sibling&) = delete;
 
-  // Fails if the coordinator that the roles on `transport` follow is elected in
+  // Fails if the first coordinator on `transport`, by name, is elected in
   // another process.
   static absl::Status CheckCoordinatorIsHere(const Transport* transport);
 

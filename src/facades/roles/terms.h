@@ -57,7 +57,7 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
-// What ElectedRole needs of either kind.
+// The interface through which ElectedRole uses a coordinator or a participant.
 class Terms {
  public:
   virtual ~Terms() = default;
@@ -68,10 +68,11 @@ class Terms {
   // See Election::Check.
   virtual absl::Status Check() = 0;
 
-  // Fails if the role has a resource without a fence.
+  // Fails if the role's resource does not implement Resource::Fence.
   virtual absl::Status CheckFence() const = 0;
 
-  // For a Stop that blocks the executor, which a drain would need.
+  // Ends the term without a drain. Stop calls it on a thread of the executor,
+  // because a drain would need that thread.
   virtual void SkipDrain() = 0;
 
   // The sums over all terms.
@@ -83,7 +84,7 @@ class Terms {
   // Returns nullopt between terms.
   virtual std::optional<std::vector<Problem>> Problems() const = 0;
 
-  // False if the final term ended with work left.
+  // False if the last term before the stop ended with unfinished transactions.
   virtual bool is_drained() const = 0;
 };
 
@@ -133,7 +134,8 @@ class TermsOf final : public Terms {
   }
 
   absl::Status CheckFence() const override {
-    // No epoch is below 0, so this changes nothing.
+    // A fence at epoch 0 changes nothing, so it only shows whether the resource
+    // implements Fence.
     if (resource_ == nullptr ||
         !absl::IsUnimplemented(resource_->Fence(name_, 0)))
       return absl::OkStatus();
@@ -175,9 +177,9 @@ class TermsOf final : public Terms {
   }
 
  private:
-  // No event tells of deleted files.
+  // Nothing notifies a role that its log's files were deleted, so it polls.
   static constexpr absl::Duration kFileCheckInterval = absl::Seconds(1);
-  // For short waits that end with the lease.
+  // The polling interval of short waits that must end when the lease is lost.
   static constexpr absl::Duration kShortPause = absl::Milliseconds(50);
 
   static TxnCounters Sum(TxnCounters sum, const TxnCounters& more) {
@@ -191,7 +193,8 @@ class TermsOf final : public Terms {
     return sum;
   }
 
-  // A successor knows nothing of a lost end, so its predecessor looks for it.
+  // After its term, a coordinator checks that the log still has the last record
+  // that it wrote. A successor could not notice that the log has lost its end.
   absl::Status CheckLog() {
     if (is_log_verified_) return absl::OkStatus();
     const RoleLog& role_log = election_.log();
@@ -212,7 +215,8 @@ class TermsOf final : public Terms {
     return status;
   }
 
-  // Not final, because the leader may be about to settle in a new home.
+  // kDataLoss becomes kFailedPrecondition, so that it does not end the
+  // election. The leader may be about to record a new home.
   absl::Status CheckData() const {
     const absl::StatusOr<Resource::Identity> data = resource_->Identify(name_);
     if (absl::IsUnimplemented(data.status())) return absl::OkStatus();
@@ -225,8 +229,8 @@ class TermsOf final : public Terms {
                : status;
   }
 
-  // Open connections outlive a certificate, so it matters once a peer is cut
-  // off.
+  // An expired certificate is an error only once a peer is cut off, because
+  // open connections keep working.
   absl::Status CheckNetwork() const {
     const TransportStatus network = network_.transport->Diagnose();
     for (const TransportStatus::Link& link : network.links) {
@@ -241,7 +245,8 @@ class TermsOf final : public Terms {
     TransportStatus network = network_.transport->Diagnose();
     absl::Status status = CheckReachesAPeer(network, name_);
     if constexpr (std::is_same_v<Role, Participant>) {
-      // A link to another participant is of no use to it.
+      // Check again with only the coordinators that this participant knows,
+      // because a link to another participant is useless to it.
       const auto is_unused =
           [known = RoleProblems::KnownTo(role)](const auto& link) {
             return known.count(link.role) == 0;
@@ -254,8 +259,9 @@ class TermsOf final : public Terms {
     return status;
   }
 
-  // The other process may have no candidate for this role, so this one gives
-  // way less and less often.
+  // Fails when this role should give way, because its coordinator is elected in
+  // another process; see Sibling. That process may have no candidate for this
+  // role, so the role gives way less and less often.
   absl::Status CheckNotApart() {
     const absl::Status apart =
         Sibling::CheckCoordinatorIsHere(network_.transport);
@@ -287,7 +293,8 @@ class TermsOf final : public Terms {
   absl::Status Serve(Role* role, const OpenedLog& log, const HeldLock* lease) {
     absl::Status deposed =
         absl::UnavailableError("it could not renew its lease");
-    // Checked after the claim, so that the next holder's claim is a later one.
+    // The lease is checked after the log was claimed. If it is still held, the
+    // next holder's claim must come later, and so gets a higher epoch.
     if (!IsElected(lease)) return deposed;
     Publish(role);
     receiving_ = std::make_shared<CallGate>();
@@ -309,8 +316,8 @@ class TermsOf final : public Terms {
     return end;
   }
 
-  // Returns when the term must end: with an error if the resource, the log
-  // or the network are the cause.
+  // Returns when the term must end. The result is an error if the resource, the
+  // log or the network is the cause.
   absl::Status Watch(Role* role, const OpenedLog& log, const HeldLock* lease,
                      std::weak_ptr<const void> route) {
     const auto ring = [alarm = election_.alarm()] { alarm->Ring(); };
@@ -345,8 +352,9 @@ class TermsOf final : public Terms {
         }
         return obstacle;
       }
-      // A role that only waits writes nothing, so it would not notice that
-      // `trivet txn` has claimed its log to end that wait.
+      // `trivet txn` may claim the log in order to finish a stuck branch. A
+      // role that only waits writes nothing, so it would not notice the claim
+      // without this probe.
       if (log.probe != nullptr && HasWaitedLong(status)) {
         log.probe([ring, fail = claim_error.Callback()](
                       const absl::StatusOr<LogIndex>& index) {
@@ -356,7 +364,8 @@ class TermsOf final : public Terms {
         });
       }
       // Another candidate on the same transport has taken or removed the route.
-      // One of the two is deposed, and the pause lets it notice.
+      // One of the two candidates is deposed, and the pause gives it time to
+      // notice that.
       if (route.expired()) {
         if (!goes_on_after(kShortPause)) break;
         route = Route(role);
@@ -369,7 +378,8 @@ class TermsOf final : public Terms {
     return absl::OkStatus();
   }
 
-  // When the transport drops the route, the result expires and the alarm rings.
+  // Routes the role's messages to `role`. When the transport drops that route,
+  // the returned pointer expires, and the alarm rings.
   std::weak_ptr<const void> Route(Role* role) {
     const std::shared_ptr<Role> target(
         role,
@@ -387,7 +397,8 @@ class TermsOf final : public Terms {
     role->Drain([done = drained.Callback()] { done(true); });
     const MonotonicTime end = Now() + election_.options().drain_timeout;
     do {
-      // The callback needs the executor, whose loop may have ended.
+      // HasDrained is polled too, because the callback needs the executor,
+      // whose loop may have ended.
       if (drained.Wait(std::min(kShortPause, end - Now())).has_value() ||
           RoleProblems::HasDrained(*role))
         return role->Health().ok();
@@ -414,13 +425,15 @@ class TermsOf final : public Terms {
   std::atomic<bool> is_drained_{true};
   std::atomic<bool> skips_drain_{false};
   std::shared_ptr<CallGate> receiving_;  // One for each term.
-  // A coordinator's.
+  // Only a coordinator uses these two.
   const std::shared_ptr<LogMemory> memory_ = std::make_shared<LogMemory>();
-  bool is_log_verified_ = true;  // Since the last term.
+  // Whether CheckLog has nothing to verify since the last term.
+  bool is_log_verified_ = true;
 
   mutable absl::Mutex role_mu_;
   Role* role_ ABSL_GUARDED_BY(role_mu_) = nullptr;
-  TxnCounters earlier_ ABSL_GUARDED_BY(role_mu_);  // Of the ended terms.
+  // The sums over the terms that have ended.
+  TxnCounters earlier_ ABSL_GUARDED_BY(role_mu_);
 };
 
 }  // namespace internal

@@ -45,7 +45,8 @@ absl::Status DecodeInto(std::string_view text, std::string* to) {
   return absl::OkStatus();
 }
 
-// The error does not show the port. If the host was left out, it is a password.
+// The error does not show the port, because in a URL without a host, that text
+// would be the password.
 absl::Status CheckPorts(std::string_view servers) {
   const std::vector<std::string> all = absl::StrSplit(Sv(servers), ',');
   for (const std::string& server : all) {

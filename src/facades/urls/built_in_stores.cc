@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// One row for each of trivet's stores. No other file knows which are built.
+// The table of built-in stores, with one row for each. No other file knows
+// which stores this build has.
 
 #include <memory>
 #include <string>
@@ -76,7 +77,8 @@ Store SqliteRow() {
   return row;
 }
 
-// It has no leases, because the file lock of a log elects.
+// This row opens no locks, because the candidates compete for the file lock of
+// their log.
 Store FileRow() {
   Store row = {{{"file"}}, CheckIsFolder};
   row.txn_syntax = "file:///FOLDER[?log=NAME]";
@@ -142,7 +144,8 @@ Store EtcdRow() {
 Store PostgresRow() {
   Store row = {{{"postgres", "//...[?schema=NAME]   any URL that libpq takes"},
                 {"postgresql"}},
-               [](Url) { return absl::OkStatus(); }};  // Only libpq can tell.
+               // Only libpq can check the URL.
+               [](Url) { return absl::OkStatus(); }};
 #ifdef TRIVET_HAS_POSTGRES
   static constexpr auto kOptionsOf = [](Url url) {
     return PostgresOptionsOf(url, IsPostgresKeyword);

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The one method of Locks that needs every store.
+// Locks::Open for a URL. It is in a file of its own, because it links every
+// store.
 
 #include <memory>
 #include <string_view>
@@ -39,7 +40,9 @@ absl::StatusOr<std::unique_ptr<Locks>> Locks::Open(std::string_view url,
   ConnectionLog log = std::exchange(options.log, nullptr);
   const EventLog* const events =
       internal::WithDefaultLog(options.client).event_log;
-  if (events->Accepts(LogEvent::Level::kInfo)) {  // It costs a thread.
+  // A ConnectionLog needs a thread, so one is added only if its events would be
+  // logged.
+  if (events->Accepts(LogEvent::Level::kInfo)) {
     log = [events, own = std::move(log)](const ConnectionEvent& event) {
       events->Write({LogEvent::Level::kInfo, "store", EventNameOf(event.kind),
                      event.message});

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Recognizes connection strings in the syntax of other clients. Parsed as a
-// URL, their password would become a host, a path or a value, which errors
-// show.
+// Recognizes connection strings in the syntax of other clients. If such a
+// string were parsed as a URL, its password would become a host, a path or an
+// option's value, and error messages show those.
 
 #ifndef TRIVET_SRC_FACADES_URLS_MISPLACED_PASSWORD_H_
 #define TRIVET_SRC_FACADES_URLS_MISPLACED_PASSWORD_H_
@@ -16,12 +16,12 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
-// Whether `url` has "password=", or a word like it, anywhere but as the name of
-// an option.
+// Whether `url` contains "password=", "pass=" or "pwd=" anywhere except as the
+// name of an option.
 bool HasMisplacedPassword(std::string_view url);
 
-// Returns advice with an example of the URL that `text` should be. Quotes no
-// part of `text`.
+// Returns advice on how to write `text` as a URL, with an example. The advice
+// quotes no part of `text`.
 std::string AdviceOnUrl(std::string_view text);
 
 }  // namespace internal

@@ -39,8 +39,8 @@ namespace {
 using internal::Quoted;
 using internal::Store;
 
-// A list that only grows. It has no mutex, which a forked child could inherit
-// locked.
+// The stores from RegisterStore form a list that only grows. The list has no
+// mutex, because a forked child could inherit a mutex in the locked state.
 struct UserStore {
   Store store;
   const UserStore* next;
@@ -74,7 +74,8 @@ std::string SchemesWithRegisters() {
   return names.empty() ? "" : "; use one of " + absl::StrJoin(names, ", ");
 }
 
-// As the first base, the registers outlive the CasLockBackend.
+// This is the first base class of OwningCasBackend, so that the registers
+// outlive the CasLockBackend.
 struct OwnedRegisters {
   std::unique_ptr<VersionedStore> registers;
 };

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The table that maps a URL to everything that its store opens.
+// The table of stores. It maps a URL's scheme to the functions that open locks,
+// registers, logs and databases in that store.
 
 #ifndef TRIVET_SRC_FACADES_URLS_STORES_H_
 #define TRIVET_SRC_FACADES_URLS_STORES_H_
@@ -23,7 +24,8 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
-// A row. A function is empty if the store, or this build, lacks what it opens.
+// One row of the table. A function is empty if the store does not support it,
+// or if this build lacks the store.
 struct Store {
   struct Scheme {
     std::string name;
@@ -36,18 +38,19 @@ struct Store {
 
   std::vector<Scheme> schemes;
 
-  // The functions below REQUIRE a URL that passes this one.
+  // Validates a URL. The functions below require a URL that has passed.
   std::function<absl::Status(const StoreUrl&)> check;
 
   decltype(StoreType::open_locks) open_locks = {};
   decltype(StoreType::open_registers) open_registers = {};
 
-  // For `trivet txn`. Neither writes anything.
+  // These two are for `trivet txn`. Neither writes anything.
   std::function<absl::Status(const StoreUrl&, const std::string& name,
                              LogStore::Visitor)>
       read_log = {};
   std::function<absl::StatusOr<Inventory>(const StoreUrl&)> open_databases = {};
-  const char* txn_syntax = nullptr;  // Also if this build lacks the store.
+  // The URL's syntax for `trivet txn`. Set even if this build lacks the store.
+  const char* txn_syntax = nullptr;
 
   // For elected roles. With `create`, it fails if the log exists.
   std::function<absl::StatusOr<std::unique_ptr<PlacedLog>>(
@@ -56,24 +59,25 @@ struct Store {
 
   // For elected roles whose logs are files. It returns their folder.
   std::function<std::string(const StoreUrl&)> log_folder = {};
-  const char* role_syntax = nullptr;  // Also if this build lacks the store.
+  // The URL's syntax for elected roles. Set even if this build lacks the store.
+  const char* role_syntax = nullptr;
 
   // For `trivet txn`, if open_databases does not list the logs.
   std::function<absl::StatusOr<std::vector<std::string>>(const StoreUrl&)>
       list_logs = {};
 
-  // For `trivet txn`: the participants whose data is here. kNotFound: none
-  // has ever been.
+  // For `trivet txn`: opens the data of the participants in this store.
+  // kNotFound: no participant has ever used the store.
   std::function<absl::StatusOr<ResourceDataList>(const StoreUrl&)>
       open_resources = {};
 
   bool path_is_file = false;  // Opening creates the file if it is missing.
 
-  // For a store that is not in this build: what to do about that.
+  // If this build lacks the store: how to build trivet with it.
   std::string how_to_build = {};
 };
 
-// trivet's own rows.
+// The rows of the built-in stores.
 TRIVET_EXPORT const std::vector<Store>& BuiltInStores();
 
 // Returns null for an unknown scheme.
@@ -86,8 +90,9 @@ TRIVET_EXPORT const Store* FindStore(const std::string& scheme);
 TRIVET_EXPORT std::string NotBuilt(const Store& store,
                                    const std::string& scheme);
 
-// For a tool that only looks. kNotFound: opening that URL would create a file.
-// Opening reports all other faults.
+// For a command that must not create a store. Returns kNotFound if opening the
+// URL `text` would create a file. All other errors are left for the opening to
+// report.
 TRIVET_EXPORT absl::Status CheckStoreExists(const std::string& text);
 
 // The syntax of every store's URL, for --help.

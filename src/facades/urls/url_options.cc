@@ -67,8 +67,8 @@ class UrlReader {
     return url_.Option(name);
   }
 
-  // For another client's option. Accepts it with those of its values that ask
-  // for what trivet does anyway, and otherwise fails with `fact`.
+  // Reads an option of another client library. Accepts only `values`, which ask
+  // for what trivet does anyway. The error for another value ends with `fact`.
   void Tolerate(const std::string& name, const std::vector<std::string>& values,
                 const char* fact) {
     const std::string text = Take(name);
@@ -77,7 +77,8 @@ class UrlReader {
            "has ", name, "=", Quoted(text), ", but ", fact);
   }
 
-  // With a slash too many, "USER:PASSWORD@HOST" would be shown as the path.
+  // With one slash too many, "USER:PASSWORD@HOST" would become the path, and
+  // error messages show the path.
   void ForbidLoginInPath() {
     FailIf(url_.servers.empty() &&
                url_.path.find('@', url_.path.find(':')) != std::string::npos,
@@ -197,7 +198,8 @@ void TolerateOtherRedisOptions(bool tls, UrlReader& in) {
   in.Tolerate("protocol", {"2"}, "trivet uses protocol 2");
   in.Tolerate("abortConnect", {"false"}, "trivet always reconnects");
   in.Tolerate("socket_keepalive", {"true"}, "trivet always sends keep-alives");
-  if (!tls) return;  // There these would promise a check that is not made.
+  // Without TLS, these options would promise a check that is not made.
+  if (!tls) return;
   in.Tolerate("ssl_cert_reqs", {"required", "cert_required"}, kVerifies);
   in.Tolerate("ssl_check_hostname", {"true"}, kVerifies);
   in.Tolerate("skip_verify", {"false"}, kVerifies);
@@ -387,8 +389,8 @@ absl::StatusOr<PostgresOptions> PostgresOptionsOf(
   add("user", url.user);
   add("password", url.password);
   add("dbname", std::string(absl::StripPrefix(url.path, "/")));
-  // JDBC's spelling, with JDBC's meaning. libpq would read it as "require",
-  // which skips the check of the certificate.
+  // ssl=true is JDBC's spelling, and there it verifies the certificate. libpq
+  // would read it as sslmode=require, which does not.
   if (url.Option("ssl") == "true") {
     in.Take("ssl");
     add("sslmode", "verify-full");

@@ -26,7 +26,8 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
-// For a user's store, which supports the options `names`.
+// For a store from RegisterStore. Checks that `url` has only options in
+// `names`.
 absl::Status CheckOptionNames(const StoreUrl& url,
                               const std::vector<std::string>& names);
 
