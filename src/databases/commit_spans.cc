@@ -116,8 +116,8 @@ void CommitSpans::ConfirmRollbacks(
 
 void CommitSpans::MarkCommits(Database* commit_point) {
   std::vector<TxnId> kept;
-  // These rows expire at once or soon, because no span's end will shorten their
-  // retention.
+  // Commits without a span. Their rows get the short retention now, because no
+  // span's end will shorten it later.
   std::vector<TxnId> forgotten;
   {
     const MutexLock lock(&mu_);

@@ -54,8 +54,8 @@ std::string ReadHolders(std::string_view lock, LockBackend* backend,
                                           .value_or(Answer())
                                           .value_or(std::vector<HeldLease>());
   std::string message;
-  // For a shared lock, the exclusive lease comes first. If slots are held too,
-  // the holder of that lease is only waiting for them.
+  // A shared lock's gate comes first in `held`; see src/lock/DESIGN.md. If
+  // slots are held too, the gate's holder is only waiting for them.
   const bool has_waiter = held.size() > 1 && held[0].lock == lock;
   const size_t first = has_waiter ? 1 : 0;
   for (size_t i = first; i < held.size() && i < first + kNamedMax; ++i) {
