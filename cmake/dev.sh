@@ -139,16 +139,12 @@ with_progress() {
 
 demo() {
   deps $core_packages
-  configure demo -C cmake/ci/unity.cmake -DCMAKE_BUILD_TYPE=Release \
-    -DTRIVET_BUILD_BENCH=OFF -DTRIVET_BUILD_CLI=OFF -DTRIVET_BUILD_TESTKIT=OFF \
-    -DTRIVET_BUILD_TESTS=OFF $(network_stores OFF) >/dev/null
-  with_progress 'Building trivet' cmake --build build/demo -j "$jobs"
-  prefix=$PWD/build/demo/prefix
-  quietly build/demo.log cmake --install build/demo --prefix "$prefix"
-  quietly build/demo.log cmake -S examples/06_shop -B build/demo/shop -G Ninja \
-    -DCMAKE_UNITY_BUILD=ON -DCMAKE_BUILD_TYPE=Release -DCMAKE_PREFIX_PATH="$prefix"
-  with_progress 'Building the shop' cmake --build build/demo/shop -j "$jobs"
-  sh examples/06_shop/demo.sh build/demo/shop
+  # g++ compiles faster with -Og than with -O0, which emits every inline function.
+  quietly build/demo.log cmake -S cmake/demo -B build/shop -G Ninja \
+    -DCMAKE_UNITY_BUILD=ON -DCMAKE_UNITY_BUILD_BATCH_SIZE=0 -DCMAKE_BUILD_TYPE=Release \
+    -DCMAKE_CXX_FLAGS_RELEASE='-Og -DNDEBUG -pipe' $(network_stores OFF)
+  with_progress 'Building the shop' cmake --build build/shop -j "$jobs"
+  sh examples/06_shop/demo.sh build/shop/shop
   printf '\n%s\n%s\n' \
     'Next: copy examples/06_shop to start a service of your own, or read the guide in' \
     'src/manual/transactions/across-services.md. src/manual/index.md has all pages.'
