@@ -51,6 +51,10 @@ class TRIVET_EXPORT ShardHost {
   // the leader first. With three replicas, a failed write may have reached only
   // some copies. The leader must therefore make all copies equal before it
   // calls `done`, and send `stamp` with those messages.
+  //
+  // If the leader's Open keeps failing, it is called again in the same epoch
+  // with one follower missing from `copies`. That shows which node is at fault.
+  // The shard then serves no request until the Open of a later epoch.
   virtual void Open(const ShardStamp& stamp, std::vector<std::string> copies,
                     Done done) = 0;
 
