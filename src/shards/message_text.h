@@ -12,6 +12,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "src/internal/quoted.h"
+#include "src/internal/runbooks.h"
 #include "trivet/config.h"
 
 namespace trivet {
@@ -24,12 +25,15 @@ inline std::string AgeText(absl::Duration age) {
 }
 
 inline std::string AlarmText(const std::string& cause) {
-  return absl::StrCat(
-      "the cluster has stopped and keeps its data, because the table cannot be "
-      "trusted: ",
-      cause,
-      "; check the store's URL. If it is right, start all nodes, and run "
-      "`trivet shards recover URL`");
+  return WithRunbook(
+      runbook::kShardTableLost,
+      absl::StrCat(
+          "the cluster has stopped and keeps its data, because the table "
+          "cannot be "
+          "trusted: ",
+          cause,
+          "; check the store's URL. If it is right, start all nodes, and run "
+          "`trivet shards recover URL`"));
 }
 
 // "1 shard", "2 shards".

@@ -13,6 +13,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "src/internal/invariant.h"
+#include "src/internal/runbooks.h"
 #include "src/shards/message_text.h"
 #include "src/shards/node/late_nodes.h"
 #include "src/shards/node/partial_opens.h"
@@ -66,9 +67,12 @@ std::string RefusalText(const StepContext& context, ShardId shard,
   if (access == ShardAccess::kLost && context.table.begin_anew)
     return absl::StrCat("shard ", shard, " waits for a new owner; try again");
   if (access == ShardAccess::kLost) {
-    return absl::StrCat(
-        "shard ", shard, " has copies only on dead nodes, and waits for ",
-        NodesText(context.table.IdsOf(row)), "; see `trivet shards status`");
+    return WithRunbook(
+        runbook::kShardLastCopyLost,
+        absl::StrCat("shard ", shard,
+                     " has copies only on dead nodes, and waits for ",
+                     NodesText(context.table.IdsOf(row)),
+                     "; see `trivet shards status`"));
   }
   if (access != ShardAccess::kTooFewCopies) return "";
   return absl::StrCat("shard ", shard, " is live on ",

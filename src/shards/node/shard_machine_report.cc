@@ -14,6 +14,7 @@
 #include "absl/time/time.h"
 #include "src/internal/problem_log.h"
 #include "src/internal/quoted.h"
+#include "src/internal/runbooks.h"
 #include "src/shards/message_text.h"
 #include "src/shards/node/shard_machine.h"
 #include "src/shards/node/status_machine.h"
@@ -204,9 +205,11 @@ std::vector<Problem> ShardMachine::Problems() const {
   }
   AddSafetyWarnings(SafetyWarnings(), &problems);
   if (const size_t shards = Counters().read_only; shards > 0)
-    problems.push_back({"read_only",
-                        "it " + ReadOnlyText(shards, options_.min_copies), "",
-                        settled});
+    problems.push_back(
+        {"read_only",
+         WithRunbook(runbook::kShardNodeDown,
+                     "it " + ReadOnlyText(shards, options_.min_copies)),
+         "", settled});
   // Leave out brief failures, which are normal while a peer has an older table.
   std::vector<ShardHostError> errors =
       host_.Errors(now_, options_.poll + 2 * options_.patience);

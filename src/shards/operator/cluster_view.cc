@@ -16,6 +16,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "src/internal/quoted.h"
+#include "src/internal/runbooks.h"
 #include "src/internal/status.h"
 #include "src/shards/message_text.h"
 #include "src/shards/table/cluster_format.h"
@@ -61,10 +62,12 @@ absl::Status CheckTrusted(const ClusterView& view) {
   if (!view.table.ok()) return view.table.status();
   for (const auto& [id, node] : view.nodes) {
     if (node.floor <= view.table->clock) continue;  // S34
-    return absl::DataLossError(absl::StrCat(
-        WentBackText("epoch", node.floor, view.table->clock),
-        ", as the floor of ", Quoted(id),
-        " shows; start all nodes, and run `trivet shards recover URL`"));
+    return absl::DataLossError(WithRunbook(
+        runbook::kShardTableLost,
+        absl::StrCat(
+            WentBackText("epoch", node.floor, view.table->clock),
+            ", as the floor of ", Quoted(id),
+            " shows; start all nodes, and run `trivet shards recover URL`")));
   }
   return absl::OkStatus();
 }

@@ -15,6 +15,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "src/internal/quoted.h"
+#include "src/internal/runbooks.h"
 #include "src/shards/assumptions.h"
 #include "src/shards/message_text.h"
 #include "src/shards/node/shard_effects.h"
@@ -320,8 +321,8 @@ absl::Status GuardMachine::Health(const ShardOptions& options,
   if (head_.alarm != 0 && (IsListed() || !has_local_))
     return absl::DataLossError(text);
   return absl::UnavailableError(
-      absl::StrCat(text, ". This node has yet to answer",
-                   status.ok() ? "" : ": ", status.message()));
+      WithRunbookLast(absl::StrCat(text, ". This node has yet to answer",
+                                   status.ok() ? "" : ": ", status.message())));
 }
 
 }  // namespace internal

@@ -15,6 +15,7 @@
 #include "absl/strings/str_cat.h"
 #include "src/internal/bytes.h"
 #include "src/internal/quoted.h"
+#include "src/internal/runbooks.h"
 #include "src/internal/status.h"
 #include "src/shards/table/frame.h"
 #include "src/shards/table/shard_table.h"
@@ -144,9 +145,10 @@ ShardTable NewShardTable(const ShardOptions& options) {
 }
 
 absl::Status MissingTableError() {
-  return absl::NotFoundError(
+  return absl::NotFoundError(WithRunbook(
+      runbook::kShardTableLost,
       "it is missing, but its cluster's head is there; start all nodes with "
-      "their disks, and run `trivet shards recover URL`");
+      "their disks, and run `trivet shards recover URL`"));
 }
 
 std::string WentBackText(const char* what, uint64_t from, uint64_t to) {

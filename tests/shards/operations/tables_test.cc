@@ -57,8 +57,9 @@ struct ShardTableLossTest : ShardOperationsTest {
   }
   void ExpectAlarm(const std::string& names) {
     for (const char name : names) ExpectHealth(name, "DATA_LOSS");
-    EXPECT_THAT(node(names[0]).Health().ToString(),
-                HasSubstr("trivet shards recover"));
+    EXPECT_THAT(
+        node(names[0]).Health().ToString(),
+        HasSubstr("trivet shards recover URL` (runbook: shard-table-lost)"));
   }
   void ExpectRecovery(const char* names, int value) {
     ASSERT_EQ(Recover(), absl::OkStatus());
