@@ -17,7 +17,12 @@ for worker in one two; do
   "$1" "$file" "$folder" "$url" "$worker" &
   pids="$pids $!"
 done
-wait
+# A worker ends with 0 only once every part is counted.
+counted=no
+for pid in $pids; do if wait "$pid"; then counted=yes; fi; done
 pids=
+[ $counted = yes ]
 echo 'although a worker was killed' >&2
-"$1" "$folder"
+export LC_ALL=C
+awk '{ n[$2] += $1 } END { for (w in n) printf "%7.0f %s\n", n[w], w }' "$folder"/[0-9]* |
+  sort -b -k 2
