@@ -17,6 +17,11 @@ function(trivet_compile_options target)
   if(target IN_LIST TRIVET_UNOPTIMIZED)  # See cmake/ci/asan.cmake.
     target_compile_options(${target} PRIVATE -O0)
   endif()
+  string(TOUPPER "${CMAKE_BUILD_TYPE}" type)
+  if("${CMAKE_CXX_FLAGS} ${CMAKE_CXX_FLAGS_${type}}" MATCHES "-Og")
+    # With -Og, g++ 12 fails on the functions that xxHash forces it to inline.
+    target_compile_definitions(${target} PRIVATE XXH_NO_INLINE_HINTS=1)
+  endif()
   if(CMAKE_UNITY_BUILD AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
     # g++ mistakes the source files of a unity build for headers.
     target_compile_options(${target} PRIVATE -Wno-subobject-linkage)
