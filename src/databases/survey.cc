@@ -147,12 +147,11 @@ absl::Status Survey::CheckReached(const Database* database,
   if (database != nullptr) return absl::OkStatus();
   return absl::NotFoundError(WithRunbook(
       runbook::kDatabaseBranchStuck,
-      absl::StrCat(
-          "an unfinished transaction involves the database ", Quoted(id, 200),
-          ", which this process has not reached; start it or add it to "
-          "Databases, "
-          "or, if it is lost or has a new id after a dump or pg_upgrade, use "
-          "trivet txn resolve")));
+      absl::StrCat("an unfinished transaction involves the database ",
+                   Quoted(id, 200),
+                   ", which this process has not reached; start it or add it "
+                   "to Databases, or, if it is lost or has a new id after a "
+                   "dump or pg_upgrade, use trivet txn resolve")));
 }
 
 bool Survey::IsGone(const Database* database, const TxnId& id) const {

@@ -78,8 +78,7 @@ absl::Status CheckFence(std::optional<FencingToken> highest,
             std::to_string(token.generation) + ", but the resource has seen " +
             ToString(*highest) +
             "; the lock's store was rebuilt, so an operator must Adopt the "
-            "valid "
-            "generation"));
+            "valid generation"));
   }
   if (token.value < highest->value) {
     return absl::FailedPreconditionError(

@@ -29,8 +29,7 @@ inline std::string AlarmText(const std::string& cause) {
       runbook::kShardTableLost,
       absl::StrCat(
           "the cluster has stopped and keeps its data, because the table "
-          "cannot be "
-          "trusted: ",
+          "cannot be trusted: ",
           cause,
           "; check the store's URL. If it is right, start all nodes, and run "
           "`trivet shards recover URL`"));

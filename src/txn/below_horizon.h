@@ -33,9 +33,8 @@ inline absl::Status OutdatedLogError(TxnNumber missing) {
           "transaction number ",
           missing.epoch, ".", missing.sequence,
           "; it was restored, copied or failed over, and may lack commits. Put "
-          "the "
-          "current log back, or run `trivet txn accept` with the log and the "
-          "participants' databases, or call AcceptLoss")));
+          "the current log back, or run `trivet txn accept` with the log and "
+          "the participants' databases, or call AcceptLoss")));
 }
 
 // Returns the number in CO-28's record, unless a later one has accepted it.

@@ -276,12 +276,10 @@ void Participant::Impl::WarnOfAudits(RoleReport* report) const {
           {"peer_silent",
            internal::WithRunbook(
                internal::runbook::kRequestStuck,
-               absl::StrCat(
-                   "coordinator ", internal::Quoted(peer),
-                   " is connected but does not answer; check that it has a "
-                   "leader, "
-                   "and "
-                   "that it can reach this process at one of its addresses")),
+               absl::StrCat("coordinator ", internal::Quoted(peer),
+                            " is connected but does not answer; check that it "
+                            "has a leader, and that it can reach this process "
+                            "at one of its addresses")),
            peer});
       if (!symptoms().HeardAnyoneLately(executor()->Now()))
         report->status.obstacle.Update(internal::NotHeard());

@@ -376,12 +376,10 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
     // tell, so the owner's record is written again.
     data_loss_ = absl::DataLossError(internal::WithRunbook(
         internal::runbook::kParticipantDataLost,
-        absl::StrCat(
-            "transaction ", txn.number.epoch, ".", txn.number.sequence,
-            " was committed with this participant's vote, but its log has no "
-            "record of it; the log was lost or replaced. Put the current log "
-            "back, "
-            "or call RestoreCommit")));
+        absl::StrCat("transaction ", txn.number.epoch, ".", txn.number.sequence,
+                     " was committed with this participant's vote, but its log "
+                     "has no record of it; the log was lost or replaced. Put "
+                     "the current log back, or call RestoreCommit")));
     Write(Durability::kForced, owner_, {ParticipantWriteTag::kProbe, txn},
           nullptr);
   }

@@ -68,8 +68,7 @@ std::string DescribeMismatch(const LogOwner& owner,
   }
   if (owner.resource != data.id) {
     return "the log belongs to another resource; check the location of both, "
-           "and "
-           "that the resource's data was not lost";
+           "and that the resource's data was not lost";
   }
   if (data.epoch > owner.epoch_max) {
     return absl::StrCat("the resource is at epoch ", data.epoch,

@@ -199,9 +199,8 @@ void Symptoms::Warn(MonotonicTime now, RoleReport* report) const {
              absl::StrCat(
                  "participant ", Whole(participant),
                  " has sent no vote in time for the last ", streak.count,
-                 " transactions; check that its leader runs, is reachable "
-                 "at one of its "
-                 "addresses, and is not stuck in its resource")),
+                 " transactions; check that its leader runs, is reachable at "
+                 "one of its addresses, and is not stuck in its resource")),
          participant});
   }
   if (other_log_.IsRecent(now)) report->Warn({"other_log", other_log_text_});
