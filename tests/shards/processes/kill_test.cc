@@ -230,8 +230,8 @@ struct ShardUpgradeTest : ::testing::Test, Gateways {
 };
 
 TEST_F(ShardUpgradeTest, OldAndNewNodesShareACluster) {
-  RunScript(
-      {"tests/shards/processes/build_release.sh", TRIVET_PROGRAMS "/release"});
+  RunScript({"tests/shards/processes/build_release.sh", "7c834a0",
+             TRIVET_PROGRAMS "/release"});
   for (const char* const id : {"a", "b", "c"}) Restart(id, true);
   Proceed();
   Restart("a", false);
@@ -250,6 +250,30 @@ TEST_F(ShardUpgradeTest, OldAndNewNodesShareACluster) {
   for (const char* const id : {"c", "a"}) Restart(id, false);
   Proceed();
   Wipe("c");
+  Audit();
+}
+
+TEST_F(ShardUpgradeTest, AClusterOf08IsUpgradedNodeByNodeUnderLoad) {
+  RunScript({"tests/shards/processes/build_release.sh", "790f43d6",
+             TRIVET_PROGRAMS "/release_0_8"});
+  const Words ids = {"a", "b", "c"};
+  for (const std::string& id : ids) Start(id, "release_0_8/iot");
+  Proceed();
+  std::atomic<bool> is_done{false};
+  std::atomic<int> writes{0};
+  std::thread load([&] {
+    for (size_t i = 0; !is_done; ++i, LetTimePass(absl::Milliseconds(5))) {
+      if (Write(i % kDevices)) ++writes;
+    }
+  });
+  for (const std::string& id : ids) {
+    Start(id);
+    AwaitHealthy(id);
+    Settle();
+    Eventually([&, goal = writes + 200] { return writes >= goal; });
+  }
+  is_done = true;
+  load.join();
   Audit();
 }
 
