@@ -35,7 +35,7 @@ inline std::string AlarmText(const std::string& cause) {
           "`trivet shards recover URL`"));
 }
 
-// "1 shard", "2 shards".
+// Returns a text such as "1 shard" or "2 shards".
 inline std::string CountText(size_t count, const char* noun) {
   return absl::StrCat(count, " ", noun, count == 1 ? "" : "s");
 }

@@ -22,7 +22,8 @@ ShardOptions ShardOptions::Durable(VersionedStore* local, uint32_t replicas) {
   options.replicas = replicas;
   options.min_copies = replicas / 2 + 1;
   options.rebuild_after = absl::Minutes(1);
-  // Moves that run together share their round trips and writes of the table.
+  // Concurrent moves share their round trips to the store and their writes of
+  // the table.
   options.moves_per_node = 8;
   return options;
 }
@@ -31,10 +32,12 @@ ShardOptions ShardOptions::Stateless() {
   ShardOptions options;
   options.stateless = options.create_table = options.begin_anew = true;
   options.kept_data = false;
-  // A move sends nothing, so little is gained by avoiding one.
+  // Moving a stateless shard sends no data, so there is little reason to limit
+  // the number of moves.
   options.moves = options.moves_per_node = 4096;
-  // Many receivers write the table in turn, and none must be given up
-  // meanwhile.
+  // Many receivers write the table one after another. A leader must wait long
+  // enough that it does not cancel a move whose receiver is still in that
+  // queue.
   options.patience = absl::Seconds(4);
   options.steady = options.poll = options.give_up_after = absl::Seconds(1);
   return options;

@@ -32,7 +32,8 @@ namespace internal {
 namespace {
 
 constexpr int kSendAttempts = 5;
-// After so many failures of Open, each follower has had time to read the table.
+// The limit of `failures_`. The retries of Open up to this limit take long
+// enough for each follower to read the table.
 constexpr int kFailuresMax = 7;
 constexpr absl::Duration kSendRetry = absl::Milliseconds(100);
 constexpr absl::Duration kCallRetry = absl::Milliseconds(10);
@@ -105,8 +106,9 @@ void CopyMachine::Advance(const StepContext& context) {
 void CopyMachine::StopLeading(const StepContext& context) {
   host_leads_ = kept_session_ = false;
   if (context.options.on_lost == nullptr) return;
-  // A late renewal of the lease starts no new epoch. The node must still not
-  // serve again before another Open.
+  // If the lease is renewed late, the node is a member again without a new
+  // epoch. The host has already been told that it has lost the shard, so the
+  // node must not serve the shard before a new epoch opens it again.
   resigned_in_ = epoch_;
   context.effects->calls.push_back({ShardEffects::Call::kLose, shard_, {}});
 }
@@ -276,7 +278,8 @@ ShardAccess CopyMachine::Access(const StepContext& context,
   if (context.me == kNoMember || resigned_in_ == row.epoch)
     return ShardAccess::kNone;
   const bool leads = row.leader() == context.me;
-  // The follower that was left out may lack a value that this copy has.
+  // After a partial Open, the leader serves nothing. The follower that was left
+  // out may lack a value that a client would read from this copy.
   if (leads && partial_.is_partial()) return ShardAccess::kNone;  // S61
   const bool is_sending =
       phase_ == Phase::kSendingAhead || phase_ == Phase::kSending;
@@ -292,9 +295,9 @@ ShardAccess CopyMachine::Access(const StepContext& context,
     if (phase_ >= Phase::kSealed && phase_ <= Phase::kSent)
       return ShardAccess::kRead;  // S8
   }
-  // A call that sends to a dead receiver can still run after its move was
-  // cancelled. Reads are safe meanwhile: this node has kept its session, so no
-  // other node has led the shard.
+  // A Send or SendAhead to a dead receiver can still be running after its move
+  // was cancelled. Reads are safe during that call: this node has kept its
+  // session, so no other node has led the shard.
   if (leads && is_sending && kept_session_) return ShardAccess::kRead;
   if (context.table.IsLost(row)) return ShardAccess::kLost;
   const MemberIndex leader = context.table.NextLeader(row);
@@ -320,8 +323,9 @@ void CopyMachine::UpdateGate(const StepContext& context) {
       ShardEffects::Gate{shard_, access, drain, std::move(refusal)});
 }
 
-// S58. With so few live nodes, the shard would refuse writes after a strike
-// too, and this node would have the only listed copy.
+// S58. While fewer than min_copies nodes are live, the shard refuses writes
+// even if the dead nodes' copies are removed. Removing them would gain nothing,
+// and would leave this node with the only listed copy.
 bool CopyMachine::DelaysStrike(const ShardOptions& options,
                                const ShardTable& table,
                                MonotonicTime now) const {
@@ -360,15 +364,17 @@ CopyMachine::RowChange CopyMachine::NextChange(
   } else if (phase_ == Phase::kClosed && row.epoch != epoch_) {
     gives_up = false;  // Failures of an earlier epoch do not concern this move.
   } else if (phase_ != Phase::kOpen) {
-    // The move of a shard that does not open must not block other moves.
+    // Cancel the move of a shard that does not open, so that this move does not
+    // block the moves of other shards.
     gives_up = failures_ == kFailuresMax && !partial_.is_partial() &&
                !partial_.IsDue(context, row);
   }
   return gives_up ? RowChange::kCancel : RowChange::kNone;
 }
 
-// Returns the change with which a leader gets around a node that it cannot
-// reach, or around its own lack of a network.
+// Returns the change by which a leader makes a blocked shard work again. The
+// shard is blocked because the leader cannot reach one follower, or cannot
+// reach any node.
 CopyMachine::RowChange CopyMachine::NextRemedy(const StepContext& context,
                                                const ShardRow& row) const {
   if (row.is_offered() || row.epoch != epoch_) return RowChange::kNone;
@@ -378,7 +384,8 @@ CopyMachine::RowChange CopyMachine::NextRemedy(const StepContext& context,
       (partial_.is_partial() && HasFailedToSend(row)) ||
       (context.is_stranded && row.copies.size() > 1 &&
        AvailableNodes(table, row) > context.options.min_copies);
-  // Only with three replicas must the next leader's Open equalize the copies.
+  // Passing the lead without a Send is safe only with three replicas. Only then
+  // is the next leader's Open required to make the copies equal.
   if (has_failed && table.replicas >= 3) return RowChange::kPassLead;  // S62
   if (!partial_.is_partial() || phase_ != Phase::kOpen) return RowChange::kNone;
   if (PartialOpens::MayEvict(context, row)) return RowChange::kEvict;
@@ -386,7 +393,8 @@ CopyMachine::RowChange CopyMachine::NextRemedy(const StepContext& context,
   if (context.sends < context.options.moves_per_node &&
       ChooseSpare(table, shard_) != kNoMember)
     return RowChange::kReplace;
-  // The follower may be back by now, so a new epoch opens the shard with it.
+  // The follower that was left out may be reachable again by now. kCancel
+  // starts a new epoch, in which the shard is opened with all its followers.
   return context.IsDue(give_up_at_) ? RowChange::kCancel : RowChange::kNone;
 }
 

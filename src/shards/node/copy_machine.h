@@ -42,7 +42,8 @@ class TRIVET_EXPORT CopyMachine {
   // Reports the result of a call of the host. `more` is true if SendAhead has
   // asked to be called again.
   void OnCallDone(MonotonicTime now, bool ok, bool more = false);
-  // Reports that no pass is left. `drain` is from ShardEffects::Gate.
+  // Reports that all of the shard's passes have ended. `drain` is the number
+  // from the ShardEffects::Gate that asked for this report.
   void OnDrained(uint64_t drain) {
     drained_ = drained_ || (drain == drain_ && !GivesPasses(access_));
   }
@@ -50,16 +51,16 @@ class TRIVET_EXPORT CopyMachine {
   bool WantsChange(const StepContext& context) const {
     return NextChange(context) != RowChange::kNone;
   }
-  // If WantsChange, changes the shard's row in `next`, the table that the node
-  // is about to write. Returns whether that begins a move.
+  // If WantsChange is true, changes the shard's row in `next`, the table that
+  // the node is about to write. Returns whether the change begins a move.
   bool Change(const StepContext& context, ShardTable* next);
   // Call it before `next` is written. Stops serving if `next` takes the lead
   // away from this node, because the write may take effect long before its
   // reply arrives.
   void BeforeWrite(const StepContext& context, const ShardTable& next);
 
-  // Whether this node leaves the shard's dead copies in the table for now,
-  // because too few nodes are live to replace them (S58).
+  // Whether this node leaves the dead nodes' copies in the shard's row for now,
+  // because too few nodes are live to replace those copies (S58).
   bool DelaysStrike(const ShardOptions& options, const ShardTable& table,
                     MonotonicTime now) const;
   bool is_opening() const { return phase_ == Phase::kOpening; }
@@ -79,16 +80,18 @@ class TRIVET_EXPORT CopyMachine {
     kOpening,       // ShardHost::Open is running.
     kOpen,          // The node serves as the leader or as a follower.
     kSendingAhead,  // ShardHost::SendAhead is running, and writes go on.
-    kSealed,        // The leader gives out no passes, and waits for the last.
-    kSending,       // ShardHost::Send is running.
-    kSent,          // The receiver has all data, so the leader can offer it.
-    kOffered,       // The write of the offer is pending.
-    kLeftover,      // The table does not list the data that the node may have.
-    kDropping       // ShardHost::Drop is running.
+    // The leader gives out no new passes, and waits until all have ended.
+    kSealed,
+    kSending,   // ShardHost::Send is running.
+    kSent,      // The receiver has all data, and can be added to the row.
+    kOffered,   // The write that adds the receiver is pending.
+    kLeftover,  // The node may have data, but the row does not list it.
+    kDropping   // ShardHost::Drop is running.
   };
   // How much of the shard SendAhead has sent to the receiver.
   enum class Progress { kNothing, kSome, kNearlyAll };
-  // Most are named after the method of ShardTable that makes the change.
+  // A change of the shard's row. Most values are named after the method of
+  // ShardTable that makes the change.
   enum class RowChange {
     kNone,
     kTake,
@@ -96,7 +99,7 @@ class TRIVET_EXPORT CopyMachine {
     kOffer,
     kCancel,
     kPassLead,
-    kEvict,    // Of the follower that a partial Open has left out.
+    kEvict,    // Removes the follower that a partial Open has left out.
     kReplace,  // Begins a move that replaces that follower.
   };
 
@@ -125,25 +128,29 @@ class TRIVET_EXPORT CopyMachine {
   Phase phase_ = Phase::kClosed;  // An earlier process may have left data.
   uint64_t epoch_ = 0;
   ShardAccess access_ = ShardAccess::kElsewhere;
-  uint64_t gate_epoch_ = 0;  // The row's epoch at the last UpdateGate.
+  uint64_t gate_epoch_ = 0;  // The row's epoch when UpdateGate last ran.
   uint64_t drain_ = 0;
   bool drained_ = true;  // No pass exists, and the gate gives out none.
   bool move_seen_ = false;
   Progress progress_ = Progress::kNothing;
-  // The node has been a member without a break since the latest Open began.
+  // Whether the node has been a member of the table without interruption since
+  // the latest Open began.
   bool kept_session_ = false;
-  // True from an Open as the leader until StopLeading.
+  // Whether the host acts as the shard's leader. It is set when the node calls
+  // Open as the leader, and cleared by StopLeading.
   bool host_leads_ = false;
-  // The epoch in which the node has given up the lead. It serves again only in
-  // a later epoch.
+  // The epoch in which the node has given up the lead. The node serves the
+  // shard again only in a later epoch.
   std::optional<uint64_t> resigned_in_;
-  // When the node stops delaying the strike of dead copies (S58).
+  // The time from which the node removes the dead nodes' copies, even if too
+  // few nodes are live to replace them (S58).
   MonotonicTime strike_at_ = MonotonicTime::InfiniteFuture();
   PartialOpens partial_;
   int failures_ = 0;
   MonotonicTime retry_at_ = MonotonicTime::InfinitePast();
-  // When the leader stops waiting for passes to end, for the receiver to take
-  // an offer, or for its turn to begin a move after a partial Open.
+  // The deadline of the leader's current wait. The leader waits for passes to
+  // end, for the receiver to take an offered shard, or for a chance to begin a
+  // move after a partial Open.
   MonotonicTime give_up_at_ = MonotonicTime::InfinitePast();
 };
 

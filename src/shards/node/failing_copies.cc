@@ -81,7 +81,8 @@ void FailingCopies::OnLeaseEnded(const std::string& node, uint64_t session) {
 }
 
 bool FailingCopies::Evict(const StepContext& context, ShardTable* next) const {
-  // A node that may soon prove to be cut off must not evict healthy copies.
+  // If writes fail on two or more peers, this node's own network may be the
+  // cause. It must not evict those peers, whose copies may be healthy.
   if (context.options.min_copies > 1 && CountUnreached(context, {}) >= 2)
     return false;
   const ShardTable& table = next != nullptr ? *next : context.table;
@@ -108,7 +109,8 @@ bool FailingCopies::IsDue(const StepContext& context,
          context.now <= streak.last + context.options.ttl;
 }
 
-// If several nodes fail, the cause may be an overload, which moves make worse.
+// If several nodes fail, none is returned. The cause may then be an overload,
+// which moving shards would make worse.
 MemberIndex FailingCopies::SoleFailingNode(const StepContext& context) const {
   MemberIndex found = kNoMember;
   for (const auto& [id, streak] : streaks_) {
@@ -179,7 +181,8 @@ size_t FailingCopies::CountUnreached(const StepContext& context,
 std::vector<ShardHostError> FailingCopies::Errors(MonotonicTime now) const {
   std::vector<ShardHostError> errors;
   for (const auto& [id, streak] : streaks_) {
-    // Writes fail for a moment whenever a peer has an older table.
+    // Leave out brief failures, which are normal while a peer has an older
+    // table.
     if (streak.last - streak.first < evict_after_ / 4 ||
         now > streak.last + shown_for_)
       continue;

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// FailingCopies: the nodes on which this leader's writes keep failing, as its
-// host reports them. A node that fails more than a quarter of its writes counts
-// as failing, because a slow disk still answers the retries of some.
+// FailingCopies: tracks the nodes on which this leader's writes keep failing,
+// as the host reports through NoteWrite. A node counts as failing if more than
+// a quarter of its writes fail. Requiring all writes to fail would miss a slow
+// disk, on which some retries still succeed.
 
 #ifndef TRIVET_SRC_SHARDS_NODE_FAILING_COPIES_H_
 #define TRIVET_SRC_SHARDS_NODE_FAILING_COPIES_H_
@@ -32,32 +33,35 @@ class TRIVET_EXPORT FailingCopies {
 
   void OnWrite(MonotonicTime now, ShardId shard, const std::string& node,
                const absl::Status& result);
-  // Call it with each new table. A new process of a node starts clean.
+  // Call it with each new table. Forgets the failures of a node that has died
+  // or has a new session.
   void Observe(const ShardTable& table);
 
-  // Whether a write has failed on `node` lately. Its lease must then be
-  // watched.
+  // Whether a write has failed on `node` recently. If so, the leader must watch
+  // that node's lease, to notice whether the node has died.
   bool IsFailing(const StepContext& context, const std::string& node) const;
   void OnLeaseEnded(const std::string& node, uint64_t session);
 
   void Clear() { streaks_.clear(); }
   bool empty() const { return streaks_.empty(); }
 
-  // Removes each node that has failed for long from the shards that
-  // `context.me` leads. If a shard has only min_copies copies, begins a move
-  // that replaces the failing follower instead. Returns whether there is any
-  // such change. With a null `next`, changes nothing.
+  // Removes each persistently failing node from the shards that `context.me`
+  // leads. If a shard has only min_copies copies, begins a move that replaces
+  // the failing follower instead. Returns whether any shard needs one of these
+  // changes. If `next` is null, only computes that result.
   bool Evict(const StepContext& context, ShardTable* next) const;
 
-  // Whether this node itself is the likely cause: its writes have failed for
-  // long on several nodes that have their leases, and have succeeded on none.
+  // Whether this node's own network is the likely cause of the failures. That
+  // is the case if its writes have long been failing on several peers that hold
+  // their leases, and have succeeded on no peer.
   bool IsCutOff(const StepContext& context) const;
 
-  // Whether only this node's own writes fail, and it leads a shard from which
-  // it cannot evict itself.
+  // Whether writes fail only on this node's own copies, and this node leads a
+  // shard that has too few copies for one to be evicted.
   bool IsStuckWithOwnDisk(const StepContext& context) const;
 
-  // The only node whose writes have failed for long, or kNoMember.
+  // Returns the node on which writes have long been failing, if there is
+  // exactly one such node. Otherwise returns kNoMember.
   MemberIndex SoleFailingNode(const StepContext& context) const;
 
   // Returns one error for each failing node.
@@ -66,17 +70,19 @@ class TRIVET_EXPORT FailingCopies {
  private:
   // The recent failures of one node.
   struct Streak {
-    ShardId shard = 0;  // Of the latest failure.
+    ShardId shard = 0;  // The shard of the latest failed write.
     MonotonicTime first;
     MonotonicTime last;
     absl::Status error;
     uint64_t session = 0;
     bool has_lease = true;
-    int successes_needed = 0;  // To end the streak.
+    // How many more writes must succeed to end the streak.
+    int successes_needed = 0;
   };
 
-  // Counts the peers with a lease on which writes have failed for at least
-  // `span`, and after the last write that succeeded on any peer.
+  // Counts the peers that hold their leases, and on which writes have been
+  // failing for at least `span`. A peer counts only if its latest failure came
+  // after the last successful write on any peer.
   size_t CountUnreached(const StepContext& context, absl::Duration span) const;
   bool IsDue(const StepContext& context, const Streak& streak) const;
   bool Replace(const StepContext& context, ShardTable* next) const;
@@ -84,7 +90,8 @@ class TRIVET_EXPORT FailingCopies {
   const absl::Duration evict_after_;
   const absl::Duration shown_for_;
   std::map<std::string, Streak> streaks_;
-  // When a write last succeeded on each node. Kept only while a streak exists.
+  // When a write last succeeded on each node. The map is cleared when
+  // `streaks_` is empty.
   std::map<std::string, MonotonicTime> succeeded_at_;
 };
 

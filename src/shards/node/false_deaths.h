@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // FalseDeaths: notices that the keeper repeatedly declares this node dead
-// although the node holds its lease. This means that the keeper uses a
-// different lock store. A single such death proves nothing, because the store
-// may have lost the lease.
+// although the node holds its lease. The keeper must then be using a different
+// lock store. A single false death does not prove that, because a shared lock
+// store may have lost the lease.
 //
 // Thread safety: thread-compatible.
 
@@ -29,8 +29,8 @@ class FalseDeaths {
     last_ = now;
   }
 
-  // Whether the false deaths continue: two were more than `ttl` apart under the
-  // same lease, and the latest is recent.
+  // Whether the node keeps being declared dead. That requires two false deaths
+  // more than `ttl` apart under the same lease, and a recent latest one.
   bool GoOn(MonotonicTime now, absl::Duration ttl) const {
     constexpr int kRecentTtls = 6;
     return last_ > first_ + ttl && now < last_ + kRecentTtls * ttl;

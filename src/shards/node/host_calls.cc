@@ -61,8 +61,8 @@ void HostCalls::OnCallDone(MonotonicTime now, ShardId shard,
   }
   if (attempt->kind == Kind::kSendAhead) return;  // The move may yet fail.
   failed_.erase({shard, false});
-  // An Open follows each cancelled move, so its success does not show that the
-  // move would work now.
+  // Every cancelled move is followed by an Open. A successful Open therefore
+  // does not show that the move would work now, and the move's failure is kept.
   if (attempt->kind != Kind::kOpen) failed_.erase({shard, true});
 }
 
@@ -85,8 +85,9 @@ void HostCalls::OnGate(MonotonicTime now, const ShardEffects::Gate& gate) {
 }
 
 void HostCalls::OnDrained(ShardId shard, uint64_t drain) {
-  // If this wait was recorded as a failure, take that back: the passes did end,
-  // and a busy executor may only have delayed this report.
+  // If this wait for passes was recorded as a failure, erase the failure. The
+  // passes may have ended in time, and a busy executor may have delayed the
+  // report.
   const auto late = failed_.find({shard, true});
   if (late != failed_.end() && late->second.kind == Kind::kPass &&
       late->second.drain == drain)

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // HostCalls: counts a node's calls of its ShardHost, and remembers the calls
-// that fail or hang. A wait for passes is tracked like a call, because it is
-// the host that holds the passes.
+// that fail or hang. A wait for a shard's passes to end is tracked like a call,
+// because the host's code holds the passes.
 
 #ifndef TRIVET_SRC_SHARDS_NODE_HOST_CALLS_H_
 #define TRIVET_SRC_SHARDS_NODE_HOST_CALLS_H_
@@ -46,7 +46,8 @@ class TRIVET_EXPORT HostCalls {
   enum class Kind { kOpen, kSend, kDrop, kSendAhead, kPass };
   struct Attempt {
     Kind kind;
-    // If the call has failed several times in a row, the start of the first.
+    // When the call began. If the call has failed several times in a row, this
+    // is when the first attempt began.
     MonotonicTime began;
     std::vector<std::string> peers = {};
     uint64_t drain = 0;
@@ -64,8 +65,9 @@ class TRIVET_EXPORT HostCalls {
   // then is no longer needed.
   const absl::Duration forget_after_;
   std::map<ShardId, Attempt> running_;
-  // The key is the shard, and whether the call was part of a move. The two
-  // kinds are separate, so that a successful Open does not erase a failed move.
+  // The latest failures. The key is the shard, and whether the call was part of
+  // a move. Calls of a move have their own entry, so that a successful Open
+  // does not erase a failed move.
   std::map<std::pair<ShardId, bool>, Attempt> failed_;
   ShardCounters counters_;
 };

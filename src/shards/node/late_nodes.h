@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// LateNodes: the nodes that were dead when this process restarted, or soon
-// after. After a power failure they are probably still booting. If a shard
-// needs such a node to reach `min_copies`, the node's copy stays in the table
-// for `rebuild_after`. The shard then takes writes as soon as the node is back,
-// and no data has to be sent.
+// LateNodes: the nodes that were dead when this process restarted, or were
+// declared dead soon after. If the cause was a power failure, those nodes are
+// probably still booting. If a shard needs a late node to reach `min_copies`,
+// that node's copy stays in the table for `rebuild_after`. The shard then
+// accepts writes as soon as the late node is back, and no data has to be sent.
 //
 // Thread safety: thread-compatible.
 
@@ -53,7 +53,8 @@ class LateNodes {
                                      const ShardRow& row) const {
     const size_t live = table.LiveCopies(row);
     if (live >= options.min_copies) return {};
-    // A shard that lacks a copy needs a move anyway, so waiting saves nothing.
+    // A shard whose row lists too few copies needs a move in any case, so
+    // waiting for a late node would save no transfer.
     if (row.copies.size() < table.replicas &&
         AvailableNodes(table, row) >= options.min_copies)
       return {};

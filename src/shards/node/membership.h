@@ -24,21 +24,23 @@ namespace internal {
 class TRIVET_EXPORT Membership {
  public:
   enum class State {
-    kNew,         // No table has shown a session of this process.
-    kFirstEntry,  // Like kNew, but it has proposed one under its lease.
-    kMember,      // The table shows the session that it has proposed.
-    kOutside,     // It has been a member, and needs a new session.
-    kReentry,     // It has been a member, and has proposed a new session.
-    kGivingWay,   // It cannot serve, and leaves its shards to other nodes.
+    kNew,  // No table has listed a session of this process yet.
+    // Like kNew, but the process has tried to write a session to the table
+    // under its current lease.
+    kFirstEntry,
+    kMember,     // The table lists the session that the process has proposed.
+    kOutside,    // The process was a member, and needs a new session.
+    kReentry,    // The process was a member, and has proposed a new session.
+    kGivingWay,  // The process cannot serve, and leaves its shards to others.
   };
   enum class Event {
-    kProposed,      // The process writes a new session.
-    kShown,         // A table shows the latest session that it has proposed.
+    kProposed,  // The process starts to write a new session to the table.
+    kShown,     // A table shows the latest session that the process proposed.
     kShownEarlier,  // A table shows an earlier session of this process.
     kNotShown,      // A table shows no session of this process.
     kLeaseEnded,
     kFellSick,
-    kResumed,  // The process no longer gives way.
+    kResumed,  // The process stops leaving its shards to other nodes.
     kTableForgotten,
   };
 
@@ -47,10 +49,12 @@ class TRIVET_EXPORT Membership {
   explicit Membership(uint64_t process) : process_(process) {}
 
   void On(Event event);
-  // Returns a new session, for the lease with the number `grant`.
+  // Returns a new session for the process to write to the table. `grant` is the
+  // number of the lease that the process holds.
   uint64_t Propose(uint64_t grant);
-  // Call it with the session that each new table has for this node, or 0.
-  // Returns false if another process has replaced this one.
+  // Call it for each new table, with this node's session in that table, or with
+  // 0 if there is none. Returns false if another process has replaced this
+  // process in the table.
   bool Observe(uint64_t session);
 
   bool Is(State state) const { return state_ == state; }
@@ -58,8 +62,8 @@ class TRIVET_EXPORT Membership {
     return !Is(State::kNew) && !Is(State::kFirstEntry);
   }
   uint64_t process() const { return process_; }
-  // Whether `session` is the latest proposal, and was proposed under the lease
-  // `grant`.
+  // Whether `session` is the latest result of Propose, and was proposed under
+  // the lease `grant`.
   bool IsLatest(uint64_t session, uint64_t grant) const {
     return session == process_ + sessions_ - 1 && grant == grant_;
   }

@@ -14,8 +14,9 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
-// A new epoch alone does not restart the timer. Otherwise the keeper could
-// postpone it for ever, by planning moves that the leader must cancel.
+// A new epoch alone does not restart the timer `failing_since_`. Each cancelled
+// move starts a new epoch, so the keeper could otherwise postpone the partial
+// Opens for ever by planning moves that the leader must cancel.
 void PartialOpens::Observe(const StepContext& context, const ShardRow& row) {
   const bool leads = row.IsLedBy(context.me);
   const size_t copies = row.Has(context.me) ? row.copies.size() : 0;
@@ -28,8 +29,10 @@ void PartialOpens::Observe(const StepContext& context, const ShardRow& row) {
     RestartTimer();
   } else if (was_passed &&
              context.now > passed_at_ + context.options.avoid_for) {
-    // The former leader has waited already. If the lead keeps going round, as
-    // when the whole network is down, each node waits again.
+    // The former leader has already waited for EvictionDelay, so this node need
+    // not wait. The exception is a node that has recently passed the lead on
+    // itself. The lead is then going round, as when the whole network is down,
+    // and each node waits for the full delay.
     failing_since_ = context.now - EvictionDelay(context.options);
   }
 }
@@ -46,8 +49,9 @@ bool PartialOpens::IsDue(const StepContext& context,
   if (context.now - EvictionDelay(context.options) < failing_since_ ||
       tried_ + 1 >= row.copies.size())
     return false;
-  // Just after this node's start, a follower may be dead although the table
-  // shows it as live. It may be booting too, so a complete shard waits for it.
+  // Just after this node's start, a follower may be down although the table
+  // shows it as live. That follower may be booting too. So if the shard has all
+  // its copies, do not open it without a follower yet.
   if (context.keeps_leftovers && row.copies.size() >= context.table.replicas)
     return false;
   return MayEvict(context, row) ||

@@ -2,10 +2,11 @@
 //
 // PartialOpens: finds the follower that makes a leader's Open fail.
 //
-// An error of Open names no node. So once Open has failed for long, the leader
-// calls it again without one follower, for each follower in turn. If such a
-// partial Open succeeds, the leader evicts or replaces the follower that it has
-// left out. If none succeeds, the leader itself is the likely cause.
+// An error of Open does not say which node has caused it. So once Open has been
+// failing for long enough, the leader calls it again without one follower, for
+// each follower in turn. Such a call is a partial Open. If a partial Open
+// succeeds, the leader evicts or replaces the follower that it has left out. If
+// none succeeds, the leader itself is the likely cause.
 
 #ifndef TRIVET_SRC_SHARDS_NODE_PARTIAL_OPENS_H_
 #define TRIVET_SRC_SHARDS_NODE_PARTIAL_OPENS_H_
@@ -24,21 +25,21 @@ namespace internal {
 // Each object serves one shard, and `row` is always that shard's row.
 class TRIVET_EXPORT PartialOpens {
  public:
-  // Call it in each step.
+  // Call it in each step of the ShardMachine.
   void Observe(const StepContext& context, const ShardRow& row);
   void OnNewEpoch() { tried_ = left_out_ = 0; }
   void OnOpenDone(MonotonicTime now, bool ok);
-  // Call it when the follower that was left out loses its copy.
+  // Call it when the follower that was left out is removed from the shard.
   void RestartTimer() { failing_since_ = MonotonicTime::InfiniteFuture(); }
 
   // Whether the next Open should leave out a follower.
   bool IsDue(const StepContext& context, const ShardRow& row) const;
-  // Chooses that follower. REQUIRES: IsDue.
+  // Chooses the follower that the next Open leaves out. REQUIRES: IsDue.
   void Begin() { left_out_ = ++tried_; }
 
   // Whether a partial Open is running, or has succeeded in this epoch.
   bool is_partial() const { return left_out_ != 0; }
-  // The follower that this Open lacks, or kNoMember.
+  // Returns the follower that the partial Open leaves out, or kNoMember.
   MemberIndex LeftOut(const ShardRow& row) const {
     return is_partial() ? row.copies[left_out_] : kNoMember;
   }
@@ -46,21 +47,23 @@ class TRIVET_EXPORT PartialOpens {
     return tried_ > 0 && tried_ + 1 == row.copies.size() && !is_partial();
   }
 
-  // Whether the follower can go before another node has a copy. A leader that
-  // reaches no peer can still open a shard alone, so it evicts its only
-  // follower only if there is no spare node.
+  // Whether the leader may remove a follower at once, instead of first moving
+  // the follower's copy to a spare node. A partial Open without the only
+  // follower succeeds even if the leader's own network is down. So the leader
+  // removes its only follower at once only if there is no spare node.
   static bool MayEvict(const StepContext& context, const ShardRow& row);
 
  private:
   MonotonicTime failing_since_ = MonotonicTime::InfiniteFuture();
-  // When this node last passed the lead on.
+  // When this node last handed the shard's lead to a follower.
   MonotonicTime passed_at_ = MonotonicTime::InfinitePast();
-  // As of the latest step: whether this node leads the shard, and how many
-  // copies the shard has if one is here.
+  // Whether this node led the shard in the latest step, and how many copies the
+  // shard then had. `copies_` is 0 if this node had no copy.
   bool leads_ = false;
   size_t copies_ = 0;
-  size_t tried_ = 0;     // The partial Opens of this epoch.
-  size_t left_out_ = 0;  // An index into ShardRow::copies. 0: none.
+  size_t tried_ = 0;  // How many partial Opens have begun in this epoch.
+  // The index in ShardRow::copies of the follower that is left out, or 0.
+  size_t left_out_ = 0;
 };
 
 }  // namespace internal

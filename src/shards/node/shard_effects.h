@@ -22,11 +22,12 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
-// Which requests a node accepts for a shard.
+// Which requests a node accepts for a shard. The first three values accept no
+// requests.
 enum class ShardAccess {
-  kElsewhere,     // None, because another node leads the shard.
-  kLost,          // None, because all copies are on dead nodes.
-  kNone,          // None, because this node is not ready.
+  kElsewhere,     // Another node leads the shard.
+  kLost,          // All copies are on dead nodes.
+  kNone,          // This node is not ready.
   kRead,          // Only reads, during a move.
   kTooFewCopies,  // Only reads, because the shard is below `min_copies`.
   kWrite,         // Reads and writes. Each write gets a pass.
@@ -55,7 +56,8 @@ struct ShardEffects {
     uint64_t drain;
     std::string refusal = {};  // The message for kLost and kTooFewCopies.
   };
-  // Starts an epoch in the shard's gate. It is issued only when no pass exists.
+  // Starts an epoch in the shard's gate. The machine issues this effect only
+  // when the shard has no pass.
   struct NewEpoch {
     ShardId shard;
     uint64_t epoch;
@@ -68,7 +70,7 @@ struct ShardEffects {
     Kind kind;
     ShardId shard;
     std::vector<std::string> nodes;
-    bool first = false;  // For kSendAhead.
+    bool first = false;  // For kSendAhead: whether this is the first piece.
   };
   struct Write {
     uint64_t expected;
@@ -89,9 +91,11 @@ struct ShardEffects {
   MonotonicTime serve_until = MonotonicTime::InfinitePast();
   std::vector<RegisterCall> registers;
   bool stopped = false;
-  std::optional<Sessions> watch;  // If set, replaces the watched sessions.
-  size_t members = 0;             // The number of members in the table.
-  // Whether the machine also needs Written events for successful writes.
+  // If set, these sessions replace the ones whose leases are being watched.
+  std::optional<Sessions> watch;
+  size_t members = 0;  // The number of members in the table.
+  // Whether the machine needs a Written event for each successful write, in
+  // addition to the events for failed writes.
   bool any_failing = false;
   bool read = false;
   std::optional<Write> write;

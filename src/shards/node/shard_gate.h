@@ -59,9 +59,9 @@ class ShardGate {
     first_has_failed_ = false;
   }
 
-  // Makes later passes list `node` last, so that a host which stops at the
-  // first error still tries both followers.
-  // REQUIRES: a pass exists.
+  // Makes later passes list `node` as the last follower. A host that stops at
+  // the first error then still tries the other follower. REQUIRES: a pass
+  // exists.
   void NoteFailure(std::string_view node) {
     if (!others_.empty()) first_has_failed_ = node == others_.front();
   }

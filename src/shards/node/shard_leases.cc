@@ -42,8 +42,9 @@ absl::Status ShardLeases::Start(LockBackend* backend, Report report) {
 }
 
 void ShardLeases::Stop() {
-  // Declared before the lock, so that it is destroyed after the mutex is
-  // released. Its destructor runs callbacks that take the mutex.
+  // `client` is declared before `lock`, so that the client is destroyed after
+  // the mutex is released. The client's destructor runs callbacks that take the
+  // mutex.
   std::unique_ptr<LockClient> client;
   const PlainLock lock(&mu_);
   node_.lease.reset();
@@ -61,8 +62,9 @@ void ShardLeases::Tick() {
     StartWatches({}, absl::InfiniteDuration());
   } else if (!watches_.empty() && !is_listing_ &&
              now > granted_at_ + 2 * ttl_) {
-    // The delay after this node's own grant lets the other nodes regain their
-    // leases after an outage of the store.
+    // The listing waits for two ttls after this node's own lease was granted.
+    // After an outage of the store, the other nodes need that time to regain
+    // their leases.
     is_listing_ = true;
     backend_->ListHeld(table_ + "/node/", now + ttl_,
                        [weak = weak_from_this(), executor = executor_](
@@ -100,8 +102,9 @@ void ShardLeases::Update() {
     // Read the clock before ValidFor does, so that `until` is never too late.
     const MonotonicTime now = executor_->Now();
     state_.until = now + node_.lease->ValidFor();
-    // In a large cluster, a node starts to wait for the keeper's lock at
-    // random, and waits for twelve ticks. About four nodes then wait at a time.
+    // In a large cluster, each node requests the keeper's lock only in randomly
+    // chosen ticks, and gives up after twelve ticks. The probability is chosen
+    // so that about four nodes wait at a time.
     if (!IsCrowd()) {
       Hold(table_ + "/keeper", absl::InfiniteDuration(), &keeper_);
     } else if (keeper_.lease.has_value() ||

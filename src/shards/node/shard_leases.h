@@ -1,16 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // ShardLeases: acquires and watches the leases that a node needs, and reports
-// their changes as events of the ShardMachine. There are two kinds of locks:
+// their changes as events of the ShardMachine. Nodes use two kinds of locks:
 //
 //   TABLE/node/ID   Held by the node with that id. The keeper also requests
 //                   this lock. A grant proves that the node's session, as the
 //                   keeper saw it before the request, has ended.
 //   TABLE/keeper    Held by the node that is the keeper.
 //
-// In a large cluster, only a few nodes wait for the keeper's lock at a time.
-// The keeper then lists the held leases, and requests only the locks of nodes
-// that are missing from that list.
+// In a large cluster, only a few nodes wait for the keeper's lock at a time. In
+// such a cluster the keeper also does not request every node's lock. It lists
+// the held leases, and requests only the locks that are missing from that list.
 //
 // Thread safety: thread-safe.
 
@@ -69,7 +69,8 @@ class ShardLeases : public std::enable_shared_from_this<ShardLeases> {
 
  private:
   struct Request {
-    std::string id;  // The watched node, if this is a watch.
+    // The id of the node whose lease this request watches, if any.
+    std::string id;
     std::optional<LockClient::Waiting> waiting;
     std::optional<Lease> lease;
     bool is_bounded = false;  // The wait has a time-out.

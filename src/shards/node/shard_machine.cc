@@ -64,8 +64,8 @@ void ShardMachine::Step(MonotonicTime now, Event&& event, Effects* effects) {
   effects_ = effects;
   const size_t first_gate = effects->gates.size();
   const size_t first_call = effects->calls.size();
-  // A node that has stopped still handles the replies of registers, so that it
-  // can write the cause into its status.
+  // A node that has stopped still handles the results of register calls, so
+  // that it can write into its status why it has stopped.
   if (stopped_.ok() || std::holds_alternative<RegisterDone>(event))
     std::visit([this](const auto& e) { On(e); }, event);
   if (keeps_leftovers_until_.has_value() && IsMember() &&
@@ -181,8 +181,9 @@ StatusMachine::Role ShardMachine::StatusRole() const {
     const bool is_listed = membership_.Is(Membership::State::kMember);
     return is_listed ? Role::kWaiting : Role::kNone;
   }
-  // The lease of a dead predecessor would have expired after two ttls, so a
-  // running process must hold it.
+  // If this node's previous process had died, its lease would have expired
+  // within two ttls. After a longer wait, a running process with the same id
+  // must be holding the lease.
   const bool is_twin = stopped_.ok() && leases_.grants == 0 &&
                        me_ != kNoMember &&
                        now_ > waiting_since_ + 2 * options_.ttl;
@@ -217,8 +218,9 @@ void ShardMachine::OnCheckDone(const RegisterDone& event) {
     status_.Hurry();
   if (event.which == Register::kRecord && has_table_)
     restore_.Observe(Context());
-  // The table is read again after each write of the head and each round of
-  // floor reads. After a failure, delay that read.
+  // The table is read again after each write of the head, and after each round
+  // of reads of the floors. If that write or one of those reads has failed,
+  // delay the read of the table.
   if (event.which != Register::kHead && event.which != Register::kFloors)
     return;
   if (absl::IsAborted(event.stored.status())) {
@@ -237,7 +239,8 @@ void ShardMachine::OnHeadRead(const absl::StatusOr<VersionedValue>& stored) {
 
 void ShardMachine::On(const ReadDone& event) {
   // An idle node pauses between reads, for longer in a larger cluster.
-  // Otherwise hints would make the nodes overload the store.
+  // Otherwise every hint of a newer table would cause a read, and the nodes
+  // would overload the store.
   const bool is_idle =
       IsMember() && moves_ == MovePart::kNoMoves && !exchange_.is_writing();
   const TableExchange::Read& read =
@@ -284,8 +287,8 @@ void ShardMachine::Obey(const absl::StatusOr<Clearance>& clearance) {
   if (clearance.ok() && *clearance == Clearance::kHalt) ForgetTable();
 }
 
-// Stops trusting the table. Its rows are kept, because the CopyMachines need
-// them to close their shards.
+// Stops trusting the table. The table's rows are kept, because the CopyMachines
+// need them to close their shards.
 void ShardMachine::ForgetTable() {
   keeper_ = ShardKeeper(/*is_after_recovery=*/true);
   if (!std::exchange(has_table_, false)) return;
@@ -319,16 +322,16 @@ void ShardMachine::On(const WriteDone& event) {
 void ShardMachine::Adopt(ShardTable table) {
   may_report_ = true;
   if (const absl::Status layout = CheckLayout(options_, table); !layout.ok()) {
-    // Stop only once the node has its lease, which it needs to write the cause
-    // into its status.
+    // Stop the node only once it has its lease. Without the lease, the node
+    // could not write the cause into its status.
     if (HasLease()) stopped_ = layout;
     exchange_.Reject(layout);
     return status_.Hurry();
   }
   const bool was_member = IsMember();
   table_ = std::move(table);
-  // Restart the timer, so that the wait for a recovery does not use up the time
-  // that Join allows for entering.
+  // Restart the timer. Join allows only a limited time for writing the node's
+  // session, and the wait for the recovery must not count against that time.
   if (!has_table_ && restore_.guard().has_recovered()) waiting_since_ = now_;
   has_table_ = true;
   exchange_.EndWrite();
@@ -398,15 +401,18 @@ void ShardMachine::On(const Drained& event) {
 
 void ShardMachine::On(const WeightSet& event) {
   using Drain = NodeStatus::Drain;
-  // Programs without `local` may rely on a restart to end their drain.
+  // A drain outlasts a restart only on a node with ShardOptions::local.
+  // Programs without that option may rely on a restart to end their drain.
   const Drain drain =
       options_.local != nullptr ? Drain::kLasting : Drain::kUntilRestart;
   status_.SetDrain(event.weight == 0 ? drain : Drain::kNone);
   if (event.weight > 0) weight_ = event.weight;
 }
 
-// A leader watches its failing peers too. If the keeper has died, the table
-// shows that too late for the leader to tell a death from its own fault.
+// The keeper watches the leases of all other nodes. A leader also watches the
+// leases of peers on which its writes fail, to tell a dead peer from a fault of
+// its own. The table is not enough for that, because it shows a death too late
+// if the keeper has died as well.
 void ShardMachine::UpdateWatches(const StepContext& context) {
   ShardEffects::Sessions sessions;
   for (const ShardMember& member : table_.members) {
@@ -417,9 +423,10 @@ void ShardMachine::UpdateWatches(const StepContext& context) {
   if (sessions != watched_) effects_->watch = watched_ = std::move(sessions);
 }
 
-// Enters the table if the node may. Otherwise it ends the node's previous
-// session, so that the live copies can strike this node's copies. A node that
-// waits to enter may hold the keeper's lease, so it also plans moves.
+// Writes the node's new session to the table, if the node may join. Otherwise
+// ends the node's previous session, so that live nodes can remove this node's
+// copies from their shards. A node that waits to join may hold the keeper's
+// lease, so this method also plans moves.
 void ShardMachine::Join(const StepContext& context) {
   const bool stays_away = GivesWay() && StaysAway(context);
   const Clearance disk = restore_.JudgeDisk();
@@ -435,8 +442,8 @@ void ShardMachine::Join(const StepContext& context) {
   exchange_.Propose(Context(), std::move(next));
 }
 
-// Whether this node must wait to enter until other nodes have taken over its
-// shards.
+// Whether this node must delay joining the table until other nodes have taken
+// over its shards.
 bool ShardMachine::MustYield(const StepContext& context) const {
   const bool is_looping = (status_.is_in_crash_loop() &&
                            OthersCanTakeWrites(options_, table_, me_)) ||
@@ -468,8 +475,8 @@ bool ShardMachine::StaysAway(const StepContext& context) {
     membership_.On(Membership::Event::kResumed);
     return false;
   }
-  // A drained node need not stay away, because it gets no shards. It must enter
-  // to finish its drain.
+  // A drained node need not stay away, because it gets no shards. It must join
+  // the table again to finish its drain.
   return table_.IsLive(me_) ||
          (Weight() > 0 && !context.IsDue(sickness_.away_until()));
 }
@@ -505,8 +512,9 @@ void ShardMachine::Enter() {
 void ShardMachine::ProposeChanges(const StepContext& context,
                                   bool copies_want_change) {
   if (sickness_.Diagnose(context, failing_, restore_.DiskSilence(now_)))
-    return GiveWay();                // S55
-  StepContext changing = Context();  // It has the new diagnosis.
+    return GiveWay();  // S55
+  // Unlike `context`, this context reflects the diagnosis that was just made.
+  StepContext changing = Context();
   if (changing.is_stranded != context.is_stranded) {
     copies_want_change = std::any_of(
         copies_.begin(), copies_.end(),

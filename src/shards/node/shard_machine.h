@@ -3,7 +3,7 @@
 // ShardMachine: one node's protocol, as a state machine without I/O, clock or
 // thread. Its CopyMachines and its ShardKeeper decide how to change the table,
 // and its TableExchange schedules the reads and writes. The node uses a table,
-// and enters it, only if its RestoreChecks allow that.
+// and writes its own session to that table, only if RestoreChecks allows it.
 //
 // shard_machine_report.cc has the methods that describe the state.
 
@@ -73,7 +73,8 @@ class TRIVET_EXPORT ShardMachine {
   };
   struct RegisterDone {
     Register which;
-    absl::StatusOr<VersionedValue> stored;  // After a write, only the version.
+    // The result of the call. For a write, only the version is set.
+    absl::StatusOr<VersionedValue> stored;
   };
   struct CallDone {
     ShardId shard;
@@ -165,7 +166,8 @@ class TRIVET_EXPORT ShardMachine {
   void Exchange(const StepContext& context);
   void TrackHost(size_t first_gate, size_t first_call);
 
-  // Returns the status notes that SafetyWarnings also reports.
+  // Returns the status notes about unsafe options. SafetyWarnings reports these
+  // notes too.
   std::vector<NodeStatus::Note> UnsafeOptions() const;
   std::string ZonesErrorText() const;
   std::string WhyNoMember() const;
@@ -176,9 +178,10 @@ class TRIVET_EXPORT ShardMachine {
 
   const ShardOptions options_;
   const std::string id_;
-  uint32_t weight_;  // Applies only while the node is not drained.
+  uint32_t weight_;  // The weight that applies unless the node is drained.
   Membership membership_;
-  // S50: set while the node keeps the copies that the table does not list.
+  // S50: the time until which the node keeps the copies that the table does not
+  // list. Empty once that time has passed.
   std::optional<MonotonicTime> keeps_leftovers_until_;
   Leases leases_;
   absl::Status stopped_;
@@ -197,7 +200,8 @@ class TRIVET_EXPORT ShardMachine {
 
   ShardTable table_;        // Has no rows until the first read.
   bool has_table_ = false;  // `table_` has been read, and is still trusted.
-  // The node may write its status, because the store belongs to its cluster.
+  // Whether the node may write its status register. It may do so once the store
+  // is known to hold the node's own cluster.
   bool may_report_ = false;
   // The highest clock of the tables that ForgetTable has discarded.
   uint64_t forgotten_clock_ = 0;

@@ -44,7 +44,7 @@ constexpr char kOtherLocksText[] =
     "is declared dead again and again while it holds its lease, so the nodes "
     "use different lock stores; stop the node whose URL differs";
 
-// These bound the size of the status register.
+// These limits bound the size of the status register.
 constexpr size_t kHostErrorNotesMax = 5;
 constexpr size_t kWaitNotesMax = 10;
 constexpr size_t kNoteSizeMax = 1000;
@@ -129,7 +129,8 @@ bool ShardMachine::HasLeft() const {
   if (!IsMember() || Weight() > 0 || table_.members[me_].weight > 0)
     return false;
   if (options_.stateless && AvailableNodes(table_, {}) == 0) return true;
-  // A copy that the table does not list may be the last one.
+  // The node has not left while its disk holds any copy. Even a copy that the
+  // table does not list may be the last copy of its shard.
   return !restore_.guard().record().saved().HoldsAny() &&
          table_.Listings(id_) == 0 && !status_.is_drain_unsaved();
 }

@@ -43,7 +43,8 @@ void Sickness::OnOpenDone(MonotonicTime now, ShardId shard, bool leads,
   }
 }
 
-// The diagnosis must come before the node passes on the lead of its shards.
+// Makes the next diagnosis due at once. The diagnosis looks at the shards that
+// the node leads, so it must run before the node passes their lead on.
 void Sickness::OnPartialOpensFailed() {
   if (!std::exchange(fails_with_each_, true))
     next_diagnosis_ = MonotonicTime::InfinitePast();
@@ -52,12 +53,14 @@ void Sickness::OnPartialOpensFailed() {
 bool Sickness::Diagnose(const StepContext& context, const FailingCopies& writes,
                         absl::Duration disk_silence) {
   const ShardOptions& options = context.options;
-  // With min_copies=1 a leader can go on alone, so it evicts its followers.
+  // With min_copies=1, a leader that reaches no follower can serve alone. It
+  // therefore evicts its followers instead of giving way.
   if (options.min_copies > 1 && writes.IsCutOff(context)) {
     symptom_ = Symptom::kCutOff;
   } else {
     if (context.now < next_diagnosis_)
-      return false;  // The checks read all rows.
+      // The checks below read all rows, so they run only at intervals.
+      return false;
     next_diagnosis_ = context.now + kStoreRetry;
     symptom_ = JudgeOpens(context);
     if (ReachesNoSpare(context, writes)) symptom_ = Symptom::kCutOff;
@@ -70,8 +73,9 @@ bool Sickness::Diagnose(const StepContext& context, const FailingCopies& writes,
   is_stranded_ = stays && symptom_ == Symptom::kCutOff;
   if (stays) return false;
 
-  // The node learns whether the fault is gone only by taking shards again, and
-  // each such try can pause writes. So the time away doubles with each relapse.
+  // The node can learn whether its fault is gone only by taking shards again,
+  // and each such attempt can pause writes. So the node stays away twice as
+  // long each time the fault recurs.
   constexpr int kRelapsesMax = 4;
   const bool is_relapse =
       context.now < away_until_ + options.avoid_for * (1 << kRelapsesMax);
@@ -80,16 +84,18 @@ bool Sickness::Diagnose(const StepContext& context, const FailingCopies& writes,
   return true;
 }
 
-// An error of Open names no peer. This node is the likely cause if it can open
-// none of the shards that it leads, and no single peer explains that.
+// An error of Open does not say which node has caused it. This node is the
+// likely cause if it can open none of the shards that it leads, unless one
+// faulty peer could explain all those failures.
 Sickness::Symptom Sickness::JudgeOpens(const StepContext& context) {
   if (unopened_.empty()) return Symptom::kNone;
   const ShardTable& table = context.table;
-  // Dead peers are declared dead within this time. If two nodes have the
-  // symptom, a node that has never served gives way first.
+  // Open must have been failing since `long_ago`, which leaves time for a dead
+  // peer to be declared dead. A node that has led a shard waits twice as long.
+  // So if Open fails on two nodes, a node that has never led gives way first.
   const MonotonicTime long_ago =
       context.now - LeftoverRetention(context.options) * (has_led_ ? 2 : 1);
-  // For each node, how many of the shards that this node leads it has.
+  // For each node, counts its copies of the shards that this node leads.
   std::vector<size_t> shared(table.members.size());
   bool all_fail = true;
   for (ShardId shard = 0; shard < table.rows.size(); ++shard) {
@@ -110,8 +116,9 @@ Sickness::Symptom Sickness::JudgeOpens(const StepContext& context) {
                                                 : Symptom::kNone;
 }
 
-// If a shard has one follower, either node may be the cause of a failure. This
-// node is the likely cause if its move to a third node has failed too.
+// If writes or an Open fail between a leader and a single follower, either node
+// may be the cause. The leader is the likely cause if its move of a shard to a
+// third node has failed too.
 bool Sickness::ReachesNoSpare(const StepContext& context,
                               const FailingCopies& writes) const {
   if (unsent_.empty()) return false;
@@ -149,14 +156,15 @@ bool Sickness::IsNeeded(const StepContext& context, MemberIndex me) const {
       });
 }
 
-// S60
+// Whether this node may give up its copy of the shard (S60).
 bool Sickness::MayLeave(const StepContext& context, const ShardRow& row) const {
   const size_t min_copies = context.options.min_copies;
   const size_t live = context.table.LiveCopies(row);
   if (live < 2 || AvailableNodes(context.table, row) <= min_copies)
     return false;
-  // A fault of the whole network gives every node the symptoms that are not
-  // about its own disk. Such a fault must cost a shard at most one copy.
+  // If the whole network fails, every node shows the symptoms kCutOff or
+  // kCannotOpen. Such a fault must cost a shard at most one copy. So a node
+  // with those symptoms leaves only a shard that still has all its copies.
   const bool is_own_fault =
       symptom_ == Symptom::kSilentDisk || symptom_ == Symptom::kSlowDisk;
   return is_own_fault || live >= context.table.replicas;

@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Sickness: decides when a node that holds its lease cannot serve, whether it
-// may leave its shards to the other nodes, and for how long (S55). The others
-// then treat it as dead. So a wrong diagnosis causes needless moves, but loses
-// no acknowledged write.
+// Sickness: decides when a node cannot serve although it holds its lease (S55).
+// It also decides whether the node may give way, and for how long. To give way,
+// a node ends its own session, so that the other nodes treat it as dead and
+// take over its shards. A wrong diagnosis therefore causes needless moves, but
+// loses no acknowledged write.
 
 #ifndef TRIVET_SRC_SHARDS_NODE_SICKNESS_H_
 #define TRIVET_SRC_SHARDS_NODE_SICKNESS_H_
@@ -28,9 +29,11 @@ class TRIVET_EXPORT Sickness {
  public:
   void OnEnter();
   void OnOpenDone(MonotonicTime now, ShardId shard, bool leads, bool ok);
-  // A shard has failed to open whichever follower was left out.
+  // Reports that all partial Opens of a shard have failed, whichever follower
+  // was left out.
   void OnPartialOpensFailed();
-  // A write or a shard of this node has arrived on another node.
+  // Reports that a write or a shard's data from this node has reached another
+  // node.
   void OnDelivered() { unsent_.clear(); }
   // Whether OnDelivered would change anything.
   bool awaits_delivery() const { return !unsent_.empty(); }
@@ -38,17 +41,20 @@ class TRIVET_EXPORT Sickness {
     unsent_.try_emplace(receiver_session, now);
   }
 
-  // Returns whether the node begins to give way. REQUIRES: it is a member.
+  // Returns whether the node must now give way. REQUIRES: the node is a member
+  // of the table.
   bool Diagnose(const StepContext& context, const FailingCopies& writes,
                 absl::Duration disk_silence);
   // Whether the latest diagnosis found that the node reaches no peer, but must
-  // keep its copies (S60). It then gives up only the lead of its shards (S62).
+  // keep its copies (S60). Such a node only passes the lead of its shards to
+  // followers (S62).
   bool is_stranded() const { return is_stranded_; }
 
   // The remaining methods are for a node that gives way.
   //
-  // Whether the other nodes cannot meet min_copies without this node. `me` is
-  // its entry in the table, or kNoMember.
+  // Whether this node must keep its shards or return, because the other nodes
+  // cannot meet min_copies without it. `me` is this node's index in the table,
+  // or kNoMember.
   bool IsNeeded(const StepContext& context, MemberIndex me) const;
   MonotonicTime away_until() const { return away_until_; }
   std::string Describe() const;
@@ -66,14 +72,16 @@ class TRIVET_EXPORT Sickness {
   MonotonicTime next_diagnosis_ = MonotonicTime::InfinitePast();
   MonotonicTime away_until_ = MonotonicTime::InfinitePast();
   int relapses_ = 0;
-  // For each shard that this node leads, since when its Open has been failing.
+  // For each shard that this node leads and cannot open, the time of the first
+  // failed Open.
   std::map<ShardId, MonotonicTime> unopened_;
-  // An Open as the leader has succeeded in this session.
+  // Whether the node has opened a shard as its leader in this session.
   bool has_led_ = false;
-  // OnPartialOpensFailed was called since the last such Open.
+  // Whether OnPartialOpensFailed was called since the node last opened a shard
+  // as its leader.
   bool fails_with_each_ = false;
-  // For the session of each receiver, when a move to it first failed. Any
-  // delivery clears the map.
+  // Maps the session of each receiver to the time at which a move to that
+  // receiver first failed. OnDelivered clears the map.
   std::map<uint64_t, MonotonicTime> unsent_;
 };
 

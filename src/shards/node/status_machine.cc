@@ -24,7 +24,8 @@ namespace {
 using Drain = NodeStatus::Drain;
 
 constexpr uint64_t kShortRunsMax = 3;
-// A twin counts as gone once it has not raised its count for this many polls.
+// A twin is another process with this node's id. It counts as gone once it has
+// not raised NodeStatus::twin_beats for this many polls.
 constexpr int kTwinPolls = 3;
 
 }  // namespace
@@ -73,8 +74,9 @@ NodeStatus StatusMachine::Update(const StepContext& context, Notes notes) {
   saves_wanted_ = role_ != Role::kTwin;
   counts_ = role_ >= Role::kReady;
   if (role_ == Role::kTwin) {
-    // Remember the count. If this process gets the lease, it then clears the
-    // count at once, and does not mistake it for another twin's.
+    // Remember the count that this process writes. If this process later gets
+    // the lease, it recognizes the count as its own and clears it at once,
+    // instead of reporting a second process.
     twin_beats_ = ++next.twin_beats;
     return next;
   }

@@ -2,10 +2,10 @@
 //
 // StatusMachine: maintains the register TABLE/status/ID. The register has the
 // node's notes for operators, and two facts that must outlast a process:
-// whether the node is drained, and how many of its latest runs were short. In
-// one round every `poll`, the machine reads the register, and writes it if it
-// has to change. No data depends on the register, so its errors do not stop the
-// node.
+// whether the node is drained, and how many of its latest processes ran only
+// briefly. Every `poll`, the machine runs a round: it reads the register, and
+// writes the register if the value has to change. No data depends on the
+// register, so its errors do not stop the node.
 //
 //   step      the call             then
 //   kIdle     none                 kReading, when a round is due
@@ -14,7 +14,8 @@
 //   kWriting  write the register   kIdle
 //
 // An error leads to kIdle, and a new round starts within a second. After a
-// conflict it starts at once. No round starts while the role is kNone.
+// conflicting write, the new round starts at once. No round starts while the
+// role is kNone.
 
 #ifndef TRIVET_SRC_SHARDS_NODE_STATUS_MACHINE_H_
 #define TRIVET_SRC_SHARDS_NODE_STATUS_MACHINE_H_
@@ -45,10 +46,10 @@ class TRIVET_EXPORT StatusMachine {
     // The process has waited for its lease for so long that another process
     // must have the same id.
     kTwin,
-    // The process cannot enter: its disk is not proven, it has stopped, or the
-    // lock store refuses its lease.
+    // The process cannot join the table. Either its disk is not yet known to be
+    // current, or the process has stopped, or the lock store refuses its lease.
     kWaiting,
-    kReady,  // The process may enter the table.
+    kReady,  // The process may join the table.
     kMember
   };
   using Notes = absl::FunctionRef<std::vector<NodeStatus::Note>()>;
@@ -67,12 +68,13 @@ class TRIVET_EXPORT StatusMachine {
   bool is_drained() const {
     return wanted_.value_or(drain_) != NodeStatus::Drain::kNone;
   }
-  // Whether a lasting drain is not stored yet, so that a restart would lose it.
+  // Whether a drain that should outlast restarts is not stored yet, so that a
+  // restart would lose it.
   bool is_drain_unsaved() const {
     return wanted_ == NodeStatus::Drain::kLasting;
   }
-  // Whether this run has been counted in the register, or the attempt to count
-  // it has failed.
+  // Whether this process has been added to the register's count of short runs,
+  // or the attempt to add it has failed.
   bool has_counted() const { return has_counted_; }
   bool is_in_crash_loop() const;
   const absl::Status& error() const { return error_; }
@@ -88,26 +90,29 @@ class TRIVET_EXPORT StatusMachine {
   Role role_ = Role::kNone;
   Step step_ = Step::kIdle;
   MonotonicTime next_round_ = MonotonicTime::InfinitePast();
-  NodeStatus stored_;     // As last read.
+  NodeStatus stored_;     // The register's value as last read.
   uint64_t version_ = 0;  // The version of `stored_`.
   absl::Status error_;    // The latest error, until a round succeeds.
 
-  // The drain that the latest round has determined.
+  // The node's drain, as of the latest round.
   NodeStatus::Drain drain_ = NodeStatus::Drain::kNone;
   // The argument of SetDrain, until it is stored.
   std::optional<NodeStatus::Drain> wanted_;
   bool saves_wanted_ = false;  // The current round stores `wanted_`.
 
-  uint64_t earlier_runs_ = 0;  // Consecutive short runs before this process.
-  bool counts_ = false;        // The current round counts this run.
-  bool has_counted_ = false;   // See has_counted().
-  // The time from which this run no longer counts as short.
+  // How many processes in a row ran only briefly before this process.
+  uint64_t earlier_runs_ = 0;
+  // The current round adds this process to the count of short runs.
+  bool counts_ = false;
+  bool has_counted_ = false;  // See has_counted().
+  // The time at which this process has run long enough not to count as a short
+  // run.
   MonotonicTime long_run_at_ = MonotonicTime::InfiniteFuture();
 
   // A twin is another process with this node's id. In each of its rounds it
   // raises the count NodeStatus::twin_beats.
   uint64_t twin_beats_ = 0;  // The count as last seen.
-  // The twin counts as gone at this time, unless the count changes again.
+  // The twin counts as gone at this time, unless `twin_beats` changes again.
   MonotonicTime twin_gone_at_ = MonotonicTime::InfinitePast();
 };
 

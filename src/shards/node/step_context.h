@@ -30,8 +30,8 @@ inline bool ReusesLeftovers(const ShardOptions& options,
   return !table.begin_anew && options.rebuild_after > absl::ZeroDuration();
 }
 
-// How long a follower must fail before its leader evicts or replaces it. A dead
-// node is declared dead sooner.
+// How long a follower must keep failing before its leader evicts or replaces
+// it. The delay is longer than the keeper needs to declare a dead node dead.
 inline absl::Duration EvictionDelay(const ShardOptions& options) {
   return options.ttl + options.give_up_after + 2 * options.patience;
 }
@@ -48,19 +48,22 @@ struct StepContext {
 
   const ShardOptions& options;
   const ShardTable& table;
-  MemberIndex me;   // kNoMember unless this process has its lease and session.
+  // This node's index in `table`. kNoMember unless the process holds its lease
+  // and the table lists its session.
+  MemberIndex me;
   bool is_writing;  // A write of the table may still take effect.
   MonotonicTime now;
   MonotonicTime* wakeup;
   ShardEffects* effects;
   const RecordMachine* record = nullptr;  // Null without ShardOptions::local.
-  // S50: the node must keep the copies that the table does not list. It has
-  // just entered, and the table may still show dead nodes as live.
+  // S50: whether the node must keep the copies that the table does not list.
+  // This is the case just after the node has joined, when the table may still
+  // show dead nodes as live.
   bool keeps_leftovers = false;
   bool had_counter = false;  // The node's id is in ClusterHead::marked.
   const LateNodes* late = nullptr;
   size_t sends = 0;  // The number of moving shards that the node leads.
-  // The node reaches no peer, but may not give way. See Sickness.
+  // Whether the node reaches no peer, but must keep its copies. See Sickness.
   bool is_stranded = false;
 };
 

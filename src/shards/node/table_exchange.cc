@@ -44,7 +44,7 @@ const TableExchange::Read& TableExchange::OnRead(
     const StepContext& context, const absl::StatusOr<VersionedValue>& stored,
     absl::Duration pause) {
   is_reading_ = false;
-  // The node may have forgotten its table meanwhile.
+  // The node may have discarded its table while the read was pending.
   read_.known = std::min(read_.known, context.table.version);
   read_error_ = stored.status();
   if (!stored.ok()) {
@@ -54,8 +54,8 @@ const TableExchange::Read& TableExchange::OnRead(
   }
   read_at_ = context.now;
   read_pause_ = pause;
-  // The read found nothing new. Pause, so that false hints cannot overload the
-  // store.
+  // The read found nothing new. Pause, so that false hints of a newer table
+  // cannot overload the store with reads.
   if (stored->version <= read_.known) read_pause_ += absl::Milliseconds(5);
   return read_;
 }
@@ -66,7 +66,7 @@ void TableExchange::PauseAfterError(MonotonicTime now) {
 }
 
 // `rivals` is the number of nodes that may write at the same time. Without a
-// random pause, the number of conflicts grows with its square.
+// random pause, the number of conflicts grows with the square of `rivals`.
 void TableExchange::PauseAfterConflict(MonotonicTime now, size_t rivals,
                                        uint64_t random) {
   constexpr size_t kMillisecondsForEach = 8;

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// TableExchange: schedules a node's reads and writes of the table, with at most
-// one of each pending. It decides when a request is sent and repeated. The
-// ShardMachine interprets the results.
+// TableExchange: schedules a node's reads and writes of the table, so that at
+// most one read and one write are pending. It decides when a request is sent
+// and repeated. The ShardMachine interprets the results.
 
 #ifndef TRIVET_SRC_SHARDS_NODE_TABLE_EXCHANGE_H_
 #define TRIVET_SRC_SHARDS_NODE_TABLE_EXCHANGE_H_
@@ -45,7 +45,7 @@ class TRIVET_EXPORT TableExchange {
   // Records why the node cannot use the result of a successful read.
   void Reject(absl::Status cause) { read_error_ = std::move(cause); }
   void WantRead() { wants_read_ = true; }
-  // These two delay the next read.
+  // These two methods delay the next read.
   void PauseAfterError(MonotonicTime now);
   void PauseAfterConflict(MonotonicTime now, size_t rivals, uint64_t random);
 
@@ -53,16 +53,16 @@ class TRIVET_EXPORT TableExchange {
   // REQUIRES: no write is pending.
   void Propose(const StepContext& context, ShardTable table);
   void AdvanceWrite(const StepContext& context);
-  // Whether the reply to a write that expected this version belongs to the
-  // pending write. The version identifies the write, because a node proposes
-  // only one table for each version.
+  // Whether a reply belongs to the pending write. `expected` is the version
+  // that the answered compare-and-set expected. That version identifies the
+  // write, because a node proposes only one table for each version.
   bool Awaits(uint64_t expected) const;
-  // Ends the write, and returns its table.
+  // Ends the pending write after its success, and returns the written table.
   ShardTable OnWritten(uint64_t version);
   void OnWriteFailed(MonotonicTime now, const absl::Status& error);
   void RepeatWriteAfterRead() { send_at_ = read_at_ + kStoreRetry; }
-  // Abandons the pending write. Call it once the table's version has changed,
-  // because only then can the write no longer succeed.
+  // Abandons the pending write. Call it only once the table's version has
+  // changed, because until then the write may still succeed.
   void EndWrite();
 
   // Whether a write may still take effect.
@@ -77,7 +77,7 @@ class TRIVET_EXPORT TableExchange {
   bool is_reading_ = false;
   bool wants_read_ = true;
   MonotonicTime read_at_ = MonotonicTime::InfinitePast();
-  // The time from `read_at_` until a read that WantRead has asked for.
+  // How long after `read_at_` a read that WantRead has asked for may start.
   absl::Duration read_pause_;
   absl::Status read_error_;
 

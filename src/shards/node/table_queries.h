@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Pure functions that answer one node's questions about a table.
+// Pure functions that compute what a node needs to know about a table.
 
 #ifndef TRIVET_SRC_SHARDS_NODE_TABLE_QUERIES_H_
 #define TRIVET_SRC_SHARDS_NODE_TABLE_QUERIES_H_
@@ -22,8 +22,10 @@ namespace internal {
 enum class MovePart {
   kNoMoves,
   kBystander,
-  kActs,       // The node sends or receives a shard.
-  kAwaitsPeer  // Like kActs, and its peer in a move must write next.
+  kActs,  // The node sends or receives a shard.
+  // Like kActs, and the next write of the table must come from the other node
+  // of a move.
+  kAwaitsPeer
 };
 MovePart PartInMoves(const ShardTable& table, MemberIndex me);
 
@@ -43,12 +45,14 @@ size_t CountSends(const ShardTable& table, MemberIndex leader);
 
 // Returns a live node that could get a copy of the shard, or kNoMember. The
 // choice depends on the epoch, so the move after a failed one may go elsewhere.
-// It ignores balance and zones, which the keeper restores later.
+// The choice ignores balance and zones, because the keeper corrects those
+// later.
 MemberIndex ChooseSpare(const ShardTable& table, size_t shard);
 
 // Whether at least `min_copies` live nodes besides `me` have shards. Always
-// true if `min_copies` is 1. If all nodes are in a crash loop, this check keeps
-// the last ones from giving up their shards too (S28).
+// true if `min_copies` is 1. A node in a crash loop gives up its shards only if
+// this is true, so that some nodes keep their shards when all nodes crash
+// repeatedly (S28).
 bool OthersCanTakeWrites(const ShardOptions& options, const ShardTable& table,
                          MemberIndex me);
 

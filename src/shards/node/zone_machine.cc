@@ -24,9 +24,9 @@ TRIVET_NAMESPACE_BEGIN
 namespace internal {
 namespace {
 
-// The register may have this many more entries than the table has members.
-// Beyond that, the entries of non-members are removed. A node that was about to
-// enter then writes its entry again.
+// The register may have this many more entries than the table has members. If
+// it has more, the entries of all non-members are removed. A node that loses
+// its entry while it is joining writes the entry again.
 constexpr size_t kSpareZonesMax = 128;
 
 }  // namespace

@@ -2,9 +2,9 @@
 //
 // ZoneMachine: maintains this node's entry in the register TABLE/zones, and
 // reads the other nodes' zones for the planner. A node publishes its zone
-// before it enters the table, so a read after each new session finds that
-// node's zone. No data depends on the register, so its errors do not stop the
-// node.
+// before it writes its session to the table. So when a new session appears, a
+// read of the register finds the zone of the new node. No data depends on the
+// register, so its errors do not stop the node.
 
 #ifndef TRIVET_SRC_SHARDS_NODE_ZONE_MACHINE_H_
 #define TRIVET_SRC_SHARDS_NODE_ZONE_MACHINE_H_
@@ -41,7 +41,8 @@ class TRIVET_EXPORT ZoneMachine {
               const absl::StatusOr<VersionedValue>& result);
 
   // Whether zones() is as new as the table and includes this node's zone. Also
-  // true after an error of the register, so that the node does not wait for it.
+  // true after an error of the register, so that a failing register does not
+  // block the node.
   bool is_current() const { return zone_.empty() || is_current_; }
   const NodeZones& zones() const { return zones_; }
   const absl::Status& error() const { return error_; }

@@ -30,8 +30,8 @@ namespace internal {
 
 namespace {
 
-// A node of release 0.7 writes no answer, so only its status shows that it
-// waits with a backup.
+// A node of release 0.7 does not write TABLE/answer/ID. Only its status shows
+// that it cannot join because its disk is a backup.
 bool WaitsWithBackup(const NodeStatus& status) {
   return std::any_of(status.notes.begin(), status.notes.end(),
                      [](const NodeStatus::Note& note) {
@@ -51,8 +51,9 @@ class Remains {
       if (member.session == 0 &&
           (node.answer.is_behind || node.answer.alarm != 0))
         answer = &node.answer;
-      // Wait only for nodes that will answer. Those keep a record, and so have
-      // a floor.
+      // A live node is late if it has not yet reported its copies for the
+      // current lost shards. Only nodes that keep a record will report them,
+      // and a floor above 0 identifies those nodes.
       const bool is_late = member.session != 0 && node.floor > 0 &&
                            node.mark.table_version == 0 &&
                            (answer == nullptr || answer->loss != loss);
@@ -66,12 +67,13 @@ class Remains {
 
   const std::vector<std::string>& late() const { return late_; }
 
-  // The epoch in which the node last opened the shard, if it has a copy.
+  // Returns the epoch in which the node last opened the shard, or nothing if
+  // the node has no copy.
   std::optional<uint64_t> Held(MemberIndex node, size_t shard) const {
     const NodeAnswer* const answer = answers_[node];
     if (answer == nullptr) return std::nullopt;
-    // A backup without a record does not list its shards. Assume that it has
-    // every shard that the table lists on its node.
+    // A backup without a record does not list its shards. Assume that the
+    // backup has every shard that the table lists on the backup's node.
     if (answer->record.held.empty() && answer->mark.count > 1 &&
         table_.rows[shard].Has(node))
       return 0;
@@ -87,8 +89,8 @@ class Remains {
                        });
   }
 
-  // Returns the node with the best copy of the shard. `preferred` wins a tie,
-  // even if no node has a copy.
+  // Returns the node with the best copy of the shard. Returns `preferred` if no
+  // node has a better copy, or if no node has a copy at all.
   MemberIndex Best(size_t shard, MemberIndex preferred) const {
     const auto rank = [&](MemberIndex node) {
       const std::optional<uint64_t> held = Held(node, shard);
@@ -178,9 +180,9 @@ absl::StatusOr<Acceptance> PlanAcceptance(const ClusterView& view,
                      " and may have the latest disk, so nothing was changed; "
                      "stop the process with the outdated one"));
   }
-  // Skip the shards that also have a copy on a node that has not reported,
-  // because that copy may be better. If that would skip all of this node's lost
-  // shards, skip none.
+  // Skip each shard that also has a copy on a node that has not reported its
+  // disk, because that copy may be better. But if all of this node's lost
+  // shards would be skipped, skip none of them.
   const bool spares_silent = std::any_of(
       table.rows.begin(), table.rows.end(), [&](const ShardRow& row) {
         return table.IsLost(row) && row.Has(node) &&
@@ -201,8 +203,8 @@ absl::StatusOr<Acceptance> PlanAcceptance(const ClusterView& view,
       ++(best == node ? own : better[table.members[best].id]);
       oldest = std::min(oldest, remains.Held(best, shard).value_or(0));
     }
-    // The row needs no change. The node takes the shard over when it enters,
-    // unless another copy is live again by then.
+    // The row needs no change. When the node joins, it takes the shard over,
+    // unless another of the shard's copies is live again by then.
     if (best == node && row.Has(node)) continue;
     is_changed = true;
     next.NewEpoch(&row);

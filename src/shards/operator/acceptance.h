@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Plans `trivet shards accept`: chooses the best remaining copy of each lost
-// shard, from the nodes' answers. See the rules S18, S48 and S56 in DESIGN.md.
+// shard, based on the copies that the nodes report in TABLE/answer/ID. See the
+// rules S18, S48 and S56 in DESIGN.md.
 
 #ifndef TRIVET_SRC_SHARDS_OPERATOR_ACCEPTANCE_H_
 #define TRIVET_SRC_SHARDS_OPERATOR_ACCEPTANCE_H_
@@ -22,11 +23,11 @@ namespace internal {
 
 struct Acceptance {
   std::optional<ShardTable> table;  // Set if the table must change.
-  bool needs_mark = false;          // The stored mark must say "accepted".
+  bool needs_mark = false;  // The node's stored mark must get `is_accepted`.
 };
 
-// Returns the nodes whose registers an acceptance needs.
-// REQUIRES: the view has a table.
+// Returns the nodes whose registers PlanAcceptance needs. REQUIRES: the view
+// has a table.
 ClusterStore::Ids NodesToAccept(const ClusterView& view);
 
 // REQUIRES, for both functions: the view has a table, and the registers of the

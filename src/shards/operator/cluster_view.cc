@@ -129,7 +129,7 @@ void ClusterStore::ReadTable(ViewDone done) const {
           [table = name, done = std::move(done)](Values values) mutable {
             if (!values[0].ok())
               return std::move(done)(OfTable(table, values[0].status()));
-            // The rights of a client may cover only the table.
+            // A client may have the right to read the table, but not the head.
             if (absl::IsPermissionDenied(values[1].status()))
               values[1] = VersionedValue();
             absl::StatusOr<ClusterHead> head =
@@ -183,8 +183,9 @@ void ClusterStore::ReadNodes(ClusterView view, const Ids& ids,
 
 void ClusterStore::ReadTrusted(std::function<Ids(const ClusterView&)> choose,
                                ViewDone done) const {
-  // Read the table a second time, after the floors. A floor may rightly be
-  // above a table that was read before it.
+  // Read the table a second time, after the nodes' floors. A node can save a
+  // newer table between the first read and the read of its floor, and the first
+  // table would then wrongly look outdated.
   auto judge = [self = *this, done = std::move(done)](
                    absl::StatusOr<ClusterView> first) mutable {
     if (!first.ok()) return std::move(done)(first.status());

@@ -42,13 +42,15 @@ struct NodeView {
 struct TRIVET_EXPORT ClusterView {
   // Returns an empty view if the node's registers were not read.
   const NodeView& Node(const std::string& id) const;
-  // The answer of a live member's present process, or null.
+  // Returns the answer that the member's current process has written. Returns
+  // null if there is no such answer, or the member is dead.
   const NodeAnswer* AnswerOf(const ShardMember& member) const;
 
   ClusterHead head;
   uint64_t head_version = 0;
-  absl::StatusOr<ShardTable> table;  // An error is kNotFound or kDataLoss.
-  uint64_t version = 0;              // The table's version.
+  // The table, or the error kNotFound or kDataLoss.
+  absl::StatusOr<ShardTable> table;
+  uint64_t version = 0;  // The table's version.
   std::map<std::string, NodeView> nodes;
 };
 
@@ -74,11 +76,12 @@ struct ClusterStore {
 
   // Reads the head and the table, in no particular order.
   void ReadTable(ViewDone done) const;
-  // Reads the registers of the nodes in `ids` that `view` lacks, and adds them.
+  // Reads the registers of those nodes in `ids` that `view` does not have yet,
+  // and adds the registers to the view.
   void ReadNodes(ClusterView view, const Ids& ids, ViewDone done) const;
   // Reads the table and the registers of the nodes that `choose` returns, for a
-  // command that needs a current table. Fails during an alarm, and if one of
-  // those nodes has saved a later table.
+  // command that needs a current table. Fails during an alarm, or if one of
+  // those nodes has saved a later table than the stored one.
   void ReadTrusted(std::function<Ids(const ClusterView&)> choose,
                    ViewDone done) const;
 

@@ -36,8 +36,8 @@ namespace internal {
 
 namespace {
 
-// SetDrained can conflict with the node's own writes of its status, but a node
-// makes only a few of those in a row.
+// SetDrained can conflict with a node's own writes of its status. A node makes
+// only a few such writes in a row, so this many attempts are enough.
 constexpr int kDrainAttempts = 16;
 
 template <typename Value>
@@ -133,8 +133,8 @@ void OperatorCalls::AcceptDisk(const std::string& id, Done done) const {
         if (plan->table.has_value())
           table.push_back(
               {calls.name, view->version, EncodeShardTable(*plan->table)});
-        // If the write of the mark conflicts, the node has returned with its
-        // latest disk.
+        // If the write of the mark conflicts, the node has raised its mark
+        // meanwhile, which means that it has returned with its latest disk.
         std::vector<RegisterWrite> mark;
         if (plan->needs_mark) {
           DiskCounter accepted = view->Node(id).mark;
@@ -194,8 +194,8 @@ void OperatorCalls::SetCopies(uint32_t copies, Executor* executor,
     if (!view->table.ok() || view->table->begin_anew ||
         copies >= view->table->replicas)
       return calls.WriteCopies(copies, std::move(done));
-    // Prove the copies first, because the copy that would remain may be on a
-    // node that has just died.
+    // Before lowering the number of copies, check that all listed copies exist.
+    // Otherwise a shard's remaining copy could be on a node that has just died.
     CheckAllCopiesExist(
         calls, executor, timeout,
         [calls, copies, done = std::move(done)](absl::Status proof) mutable {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The reads and writes of a recovery. recovery.h makes its plan.
+// Performs the reads and writes of a recovery. recovery.h decides what to
+// write.
 
 #include <algorithm>
 #include <cstdint>
@@ -113,8 +114,9 @@ class RecoverCall : public std::enable_shared_from_this<RecoverCall> {
     store_.ReadNodes(std::move(view), ids, Then(&RecoverCall::OnAnswers));
   }
 
-  // Raises a new alarm, so that the nodes answer again. An earlier answer may
-  // be outdated, as when its node has since served on another store.
+  // Raises a new alarm, so that the nodes answer again. An answer to an earlier
+  // alarm may be outdated, for example if its node has since served with
+  // another store.
   void AskAgain(ClusterView&& view) {
     if (alarm_ != 0 && executor_->Now() >= deadline_)
       return Fail(
@@ -127,7 +129,9 @@ class RecoverCall : public std::enable_shared_from_this<RecoverCall> {
         AfterWrite(&RecoverCall::ReadAgain));
   }
 
-  // A wrong URL must not stop a cluster that has data.
+  // Fails if the store's present cluster has shards on nodes that the operator
+  // has not named as gone. A recovery with a wrong URL must not stop a cluster
+  // that has data.
   absl::Status CheckOthersAreGone(const ClusterView& view) const {
     if (!view.table.ok()) return absl::OkStatus();
     std::vector<std::string> holders;
@@ -163,7 +167,8 @@ class RecoverCall : public std::enable_shared_from_this<RecoverCall> {
     store_.ReadTable(Then(&RecoverCall::OnHeadAgain));
   }
 
-  // The table that is replaced must have been read during this alarm.
+  // Checks that the head is unchanged, and then replaces the table. The table
+  // to be replaced must have been read during this alarm.
   void OnHeadAgain(ClusterView&& view) {
     if (view.head_version != plan_.head.expected) {
       return RetryOrFail(OfTable(

@@ -37,7 +37,8 @@ namespace {
 
 using Ids = ClusterStore::Ids;
 
-// A row with ids in place of the indexes, which differ between tables.
+// A row that names its nodes by id. ShardRow uses member indexes, which differ
+// between tables.
 struct NamedRow {
   NamedRow(const ShardTable& table, size_t shard)
       : epoch(table.rows[shard].epoch), copies(table.IdsOf(table.rows[shard])) {
@@ -57,41 +58,47 @@ struct NamedRow {
   std::string to;
 };
 
-// Whether the node last used this disk, as far as the store knows. The store
-// itself may have gone back.
+// Whether the answer comes from the disk that the node used last, according to
+// the mark in the store. The result can be wrong if the store was restored from
+// a backup.
 bool HasLatestCounter(const NodeView& node) {
   const DiskCounter& own = node.answer.mark;
   return own.count > 1 &&
          (own.series != node.mark.series || own.count >= node.mark.count);
 }
 
-// Whether the node has run on another disk since a recovery gave up the
-// disk with which it has answered.
+// Whether the node has answered with a disk that an earlier recovery treated as
+// lost, and has run on another disk since that recovery.
 bool WasReplaced(const NodeView& node) {
   return node.answer.mark.series != node.mark.series && node.mark.count > 2 &&
          node.floor > 0;
 }
 
-// Whether the disk shows that the store has gone back.
+// Whether the disk's mark is ahead of the stored mark, which shows that the
+// store has reverted to an earlier state.
 bool IsAheadOfStore(const NodeView& node) {
   const DiskCounter& own = node.answer.mark;
   return own.series == node.mark.series && own.count > node.mark.count + 1;
 }
 
-// Whether the disk's mark agrees with the store. If the store has gone back,
-// the disk may be from the same backup. Its later epochs are then a second
-// history.
+// Whether the disk's mark agrees with the stored mark. If the store was
+// restored from a backup, such a disk may have been restored from the same
+// time. The epochs that the disk has saved since then belong to a second
+// history, which diverges from the other nodes' history.
 bool IsLevelWithStore(const NodeView& node) {
   return node.answer.mark.series == node.mark.series &&
          HasLatestCounter(node) && !IsAheadOfStore(node);
 }
 
-// Whether the disk has saved a later table than the store knows of (S33).
+// Whether the table on the disk is later than the node's floor in the store. A
+// node raises its floor before it saves a table (S33), so the store then knows
+// less than the disk.
 bool IsAboveFloor(const NodeView& node) {
   return node.answer.record.table.clock > node.floor;
 }
 
-// The nodes that hold a shard, by the row under which they hold it.
+// The nodes that hold a shard, grouped by the row that each has saved for the
+// shard. Each group is called a side.
 using Sides = std::map<NamedRow, std::vector<std::string>>;
 
 class RecoveryPlanner {
@@ -150,7 +157,9 @@ class RecoveryPlanner {
           (newest_ == nullptr || record->table.clock > newest_->clock))
         newest_ = &record->table;
     }
-    // Without an era, the store's table is not known to be this cluster's.
+    // If no node has saved a table, use the stored table. That requires a head
+    // with an era, because otherwise the stored table may belong to another
+    // cluster.
     if (newest_ == nullptr && view_.table.ok() && view_.head.era != 0 &&
         !answered_.empty())
       newest_ = &*view_.table;
@@ -161,9 +170,10 @@ class RecoveryPlanner {
         "earlier release has none; first run it once on its old store");
   }
 
-  // Epochs exceed the store's versions, so the table can grow on another store.
-  // If it exceeded the default size limit before, its nodes have a higher
-  // limit.
+  // Epochs exceed the store's versions, so the encoded table can grow on a
+  // store with larger versions. Fails if the table would then exceed the
+  // default size limit. A table that exceeded the default limit before passes,
+  // because its nodes must have a higher limit.
   absl::Status CheckStoreFits() const {
     ShardOptions layout;
     layout.shards = static_cast<uint32_t>(newest_->rows.size());
@@ -204,7 +214,8 @@ class RecoveryPlanner {
           std::none_of(row.copies.begin(), row.copies.end(), has_gone_on))
         rows.emplace(record->table, shard);
     }
-    // A backup's data does not count, but its record proves that a row existed.
+    // The data on a backup is never used. But the backup's record proves that
+    // the row in it existed.
     for (const auto& [id, record] : backups_) {
       if (knows_better && IsLevelWithStore(view_.Node(id))) continue;
       const std::vector<ShardRow>& saved = record->table.rows;
@@ -221,12 +232,15 @@ class RecoveryPlanner {
 
   std::vector<std::string> ChooseCopies(size_t shard) {
     const std::set<NamedRow> rows = FinalRows(shard);
-    if (rows.empty()) {  // The records may predate the shard's first copy.
+    // The saved tables may all be from before the shard got its first copy.
+    if (rows.empty()) {
       for (const auto& [id, record] : records_)
         witnesses_.merge(MembersOf(record->table));
       return {};
     }
-    std::vector<std::string> holders;  // A row's leader comes first.
+    // The nodes that have the shard, in the order of the rows, the newest row
+    // first. Within a row, the leader comes first.
+    std::vector<std::string> holders;
     for (auto row = rows.rbegin(); row != rows.rend(); ++row) {
       if (!row->to.empty()) needed_.insert(row->to);
       for (const std::string& id : row->copies) {
@@ -256,10 +270,10 @@ class RecoveryPlanner {
     return best;
   }
 
-  // Notes each disk that was last used a minute before the shard's other
-  // copies. Such a disk is probably a backup, because a node that is down for
-  // so long loses its copies. Without the store's marks, only the date shows
-  // that.
+  // Notes each disk that was last used over a minute before the disks with the
+  // shard's other copies. Such a disk is probably a backup, because a node that
+  // is down for so long is removed from its shards. If the store has lost the
+  // marks, only the disk's date reveals the backup.
   void NoteEarlyDisks(const std::vector<std::string>& copies) {
     uint64_t latest = 0;
     for (const std::string& id : copies)
@@ -285,8 +299,10 @@ class RecoveryPlanner {
                      "with a wrong clock, pass --keep for it"));
   }
 
-  // Nodes that hold the shard under different final rows may both have served
-  // it.
+  // Returns the holders whose copies belong to one history. Nodes that hold the
+  // shard under different final rows may each have accepted writes, so the
+  // operator must choose between them. Without such a choice, records the
+  // conflict for CheckComplete.
   std::vector<std::string> OfOneHistory(size_t shard,
                                         const std::set<NamedRow>& rows,
                                         std::vector<std::string> holders) {
@@ -314,8 +330,10 @@ class RecoveryPlanner {
     return holders;
   }
 
-  // Returns the side with the highest epoch, unless that side may have got its
-  // epoch from a restored store while another side is later than that store.
+  // Returns the side with the highest epoch, with one exception. That side may
+  // have got its epoch from a store that was restored from a backup. If another
+  // side's disks are newer than the restored store, that other side is
+  // returned.
   std::vector<std::string> NewestSide(const Sides& sides) const {
     const auto any = [&](const std::vector<std::string>& ids, auto test) {
       return std::any_of(ids.begin(), ids.end(), [&](const std::string& id) {
@@ -324,8 +342,10 @@ class RecoveryPlanner {
     };
     const std::vector<std::string>& highest = sides.rbegin()->second;
     if (any(highest, IsAboveFloor)) return highest;
-    // Unlike a mark, a floor stays as it is when a recovery is interrupted. A
-    // node without a floor may only have missed an earlier recovery.
+    // Check the floor as well as the mark, because an interrupted recovery may
+    // have repaired the mark, but leaves the old floor unchanged. A missing
+    // floor proves nothing, because the node may only have missed an earlier
+    // recovery.
     const auto is_later = [](const NodeView& node) {
       return IsAheadOfStore(node) || (node.floor > 0 && IsAboveFloor(node));
     };
@@ -385,8 +405,9 @@ class RecoveryPlanner {
         "be deleted, so back up those disks"));
   }
 
-  // Whether the node needs an operator's `accept` before it enters. The new
-  // table may list it for a shard whose data its disk lacks.
+  // Whether the node may join only after an operator's `accept`. This is
+  // required because the new table may list the node for a shard that its disk
+  // lacks.
   bool IsDemoted(const std::string& id) const {
     return gone_.count(id) > 0 || doubted_.count(id) > 0;
   }
@@ -404,7 +425,9 @@ class RecoveryPlanner {
           indexes.emplace(id, static_cast<MemberIndex>(table.members.size()));
       if (!is_new) return at->second;
       const MemberIndex before = newest_->Find(id);
-      // The session keeps peers from striking the node before it has entered.
+      // Give a node with a current disk a placeholder session. Otherwise its
+      // peers would treat it as dead, and remove its copies before it has
+      // joined.
       const bool is_live = records_.count(id) > 0 && !IsDemoted(id);
       table.members.push_back(
           {id, before != kNoMember ? newest_->members[before].weight : 1,
@@ -420,15 +443,16 @@ class RecoveryPlanner {
     return table;
   }
 
-  // A repaired mark no longer shows that its disk was ahead of the store. So
-  // the marks come last, in the order of their nodes' saved tables. If the
-  // recovery is interrupted, its repeat then never takes an earlier disk for
-  // the later one.
+  // Once a stored mark is repaired, it no longer shows that the node's disk was
+  // ahead of the store. So the marks are written last, starting with the node
+  // that has saved the oldest table. If the recovery is interrupted and
+  // repeated, the repeat then never mistakes an older disk for the newest one.
   std::vector<std::vector<RegisterWrite>> Repairs(const std::string& name,
                                                   const ShardTable& table,
                                                   uint64_t era) {
     std::vector<RegisterWrite> writes;
-    std::map<uint64_t, std::vector<RegisterWrite>> marks;  // By clock.
+    // The writes of marks, by the clock of each node's saved table.
+    std::map<uint64_t, std::vector<RegisterWrite>> marks;
     Ids ids = MembersOf(table);
     ids.insert(answered_.begin(), answered_.end());
     for (const std::string& id : ids) {
@@ -441,7 +465,9 @@ class RecoveryPlanner {
       const MemberIndex member = table.Find(id);
       const bool has_left =
           member != kNoMember && table.members[member].weight == 0;
-      // A restore can also bring back an order to drain that was withdrawn.
+      // Make the stored drain agree with the recovered table. A restore of the
+      // store can lose an order to drain, or bring back an order that was
+      // withdrawn.
       if (has_left ? node.status.drain == NodeStatus::Drain::kNone
                    : has_answered && IsAheadOfStore(node) &&
                          node.status.drain == NodeStatus::Drain::kLasting) {
@@ -475,13 +501,19 @@ class RecoveryPlanner {
   const bool keeps_newest_;
   SplitMix64 random_;
   Ids answered_;
-  std::map<std::string, const NodeRecord*> records_;  // Of current disks.
-  std::map<std::string, const NodeRecord*> backups_;  // Of other disks.
+  // The records from current disks, by node id.
+  std::map<std::string, const NodeRecord*> records_;
+  // The records from all other disks, by node id.
+  std::map<std::string, const NodeRecord*> backups_;
   const ShardTable* newest_ = nullptr;
-  Ids needed_;     // The copies and receivers of final rows.
-  Ids witnesses_;  // Nodes that may know of copies that no record has.
-  Ids doubted_;    // The nodes of a newest row whose data no node has.
-  // For each disk of NoteEarlyDisks, by how many seconds it is early.
+  Ids needed_;  // The nodes that the final rows list as copies or as receivers.
+  // The nodes that may know of copies that no available record lists.
+  Ids witnesses_;
+  // The nodes in the newest row of a shard for which none of those nodes has
+  // the data.
+  Ids doubted_;
+  // For each node that NoteEarlyDisks has found, by how many seconds its disk
+  // is older than the other copies.
   std::map<std::string, uint64_t> early_;
   size_t splits_ = 0;
   std::string first_split_;

@@ -22,8 +22,10 @@ namespace internal {
 
 // The writes of a recovery, which must be made in the order of the fields.
 struct Recovery {
-  ShardTable table;  // Has the version of the table it replaces.
-  // New floors, drains and marks. Each batch must wait for the one before it.
+  // The new table. Its version is that of the table that it replaces.
+  ShardTable table;
+  // The writes of the nodes' floors, drains and marks. Each batch may be
+  // written only after the previous batch has succeeded.
   std::vector<std::vector<RegisterWrite>> repairs;
   RegisterWrite head;
 };

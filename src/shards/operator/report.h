@@ -30,8 +30,8 @@ inline constexpr char kReadOnlyNote[] = "read_only";
 inline constexpr char kNoZoneNote[] = "no_zone";
 inline constexpr char kAwaitsNote[] = "awaits";
 
-// Fills in the fields that follow from the table and the zones. AddHead and
-// NotesOf supply the others.
+// Fills in the fields of a report that follow from the table and the zones.
+// AddHead and NotesOf supply the other fields.
 TRIVET_EXPORT ShardReport Summarize(const ShardTable& table,
                                     const NodeZones& zones);
 

@@ -38,8 +38,9 @@ bool Concerns(const ShardTable& table, const ShardRow& row,
   return id.empty() || row.Has(table.Find(id));
 }
 
-// Returns the other nodes that share a shard with the node `id`, each with the
-// highest epoch of the shared shards. An empty `id` stands for all shards.
+// Returns the other nodes that share a shard with the node `id`. Each node maps
+// to the highest epoch of the shards that the two nodes share. If `id` is
+// empty, all shards count as shared.
 std::map<std::string, uint64_t> PeersOf(const ShardTable& table,
                                         const std::string& id) {
   std::map<std::string, uint64_t> peers;
@@ -48,8 +49,8 @@ std::map<std::string, uint64_t> PeersOf(const ShardTable& table,
     for (const std::string& peer : table.IdsOf(row))
       peers[peer] = std::max(peers[peer], row.epoch);
   }
-  // If the table lists no copy on the node, check all other nodes. Their proofs
-  // show that the table is current.
+  // If the table lists no copy on the node, check all other nodes that have
+  // copies. Their marks and floors show that the table itself is current.
   if (peers.empty() && !id.empty()) peers = PeersOf(table, "");
   peers.erase(id);
   return peers;
@@ -90,8 +91,9 @@ absl::Status CheckCopies(const ClusterView& view, const std::string& id) {
                    "are rebuilt"));
 }
 
-// Fails if a peer has no mark, or reports errors of its host. A rising mark
-// shows only that the disk is there, not that its copies can be read.
+// Fails if a peer has no mark, or reports errors of its host. The errors matter
+// because a rising mark shows only that the peer's disk is there, not that the
+// copies on it can be read.
 absl::Status CheckPeers(const ClusterView& view, const std::string& id) {
   const ShardTable& table = *view.table;
   for (const auto& [peer, epoch] : PeersOf(table, id)) {
@@ -177,8 +179,8 @@ class StopCheck : public std::enable_shared_from_this<StopCheck> {
     std::vector<std::string> unproven;
     for (const auto& [peer, epoch] : PeersOf(*view.table, id_)) {
       const NodeView& node = view.Node(peer);
-      // Require two rises, because a single one may be the last write of a
-      // process that has died.
+      // Require the mark to rise twice, because a single rise may be the last
+      // write of a process that has since died.
       const bool has_risen =
           first_.nodes.count(peer) > 0 &&
           node.mark.count >= first_.Node(peer).mark.count + 2;  // S49
@@ -200,8 +202,8 @@ class StopCheck : public std::enable_shared_from_this<StopCheck> {
   Executor* const executor_;
   const MonotonicTime deadline_;
   ClusterStore::Done done_;
-  // The first view since the node's shards last changed. Marks are compared
-  // with it.
+  // The first view that was read since the node's shards last changed. The
+  // peers' marks must rise above their values in this view.
   ClusterView first_;
 };
 

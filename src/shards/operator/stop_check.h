@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Proves that other nodes have all the data of one node. The table is not
-// enough for that, because it still shows a node as live that was killed and
-// wiped a moment ago. Such a node no longer raises its mark, so the check waits
+// Proves that other nodes have all the data of one node. The table alone is no
+// proof, because a node that was killed and wiped a moment ago is still live in
+// the table. Such a node no longer raises its disk mark, so the check waits
 // until the other nodes' marks have risen.
 
 #ifndef TRIVET_SRC_SHARDS_OPERATOR_STOP_CHECK_H_
@@ -24,7 +24,8 @@ void CheckCanStop(const ClusterStore& store, const std::string& id,
                   Executor* executor, absl::Duration timeout,
                   ClusterStore::Done done);
 
-// Requires the same proof from every node that has a copy.
+// Like CheckCanStop, but requires a rising mark from every node that has a
+// copy.
 void CheckAllCopiesExist(const ClusterStore& store, Executor* executor,
                          absl::Duration timeout, ClusterStore::Done done);
 

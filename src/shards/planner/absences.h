@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Absences: remembers the dead node on which each shard has just lost a copy,
-// so that the shard can wait for that node for ShardOptions::rebuild_after. The
-// table does not store this, so each node learns it by comparing the tables
-// that it reads. A keeper that started after the loss does not know the node,
-// and rebuilds the copy at once on any node.
+// Absences: remembers, for each shard that has just lost a copy, the dead node
+// that had the copy. The shard can then wait for that node for
+// ShardOptions::rebuild_after. The table does not store the former holder, so
+// each node finds it by comparing successive tables. A keeper that started
+// after the loss does not know the former holder, and rebuilds the copy at once
+// on any node.
 
 #ifndef TRIVET_SRC_SHARDS_PLANNER_ABSENCES_H_
 #define TRIVET_SRC_SHARDS_PLANNER_ABSENCES_H_
@@ -25,13 +26,13 @@ namespace internal {
 
 class Absences {
  public:
-  // Call it with each new table. A copy that has disappeared since the previous
-  // table is awaited until the time `until`.
+  // Call it with each new table. If a shard has lost a copy since the previous
+  // table, the shard waits for that copy's node until the time `until`.
   void Observe(const ShardTable& table, MonotonicTime until);
 
   // Fills in PlanInput::awaited. PlanInput::steady and `trusted` must already
-  // be set. If a trusted node has returned and the wait for it is over, this
-  // also marks that node as steady.
+  // be set. If an awaited node has returned and is in `trusted`, and the
+  // shard's time to wait is over, this method also marks the node as steady.
   void Await(const ShardTable& table, MonotonicTime now,
              PlanInput* input) const;
 

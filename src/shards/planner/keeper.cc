@@ -23,7 +23,8 @@ TRIVET_NAMESPACE_BEGIN
 namespace internal {
 namespace {
 
-// Each restart doubles the time that a node must stay up to count as steady.
+// Each restart doubles the time that a node must stay up to count as steady, up
+// to this many times.
 constexpr int kDoublingsMax = 4;
 
 // Restarts are forgotten after this multiple of ShardOptions::steady.
@@ -33,8 +34,8 @@ constexpr int kForgetAfterSteadyTimes = 64;
 
 void ShardKeeper::Observe(const ShardOptions& options, MonotonicTime now,
                           const ShardTable& table) {
-  // If this is the first table and the cluster is already running, its members
-  // count as steady at once.
+  // If this is the first table that this object sees, and the cluster is
+  // already running, the members count as steady at once.
   const bool are_established = nodes_.empty() && !table.rows[0].copies.empty();
   const MonotonicTime long_ago = now - kForgetAfterSteadyTimes * options.steady;
   std::map<std::string, History> known;
@@ -72,8 +73,8 @@ void ShardKeeper::Observe(const ShardOptions& options, MonotonicTime now,
   for (auto at = avoided_.begin(); at != avoided_.end();)
     at = at->second.until <= now ? avoided_.erase(at) : std::next(at);
   ObserveMoves(now + options.avoid_for, table);
-  // A node has died or given way. It may have caused the failed moves, so allow
-  // them again.
+  // A node has died or given way. That node may have made the recent moves
+  // fail, so stop avoiding those moves.
   if (live_nodes_ < live_before) avoided_.clear();
   if (options.rebuild_after > absl::ZeroDuration())
     absences_.Observe(table, now + options.rebuild_after);
@@ -93,8 +94,8 @@ void ShardKeeper::ObserveMoves(MonotonicTime avoid_until,
   }
   for (size_t shard = 0; shard < table.rows.size(); ++shard) {
     const ShardRow& row = table.rows[shard];
-    // Do not track a move while a copy is dead, because its failure would not
-    // be the fault of the two nodes.
+    // Do not track a move while one of the shard's copies is on a dead node. A
+    // failure of that move would not be the fault of its sender or receiver.
     if (row.is_moving() && table.LiveCopies(row) == row.copies.size())
       moves_[shard] = {table.members[row.leader()].session,
                        table.members[row.to].session};
@@ -163,9 +164,10 @@ bool ShardKeeper::Act(const ShardOptions& options, MonotonicTime now,
     if (now >= node.trusted_at && now < node.ended) input.trusted.insert(i);
     any_steady = any_steady || input.steady.back();
   }
-  // Treat all running nodes as steady in two cases. In the first assignment,
-  // this lets nodes that start together share the shards, which saves moves.
-  // With `begin_anew`, it lets lost shards restart without a wait.
+  // Treat all running nodes as steady in two cases. The first case is the very
+  // first assignment: nodes that start together then share the shards at once,
+  // which saves moves. The second case is a lost shard with `begin_anew`, which
+  // then restarts without a wait.
   if ((any_steady && table->rows[0].copies.empty()) ||
       (table->begin_anew && table->LossDigest() != 0)) {
     for (size_t i = 0; i < input.steady.size(); ++i)

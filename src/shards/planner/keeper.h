@@ -27,8 +27,8 @@ namespace internal {
 
 class TRIVET_EXPORT ShardKeeper {
  public:
-  // After a recovery every node enters again. With `is_after_recovery`, those
-  // entries do not count as restarts.
+  // After a recovery every node joins the table again with a new session. If
+  // `is_after_recovery` is true, those sessions do not count as restarts.
   explicit ShardKeeper(bool is_after_recovery = false)
       : is_after_recovery_(is_after_recovery) {}
 
@@ -36,9 +36,9 @@ class TRIVET_EXPORT ShardKeeper {
   void Observe(const ShardOptions& options, MonotonicTime now,
                const ShardTable& table);
 
-  // Call it with each new table on the keeper, and with null on other nodes.
-  // Only the keeper knows every planned move, so only it can distinguish an
-  // eviction from a move.
+  // Call it for each new table. Pass the table if this node is the keeper, and
+  // null otherwise. Only the keeper knows every planned move, so only the
+  // keeper can tell whether a copy was evicted or moved.
   void ObserveEvictions(const ShardOptions& options, MonotonicTime now,
                         const ShardTable* table);
 
@@ -61,10 +61,11 @@ class TRIVET_EXPORT ShardKeeper {
     MonotonicTime steady_at = MonotonicTime::InfinitePast();
     MonotonicTime ended = MonotonicTime::InfiniteFuture();
     int evictions = 0;
-    // The node's next session may be caused by a recovery, and then starts no
-    // new wait.
+    // Whether the node's next session may be the result of a recovery. After
+    // such a session, the node counts as steady without a wait.
     bool may_enter_again = false;
-    // How many of `starts` were new processes, and not only new leases.
+    // How many of `starts` were new processes, as opposed to new leases of a
+    // running process.
     int processes = 1;
     // Until this time the node is not given a missing copy, because it has
     // recently crashed repeatedly or lost a copy to failed writes.
@@ -72,7 +73,9 @@ class TRIVET_EXPORT ShardKeeper {
   };
   struct Failure {
     MonotonicTime until;
-    size_t shard;  // kEveryShard once a second move has failed.
+    // The shard whose move failed, or kEveryShard once a second move between
+    // the same nodes has failed.
+    size_t shard;
   };
 
   void ObserveMoves(MonotonicTime avoid_until, const ShardTable& table);
@@ -85,7 +88,9 @@ class TRIVET_EXPORT ShardKeeper {
   std::map<size_t, Link> moves_;  // By shard.
   std::map<Link, Failure> avoided_;
   size_t live_nodes_ = 0;
-  size_t after_failure_ = 0;  // The shard after the last failed move's shard.
+  // The search for moves resumes at this shard, which follows the shard whose
+  // move failed last.
+  size_t after_failure_ = 0;
   Absences absences_;
   std::set<size_t> planned_;  // The shards that move in the latest plan.
   ShardTable previous_;       // Has rows only while this node is the keeper.

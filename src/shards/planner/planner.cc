@@ -63,7 +63,7 @@ class Planner {
     PlanMoves(&Planner::Balance<Goal::kWithLeads>);
     PlanMoves(&Planner::Balance<Goal::kDirect>);
     // Skip the fine balancing while shards wait for a node. Copies and leaders
-    // are uneven anyway until that node has its shards again.
+    // are uneven anyway until the awaited node has its shards back.
     if (!input_.awaited.empty()) return changed_;
     if (moves_ == 0) PlanMoves(&Planner::Balance<Goal::kDetour>);
     if (moves_ == 0) PlanRelay();
@@ -73,9 +73,12 @@ class Planner {
 
  private:
   enum class Goal {
-    kWithLeads,  // Replaces a leader only if that evens out the leaders.
-    kDirect,     // Moves a copy from above a quota to below one.
-    kDetour      // Goes through a third node, if no direct move is possible.
+    // Like kDirect, but moves a leader's copy only if that evens out the number
+    // of shards that the nodes lead.
+    kWithLeads,
+    kDirect,  // Moves a copy from a node above its quota to one below.
+    // Moves a copy by way of a third node, if no direct move is possible.
+    kDetour
   };
   struct Load {
     int64_t excess = 0;  // Copies above the quota, once all moves are done.
@@ -95,8 +98,8 @@ class Planner {
   void CountMove(const ShardRow& row) {
     ++loads_[row.to].excess;
     if (row.instead != kNoMember) --loads_[row.instead].excess;
-    // The move of a lost shard cannot proceed, so it must not count against the
-    // limits on moves.
+    // A shard without a live copy cannot be sent, so its move must not count
+    // against the limits on concurrent moves.
     if (table_.LiveCopies(row) == 0) return;
     ++loads_[row.to].receives;
     ++loads_[row.leader()].sends;
@@ -118,7 +121,8 @@ class Planner {
     const std::vector<int64_t> quotas = Quotas(table_, zones_, takers_, copies);
     for (MemberIndex i = 0; i < static_cast<MemberIndex>(loads_.size()); ++i) {
       loads_[i].excess -= quotas[i];
-      // A node that is leaving counts as fuller than any other.
+      // A node that is being drained counts as further above its quota than any
+      // other node.
       if (table_.IsLive(i) && Weight(i) == 0)
         loads_[i].excess += 4 * static_cast<int64_t>(table_.rows.size());
     }
@@ -169,9 +173,9 @@ class Planner {
     return row.copies.size() >= table_.replicas;
   }
 
-  // Returns the copies that a move may replace, with the node that is furthest
-  // above its quota first. Without zones it returns only that first copy,
-  // because every possible receiver can replace it.
+  // Returns the copies that a move may replace, sorted so that the node
+  // furthest above its quota comes first. Without zones, only that first copy
+  // is returned, because every possible receiver can replace it.
   ShardRow::Copies Sources(const ShardRow& row) const {
     ShardRow::Copies sources = row.copies;
     for (auto at = sources.begin(); at != sources.end(); ++at) {
@@ -184,12 +188,13 @@ class Planner {
     return sources;
   }
 
-  // Among the accepted takers that could replace `instead`, returns the fewest
-  // other copies of the shard that one would have in its zone.
+  // Looks at each node in `takers_` that passes `accept` and could replace
+  // `instead`, and counts the shard's other copies in that node's zone. Returns
+  // the lowest count.
   template <typename Accept>
   size_t FewestNeighbors(const ShardRow& row, MemberIndex instead,
                          Accept accept) const {
-    size_t fewest = kReplicasMax;  // If there is no such taker.
+    size_t fewest = kReplicasMax;  // The result if no node qualifies.
     for (const MemberIndex to : takers_) {
       if (!row.Has(to) && accept(to))
         fewest = std::min(fewest, zones_.Neighbors(row, to, instead));
@@ -203,7 +208,8 @@ class Planner {
                            [&](MemberIndex to) { return !IsAvoided(row, to); });
   }
 
-  // Whether a move for balance may replace `instead` by `to`.
+  // Whether a balancing move may replace the copy on `instead` with a copy on
+  // `to`.
   bool CanReplace(const ShardRow& row, MemberIndex instead,
                   MemberIndex to) const {
     return CanReceive(row, to) && zones_.Neighbors(row, to, instead) <=
@@ -215,8 +221,8 @@ class Planner {
     return table_.rows[(input_.first + i) % table_.rows.size()];
   }
 
-  // Calls `plan`, which may begin a move, for each row that can move. Stops at
-  // the limit on moves.
+  // Calls `plan` for each row that can move, until the limit on concurrent
+  // moves is reached. `plan` may begin a move.
   void PlanMoves(void (Planner::*plan)(ShardRow*)) {
     for (size_t i = 0; i < table_.rows.size() && moves_ < options_.moves; ++i) {
       if (ShardRow& row = RowAt(i); CanSend(row)) (this->*plan)(&row);
@@ -264,9 +270,11 @@ class Planner {
     for (const MemberIndex instead : Sources(*row)) {
       const size_t neighbors = zones_.Neighbors(*row, instead);
       // Replacing the leader would make the receiver the leader. Unless the
-      // leader is above its share, move another copy from its zone instead.
+      // leader leads more than its share of the shards, leave its copy, and
+      // move another copy out of its zone.
       if (instead == row->leader() && leads_.Excess(instead) <= 0) continue;
-      // A node that is leaving gives up its copy even to a fuller zone.
+      // A node that is being drained gives up its copy even if the receiver's
+      // zone has more copies of the shard.
       if (Weight(instead) == 0 ||
           (neighbors > 0 &&
            FewestNeighborsAfterMove(*row, instead) < neighbors))
@@ -275,7 +283,8 @@ class Planner {
   }
 
   // Moves a copy to a zone with the fewest other copies of the shard. If the
-  // nodes in those zones are busy, a later plan starts the move.
+  // nodes in those zones already receive as many shards as they may, a later
+  // plan starts the move.
   void MoveToBestZone(MemberIndex instead, ShardRow* row) {
     const size_t fewest = FewestNeighborsAfterMove(*row, instead);
     const MemberIndex to = Pick(*row, INT64_MAX, [&](MemberIndex member) {
@@ -303,9 +312,9 @@ class Planner {
     }
   }
 
-  // A direct move is impossible if the nodes below their quota already have
-  // every shard of the node above its quota. This moves one copy to a third
-  // node, the relay. The next plan then moves a different shard from the relay
+  // A node above its quota cannot move a copy directly if the nodes below their
+  // quota already have all of its shards. This method then moves one copy to a
+  // third node, the relay. The next plan moves a different shard from the relay
   // to a node below its quota.
   void PlanRelay() {
     std::set<MemberIndex> relays;
@@ -331,8 +340,9 @@ class Planner {
     }
   }
 
-  // Evens out the leaders without changing any node's number of copies. Node A
-  // gives node B a shard that A leads, and gets a shard that B follows.
+  // Evens out the number of shards that the nodes lead, without changing any
+  // node's number of copies. Node A gives node B a copy that is a leader, and B
+  // gives A a copy that is a follower.
   void PlanExchanges() {
     for (const MemberIndex from : takers_) {
       for (const MemberIndex to : takers_) {
@@ -360,9 +370,10 @@ class Planner {
     return nullptr;
   }
 
-  // Chooses a receiver whose excess is under `below`, or returns kNoMember. It
-  // prefers a node that is below its quota and comes early in the shard's walk
-  // of the ring. Otherwise it chooses the node with the lowest excess.
+  // Chooses a receiver whose Excess is less than `below`, or returns kNoMember.
+  // It prefers a node that is below its quota, and is among the first nodes
+  // that follow the shard's position on the hash ring. Otherwise it chooses the
+  // node with the lowest Excess.
   template <typename Accept>
   MemberIndex Pick(const ShardRow& row, int64_t below, Accept accept) {
     const auto fits = [&](MemberIndex member, int64_t limit) {
@@ -377,9 +388,9 @@ class Planner {
     }
     if (emptiest == kNoMember || least >= 0) return emptiest;
     if (!ring_.ok()) BuildRing();
-    // Consider only nodes that lack over half as many copies as the emptiest
-    // node. Otherwise too few shards could be left at the end to fill that
-    // node.
+    // Consider only nodes that are more than half as far below their quota as
+    // the node `emptiest`. Otherwise the other nodes could take so many shards
+    // that too few remain to fill `emptiest`.
     const int64_t limit = std::min(below, least / 2);
     int steps = 0;
     for (const RingNode& node : ring_->Walk(absl::StrCat(ShardOf(row)))) {

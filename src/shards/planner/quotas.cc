@@ -59,8 +59,8 @@ class QuotaDivider {
     return table_.members[member].weight;
   }
 
-  // Gives no zone more than `per_zone` copies of each shard. Returns whether
-  // all copies fit.
+  // Sets the quotas so that no zone gets more than `per_zone` copies of each
+  // shard. Returns whether all copies fit within that limit.
   bool DivideAmongZones(int64_t per_zone) {
     std::map<MemberIndex, Zone> open = zones_;
     int64_t copies = copies_;
@@ -105,8 +105,10 @@ class QuotaDivider {
       weights -= Weight(takers.back());
     }
     if (weights == 0) return copies;
-    // Round up first for the nodes that already have the extra copy, which
-    // saves a move. Then round up by the largest remainder.
+    // Each quota is rounded down, and then some are rounded up to use the
+    // remaining copies. Prefer the nodes that already have the extra copy,
+    // which saves a move. After those, prefer the nodes with the largest
+    // remainder.
     std::set<std::tuple<bool, int64_t, MemberIndex>, std::greater<>> rounded;
     int64_t left = copies;
     for (const MemberIndex taker : takers) {

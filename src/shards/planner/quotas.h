@@ -20,8 +20,8 @@ namespace internal {
 
 // Returns the quota of each member. `loads` has each member's present number of
 // copies. A live member of weight 0 gets the quota 0. Any other member that is
-// not in `takers` keeps its load. The remaining copies are divided among
-// `takers`.
+// not in `takers` gets its present number of copies as its quota. The remaining
+// copies are divided among `takers`.
 std::vector<int64_t> Quotas(const ShardTable& table, const Zones& zones,
                             const std::vector<MemberIndex>& takers,
                             const std::vector<int64_t>& loads);

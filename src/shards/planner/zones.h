@@ -25,8 +25,8 @@ class TRIVET_EXPORT Zones {
   // Whether any two members share a zone.
   bool matter() const { return !first_in_zone_.empty(); }
 
-  // Returns the first member in the zone of `member`, which identifies the
-  // zone.
+  // Returns the first member in the zone of `member`. That first member serves
+  // as the zone's id.
   MemberIndex Of(MemberIndex member) const {
     return matter() ? first_in_zone_[member] : member;
   }
@@ -36,8 +36,8 @@ class TRIVET_EXPORT Zones {
   size_t Neighbors(const ShardRow& row, MemberIndex member,
                    MemberIndex instead = kNoMember) const;
 
-  // Whether moving a copy to some live node would leave it with fewer other
-  // copies in its zone.
+  // Whether one of the shard's copies could move to a live node whose zone has
+  // fewer other copies of the shard.
   bool IsCrowded(const ShardTable& table, const ShardRow& row) const;
 
  private:

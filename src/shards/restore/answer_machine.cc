@@ -23,7 +23,8 @@ void AnswerMachine::Advance(const StepContext& context,
                             const Question& question, const NodeRecord& record,
                             bool kept_data) {
   if (is_calling_) return;
-  // A new round also replaces one that the loss of the lease has interrupted.
+  // If the loss of the lease has interrupted a round, the new round replaces
+  // the interrupted round.
   if (is_stale_ || !(question == question_)) {
     if (!context.IsDue(retry_at_)) return;
     question_ = question;
@@ -77,7 +78,8 @@ void AnswerMachine::OnDone(const StepContext& context,
   } else if (step_ == Step::kReadCounter) {
     step_ = Step::kReadDate;
   } else if (step_ == Step::kReadDate) {
-    // A damaged date makes the disk look old, so an operator must judge it.
+    // A damaged date is reported as 1, which makes the disk look old. An
+    // operator must then decide whether to use the disk.
     answer_.date = DecodeDate(*result).value_or(1);
     step_ = Step::kRead;
   } else if (step_ == Step::kRead && result->value != EncodeAnswer(answer_)) {

@@ -2,16 +2,17 @@
 //
 // AnswerMachine: maintains the register TABLE/answer/ID, which gives the
 // operator's commands the facts that only this node knows. The machine writes
-// the register whenever the Question changes. Its content depends on the state:
+// the register whenever the Question passed to Advance changes. The register's
+// content depends on the node's state:
 //
 //   always                   the node's options, for `set-copies`
 //   while shards are lost,   the copies on the node's disk, for `accept`
 //   or the disk is behind
 //   during an alarm          the node's mark, date and record, for `recover`
 //
-// In one round, the machine reads the disk's mark and date if it needs them,
-// reads the register, and writes the register. After an error the round starts
-// again.
+// In one round, the machine reads the disk's mark and date if the answer needs
+// them. It then reads the register and writes it. After an error the round
+// starts again.
 
 #ifndef TRIVET_SRC_SHARDS_RESTORE_ANSWER_MACHINE_H_
 #define TRIVET_SRC_SHARDS_RESTORE_ANSWER_MACHINE_H_
@@ -54,10 +55,9 @@ class TRIVET_EXPORT AnswerMachine {
   // register.
   void Forget() { is_stale_ = true; }
 
-  // `kept_data` says whether the data on the disk is as new as its mark and its
-  // record.
-  // REQUIRES: the process has its lease. During an alarm, the process must no
-  // longer write to its disk.
+  // `kept_data` says whether the data on the disk is as new as the disk's mark
+  // and record claim. REQUIRES: the process has its lease. During an alarm, the
+  // process must no longer write to its disk.
   void Advance(const StepContext& context, const Question& question,
                const NodeRecord& record, bool kept_data);
   void OnDone(const StepContext& context,

@@ -125,8 +125,9 @@ absl::Status CounterMachine::OnDone(
   if (!result.ok()) {
     if (!absl::IsAborted(result.status())) {
       shared_error_ = result.status();
-      // An error that may be temporary counts as a refusal only after two ttls,
-      // so that it is treated like an outage of the store.
+      // A permanent error of the write counts as a refusal at once (see
+      // ServesUntil). Any other error may be an outage of the store, and counts
+      // as a refusal only after two ttls.
       const bool is_refusal =
           step_ == Step::kWriteShared && IsPermanent(result.status());
       refused_since_ = std::min(
@@ -165,12 +166,13 @@ absl::Status CounterMachine::Judge(const StepContext& context) {
   // A disk with the count 1 has never served, so it counts as empty.
   if (local_.series != shared_.series && local_.count <= 1)
     local_ = {next_.table, next_.id, shared_.series};
-  // The disk is replaced if a recovery has given it up, and the node has since
-  // run on another disk.
+  // This disk counts as replaced if a recovery has treated it as lost, and the
+  // node has since run on another disk.
   is_replaced_ = local_.series != shared_.series && shared_.count > 2 &&
                  context.record != nullptr && context.record->has_served() &&
                  context.record->saved().cluster != 0 && !has_risen_;
-  // After a crash between the two writes, the disk is ahead by one.
+  // The mark is written to the disk first, and then to the register. So after a
+  // crash between the two writes, a good disk is ahead by one.
   if (!is_replaced_ &&
       (local_.series != shared_.series || local_.count > shared_.count + 1)) {
     absl::Status foreign = CheckOwner(local_, next_.table, next_.id);  // S17
@@ -180,8 +182,9 @@ absl::Status CounterMachine::Judge(const StepContext& context) {
   }
   if (context.record != nullptr && context.record->is_forked())  // S52
     return ForkedDiskError(next_.id);
-  // A disk without a mark may be a first start. It is not if the floor or the
-  // head shows that this node has run before.
+  // A disk without a mark is normal at the node's first start. But if the
+  // node's floor or the cluster's head shows that the node has run before, both
+  // the disk and the mark's register have been lost.
   const bool has_lost_both =  // S53
       local_.count == 0 && context.record != nullptr &&
       (context.record->has_served() || context.had_counter);
@@ -192,8 +195,8 @@ absl::Status CounterMachine::Judge(const StepContext& context) {
         "the disk was replaced while the node ran, or another process has its "
         "id; start the node again");
   }
-  // A node that is behind does not write the register, so nothing else would
-  // clear an old error.
+  // A node with an outdated disk does not write the register. A successful
+  // write would otherwise clear an old error, so clear the error here.
   if (is_behind_) shared_error_ = absl::OkStatus();
   must_yield_ = local_.must_yield && !is_behind_ && !has_entered_;
   // Ignore an acceptance that was stored before this process started, because
@@ -208,16 +211,18 @@ absl::Status CounterMachine::Judge(const StepContext& context) {
   return absl::OkStatus();
 }
 
-// Begins to raise the mark if the node may. Otherwise it reads both marks again
-// after `poll`, to see whether an operator has accepted the disk.
+// Begins to raise the mark if the node may use this disk. Otherwise the machine
+// reads both marks again after `poll`, to see whether an operator has accepted
+// the disk.
 absl::Status CounterMachine::Conclude(const StepContext& context,
                                       bool knows_table) {
   const ShardTable& table = context.table;
   const uint64_t seen = std::max(local_.table_version, shared_.table_version);
   if (knows_table && compares_versions_ && table.version < seen)
     return TableWentBackError(WentBackText("version", seen, table.version));
-  // A replaced disk always waits and keeps its data, because this store may be
-  // only a copy that was made to rehearse a recovery.
+  // A node with a replaced disk always waits, and keeps its data. The store
+  // that calls the disk replaced may be only a copy that was made to rehearse a
+  // recovery.
   const bool waits = is_replaced_ || table.Listings(next_.id) > 0;  // S15
   if (!knows_table || (is_behind_ && waits)) {
     if (context.IsDue(next_round_)) step_ = Step::kReadLocal;

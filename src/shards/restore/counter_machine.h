@@ -2,7 +2,8 @@
 //
 // CounterMachine: proves that a node's disk is the one that the node used last.
 // The node keeps a counter, its mark, both on that disk and in the register
-// TABLE/disk/ID. While it holds its lease, it raises both in rounds:
+// TABLE/disk/ID. While the node holds its lease, it raises both counters in
+// rounds:
 //
 //   step          the call             then
 //   kReadLocal    read the disk        kReadShared
@@ -16,8 +17,8 @@
 // An error of the disk stops the node. An error of the register, or a new
 // lease, leads to kReadLocal.
 //
-// An empty disk, a backup and a clone are all detected, because their marks
-// fall behind the register.
+// The comparison detects an empty disk, a backup and a clone, because the mark
+// on each of them falls behind the mark in the register.
 
 #ifndef TRIVET_SRC_SHARDS_RESTORE_COUNTER_MACHINE_H_
 #define TRIVET_SRC_SHARDS_RESTORE_COUNTER_MACHINE_H_
@@ -51,12 +52,13 @@ class TRIVET_EXPORT CounterMachine {
   CounterMachine(const ShardOptions& options, const std::string& id,
                  uint64_t random);
 
-  // Starts the proof again, because another process may have used this id since
-  // the previous lease.
+  // Discards the proof that the disk is current, and starts a new one. Another
+  // process may have used this node's id since the previous lease.
   void OnNewLease();
   void OnEntered();
-  // Whether the mark also stores the table's version. A node without a record
-  // needs that version to notice a table that has gone back.
+  // Whether the mark also stores the table's version. A node that keeps no
+  // NodeRecord needs that version to notice that the table has reverted to an
+  // earlier state.
   void SetSavesVersions(bool saves) { saves_versions_ = saves; }
   // Stops comparing the table's version with the one in the mark. A recovery
   // may have moved the cluster to a store with unrelated versions.
@@ -74,9 +76,10 @@ class TRIVET_EXPORT CounterMachine {
   bool is_proven() const { return rounds_ >= 2; }  // S16
   // Whether this process has ever written its mark to the register.
   bool has_risen() const { return has_risen_; }
-  // The time at which the node must stop serving because the store refuses its
-  // mark. While the mark does not rise, a backup of the disk would pass as
-  // current although it lacks the latest writes.
+  // Returns the time at which the node must stop serving because the store
+  // refuses to write its mark. While the mark does not rise, a backup of the
+  // disk has the same mark as the disk. The backup would therefore look
+  // current, although it lacks the latest writes.
   MonotonicTime ServesUntil(const ShardOptions& options) const {
     return refused_since_ + options.poll;
   }
@@ -87,8 +90,9 @@ class TRIVET_EXPORT CounterMachine {
   bool is_idle() const { return !calling_since_.has_value(); }
   // Whether the data on the disk is as new as its mark says.
   bool has_kept_data() const { return kept_data_; }
-  // Whether the node must leave its shards to any other live copy, because an
-  // operator has accepted its outdated disk.
+  // Whether the node must give up each shard that has a live copy on another
+  // node. This is required after an operator has accepted the node's outdated
+  // disk.
   bool must_yield() const { return must_yield_; }
 
   // Says why the disk is behind, for example that it is empty or a backup.
@@ -124,26 +128,31 @@ class TRIVET_EXPORT CounterMachine {
   DiskCounter shared_;
   uint64_t local_version_ = 0;
   uint64_t shared_version_ = 0;
-  // The register's version when this process first read it.
+  // The version of the shared register when this process first read it.
   std::optional<uint64_t> first_version_;
-  const uint64_t new_series_;  // Used if the register has no series yet.
-  // ShardOptions::kept_data, until this process has written its mark to the
-  // disk. True from then on.
+  // The series for the mark, if the register has none yet.
+  const uint64_t new_series_;
+  // Starts as ShardOptions::kept_data, and becomes true once this process has
+  // written its mark to the disk.
   bool kept_data_;
 
   Step step_ = Step::kReadLocal;
-  std::optional<MonotonicTime> calling_since_;  // While a call is outstanding.
-  bool is_outdated_ = false;  // The call began under an earlier lease.
+  // When the pending read or write began. Empty if none is pending.
+  std::optional<MonotonicTime> calling_since_;
+  // The pending read or write began under an earlier lease.
+  bool is_outdated_ = false;
   MonotonicTime next_round_ = MonotonicTime::InfinitePast();
   uint64_t rounds_ = 0;     // Rounds completed under this lease.
   bool is_behind_ = false;  // The disk is older than the register.
   bool is_ahead_ = false;
-  bool is_replaced_ = false;  // The register has the series of a later disk.
+  // The register's mark belongs to a disk that has replaced this disk.
+  bool is_replaced_ = false;
   bool saves_versions_ = false;
   bool compares_versions_ = true;
-  bool must_yield_ = false;    // The disk was accepted; see must_yield().
-  bool has_entered_ = false;   // The node has entered under this lease.
-  absl::Status shared_error_;  // The register's latest error, if it persists.
+  bool must_yield_ = false;   // The disk was accepted; see must_yield().
+  bool has_entered_ = false;  // The node has joined the table under this lease.
+  // The register's latest error. Cleared once the mark rises again.
+  absl::Status shared_error_;
   MonotonicTime refused_since_ = MonotonicTime::InfiniteFuture();
   bool has_risen_ = false;
 };

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // FloorMachine: reads the floors of a table's members, a few at a time, and
-// keeps the highest. A floor is the highest clock that a node has saved, so a
-// table with a lower clock is outdated.
+// keeps the highest. A table's clock is its highest epoch, and a node's floor
+// is the highest clock that the node has saved. A table whose clock is below
+// any floor is therefore outdated.
 
 #ifndef TRIVET_SRC_SHARDS_RESTORE_FLOOR_MACHINE_H_
 #define TRIVET_SRC_SHARDS_RESTORE_FLOOR_MACHINE_H_
@@ -30,7 +31,8 @@ class TRIVET_EXPORT FloorMachine {
   void OnDone(const absl::StatusOr<VersionedValue>& result);
 
   bool is_reading() const { return !keys_.empty() || calls_ > 0; }
-  // The results of the reads since Begin. An error ends those reads early.
+  // The highest floor read since Begin, and the error of those reads, if any.
+  // An error cancels the remaining reads.
   uint64_t highest() const { return highest_; }
   const absl::Status& error() const { return error_; }
 

@@ -35,7 +35,8 @@ namespace internal {
 
 namespace {
 
-// Says how `table` contradicts one that the node saw before, or returns "".
+// Returns a text that says how `table` contradicts the table `earlier`, which
+// the node saw before. Returns "" if there is no contradiction.
 std::string FindStepBack(const ShardTable& earlier, const ShardTable& table) {
   if (earlier.rows.empty()) return "";
   if (earlier.rows.size() != table.rows.size())
@@ -65,9 +66,9 @@ bool LacksCopies(const ShardTable& table) {
 }
 
 // Returns the members whose floors the node `id` reads. Their number is
-// limited, because the cluster's requests would otherwise grow with the square
-// of its size. Members that share a shard with the node come first, because the
-// node acts only on those shards.
+// limited, because the total number of reads would otherwise grow with the
+// square of the cluster's size. Members that share a shard with the node come
+// first, because the node acts only on those shards.
 std::set<std::string> Witnesses(const ShardTable& table,
                                 const std::string& id) {
   const MemberIndex me = table.Find(id);
@@ -108,8 +109,8 @@ absl::StatusOr<Clearance> GuardMachine::Judge(const StepContext& context,
   }
   if (const std::string fault = FindFault(context, read); !fault.empty()) {
     if (context.options.stateless && cluster_ == 0) {
-      // After `ttl`, every other node has noticed the fault too, or has lost
-      // its lease.
+      // Pause for `ttl`. By then every other node has either noticed the fault
+      // too, or lost its lease.
       paused_until_ = context.now + context.options.ttl;
       return Forget();
     }
@@ -132,8 +133,9 @@ absl::StatusOr<Clearance> GuardMachine::JudgeHead(const Read& read) {
   if (record_.saved().cluster != 0) cluster_ = record_.saved().cluster;
   if (cluster_ == 0) cluster_ = head_.cluster;
   if (head_.cluster == 0) {
-    // A table without a node in common belongs to another cluster that has no
-    // head. Stop only this node, because an alarm would stop that cluster.
+    // If the stored table has no node in common with the table on this disk, it
+    // belongs to another cluster, which has no head. Stop only this node,
+    // because an alarm would stop that other cluster.
     if (read.table != nullptr &&
         HaveNoCommonNode(*read.table, record_.saved().table))
       return OtherClusterError("another cluster");
@@ -151,8 +153,9 @@ absl::StatusOr<Clearance> GuardMachine::JudgeHead(const Read& read) {
   return finding_.empty() ? Clearance::kServe : Clearance::kHalt;
 }
 
-// Whether this disk has missed a recovery, but has no shard and no table later
-// than the store's. Its node then stops alone and raises no alarm (S41).
+// Whether this disk has missed a recovery, but holds no shard and no table that
+// is later than the stored table. The node then stops, but raises no alarm, so
+// the cluster keeps running (S41).
 bool GuardMachine::IsSpareFromEarlierEra(const Read& read) const {
   if (read.table == nullptr || !has_recovered() ||
       !record_.is_ahead_of_floor() || record_.has_served())
@@ -162,8 +165,9 @@ bool GuardMachine::IsSpareFromEarlierEra(const Read& read) const {
          FindStepBack(record_.saved().table, *read.table).empty();
 }
 
-// Returns why the table cannot be trusted, or "" (S35). The comparisons are
-// valid because the table was read after everything that it is compared with.
+// Returns why the table cannot be trusted, or "" (S35). The table was read
+// after every value that it is compared with, so a correct table cannot be
+// older than any of them.
 std::string GuardMachine::FindFault(const StepContext& context,
                                     const Read& read) const {
   if (read.version < read.known)
@@ -187,7 +191,7 @@ std::string GuardMachine::FindFault(const StepContext& context,
 
 // Returns whether the node must read floors before it trusts the table, and
 // starts those reads. A node that has not been reading the table regularly
-// cannot tell by itself whether the table has gone back.
+// cannot tell by itself whether the table has reverted to an earlier state.
 bool GuardMachine::AwaitsFloors(const StepContext& context, const Read& read) {
   if (!has_local_ || head_.cluster == 0) return false;
   const bool has_watched =
@@ -245,8 +249,9 @@ void GuardMachine::Advance(const StepContext& context, bool has_answered) {
 std::optional<ClusterHead> GuardMachine::NextHead(const StepContext& context,
                                                   bool has_answered) {
   if (head_.alarm != 0) {
-    // A restarted process writes the head even if its id is already listed, so
-    // that a recovery notices its new answer.
+    // A restarted process writes the head even if its id is already in
+    // `answered`. The head's new version tells a running recovery that the
+    // node's answer has changed.
     if (!has_answered || IsListed()) return std::nullopt;
     ClusterHead next = head_;
     next.answered.insert(id_);
@@ -316,8 +321,8 @@ absl::Status GuardMachine::Health(const ShardOptions& options,
   if (is_halted() || !had_counter()) status.Update(write_error_);
   if (!is_halted()) return status;
   const std::string text = AlarmText(head_.alarm != 0 ? head_.cause : finding_);
-  // A program may exit on kDataLoss, so report that code only after the node
-  // has answered the alarm.
+  // A program may exit on kDataLoss, and a recovery needs this node's answer to
+  // the alarm. So report kDataLoss only once that answer is stored.
   if (head_.alarm != 0 && (IsListed() || !has_local_))
     return absl::DataLossError(text);
   return absl::UnavailableError(

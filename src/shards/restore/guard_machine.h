@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // GuardMachine: decides whether a node may trust the table that it has read,
-// and maintains the register TABLE/head. It creates the head and raises the
-// alarm. It also adds the node's id to the head's lists of nodes that have a
-// mark, and that have answered the alarm. See the rules S32 to S36 in
-// DESIGN.md.
+// and maintains the register TABLE/head. It creates that register, the head,
+// and raises the alarm in it, which stops all nodes. It also adds the node's id
+// to two lists in the head: the nodes that have a disk mark, and the nodes that
+// have answered the alarm. See the rules S32 to S36 in DESIGN.md.
 //
-// The node reads the head before each read of the table. The guard writes the
-// head with a compare-and-set on the version that was read last, and then asks
-// for another read.
+// The node reads the head before each read of the table. GuardMachine writes
+// the head with a compare-and-set on the version that was read last, and then
+// asks the node to read the head again.
 
 #ifndef TRIVET_SRC_SHARDS_RESTORE_GUARD_MACHINE_H_
 #define TRIVET_SRC_SHARDS_RESTORE_GUARD_MACHINE_H_
@@ -42,7 +42,7 @@ class TRIVET_EXPORT GuardMachine {
  public:
   struct Read {
     const VersionedValue& head;
-    const ShardTable* table;  // Null if it is missing or damaged.
+    const ShardTable* table;  // Null if the table is missing or damaged.
     uint64_t version;         // The table's version.
     uint64_t known;           // The version that the node had before the read.
     MonotonicTime began;
@@ -60,14 +60,14 @@ class TRIVET_EXPORT GuardMachine {
   // stored.
   void Advance(const StepContext& context, bool has_answered);
 
-  // Stops the cluster. The caller must then act as after Clearance::kHalt.
-  // Returns false, and does nothing, if this node has no local store or knows
-  // no cluster.
+  // Stops the cluster. The caller must then forget its table, as it does for
+  // Clearance::kHalt. Returns false, and does nothing, if this node has no
+  // local store or knows no cluster.
   bool RaiseAlarm(const std::string& cause);
 
-  // A node is headless if the store denies it the right to read the head. It
-  // then keeps no record, like a node of release 0.7.
-  // REQUIRES: a headless node knows no cluster.
+  // A node is headless if the store denies it the right to read the head. Such
+  // a node keeps no record, like a node of release 0.7. REQUIRES: `is_headless`
+  // is false if knows_cluster() is true.
   void SetHeadless(bool is_headless) { is_headless_ = is_headless; }
   bool is_headless() const { return is_headless_; }
   bool knows_cluster() const {
@@ -75,22 +75,24 @@ class TRIVET_EXPORT GuardMachine {
   }
 
   bool may_read() const { return !floors_.is_reading() && !is_writing_; }
-  // Whether the guard needs another read of the head and the table, because it
-  // has new facts or must repeat a failed write. Clears that request.
+  // Returns whether the head and the table must be read again, and clears that
+  // request. The machine asks for a read when it has new facts to check the
+  // table against, or must repeat a failed write.
   bool TakeWishToRead() { return std::exchange(wants_read_, false); }
 
   // Whether the table has passed all checks, including those against the disk.
   bool is_convinced() const { return is_convinced_; }
   bool is_halted() const { return head_.alarm != 0 || !finding_.empty(); }
-  // Whether this stateless node has found that the table went back, and is
-  // waiting before it starts over.
+  // Whether this stateless node has found that the table has reverted to an
+  // earlier state, and is waiting before it starts over.
   bool IsPaused(MonotonicTime now) const { return now < paused_until_; }
   bool may_create_table() const { return cluster_ == 0; }
-  // Returns the alarm that the node may now answer with its disk's record, or
-  // 0.
+  // Returns the id of the current alarm if the node may now publish its disk's
+  // record in response. Otherwise returns 0.
   uint64_t AlarmToAnswer() const;
   bool has_recovered() const { return head_.era != head_.cluster; }
-  // Whether the head says that a process with this id has had a mark.
+  // Whether the head says that a process with this node's id has stored a disk
+  // mark.
   bool had_counter() const { return head_.marked.count(id_) > 0; }
   // Estimates how many nodes write the head at the same time.
   size_t rivals() const {
@@ -130,16 +132,21 @@ class TRIVET_EXPORT GuardMachine {
   bool is_writing_ = false;
   bool is_headless_ = false;
   absl::Status write_error_;
-  // The node's cluster id, from its record or else from the first head it read.
+  // The node's cluster id. It comes from the node's record if there is one, and
+  // otherwise from the first head that the node has read.
   uint64_t cluster_ = 0;
-  std::string finding_;      // The cause of an alarm that is not stored yet.
-  uint64_t listed_for_ = 0;  // The alarm for which this process added its id.
+  // The cause of an alarm that this node has yet to write to the head.
+  std::string finding_;
+  // The alarm for which this process has added its id to `head_.answered`.
+  uint64_t listed_for_ = 0;
   uint64_t writing_for_ = 0;
 
   // When the node last read the table, or last finished reading the floors.
   MonotonicTime watched_at_ = MonotonicTime::InfinitePast();
-  uint64_t floor_ = 0;          // The highest floor read in this era.
-  bool has_own_floor_ = false;  // Its own floor was compared with its record.
+  // The highest floor that the node has read since the last recovery.
+  uint64_t floor_ = 0;
+  // The node's own floor was compared with its record.
+  bool has_own_floor_ = false;
   bool is_convinced_ = false;
   bool wants_read_ = false;
   MonotonicTime paused_until_ = MonotonicTime::InfinitePast();

@@ -31,7 +31,7 @@ namespace internal {
 
 namespace {
 
-// Returns the shard's entry in NodeRecord::held for the time after the
+// Returns the entry that NodeRecord::held must have for the shard once the
 // CopyMachine has acted on `row`. `held` is the present entry.
 std::optional<uint64_t> HeldAfter(const ShardOptions& options,
                                   const ShardTable& table, const ShardRow& row,
@@ -43,9 +43,10 @@ std::optional<uint64_t> HeldAfter(const ShardOptions& options,
   return table.NeedsLeftovers(row) ? held : std::nullopt;
 }
 
-// Whether the record was saved against another copy of the store. An ordinary
-// backup was saved by the process that the floor lists for the backup's clock.
-// At the clock where one process follows another, either may have saved it.
+// Whether the record was saved while the node used another copy of the store.
+// The floor lists which process ran at each clock, and an ordinary backup was
+// saved by the process listed for the backup's clock. At the clock at which one
+// process replaced another, either process may have saved the record.
 bool IsOfOtherHistory(const NodeRecord& record, const NodeFloor& floor) {
   if (!record.HoldsAny()) return false;
   for (auto run = floor.runs.rbegin(); run != floor.runs.rend(); ++run) {
@@ -86,9 +87,9 @@ void RecordMachine::Observe(const ShardOptions& options,
     const std::optional<uint64_t> held = saved_.HeldEpoch(shard);
     wanted_[shard] = HeldAfter(options, table, row, me, held);
     if (keeps_leftovers && !wanted_[shard].has_value()) wanted_[shard] = held;
-    // Do not save the record only because a shard is offered to this node.
-    // Taking the offer needs no record, and the shard's writes are paused until
-    // then.
+    // A shard that is offered to this node does not by itself require saving
+    // the record. Taking the offer needs no record, and a save would prolong
+    // the pause of the shard's writes.
     const bool matters =
         held.has_value() && (row.to != me || !row.is_offered());
     is_unsaved_[shard] =

@@ -2,8 +2,8 @@
 //
 // RecordMachine: maintains the node's record on its disk, and the node's floor
 // in the shared store. The record has the latest table that the node has acted
-// on, and lists the copies on the disk. The floor has that table's clock, and
-// lists the processes that have saved records.
+// on, and lists the copies on the disk. The floor has that table's clock, which
+// is its highest epoch, and lists the processes that have saved records.
 //
 //   step          the call               then
 //   kReadCounter  read the disk's mark   kReadRecord
@@ -17,7 +17,8 @@
 //   kWriteFloor   raise the floor        kWriteRecord
 //   kWriteRecord  write the record       kIdle
 //
-// An error of the disk stops the node. An error of the floor leads to kIdle.
+// An error of the disk stops the node. An error in reading or writing the floor
+// leads to kIdle.
 
 #ifndef TRIVET_SRC_SHARDS_RESTORE_RECORD_MACHINE_H_
 #define TRIVET_SRC_SHARDS_RESTORE_RECORD_MACHINE_H_
@@ -48,8 +49,9 @@ class TRIVET_EXPORT RecordMachine {
  public:
   RecordMachine(const ShardOptions& options, std::string id, uint64_t run);
 
-  // Uses the floor of the head's cluster and era from now on. If `head` has no
-  // cluster, the machine makes no more calls of the shared store.
+  // From now on, uses the floor register that belongs to the cluster and era of
+  // `head`. If `head` has no cluster, the machine stops accessing the shared
+  // store.
   void Follow(const ClusterHead& head);
   // Call it with each new table. See StepContext::keeps_leftovers.
   void Observe(const ShardOptions& options, const ShardTable& table,
@@ -65,7 +67,8 @@ class TRIVET_EXPORT RecordMachine {
 
   bool is_loaded() const { return step_ >= Step::kIdle; }
   bool is_idle() const { return step_ == Step::kIdle; }
-  // Empty if the disk belongs to another node. owner() then returns the error.
+  // saved() returns the record on the disk. That record is empty if the disk
+  // belongs to another node, and owner() then returns an error.
   const NodeRecord& saved() const { return saved_; }
   const absl::Status& owner() const { return owner_; }
   bool has_floor() const { return floor_.has_value(); }
@@ -74,9 +77,9 @@ class TRIVET_EXPORT RecordMachine {
   bool is_ahead_of_floor() const {
     return floor_.has_value() && floor_->clock < saved_.table.clock;
   }
-  // Whether the record was saved by a process that the floor does not list for
-  // that time (S52). The disk was then last used with another copy of the
-  // store.
+  // Whether the disk was last used with another copy of the store (S52). That
+  // is the case if the floor does not list the process that saved the record,
+  // for the clock of the record's table.
   bool is_forked() const { return is_forked_; }
 
   // How long the pending call of the local store has been running, or zero.
@@ -116,14 +119,17 @@ class TRIVET_EXPORT RecordMachine {
 
   NodeRecord saved_;
   uint64_t saved_version_ = 0;
-  NodeRecord next_;               // The record that is being written.
-  NodeRecord::Held wanted_;       // The copies that the latest table needs.
-  std::vector<bool> is_unsaved_;  // By shard.
+  NodeRecord next_;  // The record that is being written.
+  // The copies that the record must list for the latest table.
+  NodeRecord::Held wanted_;
+  // For each shard, whether the saved record is out of date.
+  std::vector<bool> is_unsaved_;
   bool is_any_unsaved_ = false;
 
   uint64_t cluster_ = 0;
   uint64_t era_ = 0;
-  bool is_outdated_ = false;  // The pending floor call began before Follow.
+  // The pending read or write of the floor began before the latest Follow.
+  bool is_outdated_ = false;
   std::optional<NodeFloor> floor_;
   NodeFloor next_floor_;  // The floor that is being written.
   bool is_forked_ = false;

@@ -31,8 +31,8 @@ RestoreChecks::RestoreChecks(const ShardOptions& options, const std::string& id,
 
 absl::StatusOr<VersionedValue> RestoreChecks::OnHead(
     const ShardOptions& options, const absl::StatusOr<VersionedValue>& head) {
-  // Access rights that were set up for an earlier release may not cover the
-  // head.
+  // A node may be denied the read of TABLE/head, because access rights that
+  // were set up for an earlier release may not cover that register.
   const bool is_denied = absl::IsPermissionDenied(head.status());
   if (is_denied && has_local_ && !guard_.record().is_loaded()) return head;
   if (!head.ok() && (!is_denied || guard_.knows_cluster()))
@@ -113,8 +113,8 @@ void RestoreChecks::Advance(const StepContext& context, bool has_table,
   if (has_lease && alarm != 0) {
     answer_.Advance(context, {alarm}, record, counter_.has_kept_data());
   } else if (has_lease && has_table && (is_member || counter_.is_behind())) {
-    // Other nodes write no answer, so that a node with a wrong URL leaves none
-    // in another cluster's store.
+    // Only members and nodes with an outdated disk write an answer here. A node
+    // with a wrong URL therefore leaves no answer in another cluster's store.
     answer_.Advance(context, {0, is_member ? loss_ : 0, counter_.is_behind()},
                     record, counter_.has_kept_data());
   }

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // RestoreChecks: decides whether the store or this node's disk has gone back in
-// time. It drives the other machines of this folder, and combines their results
-// into a Clearance. If it returns an error instead of a Clearance, the node
-// stops permanently.
+// time. It runs the other state machines of this folder, and combines their
+// results into a Clearance. If a method returns an error instead of a
+// Clearance, the node stops permanently.
 
 #ifndef TRIVET_SRC_SHARDS_RESTORE_RESTORE_CHECKS_H_
 #define TRIVET_SRC_SHARDS_RESTORE_RESTORE_CHECKS_H_
@@ -51,7 +51,7 @@ class TRIVET_EXPORT RestoreChecks {
   absl::StatusOr<Clearance> OnDone(
       const StepContext& context, Register which,
       const absl::StatusOr<VersionedValue>& result);
-  // The node may enter the table only if this returns kServe.
+  // The node may write its session to the table only if this returns kServe.
   Clearance JudgeDisk() const;
 
   // Call it if another process may have changed this node's registers, for

@@ -32,8 +32,9 @@ constexpr std::string_view kRecordMagic = "TVR1";
 constexpr std::string_view kDateMagic = "TVT1";
 constexpr std::string_view kAnswerMagic = "TVA1";
 
-// A record stores each copy's epoch XOR this value. Most copies were last
-// opened in their row's epoch, so the result takes one byte.
+// Returns the epoch of the shard's row in the record's table. A record stores
+// each copy's epoch XOR the row's epoch. The two are equal for most copies, so
+// the result takes one byte.
 uint64_t RowEpoch(const NodeRecord& record, size_t shard) {
   return record.has_table() ? record.table.rows[shard].epoch : 0;
 }

@@ -45,16 +45,19 @@ namespace internal {
 // Stored in TABLE/head.
 struct ClusterHead {
   uint64_t cluster = 0;  // A random id. 0 means that there is no head.
-  uint64_t era = 0;      // Equals `cluster` until the first recovery.
+  // A random id that each recovery replaces. It starts equal to `cluster`.
+  uint64_t era = 0;
   uint64_t alarm = 0;  // 0, or the random id of an alarm that stops all nodes.
   std::string cause = {};
-  std::set<std::string> answered = {};  // The nodes that answered the alarm.
-  // The nodes that have had a mark. This list survives even if a node's own
-  // registers are deleted (S53).
+  // The nodes that have published their state for the current alarm.
+  std::set<std::string> answered = {};
+  // The nodes that have stored a disk mark (see DiskCounter). This list
+  // survives even if a node's own registers are deleted (S53).
   std::set<std::string> marked = {};
 };
 
-// Stored in TABLE/floor/ERA/ID. See record_machine.h.
+// Shows how recent a table a node has saved on its disk. Stored in
+// TABLE/floor/ERA/ID. See record_machine.h.
 struct NodeFloor {
   // A process of this node that has saved records. `first_clock` is the clock
   // of the first table that it saved.
@@ -67,10 +70,11 @@ struct NodeFloor {
   std::vector<Run> runs = {};  // The latest processes, oldest first.
 };
 
-// Stored on a node's disk. See record_machine.h.
+// A node's latest table and the list of its copies. Stored on the node's disk.
+// See record_machine.h.
 struct NodeRecord {
   // For each shard that has a copy on the disk, the epoch in which the node
-  // last opened it. 0 means that the copy was received and never opened.
+  // last opened that copy. 0 means that the copy was received and never opened.
   using Held = std::vector<std::optional<uint64_t>>;
 
   bool has_table() const { return !table.rows.empty(); }
@@ -89,26 +93,30 @@ struct NodeRecord {
   uint64_t run = 0;
 };
 
-// Stored in TABLE/answer/ID. See answer_machine.h.
+// What a node publishes for the operator's commands. Stored in TABLE/answer/ID.
+// See answer_machine.h.
 struct NodeAnswer {
-  uint64_t process = 0;  // As in NodeStatus.
+  uint64_t process = 0;  // The first session of the process that wrote it.
   // These three are copied from the ShardOptions of the node.
   uint32_t replicas = 0;
   uint32_t min_copies = 0;
   bool has_local = false;
-  bool is_behind = false;  // The node waits with an empty disk or a backup.
-  uint64_t alarm = 0;      // The alarm that the node answers, or 0.
-  uint64_t loss = 0;       // The LossDigest of the node's table.
+  // Whether the node cannot join because its disk is empty or a backup.
+  bool is_behind = false;
+  uint64_t alarm = 0;  // The id of the alarm that this value responds to, or 0.
+  uint64_t loss = 0;   // The LossDigest of the node's table.
   // The mark on the node's disk. Set only if `alarm` or `is_behind` is set.
   DiskCounter mark = {};
-  // Complete if `alarm` is set. Otherwise at most `held` is filled in.
+  // The node's record. It is complete if `alarm` is set. Otherwise only `held`
+  // may be filled in.
   NodeRecord record = {};
-  uint64_t date = 0;  // The date of `mark`, or 0 if it is unknown.
+  // When the node last raised `mark`, in seconds since 1970. 0 if unknown.
+  uint64_t date = 0;
 };
 
 inline constexpr char kLocalRecordKey[] = "shard-record";
-// Holds the time of day at which the node last raised its mark. It
-// distinguishes a backup from a newer disk.
+// The local key that holds the time of day at which the node last raised its
+// disk mark. That time distinguishes a backup from a newer disk.
 inline constexpr char kLocalDateKey[] = "shard-date";
 TRIVET_EXPORT std::string HeadKey(const std::string& table);
 TRIVET_EXPORT std::string FloorKey(const std::string& table, uint64_t era,
@@ -116,7 +124,7 @@ TRIVET_EXPORT std::string FloorKey(const std::string& table, uint64_t era,
 TRIVET_EXPORT std::string AnswerKey(const std::string& table,
                                     const std::string& id);
 
-// 16 hexadecimal digits.
+// Returns the cluster id as 16 hexadecimal digits.
 TRIVET_EXPORT std::string ClusterText(uint64_t cluster);
 
 TRIVET_EXPORT std::string EncodeHead(const ClusterHead& head);
@@ -125,7 +133,7 @@ TRIVET_EXPORT std::string EncodeRecord(const NodeRecord& record);
 TRIVET_EXPORT std::string EncodeDate(uint64_t seconds);
 TRIVET_EXPORT std::string EncodeAnswer(const NodeAnswer& answer);
 
-// These handle missing and damaged values as DecodeDiskCounter does.
+// These functions handle missing and damaged values as DecodeDiskCounter does.
 TRIVET_EXPORT absl::StatusOr<ClusterHead> DecodeHead(
     const VersionedValue& stored);
 TRIVET_EXPORT absl::StatusOr<NodeFloor> DecodeFloor(

@@ -20,7 +20,7 @@ namespace internal {
 
 class LeadShares {
  public:
-  // Counts the moves under way as done.
+  // A move that is under way counts as if it were complete.
   explicit LeadShares(const ShardTable& table) {
     int64_t weights = 0;
     for (const ShardMember& member : table.members) {
@@ -44,8 +44,8 @@ class LeadShares {
     Add(to);
   }
 
-  // How far the node is above its share, in units of 1/kShard of a shard.
-  // Negative if it is below.
+  // Returns how many more shards the node leads than its share, in units of
+  // 1/kShard of a shard. The result is negative if the node leads fewer.
   int64_t Excess(MemberIndex member) const {
     return leads_[member] - shares_[member];
   }
@@ -57,7 +57,8 @@ class LeadShares {
            Excess(from) - Excess(to) > kShard;
   }
 
-  // Whether the node is off its share by at least a tenth of it plus one shard.
+  // Whether the number of shards that the node leads differs from its share by
+  // at least one shard plus a tenth of the share.
   bool IsFarOff(MemberIndex member) const {
     return std::abs(Excess(member)) >= kShard + shares_[member] / 10;
   }

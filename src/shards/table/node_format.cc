@@ -29,8 +29,9 @@ constexpr std::string_view kCounterMagic = "TVM1";
 constexpr std::string_view kStatusMagic = "TVN1";
 constexpr std::string_view kZonesMagic = "TVZ1";
 
-// The stored note has no field for its topic. Existing releases write and look
-// for exactly these words, so the words are part of the format.
+// Derives a note's topic from its text, because the stored note has no field
+// for the topic. Existing releases write and look for exactly these words, so
+// the words are part of the format.
 NodeStatus::Topic TopicOf(const NodeStatus::Note& note) {
   if (note.kind == kHostErrorNote && absl::StartsWith(note.text, "Open "))
     return NodeStatus::Topic::kOpenFails;

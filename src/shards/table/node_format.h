@@ -34,18 +34,22 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
-// A node's mark, as messages and the manual call it. Stored in TABLE/disk/ID
-// and on the node's disk. See counter_machine.h.
+// A counter that a node keeps both on its disk and in TABLE/disk/ID, to notice
+// an outdated disk. Messages and the manual call it the node's mark. See
+// counter_machine.h.
 struct DiskCounter {
   std::string table;
   std::string id;
-  uint64_t series = 0;  // Random, so it differs between clusters.
+  // A random id that tells this mark from those of other clusters.
+  uint64_t series = 0;
   uint64_t count = 0;
-  // The latest version of the table that the node has seen. 0 if the node keeps
-  // a record, which releases up to 0.7 did not.
+  // The latest version of the table that the node has seen. A node that keeps a
+  // NodeRecord writes 0 here. Releases up to 0.7 kept no record.
   uint64_t table_version = 0;
-  bool is_accepted = false;  // An operator has accepted the waiting disk.
-  // The disk was accepted, and the node has not yet entered the table with it.
+  // An operator has allowed the node to join with its outdated disk.
+  bool is_accepted = false;
+  // An operator has accepted the disk, and the node has not yet joined the
+  // table with that disk.
   bool must_yield = false;
 };
 
@@ -58,7 +62,8 @@ inline bool IsSessionOf(uint64_t process, uint64_t session) {
 // Stored in TABLE/status/ID. See status_machine.h.
 struct NodeStatus {
   enum class Drain { kNone, kUntilRestart, kLasting };
-  // Classifies the notes on which the operator's commands base a decision.
+  // The subject of a note. Only the notes that affect an operator's command
+  // have a topic other than kOther.
   enum class Topic {
     kOther,
     kOpenFails,        // ShardHost::Open fails or hangs.
@@ -75,9 +80,12 @@ struct NodeStatus {
   bool IsOf(uint64_t session) const { return IsSessionOf(process, session); }
 
   Drain drain = Drain::kNone;
-  uint64_t twin_beats = 0;  // Raised by a second process with the node's id.
-  uint64_t process = 0;     // The first session of the process that wrote this.
-  uint64_t short_runs = 0;  // How many of the latest runs in a row were short.
+  // A second process with the node's id increments this count.
+  uint64_t twin_beats = 0;
+  // The first session of the process that wrote this status.
+  uint64_t process = 0;
+  // How many of the node's latest processes in a row ran only briefly.
+  uint64_t short_runs = 0;
   std::vector<Note> notes = {};
 };
 
@@ -95,7 +103,7 @@ TRIVET_EXPORT std::string EncodeDiskCounter(const DiskCounter& mark);
 TRIVET_EXPORT std::string EncodeStatus(const NodeStatus& status);
 TRIVET_EXPORT std::string EncodeZones(const NodeZones& zones);
 
-// These return a default value if the register was never written.
+// These functions return a default value if the register was never written.
 //   kDataLoss       The value is damaged.
 //   kUnimplemented  A newer version of trivet wrote it.
 TRIVET_EXPORT absl::StatusOr<DiskCounter> DecodeDiskCounter(

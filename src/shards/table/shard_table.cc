@@ -137,8 +137,8 @@ void ShardTable::Offer(ShardRow* row) const {
   row->copies.push_back(row->to);
   if (row->instead == row->leader()) return;  // S2
   RemoveCopy(row->instead, row);
-  // The leader may swap roles with the receiver only now, when the two are
-  // known to have equal data.
+  // The leader may swap roles with the receiver only at this point, because
+  // only now are their copies known to be equal.
   if (LeadShares(*this).ShouldPass(row->leader(), row->to))
     std::swap(row->copies.front(), row->copies.back());  // S26
   ClearMove(row);

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// ShardTable: which nodes hold each shard, and the changes that nodes may make
-// to that. Each change depends only on the table and on facts that stay true,
-// so it is still correct if its compare-and-set arrives late. The rules S1, S2
-// and so on are in DESIGN.md.
+// ShardTable: lists the nodes that hold each shard, and has a method for each
+// change that nodes may make to the table. Each change depends only on the
+// table and on facts that stay true, so the change is still correct if its
+// compare-and-set arrives late. The rules S1, S2 and so on are in DESIGN.md.
 
 #ifndef TRIVET_SRC_SHARDS_TABLE_SHARD_TABLE_H_
 #define TRIVET_SRC_SHARDS_TABLE_SHARD_TABLE_H_
@@ -23,7 +23,9 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
-using MemberIndex = uint16_t;  // Valid for one version of the table.
+// An index into ShardTable::members. It is valid only for one version of the
+// table.
+using MemberIndex = uint16_t;
 inline constexpr MemberIndex kNoMember = UINT16_MAX;
 inline constexpr uint32_t kShardsMax = 65536;
 inline constexpr uint32_t kReplicasMax = 3;
@@ -32,7 +34,8 @@ inline constexpr size_t kMemberIdSizeMax = 255;
 struct ShardMember {
   std::string id;
   uint32_t weight = 1;
-  uint64_t session = 0;  // Identifies one Enter. 0: the node is dead.
+  // A number that changes each time the node joins. 0 if the node is dead.
+  uint64_t session = 0;
 };
 
 struct ShardRow {
@@ -50,12 +53,13 @@ struct ShardRow {
     return member != kNoMember && leader() == member && !is_offered();
   }
 
-  // Orders the states of a row in time. Within one epoch a move can begin, but
-  // it cannot end.
+  // Returns a value that is greater for each later state of the row. A move can
+  // begin without a new epoch, but the end of a move always starts one.
   std::pair<uint64_t, bool> age() const { return {epoch, is_moving()}; }
 
   uint64_t epoch = 0;
-  // The leader comes first. Each copy has every acknowledged write.
+  // The nodes that hold the shard, with the leader first. Each of them has
+  // every acknowledged write.
   Copies copies = {};
   MemberIndex to = kNoMember;       // The receiver of the move, if any.
   MemberIndex instead = kNoMember;  // The copy that `to` will replace, if any.
@@ -71,29 +75,32 @@ struct TRIVET_EXPORT ShardTable {
   bool IsLost(const ShardRow& row) const {
     return !row.copies.empty() && LiveCopies(row) == 0;
   }
-  // Whether nodes must keep copies of the shard that the table no longer lists.
-  // While the shard lacks copies, a second failure could make an operator need
-  // them.
+  // Whether nodes must keep their copies of the shard even if the table no
+  // longer lists those copies. While the shard has too few live copies, a
+  // second failure could leave an unlisted copy as the only one to recover
+  // from.
   bool NeedsLeftovers(const ShardRow& row) const {
     return !begin_anew && LiveCopies(row) < replicas;
   }
   std::vector<std::string> IdsOf(const ShardRow& row) const;
   // The number of shards that a node has or is about to get.
   size_t Listings(std::string_view id) const;
-  // The live node that leads the shard or is about to.
+  // Returns the live node that leads the shard or is about to lead it, or
+  // kNoMember.
   MemberIndex NextLeader(const ShardRow& row) const;
 
   // Gives a node its new session. Called by the process that holds the node's
   // lease.
   void Enter(const ShardMember& self, bool kept_data);
-  // Strikes the dead copies of the member's shards. A node with an accepted
-  // disk calls it after Enter, in the same write, so that no dead copy can
-  // return beside the accepted one (S18).
-  // REQUIRES: no other live node shares a shard with the member.
+  // Removes the dead nodes' copies from the shards of `member`. A node whose
+  // outdated disk an operator has accepted calls this after Enter, in the same
+  // write. A dead node then cannot return with a copy that differs from the
+  // accepted copy (S18). REQUIRES: no other live node shares a shard with
+  // `member`.
   void TakeOver(MemberIndex member);
   // Gives a new epoch to each shard whose epoch is not above `seen`. A
-  // stateless node calls it with Enter, after a table with epochs up to `seen`
-  // was lost.
+  // stateless node calls this together with Enter if its previous table, whose
+  // epochs went up to `seen`, was lost.
   void RaiseEpochsAbove(uint64_t seen);
   // Declares the member dead. Called after the member's lease has ended, by the
   // keeper or by the node's next process.
@@ -102,11 +109,13 @@ struct TRIVET_EXPORT ShardTable {
   // were any. Called by the keeper.
   bool RemoveUnused();
 
-  // Removes the dead copies. Called by the row's NextLeader.
+  // Removes the dead nodes' copies from the row. Called by the row's
+  // NextLeader.
   void Strike(ShardRow* row) const;
   // Adds the receiver of the move to the copies. Called by the leader, once
-  // writes have stopped and the receiver has all data. A leader that leads more
-  // than its share may become a follower of the receiver (S26).
+  // writes have stopped and the receiver has all data. If the leader leads more
+  // than its share of the shards, the receiver may become the leader and the
+  // old leader a follower (S26).
   void Offer(ShardRow* row) const;
   // Makes the receiver of an offered shard its leader. Called by that receiver.
   void Take(ShardRow* row) const;
@@ -133,7 +142,8 @@ struct TRIVET_EXPORT ShardTable {
   bool begin_anew = false;
   std::vector<ShardMember> members;
   std::vector<ShardRow> rows;
-  uint64_t clock = 0;  // The highest epoch at the time of SetStored.
+  // The highest epoch of any row when SetStored was last called.
+  uint64_t clock = 0;
 };
 
 }  // namespace internal

@@ -59,8 +59,8 @@ absl::Status MissingTableError();
 
 // Returns "it went back from WHAT FROM to TO".
 std::string WentBackText(const char* what, uint64_t from, uint64_t to);
-// The error for a table that has gone back, on a node that cannot raise the
-// alarm.
+// Returns the error for a table that has reverted to an earlier state. It is
+// used on nodes that cannot stop the cluster with an alarm.
 absl::Status TableWentBackError(const std::string& text);
 
 // Adds the table's name to an error.
