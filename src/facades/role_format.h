@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What an elected role stores beside its log. `trivet txn` reads it too.
+// The lock name and the record format that an elected role uses in addition to
+// its log. `trivet txn` uses them too.
 
 #ifndef TRIVET_SRC_FACADES_ROLE_FORMAT_H_
 #define TRIVET_SRC_FACADES_ROLE_FORMAT_H_
@@ -22,13 +23,13 @@ inline std::string LockOfRole(const std::string& name) {
   return "trivet-role-" + name;
 }
 
-// The log NAME.home records where the log and the data of the elected role NAME
-// belong; see roles/home.h.
+// An elected role NAME has a second log, NAME.home. It records the expected
+// locations of the role's main log and data; see roles/home.h.
 inline constexpr char kHomeSuffix[] = ".home";
 
 struct Home {
   std::string log;
-  // `data_id` and `data` are the id and the place in Resource::Identity.
+  // `data_id` and `data` are the fields `id` and `place` of Resource::Identity.
   std::string data_id = {};
   std::string data = {};
 };

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The Start methods that take a store's URL. They are in a file of their own,
-// because they link every store.
+// because a program that uses them links the adapters of all stores.
 
 #include <filesystem>
 #include <functional>

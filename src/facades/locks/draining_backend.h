@@ -1,14 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// DrainingBackend: owns a backend, and lets its last releases finish before
-// destroying it. Otherwise a process that exits right after dropping a Lease,
-// or after a failed wait, could leave locks held for their ttl. The LockClient
-// is already destroyed by then, so this class itself retries a release that
-// fails, for example during a fail-over.
+// DrainingBackend: owns a backend, and lets the last releases of locks finish
+// before it destroys the backend. Otherwise a process that exits right after
+// dropping a Lease, or after a failed wait, could leave locks held for their
+// ttl. The LockClient is already destroyed during that wait, so this class
+// itself retries a release that fails, for example during a fail-over.
 //
-// If the store queues its waiters, a queue entry that is left behind later
-// becomes the holder, and may last as long as its session. So this class waits
-// longer for such a store, which gives its client time to switch servers.
+// Some stores keep a queue of waiters. A queue entry that this process leaves
+// behind would later get the lock, and could hold it until the process's
+// session expires. So this class waits longer for such a store, which gives the
+// backend time to switch to another server.
 //
 // Thread safety: thread-safe.
 
@@ -46,7 +47,7 @@ namespace internal {
 
 class DrainingBackend final : public LockBackend {
  public:
-  // `executor` and `log` must outlive this. `log` may be null.
+  // `executor` and `log` must outlive this object. `log` may be null.
   DrainingBackend(std::unique_ptr<LockBackend> backend, Executor* executor,
                   const EventLog* log)
       : executor_(executor),
@@ -56,8 +57,9 @@ class DrainingBackend final : public LockBackend {
 
   ~DrainingBackend() override {
     const std::string problem = Drain();
-    // The backend is about to be destroyed, so its last replies must not start
-    // new releases.
+    // While `is_closed_` is set, a reply to an Acquire starts a release. The
+    // backend is about to be destroyed, so clear the flag to keep its last
+    // replies from starting releases.
     is_closed_ = false;
     if (problem.empty() || !may_hold_ || log_ == nullptr) return;
     log_->Write({LogEvent::Level::kWarning, "lock", "not_released",
@@ -67,8 +69,9 @@ class DrainingBackend final : public LockBackend {
   }
 
   // Call it before destroying the LockClient. The client's last release may
-  // overtake its Acquire at the store. So from now on, this class sends another
-  // release after each successful reply to an Acquire.
+  // reach the store before the Acquire that it should undo, and the lock would
+  // then stay held. So after Close, this class sends another release after each
+  // successful reply to an Acquire.
   void Close() { is_closed_ = true; }
 
   LockBackend* inner() const { return backend_.get(); }
@@ -134,8 +137,9 @@ class DrainingBackend final : public LockBackend {
 
   bool MayBeQueued() const { return has_queue_ && may_hold_; }
 
-  // Failures from shortly before Close are kept too, because a wait that is
-  // cancelled for the process's exit sends its release just before Close.
+  // Records a failed release, so that Drain can repeat it. Failures from
+  // shortly before Close are kept too. An exiting process cancels its waits for
+  // locks just before Close, and each cancelled wait sends a release.
   void AddFailure(const LeaseKey& key, const absl::Status& why) {
     constexpr size_t kEarlyFailuresMax = 1000;
     const MonotonicTime until = is_closed_ ? MonotonicTime::InfiniteFuture()
@@ -146,7 +150,9 @@ class DrainingBackend final : public LockBackend {
     failures_.push_back({key, why, until});
   }
 
-  // Returns why a release is not confirmed, or "".
+  // Waits for the pending requests, and repeats the releases that have failed.
+  // Returns why a release is still not confirmed, or "" if there is no such
+  // release.
   std::string Drain() {
     ForgetOldFailures();
     std::optional<MonotonicTime> ends_at;
@@ -180,10 +186,11 @@ class DrainingBackend final : public LockBackend {
     due->WaitForNotification();
   }
 
-  // Returns whether all requests were answered. It gives up if the store is
-  // silent for a second, or for 3 s if this process may be in the store's
-  // queue. It also gives up after 10 s of waits in which the store makes
-  // progress but answers none of the requests.
+  // Waits for the replies to all requests, and returns whether all have
+  // arrived. The wait ends early if the store is silent for a second, or for 3
+  // s if this process may be in the store's queue. It also ends after a total
+  // of 10 s in which the store makes progress but answers none of these
+  // requests.
   bool AwaitAnswers() {
     const MutexLock lock(&mu_);
     uint64_t seen = 0;
@@ -244,16 +251,19 @@ class DrainingBackend final : public LockBackend {
   Executor* const executor_;
   const EventLog* const log_;
   const bool has_queue_;
-  // Whether this process has ever had a lock or a place in a queue. If not, it
-  // exits without retries and without a warning.
+  // Whether this process has ever had a lock or a place in a queue. If not, the
+  // destructor repeats no release and logs no warning.
   std::atomic<bool> may_hold_{false};
   std::atomic<bool> is_closed_{false};
-  std::atomic<uint64_t> requests_{0};  // Counts Acquire and Release.
+  // The number of Acquire and Release requests sent.
+  std::atomic<uint64_t> requests_{0};
   absl::Mutex mu_;
   uint64_t answers_ ABSL_GUARDED_BY(mu_) = 0;
   std::deque<Failure> failures_ ABSL_GUARDED_BY(mu_);
   const std::unique_ptr<LockBackend>
-      backend_;  // Last: its destructor calls back.
+      // Declared last, because its destructor runs callbacks that use the other
+      // members.
+      backend_;
 };
 
 }  // namespace internal

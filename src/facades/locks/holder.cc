@@ -40,7 +40,8 @@ std::string NameOf(const LeaseHolder& holder) {
                       holder.is_broken ? ", broken" : "");
 }
 
-// Returns a text that starts with ": ", or "" if no holder is known.
+// Returns a description of the lock's holders that starts with ": ", or "" if
+// no holder is known.
 std::string ReadHolders(std::string_view lock, LockBackend* backend,
                         const Executor& executor) {
   using Answer = absl::StatusOr<std::vector<HeldLease>>;
@@ -54,8 +55,10 @@ std::string ReadHolders(std::string_view lock, LockBackend* backend,
                                           .value_or(Answer())
                                           .value_or(std::vector<HeldLease>());
   std::string message;
-  // A shared lock's gate comes first in `held`; see src/lock/DESIGN.md. If
-  // slots are held too, the gate's holder is only waiting for them.
+  // A shared lock consists of one lease for each slot, and a lease called the
+  // gate; see src/lock/DESIGN.md. The gate comes first in `held`. If slots are
+  // held too, the gate's holder does not have the lock yet, but waits for the
+  // slots to be released.
   const bool has_waiter = held.size() > 1 && held[0].lock == lock;
   const size_t first = has_waiter ? 1 : 0;
   for (size_t i = first; i < held.size() && i < first + kNamedMax; ++i) {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Names the holder of a lock, for Locks and for the tool.
+// Names the holder of a lock, for Locks and for the command-line tool.
 
 #ifndef TRIVET_SRC_FACADES_LOCKS_HOLDER_H_
 #define TRIVET_SRC_FACADES_LOCKS_HOLDER_H_
@@ -24,13 +24,14 @@ namespace internal {
 // Returns "HOST:PID".
 TRIVET_EXPORT std::string DefaultOwner();
 
-// Names the holders of a lock in the error of a wait. Thread-safe.
+// Adds the holders of a lock to the error of a failed wait for that lock.
+// Thread-safe.
 class TRIVET_EXPORT HolderNames {
  public:
   // If `error` is a time-out, appends the lock's holders to its message.
-  // Reading them from the store blocks for up to a second, and would delay the
-  // grants of a hot lock. So if `others_wait`, the calls for one lock share a
-  // single read for up to 5 s.
+  // Reading the holders from the store blocks for up to a second, and would
+  // delay the grants of a contended lock. So if `others_wait` is true, the
+  // calls for one lock reuse the result of a single read for up to 5 s.
   absl::Status AddTo(const absl::Status& error, std::string_view lock,
                      bool others_wait, LockBackend* backend,
                      const Executor& executor);
@@ -38,7 +39,8 @@ class TRIVET_EXPORT HolderNames {
  private:
   PlainMutex mu_;
   MonotonicTime forget_at_ ABSL_GUARDED_BY(mu_) = MonotonicTime::InfinitePast();
-  std::map<std::string, std::string> recent_ ABSL_GUARDED_BY(mu_);  // By lock.
+  // The latest description of each lock's holders.
+  std::map<std::string, std::string> recent_ ABSL_GUARDED_BY(mu_);
 };
 
 }  // namespace internal

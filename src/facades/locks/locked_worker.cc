@@ -86,8 +86,8 @@ class LockedWorker::Impl : public internal::ForkGuard {
     return stop_ = std::make_shared<internal::StopState>(locks_->executor());
   }
 
-  // Waits without a time-out. Giving up would count as a failure, and cost a
-  // standby its place in the queue.
+  // Waits for the lock without a time-out. A time-out would count as a failure,
+  // and the waiting worker would lose its place in the lock's queue.
   absl::StatusOr<Lease> Wait() {
     const internal::PendingResult<absl::StatusOr<Lease>> pending;
     {
@@ -114,7 +114,8 @@ class LockedWorker::Impl : public internal::ForkGuard {
       status_ = result;
       if (stopping_) return;
     }
-    // LockClient itself logs a failing store and a lost lease.
+    // LockClient itself logs a failing store and a lost lease, so the worker
+    // logs only the other errors.
     const bool is_news = lease.ok() || absl::IsInvalidArgument(result);
     if (lease.ok())
       result = locks_->RunWithLease(*std::move(lease), stop, work_);

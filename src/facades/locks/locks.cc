@@ -76,10 +76,11 @@ absl::Status HeldLock::Finished(absl::Status result) const {
 }
 
 struct Locks::Impl : internal::ForkGuard {
-  // Runs a blocking call. The destructor of Locks waits for it to return.
+  // Runs a blocking call. The destructor of Locks waits for the call to return.
   template <typename Call>
   auto Run(Call call) -> decltype(call()) {
-    // In a forked child, LockClient returns the error.
+    // In a forked child, the call is made directly, and LockClient returns an
+    // error for it.
     if (IsForked()) return call();
     if (shutdown.requested() || !calls.Enter())
       return absl::CancelledError("the Locks are shutting down");
@@ -270,7 +271,8 @@ std::optional<absl::Status> Locks::RunNested(std::string_view lock,
 
 absl::Status Locks::RunWork(const Lease& lease, internal::StopState& stop,
                             Work work, std::optional<bool> until_success) {
-  // This thread may have been paused since the grant.
+  // Check the lease again, because this thread may have been paused since the
+  // lease was granted.
   if (const absl::Status held = lease.CheckHeld(); !held.ok()) {
     return absl::AbortedError(
         absl::StrCat("the work was not started: ", held.message()));
@@ -288,7 +290,7 @@ absl::Status Locks::RunWork(const Lease& lease, internal::StopState& stop,
         absl::StrCat("the work lost its lease: ", held.message()));
   }
   // RequestStop reaches `stop` through another thread, which may not have run
-  // yet. So the shutdown flag is checked too.
+  // yet. So this checks the shutdown flag as well as `stop`.
   if (stop.requested() ||
       (until_success == true && impl_->shutdown.requested()))
     return StoppedError(lease, stop);
@@ -298,8 +300,9 @@ absl::Status Locks::RunWork(const Lease& lease, internal::StopState& stop,
 absl::Status Locks::RunWithLease(Lease lease, internal::StopState& stop,
                                  Work work, std::optional<bool> until_success) {
   const LeaseOptions& timing = impl_->options.client.lease;
-  // The margin is at most half the lease's remaining time, because a store may
-  // grant less than the ttl.
+  // The margin is how long before the lease's end the work is asked to stop. It
+  // is limited to half the lease's remaining time, because a store may grant
+  // less than the ttl.
   stop.Attach(&lease, std::min(internal::StopMarginFor(
                                    timing.ttl, impl_->options.stop_before),
                                lease.ValidFor() / 2));
@@ -310,7 +313,8 @@ absl::Status Locks::RunWithLease(Lease lease, internal::StopState& stop,
     impl_->shutdown.Remove(shared);
     stop.Detach();
     if (stop.ran_out()) lease.CountAsLost(StoppedError(lease, stop));
-    // If the release fails, the lease expires. The work's result stands.
+    // An error of the release is ignored, and does not change the work's
+    // result. The lease then expires by itself.
     internal::BlockUpTo<absl::Status>(timing.request_timeout, [&](auto done) {
       lease.ReleaseAsync(std::move(done));
     });

@@ -26,8 +26,9 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
-// A lock's name is one of these prefixes, followed by a number. Each live
-// process holds the lock of one process slot.
+// A lock's name is one of these prefixes, followed by a number. There is one
+// lock for each partition. Each live process also holds one numbered lock,
+// called its process slot.
 inline std::string PartitionPrefix(const std::string& name) {
   return name + ".partition.";
 }
@@ -62,7 +63,8 @@ inline std::vector<int> AssignPartitions(const std::set<int>& slots,
   bids.reserve(size * slots.size());
   for (size_t partition = 0; partition < size; ++partition) {
     for (const int slot : slots) {
-      // SplitMix64, spelled out because it must never change.
+      // This is the SplitMix64 hash. It is written out here, because the result
+      // must never change between releases.
       uint64_t x = ((static_cast<uint64_t>(slot) << 32) + partition + 1) *
                    0x9E3779B97F4A7C15;
       x = (x ^ (x >> 30)) * 0xBF58476D1CE4E5B9;

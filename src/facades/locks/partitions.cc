@@ -78,7 +78,8 @@ class Partitions::Impl : public internal::ForkGuard {
   }
 
  private:
-  // A partition that moves has no owner for about this long.
+  // The interval between polls of the live processes. A partition that moves to
+  // another process has no owner for about this long.
   static constexpr absl::Duration kPoll = absl::Milliseconds(400);
   static constexpr absl::Duration kLogAfter = absl::Seconds(3);
   static constexpr absl::Duration kStopPatience = absl::Seconds(10);
@@ -115,8 +116,8 @@ class Partitions::Impl : public internal::ForkGuard {
         problems.push_back({"partitions_stalled", internal::LogText(status), "",
                             kLogAfter, status.code()});
       log.Update(Now(), problems);
-      // This comes after the log's update, because the workers log their own
-      // errors.
+      // Add the workers' errors to the health only after the log was updated,
+      // because the workers log their own errors.
       status.Update(ErrorOfWorkers());
       const internal::MutexLock lock(&mu_);
       health_ = status;
@@ -143,8 +144,9 @@ class Partitions::Impl : public internal::ForkGuard {
     return result;
   }
 
-  // If the work of all its partitions keeps failing, this process gives up its
-  // slot for a while. Returns an error during that time.
+  // If the work keeps failing for all partitions of this process, the process
+  // gives up its slot for a while, so that other processes take the partitions.
+  // Returns an error during that time.
   absl::Status GiveWayIfAllFail() {
     if (slots_.view().live.size() > 1 && TakeFailureOfAll()) {
       away_until_ = Now() + kRestTtls * ttl();
@@ -181,19 +183,21 @@ class Partitions::Impl : public internal::ForkGuard {
           owners_[static_cast<size_t>(partition)] == view.own) {
         EnsureWorker(partition);
       } else if (auto former = workers_.extract(partition)) {
-        // The worker is destroyed only after it has ended. Its destructor waits
-        // for the work, which would delay the other partitions.
+        // Keep the worker in `leaving_` until it has ended. Destroying it now
+        // would block until its work returns, which would delay the other
+        // partitions.
         former.mapped()->AskToStop();
         leaving_.push_back({partition, Now(), std::move(former.mapped())});
       }
     }
   }
 
-  // Reads the partitions' leases regularly. On a store without a clock, a lease
-  // expires only after this process has seen it unchanged for a ttl. If this
-  // process first looked after the owner's slot had expired, a killed owner's
-  // partitions would wait for two ttls. Such a store sends no notifications, so
-  // stores that notify are skipped.
+  // Reads the partitions' leases regularly, for stores without a clock. On such
+  // a store, a lease expires only after this process has seen it unchanged for
+  // a ttl. Without these reads, this process would first see a killed owner's
+  // partition leases when the owner's slot has expired. The partitions would
+  // then have no owner for two ttls. A store without a clock sends no
+  // notifications, so stores that notify are skipped.
   void WatchLeases() {
     LockBackend& backend = *locks_->backend();
     if (backend.Traits().notifies || Now() < watch_at_ ||
@@ -208,7 +212,8 @@ class Partitions::Impl : public internal::ForkGuard {
 
   void EnsureWorker(int partition) {
     std::unique_ptr<LockedWorker>& worker = workers_[partition];
-    // A worker has ended early only if its thread could not start.
+    // A worker in `workers_` has ended only if its thread could not start. Such
+    // a worker is replaced.
     if (worker != nullptr && !worker->HasEnded()) return;
     worker =
         std::make_unique<LockedWorker>(locks_, absl::StrCat(prefix_, partition),
@@ -217,8 +222,9 @@ class Partitions::Impl : public internal::ForkGuard {
                                        });
   }
 
-  // Destroys the former workers that have ended. Returns an error if a worker's
-  // thread could not start, or if work ignores the request to stop.
+  // Destroys the workers in `leaving_` that have ended. Returns an error if a
+  // worker's thread could not start, or if a partition's work ignores the
+  // request to stop.
   absl::Status ReapWorkers() {
     leaving_.remove_if(
         [](const Leaving& one) { return one.worker->HasEnded(); });
@@ -249,7 +255,7 @@ class Partitions::Impl : public internal::ForkGuard {
   const int count_;
   const Work work_;
 
-  // After Start, only thread_ uses these.
+  // After Start, only `thread_` uses these members.
   internal::ProcessSlots slots_;
   std::set<int> planned_for_;
   std::vector<int> owners_;
@@ -263,7 +269,8 @@ class Partitions::Impl : public internal::ForkGuard {
   absl::Mutex mu_;
   bool stopping_ ABSL_GUARDED_BY(mu_) = false;
   absl::Status health_ ABSL_GUARDED_BY(mu_);
-  // The times of each partition's current series of failures.
+  // For each partition whose work keeps failing, the times of the first and the
+  // latest failure.
   std::map<int, Failures> failing_ ABSL_GUARDED_BY(mu_);
   const internal::StopListener listener_{locks_, [this] { Stop(); }};
   internal::BackgroundThread thread_;

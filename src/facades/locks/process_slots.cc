@@ -50,8 +50,9 @@ constexpr absl::Duration kSlotReadTimeout = absl::Seconds(8);
 constexpr absl::Duration kSlotReleaseTimeout = absl::Seconds(2);
 
 // A new process waits this long before it takes a slot. A killed process keeps
-// its slot, and so its partitions, for a ttl. Without the wait, a program that
-// crashes at each start would collect most of the slots.
+// its slot, and with it its partitions, for a ttl. Without the wait, a program
+// that crashes at each start would take a new slot each time, and soon hold
+// most of the slots.
 constexpr absl::Duration kProbation = absl::Milliseconds(1500);
 
 template <typename T, typename Start>
@@ -63,14 +64,15 @@ absl::StatusOr<T> AskForSlots(const Locks& locks, Start start) {
                                        absl::FormatDuration(kSlotReadTimeout)));
 }
 
-// Until this is set, a slot with this process's own label must belong to an
-// earlier process.
+// Whether this process has ever taken a slot. Until it has, a slot with this
+// process's own label must belong to an earlier process.
 std::atomic<bool> has_taken_a_slot{false};
 
-// Whether `label` is that of a dead process which this process replaces. A
-// supervisor restarts a process either with the same owner, or with the default
-// owner "HOST:PID" on the same host. A wrong answer only changes when this
-// process takes a slot.
+// Whether `label` belongs to a dead process which this process replaces. `own`
+// is this process's label. A supervisor restarts a process either with the same
+// owner, or with the default owner "HOST:PID" on the same host. A wrong result
+// is harmless, because it affects only how long this process waits before it
+// takes a slot.
 bool IsOfPredecessor(const std::string& label, const std::string& own) {
   if (label == own) return !has_taken_a_slot;
   const size_t at = own.rfind(':') + 1;
@@ -83,8 +85,9 @@ bool IsOfPredecessor(const std::string& label, const std::string& own) {
 
 }  // namespace
 
-// Remembers the key of the slot's lease, so that ReleaseLostSlot can release
-// it. A Lease does not expose its key, and sends no release once it is lost.
+// A backend wrapper that remembers the key of the slot's lease, so that
+// ReleaseLostSlot can release that lease. The Lease object cannot do that: it
+// does not expose its key, and sends no release once it is lost.
 class ProcessSlots::KeyKeeper : public LockBackendWrapper {
  public:
   using LockBackendWrapper::LockBackendWrapper;
@@ -140,8 +143,9 @@ absl::Status ProcessSlots::Poll() {
   if (!lease_.has_value()) {
     view_ = {};
   } else if (live_.count(slot_) > 0) {
-    // If this process's own slot is missing, the store has lost its leases, and
-    // the other processes only seem dead. The old view then stays.
+    // Update the view only if it includes this process's own slot. If that slot
+    // is missing, the store has lost its leases, and the other processes only
+    // seem dead.
     view_ = {live_, slot_};
   }
   return absl::OkStatus();
@@ -161,9 +165,10 @@ void ProcessSlots::StayAway(MonotonicTime until) {
   Leave();
 }
 
-// After a restart, etcd gives all leases a new ttl, including one that this
-// process considers lost. Without this release, the process would hold two
-// slots, and the partitions of the old slot would have no owner.
+// Releases the slot whose lease this process has lost. When etcd restarts, it
+// gives every lease a new ttl, even a lease that this process considers lost.
+// Without the release, the process would hold two slots, and the partitions of
+// the old slot would have no owner.
 absl::Status ProcessSlots::ReleaseLostSlot() {
   if (!lost_.has_value()) return absl::OkStatus();
   const auto key = std::make_shared<LeaseKey>(*lost_);
@@ -179,8 +184,8 @@ absl::Status ProcessSlots::ReleaseLostSlot() {
 
 absl::Status ProcessSlots::Read() {
   const MonotonicTime now = locks_.executor()->Now();
-  // If this read fails, the next one covers all slots, because any slot may be
-  // taken meanwhile.
+  // Make a read of all slots due now, in case this read fails. Any slot may be
+  // taken while the store is unreadable.
   const MonotonicTime due = std::exchange(read_all_at_, now);
   const bool reads_all = due <= now;
   const absl::StatusOr<std::set<int>> held =
@@ -195,8 +200,9 @@ absl::Status ProcessSlots::Read() {
   stranger_.reset();
   for (const auto& [slot, label] : *labels) {
     if (held->count(slot) == 0) {
-      // The lease has expired, but a store without a clock would show it to
-      // each new process for a ttl. Taking and releasing the slot erases it.
+      // The slot's lease has expired, but is still stored. On a store without a
+      // clock, each new process would treat that lease as held for a ttl.
+      // Taking and releasing the slot erases the lease.
       TryToTake(slot).IgnoreError();
     } else if (CountOfProcessLabel(label) == count_) {
       live.insert(slot);
@@ -281,11 +287,12 @@ bool ProcessSlots::MustWaitToJoin() const {
   if (live_.empty()) return false;
   const MonotonicTime now = locks_.executor()->Now();
   if (now < away_until_) return true;
-  // Wait for the predecessor's slot to expire, so that a crash loop holds one
-  // slot instead of one for each start.
+  // Wait until the slot of the dead process that this process replaces has
+  // expired. A program in a crash loop then holds one slot, instead of one for
+  // each start.
   if (!predecessors_.empty() && now < started_ + ttl_) return true;
-  // If a process has just left, skip kProbation, because its partitions need an
-  // owner.
+  // A new process waits for kProbation, unless another process has just left.
+  // The partitions of the departed process need an owner at once.
   return departed_.empty() && now < started_ + kProbation;
 }
 

@@ -2,7 +2,8 @@
 //
 // ProcessSlots: finds the live processes of a Partitions, and makes this
 // process one of them. A slot is a numbered lock. Each process takes the lowest
-// slot that is free, and holds its lease while it runs.
+// slot that is free, and holds that slot's lease for as long as the process
+// runs.
 //
 // The slots only determine which partitions' locks a process asks for. Mutual
 // exclusion does not depend on them.
@@ -42,7 +43,7 @@ class ProcessSlots {
   ProcessSlots(const Locks* locks, const std::string& name, int count);
   ~ProcessSlots();
 
-  // Call it first, with the options of `locks`.
+  // Call it before the other methods, with the options of `locks`.
   absl::Status Open(const LocksOptions& options);
 
   // Updates view(). After an error, the view stays as it was.
@@ -80,19 +81,22 @@ class ProcessSlots {
   View view_;
   std::optional<Lease> lease_;
   int slot_ = 0;  // The slot of lease_.
-  // A lost lease, which the store may still have.
+  // The key of a slot's lease that this process has lost, but that the store
+  // may still hold.
   std::optional<LeaseKey> lost_;
 
-  // The results of the latest Read.
+  // The slots that the latest Read found held, and the slots that had been
+  // freed since the Read before it.
   std::set<int> live_;
   std::set<int> departed_;
-  // The slots in live_ that a dead predecessor of this process holds.
+  // The slots in `live_` that are still held by a dead process which this
+  // process replaces.
   std::set<int> predecessors_;
   // The label of a process that uses another number of partitions.
   std::optional<std::string> stranger_;
 
-  // Most reads cover only this many slots, starting at slot 0, because some
-  // stores need one request for each slot.
+  // Most reads cover only this many slots, starting at slot 0. Reading all
+  // slots would be slow on stores that need one request for each slot.
   int window_ = 0;
   MonotonicTime read_all_at_ = MonotonicTime::InfinitePast();
 };

@@ -3,7 +3,8 @@
 // Shutdown: cancels the waits and stops the work of one Locks.
 //
 // Request may be called from a signal handler, which must not take a mutex. So
-// Request only wakes a thread, and that thread does the rest.
+// Request only wakes a thread, and that thread cancels the waits and stops the
+// work.
 //
 // Thread safety: thread-safe.
 
@@ -40,15 +41,16 @@ class Shutdown {
   // system has no thread left.
   absl::Status Start(LockClient* client);
 
-  // Both are async-signal-safe.
+  // Both methods are async-signal-safe.
   void Request();
   bool requested() const { return requested_; }
 
-  // From Add until Remove, a request also stops `work`.
+  // From Add until Remove, a call of Request also stops `work`.
   void Add(const std::shared_ptr<StopState>& work);
   void Remove(const std::shared_ptr<StopState>& work);
 
-  // From Listen until Unlisten, a request also calls `listener`, under a mutex.
+  // From Listen until Unlisten, a call of Request also causes a call of
+  // `listener`. The listener runs under a mutex.
   void Listen(const std::function<void()>* listener);
   void Unlisten(const std::function<void()>* listener);
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// StopListener: calls a function after Locks::RequestStop, which by itself only
-// sets a flag.
+// StopListener: calls a function once Locks::RequestStop has been called.
+// RequestStop itself only sets a flag.
 
 #ifndef TRIVET_SRC_FACADES_LOCKS_STOP_LISTENER_H_
 #define TRIVET_SRC_FACADES_LOCKS_STOP_LISTENER_H_
@@ -21,7 +21,7 @@ class TRIVET_EXPORT StopListener {
   // if a stop was already requested. `on_stop` must not block, and must not use
   // `locks`. `locks` must outlive this object.
   StopListener(Locks* locks, std::function<void()> on_stop);
-  ~StopListener();  // Waits for a running call.
+  ~StopListener();  // Waits for a running call of `on_stop`.
   StopListener(const StopListener&) = delete;
   StopListener& operator=(const StopListener&) = delete;
 

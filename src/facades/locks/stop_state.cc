@@ -72,9 +72,10 @@ bool StopState::ran_out() {
   return ran_out_;
 }
 
-// Returns the time until the work must stop, if the lease is not renewed. Once
-// it has returned zero, it always does. It runs no callback, because the work
-// may call Poll while it holds a mutex of its own.
+// Returns the time until the work must stop, assuming that the lease is not
+// renewed. After the first result of zero, all later results are zero. This
+// method runs no callback, because the work may call Poll while it holds a
+// mutex of its own.
 absl::Duration StopState::TimeLeft() {
   if (fork_.IsForked()) return absl::ZeroDuration();
   const MutexLock lock(&mu_);

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// StopState: decides when one run of work under a lease must stop.
+// StopState: decides when a function that runs under a lease, the work, must
+// stop.
 //
 // Poll reads the clock, so its answer is correct even right after the process
 // was paused. A timer is set only if the work sleeps or registers a callback.
@@ -39,7 +40,8 @@ class TRIVET_EXPORT StopState : public std::enable_shared_from_this<StopState> {
   void Attach(Lease* lease, absl::Duration margin);
   void Detach();
 
-  // Replaces Attach for nested work. This state then stops when `outer` does.
+  // Use it instead of Attach for work that runs inside other work. This object
+  // then requests a stop when `outer` does.
   void AttachInside(StopState* outer);
 
   // Requests a stop and runs the callbacks.
@@ -52,7 +54,7 @@ class TRIVET_EXPORT StopState : public std::enable_shared_from_this<StopState> {
   // margin left.
   bool ran_out();
 
-  // These implement HeldLock.
+  // These methods implement HeldLock's StopRequested, SleepFor and OnStop.
   bool Poll();
   bool WaitFor(absl::Duration duration);
   void OnStop(Callback callback);

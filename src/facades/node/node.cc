@@ -55,17 +55,19 @@ absl::StatusOr<std::unique_ptr<FileLogStore>> OpenRoleLog(
 }
 
 // A coordinator or a participant. Other threads may keep this object after
-// Node::Remove, so they must use the role only while they are inside `gate_`.
+// Node::Remove, so they may use the role only between `gate_.Enter()` and
+// `gate_.Leave()`.
 class NodeRole : public std::enable_shared_from_this<NodeRole> {
  public:
-  // Returns OK once the role's removal has begun.
+  // Returns the role's health, or OK once the role's removal has begun.
   absl::Status Health() {
     absl::Status health;
     Use([&](const auto& role) { health = role.Health(); });
     return health;
   }
 
-  // The first call starts the drain. Later ones share its result.
+  // The first call starts the drain. Later calls do nothing, and their callers
+  // wait for the same drain.
   void StartDrain() {
     if (is_draining_.exchange(true)) return;
     Use([this](auto& role) {
@@ -81,7 +83,8 @@ class NodeRole : public std::enable_shared_from_this<NodeRole> {
            is_drained_;
   }
 
-  // Waits for calls on other threads. Runs the role's pending callbacks.
+  // Destroys the role. This waits until other threads have stopped using the
+  // role, and runs the role's pending callbacks.
   void Destroy() {
     gate_.Close();
     coordinator = nullptr;
@@ -94,7 +97,8 @@ class NodeRole : public std::enable_shared_from_this<NodeRole> {
   std::unique_ptr<LogStore> log;  // Null if the user owns the log.
   std::unique_ptr<Coordinator> coordinator;
   std::unique_ptr<Participant> participant;
-  std::thread::id remover;  // Guarded by the node's mutex.
+  // The thread that is removing the role, if any. Guarded by the node's mutex.
+  std::thread::id remover;
 
  private:
   template <typename Call>
@@ -128,7 +132,8 @@ class Node::Impl : public internal::ForkGuard {
         executor_(std::move(executor)),
         transport_(std::move(transport)) {}
 
-  // Calls `open` with `log`, or with the role's file log if that is null.
+  // Calls `open` with `log`. If `log` is null, opens the role's file log and
+  // passes that instead.
   template <typename Role, typename OpenRole>
   absl::StatusOr<Role*> Add(const std::string& name, LogStore* log,
                             std::unique_ptr<Role> NodeRole::*member,
@@ -160,8 +165,9 @@ class Node::Impl : public internal::ForkGuard {
   }
 
   // The role stays in `roles_` until it is destroyed, so that Add and Remove on
-  // other threads can wait for that. The mutex is not held during the
-  // destruction, because that waits for user code, which may call Health.
+  // other threads can wait for the destruction. The mutex is not held
+  // meanwhile, because the destructor waits for user code, and that code may
+  // call Health.
   void Remove(const std::string& name) {
     std::shared_ptr<NodeRole> role;
     {
@@ -188,9 +194,9 @@ class Node::Impl : public internal::ForkGuard {
   GrpcTransport* transport() const { return transport_.get(); }
 
  private:
-  // Waits while another thread removes the role. On a thread of the executor it
-  // returns at once, because the removing thread may be waiting for the current
-  // task.
+  // Waits while another thread removes the role. On a thread of the executor
+  // this method returns at once, because the removing thread may be waiting for
+  // the task that has called this method.
   void AwaitRemoval(const std::string& name)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) {
     while (executor_->MayBlock()) {
@@ -263,7 +269,8 @@ bool Node::Drain(absl::Duration patience) {
   const auto left = [&] { return patience - (executor()->Now() - start); };
   const Impl::Roles roles = impl_->roles();
   bool is_drained = true;
-  // Coordinators go first, because they may need this node's participants.
+  // Drain the coordinators first, because they may need this node's
+  // participants to finish their transactions.
   for (const bool coordinators : {true, false}) {
     for (const auto& [name, role] : roles) {
       if (role->is_coordinator == coordinators) role->StartDrain();

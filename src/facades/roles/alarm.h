@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Alarm: wakes the thread that runs a role's term, so that it checks whether
-// the term must end.
+// Alarm: wakes the thread that runs a role's term, so that the thread checks
+// whether the term must end.
 //
 // Thread safety: thread-safe.
 
@@ -25,7 +25,8 @@ class Alarm {
     has_rung_ = true;
   }
 
-  // Returns at once if it has rung since the last Wait.
+  // Waits for Ring, for at most `timeout`. Returns at once if Ring was called
+  // since the last Wait.
   void Wait(absl::Duration timeout) {
     const MutexLock lock(&mu_);
     mu_.AwaitWithTimeout(absl::Condition(&has_rung_), timeout);

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // CallIntake: receives the calls that CoordinatorClients send to one candidate
-// for a coordinator. It checks that the caller is admitted, and passes each
-// call to the current term.
+// for a coordinator's role. It checks that ElectedOptions::callers lists the
+// caller, and passes each call to the coordinator of the current term.
 //
 // Thread safety: thread-safe.
 
@@ -42,7 +42,7 @@ class CallIntake {
     desk_.swap(desk);
   }
 
-  // Calls `done` once, on any thread or inside the call.
+  // Calls `done` once, either on any thread or before Serve returns.
   void Serve(const std::string& caller, std::string_view bytes,
              CallDesk::Done done) {
     const absl::Status health = election_.Health();

@@ -67,8 +67,8 @@ absl::StatusOr<internal::RoleStore> FindNoStore(const ElectedOptions& options) {
       "ElectedOptions.store; elect with ElectedOptions.locks, or call Start");
 }
 
-// Returns why participants of `branches` do not serve. Only the participants in
-// this process can be asked.
+// Returns a text that says, for each participant of `branches` that does not
+// serve, why it does not. Only participants in this process are covered.
 std::string SiblingsThatDoNotServe(const Transport* transport,
                                    const std::vector<Branch>& branches) {
   std::string causes;
@@ -164,7 +164,7 @@ class ElectedRole::Impl : public internal::ForkGuard {
     return IsForked() ? TxnCounters() : terms_->Counters();
   }
 
-  // Runs a call. The destructor of ElectedRole waits for it to return.
+  // Runs `call`. The destructor of ElectedRole waits for `call` to return.
   template <typename Call>
   auto Guarded(Call call) -> decltype(call()) {
     if (IsForked()) return Named(CheckNotForked());
@@ -175,8 +175,8 @@ class ElectedRole::Impl : public internal::ForkGuard {
 
   absl::Status AwaitServing(absl::Duration timeout) {
     return Guarded([&] {
-      // On a thread of the executor, the wait is limited, because the role may
-      // need this thread in order to open.
+      // On a thread of the executor, the wait is limited, because opening the
+      // role may need this same thread.
       if (timeout > kWaitOnLoop && !network_.executor->MayBlock())
         timeout = kWaitOnLoop;
       return Named(election_.AwaitServing(timeout));
@@ -201,8 +201,9 @@ class ElectedRole::Impl : public internal::ForkGuard {
         [&] { return requests_->Await(options, branches, timeout); });
   }
 
-  // On a thread of the executor, this gives up after `patience`. The term
-  // cannot end while that thread is inside one of the term's callbacks.
+  // Stops the role. On a thread of the executor, it gives up after `patience`,
+  // because the term cannot end while that thread is inside one of the term's
+  // callbacks.
   bool Stop(absl::Duration patience) {
     if (IsForked()) return false;
     if (!election_.HasStopped() && !network_.executor->MayBlock()) {
@@ -233,8 +234,8 @@ class ElectedRole::Impl : public internal::ForkGuard {
     Stop(absl::InfiniteDuration());
     if (requests_ != nullptr) requests_->Close();
     if (IsForked()) return;
-    // The transport's route for calls is not removed, because a later candidate
-    // may have replaced it with its own.
+    // Only close the gate, and leave the transport's route for calls in place.
+    // A later candidate may have replaced that route with its own.
     routed_->Close();
   }
 
@@ -258,16 +259,17 @@ class ElectedRole::Impl : public internal::ForkGuard {
   std::unique_ptr<internal::Terms> terms_;
   internal::Election election_;
   internal::CallIntake intake_{name_, &election_};
-  // Guards the calls from the transport, which may arrive after this object is
-  // destroyed.
+  // The calls that the transport delivers must pass this gate, because they may
+  // arrive after this object is destroyed.
   const std::shared_ptr<internal::CallGate> routed_ =
       std::make_shared<internal::CallGate>();
   std::optional<internal::Sibling> sibling_;
-  std::vector<internal::Problem> problems_of_term_;  // For FindProblems.
+  // The problems of the latest term, for FindProblems.
+  std::vector<internal::Problem> problems_of_term_;
 };
 
-// The problems of a term that has ended are still reported, until a new term
-// begins here or another process takes over.
+// The problems of a term that has ended are still reported, until this
+// candidate begins a new term or another process takes the role over.
 std::optional<std::vector<internal::Problem>>
 ElectedRole::Impl::FindProblems() {
   if (auto current = terms_->Problems()) {

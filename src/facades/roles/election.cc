@@ -74,8 +74,9 @@ absl::Status Election::CheckMayShare() {
   return fenced;
 }
 
-// CheckMayShare is called twice. A URL shows in advance that its log is shared,
-// but a log from ElectedOptions::open_log shows it only once it is open.
+// CheckMayShare is called both before and after the log is opened. A store's
+// URL shows in advance whether the log is shared. For a log from
+// ElectedOptions::open_log, that is known only once the log is open.
 absl::Status Election::SetUpLog(bool create) {
   if (absl::Status unfit = CheckMayShare(); !unfit.ok()) return unfit;
   const absl::Status status = log().Open(name_, create).status();
@@ -86,8 +87,8 @@ absl::Status Election::SetUpLog(bool create) {
 
 absl::Status Election::Start(Term term, Check check, Check check_fence) {
   check_fence_ = std::move(check_fence);
-  // The log is created only here, so that a log that is lost later is not
-  // replaced by an empty one.
+  // The log is created only at the start. If the log is lost later, no attempt
+  // replaces it with an empty log.
   absl::Status found = SetUpLog(options_.create);
   const bool may_pass =
       !options_.create && absl::IsUnavailable(found) && !IsPermanent(found);
@@ -200,7 +201,8 @@ void Election::RefuseAsStandby(
       [this, alive = alive_, reply = std::move(done)](
           const absl::StatusOr<std::optional<LeaseHolder>>& holder) mutable {
         if (!alive->Enter()) return;
-        // By now, the holder may be this candidate.
+        // Check IsStandby again, because this candidate may have got the lease
+        // since the request was sent.
         std::move(reply)(IsStandby() ? SendToHolder(holder) : absl::OkStatus());
         alive->Leave();
       });
@@ -217,8 +219,8 @@ absl::Status Election::Attempt(const HeldLock* lease) {
   const auto log = store_.log->Open(name_, /*create=*/false);
   absl::Status status = log.ok() ? term_(*log, lease) : log.status();
   no_check.unlock();
-  // Another attempt cannot succeed, and would disturb the candidates that have
-  // the right data.
+  // After kDataLoss, another attempt cannot succeed, and would only disturb the
+  // candidates that have the right data.
   if (absl::IsDataLoss(status)) End(status);
   const MutexLock lock(&mu_);
   is_elected_ = is_attempting_ = false;
@@ -230,8 +232,8 @@ absl::Status Election::Attempt(const HeldLock* lease) {
 }
 
 void Election::End(const absl::Status& why) {
-  // The stop is logged first, because the application may exit as soon as it
-  // sees `why`.
+  // Log the stop before setting `end_`, because the application may exit as
+  // soon as Health returns `why`.
   if (absl::IsDataLoss(why) && !absl::IsDataLoss(Health()))
     events_->NoteStop(why);
   {
@@ -315,7 +317,8 @@ void Election::AddProblem(std::vector<Problem>* problems) const {
   const MutexLock lock(&mu_);
   const absl::Status obstacle = Obstacle();
   if (obstacle.ok()) return;
-  // A healthy role takes many round trips to open.
+  // A healthy role needs many round trips to open, so a role that is opening
+  // gets more time before the problem is logged.
   const bool is_opening = is_attempting_ && !is_serving_;
   problems->push_back({"not_serving", "it cannot serve: " + TextOf(obstacle),
                        "", is_opening ? options_.lease_ttl : kProblemPoll,
@@ -328,8 +331,8 @@ bool Election::Sleep(absl::Duration duration) const {
                                duration);
 }
 
-// While an attempt runs under the lease, the worker's status is OK, so
-// `last_error_` is used instead.
+// While an attempt runs under the lease, the LockedWorker's status is OK and
+// says nothing about the attempt. So `last_error_` is used during an attempt.
 absl::Status Election::Obstacle() const {
   if (is_serving_) return trouble_;
   absl::Status obstacle =

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Election: the thread that competes for a role, and runs a term whenever it
-// wins. It also tracks the candidate's health.
+// wins. A term is one period in which this candidate serves the role. Election
+// also tracks the candidate's health.
 //
 // Thread safety: thread-safe, after Start.
 
@@ -45,9 +46,9 @@ class Election {
   using Term =
       std::function<absl::Status(const OpenedLog& log, const HeldLock* lease)>;
 
-  // Runs while this candidate has no term: after each term, and then every
-  // third of lease_ttl. Returns the candidate's health as a standby. kDataLoss
-  // ends the election for good.
+  // Checks whether this candidate could serve, and returns its health as a
+  // standby. It runs while the candidate has no term: after each term, and then
+  // every third of `lease_ttl`. kDataLoss ends the election for good.
   using Check = std::function<absl::Status()>;
 
   Election(std::string name, ElectedOptions options, RoleStore store,
@@ -63,7 +64,7 @@ class Election {
   void Inform(Requests* requests);
 
   // Opens or creates the log, and starts the thread. Returns an error if the
-  // log is unusable, unless waiting may cure that error. `check_fence` returns
+  // log is unusable, unless that error may be temporary. `check_fence` returns
   // OK if the role may use a shared log.
   absl::Status Start(Term term, Check check, Check check_fence);
 
@@ -74,38 +75,41 @@ class Election {
   void StopAsync(absl::AnyInvocable<void() &&> done);
   bool HasStopped() const;
 
-  // Returns settings that cancel a wait for an append when the election is
-  // over.
+  // Returns the settings for AppendAndWait that cancel its wait once the
+  // election is over.
   AppendWait append_wait() const;
 
   // The running term calls the following methods.
   void SetServing(bool is_serving);
   // Sets the result of Health while the term serves.
   void SetTrouble(absl::Status trouble);
-  // Records that the term ends because of this RoleStatus::obstacle. Its text
-  // may quote a request, so the log leaves it out.
+  // Records that the term ends because of `obstacle`, a RoleStatus::obstacle.
+  // The obstacle's text may quote a request, so the event log gets a fixed text
+  // instead.
   void GiveWay(absl::Status obstacle);
   void LogEndOfTerm(const absl::Status& why);
 
   // Sleeps. Returns false as soon as the election is over.
   bool Sleep(absl::Duration duration) const;
 
-  // As in ElectedRole, but without the role's name.
+  // These methods are like those of ElectedRole, but their errors do not
+  // include the role's name.
   absl::Status Health() const;
   bool IsStandby() const;
   absl::Status AwaitServing(absl::Duration timeout) const;
 
-  // If this candidate can neither serve nor stand by, appends the reason.
+  // If this candidate neither serves nor is a healthy standby, appends the
+  // reason to `problems`.
   void AddProblem(std::vector<Problem>* problems) const;
   RoleEvents& events() const { return *events_; }
 
   // Calls `done` on any thread. If another candidate leads, `done` gets an
-  // error that names the leader, and otherwise OK. After Stop, `done` may never
-  // be called.
+  // error that names the leader, and otherwise `done` gets OK. After Stop,
+  // `done` may never be called.
   void RefuseAsStandby(absl::AnyInvocable<void(absl::Status) &&> done) const;
 
-  // The alarm rings when the election is over. It is shared, so that callbacks
-  // can use it after this object is destroyed.
+  // The alarm rings when the election is over. The pointer is shared, so that
+  // callbacks can use the alarm after this object is destroyed.
   const std::shared_ptr<Alarm>& alarm() const { return alarm_; }
 
   const RoleLog& log() const { return *store_.log; }
@@ -140,13 +144,13 @@ class Election {
   const EventLog* const event_log_;
   const std::shared_ptr<RoleEvents> events_;
   const std::shared_ptr<Alarm> alarm_ = std::make_shared<Alarm>();
-  // Guards the callbacks of the store, which may run after this object is
-  // destroyed.
+  // The store's callbacks must pass this gate, because they may run after this
+  // object is destroyed.
   const std::shared_ptr<CallGate> alive_ = std::make_shared<CallGate>();
   Requests* requests_ = nullptr;
   Term term_;
   Check check_;
-  Check check_fence_;  // Null once it has passed.
+  Check check_fence_;  // Set to null once the check has passed.
   std::unique_ptr<Locks> own_locks_;
   Locks* locks_ = nullptr;  // Null if the election uses the log's file lock.
 
@@ -156,11 +160,14 @@ class Election {
   absl::Status end_ ABSL_GUARDED_BY(mu_);  // Why the election is over.
   bool is_serving_ ABSL_GUARDED_BY(mu_) = false;
   absl::Status trouble_ ABSL_GUARDED_BY(mu_);
-  // Whether an attempt is running under the lease.
+  // Whether this candidate holds the lease, and Attempt is running.
   bool is_elected_ ABSL_GUARDED_BY(mu_) = false;
-  absl::Status last_error_ ABSL_GUARDED_BY(mu_);  // Of the latest attempt.
-  bool has_served_ ABSL_GUARDED_BY(mu_) = false;  // Since the last check.
-  absl::Status unfit_ ABSL_GUARDED_BY(mu_);  // The result of the last check.
+  // The error of the latest Attempt.
+  absl::Status last_error_ ABSL_GUARDED_BY(mu_);
+  // Whether an Attempt has opened the log since the last RunCheck.
+  bool has_served_ ABSL_GUARDED_BY(mu_) = false;
+  // The result of the latest RunCheck.
+  absl::Status unfit_ ABSL_GUARDED_BY(mu_);
   bool is_attempting_ ABSL_GUARDED_BY(mu_) = false;
   absl::Status gave_way_for_ ABSL_GUARDED_BY(mu_);
   const LockedWorker* worker_ ABSL_GUARDED_BY(mu_) = nullptr;

@@ -27,8 +27,8 @@ TRIVET_NAMESPACE_BEGIN
 namespace internal {
 namespace {
 
-// Whether the file at `path` is gone, or is the same file as `now`. Then it was
-// moved or mounted elsewhere, and `now` is not a copy.
+// Whether the file at `path` is gone, or is the same file as `now`. In both
+// cases the file was moved or mounted elsewhere, so `now` is not a copy.
 bool HasNoOriginal(const std::string& path, const std::string& now) {
   std::error_code error;
   return absl::StartsWith(path, "/") &&
@@ -71,7 +71,8 @@ absl::StatusOr<HomeLog> HomeLog::Check(
   const auto home = epoch.ok() ? DecodeHome(last) : epoch.status();
   if (!home.ok()) return home.status();
   absl::Status status = CheckPlace("log", home->log, here.log, moved_to);
-  // Data with another id is not a copy. Participant::Open checks such data.
+  // Data with another id is unrelated data, not a copy. Participant::Open
+  // checks that case, so only data with the same id is checked here.
   const absl::Status data =
       home->data_id == here.data_id
           ? CheckPlace("data", home->data, here.data, moved_to)

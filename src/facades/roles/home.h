@@ -3,14 +3,16 @@
 // HomeLog: records the home of a role, which is the location of its log and of
 // its data.
 //
-// A copy has the same ids and epochs as its original, so only the location
-// tells them apart. A candidate that runs on a copy of the log wins the lease
-// in that copy, and then decides transactions alongside the real leader. A
-// candidate that runs on a copy of the data lacks the latest commits.
+// A copy of a log or of the data has the same ids and epochs as its original,
+// so only the location tells them apart. A candidate that runs on a copy of the
+// log wins the lease in the copied store, and then decides transactions
+// alongside the real leader. A candidate that runs on a copy of the data lacks
+// the latest commits.
 //
 // The home is the last record of a second log, NAME.home, which gets copied
-// together with the role's log. A record is the version 1 as a byte, followed
-// by the three fields of Home, each preceded by its size as a varint.
+// together with the role's log. A record starts with one byte for the format's
+// version, which is 1. The three fields of Home follow, each preceded by its
+// size as a varint.
 //
 // Thread safety: thread-compatible.
 
@@ -37,20 +39,21 @@ namespace internal {
 
 class HomeLog {
  public:
-  // Compares `here` with the stored home. kDataLoss: a location differs, and
-  // `moved_to` does not list the new one.
+  // Compares `here` with the stored home. Returns kDataLoss if a location
+  // differs, unless `moved_to` lists the new location.
   static absl::StatusOr<HomeLog> Check(
       const RoleLog& logs, const std::string& role, const Home& here,
       const std::vector<std::string>& moved_to);
 
-  // For a standby: returns the error that Check or Participant::Open would give
-  // for `data`. OK if the home cannot be read.
+  // Checks a standby's data. Returns the error that Check or Participant::Open
+  // would give for `data`. Returns OK if the stored home cannot be read.
   static absl::Status CheckData(const RoleLog& logs, const std::string& role,
                                 const Resource::Identity& data,
                                 const std::vector<std::string>& moved_to);
 
-  // Stores the `here` of Check as the home, and closes the home log. Call it
-  // once, after the role has opened its log and data without an error.
+  // Stores the locations that were passed to Check as the role's home, and
+  // closes the home log. Call it once, after the role has opened its log and
+  // data without an error.
   absl::Status Settle(const AppendWait& wait);
 
  private:

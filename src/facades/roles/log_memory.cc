@@ -36,10 +36,12 @@ class LogMemory::Search {
     last_.bytes = bytes;
   }
 
-  // A record that was trimmed counts as found.
+  // Whether the log lacks the wanted record. A record that was trimmed from the
+  // log's start counts as present.
   bool HasFailed() const { return differs_ || last_.index < wanted_.index; }
 
-  // Higher than every transaction number that the remembered term has issued.
+  // Returns a number above every transaction number that was issued in the
+  // epoch of the wanted record.
   TxnNumber bound() const { return {wanted_.epoch + 1, 1}; }
   const Record& last() const { return last_; }
 
@@ -68,8 +70,8 @@ class LogMemory::WatchedLog final : public LogStoreWrapper {
       memory_->Remember({*epoch, search.last().index, search.last().bytes});
       return epoch;
     }
-    // An empty log needs no mark. It gets a new log id, so it cannot contradict
-    // the lost log.
+    // An empty log need not be marked as outdated. It gets a new log id, so it
+    // cannot contradict the log that was lost.
     if (search.last().index != 0) {
       absl::Status marked = MarkOutdated(*epoch, search.bound());
       if (!marked.ok()) return marked;
@@ -90,8 +92,9 @@ class LogMemory::WatchedLog final : public LogStoreWrapper {
   }
 
  private:
-  // The mark is written to the log, because other candidates, and this one
-  // after a restart, do not remember the missing record.
+  // Writes a record that marks the log as outdated. Only this process remembers
+  // the missing record, so other candidates and later processes can learn of
+  // the loss only from the log.
   absl::Status MarkOutdated(Epoch epoch, TxnNumber bound) {
     PeerTable peers;
     const HorizonPassed mark = {peers.Intern("outdated"), bound};

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// LogMemory: the last durable record of a coordinator's log, as this process
-// knows it. A log that lacks that record has gone back in time.
+// LogMemory: remembers the last durable record that this process has seen in a
+// coordinator's log. If the log later lacks that record, the log has been
+// reverted to an earlier state.
 //
 // Thread safety: thread-safe.
 
@@ -31,8 +32,9 @@ class LogMemory : public std::enable_shared_from_this<LogMemory> {
   // the wrapper.
   std::unique_ptr<LogStore> Watch(LogStore* log, AppendWait wait);
 
-  // Reads the log through `read`, without claiming it. kDataLoss: the log lacks
-  // the remembered record. Returns OK if `read` fails with kUnimplemented.
+  // Reads the log through `read`, without claiming the log. Returns kDataLoss
+  // if the log lacks the remembered record. Returns OK if `read` fails with
+  // kUnimplemented.
   absl::Status Verify(
       const std::function<absl::Status(LogStore::Visitor)>& read) const;
 
@@ -42,7 +44,7 @@ class LogMemory : public std::enable_shared_from_this<LogMemory> {
 
   struct Record {
     Epoch epoch = 0;
-    LogIndex index = 0;  // 0: there is none.
+    LogIndex index = 0;  // 0 if no record is remembered.
     std::string bytes;
   };
 

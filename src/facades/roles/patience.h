@@ -4,8 +4,8 @@
 // resource, ends its term so that a standby can try.
 //
 // The leader cannot know whether a standby exists, or whether the standby has
-// the same obstacle. So the wait doubles each time. It is reset once the leader
-// has served for a while without an obstacle.
+// the same obstacle. So the wait before it ends a term doubles each time. The
+// wait is reset once the leader has served for a while without an obstacle.
 //
 // Thread safety: thread-compatible.
 

@@ -31,8 +31,8 @@ namespace internal {
 class ResourceProbe {
  public:
   // Probes the resource three times per `patience`, and calls `on_answer` on
-  // any thread after each answer. If `resource` is null, Poll always returns
-  // OK.
+  // any thread whenever the resource answers a probe. If `resource` is null,
+  // Poll always returns OK.
   ResourceProbe(Resource* resource, absl::Duration patience, MonotonicTime now,
                 std::function<void()> on_answer)
       : resource_(resource),
@@ -41,8 +41,9 @@ class ResourceProbe {
         asked_(now),
         answered_(now) {}
 
-  // Call it after each answer, and at the time that NextPoll returns. Returns
-  // the latest error, unless a probe has succeeded since.
+  // Call it after each call of `on_answer`, and at the time that NextPoll
+  // returns. Returns the error of the latest failed probe, unless a probe has
+  // succeeded since that error.
   absl::Status Poll(MonotonicTime now) {
     const bool is_due = resource_ != nullptr && now - asked_ >= patience_ / 3;
     if (!answer_.has_value()) {
@@ -78,7 +79,7 @@ class ResourceProbe {
         [done = answer_.emplace().Callback(),
          tell = on_answer_](const absl::StatusOr<std::vector<TxnId>>& ids) {
           // Every error becomes kUnavailable. A code such as kDataLoss would
-          // look as if the role had stopped for good.
+          // wrongly suggest that the role had stopped for good.
           done(ids.ok() ? absl::OkStatus()
                         : absl::UnavailableError(ids.status().message()));
           tell();

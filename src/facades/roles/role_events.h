@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// RoleEvents: logs the events of one candidate. It lives longer than the terms,
-// so a problem that ends every term is still logged only once.
+// RoleEvents: logs the events of one candidate. One object serves all of the
+// candidate's terms, so a problem that ends term after term is logged only
+// once.
 //
 // Thread safety: thread-safe.
 
@@ -58,7 +59,8 @@ class RoleEvents : public std::enable_shared_from_this<RoleEvents>,
   const EventLog steps_;
   Finder find_;
   CallGate gate_;
-  PlainMutex mu_;  // For the methods of `log_` that are not thread-safe.
+  // Guards the calls of those methods of `log_` that are not thread-safe.
+  PlainMutex mu_;
   ProblemLog log_;
 };
 

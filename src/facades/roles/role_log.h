@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// RoleLog: where an elected role keeps its log. trivet::elected implements it
-// for URLs, and HostRoleLog for ElectedOptions::open_log.
+// RoleLog: the interface through which an elected role opens and reads its log.
+// The library trivet::elected implements it for URLs, and HostRoleLog
+// implements it for ElectedOptions::open_log.
 //
 // Thread safety: thread-safe.
 
@@ -49,7 +50,8 @@ class RoleLog {
   // not notice by itself.
   virtual absl::Status CheckFilesRemain(const std::string& name) const = 0;
 
-  // As LogStore::IsShared. It may be false until Open has succeeded.
+  // Like LogStore::IsShared. For a shared log, the result may still be false
+  // until Open has succeeded.
   virtual bool is_shared() const = 0;
 
   // Whether an error of Open means that another process has the log open.
@@ -58,7 +60,7 @@ class RoleLog {
   }
 };
 
-// What ElectedOptions::store provides.
+// The log and the locks of the store that ElectedOptions::store names.
 struct RoleStore {
   std::unique_ptr<RoleLog> log;  // Null if ElectedOptions::open_log is set.
   // Null if the store has no leases.

@@ -3,9 +3,9 @@
 // Sibling: lets the candidates that share an InProcessTransport see each other.
 //
 // That transport reaches no other process. If two processes each win some of
-// the roles, neither process can serve a request. So all roles move to the
-// process in which one coordinator is elected: the coordinator whose name sorts
-// first.
+// the roles, neither process can serve a request. So all roles follow the
+// coordinator whose name sorts first: they move to the process in which that
+// coordinator is elected.
 //
 // Thread safety: thread-safe.
 
@@ -33,12 +33,12 @@ class Sibling {
   Sibling(const Sibling&) = delete;
   Sibling& operator=(const Sibling&) = delete;
 
-  // Fails if the first coordinator on `transport`, by name, is elected in
-  // another process.
+  // Fails if the coordinator on `transport` whose name sorts first is elected
+  // in another process.
   static absl::Status CheckCoordinatorIsHere(const Transport* transport);
 
-  // Returns why the role `name` does not serve on `transport`. OK if it serves,
-  // or has no candidate there.
+  // Returns why the role `name` does not serve on `transport`. Returns OK if
+  // the role serves, or has no candidate on that transport.
   static absl::Status HealthOf(const Transport* transport,
                                const std::string& name);
 

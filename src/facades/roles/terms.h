@@ -3,7 +3,8 @@
 // Terms: opens a Coordinator or Participant whenever its candidate is elected,
 // and serves until something ends the term.
 //
-// Thread safety: Run and Check must not overlap; the rest is thread-safe.
+// Thread safety: Run and Check must not overlap; the other methods are
+// thread-safe.
 
 #ifndef TRIVET_SRC_FACADES_ROLES_TERMS_H_
 #define TRIVET_SRC_FACADES_ROLES_TERMS_H_
@@ -62,7 +63,7 @@ class Terms {
  public:
   virtual ~Terms() = default;
 
-  // One term; see Election::Term.
+  // Runs one term; see Election::Term.
   virtual absl::Status Run(const OpenedLog& log, const HeldLock* lease) = 0;
 
   // See Election::Check.
@@ -71,14 +72,15 @@ class Terms {
   // Fails if the role's resource does not implement Resource::Fence.
   virtual absl::Status CheckFence() const = 0;
 
-  // Ends the term without a drain. Stop calls it on a thread of the executor,
-  // because a drain would need that thread.
+  // Makes the term end without waiting for its transactions to finish. Stop
+  // calls this if Stop runs on a thread of the executor, because finishing the
+  // transactions would need that thread.
   virtual void SkipDrain() = 0;
 
-  // The sums over all terms.
+  // Returns the counters, summed over all terms.
   virtual TxnCounters Counters() const = 0;
 
-  // Empty between terms.
+  // Returns the role's status. Between terms, only `certificate_expiry` is set.
   virtual RoleStatus Status() const = 0;
 
   // Returns nullopt between terms.
@@ -134,8 +136,8 @@ class TermsOf final : public Terms {
   }
 
   absl::Status CheckFence() const override {
-    // A fence at epoch 0 changes nothing, so it only shows whether the resource
-    // implements Fence.
+    // A fence at epoch 0 changes nothing, so this call only shows whether the
+    // resource implements Fence.
     if (resource_ == nullptr ||
         !absl::IsUnimplemented(resource_->Fence(name_, 0)))
       return absl::OkStatus();
@@ -177,7 +179,8 @@ class TermsOf final : public Terms {
   }
 
  private:
-  // Nothing notifies a role that its log's files were deleted, so it polls.
+  // Nothing notifies a role that its log's files were deleted, so the role
+  // checks the files at this interval.
   static constexpr absl::Duration kFileCheckInterval = absl::Seconds(1);
   // The polling interval of short waits that must end when the lease is lost.
   static constexpr absl::Duration kShortPause = absl::Milliseconds(50);
@@ -194,7 +197,8 @@ class TermsOf final : public Terms {
   }
 
   // After its term, a coordinator checks that the log still has the last record
-  // that it wrote. A successor could not notice that the log has lost its end.
+  // that the coordinator wrote. Only this process can do that, because a
+  // successor does not know where the log should end.
   absl::Status CheckLog() {
     if (is_log_verified_) return absl::OkStatus();
     const RoleLog& role_log = election_.log();
@@ -215,8 +219,10 @@ class TermsOf final : public Terms {
     return status;
   }
 
-  // kDataLoss becomes kFailedPrecondition, so that it does not end the
-  // election. The leader may be about to record a new home.
+  // Checks a standby's data against the role's recorded home. kDataLoss becomes
+  // kFailedPrecondition, so that a mismatch does not end the election. The
+  // mismatch may be temporary, because the leader may be about to record a new
+  // home.
   absl::Status CheckData() const {
     const absl::StatusOr<Resource::Identity> data = resource_->Identify(name_);
     if (absl::IsUnimplemented(data.status())) return absl::OkStatus();
@@ -246,7 +252,7 @@ class TermsOf final : public Terms {
     absl::Status status = CheckReachesAPeer(network, name_);
     if constexpr (std::is_same_v<Role, Participant>) {
       // Check again with only the coordinators that this participant knows,
-      // because a link to another participant is useless to it.
+      // because a link to another participant does not help this participant.
       const auto is_unused =
           [known = RoleProblems::KnownTo(role)](const auto& link) {
             return known.count(link.role) == 0;
@@ -260,8 +266,8 @@ class TermsOf final : public Terms {
   }
 
   // Fails when this role should give way, because its coordinator is elected in
-  // another process; see Sibling. That process may have no candidate for this
-  // role, so the role gives way less and less often.
+  // another process; see Sibling. Giving way does not help if that process has
+  // no candidate for this role, so the role waits longer each time.
   absl::Status CheckNotApart() {
     const absl::Status apart =
         Sibling::CheckCoordinatorIsHere(network_.transport);
@@ -293,8 +299,9 @@ class TermsOf final : public Terms {
   absl::Status Serve(Role* role, const OpenedLog& log, const HeldLock* lease) {
     absl::Status deposed =
         absl::UnavailableError("it could not renew its lease");
-    // The lease is checked after the log was claimed. If it is still held, the
-    // next holder's claim must come later, and so gets a higher epoch.
+    // The lease is checked after the log was claimed. If the lease is still
+    // held, the next holder will claim the log later than this process did, and
+    // therefore gets a higher epoch.
     if (!IsElected(lease)) return deposed;
     Publish(role);
     receiving_ = std::make_shared<CallGate>();
@@ -353,8 +360,8 @@ class TermsOf final : public Terms {
         return obstacle;
       }
       // `trivet txn` may claim the log in order to finish a stuck branch. A
-      // role that only waits writes nothing, so it would not notice the claim
-      // without this probe.
+      // role that is only waiting for that branch writes nothing to the log, so
+      // it needs this probe to notice that it has lost the log.
       if (log.probe != nullptr && HasWaitedLong(status)) {
         log.probe([ring, fail = claim_error.Callback()](
                       const absl::StatusOr<LogIndex>& index) {
@@ -363,9 +370,10 @@ class TermsOf final : public Terms {
           ring();
         });
       }
-      // Another candidate on the same transport has taken or removed the route.
-      // One of the two candidates is deposed, and the pause gives it time to
-      // notice that.
+      // Another candidate on the same transport has replaced or removed this
+      // role's route. One of the two candidates must have been deposed. Pause
+      // before restoring the route, so that the deposed candidate has time to
+      // notice.
       if (route.expired()) {
         if (!goes_on_after(kShortPause)) break;
         route = Route(role);
@@ -424,15 +432,17 @@ class TermsOf final : public Terms {
   Patience patience_apart_{absl::Milliseconds(500)};
   std::atomic<bool> is_drained_{true};
   std::atomic<bool> skips_drain_{false};
-  std::shared_ptr<CallGate> receiving_;  // One for each term.
-  // Only a coordinator uses these two.
+  // The gate that incoming messages must pass. Each term has its own.
+  std::shared_ptr<CallGate> receiving_;
+  // Only a coordinator uses `memory_` and `is_log_verified_`.
   const std::shared_ptr<LogMemory> memory_ = std::make_shared<LogMemory>();
-  // Whether CheckLog has nothing to verify since the last term.
+  // False from the start of a term on a shared log until CheckLog has verified
+  // the log after that term.
   bool is_log_verified_ = true;
 
   mutable absl::Mutex role_mu_;
   Role* role_ ABSL_GUARDED_BY(role_mu_) = nullptr;
-  // The sums over the terms that have ended.
+  // The counters, summed over the terms that have ended.
   TxnCounters earlier_ ABSL_GUARDED_BY(role_mu_);
 };
 

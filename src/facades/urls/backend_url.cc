@@ -45,8 +45,8 @@ absl::Status DecodeInto(std::string_view text, std::string* to) {
   return absl::OkStatus();
 }
 
-// The error does not show the port, because in a URL without a host, that text
-// would be the password.
+// The error does not quote the port. If the URL lacks its host, as in
+// "//USER:PASSWORD", the apparent port is the password.
 absl::Status CheckPorts(std::string_view servers) {
   const std::vector<std::string> all = absl::StrSplit(Sv(servers), ',');
   for (const std::string& server : all) {
@@ -157,7 +157,8 @@ absl::StatusOr<StoreUrl> ParseBackendUrl(std::string_view text) {
   text.remove_prefix(1);
   std::string joined;
   if (url.scheme == "http" || url.scheme == "https") {
-    // etcd's lists of endpoints repeat the scheme.
+    // A list of endpoints in etcd's own syntax repeats the scheme for each
+    // endpoint. Remove the repetitions.
     const std::string next = absl::StrCat(",", url.scheme, "://");
     joined = absl::StrReplaceAll(Sv(TakeUntil(&text, "?")),
                                  {{"/" + next, ","}, {next, ","}});
@@ -170,8 +171,9 @@ absl::StatusOr<StoreUrl> ParseBackendUrl(std::string_view text) {
   if (text.substr(0, 2) == "//") {
     text.remove_prefix(2);
     const std::string_view authority = TakeUntil(&text, "/?");
-    // The apparent host or options may be part of an unescaped password, which
-    // later errors would show.
+    // An '@' after the apparent host suggests a password with an unescaped '/'
+    // or '?'. Parts of that password would be parsed as the host or as options,
+    // and later errors would show them.
     if (!authority.empty() && text.find('@') != text.npos) {
       return UrlError(
           "has an '@' after its server; write it as %40, or in a password "

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Parses the URL of a store, independently of the store.
+// Parses the URL of a store. The syntax is the same for all stores.
 
 #ifndef TRIVET_SRC_FACADES_URLS_BACKEND_URL_H_
 #define TRIVET_SRC_FACADES_URLS_BACKEND_URL_H_
@@ -23,7 +23,8 @@ bool IsScheme(std::string_view text);
 // kInvalidArgument: `text` is malformed.
 TRIVET_EXPORT absl::StatusOr<StoreUrl> ParseBackendUrl(std::string_view text);
 
-// Returns "the option NAME", unless `name` may be a part of a password.
+// Returns the text "the option NAME" for an error message. If `name` may be a
+// part of a password, returns a text that does not show the name.
 std::string OptionForMessage(const StoreUrl& url, const std::string& name);
 
 // Returns kInvalidArgument with the message "the backend's URL " + `what`.

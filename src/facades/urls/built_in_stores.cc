@@ -77,8 +77,8 @@ Store SqliteRow() {
   return row;
 }
 
-// This row opens no locks, because the candidates compete for the file lock of
-// their log.
+// The file store has no locks to open. The candidates for a role compete for
+// the file lock of the role's log instead.
 Store FileRow() {
   Store row = {{{"file"}}, CheckIsFolder};
   row.txn_syntax = "file:///FOLDER[?log=NAME]";
@@ -144,7 +144,7 @@ Store EtcdRow() {
 Store PostgresRow() {
   Store row = {{{"postgres", "//...[?schema=NAME]   any URL that libpq takes"},
                 {"postgresql"}},
-               // Only libpq can check the URL.
+               // Without libpq, the URL cannot be checked, so every URL passes.
                [](Url) { return absl::OkStatus(); }};
 #ifdef TRIVET_HAS_POSTGRES
   static constexpr auto kOptionsOf = [](Url url) {

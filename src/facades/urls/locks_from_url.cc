@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Locks::Open for a URL. It is in a file of its own, because it links every
-// store.
+// Locks::Open for a URL. It is in a file of its own, because a program that
+// uses it links the adapters of all stores.
 
 #include <memory>
 #include <string_view>
@@ -40,8 +40,8 @@ absl::StatusOr<std::unique_ptr<Locks>> Locks::Open(std::string_view url,
   ConnectionLog log = std::exchange(options.log, nullptr);
   const EventLog* const events =
       internal::WithDefaultLog(options.client).event_log;
-  // A ConnectionLog needs a thread, so one is added only if its events would be
-  // logged.
+  // A ConnectionLog needs a thread, so connection events are forwarded only if
+  // the event log accepts their level.
   if (events->Accepts(LogEvent::Level::kInfo)) {
     log = [events, own = std::move(log)](const ConnectionEvent& event) {
       events->Write({LogEvent::Level::kInfo, "store", EventNameOf(event.kind),

@@ -17,7 +17,8 @@ namespace internal {
 bool HasMisplacedPassword(std::string_view url) {
   const std::string text = absl::AsciiStrToLower(Sv(url));
   const size_t query = text.find('?');
-  // A file's path may contain anything.
+  // The path of an SQLite file may contain any text, so only the options of
+  // such a URL are searched.
   const bool names_file = absl::StartsWith(text, "sqlite:");
   for (const char* const word : {"password=", "pass=", "pwd="}) {
     for (size_t at = text.find(word, names_file ? query : 0); at != text.npos;

@@ -2,7 +2,7 @@
 //
 // Recognizes connection strings in the syntax of other clients. If such a
 // string were parsed as a URL, its password would become a host, a path or an
-// option's value, and error messages show those.
+// option's value, and error messages would then reveal the password.
 
 #ifndef TRIVET_SRC_FACADES_URLS_MISPLACED_PASSWORD_H_
 #define TRIVET_SRC_FACADES_URLS_MISPLACED_PASSWORD_H_

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Looks up a URL in the table of stores, and adds the user's rows to it.
+// Looks up URLs in the table of stores, and adds the stores from RegisterStore
+// to that table.
 
 #include "src/facades/urls/stores.h"
 

@@ -24,12 +24,14 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
-// One row of the table. A function is empty if the store does not support it,
-// or if this build lacks the store.
+// One row of the table. A function is empty if the store does not support that
+// operation, or if this build lacks the store.
 struct Store {
   struct Scheme {
     std::string name;
-    const char* syntax = nullptr;  // What follows the colon; null for an alias.
+    // The syntax after the scheme's colon, for --help. Null if the scheme is an
+    // alias.
+    const char* syntax = nullptr;
   };
 
   bool has_leases() const {
@@ -38,13 +40,14 @@ struct Store {
 
   std::vector<Scheme> schemes;
 
-  // Validates a URL. The functions below require a URL that has passed.
+  // Validates a URL. The functions below require a URL that has passed this
+  // check.
   std::function<absl::Status(const StoreUrl&)> check;
 
   decltype(StoreType::open_locks) open_locks = {};
   decltype(StoreType::open_registers) open_registers = {};
 
-  // These two are for `trivet txn`. Neither writes anything.
+  // These two functions are for `trivet txn`. Neither writes to the store.
   std::function<absl::Status(const StoreUrl&, const std::string& name,
                              LogStore::Visitor)>
       read_log = {};
@@ -52,17 +55,19 @@ struct Store {
   // The URL's syntax for `trivet txn`. Set even if this build lacks the store.
   const char* txn_syntax = nullptr;
 
-  // For elected roles. With `create`, it fails if the log exists.
+  // Opens the log of an elected role. With `create`, it fails if the log
+  // exists.
   std::function<absl::StatusOr<std::unique_ptr<PlacedLog>>(
       const StoreUrl&, const std::string& name, bool create)>
       open_log = {};
 
-  // For elected roles whose logs are files. It returns their folder.
+  // Returns the folder with the logs of elected roles, if those logs are files.
   std::function<std::string(const StoreUrl&)> log_folder = {};
   // The URL's syntax for elected roles. Set even if this build lacks the store.
   const char* role_syntax = nullptr;
 
-  // For `trivet txn`, if open_databases does not list the logs.
+  // Lists the logs for `trivet txn`. Needed only if `open_databases` does not
+  // list them.
   std::function<absl::StatusOr<std::vector<std::string>>(const StoreUrl&)>
       list_logs = {};
 
@@ -71,7 +76,9 @@ struct Store {
   std::function<absl::StatusOr<ResourceDataList>(const StoreUrl&)>
       open_resources = {};
 
-  bool path_is_file = false;  // Opening creates the file if it is missing.
+  // Whether the URL's path is a file, which is created when the store is
+  // opened.
+  bool path_is_file = false;
 
   // If this build lacks the store: how to build trivet with it.
   std::string how_to_build = {};
@@ -83,16 +90,18 @@ TRIVET_EXPORT const std::vector<Store>& BuiltInStores();
 // Returns null for an unknown scheme.
 TRIVET_EXPORT const Store* FindBuiltInStore(const std::string& scheme);
 
-// Also finds the rows of RegisterStore. Returns null for an unknown scheme.
+// Like FindBuiltInStore, but also finds the stores that RegisterStore has
+// added. Returns null for an unknown scheme.
 TRIVET_EXPORT const Store* FindStore(const std::string& scheme);
 
-// Says that the store is not in this build, and how to add it.
+// Returns a message that says that this build lacks the store, and how to add
+// it.
 TRIVET_EXPORT std::string NotBuilt(const Store& store,
                                    const std::string& scheme);
 
-// For a command that must not create a store. Returns kNotFound if opening the
-// URL `text` would create a file. All other errors are left for the opening to
-// report.
+// Lets a command avoid creating a store. Returns kNotFound if opening the URL
+// `text` would create a file. Returns OK for any other problem with the URL,
+// because opening the store reports those.
 TRIVET_EXPORT absl::Status CheckStoreExists(const std::string& text);
 
 // The syntax of every store's URL, for --help.

@@ -36,8 +36,8 @@ TRIVET_NAMESPACE_BEGIN
 namespace internal {
 namespace {
 
-// Hands out a URL's options and keeps the first error. An option that was never
-// read is an error too.
+// Reads a URL's options one by one, and keeps the first error. Finish also
+// reports an error for an option that was never read.
 class UrlReader {
  public:
   explicit UrlReader(const StoreUrl& url) : url_(url), unread_(url.options) {}
@@ -47,7 +47,7 @@ class UrlReader {
     if (wrong) status_.Update(UrlError(absl::StrCat(parts...)));
   }
 
-  // Each leaves `value` unchanged if the option is absent.
+  // Each overload leaves `value` unchanged if the option is absent.
   void Read(const std::string& name, std::string* value) {
     if (unread_.erase(name) > 0) *value = url_.Option(name);
   }
@@ -67,8 +67,9 @@ class UrlReader {
     return url_.Option(name);
   }
 
-  // Reads an option of another client library. Accepts only `values`, which ask
-  // for what trivet does anyway. The error for another value ends with `fact`.
+  // Accepts an option that belongs to another client library, if its value is
+  // in `values`. Those values ask for what trivet does anyway. Any other value
+  // gives an error that ends with the text `fact`.
   void Tolerate(const std::string& name, const std::vector<std::string>& values,
                 const char* fact) {
     const std::string text = Take(name);
@@ -77,8 +78,8 @@ class UrlReader {
            "has ", name, "=", Quoted(text), ", but ", fact);
   }
 
-  // With one slash too many, "USER:PASSWORD@HOST" would become the path, and
-  // error messages show the path.
+  // With one slash too many, "USER:PASSWORD@HOST" would be parsed as the path.
+  // Error messages show the path, and would then reveal the password.
   void ForbidLoginInPath() {
     FailIf(url_.servers.empty() &&
                url_.path.find('@', url_.path.find(':')) != std::string::npos,
@@ -188,7 +189,8 @@ void ReadRedisServers(const StoreUrl& url, UrlReader& in,
   in.ParseNumber("database", database, &options->database);
 }
 
-// The spellings of redis-py, go-redis, Lettuce and StackExchange.Redis.
+// Accepts the options of redis-py, go-redis, Lettuce and StackExchange.Redis
+// that match what trivet does.
 void TolerateOtherRedisOptions(bool tls, UrlReader& in) {
   constexpr char kVerifies[] =
       "trivet always verifies the certificate; set ca=FILE for a private CA, "
@@ -198,7 +200,8 @@ void TolerateOtherRedisOptions(bool tls, UrlReader& in) {
   in.Tolerate("protocol", {"2"}, "trivet uses protocol 2");
   in.Tolerate("abortConnect", {"false"}, "trivet always reconnects");
   in.Tolerate("socket_keepalive", {"true"}, "trivet always sends keep-alives");
-  // Without TLS, these options would promise a check that is not made.
+  // Without TLS, the options below stay errors, because they would promise a
+  // check of the certificate that is not made.
   if (!tls) return;
   in.Tolerate("ssl_cert_reqs", {"required", "cert_required"}, kVerifies);
   in.Tolerate("ssl_check_hostname", {"true"}, kVerifies);
@@ -361,8 +364,9 @@ absl::StatusOr<S3Options> S3OptionsOf(const StoreUrl& url) {
   return in.Finish(options);
 }
 
-// Passes the parts on as keywords. libpq's URI parser would misread URLs that
-// trivet accepts, such as one with a raw '@' in the password.
+// Passes the URL's parts to libpq as keywords, not as a URI. libpq's URI parser
+// would misread some URLs that trivet accepts, such as a URL with an unescaped
+// '@' in the password.
 absl::StatusOr<PostgresOptions> PostgresOptionsOf(
     const StoreUrl& url, bool (*is_keyword)(const std::string&)) {
   UrlReader in(url);
@@ -389,8 +393,9 @@ absl::StatusOr<PostgresOptions> PostgresOptionsOf(
   add("user", url.user);
   add("password", url.password);
   add("dbname", std::string(absl::StripPrefix(url.path, "/")));
-  // ssl=true is JDBC's spelling, and there it verifies the certificate. libpq
-  // would read it as sslmode=require, which does not.
+  // ssl=true is JDBC's option, with which JDBC verifies the server's
+  // certificate. libpq would read it as sslmode=require, which does not verify
+  // the certificate.
   if (url.Option("ssl") == "true") {
     in.Take("ssl");
     add("sslmode", "verify-full");

@@ -26,18 +26,18 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
-// For a store from RegisterStore. Checks that `url` has only options in
-// `names`.
+// For a store from RegisterStore. Checks that `url` has only the options that
+// `names` lists.
 absl::Status CheckOptionNames(const StoreUrl& url,
                               const std::vector<std::string>& names);
 
-// For "memory:".
+// Checks that `url` has nothing after its scheme, as in "memory:".
 absl::Status CheckIsBare(const StoreUrl& url);
 
-// For a URL that has only an absolute path.
+// Checks that `url` has only an absolute path.
 absl::Status CheckIsFolder(const StoreUrl& url);
 
-// The file is `url.path`.
+// The result does not include the database's file, which is `url.path`.
 TRIVET_EXPORT absl::StatusOr<SqliteOptions> SqliteOptionsOf(
     const StoreUrl& url);
 
@@ -51,7 +51,7 @@ TRIVET_EXPORT absl::StatusOr<KubernetesOptions> KubernetesOptionsOf(
     const StoreUrl& url);
 TRIVET_EXPORT absl::StatusOr<S3Options> S3OptionsOf(const StoreUrl& url);
 
-// Passes on every option for which `is_keyword` returns true.
+// Passes every option for which `is_keyword` returns true on to libpq.
 TRIVET_EXPORT absl::StatusOr<PostgresOptions> PostgresOptionsOf(
     const StoreUrl& url, bool (*is_keyword)(const std::string&));
 
