@@ -2,8 +2,8 @@
 //
 // The time limits on which the safety of DatabaseTransaction depends. Each
 // comment says what happens once its limit has passed. Processes of different
-// releases delete each other's expired rows, so the retentions are part of the
-// stored format. DESIGN.md explains the terms.
+// releases delete each other's expired rows, so the times for which rows are
+// kept are part of the stored format. DESIGN.md explains the terms.
 
 #ifndef TRIVET_SRC_DATABASES_ASSUMPTIONS_H_
 #define TRIVET_SRC_DATABASES_ASSUMPTIONS_H_
@@ -22,23 +22,25 @@ namespace internal {
 // `finished` time. To keep a row for a shorter or longer time, trivet sets
 // `finished` to a time in the past or the future.
 //
-// The end row of a span stays this long. If the commit point fails over after
-// that, recovery takes the span's deleted commits for aborts.
+// The end row of a span (see commit_spans.h) stays this long. Once that row is
+// gone, the span has no rows. If the commit point has also failed over,
+// recovery then treats the span's commits as aborts, because their rows were
+// deleted too.
 inline constexpr std::chrono::seconds kDecisionRetention =
     std::chrono::hours(24);
 
-// The rows of a span that never ends stay this long. So does an abort row whose
-// rollback may not be durable. If no process recovers a branch within this
-// time, an operator must decide the branch.
+// The rows of a span that never ends stay this long. An abort row also stays
+// this long if the transaction's rollback may not be durable. If no process
+// recovers a branch within this time, an operator must decide the branch.
 inline constexpr std::chrono::seconds kLongRetention =
     std::chrono::hours(40 * 24);
 static_assert(kLongRetention > std::chrono::hours(31 * 24),
               "a monthly job must find the rows of its last run");
 
-// The row of a finished commit stays this long after its span has ended. If a
-// lagging replica takes over later and still has the branch prepared, an
-// operator must decide the branch. If the replica lacks the branch, the loss
-// goes unnoticed.
+// The row of a finished commit stays this long after its span has ended. A
+// lagging replica may replace a branch's database after the row is gone. If
+// that replica still has the branch prepared, an operator must decide the
+// branch. If the replica lacks the branch, the loss goes unnoticed.
 inline constexpr std::chrono::seconds kForgottenRetention(60);
 static_assert(kForgottenRetention < kDecisionRetention);
 
@@ -47,29 +49,31 @@ static_assert(kForgottenRetention < kDecisionRetention);
 inline constexpr int64_t kForgottenAgeSeconds =
     (kDecisionRetention - kForgottenRetention).count();
 
-// While a database is unreachable, a process stops deleting rows for up to this
-// long. If a lagging replica replaces the database later, the decisions that
-// the replica needs may have been deleted.
+// While a database is unreachable, a process stops deleting decision rows for
+// up to this long. If a lagging replica replaces the database after this time,
+// the decisions that the replica needs may have been deleted.
 inline constexpr std::chrono::hours kExpiryPauseMax(1);
 static_assert(kExpiryPauseMax > kForgottenRetention);
 
-// An unused span is due for replacement after this long. Once any span is due,
-// it accepts new transactions for at most this long. Without these limits the
-// span's begin row could expire first, and recovery could then not abort the
-// span's transactions.
+// A span without transactions is due for replacement after this long. A span
+// that is due but not yet replaced accepts new transactions for at most this
+// long again. Without these two limits, the span's begin row could expire while
+// the span is in use, and recovery could then not abort the span's
+// transactions.
 inline constexpr std::chrono::hours kIdleSpanLength(1);
 static_assert(2 * kIdleSpanLength < kDecisionRetention,
               "a span's begin row must outlast the span");
 
 // ExpiryClock runs faster than real time by at most this fraction. At each
 // start of a process, it can also jump ahead by this fraction of the retention.
-// So if the database's clock jumps, a request key can expire that much too
-// early, and a repeated request then commits again.
+// So if the database's clock jumps ahead, a request key can expire too early by
+// those amounts, and a repeated request then commits again.
 inline constexpr double kExpiryClockGain = 0.1;
 static_assert(kExpiryClockGain < 1, "one start must not expire every key");
 
-// The stored time of ExpiryClock lags by at most this much. At each start of a
-// process, the clock can jump ahead by this much too, so keys expire earlier.
+// The time that ExpiryClock stores in the database lags behind the clock by at
+// most this much. To make up for the lag, the clock may jump ahead by this much
+// at each start of a process, which can make keys expire earlier.
 inline constexpr absl::Duration kExpiryClockPrecision = absl::Minutes(1);
 
 }  // namespace internal

@@ -34,14 +34,16 @@ constexpr std::chrono::seconds kSpanLength(45);
 
 TxnId CommitSpans::Enter(Database* commit_point, RecoveryTime now) {
   const std::string stem = Stem(commit_point);
-  // If the database cannot prepare, as with SQLite, the caller's branch may
-  // hold the write lock. Writing a begin row here would then block.
+  // A commit point that cannot prepare, such as SQLite, may be write-locked by
+  // the caller's own branch. Writing a begin row here would then block, so only
+  // Tend begins spans on such a database.
   for (bool may_begin = commit_point->can_prepare();; may_begin = false) {
     {
       const MutexLock lock(&mu_);
       Current& current = current_[commit_point];
       mu_.Await(absl::Condition(&current.is_known));
-      // A span stays in use after it is due, because Tend may replace it late.
+      // A span still accepts transactions after it is due for replacement,
+      // because Tend may replace it late.
       if (Span* const span = Find(commit_point, stem, now - kIdleSpanLength)) {
         if (!std::exchange(span->is_used, true))
           span->due = std::min(span->due, now + kSpanLength);
@@ -55,7 +57,8 @@ TxnId CommitSpans::Enter(Database* commit_point, RecoveryTime now) {
     }
     if (Begin(commit_point, now).ok()) continue;
     const MutexLock lock(&mu_);
-    // Tend retries the begin row, and reports the error.
+    // The error is ignored here. Tend retries the begin row, and reports its
+    // error.
     current_[commit_point].is_known = true;
   }
 }
@@ -116,8 +119,8 @@ void CommitSpans::ConfirmRollbacks(
 
 void CommitSpans::MarkCommits(Database* commit_point) {
   std::vector<TxnId> kept;
-  // Commits without a span. Their rows get the short retention now, because no
-  // span's end will shorten it later.
+  // The commits that belong to no span. Their rows get the short retention now.
+  // The other commits' rows get it when their span ends.
   std::vector<TxnId> forgotten;
   {
     const MutexLock lock(&mu_);
@@ -156,7 +159,7 @@ void CommitSpans::Close(Database* commit_point) {
     const MutexLock lock(&mu_);
     current_[commit_point] = {};
   }
-  // After an error, the spans stay open, as they do after a crash.
+  // An error is ignored. The spans then have no end row, as after a crash.
   EndEarlier(commit_point).IgnoreError();
 }
 
@@ -203,8 +206,8 @@ absl::Status CommitSpans::EndEarlier(Database* commit_point) {
   for (const auto& [name, span] : earlier) {
     absl::Status ended = End(name, span);
     if (absl::IsUnavailable(ended)) return ended;
-    // If an abort row cannot be written, the span stays open, as it does after
-    // a crash.
+    // kFailedPrecondition means that an abort row cannot be written. The span
+    // then gets no end row, as after a crash, and no error is reported.
     if (!absl::IsFailedPrecondition(ended)) status.Update(ended);
     const MutexLock lock(&mu_);
     spans_.erase(name);
@@ -212,10 +215,12 @@ absl::Status CommitSpans::EndEarlier(Database* commit_point) {
   return status;
 }
 
-// If a database's restart undoes a rollback, recovery writes an abort row and
-// rolls the branch back again. That second rollback may be later than the
-// prepare that ConfirmRollbacks relied on. So a confirmed rollback counts as
-// durable only if it has no abort row.
+// Returns the span's transactions whose rollbacks are durable. ConfirmRollbacks
+// alone does not prove that. If a database's restart undoes a rollback,
+// recovery writes an abort row and rolls the branch back again. That second
+// rollback may have come after the prepare that ConfirmRollbacks relied on. So
+// a confirmed rollback counts as durable only if its transaction has no abort
+// row.
 std::vector<TxnId> CommitSpans::DurableRollbacks(const Span& span) {
   std::vector<TxnId> confirmed;
   for (const Rollback& rollback : span.rollbacks) {
@@ -241,8 +246,9 @@ absl::Status CommitSpans::WriteEnd(const std::string& name, const Span& span) {
   return span.commit_point->Settle(EndRow(name)).status();
 }
 
-// An error in shortening a retention is ignored, because it only keeps rows for
-// longer.
+// Ends a span, and shortens the retention of the rows that are no longer
+// needed. An error in shortening a retention is ignored, because the rows are
+// then only kept for longer.
 absl::Status CommitSpans::End(const std::string& name, const Span& span) {
   std::vector<TxnId> needless = DurableRollbacks(span);
   if (span.is_used) {
@@ -253,7 +259,8 @@ absl::Status CommitSpans::End(const std::string& name, const Span& span) {
     needless.push_back({name, number});
   const absl::Status released =
       RetainAll(span.commit_point, needless, Database::RowRetention::kMinute);
-  // The begin row must not outlast the end row.
+  // Shorten the end row's retention only if the begin row's was shortened. A
+  // begin row without its end row would make deleted commits look like aborts.
   if (released.ok() && span.is_used) {
     RetainAll(span.commit_point, {EndRow(name)}, Database::RowRetention::kDay)
         .IgnoreError();

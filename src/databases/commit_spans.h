@@ -3,18 +3,20 @@
 // CommitSpans: writes the rows from which recovery learns whether a transaction
 // without a decision row has aborted.
 //
-// A process divides its transactions into spans of under a minute, and each
-// transaction's id names its span. A begin row and an end row in the commit
-// point's decision table enclose a span:
+// A span is a group of transactions that one process begins within less than a
+// minute. Each transaction's id names its span. The process writes a begin row
+// to the commit point's decision table when a span starts, and an end row when
+// the span has ended. Recovery reads them as follows:
 //
 //   the span has       a transaction without a decision row
 //   only a begin row   has not committed
 //   an end row         has ended, and its row may have been deleted
 //   neither row        has an unknown outcome, because the table has lost rows
 //
-// Two rules keep this table true. Until a span has an end row, its decision
-// rows are kept as long as its begin row. Before the end row is written, each
-// aborted transaction that had prepared a branch gets an abort row.
+// Two rules make these conclusions valid. First, until a span has an end row,
+// the decision rows of its transactions are kept for as long as its begin row.
+// Second, before the end row is written, each aborted transaction that had
+// prepared a branch gets an abort row.
 //
 // Thread safety: thread-safe, but only one thread may call MarkCommits, Tend or
 // Close.
@@ -48,7 +50,7 @@ struct CommitEnding {
   enum Kind {
     kCommitted,  // Every database has committed.
     kAborted,    // No branch is prepared, but a rollback may not be durable.
-    kOpen,       // A branch is prepared, or may still become so.
+    kOpen,       // A branch is prepared, or may still become prepared.
   };
   Kind kind = kOpen;
   // The databases that have prepared a branch and returned a receipt.
@@ -57,36 +59,41 @@ struct CommitEnding {
 
 class TRIVET_EXPORT CommitSpans {
  public:
-  // For each database, the sequence number of its latest prepared branch.
+  // For each database, the sequence number of the latest transaction that has
+  // prepared a branch there.
   using Prepares = std::map<const Database*, uint64_t>;
 
   // `process` is this process's random id; see CoordinatorName.
   explicit CommitSpans(std::string process) : process_(std::move(process)) {}
 
-  // Returns the id of a new transaction. If there is no current span, it first
-  // writes a begin row, or waits for the thread that is writing one. If that
-  // write fails, the id names no span.
+  // Returns the id of a new transaction. If there is no current span, this
+  // method first writes a begin row, or waits for the thread that is writing
+  // one. If that write fails, the transaction belongs to no span.
   TxnId Enter(Database* commit_point, RecoveryTime now);
   void Leave(Database* commit_point, const TxnId& id, CommitEnding ending);
 
-  // ConfirmRollbacks notes which rollbacks are durable, because their abort
-  // rows can be deleted early. A rollback is durable if its database has
-  // prepared a later branch, and afterwards no longer lists the rolled-back
-  // branch.
-  // REQUIRES: `prepares` was taken before the lists that `is_gone` consults.
+  // ConfirmRollbacks notes which rollbacks are durable, because the abort rows
+  // of those transactions can be deleted early. A prepare forces the database's
+  // log to disk. So a rollback is durable if the database has since prepared
+  // another branch, and after that no longer lists the rolled-back branch.
+  // REQUIRES: the caller has called prepares() before it read the lists of
+  // branches that `is_gone` consults.
   Prepares prepares();
   void ConfirmRollbacks(
       const Prepares& prepares,
       absl::FunctionRef<bool(const Database*, const TxnId&)> is_gone);
 
-  // Marks as finished the rows of the transactions that were passed to Leave as
-  // kCommitted. If that fails, recovery finds the rows and marks them.
+  // Marks the rows of committed transactions as finished. These are the
+  // transactions that were passed to Leave as kCommitted. If the write fails,
+  // recovery later finds the rows and marks them.
   void MarkCommits(Database* commit_point);
-  // Whether `id` is running, or waits for MarkCommits.
+  // Whether the transaction `id` is running, or has committed and waits for
+  // MarkCommits.
   bool IsInProgress(const TxnId& id);
 
-  // Begins a new span if the current one is due for replacement. If `may_end`,
-  // it also ends the earlier spans. After an error, the next call tries again.
+  // Begins a new span if the current one is due for replacement. If `may_end`
+  // is true, also ends the earlier spans. After an error, the next call tries
+  // again.
   absl::Status Tend(Database* commit_point, RecoveryTime now,
                     bool may_end = true);
 
@@ -98,7 +105,8 @@ class TRIVET_EXPORT CommitSpans {
   struct Rollback {
     TxnId id;
     std::vector<const Database*> unconfirmed;
-    // A transaction with a higher sequence number began after the rollback.
+    // The last sequence number that was issued before the rollback ended. A
+    // transaction with a higher number began after the rollback.
     uint64_t last_sequence;
   };
   struct Span {
@@ -106,7 +114,7 @@ class TRIVET_EXPORT CommitSpans {
     std::string stem;  // The span's name without its number.
     RecoveryTime due;
     bool is_used = false;
-    // The number of its transactions for which IsInProgress is true.
+    // The number of the span's transactions for which IsInProgress is true.
     size_t running = 0;
     std::vector<TxnId> open = {};
     std::vector<Rollback> rollbacks = {};
@@ -119,8 +127,9 @@ class TRIVET_EXPORT CommitSpans {
   };
 
   std::string Stem(Database* commit_point) const;
-  // Returns the current span. Returns null if there is none, if it has another
-  // stem, or if it was due for replacement before `due_min`.
+  // Returns the current span. Returns null if there is no current span, if the
+  // span's stem differs from `stem`, or if the span was due for replacement
+  // before `due_min`.
   Span* Find(Database* commit_point, const std::string& stem,
              RecoveryTime due_min) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   absl::Status Begin(Database* commit_point, RecoveryTime now);
@@ -128,7 +137,8 @@ class TRIVET_EXPORT CommitSpans {
   static absl::Status End(const std::string& name, const Span& span);
   static std::vector<TxnId> DurableRollbacks(const Span& span);
   static absl::Status WriteEnd(const std::string& name, const Span& span);
-  // Removes `id` from the transactions in progress. Returns its span, or null.
+  // Removes `id` from the transactions in progress. Returns the transaction's
+  // span, or null if it has none.
   Span* Remove(const TxnId& id) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
 
   const std::string process_;
@@ -140,8 +150,9 @@ class TRIVET_EXPORT CommitSpans {
   Prepares prepares_ ABSL_GUARDED_BY(mu_);
   std::map<std::string, Span> spans_ ABSL_GUARDED_BY(mu_);  // By name.
   std::map<Database*, Current> current_ ABSL_GUARDED_BY(mu_);
-  // The commit points that a transaction has finished using. Tend skips the
-  // others, so that it does not wait for the first transaction's write lock.
+  // The commit points on which at least one transaction has ended. Tend skips
+  // all other commit points, so that it does not wait for a write lock that the
+  // first transaction still holds.
   std::set<Database*> tended_ ABSL_GUARDED_BY(mu_);
 };
 

@@ -17,8 +17,8 @@ TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 void DatabaseProbes::Start() {
-  // With two databases, recovery needs both of them to finish any branch, so
-  // skipping one gains nothing.
+  // With only two databases, there is no need for probes. Recovery needs both
+  // databases to finish any branch, so it gains nothing by skipping one.
   if (databases_.all().size() <= 2) return;
   const MutexLock lock(&mu_);
   for (Database* const database : databases_.all()) {
@@ -29,7 +29,7 @@ void DatabaseProbes::Start() {
         probe->thread.Start([this, database, probe] { Ask(database, probe); })
             .ok();
     // If no thread can start, assume that the database is up. Recovery then
-    // waits for it.
+    // contacts the database itself, and may have to wait for it.
     if (!probe->is_running) probe->outage = absl::OkStatus();
   }
 }

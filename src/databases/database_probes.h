@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // DatabaseProbes: checks in parallel which databases answer. Recovery visits
-// the databases one after another. Without the probes, a silent database would
-// delay recovery until a time-out, and rows in the other databases would stay
-// locked meanwhile.
+// the databases one after another. Without the probes, a database that does not
+// answer would delay recovery until a time-out. Prepared branches in the other
+// databases would keep their row locks during that delay.
 //
 // Thread safety: thread-compatible.
 
@@ -29,32 +29,36 @@ class DatabaseProbes {
  public:
   struct Answers {
     Outages outages;
-    // False if `outages` has a database that may only be slow.
+    // False if `outages` includes a database whose probe is still running, and
+    // which may only be slow.
     bool is_complete = true;
   };
 
-  // `databases` must outlive this. The destructor waits for all probes.
+  // `databases` must outlive this object. The destructor waits for all probes.
   explicit DatabaseProbes(DatabaseSet* databases) : databases_(*databases) {}
 
   // Starts a probe of each database whose previous probe has ended.
   void Start();
 
-  // Waits up to `timeout` for the probes. For a probe that is still running,
-  // the result has the previous probe's error, or else "no answer yet".
+  // Waits up to `timeout` for the probes. If a database's probe is still
+  // running, the result has the error of that database's previous probe. If the
+  // previous probe did not fail, the error is "no answer yet".
   Answers Await(absl::Duration timeout);
 
  private:
   struct Probe {
     bool is_running = false;
     absl::Status outage;
-    BackgroundThread thread;  // Last, so that it is joined first.
+    // Declared last, so that the thread is joined before the other members are
+    // destroyed.
+    BackgroundThread thread;
   };
 
   void Ask(Database* database, Probe* probe);
   bool HaveAllEnded() const;
 
   DatabaseSet& databases_;
-  absl::Mutex mu_;  // Guards `is_running` and `outage`.
+  absl::Mutex mu_;  // Guards `is_running` and `outage` of each Probe.
   std::map<const Database*, Probe> probes_;
 };
 

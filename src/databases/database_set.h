@@ -24,9 +24,10 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
-// Whether `id` names the decision table of `database`. Only in that table can a
-// missing row mean an abort. An id of version 1 names a database instead of a
-// table, and Database::Settle then handles all of that database's tables.
+// Whether the transaction id `id` names the decision table of `database`. A
+// missing row can mean an abort only in the table that the id names. An id of
+// version 1 names a database instead of a table. For such an id,
+// Database::Settle handles all decision tables in that database.
 TRIVET_EXPORT bool Decides(const Database& database, const TxnId& id);
 
 // Like Decides, but also true if `id` names another decision table in
@@ -39,9 +40,10 @@ class DatabaseSet {
 
   const std::vector<Database*>& all() const { return all_; }
 
-  // Reads and checks the id of `database`. After the first success, it no
-  // longer blocks. kInvalidArgument: `database` is not in this set, or its id
-  // is invalid or belongs to another database.
+  // Reads and checks the id of `database`. Once this has succeeded for a
+  // database, later calls for that database do not block. Returns
+  // kInvalidArgument if `database` is not in this set, or if its id is invalid
+  // or belongs to another database.
   absl::Status Admit(Database* database);
 
   bool IsAdmitted(const Database* database);
@@ -49,8 +51,8 @@ class DatabaseSet {
   // Calls Database::CheckDecisionTable. REQUIRES: `database` is in this set.
   absl::Status CheckDecisionTable(Database* database);
 
-  // These search the databases for which Admit has succeeded. They return null
-  // if none matches.
+  // These methods search the databases for which Admit has succeeded. They
+  // return null if no database matches.
   Database* Find(const std::string& id);
   Database* FindCommitPoint(const TxnId& id);
 
@@ -61,7 +63,8 @@ class DatabaseSet {
   };
 
   const std::vector<Database*> all_;
-  std::map<const Database*, Checks> checks_;  // Its keys never change.
+  // This map needs no lock, because its keys never change.
+  std::map<const Database*, Checks> checks_;
   absl::Mutex mu_;
   std::map<std::string, Database*> admitted_ ABSL_GUARDED_BY(mu_);  // By id.
 };

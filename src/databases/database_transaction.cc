@@ -57,8 +57,8 @@ class DatabaseTransaction::Impl : public internal::ForkGuard {
       if (error_.ok()) error_.Update(start(txn));
     }
     begins_all_ = false;
-    // This runs after an error too, so that no connection keeps an unread
-    // reply.
+    // Await the replies even after an error, so that no connection is left with
+    // an unread reply.
     for (size_t i = first; i < members_.size(); ++i)
       error_.Update(members_[i].branch->AwaitBegin());
     if (!error_.ok()) members_.clear();
@@ -86,7 +86,7 @@ class DatabaseTransaction::Impl : public internal::ForkGuard {
     const bool finished =
         outcome_.decision.has_value() && Finish(*outcome_.decision);
     // While a branch may be prepared, the transaction stays kOpen, so that its
-    // row is kept. Without the row, recovery would abort that branch.
+    // decision row is kept. Without the row, recovery would abort that branch.
     if (finished && !may_be_prepared_) {
       ending_.kind = outcome_.decision == Decision::kCommit
                          ? internal::CommitEnding::kCommitted
@@ -98,7 +98,8 @@ class DatabaseTransaction::Impl : public internal::ForkGuard {
 
   const TxnId& id() const { return outcome_.id; }
 
-  // The error of a branch that should have committed, but is gone.
+  // The error for a branch that should have committed, but that its database
+  // has lost. OK if there is no such branch.
   const absl::Status& loss() const { return loss_; }
 
  private:
@@ -146,9 +147,10 @@ class DatabaseTransaction::Impl : public internal::ForkGuard {
     absl::Status error;
     for (Database* const candidate : Candidates()) {
       absl::Status fit = all_.CheckDecisionTable(candidate);
-      // A transient error must not move the commit point to another database.
-      // An operator who makes a consistent restore point locks only the usual
-      // commit point's table.
+      // After a transient error, fail instead of choosing another database as
+      // the commit point. To make a consistent restore point, an operator locks
+      // only the usual commit point's decision table. A commit through another
+      // database would evade that lock.
       if (absl::IsUnavailable(fit)) return fit;
       error.Update(fit);
       if (!fit.ok()) continue;
@@ -170,8 +172,9 @@ class DatabaseTransaction::Impl : public internal::ForkGuard {
   bool CommitAlone(Member* member) {
     const absl::Status status = member->branch->CommitWithoutDecision();
     if (absl::IsUnimplemented(status)) return false;
-    // The id must not name a decision table. If that table were created later,
-    // the missing row would read as an abort.
+    // The transaction's id must not name a decision table. If that table were
+    // created later, the transaction would have no row there, and would be
+    // reported as aborted.
     outcome_.id = {"unrecorded", {0, 1}};
     if (!absl::IsUnavailable(status))
       outcome_.decision = status.ok() ? Decision::kCommit : Decision::kAbort;
@@ -181,13 +184,14 @@ class DatabaseTransaction::Impl : public internal::ForkGuard {
           "; without trivet_decision, OutcomeOf cannot tell, so look for its "
           "changes in the database";
     End(member);
-    // This only updates the counters.
+    // With a null commit point, EndCommit only updates the counters.
     all_.EndCommit(/*commit_point=*/nullptr, outcome_, {});
     return true;
   }
 
-  // Returns whether every member has prepared or is read-only. If a reply was
-  // lost and the branch is prepared, recovery aborts it later.
+  // Prepares all members, and returns whether each has prepared or is
+  // read-only. If a member has prepared but its reply was lost, recovery aborts
+  // that branch later.
   bool Prepare() {
     for (const Member& member : members_)
       member.branch->StartPrepare(outcome_.id);
@@ -242,9 +246,9 @@ class DatabaseTransaction::Impl : public internal::ForkGuard {
     return finished;
   }
 
-  // Destroys the member's branch. After an abort, it rolls the branch back
-  // first, and adds any changes that could not be undone to the outcome's
-  // reason.
+  // Destroys the member's branch. If the transaction has aborted, first rolls
+  // the branch back. If some changes could not be undone, adds that error to
+  // the outcome's reason.
   void End(Member* member) {
     const std::unique_ptr<DatabaseBranch> branch = std::move(member->branch);
     if (outcome_.decision != Decision::kAbort) return;
@@ -252,7 +256,8 @@ class DatabaseTransaction::Impl : public internal::ForkGuard {
     if (undone.ok()) return;
     absl::StrAppend(&outcome_.reason, "; ", member->database->display_name(),
                     ": ", undone.message());
-    // A retry would repeat the changes that were not undone.
+    // Tell the caller not to retry, because a retry would repeat the changes
+    // that were not undone.
     outcome_.retry_cause = RetryCause::kNone;
     outcome_.is_refusal = true;
   }
@@ -277,7 +282,7 @@ class DatabaseTransaction::Impl : public internal::ForkGuard {
   internal::CommitEnding ending_;
   // Whether a member that returned no receipt may be prepared anyway.
   bool may_be_prepared_ = false;
-  internal::Receipts receipts_;  // Of the prepared members.
+  internal::Receipts receipts_;  // The receipts of the prepared members.
 };
 
 DatabaseTransaction::DatabaseTransaction(Databases* databases)
@@ -307,8 +312,9 @@ absl::Status DatabaseTransaction::CommitOrError() {
                                            impl_->loss().message())));
   }
   if (outcome.ok()) return outcome->ToStatus();
-  // A user's Database may fail Begin with kUnknown. The caller would take that
-  // code for an unknown outcome, although nothing has committed.
+  // A user's Database may fail Begin with kUnknown. The caller would read that
+  // code as an unknown outcome, although nothing has committed, so return
+  // kInternal instead.
   if (absl::IsUnknown(outcome.status()))
     return absl::InternalError(outcome.status().message());
   return outcome.status();

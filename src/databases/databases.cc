@@ -65,8 +65,8 @@ Databases::Impl::Impl(const std::vector<Database*>& databases,
       invalid_.Update(absl::InvalidArgumentError(
           database->display_name() + " was passed to Databases twice"));
     }
-    // A database whose id is not yet known is admitted at its first use,
-    // because reading the id may block.
+    // If a database's id is not known yet, Admit is called at the database's
+    // first use instead, because reading the id may block.
     if (!database->id().empty()) invalid_.Update(databases_.Admit(database));
   }
   if (invalid_.ok() && options.recovery_interval < absl::InfiniteDuration()) {
@@ -139,8 +139,9 @@ bool Databases::Impl::HasReported(const TxnId& id) {
 
 void Databases::Impl::Run(absl::Duration interval) {
   constexpr absl::Duration kMarkEvery = absl::Milliseconds(250);
-  // Recovery treats an unfinished row as abandoned once two runs have seen it.
-  // This pause gives the row's own process time to finish it.
+  // The shortest pause between two runs of recovery. Recovery treats an
+  // unfinished row as abandoned once two runs have seen it. The pause gives the
+  // process that wrote the row time to finish it.
   constexpr absl::Duration kPauseMin = absl::Seconds(1);
   const absl::Duration step = std::min(interval, kMarkEvery);
   internal::RecoveryTime ended = Now();
@@ -151,7 +152,7 @@ void Databases::Impl::Run(absl::Duration interval) {
     if (const internal::RecoveryTime began = Now();
         absl::FromChrono(began - ended) >= pause) {
       outages = AwaitProbes(&probes);
-      Recover(outages).IgnoreError();  // Health reports it.
+      Recover(outages).IgnoreError();  // Health reports the error.
       ended = Now();
       const internal::PlainLock lock(&recovery_mu_);
       pause = std::max(std::min(interval, kPauseMin),
@@ -166,8 +167,9 @@ void Databases::Impl::Run(absl::Duration interval) {
   }
 }
 
-// While it waits for a slow database, this finishes the prepared branches in
-// the databases that have answered. It reports no errors, because a slow answer
+// Probes the databases, and returns those that are down. While a slow database
+// has not answered, this method finishes the prepared branches in the databases
+// that have answered. It reports no errors of that work, because a slow answer
 // is not yet a problem.
 internal::Outages Databases::Impl::AwaitProbes(
     internal::DatabaseProbes* probes) {
@@ -199,8 +201,8 @@ absl::Status Databases::Impl::Recover(const internal::Outages& outages) {
   auto findings = recovery_.Run(outages, [&](const TxnId& id) {
     if (spans_.IsInProgress(id)) return true;
     const internal::MutexLock lock(&mu_);
-    // The destructor does not interrupt the first run, because a short job has
-    // no second one.
+    // The destructor interrupts a run of recovery, except for the first run. A
+    // short-lived process gets no second run.
     is_cut_short = stopping_ && has_recovered_;
     return is_cut_short;
   });
@@ -212,8 +214,8 @@ absl::Status Databases::Impl::Recover(const internal::Outages& outages) {
   for (Database* const database : survey.reached())
     findings.status.health.Update(
         spans_.Tend(database, Now(), recovery_.may_delete_rows()));
-  // An interrupted run has incomplete findings, so the log would wrongly report
-  // that problems have ended.
+  // Do not log the findings of an interrupted run. They are incomplete, so the
+  // log would wrongly report that problems have ended.
   if (!is_cut_short) {
     log_.Update(
         MonotonicTime() + absl::FromChrono(findings.time.time_since_epoch()),
@@ -302,7 +304,8 @@ absl::StatusOr<std::optional<Decision>> Databases::OutcomeOf(const TxnId& id) {
   }
   auto row = internal::SettleOne(commit_point, id);
   if (absl::IsFailedPrecondition(row.status())) {
-    // The recovery run may find a prepared branch, which can prove an abort.
+    // Run recovery, and try again. Recovery may find a prepared branch of the
+    // transaction, which can prove that the transaction has not committed.
     impl_->Recover().IgnoreError();
     row = internal::SettleOne(commit_point, id);
   }

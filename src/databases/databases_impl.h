@@ -47,13 +47,14 @@ class Databases::Impl : public internal::ForkGuard {
   internal::DatabaseSet& databases() { return databases_; }
 
   // Calls Database::CheckDecisionTable. If the table is unusable, HasUnfitTable
-  // returns true until the next run of recovery, so that commits try other
-  // databases first.
+  // returns true until the next run of recovery, so that transactions prefer
+  // another database as their commit point.
   absl::Status CheckDecisionTable(Database* database);
   bool HasUnfitTable(const Database* database);
 
-  // Recovery skips a transaction between these two calls. A transaction that
-  // stores no decision calls only EndCommit, with a null `commit_point`.
+  // Recovery skips a transaction between its StartCommit and its EndCommit. A
+  // transaction that stores no decision calls only EndCommit, with a null
+  // `commit_point`.
   TxnId StartCommit(Database& commit_point);
   void EndCommit(Database* commit_point, const Outcome& outcome,
                  internal::CommitEnding ending);
@@ -77,8 +78,9 @@ class Databases::Impl : public internal::ForkGuard {
   internal::CommitSpans spans_{sources_.process};
   absl::Status invalid_;
 
-  // Also held by MarkCommits, so that the rows which a run of recovery has seen
-  // stay unfinished until that run ends.
+  // Held during each run of recovery. MarkCommits holds it too, so that it
+  // cannot mark a row as finished while a run that has seen the row is under
+  // way.
   internal::PlainMutex recovery_mu_;
   internal::DatabaseRecovery recovery_ ABSL_GUARDED_BY(recovery_mu_);
   internal::ProblemLog log_ ABSL_GUARDED_BY(recovery_mu_);
@@ -86,8 +88,9 @@ class Databases::Impl : public internal::ForkGuard {
   absl::Mutex mu_;
   std::set<const Database*> unfit_ ABSL_GUARDED_BY(mu_);
   std::set<TxnId> unknown_ ABSL_GUARDED_BY(mu_);
-  // This process's transactions that may still have prepared branches. Each has
-  // the time at which its Commit ended, and the databases of those branches.
+  // This process's transactions that may still have prepared branches. Each
+  // entry has the time at which the transaction's Commit ended, and the
+  // databases of those branches.
   std::map<TxnId,
            std::pair<internal::RecoveryTime, std::vector<const Database*>>>
       left_open_ ABSL_GUARDED_BY(mu_);

@@ -23,8 +23,9 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
-// An id with a generation drops this many digits of the process's id, so that
-// it is no longer than an id without a generation.
+// A transaction id that includes a generation omits this many digits of the
+// process's id, so that it is no longer than a transaction id without a
+// generation.
 constexpr size_t kDroppedDigits = 14;
 
 bool IsDatabaseWord(std::string_view text) {

@@ -7,12 +7,12 @@
 //
 // TABLE is the commit point's Database::decision_table_id. In an id of version
 // 1, TABLE is the commit point's Database::id instead; recovery still handles
-// such ids. A program that writes version 1 takes a later TABLE for an unknown
-// database, and does not touch the transaction.
+// such ids. An old program that knows only version 1 sees the TABLE of a newer
+// id as an unknown database, and does not touch the transaction.
 //
 // In versions 1 and 2, PROCESS is a random id of 32 hexadecimal digits. In
-// version 3, it is the commit point's Database::generation in hexadecimal, a
-// dot, and the last 18 of those digits.
+// version 3, PROCESS consists of the commit point's Database::generation in
+// hexadecimal, a dot, and the last 18 digits of the random id.
 //
 // In version 4, either form of PROCESS is followed by a hyphen and the number
 // of a span. The span's begin row and end row are stored as abort rows, with
@@ -21,8 +21,8 @@
 // If recovery finds that DATABASE has lost its branch of a commit, it records
 // the loss as an abort row with the id TABLE#PROCESS-lost.DATABASE/0.SEQUENCE.
 //
-// The epoch in these ids is always 0, which distinguishes them from the ids of
-// a Coordinator.
+// The number after the slash is the TxnId's epoch. It is always 0, which
+// distinguishes these ids from the ids of a Coordinator.
 
 #ifndef TRIVET_SRC_DATABASES_DECISION_FORMAT_H_
 #define TRIVET_SRC_DATABASES_DECISION_FORMAT_H_
@@ -40,7 +40,7 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
-// The id of each ResourceDatabase begins with this.
+// The id of each ResourceDatabase begins with this prefix.
 inline constexpr char kResourceIdPrefix[] = "resource.";
 
 using Receipts = std::map<std::string, std::string>;  // By database id.
@@ -56,9 +56,10 @@ TRIVET_EXPORT std::string CoordinatorName(const std::string& table,
                                           uint64_t generation,
                                           const std::string& process);
 TRIVET_EXPORT bool IsOfProcess(const TxnId& id, const std::string& process);
-TRIVET_EXPORT uint64_t GenerationOf(const TxnId& id);  // 0 if it has none.
+TRIVET_EXPORT uint64_t GenerationOf(const TxnId& id);  // 0 if `id` has none.
 
-// See commit_spans.h. `stem` is a result of CoordinatorName, and `span` is a
+// These functions build the names and row ids that are described above; see
+// also commit_spans.h. `stem` is a result of CoordinatorName, and `span` is a
 // result of SpanName.
 TRIVET_EXPORT std::string SpanName(const std::string& stem, uint64_t number);
 TRIVET_EXPORT bool HasSpan(const TxnId& id);

@@ -9,8 +9,9 @@ TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 Ruling RuleOn(const Evidence& evidence) {
-  // A row decides even if the id names another table, because the table may
-  // have been moved.
+  // If the transaction has a row, that row decides. This holds even if the
+  // transaction's id names another table, because the table may have been
+  // moved.
   if (evidence.row == Decision::kCommit) return Ruling::kCommit;
   if (evidence.row == Decision::kAbort) return Ruling::kAbort;
   if (evidence.generation_now != 0 &&
@@ -21,7 +22,8 @@ Ruling RuleOn(const Evidence& evidence) {
   if (evidence.may_have_expired) return Ruling::kRowsLost;
   if (evidence.span != Evidence::kNoRows) return Ruling::kAbort;
   // The span has no rows. If the generation has changed, a fail-over has lost
-  // the begin row, and so also any later commit row.
+  // the begin row. It has then also lost any commit row, which was written
+  // later, so the transaction counts as aborted.
   return evidence.generation_now == evidence.generation_then ? Ruling::kRowsLost
                                                              : Ruling::kAbort;
 }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // RuleOn: derives a transaction's decision from the rows in its commit point.
-// No other code makes that inference.
+// All other code calls this function to interpret those rows.
 
 #ifndef TRIVET_SRC_DATABASES_DECISION_RULE_H_
 #define TRIVET_SRC_DATABASES_DECISION_RULE_H_
@@ -21,25 +21,27 @@ struct Evidence {
   std::optional<Decision> row;
   bool is_own_table = true;  // Whether the transaction's id names this table.
 
-  // See commit_spans.h.
+  // Which rows the transaction's span has; see commit_spans.h.
   enum Span { kNoSpan, kNoRows, kBegun, kEnded };
   Span span = kNoSpan;
 
-  // The commit point's Database::generation when the transaction began, and
-  // now. 0 means unknown.
+  // The commit point's Database::generation when the transaction began, and its
+  // present generation. 0 means unknown.
   uint64_t generation_then = 0;
   uint64_t generation_now = 0;
 
   // Whether the transaction's span began over a day ago, and no branch is known
-  // to be prepared. A process of release 0.8 may then have finished a commit
-  // and deleted its row.
+  // to be prepared. A process of release 0.8 may then have finished the
+  // transaction as a commit, and deleted the commit row.
   bool may_have_expired = false;
 };
 
 enum class Ruling {
   kCommit,
-  kAbort,  // Final only after Database::Settle has returned an abort row.
-  // With each of the following, the decision is unknown.
+  // The abort is final only after Database::Settle has returned an abort row.
+  kAbort,
+  // Each of the following values means that the decision is unknown, and says
+  // why.
   kFormerPrimary,
   kOtherTable,
   kDecisionDeleted,

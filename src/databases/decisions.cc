@@ -27,9 +27,10 @@ TRIVET_NAMESPACE_BEGIN
 namespace internal {
 namespace {
 
-// Returns the rows that can change the ruling on one of `ids`. The spans' rows
-// are read first. A span writes its abort rows before its end row, so a reader
-// that sees the end row then sees the abort rows too.
+// Returns the ids of the rows that can affect RuleOn's result for any of `ids`.
+// The begin and end rows of the spans come first, so that they are read first.
+// A process writes a span's abort rows before its end row, so a reader that has
+// seen the end row also sees the abort rows.
 std::vector<TxnId> RowsToRead(const std::vector<TxnId>& ids,
                               const std::vector<Evidence>& evidence) {
   std::vector<TxnId> wanted;
@@ -97,7 +98,8 @@ absl::StatusOr<std::vector<Evidence>> ReadEvidence(
   return all;
 }
 
-// Returns OK for a commit or an abort.
+// Returns the error for a ruling that leaves the decision unknown. Returns OK
+// for a commit or an abort.
 absl::Status ErrorOfRuling(Ruling ruling, const Database& database,
                            const TxnId& id, bool is_unfinished) {
   if (ruling == Ruling::kCommit || ruling == Ruling::kAbort)
@@ -127,8 +129,9 @@ absl::Status ErrorOfRuling(Ruling ruling, const Database& database,
       ". Put the current data back, or wait if a server is replaying its log. "
       "Otherwise run `trivet txn resolve` without this database: commit if a "
       "database has the transaction's changes, and else abort");
-  // It is not an incident if a caller asks about a transaction that ended long
-  // ago.
+  // Refer to the runbook only for an unfinished transaction. If a caller merely
+  // asks about a transaction that ended long ago, an operator has nothing to
+  // repair.
   return absl::FailedPreconditionError(
       is_unfinished ? WithRunbook(runbook::kCommitPointLost, why) : why);
 }
@@ -138,7 +141,7 @@ absl::Status ErrorOfRuling(Ruling ruling, const Database& database,
 std::vector<absl::StatusOr<Database::DecisionRow>> SettleAll(
     Database* commit_point, const std::vector<TxnId>& ids,
     bool are_unfinished) {
-  constexpr ptrdiff_t kIdsPerRead = 160;  // Each needs up to three rows.
+  constexpr ptrdiff_t kIdsPerRead = 160;  // Each id needs up to three rows.
   std::vector<absl::StatusOr<Database::DecisionRow>> results;
   absl::StatusOr<std::vector<Evidence>> evidence = std::vector<Evidence>();
   const auto settle = [&](const std::vector<TxnId>& batch) {
@@ -160,8 +163,8 @@ std::vector<absl::StatusOr<Database::DecisionRow>> SettleAll(
       results.emplace_back();
     }
     if (known.empty()) return;
-    // This includes the rows that were just read, because they may not be
-    // durable yet.
+    // Settle even the transactions whose rows were just read, because those
+    // rows may not be durable yet.
     auto rows = commit_point->SettleDecisionBatch(known);
     for (size_t i = 0; i < known.size(); ++i)
       results[places[i]] = std::move(rows.at(i));

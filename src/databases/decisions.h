@@ -30,13 +30,13 @@ void ForEachBatch(const std::vector<T>& items, Use use, ptrdiff_t size = 500) {
 }
 
 // Returns the durable decision of each transaction. If a transaction has no row
-// and RuleOn rules an abort, this inserts an abort row. An element is
-// kFailedPrecondition if the table cannot tell the outcome.
+// and RuleOn returns kAbort, this function inserts an abort row. An element of
+// the result is kFailedPrecondition if the table's rows do not show the
+// outcome.
 //
 // Set `are_unfinished` if each transaction has just been seen with a prepared
-// branch or an unfinished row.
-// REQUIRES: for each id, MayHoldDecision is true, or its row has been seen in
-// `commit_point`.
+// branch or an unfinished row. REQUIRES: for each id, either MayHoldDecision is
+// true, or the transaction's row has been seen in `commit_point`.
 TRIVET_EXPORT std::vector<absl::StatusOr<Database::DecisionRow>> SettleAll(
     Database* commit_point, const std::vector<TxnId>& ids,
     bool are_unfinished = false);

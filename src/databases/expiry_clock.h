@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// ExpiryClock: the time by which request keys and markers expire. It follows
-// the database's clock, but limits how fast it advances, because a jump of the
-// database's clock would otherwise expire every key at once. It runs at most a
-// tenth faster than real time. At each start of a process, it can also jump
-// ahead by a tenth of the retention.
+// ExpiryClock: the clock that decides when request keys and markers expire. It
+// follows the database's clock, but at a limited rate, because a jump of the
+// database's clock would otherwise expire every key at once. ExpiryClock runs
+// at most a tenth faster than real time. At each start of a process, it can
+// also jump ahead by a tenth of the retention.
 //
 // Thread safety: thread-safe.
 
@@ -35,9 +35,9 @@ class ExpiryClock {
   explicit ExpiryClock(absl::Duration retention)
       : retention_(std::min(retention, absl::Hours(24 * 365 * 1000))) {}
 
-  // Returns the cutoff: rows that are older have expired. `in_database` is the
+  // Returns the time before which rows have expired. `in_database` is the
   // database's current time. Unless `tables` is null, this clock's time is
-  // stored there for the next process.
+  // stored in `tables` for the next process.
   absl::Time Cutoff(absl::Time in_database, Steady::time_point now,
                     SqlMarkers* tables) {
     const std::optional<absl::Time> stored =

@@ -20,7 +20,8 @@ namespace internal {
 struct Inventory {
   struct Log {
     std::string schema;
-    std::string name;  // Empty: this user may not list the schema's logs.
+    // Empty if the database user may not list the schema's logs.
+    std::string name;
   };
 
   // The first element uses the schema that the caller asked for. There is one

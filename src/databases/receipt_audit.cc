@@ -63,7 +63,8 @@ absl::Status ReceiptAudit::CheckPage(Database* table,
   if (!rows.ok()) return rows.status();
   std::map<std::string, std::multimap<std::string, TxnId>> by_database;
   for (const Database::DecisionRow& row : *rows) {
-    // A damaged row is skipped here. Recovery reports it if it is unfinished.
+    // A damaged row is skipped here. Recovery reports the damage if the row is
+    // unfinished.
     for (const auto& [name, receipt] :
          DecodeParts(row.parts.value_or("")).value_or(Receipts()))
       by_database[name].emplace(receipt, row.id);

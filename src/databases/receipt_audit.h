@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// ReceiptAudit: finds finished commits whose branch a database has lost, as in
-// a fail-over to a lagging replica. Whenever a database's server is new to this
-// object or has restarted, the audit checks the receipts in all remaining
-// commit rows.
+// ReceiptAudit: finds finished commits of which a database has lost a branch,
+// as in a fail-over to a lagging replica. Whenever this object sees a
+// database's server for the first time, or sees that the server has restarted,
+// it checks the receipts in all remaining commit rows.
 //
 // Thread safety: thread-compatible.
 
@@ -44,9 +44,10 @@ class TRIVET_EXPORT ReceiptAudit {
   // Makes the audit check all rows again, once the current pass is complete.
   void Repeat() { repeats_ = true; }
 
-  // Whether recovery must keep expired rows, because unchecked rows could still
-  // show a loss. An incomplete first call of Continue does not count. Otherwise
-  // short jobs would never delete the rows of a large table.
+  // Whether recovery must keep expired rows, because rows that the audit has
+  // not checked could still reveal a lost branch. The result is false if only
+  // the very first call of Continue has run out of time. Otherwise short-lived
+  // processes would never delete the rows of a large table.
   bool NeedsRows() const { return needs_rows_ || repeats_; }
 
  private:

@@ -61,7 +61,7 @@ uint64_t DatabaseRecovery::FinishPrepared(const Outages& outages,
 }
 
 // Transactions with prepared branches come first, because they keep rows
-// locked. The other transactions get limited time, because more prepared
+// locked. The time for the other transactions is limited, because more prepared
 // branches may become due meanwhile.
 void DatabaseRecovery::RecoverDue(Skip skip) {
   constexpr std::chrono::seconds kTimeForOthers(5);
@@ -97,8 +97,9 @@ void DatabaseRecovery::Recover(const std::vector<TxnId>& ids, Skip skip) {
     if (skip(id)) continue;
     Job& job = jobs.emplace_back(
         Job{id, &survey_.sightings().at(id), databases_.FindCommitPoint(id)});
-    // A PostgreSQL database that was restored from a dump has a new id, but
-    // still has its rows. So use the database in which the row was found.
+    // A PostgreSQL database that was restored from a dump has a new id, so the
+    // transaction's id no longer names it. That database still has its decision
+    // rows, so use the database in which the transaction's row was found.
     if (job.commit_point == nullptr)
       job.commit_point = databases_.Find(job.sighting->row_in);
     const absl::Status reached =
@@ -144,7 +145,9 @@ void DatabaseRecovery::Decide(Database* commit_point, std::vector<Job>* jobs) {
     Job& job = *own[i];
     const Receipts& prepared = job.sighting->prepared;
     if (!rows[i].ok()) {
-      // The row has expired since the survey, or belongs to another service.
+      // These errors mean that the row has expired since the survey, or belongs
+      // to another service. They matter only if the transaction has a prepared
+      // branch.
       const bool is_out_of_reach =
           absl::IsFailedPrecondition(rows[i].status()) ||
           absl::IsPermissionDenied(rows[i].status());
@@ -183,8 +186,9 @@ void DatabaseRecovery::DropEndedBranches(const std::vector<Job*>& jobs) {
   }
 }
 
-// Records each lost branch in a row, because the server's own evidence of the
-// loss may not survive its next restart.
+// Records each lost branch in a row of the decision table, because the evidence
+// of the loss on the branch's server may not survive that server's next
+// restart.
 void DatabaseRecovery::StoreLosses() {
   for (Database* const table : survey_.tables()) {
     std::vector<TxnId> rows;
@@ -195,7 +199,8 @@ void DatabaseRecovery::StoreLosses() {
           rows.push_back(LossRow(id, name));
       }
     }
-    // After an error, the next run finds no row and tries again.
+    // An error is ignored. The next run then finds no row for the loss, and
+    // tries again.
     ForEachBatch(rows, [table](const auto& batch) {
       table->SettleDecisionBatch(batch);
     });
@@ -259,15 +264,16 @@ void DatabaseRecovery::Finish(const std::string& name, std::vector<Job>* jobs) {
   }
 }
 
-// The finished rows are kept for kLongRetention. Their span may never get an
-// end row, and a caller that has lost the reply to its commit may still ask for
-// the outcome.
+// Marks the rows of the completed commits as finished, and keeps them for
+// kLongRetention. They must stay that long because their span may never get an
+// end row. Also, a caller that has lost the reply to its commit may still ask
+// for the outcome.
 void DatabaseRecovery::MarkFinished(Database* commit_point,
                                     std::vector<Job>* jobs) {
   std::vector<Job*> own;
   std::vector<TxnId> ids;
-  // Commits whose rows were finished, but which have a prepared branch again.
-  // Their rows must not expire.
+  // The commits that were already marked as finished, but have a prepared
+  // branch again, as after a restore. Their rows must not expire.
   std::vector<TxnId> returned;
   for (Job& job : *jobs) {
     if (job.commit_point != commit_point || job.decision != Decision::kCommit)
@@ -292,9 +298,9 @@ void DatabaseRecovery::MarkFinished(Database* commit_point,
   }
 }
 
-// If the audit finds a lost branch, its commit row is marked as unfinished
-// again. The row then does not expire, and other processes and `trivet txn`
-// report the loss too.
+// If the audit finds a lost branch, the transaction's commit row is marked as
+// unfinished again. The row then does not expire, and other processes and
+// `trivet txn` report the loss too.
 void DatabaseRecovery::Audit() {
   std::vector<ReceiptAudit::Loss> losses;
   const absl::Status status =
@@ -312,13 +318,15 @@ void DatabaseRecovery::Audit() {
   for (const auto& [name, ids] : by_table) {
     findings_.status.health.Update(RetainAll(
         databases_.Find(name), ids, Database::RowRetention::kUnfinished));
-    // Audit again, because RetainAll may have failed, or the process that
-    // committed may still mark the row as finished.
+    // Audit again, because RetainAll may have failed, or the process that ran
+    // the transaction may still mark the row as finished and so undo this
+    // change.
     audit_.Repeat();
   }
 }
 
-// Reports an error that concerns the decision, and so all branches of the job.
+// Reports an error in determining the job's decision. Such an error affects all
+// branches of the job.
 void DatabaseRecovery::FailDecision(Job* job, const absl::Status& error) {
   job->status = error;
   for (const auto& [name, receipt] : job->sighting->prepared)
@@ -341,7 +349,8 @@ void DatabaseRecovery::Report(const TxnId& id, Unfinished::State state,
                               const absl::Status& error) {
   const Database* const known = databases_.Find(database);
   // A commit of another service can involve a database that this process does
-  // not have. That does not make this process unhealthy.
+  // not have. An error about such a database does not make this process
+  // unhealthy.
   const bool is_foreign =
       known == nullptr && survey_.sightings().at(id).prepared.empty();
   const absl::Status shown =

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // DatabaseRecovery: finishes the transactions that other processes have left
-// unfinished, and those of this process in which a step has failed. Any number
-// of processes may run it at any time.
+// unfinished, and this process's own transactions in which a step has failed.
+// Any number of processes may run recovery at any time.
 //
 // Thread safety: thread-compatible.
 
@@ -34,7 +34,8 @@ namespace internal {
 class DatabaseRecovery {
  public:
   struct Findings {
-    // Has the run's first error. The ages are as of `time`.
+    // `status.health` is the run's first error. The branches' ages in `status`
+    // are as of `time`.
     DatabasesStatus status;
     RecoveryTime time;
     std::vector<LostBranch> lost;
@@ -43,25 +44,25 @@ class DatabaseRecovery {
   };
   using Skip = absl::FunctionRef<bool(const TxnId&)>;
 
-  // `databases` must outlive this.
+  // `databases` must outlive this object.
   DatabaseRecovery(DatabaseSet* databases, absl::Duration patience,
                    RecoveryClock now)
       : databases_(*databases),
         now_(std::move(now)),
         survey_(databases, patience) {}
 
-  // Leaves a transaction alone if `skip` returns true, and sends nothing to the
-  // databases in `outages`.
+  // Runs recovery once. Leaves a transaction alone if `skip` returns true for
+  // it, and sends nothing to the databases in `outages`.
   Findings Run(const Outages& outages, Skip skip);
 
-  // Finishes only the transactions with prepared branches, because those hold
-  // row locks. It has no effect on the next Run. Returns the number of
-  // transactions that it has finished.
+  // Finishes only the transactions with prepared branches, because those
+  // branches hold row locks. This method does not change the state that the
+  // next Run uses. Returns the number of transactions that it has finished.
   uint64_t FinishPrepared(const Outages& outages, Skip skip) const;
 
-  // These describe the last run. Rows must not be deleted while a database is
-  // down, because a lagging replica may replace it and need the latest
-  // decisions.
+  // These methods describe the last run. may_delete_rows() is false while a
+  // database is down, for up to kExpiryPauseMax. A lagging replica may replace
+  // that database, and would need the latest decisions.
   const Survey& survey() const { return survey_; }
   bool may_delete_rows() const { return may_delete_rows_; }
 
@@ -100,7 +101,7 @@ class DatabaseRecovery {
   ReceiptAudit audit_;
   RecoveryTime all_checked_at_ = now_();
   bool may_delete_rows_ = false;
-  Findings findings_;  // Of the current run.
+  Findings findings_;  // The findings of the current run.
 };
 
 }  // namespace internal

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The only sources of time and randomness for a Databases.
+// The only sources of time and randomness for a Databases object.
 
 #ifndef TRIVET_SRC_DATABASES_RECOVERY_CLOCK_H_
 #define TRIVET_SRC_DATABASES_RECOVERY_CLOCK_H_
@@ -25,7 +25,8 @@ struct RecoverySources {
 };
 
 // Lets a simulation replace the sources. If the pointer is set, each Databases
-// that this thread constructs uses a copy of them.
+// object that this thread constructs uses a copy of the sources that it points
+// to.
 TRIVET_EXPORT const RecoverySources*& RecoverySourcesOfThisThread();
 
 }  // namespace internal

@@ -30,9 +30,10 @@
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 
-// Calls the resource, and refuses a call while an earlier one for the same
-// transaction is running. That can happen after a time-out, and a Resource does
-// not allow such calls to overlap.
+// Makes the calls to the resource. A Resource does not allow two calls for the
+// same transaction to overlap, so this class refuses a call while an earlier
+// call for that transaction is running. An earlier call can still be running
+// after its time-out.
 class ResourceDatabase::Calls : public std::enable_shared_from_this<Calls> {
  public:
   using Pending = internal::PendingResult<absl::StatusOr<Vote>>;
@@ -87,7 +88,8 @@ class ResourceDatabase::Calls : public std::enable_shared_from_this<Calls> {
     return pending;
   }
 
-  // Returns false if `id` was already in that state.
+  // Records whether a call for `id` is running. Returns false if `id` was
+  // already in that state.
   bool SetRunning(const TxnId& id, bool running) {
     const internal::MutexLock lock(&mu_);
     return running ? running_.insert(id).second : running_.erase(id) > 0;
@@ -99,8 +101,8 @@ class ResourceDatabase::Calls : public std::enable_shared_from_this<Calls> {
   std::set<TxnId> running_ ABSL_GUARDED_BY(mu_);
 };
 
-// The receipt is "w" followed by the work in base64url, so that recovery can
-// pass the work to Resource::Apply.
+// A resource's branch. Its receipt is "w" followed by the work in base64url, so
+// that recovery can pass the work to Resource::Apply.
 class ResourceDatabase::Part final : public DatabaseBranch {
  public:
   Part(Calls* calls, std::string work)

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Carries a RetryCause in the error of a branch.
+// Attaches a RetryCause to the error of a branch, as a payload of the
+// absl::Status.
 
 #ifndef TRIVET_SRC_DATABASES_RETRY_CAUSE_H_
 #define TRIVET_SRC_DATABASES_RETRY_CAUSE_H_
@@ -33,7 +34,8 @@ inline RetryCause RetryCauseOf(const absl::Status& error) {
                                     : RetryCause::kNone;
 }
 
-// Marks an error that a retry may cure, although it has no RetryCause.
+// The payload of an error after which a retry may succeed, although the error
+// has no RetryCause.
 inline constexpr char kNoRefusalPayload[] = "trivet/no-refusal";
 
 inline bool MaySucceedLater(const absl::Status& error) {
@@ -41,8 +43,9 @@ inline bool MaySucceedLater(const absl::Status& error) {
          error.GetPayload(kNoRefusalPayload).has_value();
 }
 
-// Marks an error of AwaitPrepare whose branch is not prepared and never will
-// be. The transaction's abort needs no abort row for that branch.
+// The payload of an error of AwaitPrepare if the branch is not prepared and
+// never will be. When the transaction aborts, it needs no abort row for that
+// branch.
 inline constexpr char kNotPreparedPayload[] = "trivet/not-prepared";
 
 inline absl::Status NeverPrepared(absl::Status error) {

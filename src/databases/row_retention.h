@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// How the built-in stores express a Database::RowRetention.
+// How the built-in stores express a Database::RowRetention in a row's
+// `finished` time.
 
 #ifndef TRIVET_SRC_DATABASES_ROW_RETENTION_H_
 #define TRIVET_SRC_DATABASES_ROW_RETENTION_H_
@@ -15,12 +16,12 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
-// The number of rows that Database::ReadCommitsAfter returns.
+// The maximum number of rows that Database::ReadCommitsAfter returns.
 inline constexpr int kCommitsPerPage = 2000;
 
-// To give a row `retention`, set its `finished` to the current time plus the
-// returned number of seconds.
-// REQUIRES: `retention` is not kUnfinished.
+// To give a row `retention`, set the row's `finished` time to the current time
+// plus the returned number of seconds. REQUIRES: `retention` is not
+// kUnfinished.
 constexpr int64_t FinishedOffset(
     Database::RowRetention retention = Database::RowRetention::kLong) {
   if (retention == Database::RowRetention::kDay) return 0;
@@ -29,8 +30,9 @@ constexpr int64_t FinishedOffset(
   return (kLongRetention - kDecisionRetention).count();
 }
 
-// A row with the retention kLong is over a day old if its `finished` is in the
-// future, but by at most this many seconds. See Database::HasRowOutlivedADay.
+// Shows the age of a row with the retention kLong. The row is over a day old if
+// its `finished` time is in the future by at most this many seconds. See
+// Database::HasRowOutlivedADay.
 inline constexpr int64_t kOffsetAfterADay =
     FinishedOffset() - kDecisionRetention.count();
 

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // SharedCall: lets many threads share the result of one blocking check. A
-// database has one connection for such checks, so each thread would otherwise
-// wait for the round trips of all threads before it.
+// database has only one connection for such checks. Without sharing, each
+// thread would wait for the round trips of all threads ahead of it.
 //
 // Thread safety: thread-safe.
 
@@ -25,15 +25,15 @@ namespace internal {
 class SharedCall {
  public:
   // Runs `call`, or returns the result of another thread's call. Another
-  // thread's error is used only if its call began after Run was entered,
-  // because the caller may just have removed the error's cause. So a thread
-  // waits for at most two calls.
+  // thread's error is returned only if that thread's call began after this Run
+  // began. The caller may just have fixed the error's cause, so an earlier
+  // error may be outdated. A thread therefore waits for at most two calls.
   absl::Status Run(absl::FunctionRef<absl::Status()> call) {
     return Share(call, /*takes_earlier_success=*/true);
   }
 
-  // Like Run, but another thread's success is also used only if its call began
-  // after RunFromNow was entered.
+  // Like Run, but never returns the result of a call that began before this
+  // RunFromNow began, not even a success.
   absl::Status RunFromNow(absl::FunctionRef<absl::Status()> call) {
     return Share(call, /*takes_earlier_success=*/false);
   }

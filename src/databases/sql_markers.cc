@@ -64,7 +64,8 @@ bool SqlMarkers::CoverTerm(Epoch epoch) {
 
 absl::Status SqlMarkers::BeginTerm(Epoch previous, Epoch epoch,
                                    const std::vector<TxnId>& waivers) {
-  // Check for a loss first, because a waiver would erase its evidence.
+  // Check for a recorded loss first, because applying `waivers` below would
+  // erase the evidence of the loss.
   for (const std::string& coordinator : Coordinators()) {
     absl::Status status = CheckNoStoredLoss(coordinator, Of(coordinator));
     if (absl::IsDataLoss(status)) return status;
@@ -199,8 +200,9 @@ void SqlMarkers::AddMarker(TxnNumber number) {
   InsertMarker(number, dialect_.now);
 }
 
-// The date in the year 9999 identifies a marker of a loss. DeleteExpired
-// deletes it together with the next later marker that expires.
+// A marker that records a loss is identified by its date, which is in the year
+// 9999. It never expires by itself. DeleteExpired deletes it when a marker with
+// a higher transaction number expires.
 void SqlMarkers::AddMarkerOfLoss(TxnNumber number) {
   InsertMarker(number, absl::StrCat(dialect_.from_unix, "(253370764800)"));
 }

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// SqlMarkers: one participant's rows in trivet_marker, trivet_tally and
-// trivet_term, in PostgreSQL or SQLite. The manual has the columns.
+// SqlMarkers: reads and writes one participant's rows in the tables
+// trivet_marker, trivet_tally and trivet_term, in PostgreSQL or SQLite. The
+// manual describes the columns.
 //
 // Thread safety: thread-compatible.
 
@@ -33,7 +34,7 @@ struct SqlDialect {
   std::string (*literal)(std::string_view text);
   // The SQL for the current time, in the type of trivet_marker.committed.
   const char* now;
-  // The SQL function that converts Unix seconds to that type.
+  // The SQL function that converts Unix seconds to the type of that column.
   const char* from_unix;
   const char* age;  // The SQL for a marker's age in whole seconds.
   // Returns the participant's prepared branches.
@@ -51,17 +52,18 @@ class TRIVET_EXPORT SqlMarkers final : public MarkerTables,
         participant_(dialect->literal(participant)) {}
 
   // Records that the participant writes markers in the term with `epoch`.
-  // `previous` is the epoch of the term before. See Resource::FenceWithMarkers.
-  // Returns only OK or kDataLoss.
+  // `previous` is the epoch of the participant's previous term. See
+  // Resource::FenceWithMarkers. Returns only OK or kDataLoss.
   absl::Status BeginTerm(Epoch previous, Epoch epoch,
                          const std::vector<TxnId>& waivers);
 
-  // See ExpiryClock.
+  // These methods read and write the stored time of ExpiryClock.
   std::optional<absl::Time> ReadClock();
   void WriteClock(absl::Time time);
 
-  // Deletes one batch of the markers that are below their coordinator's horizon
-  // and older than `cutoff`. Returns whether more may remain.
+  // Deletes one batch of expired markers. A marker has expired if it is older
+  // than `cutoff`, and its transaction number is below its coordinator's
+  // horizon in trivet_tally. Returns whether more expired markers may remain.
   bool DeleteExpired(absl::Time cutoff);
 
   std::vector<std::string> Coordinators() override;
@@ -87,13 +89,14 @@ class TRIVET_EXPORT SqlMarkers final : public MarkerTables,
 
   // Runs `text` after replacing its placeholders. {schema} becomes the
   // dialect's prefix, and {participant} and {coordinator} become SQL literals.
-  // {own} becomes a condition that selects the rows of both.
+  // {own} becomes a condition that selects the rows with that participant and
+  // that coordinator.
   std::vector<SqlSession::Row> Run(const std::string& text,
                                    const SqlSession::Row& values = {});
 
   SqlSession& sql_;
   const SqlDialect& dialect_;
-  const std::string participant_;  // As a literal.
+  const std::string participant_;  // The participant's name, as an SQL literal.
   std::string coordinator_;
 };
 

@@ -19,7 +19,8 @@
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 
-// `text` becomes the shortest text that parses as `value`, in any locale.
+// Sets `text` to the shortest text that parses as `value`, regardless of the
+// locale.
 SqlValue::SqlValue(double value) : type(kReal), real(value) {
   std::array<char, 32> digits{};
   const auto end =
@@ -45,7 +46,8 @@ SqlValue SqlValue::Numeric(std::string digits) {
 
 std::vector<SqlSession::Row> SqlSession::Run(const std::string& sql,
                                              const Row& parameters) {
-  // PostgreSQL and SQLite would both cut a text off at a NUL.
+  // Reject text parameters with a NUL, because PostgreSQL and SQLite would both
+  // truncate the text there.
   for (size_t i = 0; i < parameters.size(); ++i) {
     if (parameters[i].type == SqlValue::kText &&
         absl::StrContains(parameters[i].text, '\0')) {

@@ -24,8 +24,8 @@ namespace internal {
 template <typename T>
 using ResourceDone = absl::AnyInvocable<void(T) &&>;
 
-// Expired keys are deleted in batches of this size, so that branches can run in
-// between.
+// Expired keys are deleted in batches of this size, so that branches can run
+// between the batches.
 inline constexpr int kKeysPerSweep = 1000;
 
 inline absl::Status CheckKeyRetention(absl::Duration retention) {
@@ -39,8 +39,9 @@ inline Vote VoteWith(Vote::Kind kind, std::string result) {
   return vote;
 }
 
-// The vote after one of trivet's own statements has failed. It is not a
-// refusal, because the request's key may already have committed.
+// The vote after one of trivet's own statements has failed. The vote allows a
+// retry. It must not be a refusal, because a request with the same key may
+// already have committed.
 inline Vote VoteRetry(const absl::Status& why) {
   return {Vote::kNo, std::string(why.message())};
 }
@@ -62,8 +63,8 @@ inline Vote VoteAgainst(Vote::Obstacle obstacle, std::string reason) {
 }
 
 // The vote for a branch that has waited in the queue for `patience`. If the
-// branch began now, its transaction would probably time out, and hold row locks
-// until then.
+// branch began now, its transaction would probably time out, and the branch
+// would hold row locks until the time-out.
 inline Vote VoteOverloaded(absl::Duration patience) {
   return VoteAgainst(
       Vote::kOverload,
@@ -75,8 +76,8 @@ inline absl::Status KeyInProgress() {
   return absl::UnavailableError(Resource::kKeyInProgress);
 }
 
-// The vote for a branch that already has a marker, or whose number is below the
-// horizon that the database has stored.
+// The vote for a branch that already has a marker, or whose transaction number
+// is below the horizon in trivet_tally.
 inline Vote VoteTooLate() {
   return {Vote::kNo, "the data is already past this transaction"};
 }
@@ -88,7 +89,8 @@ inline std::string SweepWarning(const absl::Status& why) {
          why.ToString();
 }
 
-// The vote for a branch whose transaction has aborted. It is never sent.
+// The vote for a branch whose transaction has aborted. This vote is never sent
+// to the coordinator.
 inline Vote VoteAborted() {
   return VoteAgainst(Vote::kConflict, "the transaction has aborted");
 }
@@ -103,7 +105,8 @@ inline absl::Status Deposed() {
   return absl::AbortedError("the resource is fenced at another epoch");
 }
 
-// The error of a call that precedes both Fence and JoinDatabases.
+// The error for a call that is made before either Fence or JoinDatabases has
+// been called.
 inline absl::Status NotFenced() {
   return absl::AbortedError(
       "the resource has no epoch; a wrapper around it must forward Fence and "
@@ -114,9 +117,10 @@ inline absl::Status NotMarking() {
   return absl::FailedPreconditionError("Audit needs FenceWithMarkers first");
 }
 
-// In a DatabaseTransaction, a resource has no participant, so it stores this
-// text as the participant's name. Its epoch is always kDatabaseEpoch: the
-// commit point decides each transaction, so no process needs to be fenced off.
+// A resource in a DatabaseTransaction has no participant, so the resource
+// stores this text in place of a participant's name. The resource's epoch is
+// always kDatabaseEpoch. The epoch need not rise to fence off earlier
+// processes, because the commit point decides each transaction.
 inline std::string ParticipantOf(const std::string& database) {
   return "the ResourceDatabase " + database;
 }

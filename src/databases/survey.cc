@@ -30,10 +30,12 @@ absl::Status Survey::Take(RecoveryTime now, const Outages& outages) {
       std::all_of(sightings_.begin(), sightings_.end(),
                   [](const auto& entry) { return entry.second.is_due; }))
     return status;
-  // A row is normally due once two surveys have seen it. A short job has no
-  // second run of recovery, so the first one scans twice. A row is then due
+  // A commit row is normally due for recovery once two surveys have seen it. A
+  // short-lived process gets no second run of recovery, so its first survey
+  // scans twice. The two scans follow each other at once, so the process that
+  // wrote a row may still be working on it. A row therefore becomes due here
   // only if none of its branches is still prepared, because only such a row is
-  // safe to finish while its own process runs.
+  // safe to finish while that process runs.
   status = Scan(now, outages);
   for (auto& [id, sighting] : sightings_) {
     if (sighting.prepared.empty() && !HasNoBranchLeft(id, sighting))
@@ -65,8 +67,9 @@ absl::Status Survey::Scan(RecoveryTime now, const Outages& outages) {
     const absl::Status listed = outages.count(database) > 0
                                     ? outages.at(database)
                                     : ScanBranches(database);
-    // If listing the branches has only timed out on a lock, recovery can still
-    // finish them by the receipts in the commit rows.
+    // If listing the branches has only timed out on a lock, the database still
+    // counts as reached. Recovery can finish its branches with the receipts in
+    // the commit rows.
     if (listed.ok() || RetryCauseOf(listed) == RetryCause::kLockTimeout) {
       reached_.push_back(database);
       status.Update(ScanRows(database));
@@ -75,7 +78,8 @@ absl::Status Survey::Scan(RecoveryTime now, const Outages& outages) {
     }
     status.Update(listed);
   }
-  // After an error, a transaction that was not seen may still be unfinished.
+  // After an error, a transaction that this scan has not seen may still be
+  // unfinished. So keep its earlier sighting if it was due.
   for (auto at = previous_.begin(); at != previous_.end();) {
     const bool is_hidden = !status.ok() && sightings_.count(at->first) == 0;
     at = is_hidden && at->second.is_due ? std::next(at) : previous_.erase(at);
@@ -89,7 +93,7 @@ absl::Status Survey::ScanBranches(Database* database) {
   if (!prepared.ok()) return prepared.status();
   std::set<TxnId>& listed = listed_[database];
   for (const Database::PreparedBranch& branch : *prepared) {
-    // The branch is not from a DatabaseTransaction.
+    // Skip a branch that does not belong to a DatabaseTransaction.
     if (CommitPointOf(branch.id).empty()) continue;
     listed.insert(branch.id);
     // A negative age means that the server's clock was set back.
@@ -108,9 +112,9 @@ absl::Status Survey::ScanBranches(Database* database) {
 
 absl::Status Survey::ScanRows(Database* database) {
   const auto rows = database->ReadDecisions(nullptr);
-  // A table that this process could never read belongs to another service, so
-  // that is no error here. A commit or a branch that needs the table fails
-  // later.
+  // If this process has never had the right to read the table, the table
+  // belongs to another service, and the denial is no error. If a commit or a
+  // branch does need the table, the error is reported then.
   if (absl::IsPermissionDenied(rows.status()) &&
       once_readable_.count(database) == 0)
     return absl::OkStatus();
@@ -121,8 +125,8 @@ absl::Status Survey::ScanRows(Database* database) {
     Sighting& sighting = See(row.id);
     sighting.row_in = database->id();
     sighting.parts = row.parts.value_or("");
-    // A live process finishes its own rows soon, so a row is due only when a
-    // second scan sees it.
+    // A live process soon marks its own rows as finished, so a row is due for
+    // recovery only when a second scan sees it.
     const auto before = previous_.find(row.id);
     if (before != previous_.end() && !before->second.row_in.empty())
       sighting.is_due = true;

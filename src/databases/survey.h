@@ -32,23 +32,25 @@ using Outages = std::map<const Database*, absl::Status>;
 // What the survey has seen of one transaction.
 struct Sighting {
   absl::Duration age;
-  // The databases in which its branch has been prepared for long enough to be
-  // recovered.
+  // The databases in which the transaction has a branch that has been prepared
+  // for long enough to be recovered.
   Receipts prepared;
-  // The id of the database that has its unfinished commit row.
+  // The id of the database that has the transaction's unfinished commit row.
   std::string row_in;
   std::string parts;  // The PARTS of that row; see decision_format.h.
   bool is_due = false;
-  // Its lost branches, by database. They are carried over to the next survey,
-  // because the database's evidence may disappear.
+  // The transaction's lost branches, by database id. They are carried over to
+  // the next survey, because the evidence of a loss may disappear from the
+  // database.
   std::map<std::string, absl::Status> lost;
-  // The databases whose LossRow this run has read.
+  // The databases for which this run has found a stored row that records the
+  // loss; see LossRow.
   std::set<std::string> stored_losses;
 };
 
 class Survey {
  public:
-  // `databases` must outlive this.
+  // `databases` must outlive this object.
   Survey(DatabaseSet* databases, absl::Duration patience)
       : databases_(*databases), patience_(patience) {}
 
@@ -72,7 +74,8 @@ class Survey {
   absl::Status CheckReached(const Database* database,
                             const std::string& id) const;
 
-  // Whether `database` has listed its branches, and `id` was not among them.
+  // Whether the survey has listed the prepared branches of `database`, and `id`
+  // was not among them.
   bool IsGone(const Database* database, const TxnId& id) const;
 
  private:
@@ -86,7 +89,8 @@ class Survey {
   const absl::Duration patience_;
   bool is_first_ = true;
   RecoveryTime time_;
-  std::map<TxnId, Sighting> previous_;  // With ages as of `time_`.
+  // The sightings of earlier scans, with their ages as of `time_`.
+  std::map<TxnId, Sighting> previous_;
   std::set<const Database*> once_readable_;
 
   std::map<TxnId, Sighting> sightings_;
