@@ -11,8 +11,8 @@
 //   P4   No participant is asked to prepare a transaction it has committed.
 //
 // Report the actual effects of each Resource to the checker. A participant that
-// voted read-only has left the transaction, so a later abort there does not
-// constrain the others.
+// voted read-only takes no further part in the transaction. If that participant
+// later aborts, the other participants may still commit.
 //
 // Thread safety: thread-compatible.
 
@@ -37,8 +37,8 @@ class TRIVET_EXPORT AtomicityChecker {
  public:
   explicit AtomicityChecker(Violations* violations);
 
-  // Registers the participants of a transaction. Call it wherever the id is
-  // first seen. Idempotent.
+  // Registers the participants of a transaction. Call it at every point where
+  // your test may first see `id`. Repeating the call is harmless.
   void Knows(const TxnId& id, const std::vector<std::string>& participants);
 
   // Asked records a call of Resource::Prepare, and Voted records its result.
@@ -47,17 +47,19 @@ class TRIVET_EXPORT AtomicityChecker {
   void Voted(const TxnId& id, std::string_view participant, Vote::Kind vote);
 
   // Records that a vote reached the coordinator that began the transaction.
-  // Only the first call for each participant has an effect. A counted yes or
-  // read-only vote must have been reported through Voted; a no vote need not.
+  // Such a vote is called *counted*. Only the first call for each participant
+  // has an effect. Before you count a yes or read-only vote, report it through
+  // Voted. A no vote can be counted without a call of Voted.
   //
   // A participant that votes read-only and crashes may vote differently when
   // asked again. If you call Counted, the checker judges the participant by the
-  // counted vote. If you do not, a read-only vote exempts the participant from
-  // all later checks of that transaction.
+  // counted vote. If you never call Counted, a read-only vote exempts the
+  // participant from all later checks of that transaction.
   void Counted(const TxnId& id, std::string_view participant, Vote::Kind vote);
 
-  // Records that Resource::Apply resolved a prepared transaction. Do not report
-  // the abort of an unknown id, which changes nothing.
+  // Records that Resource::Apply has committed or aborted a prepared
+  // transaction. Do not report the abort of an id that the resource does not
+  // know, because that abort changes nothing.
   void Committed(const TxnId& id, std::string_view participant);
   void Aborted(const TxnId& id, std::string_view participant);
 
@@ -65,11 +67,14 @@ class TRIVET_EXPORT AtomicityChecker {
   struct Branch {
     bool voted_yes = false;
     bool voted_read_only = false;
-    bool left = false;  // Voted read-only, and no other vote was counted.
+    // True if the participant has voted read-only, and the coordinator has not
+    // counted a different vote from it.
+    bool left = false;
     std::optional<Vote::Kind> counted;
     bool prepared = false;
     bool committed = false;
-    bool aborted = false;  // Aborted and not prepared again since.
+    // True if the branch has aborted, and has not been prepared again.
+    bool aborted = false;
   };
   using Branches = std::map<std::string, Branch, std::less<>>;
 

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // ExclusionChecker: checks that two clients never consider themselves the
-// holder of one lock at the same time. trivet guarantees this as long as clock
-// rates stay within the configured bound.
+// holder of one lock at the same time. trivet guarantees this as long as the
+// rates of the clocks stay within LeaseOptions::clock_rate_bound.
 //
 //   exclusion.Believes("jobs", "worker-1", [&] {
 //     return lease.CheckHeld().ok();
@@ -31,13 +31,15 @@ class TRIVET_EXPORT ExclusionChecker {
  public:
   explicit ExclusionChecker(Violations* violations) : violations_(violations) {}
 
-  // Registers `holder`, replacing an earlier registration for this lock. Every
-  // Check() may call `held`, until Forget() removes the holder.
+  // Registers the client `holder`, whose function `held` returns whether that
+  // client believes that it holds `lock`. Replaces the client's earlier
+  // registration for the same lock. Every Check() may call `held`, until
+  // Forget() removes the client.
   void Believes(std::string_view lock, std::string_view holder,
                 std::function<bool()> held);
 
   // Unregisters `holder`. Call it before the state that `held` reads is
-  // destroyed, such as on release or in a crash.
+  // destroyed, for example when the client releases the lock or crashes.
   void Forget(std::string_view lock, std::string_view holder);
 
   void Check();

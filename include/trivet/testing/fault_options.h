@@ -1,22 +1,22 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// FaultOptions: the faults that a Simulation injects. Each fault class has its
-// own field and is off by default.
+// FaultOptions: the faults that a Simulation injects. Each kind of fault,
+// called a *class*, has its own field and is off by default.
 //
 //   FaultOptions faults;
 //   faults.envelope_loss = 0.01;
 //   faults.crash = 0.001;
 //   Simulation sim(seed, faults);
 //
-// A double is a probability unless its comment says otherwise. Whether a fault
-// occurs depends on a hash of the seed, the class, the affected link or host,
-// and the number of earlier draws for that class and location. There is no
-// shared random stream, so muting one fault or adding a host does not shift the
-// other draws.
+// A double is a probability unless its comment says otherwise. Each decision
+// whether to inject a fault is a *draw*. A draw is computed from a hash of the
+// seed, the class, the affected link or host, and the number of earlier draws
+// for that class and location. There is no shared stream of random numbers, so
+// suppressing one fault or adding a host does not change the other draws.
 //
 // Classes marked "scenario-defined" need a model that Simulation lacks, such as
-// disk sectors or a lock service. They take effect only if the scenario calls
-// SimHost::Strikes for them, as trivet's own test scenarios do.
+// disk sectors or a lock service. They take effect only if your test scenario
+// calls SimHost::Strikes for them, as trivet's own test scenarios do.
 //
 // Thread safety: thread-compatible value type.
 
@@ -37,8 +37,9 @@ TRIVET_NAMESPACE_BEGIN
 namespace testing {
 
 struct TRIVET_EXPORT FaultOptions {
-  // Returns options for swarm testing: `seed` selects a subset of the classes,
-  // and a low or high rate for each.
+  // Returns options for swarm testing, in which each run has a different mix of
+  // faults. `seed` selects a subset of the classes, and a low or high rate for
+  // each selected class.
   static FaultOptions Swarm(uint64_t seed);
 
   // --- The network ----------------------------------------------------------
@@ -47,59 +48,63 @@ struct TRIVET_EXPORT FaultOptions {
   double envelope_corruption = 0;  // One bit of the payload flips.
 
   // Each network hop takes delay_min..delay_max, so envelopes can overtake each
-  // other. With probability delay_tail, a hop takes up to delay_tail_max
-  // longer. Half of these extra delays are in the upper half of that range, a
-  // quarter in the quarter below it, and so on.
+  // other. With probability delay_tail, a hop gets an extra delay of up to
+  // delay_tail_max. Half of the extra delays are above delay_tail_max / 2, a
+  // quarter are between delay_tail_max / 4 and delay_tail_max / 2, and so on.
   absl::Duration delay_min = absl::Microseconds(50);
   absl::Duration delay_max = absl::Milliseconds(2);
   double delay_tail = 0;
   absl::Duration delay_tail_max = absl::Seconds(5);
   double envelope_reordering = 0;  // Adds a delay of up to 8 * delay_max.
 
-  // The probabilities that a request or its reply is lost, for each call to a
-  // service of another host or of the simulation. The caller gives up after
-  // call_timeout, but the request may still take effect.
+  // The probabilities that a request or its reply is lost, for each remote
+  // call. A remote call goes to another host, or to a service of the simulation
+  // such as a shared log. The caller gives up after call_timeout, but the
+  // request may still take effect.
   double request_loss = 0;
   double reply_loss = 0;  // The request takes effect, but the caller times out.
   absl::Duration call_timeout = absl::Seconds(1);
 
-  // The probabilities, per second and pair of hosts, that their link is cut.
-  // `partition` cuts both directions, and `partition_one_way` cuts one.
-  // `partition_flapping` cuts both repeatedly, for a few milliseconds at a
-  // time.
+  // The probabilities, per second and pair of hosts, that the link between the
+  // two hosts is cut. `partition` cuts both directions, and `partition_one_way`
+  // cuts one direction. `partition_flapping` cuts both directions repeatedly,
+  // for a few milliseconds at a time.
   double partition = 0;
   double partition_one_way = 0;
   double partition_flapping = 0;
   absl::Duration partition_max = absl::Seconds(3);
 
   // --- Hosts ----------------------------------------------------------------
-  // `crash` is the probability of a process crash at each event of the host and
-  // each call of a host interface. `power_loss` is the fraction of crashes that
-  // are power losses.
+  // `crash` is the probability that a process crashes at a *crash point*. Each
+  // event of the host and each call of a host interface is a crash point.
+  // `power_loss` is the fraction of crashes that are power losses.
   double crash = 0;
   double power_loss = 0;
   absl::Duration restart_max = absl::Seconds(1);
 
-  // Additional crashes at critical moments: during an append, and at the first
-  // 30 crash points after a restart.
+  // The probabilities of additional crashes at critical moments: during an
+  // append to a log, and at each of the first 30 crash points after a restart.
   double crash_in_append = 0;
   double crash_in_recovery = 0;
 
-  // Per second: the host and its disks are lost permanently. A run loses at
-  // most one host.
+  // The probability, per second, that a host and its disks are lost
+  // permanently. A run loses at most one host.
   double host_loss = 0;
 
-  double pause = 0;  // Per second. Like SIGSTOP: the clock keeps running.
+  // The probability, per second, that a process is paused, as by SIGSTOP. Its
+  // clock keeps running.
+  double pause = 0;
   absl::Duration pause_max = absl::Seconds(3);
 
-  // Per second: the machine is suspended. Unlike in a pause, no messages
-  // arrive, and timers fire late by the time spent suspended. The clock keeps
-  // running.
+  // The probability, per second, that a machine is suspended. In contrast to a
+  // pause, no messages arrive during the suspension, and timers fire late by
+  // the time spent suspended. The clock keeps running.
   double suspend = 0;
   absl::Duration suspend_max = absl::Seconds(3);
 
-  // Per second: the host becomes slow for up to slow_host_max. During that time
-  // each of its events takes up to slow_event_max.
+  // The probability, per second, that a host becomes slow for up to
+  // slow_host_max. During that time each of its events takes up to
+  // slow_event_max.
   double slow_host = 0;
   absl::Duration slow_host_max = absl::Seconds(3);
   absl::Duration slow_event_max = absl::Milliseconds(10);
@@ -111,40 +116,45 @@ struct TRIVET_EXPORT FaultOptions {
   absl::Duration sync_max = absl::Milliseconds(2);
   double slow_sync = 0;  // A sync takes up to slow_sync_max.
   absl::Duration slow_sync_max = absl::Seconds(1);
-  double sync_error = 0;    // A forced append fails; its records may survive.
-  double disk_full = 0;     // A partial append fails with kResourceExhausted.
+  double sync_error = 0;  // A forced append fails; its records may survive.
+  // An append is written only in part, and fails with kResourceExhausted.
+  double disk_full = 0;
   double claim_error = 0;   // Claim fails; the epoch may have been claimed.
   double read_error = 0;    // Claim fails partway through the records.
   double trim_ignored = 0;  // Trim discards nothing.
 
-  // Scenario-defined (see trivet's tests/sim/file_disk.h), for disks that model
-  // files and sectors. The first three apply at a power loss, to each unsynced
-  // sector or file name that would otherwise survive. bit_rot applies at a
-  // restart and flips one bit of data that was synced long before.
+  // These four classes are scenario-defined. They are for disks that model
+  // files and sectors, such as trivet's tests/sim/file_disk.h. The first three
+  // classes apply at a power loss, to each unsynced sector or file name that
+  // would otherwise survive. bit_rot applies at a restart, and flips one bit of
+  // data that was synced long before.
   double sector_loss = 0;
   double torn_write = 0;  // Only the first part of a sector is written.
   double name_loss = 0;
-  // Bit rot that is detected acts as host_loss. It strikes at most one host.
+  // If a host detects the flipped bit, the host is lost, as in host_loss. Bit
+  // rot affects at most one host in a run.
   double bit_rot = 0;
 
   // --- Lock services --------------------------------------------------------
-  // Scenario-defined (see trivet's tests/sim/lock_world.h), per second.
-  // lease_lost ends one lease early. FaultyLockBackend also uses it, as the
-  // probability that a lease ends before each renewal. session_loss ends all
-  // leases of one client, as a store restart may.
+  // These three classes are scenario-defined (see trivet's
+  // tests/sim/lock_world.h), and their probabilities are per second. lease_lost
+  // ends one lease early. FaultyLockBackend also uses lease_lost, as the
+  // probability that a lease ends just before a renewal. session_loss ends all
+  // leases of one client, as a restart of the store may do.
   double lease_lost = 0;
   double session_loss = 0;
   double ttl_restored = 0;  // A lease's full ttl starts again.
 
   // A read from a host's versioned_store() returns the state before the latest
-  // write. This breaks the VersionedStore contract, but mutual exclusion and
-  // token order must still hold. For a LockBackend the class is
-  // scenario-defined (see tests/sim/stale_lock_backend.h), and its only effect
-  // is that a free lock may be refused.
+  // write. Such a read breaks the VersionedStore contract, but the locks on
+  // that store must still exclude each other and give rising tokens. For a
+  // LockBackend the class is scenario-defined (see
+  // tests/sim/stale_lock_backend.h), and a stale read can only make the backend
+  // refuse a free lock.
   double stale_read = 0;
 
   // A fault class is named after its field. Classes returns the enabled
-  // classes, and AllClasses returns all of them. TurnOff resets one class to
+  // classes, and AllClasses returns all classes. TurnOff resets one class to
   // its default, or returns false if `name` is not a class.
   std::vector<std::string> Classes() const;
   static std::vector<std::string> AllClasses();

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // FaultyLockBackend: injects a simulation's faults between a client and your
-// own LockBackend, which runs in the client's process:
+// own LockBackend. The backend runs in the client's process:
 //
 //   MyLockBackend mine;
 //   FaultyLockBackend backend(&host, "locks", &mine);
@@ -46,7 +46,7 @@ class TRIVET_EXPORT FaultyLockBackend : public LockBackendWrapper {
  public:
   // The wrapper belongs to the current process of `host`. Does not own its
   // arguments; `backend` must live as long as the process. `name` appears in
-  // fault ids.
+  // the SimFault::id of each injected fault.
   FaultyLockBackend(SimHost* host, std::string name, LockBackend* backend);
 
   // Completes all pending calls with kUnavailable.
@@ -74,7 +74,9 @@ class TRIVET_EXPORT FaultyLockBackend : public LockBackendWrapper {
                  Done<absl::Time> done) override;
 
  private:
-  // A simulation cannot wait.
+  // Returns null so that the target's destructor does not wait for the releases
+  // of this wrapper's clients. A simulation has one thread, which must not
+  // block.
   LockBackend* NextToAwaitReleases() override { return nullptr; }
 
   template <typename T, typename Send>

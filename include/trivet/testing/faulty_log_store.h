@@ -8,10 +8,10 @@
 //   auto coordinator =
 //       Coordinator::Open(host.executor(), host.transport(), &log, "bank", {});
 //
-// It applies crash_in_append and the disk faults of FaultOptions that are not
-// scenario-defined. A failed append may still have been written. All later
-// appends then fail until the next claim, as LogStore specifies. Appends
-// complete in order.
+// The wrapper injects FaultOptions::crash_in_append, and those disk faults of
+// FaultOptions that are not marked as scenario-defined. A failed append may
+// still have been written. After a failed append, all appends fail until the
+// log is claimed again, as LogStore specifies. Appends complete in order.
 //
 // The process may crash before each call is forwarded, and also after a Claim
 // or Append. The wrapper does not discard your store's data in a crash. For a
@@ -40,8 +40,8 @@ namespace testing {
 class TRIVET_EXPORT FaultyLogStore : public LogStoreWrapper {
  public:
   // The wrapper belongs to the current process of `host`. Does not own its
-  // arguments; `log` must live as long as the process. `name` appears in fault
-  // ids.
+  // arguments; `log` must live as long as the process. `name` appears in the
+  // SimFault::id of each injected fault.
   FaultyLogStore(SimHost* host, std::string name, LogStore* log);
   ~FaultyLogStore() override;
 
@@ -57,8 +57,9 @@ class TRIVET_EXPORT FaultyLogStore : public LogStoreWrapper {
 
   SimHost* const host_;
   const std::string name_;
-  Epoch claimed_ = 0;    // The latest epoch claimed through this wrapper.
-  bool failed_ = false;  // An append has failed since that claim.
+  Epoch claimed_ = 0;  // The latest epoch claimed through this wrapper.
+  // True if an append has failed since the claim of claimed_.
+  bool failed_ = false;
   const std::shared_ptr<CompletionQueue> completions_;
 };
 

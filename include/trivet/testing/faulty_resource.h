@@ -10,13 +10,13 @@
 //
 // With probability `error`, Prepare votes no, and ListPrepared and Apply fail
 // with kUnavailable. A failed Apply may or may not have taken effect. The
-// Resource contract allows all of this, so a participant must tolerate it.
-// PrepareOnce fails like Prepare, and Audit like ListPrepared. The methods
-// without a `done` are forwarded without faults; for Identify, see
-// ExposeIdentity.
+// Resource contract allows all these failures, so a participant must tolerate
+// them. PrepareOnce fails like Prepare, and Audit like ListPrepared. The
+// methods that take no `done` callback are forwarded without faults. Identify
+// is forwarded only after a call of ExposeIdentity.
 //
 // The process may crash before and after your resource handles each call. Each
-// completion is delayed by up to FaultOptions::sync_max.
+// call of `done` is delayed by up to FaultOptions::sync_max.
 //
 // Thread safety: none. A Simulation is single-threaded.
 
@@ -47,15 +47,15 @@ class TRIVET_EXPORT FaultyResource : public ResourceWrapper {
  public:
   // The wrapper belongs to the current process of `host`. Does not own its
   // arguments; `resource` must live as long as the process. `name` appears in
-  // fault ids.
+  // the SimFault::id of each injected fault.
   // REQUIRES: `error` is in 0..1.
   FaultyResource(SimHost* host, std::string name, Resource* resource,
                  double error);
 
-  // Forwards Identify from now on. The participant must then be opened with
-  // Participant::OpenAsync, because Open waits for an append if the resource
-  // has an identity, and a simulated process cannot wait. By default, Identify
-  // returns kUnimplemented.
+  // Makes the wrapper forward Identify, which otherwise returns kUnimplemented.
+  // After this call, open the participant with Participant::OpenAsync.
+  // Participant::Open would block, because it waits for an append to the log if
+  // the resource has an identity, and a simulated process must not block.
   void ExposeIdentity() { exposes_identity_ = true; }
 
   absl::StatusOr<Identity> Identify(const std::string& participant) override;

@@ -9,9 +9,9 @@
 //       Coordinator::Open(host.executor(), &transport, &log, "bank", {});
 //
 // Envelopes are lost, duplicated, corrupted, delayed and reordered according to
-// FaultOptions before they reach your transport. Partitions do not apply. The
-// process may crash at each Send(). SimHost::transport() already has these
-// faults and needs no wrapper.
+// FaultOptions before they reach your transport. The simulation's network
+// partitions do not affect these envelopes. The process may crash at each
+// Send(). SimHost::transport() already has these faults and needs no wrapper.
 //
 // Thread safety: none. A Simulation is single-threaded.
 

@@ -11,13 +11,15 @@
 //   Fence    The tokens of the writes that a lock's resource admits never
 //            decrease.
 //   Unique   No two leases of a lock have the same token.
-//   Rises    A lease has a larger token than every lease granted before it was
-//            requested. Concurrent requests may complete in either order.
+//   Rises    A lease has a larger token than every lease that had already been
+//            granted when the new lease was requested. Concurrent requests may
+//            complete in either order.
 //   Refused  A write is refused only after a larger token was admitted.
 //
-// The properties apply within one token generation. If the backend promises
-// kMonotonic, a lock has a single generation: a change of generation violates
-// Rises, and a repeated value violates Unique even across generations.
+// The properties compare only tokens with the same FencingToken::generation. A
+// backend that promises kMonotonic must keep one generation for each lock. With
+// such a backend, a change of generation violates Rises, and a repeated
+// FencingToken::value violates Unique even if the generations differ.
 //
 // Thread safety: thread-compatible.
 
@@ -60,7 +62,9 @@ class TRIVET_EXPORT FencingChecker {
   void Refused(std::string_view lock, FencingToken token);
 
  private:
-  // The granted values and the highest admitted token, keyed by GenerationOf().
+  // The state of one lock. `granted` has the values of all granted tokens, and
+  // `highest` has the largest token that the resource has admitted. The keys of
+  // both maps come from GenerationOf(). `latest` is the result of Latest().
   struct Lock {
     std::map<uint64_t, std::set<uint64_t>> granted;
     std::map<uint64_t, FencingToken> highest;

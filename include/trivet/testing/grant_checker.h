@@ -8,8 +8,8 @@
 //   SimLockBackend backend(&host, "locks", &checked);    // in each process
 //
 //   Exclusive   No lease begins while another is live on the backend's clock.
-//   Fenced      Each new lease has a larger token than every earlier one, as
-//               far as the backend's Traits() promise it.
+//   Fenced      Each new lease has a larger token than every earlier lease, to
+//               the extent that the backend's Traits().fence promises.
 //   Idempotent  A lease that is granted again, or renewed, keeps its token.
 //   Owned       Only the latest holder can renew, and only until its lease is
 //               released or expires.
@@ -52,23 +52,24 @@ class TRIVET_EXPORT GrantChecker : public LockBackend {
                Violations* violations);
   ~GrantChecker() override;
 
-  // EndEarly ends the current lease before it expires, as if the store had lost
-  // it. With `again`, it then reacquires the lock for the same lease_id, as a
-  // delayed request would. Returns false if the lock has no holder.
+  // EndEarly ends the current lease on `lock` before it expires, as if the
+  // store had lost the lease. If `again` is true, EndEarly then acquires the
+  // lock again under the same lease_id, as a delayed request of the holder
+  // would. Returns false if the lock has no holder.
   //
   // The holder is not notified, so it still relies on a lease that no longer
-  // excludes other clients. EndedEarly returns whether this happened to the
-  // lease with `token`.
+  // excludes other clients. EndedEarly returns whether EndEarly has ended the
+  // lease that has `token`.
   bool EndEarly(std::string_view lock, bool again = false);
   bool EndedEarly(std::string_view lock, FencingToken token) const;
 
   // Calls EndEarly on every lock that `owner` holds, as if the store had lost
-  // its session. Returns false if there is no such lock.
+  // that client's session. Returns false if `owner` holds no lock.
   bool EndSession(std::string_view owner);
 
   // Extends a live lease to `ttl` from now, as a restarted store may do.
   // Returns false if the lock has no live lease.
-  // REQUIRES: the backend completes Renew inside the call.
+  // REQUIRES: the backend's Renew calls its callback before it returns.
   bool RestoreTtl(std::string_view lock, absl::Duration ttl);
 
   LockBackendTraits Traits() const override;
@@ -85,15 +86,20 @@ class TRIVET_EXPORT GrantChecker : public LockBackend {
 
  private:
   struct Lock {
-    std::optional<LeaseKey> holder;  // The latest holder, until it releases.
-    // The lease expires between `until` and `until_latest`. The two differ
-    // because a repeated Acquire may or may not extend the lease.
+    // The key of the latest lease that was granted. Empty once that lease has
+    // been released.
+    std::optional<LeaseKey> holder;
+    // The lease expires at some time between `until` and `until_latest`. The
+    // two times can differ, because the backend may or may not extend the lease
+    // when its holder repeats an Acquire.
     MonotonicTime until;
     MonotonicTime until_latest;
-    FencingToken token;                    // Of the latest lease.
-    std::map<uint64_t, uint64_t> highest;  // Token value by generation.
+    FencingToken token;  // The token of the latest lease.
+    // Maps each generation to the largest token value that was granted in it.
+    std::map<uint64_t, uint64_t> highest;
     std::vector<FencingToken> ended_early;
-    // For each refused lease_id, the time at which its queue entry expires.
+    // Maps each refused lease_id to the time at which its entry in the
+    // backend's queue of waiters expires.
     std::map<std::string, MonotonicTime> waiters;
   };
   void OnAcquired(const LeaseKey& key, absl::Duration ttl,
@@ -104,8 +110,9 @@ class TRIVET_EXPORT GrantChecker : public LockBackend {
   void Report(std::string_view property, const LeaseKey& key,
               std::string_view what);
 
-  // Callbacks may outlive the checker. The destructor sets *self_ to null so
-  // that they skip their checks.
+  // Points to this checker. The callbacks that the backend holds may outlive
+  // the checker, so the destructor sets *self_ to null. A callback that finds
+  // null skips its checks.
   const std::shared_ptr<GrantChecker*> self_;
   Executor* const executor_;
   LockBackend* const backend_;

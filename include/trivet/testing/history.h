@@ -28,9 +28,10 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace testing {
 
-// A randomly injected fault. Its id consists of its class, its location and the
-// number of earlier draws there. The id does not refer to other faults, so it
-// survives changes elsewhere in the history.
+// A randomly injected fault. Its id consists of its class, its location (a host
+// or a link), and a count. The count says how often the simulation had already
+// decided whether to inject that class at that location. An id does not depend
+// on other faults, so it stays the same if other parts of the history change.
 struct SimFault {
   std::string kind;  // "envelope loss"
   std::string id;    // "envelope loss bank -> shard-a 17"
@@ -39,7 +40,8 @@ struct SimFault {
 
 // Suppresses some of the faults that the seed would inject.
 struct FaultFilter {
-  std::vector<std::string> off;    // Fields of FaultOptions to reset.
+  // The names of the FaultOptions fields to turn off.
+  std::vector<std::string> off;
   std::vector<std::string> muted;  // Ids of faults to suppress.
   // If set, only the faults with these ids are injected.
   std::optional<std::vector<std::string>> kept;
@@ -47,12 +49,14 @@ struct FaultFilter {
   bool empty() const { return off.empty() && muted.empty() && !kept; }
 };
 
-// Receives the scripts of a history. A script lists the inputs and effects of
-// one coordinator or participant from its start to its end. `script` names one
-// such run of a role, and is usable as a file name, such as "007_till_on_desk".
-// The sink should append `text` to that script. The sink gets each input before
-// the step runs, so a step that kills the process is recorded too. It gets the
-// step's effects afterwards.
+// Receives the scripts of a history. A *script* lists the inputs and effects of
+// one coordinator or participant, from its start to its end. The argument
+// `script` is the script's name, such as "007_till_on_desk" for the role "till"
+// on the host "desk". The name is usable as a file name.
+//
+// The sink should append `text` to the named script. The sink gets each input
+// before the role's state machine handles it, so even an input that crashes the
+// program is recorded. The sink gets the resulting effects afterwards.
 using ScriptSink =
     std::function<void(const std::string& script, std::string_view text)>;
 
@@ -60,29 +64,32 @@ using ScriptSink =
 struct TRIVET_EXPORT HistoryOptions {
   uint64_t seed = 0;
   FaultFilter faults;
-  bool trace = false;  // Fill in History::trace.
+  bool trace = false;  // If true, the run fills in History::trace.
 
   // Called as each fault is injected, so that the faults are known even if the
   // run crashes and returns no History.
   std::function<void(const SimFault& fault)> on_fault = nullptr;
 
-  ScriptSink scripts = nullptr;  // nullptr: record no scripts.
+  ScriptSink scripts = nullptr;  // If null, the run records no scripts.
 };
 
-// Simulation::Report() fills in everything but the counters.
+// The result of one run. Simulation::Report() fills in all fields except
+// `counters`.
 struct History {
   Violations violations;
-  std::string configuration;         // What the seed chose, as text.
-  std::vector<std::string> classes;  // Fields of FaultOptions that were on.
+  // Describes the settings that were derived from the seed.
+  std::string configuration;
+  // The names of the FaultOptions fields that were turned on.
+  std::vector<std::string> classes;
   std::vector<SimFault> faults;
-  std::vector<std::string>
-      left_out;  // Ids of faults that the filter suppressed.
+  // The ids of the faults that the FaultFilter has suppressed.
+  std::vector<std::string> left_out;
   std::string trace;
   uint64_t hash = 0;
   uint64_t events = 0;
-  // Named counts of the work that the scenario checked, such as commits.
-  // SimMain prints their sums over all seeds, which exposes a scenario that
-  // checks nothing.
+  // Counts of the work that the scenario has checked, such as commits, by name.
+  // SimMain prints the sum of each count over all seeds. A sum of 0 shows that
+  // the scenario has checked nothing.
   std::map<std::string, uint64_t> counters;
 };
 

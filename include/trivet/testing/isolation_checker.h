@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// IsolationChecker: checks that no reader sees part of a transaction. It
-// reports violations as "IS".
+// IsolationChecker: checks that no reader sees only some of a transaction's
+// changes. Its violations have the property name "IS".
 //
-// trivet guarantees this if each resource holds its locks from its yes vote in
-// Resource::Prepare until Resource::Apply has taken effect. trivet cannot
-// prevent partial reads from a resource that exposes prepared changes or
+// trivet guarantees this isolation if each resource holds its locks from its
+// yes vote in Resource::Prepare until Resource::Apply has taken effect. trivet
+// cannot prevent partial reads from a resource that exposes prepared changes or
 // unlocks early.
 //
 //   IsolationChecker isolation(&violations);
@@ -36,22 +36,25 @@ class TRIVET_EXPORT IsolationChecker {
  public:
   explicit IsolationChecker(Violations* violations);
 
-  // These methods are as in AtomicityChecker. A participant that voted
-  // read-only is not expected to show any effect.
+  // These methods work as in AtomicityChecker. A reader is not expected to see
+  // any change at a participant that voted read-only.
   void Knows(const TxnId& id, const std::vector<std::string>& participants);
   void Voted(const TxnId& id, std::string_view participant, Vote::Kind vote);
   void Counted(const TxnId& id, std::string_view participant, Vote::Kind vote);
 
-  // Records a read during which the reader held all of its locks at once.
-  // `shows` maps each participant that was read to whether the transaction's
-  // effect was visible there. Names that are not part of the transaction are
+  // Records one read of several participants. The reader must have held its
+  // locks on all of them at the same time. `shows` maps each participant that
+  // was read to whether the transaction's change was visible at that
+  // participant. Names that are not participants of the transaction are
   // ignored.
   void Read(const TxnId& id, const std::map<std::string, bool>& shows);
 
  private:
   struct Branch {
-    bool left = false;     // Voted read-only.
-    bool counted = false;  // A vote was counted, so `left` is final.
+    bool left = false;  // True if the participant has voted read-only.
+    // True once Counted has recorded the participant's vote. After that, `left`
+    // does not change.
+    bool counted = false;
   };
   Violations* const violations_;
   std::map<TxnId, std::map<std::string, Branch, std::less<>>> transactions_;

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// LogChecker: checks that a log has one live epoch and loses no durable record.
+// LogChecker: checks that a log accepts appends only under the latest claimed
+// epoch, and loses no durable record.
 //
 // One checker observes one log. Wrap the LogStore of every host that writes the
 // log in a CheckedLog:
@@ -11,14 +12,15 @@
 //       Coordinator::Open(host.executor(), host.transport(), &log, "bank", {});
 //
 //   FN          Once an epoch is claimed, an append with a lower epoch must
-//               fail. The exception is an append that came before the claim, if
-//               the claim visited exactly the appended records. Epochs only
-//               increase, even if a visitor fails.
+//               fail. Such an append may succeed only if it reached the log
+//               before the claim, and the claim has visited the appended
+//               records unchanged. Each claim has a higher epoch than all
+//               earlier claims, including the claims whose visitor failed.
 //   Prefix      A claim visits, unchanged, every record up to the last
 //               successful forced append, and every record that an earlier
-//               claim visited. Trimmed records are exempt. A trim counts only
-//               if it has the latest claimed epoch, and only for the records
-//               that existed at the time of the trim.
+//               claim visited. Trimmed records are exempt. A record counts as
+//               trimmed only if the Trim had the latest claimed epoch, and the
+//               record existed at the time of the Trim.
 //   Contiguous  A claim starts at or before the first untrimmed record.
 //   Order       Appends complete in the order they were issued.
 //
@@ -52,10 +54,11 @@ class TRIVET_EXPORT LogChecker {
   void Claimed(Epoch epoch, LogIndex first,
                const std::vector<std::string>& visited);
 
-  // Records a claim that failed after visiting `visited`. These records now
-  // count as durable. If the visitor caused the failure, the epoch stays
-  // claimed: pass it as `epoch`, or 0 for an unknown epoch above all earlier
-  // ones. Pass nullopt if it is unknown whether an epoch was claimed.
+  // Records a claim that failed after it had visited the records `visited`.
+  // These records now count as durable. If the visitor caused the failure, the
+  // claim's epoch stays claimed. In that case pass the epoch as `epoch`, or
+  // pass 0 if you know only that it is above all earlier epochs. Pass nullopt
+  // if you do not know whether any epoch was claimed.
   void ClaimFailed(std::optional<Epoch> epoch, LogIndex first,
                    const std::vector<std::string>& visited);
   void Appended(Epoch epoch, const std::vector<uint64_t>& records,
@@ -63,12 +66,13 @@ class TRIVET_EXPORT LogChecker {
   void Trimmed(Epoch epoch, LogIndex first_needed);
   void OutOfOrder();
 
-  // The largest epoch claimed, and the records that the latest successful claim
-  // visited.
+  // epoch() returns the largest epoch that was claimed. visited() returns the
+  // records that the latest successful claim has visited.
   Epoch epoch() const { return epoch_; }
   const std::vector<std::string>& visited() const { return visited_; }
 
-  // The index of the first record that no Trim has released.
+  // Returns the index of the first record that the log must still keep. Trim
+  // has allowed the log to discard all earlier records.
   LogIndex trimmed() const { return trimmed_; }
 
   // A deterministic hash of a record. Appended takes these hashes as `records`.
@@ -84,20 +88,23 @@ class TRIVET_EXPORT LogChecker {
   const std::string name_;
   Violations* const violations_;
   Epoch epoch_ = 0;  // The largest epoch claimed.
-  // The last record that the claim of epoch_ visited; nullopt if the visit
-  // stopped early.
+  // The index of the log's last record at the time when epoch_ was claimed.
+  // nullopt if that index is unknown, because the claim failed before it had
+  // visited all records.
   std::optional<LogIndex> claimed_last_ = 0;
   LogIndex trimmed_ = 1;  // The first record that must be kept.
   LogIndex durable_ = 0;  // The last record that must be durable.
   LogIndex last_ = 0;     // The last record appended or visited.
-  std::map<LogIndex, uint64_t> hashes_;  // Of appended or visited records.
+  // Maps the index of each appended or visited record to the record's hash.
+  std::map<LogIndex, uint64_t> hashes_;
   std::vector<std::string> visited_;
 };
 
 // A LogStore that forwards every call to `log` and reports it to `checker`.
 class TRIVET_EXPORT CheckedLog : public LogStore {
  public:
-  // Does not own its arguments. `checker` must outlive every completion.
+  // Does not own its arguments. `checker` must exist until the callback of
+  // every append has run.
   CheckedLog(LogStore* log, LogChecker* checker);
   ~CheckedLog() override;
 

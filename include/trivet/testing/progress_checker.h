@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// ProgressChecker: checks that all work finishes once faults have stopped. It
-// reports violations as "AC5".
+// ProgressChecker: checks that all work finishes once faults have stopped. Its
+// violations have the property name "AC5".
 //
 //   progress.Expect("no shard is in doubt", [&] { return NobodyInDoubt(); });
 //   progress.Await(&sim, absl::Minutes(1));
@@ -33,8 +33,8 @@ class TRIVET_EXPORT ProgressChecker {
   void Expect(std::string what, std::function<bool()> holds);
 
   // Runs `sim` until all conditions hold at the same time, polling every 50 ms
-  // of virtual time. After `limit`, reports each unmet condition as a violation
-  // and returns false.
+  // of virtual time. If `limit` passes first, reports each unmet condition as a
+  // violation and returns false.
   bool Await(Simulation* sim, absl::Duration limit);
 
  private:

@@ -10,12 +10,13 @@
 //   Members      A ring has the members that it was built for.
 //   Fingerprint  Rings with the same members have the same fingerprint.
 //   Owner        Rings with the same fingerprint have the same owner for every
-//                token, according to Diff. Lookups agree too, on a new sample
-//                of range boundaries and random tokens in each call.
+//                token. The checker tests this with Diff, and also compares
+//                lookups. Each call looks up a new sample of range boundaries
+//                and random tokens.
 //
 // All rings must have equal options. The checker cannot detect an error that
-// all hosts share. To find those, compare with another implementation, as
-// trivet's own tests do.
+// all hosts share. To find such errors, compare the ring with another
+// implementation, as trivet's own tests do.
 //
 // Thread safety: thread-compatible.
 
@@ -49,18 +50,22 @@ class TRIVET_EXPORT RingAgreementChecker {
   void Uses(std::string_view host, std::vector<RingNode> members,
             const HashRing& ring);
 
-  // As above, but `members` is any string that uniquely identifies the member
-  // set. Does not check the Members property.
+  // Like the overload above, but `members` is any string that uniquely
+  // identifies the set of members. This overload does not check the Members
+  // property.
   void Uses(std::string_view host, std::string_view members,
             const HashRing& ring);
 
  private:
-  // The first ring seen for a member set or fingerprint. Later rings are
-  // compared with it.
+  // The first ring that the checker has seen with a given set of members or a
+  // given fingerprint. Later rings with the same members or fingerprint are
+  // compared with this ring.
   struct Reference {
     std::string host;
     HashRing ring;
-    std::vector<RangeTransfer> owned;  // Every range, with its owner in `from`.
+    // All token ranges of `ring`. The field `from` of each entry names the
+    // range's owner.
+    std::vector<RangeTransfer> owned;
   };
   void Compare(const Reference& reference, std::string_view host,
                const HashRing& ring);

@@ -13,11 +13,12 @@
 //     return std::make_shared<Bank>(h);            // at every start
 //   });
 //
-// Ports (the executor, transport, logs and store) belong to one run of the
-// process. When the process ends, its ports are disabled first: further calls
-// have no effect, and its pending tasks, completions and messages are
-// destroyed. Then the process object is destroyed. Port pointers stay valid,
-// but disabled, for the lifetime of the Simulation.
+// The executor, the transport, the logs and the store are the process's
+// *ports*. They belong to one run of the process. When the process ends, its
+// ports are disabled first: further calls of a port have no effect, and the
+// process's pending tasks, callbacks and messages are destroyed. Then the
+// process object is destroyed. Pointers to the disabled ports stay valid for
+// the lifetime of the Simulation.
 //
 // Thread safety: none; everything in a Simulation runs on one thread.
 
@@ -51,11 +52,12 @@ namespace testing {
 class TRIVET_EXPORT SimHost {
  public:
   // Creates the process object, at the first start and at every restart.
-  // Returning nullptr means that the start failed; it is retried within
-  // FaultOptions::restart_max.
+  // Returning nullptr means that the start failed; the start is then retried
+  // within FaultOptions::restart_max.
   using Boot = absl::AnyInvocable<std::shared_ptr<void>(SimHost&)>;
 
-  // A `service` for Call() that every host can address and that never crashes.
+  // A value for the `service` argument of Call(). It names a service that every
+  // host can call and that never crashes.
   static constexpr std::string_view kWorld = "world";
 
   SimHost(const SimHost&) = delete;
@@ -65,37 +67,40 @@ class TRIVET_EXPORT SimHost {
   std::string_view name() const;
 
   // --- Ports of the current process -----------------------------------------
-  // Each host's clock has its own origin and rate.
+  // Returns the executor. Each host's clock has its own origin and rate.
   Executor* executor();
 
-  // Delivers an envelope to one of the hosts that called OnReceive() for its
-  // address.
+  // Returns the transport. It delivers each envelope to one of the hosts that
+  // have called OnReceive() for the envelope's destination.
   Transport* transport();
 
-  // A log on this host's disk. After a crash, a prefix of the unsynced records
-  // remains in the page cache. After a power loss, an arbitrary prefix of those
-  // cached records remains.
+  // Returns a log on this host's disk. A crash of the process keeps a prefix of
+  // the unsynced records, in the simulated page cache. A power loss keeps only
+  // an arbitrary prefix of those cached records.
   LogStore* log(std::string_view file);
 
-  // A log that all hosts reach over the network. Accepted records are durable.
-  // An append may arrive after its sender has crashed.
+  // Returns a log that all hosts reach over the network. A record is durable as
+  // soon as the log has accepted it. An append may arrive at the log after its
+  // sender has crashed.
   LogStore* shared_log(std::string_view name);
 
   // A store that all hosts share and reach over the network.
   VersionedStore* versioned_store();
 
-  // Delivers envelopes addressed to `role` to `receive`; nullptr unregisters
-  // the role. A host may serve several roles, and several hosts the same role.
+  // Passes the envelopes that are addressed to `role` to the function
+  // `receive`. A null `receive` unregisters the role. A host may serve several
+  // roles, and several hosts may serve the same role.
   void OnReceive(std::string role, absl::AnyInvocable<void(Envelope)> receive);
 
   // Sends one request to `service`. Use it to build your own ports, as
   // sim_lock_backend.h does.
   //
   // `act` runs on the service unless the request is lost, even if the caller
-  // has crashed meanwhile. It calls `reply` to respond. `done` runs once on
-  // this host, unless the process ends first: with OK, or with kUnavailable if
-  // no reply arrived within `timeout` (default: FaultOptions::call_timeout).
-  // After kUnavailable, `act` may have run or may still run.
+  // has crashed meanwhile. `act` calls `reply` to respond. `done` runs once on
+  // this host, unless this process ends first. `done` gets OK, or kUnavailable
+  // if no reply has arrived within `timeout`. The default `timeout` is
+  // FaultOptions::call_timeout. After kUnavailable, `act` may have run or may
+  // still run.
   // REQUIRES: `service` is a host's name or kWorld.
   using Reply = absl::AnyInvocable<void() &&>;
   void Call(std::string_view service,
@@ -106,34 +111,37 @@ class TRIVET_EXPORT SimHost {
   // --- Custom faults --------------------------------------------------------
   // Returns whether your port or mock should inject a fault now. Like a
   // built-in fault, your fault appears in the trace and in FaultsFired(), can
-  // be muted, and never occurs after Simulation::Calm(). Its id consists of
-  // `kind`, this host, `place` and the number of earlier such calls. `kind`
-  // must differ from the names of the built-in classes.
+  // be suppressed with Simulation::Mute(), and never occurs after
+  // Simulation::Calm(). Its id consists of `kind`, this host, `place` and the
+  // number of earlier calls with the same `kind` and `place` on this host.
+  // `kind` must differ from the names of the built-in fault classes.
   bool Strikes(std::string_view kind, double probability,
                std::string_view place = {});
 
-  // Returns the next seeded random number for `kind` and `place`, for the
-  // parameters of a custom fault. Call it whether or not the fault occurs, so
-  // that muting one fault does not change later ones.
+  // Returns the next seeded random number for `kind` and `place`. Use it for
+  // the parameters of a custom fault, such as the length of a delay. Call it
+  // whether or not the fault occurs. Otherwise, suppressing one fault would
+  // change the numbers that later faults get.
   uint64_t Draw(std::string_view kind, std::string_view place = {});
 
   // Marks a point where the process may crash at random, for example inside
-  // your own port. `in_append` also applies FaultOptions::crash_in_append.
-  // Returns false if the process has crashed: the caller keeps running, but its
-  // ports are disabled.
+  // your own port. If `in_append` is true, the probability
+  // FaultOptions::crash_in_append applies in addition to FaultOptions::crash.
+  // Returns false if the process has crashed. The calling code then keeps
+  // running, but the process's ports are disabled.
   bool PassCrashPoint(bool in_append = false);
 
   const FaultOptions& faults() const;
 
-  // Sets the callback that runs whenever the process ends, before its object is
-  // destroyed, and on a power loss while the host is down. Use it to model your
-  // own disks.
+  // Sets the callback that runs whenever the process ends, before the process
+  // object is destroyed. The callback also runs if the power fails while the
+  // process is down. Use it to model your own disks.
   void OnStop(absl::AnyInvocable<void(bool power_loss)> on_stop);
 
   // --- Control --------------------------------------------------------------
-  // Ends the process and disables its ports at once. If its code is on the
-  // stack, the process object is destroyed after that code returns. The host
-  // stays down until Restart().
+  // Ends the process and disables its ports at once. If the process's own code
+  // is running, the process object is destroyed after that code returns. The
+  // host stays down until Restart().
   void Crash();
   // Calls Crash() and drops the page cache. The cache is dropped even if the
   // process is already down.

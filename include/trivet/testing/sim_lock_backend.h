@@ -10,9 +10,10 @@
 //   auto client = LockClient::Create(host.executor(), &backend, "host-7", {});
 //
 // Requests and replies may be delayed or lost. If only the reply is lost, the
-// request has still taken effect. Works with any LockBackend. Deadlines are
-// ignored: calls fail with kUnavailable after FaultOptions::call_timeout,
-// except AwaitRelease(), which has no timeout.
+// request has still taken effect. The class works with any LockBackend. It
+// ignores the `deadline` arguments. Instead, a call without a reply fails with
+// kUnavailable after FaultOptions::call_timeout. Only AwaitRelease() has no
+// timeout.
 //
 // Thread safety: none, as in every Simulation.
 

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // SimMain: a main() that finds, shrinks and replays failing histories of your
-// service.
+// service. A *history* is one simulation run with one seed. To *shrink* a
+// history is to remove the faults that its failure does not need.
 //
 //   History RunMailbox(const HistoryOptions& options) {
 //     Violations violations;
@@ -53,17 +54,18 @@ TRIVET_NAMESPACE_BEGIN
 namespace testing {
 
 // A named simulation test. Child processes call `run` for one history after
-// another, so it must keep no state between calls. A child is a fork of the
-// program and exits normally: it runs static destructors and std::atexit()
-// handlers. Its stderr is shown after it exits; very long output is cut to its
-// tail.
+// another, so it must keep no state between calls. Each child process is a fork
+// of the program. It exits normally, so it runs static destructors and
+// std::atexit() handlers. A child's stderr is shown after the child exits. If
+// that output is very long, only its end is shown.
 struct TRIVET_EXPORT Scenario {
   std::string name;  // One word without '#', '/' or a leading '-'.
   std::function<History(const HistoryOptions& options)> run;
 };
 
-// Deliberate bugs that prove that the checkers work. `--bug NAME` activates
-// one, and succeeds if some history fails with the bug and passes without it.
+// Deliberate bugs, which show that the checkers can detect a failure. `--bug
+// NAME` activates one bug. That command succeeds if some history fails with the
+// bug and passes without the bug.
 struct TRIVET_EXPORT PlantedBugs {
   // One planted bug, and where to search for it.
   struct Bug {
@@ -72,7 +74,8 @@ struct TRIVET_EXPORT PlantedBugs {
     uint64_t histories_max = 0;  // How many seeds to try, starting at 0.
   };
   std::vector<Bug> bugs;
-  std::function<void(std::string_view name)> activate;  // "" deactivates.
+  // Turns on the bug `name`. An empty name turns the bug off again.
+  std::function<void(std::string_view name)> activate;
 };
 
 // Returns the exit status for main():
@@ -84,8 +87,9 @@ struct TRIVET_EXPORT PlantedBugs {
 //   3  No history failed, but the replay file is stale: it names faults that
 //      no longer occur.
 //
-// A search for a planted bug (--bug without a scenario or --replay) instead
-// returns 0 if the bug was found and 1 if not.
+// With --bug, but with neither a scenario nor --replay, SimMain searches for
+// the planted bug. It then returns 0 if it has found the bug, and 1 if it has
+// not.
 // REQUIRES: the process has only one thread.
 TRIVET_EXPORT int SimMain(int argc, char** argv,
                           const std::vector<Scenario>& scenarios,

@@ -19,10 +19,10 @@
 //        v
 //   tasks, envelopes, completions --> your process
 //
-// Link trivet::testkit to test your own code and adapters with it; no test
-// framework is needed. A Simulation never sleeps. All of trivet's asynchronous
-// APIs run in it, and the random ids that trivet generates derive from the
-// seed.
+// Link trivet::testkit to test your own code and adapters in a Simulation; no
+// test framework is needed. A Simulation never sleeps. All of trivet's
+// asynchronous APIs run in a Simulation, and the random ids that trivet
+// generates derive from the seed.
 //
 // Thread safety: none. Use a Simulation only on the thread that created it.
 // Equal seeds give equal histories, provided that the program neither sorts by
@@ -62,7 +62,8 @@ class TRIVET_EXPORT Simulation {
   // REQUIRES: faults.Validate().ok(). Otherwise prints the error and aborts.
   explicit Simulation(uint64_t seed, FaultOptions faults = {});
 
-  // For a scenario of SimMain. The filter `options.faults` overrides `faults`.
+  // Use this constructor in a Scenario of SimMain. The simulation injects
+  // `faults`, except those that the filter `options.faults` suppresses.
   Simulation(const HistoryOptions& options, FaultOptions faults);
   Simulation(const Simulation&) = delete;
   Simulation& operator=(const Simulation&) = delete;
@@ -71,8 +72,9 @@ class TRIVET_EXPORT Simulation {
   ~Simulation();
 
   // Adds a host, owned by the Simulation, and starts its process before
-  // returning. A host without `boot` runs only the work handed to it and never
-  // crashes at random, which suits a service that other hosts call.
+  // returning. If `boot` is null, the host runs only the tasks and calls that
+  // it is given, and never crashes at random. Use such a host for a service
+  // that other hosts call.
   // REQUIRES: `name` is unused and is not SimHost::kWorld.
   SimHost& AddHost(std::string name, Boot boot = nullptr);
 
@@ -86,17 +88,19 @@ class TRIVET_EXPORT Simulation {
   void PartitionOneWay(std::string_view from, std::string_view to);
   void Heal();
 
-  // Stops injecting random faults and heals all links. A host that a random
-  // fault paused or crashed resumes within FaultOptions::pause_max or
-  // restart_max. Messages in flight keep their delays.
+  // Stops injecting random faults and heals all links. If a random fault has
+  // paused a host, the host resumes within FaultOptions::pause_max. If a random
+  // fault has crashed a host, the host restarts within restart_max. Messages in
+  // flight keep their delays.
   void Calm();
 
-  // Runs events for `span` of virtual time. Any span may be infinite: virtual
-  // time ends after 73 years.
+  // Runs events for `span` of virtual time. `span` may be infinite, because
+  // virtual time ends after 73 years.
   void RunFor(absl::Duration span);
 
-  // Runs events until `goal` returns true. Returns kDeadlineExceeded, with the
-  // tail of the trace, if it is still false after `limit` of virtual time.
+  // Runs events until `goal` returns true. If `goal` is still false after
+  // `limit` of virtual time, returns kDeadlineExceeded with the last lines of
+  // the trace.
   absl::Status RunUntil(absl::FunctionRef<bool()> goal, absl::Duration limit);
 
   // Calls `callback` after every event from now on, for checking invariants.
@@ -112,11 +116,12 @@ class TRIVET_EXPORT Simulation {
   uint64_t Draw(std::string_view what, uint64_t ordinal) const;
 
   // --- Results --------------------------------------------------------------
-  // One line per notable event; equal seeds give equal traces. Long runs keep
-  // only the latest lines.
+  // Returns the trace, which has one line for each notable event. Equal seeds
+  // give equal traces. In a long run, only the latest lines are kept.
   std::string Trace() const;
 
-  // A hash of all events since the start, equal on every platform.
+  // Returns a hash of all events since the start. The same run gives the same
+  // hash on every platform.
   uint64_t TraceHash() const;
 
   // Adds `text` to the trace as one line.
@@ -129,12 +134,14 @@ class TRIVET_EXPORT Simulation {
 
   // FaultsFired() lists the random faults injected so far. Mute() suppresses
   // faults by id; call it before the first AddHost(). To find the cause of a
-  // failure, rerun the seed and mute faults for as long as it still fails.
+  // failure, rerun its seed with more and more faults muted, as long as the run
+  // still fails.
   std::vector<Fault> FaultsFired() const;
   void Mute(const std::vector<std::string>& fault_ids);
 
   // Collects the results above and `violations` in a History. `configuration`
-  // describes the test's seeded choices other than faults.
+  // describes the settings, other than faults, that the test has derived from
+  // the seed.
   History Report(const Violations& violations,
                  std::string_view configuration = {}) const;
 

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // ToldChecker: checks that the outcome reported to a caller is the final
-// outcome of the transaction. It reports violations as "CL".
+// outcome of the transaction. Its violations have the property name "CL".
 //
 //   Reported  Requirement
-//   commit    No participant aborts after its counted vote, and every
-//             participant eventually commits. Participants that left with a
-//             read-only vote are exempt.
+//   commit    No participant aborts after the coordinator has counted its vote,
+//             and every participant eventually commits. Participants that voted
+//             read-only are exempt.
 //   abort     No participant commits.
 //   both      Always a violation.
 //   neither   No participant has committed at the end of the run.
@@ -37,25 +37,26 @@ class TRIVET_EXPORT ToldChecker {
  public:
   explicit ToldChecker(Violations* violations);
 
-  // Records that a caller learned `decision` from an Outcome, OutcomeOf or
-  // Untold.
+  // Records that a caller learned `decision` from an Outcome, from
+  // Coordinator::OutcomeOf or from Coordinator::Untold.
   void Told(const TxnId& id, Decision decision);
 
-  // These methods are as in AtomicityChecker. A read-only vote exempts the
-  // participant, unless a different vote of that participant is counted.
+  // These methods work as in AtomicityChecker. A participant that has voted
+  // read-only need not commit, unless Counted reports a different vote from
+  // that participant.
   void Knows(const TxnId& id, const std::vector<std::string>& participants);
   void Voted(const TxnId& id, std::string_view participant, Vote::Kind vote);
   void Counted(const TxnId& id, std::string_view participant, Vote::Kind vote);
   void Committed(const TxnId& id, std::string_view participant);
   void Aborted(const TxnId& id, std::string_view participant);
 
-  // Call Finish at the end of a run, when all transactions have settled.
+  // Call Finish at the end of a run, when all transactions have ended.
   //
-  // `excused` returns true for a participant that need not commit. That applies
-  // if the participant is permanently lost, or if its coordinator is
-  // permanently lost and the branch is still prepared. The participant ""
-  // stands for the coordinator: return true if the coordinator was lost and so
-  // could not report the outcome.
+  // `excused` returns true for a participant that need not commit. Return true
+  // if the participant is permanently lost. Also return true if its coordinator
+  // is permanently lost and its branch is still prepared. An empty
+  // `participant` stands for the coordinator. In that case, return true if the
+  // coordinator was lost and therefore could not report the outcome.
   using Excused =
       absl::FunctionRef<bool(const TxnId& id, std::string_view participant)>;
   void Finish(Excused excused = [](const TxnId&, std::string_view) {
@@ -69,7 +70,9 @@ class TRIVET_EXPORT ToldChecker {
     std::set<std::string, std::less<>> left;
     std::set<std::string, std::less<>> counted;
     std::set<std::string, std::less<>> committed;
-    std::set<std::string, std::less<>> aborted;  // Not prepared again since.
+    // The participants that have aborted, and have not prepared the transaction
+    // again.
+    std::set<std::string, std::less<>> aborted;
   };
   void Report(const TxnId& id, std::string_view what);
 

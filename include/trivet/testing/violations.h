@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Violations: the list of property violations found in a run. Each checker
-// observes the run from outside, and all checkers report to the same list. The
-// list must outlive them.
+// Violations: the list of property violations found in a run. A checker, such
+// as AtomicityChecker, observes the run and adds the violations that it finds.
+// All checkers report to the same list, which must outlive them.
 //
 //   Violations violations;
 //   AtomicityChecker atomicity(&violations);
@@ -28,7 +28,7 @@ namespace testing {
 class TRIVET_EXPORT Violations {
  public:
   // Adds the entry "property: what". `property` is a short name such as "AC1".
-  // list() keeps only the first 100 entries; count() includes all of them.
+  // list() keeps only the first 100 entries; count() counts all entries.
   void Add(std::string_view property, std::string_view what);
 
   bool empty() const { return count_ == 0; }

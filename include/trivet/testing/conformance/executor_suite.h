@@ -39,16 +39,18 @@ class TRIVET_EXPORT ExecutorSubject {
   virtual Executor* executor() = 0;
   virtual Pace pace() const = 0;
 
-  // The maximum number of tasks that run concurrently. The check of the tasks'
-  // order lets up to this many tasks overtake one another.
+  // Returns the maximum number of tasks that the executor runs concurrently.
+  // The test of the tasks' order allows a task to overtake up to threads() - 1
+  // earlier tasks.
   virtual int threads() const { return 1; }
 
   // Optional hook: destroys the executor. Returns false if unsupported.
   virtual bool Destroy() { return false; }
 
-  // Optional hook, needed only if Now() equals the Unix time: adds `step` to
-  // the time of day that the executor would read, as libfaketime can. Do not
-  // set the machine's clock. Returns false if unsupported.
+  // Optional hook, needed only if Now() equals the Unix time. The hook adds
+  // `step` to the time of day as the executor would read it, for example
+  // through libfaketime. It must not set the machine's clock. Returns false if
+  // unsupported.
   virtual bool ShiftFakeTimeOfDay(absl::Duration /*step*/) { return false; }
 };
 

@@ -1,14 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Registers each promise of a conformance suite as a GoogleTest test. This is
-// the only trivet header that needs GoogleTest, which you link yourself.
+// Registers each promise of a conformance suite as a GoogleTest test. A promise
+// is the test of one clause of a contract; see promise.h. This is the only
+// trivet header that needs GoogleTest, which you link yourself.
 //
 //   TRIVET_TEST_CONFORMANCE(MyExecutor, ExecutorSuite,
 //                           [] { return std::make_unique<MySubject>(); });
 //
-// This defines MyExecutor_ExecutorSuite.NowNeverDecreases and so on. A promise
-// that cannot be checked is skipped with its reason, such as the hook to add.
-// An expected failure is skipped too:
+// The macro defines the test MyExecutor_ExecutorSuite.NowNeverDecreases, and so
+// on for each promise. If a promise cannot be checked, its test is skipped, and
+// the message gives the reason, such as a missing hook. The test of a promise
+// that you list as an expected failure is reported as skipped too:
 //
 //   TRIVET_TEST_CONFORMANCE(MyRedis, LockBackendSuite, MakeRedis,
 //                           {{"FencedAcrossRestart", "it has no disk"}});

@@ -25,8 +25,8 @@
 //   FindHeld     FindsEachHeldSlot             (the same)
 //   ReadClock    TellsTheTime                  (the same)
 //
-// The suite cannot test that a backend has no timers or retries of its own, or
-// the state of a lock after an error.
+// The suite cannot test that a backend has no timers or retries of its own, nor
+// can it test the state of a lock after an error.
 
 #ifndef TRIVET_TESTING_CONFORMANCE_LOCK_BACKEND_SUITE_H_
 #define TRIVET_TESTING_CONFORMANCE_LOCK_BACKEND_SUITE_H_
@@ -57,10 +57,10 @@ class TRIVET_EXPORT LockBackendSubject {
   virtual MonotonicTime Now() const = 0;
 
   // Returns the ttl of the suite's leases. The suite clamps it to the limits in
-  // Traits(). Promises wait for several ttls, so a real-time subject should
-  // return a short one, but at least ten times the longest request latency. If
-  // a step is delayed by more than a tenth of the ttl, a promise that appears
-  // broken is reported as not checked.
+  // Traits(). The tests wait for several ttls, so return a short ttl if the
+  // backend runs in real time. The ttl should still be at least ten times the
+  // longest latency of a request. If a step of a test is delayed by more than a
+  // tenth of the ttl, a failure of that test is reported as "not checked".
   virtual absl::Duration ttl() const { return absl::Seconds(10); }
 
   // Optional hook: shuts down the backend and its store, then reopens them. No
@@ -71,16 +71,17 @@ class TRIVET_EXPORT LockBackendSubject {
   virtual bool Destroy() { return false; }
 
   // Optional hook: returns a second backend on the same store, as another
-  // process would have. The suite uses it to race two requests. If your backend
-  // sends one request at a time, only this hook can reveal a store that lets
-  // both racing writes win. The hook is also needed if the store extends its
-  // leases when it restarts.
+  // process would have. The suite uses the two backends to send two requests at
+  // the same time. If your backend sends one request at a time, only this hook
+  // can reveal a store that accepts both of two conflicting writes. The hook is
+  // also needed if the store extends its leases when it restarts.
   virtual LockBackend* rival() { return nullptr; }
 
   // Optional hook: like Restart, but also discards every write that was not
   // synced, as a power cut does. Closing the store or killing its process does
-  // not do that. Without this hook, a missing sync goes unnoticed; see "Power
-  // cuts" in src/manual/reference/testkit.md. Returns false if unsupported.
+  // not discard such writes. Without this hook, a missing sync goes unnoticed;
+  // see "Power cuts" in src/manual/reference/testkit.md. Returns false if
+  // unsupported.
   virtual bool RestartWithoutUnsyncedWrites() { return false; }
 };
 

@@ -26,9 +26,10 @@
 // not checked.
 //
 // The suite cannot test that appends are never retried, that checksums detect
-// corruption (kDataLoss), or other failure modes. Trim is only a hint, so the
-// suite does not require it to discard anything. It cuts the power only after
-// Trim has returned, so it cannot interrupt work that is done inside that call.
+// corruption (kDataLoss), or how the store handles other failures. Trim is only
+// a hint, so the suite does not require the store to discard any record. The
+// suite simulates a power cut only after Trim has returned, so it cannot
+// interrupt the work that the store does inside Trim.
 
 #ifndef TRIVET_TESTING_CONFORMANCE_LOG_STORE_SUITE_H_
 #define TRIVET_TESTING_CONFORMANCE_LOG_STORE_SUITE_H_
@@ -74,8 +75,8 @@ class TRIVET_EXPORT LogStoreSubject {
   virtual void Start() = 0;
 
   // Optional hook: returns a second LogStore for the same log, as another host
-  // would open it while log() is open. Returns nullptr if only one can be open
-  // at a time.
+  // would open it while log() is open. Returns nullptr if only one LogStore can
+  // have the log open at a time.
   virtual LogStore* rival() { return nullptr; }
 
   // Optional hook: makes the next append fail with any code except kAborted.

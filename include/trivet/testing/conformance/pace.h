@@ -6,7 +6,8 @@
 //   Pace pace;  // Real time.
 //   Pace simulated([&sim](absl::Duration span) { sim.RunFor(span); });
 //
-// Copies share their state, so a callback that may run late can keep a copy.
+// Copies of a Pace share their state. A callback that may outlive the original
+// Pace can therefore keep a copy.
 //
 // Thread safety: thread-safe in real time. In virtual time, use it only on the
 // simulation's thread.
@@ -27,8 +28,8 @@ namespace testing {
 
 class TRIVET_EXPORT Pace {
  public:
-  // Uses real time. `patience` is the timeout of Await. It can be generous,
-  // because Await returns as soon as its goal holds.
+  // Uses real time. `patience` is the timeout of Await. The timeout can be
+  // generous, because Await returns as soon as its goal holds.
   explicit Pace(absl::Duration patience = absl::Seconds(60));
 
   // Uses virtual time, with a patience of 60 seconds. `run` must advance the
@@ -39,7 +40,7 @@ class TRIVET_EXPORT Pace {
   absl::Duration patience() const;
 
   // Runs `change` under the Pace's mutex. Use it for all changes to state that
-  // a goal reads. `change` must not block.
+  // the `goal` of Await or AwaitFor reads. `change` must not block.
   void Update(absl::FunctionRef<void()> change) const;
 
   // Waits until `goal` returns true. Returns false on timeout.

@@ -9,15 +9,18 @@
 //   factory --> subject --> promise 1 --> kept | broken: why | not checked: why
 //   factory --> subject --> promise 2 --> ...
 //
-// A subject wraps the implementation under test. The factory creates a new
-// subject and implementation for each promise. This header needs no test
-// framework; conformance/gtest.h registers promises with GoogleTest.
+// A *subject* is an object of yours that wraps the implementation under test.
+// Its optional methods, called *hooks*, let a promise do more, such as restart
+// the store. The factory creates a new subject and implementation for each
+// promise. This header needs no test framework; conformance/gtest.h registers
+// promises with GoogleTest.
 //
 // A promise that was not checked proves nothing. If the subject lacks a hook
 // that the promise needs, Finding::text names that hook.
 //
-// If an implementation cannot keep a promise, name it in an ExpectedFailure.
-// The promise must then fail, which keeps the list of exceptions up to date.
+// If an implementation cannot keep a promise, name it in an ExpectedFailure. If
+// a promise that you have named there passes, that counts as an error, so your
+// list of expected failures cannot become outdated.
 //
 // Thread safety: none. Promises start the threads that they need.
 
@@ -48,11 +51,13 @@ struct TRIVET_EXPORT Finding {
   Kind kind = kKept;
   std::string text;
 
-  // With kKept: an improvement that the contract does not demand, or "".
+  // If `kind` is kKept, this may suggest an improvement that the contract does
+  // not demand. Otherwise it is empty.
   std::string advice = {};
 
-  // With kBroken: a thread is blocked inside the implementation. TryPromise
-  // then leaks the subject, whose destructor would hang or crash.
+  // True if `kind` is kBroken and a thread is still blocked inside the
+  // implementation. TryPromise then leaks the subject, because the subject's
+  // destructor would hang or crash.
   bool is_stuck = false;
 
   static Finding Kept() { return {}; }
@@ -113,9 +118,10 @@ std::vector<TriedPromise> TryAll(const SubjectFactory<Suite>& make) {
 TRIVET_EXPORT std::string DescribeFindings(
     const std::vector<TriedPromise>& tried);
 
-// Applies `expected` to a finding. If `promise` is listed, kBroken becomes
-// kNotChecked with the listed reason, and any other result becomes kBroken.
-// Otherwise returns `finding` unchanged.
+// Adjusts the `finding` of `promise` for the list of expected failures. If
+// `expected` lists the promise, a kBroken finding becomes kNotChecked with the
+// listed reason, and any other finding becomes kBroken. If `expected` does not
+// list the promise, returns `finding` unchanged.
 TRIVET_EXPORT Finding
 JudgeFinding(std::string_view promise, Finding finding,
              const std::vector<ExpectedFailure>& expected);

@@ -29,7 +29,7 @@
 // it needs Restart. If the subject lacks that support, the promise is not
 // checked. The suite also skips the promises for methods that the resource does
 // not implement. Like a participant, the suite calls Fence before any other
-// method, also after each Restart.
+// method, and again after each Restart.
 //
 // A resource may vote no at any time, and Apply may fail temporarily, so the
 // suite retries for up to Pace::patience(). The suite cannot test that calls
@@ -55,9 +55,10 @@ namespace testing {
 // transaction has used it.
 class TRIVET_EXPORT ResourceSubject {
  public:
-  // The capacity that the resource must have, in committed plus prepared
-  // transactions. Give it no more, or the suite cannot detect an abort that
-  // leaks its reservation.
+  // The capacity that the resource must have: it must have room for kRoom
+  // transactions, counting both committed and prepared ones. Give the resource
+  // no more capacity than that. Otherwise the suite cannot detect an abort that
+  // fails to free the capacity that its transaction has reserved.
   static constexpr int kRoom = 10;
 
   virtual ~ResourceSubject() = default;
@@ -67,39 +68,40 @@ class TRIVET_EXPORT ResourceSubject {
 
   // Returns the work for a new transaction that uses one unit of capacity. May
   // be called more than kRoom times. kRoom transactions must be able to stay
-  // prepared at once, so no two may lock the same row.
+  // prepared at once, so no two of them may lock the same row.
   virtual std::string NewWork() = 0;
 
-  // Returns how many times such work has taken effect, judging by the data that
-  // it changes. Called only while no transaction is prepared.
+  // Returns how many works from NewWork have taken effect, judging by the
+  // resource's data. Called only while no transaction is prepared.
   virtual int CountDone() = 0;
 
   // Optional hook: returns work that gets a no vote, or "" if there is none.
   virtual std::string refused_work() { return ""; }
 
   // Optional hook: simulates the worst crash that the resource must survive,
-  // then reopens it. Calls may be in flight. Also destroy the executor that
-  // runs the resource's callbacks, since it may still hold a `done`. Returns
-  // false if unsupported.
+  // then reopens the resource. Calls may be in flight. The hook must also
+  // destroy the executor that runs the resource's callbacks, because that
+  // executor may still hold a `done` callback. Returns false if unsupported.
   virtual bool Restart() { return false; }
 
   // Optional hook: returns a second object for the same data, as a standby
-  // process would open it, or nullptr. The subject owns it.
+  // process would open it, or nullptr. The subject owns the returned object.
   virtual Resource* standby_resource() { return nullptr; }
 
   // Optional hook: returns two works that must not be prepared at the same
   // time, such as two increments of one row, or two bookings of the last seat.
-  // Either one alone gets a yes vote, and adds one to CountDone() if it
-  // commits. The second branch may vote no, or wait for the first. Called at
-  // most once. Returns empty strings if unsupported.
+  // Each work alone gets a yes vote, and adds 1 to CountDone() if it commits.
+  // While one work is prepared, the resource may vote no on the other work, or
+  // make it wait. Called at most once. Returns empty strings if unsupported.
   virtual std::pair<std::string, std::string> NewConflictingWorkPair() {
     return {};
   }
 
   // Optional hook: like Restart, but also discards every write that was not
   // synced, as a power cut does. Closing the store or killing its process does
-  // not do that. Without this hook, a missing sync goes unnoticed; see "Power
-  // cuts" in src/manual/reference/testkit.md. Returns false if unsupported.
+  // not discard such writes. Without this hook, a missing sync goes unnoticed;
+  // see "Power cuts" in src/manual/reference/testkit.md. Returns false if
+  // unsupported.
   virtual bool RestartWithoutUnsyncedWrites() { return false; }
 };
 

@@ -16,9 +16,9 @@
 //                        ConcurrentSendsStayIntact (real time only)
 //
 // A transport may lose, delay, duplicate and reorder envelopes, so the suite
-// resends until one arrives and accepts any number of copies. The transport
-// must deliver a payload of kPayloadMax bytes, unless the subject declares a
-// lower payload_max().
+// resends each envelope until it arrives, and accepts any number of copies. The
+// transport must deliver a payload of kPayloadMax bytes, unless the subject
+// declares a lower payload_max().
 //
 // A data race in Send shows only by chance. Also run the suite under
 // ThreadSanitizer.
@@ -67,7 +67,7 @@ class TRIVET_EXPORT TransportSubject {
   // The largest payload that the transport delivers, in bytes.
   virtual size_t payload_max() const { return kPayloadMax; }
 
-  // Optional hook: routes `role` to a peer that takes no bytes, such as a
+  // Optional hook: routes `role` to a peer that accepts no data, such as a
   // socket that is never read, or an address without a listener. Called before
   // transport(). Returns false if unsupported.
   virtual bool RouteToUnresponsivePeer(std::string_view /*role*/) {

@@ -17,8 +17,8 @@
 //   Each key        RegistersAreIndependent, KeysAndValuesAreAnyBytes
 //   Done            EveryCallIsAnsweredOnce
 //
-// The suite does not test the state after an error other than kAborted, which
-// the contract leaves unknown.
+// The suite does not test the state of a register after an error other than
+// kAborted, because the contract leaves that state unknown.
 
 #ifndef TRIVET_TESTING_CONFORMANCE_VERSIONED_STORE_SUITE_H_
 #define TRIVET_TESTING_CONFORMANCE_VERSIONED_STORE_SUITE_H_
@@ -43,17 +43,18 @@ class TRIVET_EXPORT VersionedStoreSubject {
   virtual Pace pace() const = 0;
 
   // Optional hook: simulates the worst crash that the store must survive, then
-  // reopens it. No call is in flight. Returns false if unsupported.
+  // reopens the store. No call is in flight. Returns false if unsupported.
   virtual bool Restart() { return false; }
 
   // Optional hook: returns a second client of the same store, as another host
-  // would open it. Returns nullptr if only one can be open at a time.
+  // would open it. Returns nullptr if only one client can be open at a time.
   virtual VersionedStore* rival() { return nullptr; }
 
   // Optional hook: like Restart, but also discards every write that was not
   // synced, as a power cut does. Closing the store or killing its process does
-  // not do that. Without this hook, a missing sync goes unnoticed; see "Power
-  // cuts" in src/manual/reference/testkit.md. Returns false if unsupported.
+  // not discard such writes. Without this hook, a missing sync goes unnoticed;
+  // see "Power cuts" in src/manual/reference/testkit.md. Returns false if
+  // unsupported.
   virtual bool RestartWithoutUnsyncedWrites() { return false; }
 };
 
