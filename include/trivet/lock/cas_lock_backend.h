@@ -7,39 +7,47 @@
 //                    |<------- ttl --------->| CAS(v9 -> lease B, token 10)
 //
 // Each lock has one register (a key of the VersionedStore), which holds the
-// lease id, the ttl and a heartbeat counter. A contender takes the lock over
-// only after it has seen the register stay unchanged for the whole stored ttl.
-// It counts from the *reply* to the first read that returned this version, so
-// clocks are never compared. The fencing token is the version that the grant
-// replaced, plus one. It is stored in the value, and renewals keep it.
+// lease id, the ttl and a counter that each renewal increments (`beat` in the
+// picture). A contender, which is a process that wants the lock, takes the lock
+// over only after it has seen the register stay unchanged for the whole stored
+// ttl. The contender measures that time on its own clock, from the *reply* to
+// its first read of the register's current version. The clocks of two machines
+// are therefore never compared.
+//
+// The fencing token is the register's version before the grant, plus one. The
+// token is stored in the register's value, and renewals keep it.
 //
 // A process that tries only once, as a cron job does, cannot watch the register
-// for a whole ttl. It takes over from a dead holder in one of two ways:
+// for a whole ttl. Such a process takes the lock over from a dead holder in one
+// of two ways:
 //
 //   * At once, if the store reports a VersionedValue::age of at least the ttl.
-//     A process that polls more often than once a ttl ignores the age of a new
-//     version, and relies on its own reads.
+//     A process that reads the register more often than once per ttl ignores
+//     the reported age of a new version. It measures the age with its own reads
+//     instead.
 //   * Otherwise, the first process writes the time at which it saw the lease
-//     into a second register, "trivet/seen/NAME". Another process takes over if
-//     it finds the lease unchanged at least ttl + 1 s after that time. Both
-//     must have the same Executor::ClockName(). For a ThreadExecutor, that
-//     means the same machine since its last boot.
+//     into a second register, "trivet/seen/NAME". A later process takes the
+//     lock over if it finds the lease unchanged at least ttl + 1 s after that
+//     time. Both processes must have the same Executor::ClockName(). For a
+//     ThreadExecutor, that means the same machine since its last boot.
 //
 // Delete a lock's register, "trivet/lock/NAME", only while the lock is free. If
 // you delete the register of a held lock, the result depends on which process
-// asks next. A process that recently saw the lock held recreates the register
-// as held for one ttl. Any other process gets the lock at once. Tokens still
-// rise if the store's versions keep rising after a deletion, as in etcd,
-// PostgreSQL and SQLite. A register that was restored to an earlier, free
-// version is treated like a deleted one.
+// requests the lock next. A process that recently saw the lock held recreates
+// the register, and marks the lock as held for one more ttl. Any other process
+// gets the lock at once. Tokens still rise if the store's versions keep rising
+// after a deletion, as in etcd, PostgreSQL and SQLite. If a restore sets a
+// register back to an earlier version in which the lock was free, the register
+// is treated as deleted.
 //
 // A register that holds anything but a trivet lease is never overwritten.
 // Requests for that lock fail with kDataLoss, or with kUnimplemented if a newer
 // trivet wrote the register.
 //
-// Waiters poll, and are served in no particular order. The backend remembers
-// its observations of the 16,384 most recently used locks, so a contender that
-// polls rarely still takes over an expired lease.
+// Waiters poll, and are served in no particular order. For the 16,384 most
+// recently used locks, the backend remembers since when it has seen each
+// register unchanged. A contender can therefore take over an expired lease even
+// if its attempts are far apart.
 //
 // The destructor completes pending requests with kUnavailable. A request made
 // from one of those callbacks fails the same way, inside the call.

@@ -7,10 +7,11 @@
 //   resource                                     gate: 34 is the    v
 //                                                highest, 33 is REFUSED
 //
-// A lease holder can be paused past its expiry and not know it. So every grant
-// carries a token larger than all earlier tokens for that lock, the holder
-// sends it with each write, and the resource refuses a token smaller than the
-// largest it has seen. FencingGate implements the resource's check.
+// A lease holder can be paused until its lease has expired, and not notice the
+// pause. Every grant therefore carries a token that is larger than all earlier
+// tokens for that lock. The holder sends its token with each write. The
+// resource that it writes to refuses a token that is smaller than the largest
+// token seen so far. FencingGate implements the resource's check.
 //
 //   absl::Status admitted = gate.Admit(token);  // at the resource
 //   if (!admitted.ok()) return admitted;
@@ -36,17 +37,18 @@ TRIVET_NAMESPACE_BEGIN
 
 // How reliably a backend's tokens increase, from weakest to strongest.
 enum class FenceStrength {
-  kNone,                     // Unordered: a quorum of independent stores.
-  kMonotonicUnlessDataLost,  // May decrease after a Redis failover.
-  kMonotonic,                // Decreases only if the store is restored.
+  kNone,                     // Tokens have no order, as with QuorumLockBackend.
+  kMonotonicUnlessDataLost,  // Tokens may decrease after a Redis fail-over.
+  kMonotonic,                // Tokens decrease only if the store is restored.
 };
 
 // "none", "monotonic unless data is lost", "monotonic".
 TRIVET_EXPORT std::string_view ToString(FenceStrength strength);
 
-// Tokens are partially ordered. `generation` changes when the store is rebuilt,
-// and tokens of different generations cannot be compared, so a gate refuses
-// them. There is no operator<; use CheckFence.
+// Tokens are partially ordered. `generation` changes when the lock store is
+// rebuilt, and tokens of different generations cannot be compared. A
+// FencingGate therefore refuses a token whose generation differs from that of
+// its highest token. There is no operator<; use CheckFence.
 struct FencingToken {
   uint64_t generation = 0;
   uint64_t value = 0;  // 0 is smaller than every granted token.
@@ -69,18 +71,20 @@ TRIVET_EXPORT std::string ToString(FencingToken token);
 TRIVET_EXPORT absl::StatusOr<FencingToken> ParseFencingToken(
     std::string_view text);
 
-// Checks `token` for a resource that stores `highest` itself. Returns:
+// Checks the `token` of a write against `highest`, the largest token that the
+// resource has admitted so far. Use it if the resource stores `highest` itself,
+// without a FencingGate. Returns:
 //   OK                   Admit the write and store `token` as the highest.
 //   kFailedPrecondition  The token is stale: a later holder has written.
 //   kAborted             The generations differ. An operator must decide which
-//                        store is authoritative.
+//                        generation's lock store is the valid one.
 //   kInvalidArgument     The token's value is 0, which is never valid.
 TRIVET_EXPORT absl::Status CheckFence(std::optional<FencingToken> highest,
                                       FencingToken token);
 
-// The resource's side of fencing, one gate per lock. A resource that outlives
-// the process must keep highest() with the data it protects, and update both
-// together.
+// Checks the tokens of the writes to a resource. Use one gate for each lock. If
+// the resource's data outlives the process, store highest() with that data, and
+// update both in one atomic step.
 //
 // Thread safety: thread-compatible.
 class TRIVET_EXPORT FencingGate {

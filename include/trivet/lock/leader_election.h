@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // LeaderElection: elects one leader among the candidates for a role. The leader
-// holds the lock that has the election's name. If it loses the lock, it becomes
-// a candidate again.
+// holds the lock that has the election's name. A leader that loses the lock
+// becomes a candidate again.
 //
 //   Scheduler events;  // Your subclass of LeaderEvents.
 //   LeaderElection election(locks.get(), "scheduler", &events);
@@ -13,12 +13,13 @@
 //     ^                 |   ^                  |
 //     +---- Resign -----+   +--- OnDeposed ----+
 //
-// A leader can be deposed before it is notified. Call CheckLeading() before
-// each step, and pass the term, a fencing token, with every write.
+// A leader can lose its lock before OnDeposed tells it so. Call CheckLeading()
+// before each step of the leader's work. Pass term(), which is the leader's
+// fencing token, with every write.
 //
 // LeaderObserver reports the current leader. Any process can use it.
 //
-// Thread safety: both are thread-safe.
+// Thread safety: both classes are thread-safe.
 
 #ifndef TRIVET_LOCK_LEADER_ELECTION_H_
 #define TRIVET_LOCK_LEADER_ELECTION_H_
@@ -43,8 +44,9 @@ TRIVET_NAMESPACE_BEGIN
 
 // A candidate's callbacks. They run on the executor, one at a time, with no
 // mutex held. Each OnElected is followed by OnDeposed, unless the leader
-// resigns first. Do the leader's work elsewhere: a running callback delays all
-// other callbacks of the LockClient, including OnDeposed.
+// resigns first. Do not do the leader's work inside a callback, because a
+// running callback delays all other callbacks of the LockClient, including
+// OnDeposed.
 class TRIVET_EXPORT LeaderEvents {
  public:
   virtual ~LeaderEvents() = default;
@@ -62,9 +64,10 @@ class TRIVET_EXPORT LeaderEvents {
   virtual void OnCampaignFailed(absl::Status why) = 0;
 
   // An attempt to get the lock has failed, for example because a permission is
-  // missing. The campaign goes on after a pause, which grows up to 10 s. If the
-  // store is down, this method is called once, after a few seconds.
-  // CheckLeading reports both kinds of error too.
+  // missing. The campaign goes on after a pause, which grows up to 10 s. An
+  // outage of the store causes only one call of this method, a few seconds
+  // after the outage begins. CheckLeading also reports these errors and those
+  // of OnCampaignFailed.
   // NOLINTNEXTLINE(performance-unnecessary-value-param): like the others.
   virtual void OnCampaignError(absl::Status /*why*/) {}
 };
@@ -88,7 +91,7 @@ class TRIVET_EXPORT LeaderElection {
   // Ends the campaign, and any leadership, immediately. Does not call
   // OnDeposed. If this object is the leader, `done` behaves as in
   // Lease::ReleaseAsync and runs after any LeaderEvents callback in progress.
-  // Otherwise it runs inside this call.
+  // If this object is not the leader, `done` runs inside this call.
   void ResignAsync(absl::AnyInvocable<void(absl::Status) &&> done);
   absl::Status Resign();  // REQUIRES: executor->MayBlock().
 
@@ -102,7 +105,7 @@ class TRIVET_EXPORT LeaderElection {
   // CheckLeading returns OK if this candidate is certainly the leader now, and
   // otherwise kFailedPrecondition with the reason. term() returns the leader's
   // fencing token. If this candidate is not the leader, the token's value is 0,
-  // which every FencingGate refuses. Neither does I/O.
+  // which every FencingGate refuses. Neither method does I/O.
   absl::Status CheckLeading() const;
   FencingToken term() const;
 
@@ -114,8 +117,9 @@ class TRIVET_EXPORT LeaderElection {
 // Polls the backend for the leader of an election.
 class TRIVET_EXPORT LeaderObserver {
  public:
-  // nullopt if there is no leader, or the error of LockBackend::Inspect.
-  // Polling continues after every error except kUnimplemented.
+  // The result of one poll: the leader, nullopt if there is no leader, or the
+  // error of LockBackend::Inspect. Polling continues after every error except
+  // kUnimplemented.
   using Leader = absl::StatusOr<std::optional<LeaseHolder>>;
   using OnChange = absl::AnyInvocable<void(const Leader& leader)>;
 

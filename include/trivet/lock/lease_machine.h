@@ -16,23 +16,27 @@
 //
 // Invariants, asserted where possible. Test names carry these labels.
 //
-//   L1  Validity counts from the moment a request was *sent*. It ends at sent +
-//       granted_ttl / clock_rate_bound - margin. If an earlier request with an
-//       unknown outcome may have created the grant, a renewal confirms the
-//       grant before the lease counts as held.
-//   L2  Any step at or after the end of validity first enters kLost, which is
-//       final.
-//   L3  One machine is one acquisition. All its retries use the same lease id.
-//   L4  An unknown outcome counts as neither "free" nor "held": the machine
-//       retries or releases. Giving up also releases.
-//   L5  If a grant or a place in the store's queue arrives after the machine
-//       has given up, released or lost the lease, the machine releases it. A
+//   L1  A lease's *validity* is the time for which its holder may rely on it.
+//       Validity counts from the moment a request was *sent*, and ends at
+//       sent + granted_ttl / clock_rate_bound - margin. A grant may stem from
+//       an earlier request whose outcome was unknown. In that case, the machine
+//       confirms the grant with a renewal before the lease counts as held.
+//   L2  If a step runs at or after the end of the validity, the machine enters
+//       kLost before it handles the step's event. kLost is final.
+//   L3  One machine handles one acquisition of a lock. All its retries use the
+//       same lease id.
+//   L4  If a request has an unknown outcome, the machine assumes neither that
+//       the lock is free nor that it holds the lock. It retries, or sends a
+//       Release. It also sends a Release when it gives up waiting.
+//   L5  A reply to an Acquire may arrive after the machine has given up,
+//       released or lost the lease. The machine then sends a Release, because
+//       the Acquire may have left a grant or an entry in the store's queue. A
 //       late reply never revives a lost lease. A held lease keeps its first
 //       token.
 //   L6  Hints (MaybeFreed) may be lost, late, duplicated or spurious.
 //   L7  The machine renews after min(renew_after, granted_ttl / 3), so two
-//       attempts fit into the validity. A renewal never shortens the validity.
-//       A renewal that returns a different token loses the lease.
+//       attempts to renew fit into the validity. A renewal never shortens the
+//       validity. If a renewal returns a different token, the lease is lost.
 //   L8  A refused renewal leads to kLost, and a refused release to kReleased.
 //
 // No I/O, no clock, no threads, no virtual calls. Thread-compatible.
@@ -79,13 +83,15 @@ class TRIVET_EXPORT LeaseMachine {
     bool wait = true;  // If false, makes one attempt only.
     // If true, the first attempt is finished even if it outlasts `give_up_at`.
     bool finish_first_attempt = false;
-    // Raises LeaseOptions::retry_min and retry_max to at least this value while
-    // the machine waits for the lock.
+    // While the machine waits for the lock, it uses this value in place of
+    // LeaseOptions::retry_min and retry_max, wherever this value is larger.
     absl::Duration poll = {};
   };
-  struct Cancelled {};         // Stops acquiring; keeps a held lease.
-  struct ReleaseRequested {};  // Stops acquiring, or releases.
-  // Time has passed. Deliver it at NextWakeup().
+  // Stops waiting for the lock. A lease that is already held stays held.
+  struct Cancelled {};
+  // Stops waiting for the lock, or releases the lease if it is held.
+  struct ReleaseRequested {};
+  // Time has passed. Deliver this event at NextWakeup().
   struct Ticked {};
   // The backend's reply to Acquire.
   struct Acquired {
@@ -109,15 +115,17 @@ class TRIVET_EXPORT LeaseMachine {
 
   // --- Effects ---------------------------------------------------------------
   enum class Method { kAcquire, kRenew, kRelease, kAwaitRelease };
-  // A call of the backend to make. Its reply must carry `id`.
+  // A call that the driver must make on the backend. The event with the reply
+  // must have `id` as its `request`.
   struct Request {
     uint64_t id;
     Method method;
     MonotonicTime deadline;  // The deadline to pass to the backend.
   };
-  // What the driver must do after a step.
+  // What the driver must do after a step. The driver is the code that passes
+  // events to the machine.
   struct Effects {
-    std::vector<Request> requests;      // Pass to the backend.
+    std::vector<Request> requests;      // The calls to make on the backend.
     std::optional<LeaseState> entered;  // The new state, if it changed.
     absl::Status why;                   // Why the wait or the lease ended.
 
@@ -132,9 +140,10 @@ class TRIVET_EXPORT LeaseMachine {
   // REQUIRES: `now` does not decrease from step to step.
   void Step(MonotonicTime now, Event&& event, Effects* effects);
 
-  // Optional. Pass the value of LockBackend::Progress before each Step. If that
-  // value has changed when an attempt to acquire times out, the attempt gets
-  // another request_timeout. This happens at most 14 times for one attempt.
+  // Optional. Pass the value of LockBackend::Progress before each Step. If the
+  // value has changed by the time that an attempt to acquire would time out,
+  // the backend is still working. The machine then extends the attempt by
+  // another request_timeout, up to 14 times.
   void NoteProgress(uint64_t progress) { progress_ = progress; }
 
   // Returns when the next Ticked event is due, or InfiniteFuture if none is.
@@ -144,8 +153,8 @@ class TRIVET_EXPORT LeaseMachine {
   FencingToken fencing_token() const { return token_; }
 
   // While the machine waits for the lock, returns why its latest attempt
-  // failed. The machine would report this error if it gave up now. OK before
-  // the first attempt has ended.
+  // failed. The machine would report this error if it gave up now. Returns OK
+  // before the first attempt has ended.
   absl::Status wait_status() const {
     return IsPending() && attempts_ > 0 ? last_error_ : absl::OkStatus();
   }
@@ -169,7 +178,8 @@ class TRIVET_EXPORT LeaseMachine {
     MonotonicTime at;
   };
   struct Reply;
-  bool IsPending() const;  // Not held yet, and not given up.
+  // Returns true while the machine is still trying to acquire the lock.
+  bool IsPending() const;
   bool IsTerminal() const;
 
   void HandleTimers(Effects* effects);
@@ -206,34 +216,52 @@ class TRIVET_EXPORT LeaseMachine {
   FencingToken token_;
   MonotonicTime valid_until_ = MonotonicTime::InfinitePast();
   absl::Duration renew_every_;
-  absl::Status last_error_;  // Reported if the wait or the lease ends now.
-  // The status of the latest reply to an Acquire or a Renew, even if it was
-  // late.
+  // The cause that the machine reports if the wait fails or the lease runs out
+  // now.
+  absl::Status last_error_;
+  // The status of the latest reply to an Acquire or a Renew, even if that reply
+  // came after its request had timed out.
   absl::Status last_reply_;
 
   MonotonicTime now_ = MonotonicTime::InfinitePast();
-  // When to send the next request, or to time out the awaited one.
+  // If current_ is 0, the time at which to send the next request. Otherwise the
+  // time at which the request current_ times out.
   MonotonicTime act_at_ = MonotonicTime::InfiniteFuture();
-  // When the current state ends at the latest.
+  // The time at which the machine gives up the wait, loses the held lease, or
+  // stops retrying the release, depending on its state.
   MonotonicTime limit_at_ = MonotonicTime::InfiniteFuture();
 
   bool wait_ = true;
-  bool in_doubt_ = false;      // An Acquire had an unknown outcome.
-  bool confirming_ = false;    // Confirming a grant with Renew (L1).
-  bool awaiting_ = false;      // An AwaitRelease is outstanding.
-  uint32_t attempts_ = 0;      // Consecutive failures, for the backoff.
-  uint32_t unanswered_ = 0;    // Requests that have had no reply.
-  uint64_t last_request_ = 0;  // Request ids count from 1.
-  uint64_t current_ = 0;       // The awaited request, or 0.
-  uint64_t held_from_ = 0;     // The request that led to kHeld.
-  uint64_t release_from_ = 0;  // Earlier releases do not count (L5).
+  // True once an Acquire has had an unknown outcome.
+  bool in_doubt_ = false;
+  // True if the machine has a grant that it must confirm with a Renew before
+  // the lease counts as held (L1).
+  bool confirming_ = false;
+  // True while a call of AwaitRelease has not completed.
+  bool awaiting_ = false;
+  // The number of consecutive failed attempts, which sets the backoff.
+  uint32_t attempts_ = 0;
+  // The number of requests that have had no reply yet.
+  uint32_t unanswered_ = 0;
+  // The id of the latest request. Ids count from 1.
+  uint64_t last_request_ = 0;
+  // The id of the request whose reply the machine is waiting for, or 0.
+  uint64_t current_ = 0;
+  // The id of the request whose reply made the machine enter kHeld.
+  uint64_t held_from_ = 0;
+  // Only the reply to a Release with at least this id ends kReleasing. An
+  // earlier Release may have reached the backend before a late Acquire (L5).
+  uint64_t release_from_ = 0;
   MonotonicTime give_up_at_;
   absl::Duration poll_;
-  std::vector<Sent> sent_;  // The newest unanswered requests.
+  // The ids and send times of the newest requests that have had no reply.
+  std::vector<Sent> sent_;
   uint64_t progress_ = 0;
-  // The value of progress_ when the awaited request's timer was set.
+  // The value that progress_ had when the timeout of the request current_ was
+  // last set.
   uint64_t progress_before_ = 0;
-  int extensions_ = 0;  // How often that timer was extended.
+  // How often the timeout of the request current_ has been extended.
+  int extensions_ = 0;
 };
 
 TRIVET_NAMESPACE_END

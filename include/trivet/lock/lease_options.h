@@ -23,13 +23,14 @@ struct TRIVET_EXPORT LeaseOptions {
   // clients wait for the lease to expire.
   absl::Duration ttl = absl::Seconds(15);
 
-  // A lease is renewed this long after it was granted or renewed, or after a
-  // third of the ttl that was granted, if that is earlier.
+  // A lease is renewed this long after its grant or its last renewal. If a
+  // third of the granted ttl is shorter than this value, the lease is renewed
+  // after that third.
   absl::Duration renew_after = absl::Seconds(5);
 
   // A request is retried if the store is silent for this long; see
-  // LockBackend::Progress. While the lease is held, the renewal interval is
-  // used instead if it is shorter.
+  // LockBackend::Progress. While the lease is held, this timeout is capped at
+  // the interval between renewals.
   absl::Duration request_timeout = absl::Seconds(2);
 
   // Bounds of the jittered exponential backoff between retries, and between
@@ -37,17 +38,19 @@ struct TRIVET_EXPORT LeaseOptions {
   absl::Duration retry_min = absl::Milliseconds(50);
   absl::Duration retry_max = absl::Seconds(2);
 
-  // Upper bound on how much faster the backend's clock may run than ours.
+  // The largest factor by which the backend's clock may run faster than this
+  // process's clock.
   double clock_rate_bound = 1.01;
 
-  // Subtracted from every validity, because a backend may round to
-  // milliseconds.
+  // The holder treats its lease as ending this much earlier, because a backend
+  // may round times to milliseconds.
   absl::Duration margin = absl::Milliseconds(1);
 
-  // kInvalidArgument unless every duration is positive and finite (margin may
-  // be zero), retry_min <= retry_max, clock_rate_bound is in [1, 2], and two
-  // renewals fit into the validity: 2 * min(renew_after, ttl / 3) + retry_min <
-  // ttl / clock_rate_bound - margin.
+  // Returns kInvalidArgument unless all of these conditions hold. Every
+  // duration is positive and finite, except that margin may be zero. retry_min
+  // <= retry_max. clock_rate_bound is in [1, 2]. Two attempts to renew fit into
+  // the time for which a lease is valid: 2 * min(renew_after, ttl / 3) +
+  // retry_min < ttl / clock_rate_bound - margin.
   absl::Status Validate() const;
 };
 

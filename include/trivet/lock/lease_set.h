@@ -12,8 +12,8 @@
 // not deadlock with each other. A caller that already holds another lock can
 // still deadlock.
 //
-// Each lease in the set can be lost separately, which CheckHeld reports. The
-// other leases stay held until the set is released.
+// Each lease in the set can be lost separately. CheckHeld reports such a loss.
+// The other leases stay held until the set is released.
 
 #ifndef TRIVET_LOCK_LEASE_SET_H_
 #define TRIVET_LOCK_LEASE_SET_H_
@@ -80,7 +80,8 @@ class TRIVET_EXPORT LeaseSet {
 };
 
 // A handle that cancels a LockAllAsync call, which then fails with kCancelled.
-// Cancel does nothing once the call has completed. May outlive the client.
+// Cancel does nothing once the call has completed. The handle may outlive the
+// client.
 class TRIVET_EXPORT LockAllWaiting {
  public:
   LockAllWaiting() = default;  // Cancel does nothing.
@@ -99,7 +100,7 @@ using LockAllDone = absl::AnyInvocable<void(absl::StatusOr<LeaseSet>) &&>;
 // zero timeout makes one attempt per lock. On any error, releases the locks
 // already acquired.
 //   kInvalidArgument  `locks` is empty.
-//   kUnavailable      One lease was lost during the wait for another.
+//   kUnavailable      A lease was lost while the call waited for another lock.
 // Other errors come from LockClient::LockAsync for one of the locks.
 TRIVET_EXPORT LockAllWaiting LockAllAsync(LockClient* client,
                                           std::vector<std::string> locks,

@@ -6,28 +6,29 @@
 //   LeaseMachine  --Acquire, Renew, Release-->  LockBackend
 //   (policy)      <--grant, refusal, error----  (lock state)
 //
-// A backend has no renewal timers, retries or policy. It is the only authority
-// on a lock's holder and a lease's expiry, and it measures `ttl` on its own
-// clock. The conformance suite tests each clause of this contract on every
-// backend in trivet:
+// A backend has no renewal timers, retries or policy. It alone decides who
+// holds a lock and when a lease expires. It measures `ttl` on its own clock.
+// The conformance suite tests each clause of this contract on every backend in
+// trivet:
 //
 //   Exclusive    At most one lease per lock is live at any moment of the
 //                backend's clock.
 //   Fenced       Each new lease on a lock has a larger token than every earlier
-//                lease on it: across expiry, release, restart, and deletion of
-//                whatever directory the lock lives in. Traits().fence states
-//                how reliably this holds, and the suite checks that statement
+//                lease on that lock. This holds even after an expiry, a
+//                release, a restart, or the deletion of the directory that
+//                contains the lock. Traits().fence states how reliably the
+//                backend keeps this clause, and the suite checks that statement
 //                too.
 //   Idempotent   Acquire with the lease_id that holds the lock returns that
-//                same grant again, token unchanged. A reply may be lost; the
-//                request may be repeated.
+//                same grant again, token unchanged. This lets a client repeat a
+//                request whose reply was lost.
 //   Owned        Renew and Release act only for the lease_id that holds the
 //                lock. Renewing a free lock is refused, never granted.
 //   Not before   A lease never ends earlier than `granted_ttl` after the
 //                request that granted or renewed it reached the backend.
 //   In line      If Traits().fair is true, a refused lease_id keeps its place
-//                in the queue until it is granted, released, or its ttl runs
-//                out.
+//                in the queue until it gets the lock, Release is called for it,
+//                or its ttl runs out.
 //
 // Thread safety: implementations must allow every method from any thread, also
 // from inside `done`.
@@ -54,8 +55,8 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 
 // Identifies one acquisition. `lease_id` is globally unique and unguessable:
-// trivet draws a random one from the kernel for each acquisition and repeats it
-// on every retry. `owner` is a human-readable label.
+// trivet builds a new id for each acquisition from the kernel's random bytes,
+// and uses the same id in every retry. `owner` is a human-readable label.
 struct LeaseKey {
   std::string lock;
   std::string lease_id;
@@ -64,7 +65,8 @@ struct LeaseKey {
 
 // A lease that a backend has granted or renewed.
 struct LeaseGrant {
-  FencingToken token;          // As reliable as Traits().fence states.
+  // Traits().fence states how reliably tokens increase.
+  FencingToken token;
   absl::Duration granted_ttl;  // May exceed the requested ttl.
 };
 
@@ -104,13 +106,16 @@ struct AcquireIntent {
 // A backend's guarantees and limits. They are constant for its lifetime.
 struct LockBackendTraits {
   FenceStrength fence = FenceStrength::kNone;
-  bool fair = false;      // First come, first served.
-  bool notifies = false;  // Implements AwaitRelease; else clients only poll.
+  bool fair = false;  // First come, first served.
+  // True if the backend implements AwaitRelease. Otherwise clients only poll.
+  bool notifies = false;
   absl::Duration ttl_min = absl::ZeroDuration();
   absl::Duration ttl_max = absl::InfiniteDuration();
-  size_t lock_name_max = 512;  // Bytes; any byte value is allowed in a name.
-  // For error messages: the setting that determines `ttl_max`, as in "half of
-  // session_timeout". A string literal, or null.
+  // The longest lock name, in bytes. A name may contain any byte values.
+  size_t lock_name_max = 512;
+  // Names the setting that determines `ttl_max`, such as "half of
+  // session_timeout". Error messages quote this text. It must be a string
+  // literal, or null.
   const char* ttl_max_origin = nullptr;
 };
 
@@ -143,38 +148,41 @@ class TRIVET_EXPORT LockBackend {
                      MonotonicTime deadline,
                      Done<std::optional<LeaseGrant>> done) = 0;
 
-  // Ends the lease, or removes it from the queue. Reports true also if the
-  // lease had already ended.
+  // Ends the lease of `key.lease_id`, or removes that lease_id from the queue
+  // of waiters. Reports true, even if the lease had already ended.
   virtual void Release(const LeaseKey& key, MonotonicTime deadline,
                        Done<bool> done) = 0;
 
   // Calls `done` at most once, when `key.lock` may have become free for this
-  // lease_id. The call is a hint: it may be late, spurious or missing. Release
-  // of the same lease_id ends the wait. Clients call this only after a refusal,
-  // and only if Traits().notifies. The default does nothing.
+  // lease_id. The call of `done` is only a hint: it may be late, spurious or
+  // missing. A Release of the same lease_id ends the wait. Clients call
+  // AwaitRelease only after a refusal, and only if Traits().notifies. The
+  // default does nothing.
   virtual void AwaitRelease(const LeaseKey& key,
                             absl::AnyInvocable<void() &&> done);
 
   // Reports the holder of `key.lock`, or nullopt if the lock is free. Ignores
   // the other fields of `key`. The result may be stale on arrival, and a
-  // backend without a clock may report an expired lease. It must show every
-  // request that completed before this call, because LockOncePer relies on
-  // that. The default reports kUnimplemented.
+  // backend without a clock may report an expired lease. The result must
+  // reflect every request that completed before this call, because
+  // LockClient::LockOncePer relies on that. The default reports kUnimplemented.
   virtual void Inspect(const LeaseKey& key, MonotonicTime deadline,
                        Done<std::optional<LeaseHolder>> done);
 
   // Describes settings of the store that can give a lock two holders, such as a
-  // Redis that evicts keys. A LockClient logs them. A backend learns a server's
-  // settings by the time the server has answered its first request. Never
-  // blocks. The default returns none.
+  // Redis that evicts keys. A LockClient logs these warnings. A backend learns
+  // a server's settings at the latest when that server answers the backend's
+  // first request. This method never blocks. The default returns no warnings.
   virtual std::vector<std::string> SafetyWarnings() const { return {}; }
 
   // Reports the held locks whose names start with `prefix`, in any order, as
   // Inspect would. The list is not an atomic snapshot. Fails with
-  // kResourceExhausted if there are more than kListedMax such locks. The leases
-  // that store the records of jobs (see LockOncePer) do not count toward this
-  // limit. If there are more than kListedMax of those leases, the rest may be
-  // left out. The default reports kUnimplemented.
+  // kResourceExhausted if there are more than kListedMax such locks. The
+  // default reports kUnimplemented.
+  //
+  // LockClient::LockOncePer stores the record of a job's runs in a lease. Such
+  // leases do not cause kResourceExhausted, but the list may omit all of them
+  // beyond the first kListedMax.
   static constexpr size_t kListedMax = 10'000;
   virtual void ListHeld(const std::string& prefix, MonotonicTime deadline,
                         Done<std::vector<HeldLease>> done);
@@ -188,16 +196,18 @@ class TRIVET_EXPORT LockBackend {
                           MonotonicTime deadline, Done<bool> done);
 
   // Returns a number that changes whenever the backend hears from a server,
-  // also during a handshake. One Acquire may take a series of round trips, so a
-  // LockClient waits beyond `deadline` while the number changes. It must not
-  // block or call trivet. The default never changes.
+  // even during a handshake. One Acquire may take a series of round trips, so a
+  // LockClient waits beyond the request's `deadline` while the number keeps
+  // changing. This method must not block or call trivet. The default always
+  // returns 0.
   virtual uint64_t Progress() const { return 0; }
 
   // Checks the `count` locks whose names are `prefix` followed by a number from
   // 0 to `count` - 1. Reports the numbers of the locks that may be held, in any
   // order. The result must include every lease that was granted before this
-  // call and has not ended. Shared locks use this method to find their held
-  // slots. The default reports kUnimplemented, and the client then tries to
+  // call and has not ended. A shared lock consists of such numbered locks,
+  // called slots, and the client uses this method to find the slots that are
+  // held. The default reports kUnimplemented, and the client then tries to
   // acquire each slot instead.
   virtual void FindHeld(const std::string& prefix, int count,
                         MonotonicTime deadline, Done<std::vector<int>> done);
@@ -223,15 +233,17 @@ class TRIVET_EXPORT LockBackend {
   void ShutDownClients() { ending_.Announce(/*is_usable=*/true); }
 
   // Call this in the destructor of a backend that completes requests on its own
-  // threads. It waits for the releases that destroyed clients have sent, for up
-  // to each client's request_timeout.
+  // threads. A LockClient sends releases when it is destroyed, and does not
+  // wait for the replies. This method waits for those replies, for up to each
+  // client's request_timeout.
   void AwaitLastReleases() { releases_.Announce(/*is_usable=*/true); }
 
  private:
   friend class LockClient;
 
-  // A wrapper returns its target here. The target's AwaitLastReleases then also
-  // waits for the releases of the wrapper's clients.
+  // A wrapper returns the backend that it wraps. The AwaitLastReleases of that
+  // backend then also waits for the releases that the wrapper's clients have
+  // sent.
   virtual LockBackend* NextToAwaitReleases() { return nullptr; }
 
   internal::Ending ending_;

@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// LockBackendWrapper: a LockBackend that forwards every call to another one.
-// Derive from it to change or observe some methods. All other methods are
-// forwarded to the target, including methods that a later release adds.
+// LockBackendWrapper: a LockBackend that forwards every call to another
+// backend, its *target*. Derive from the wrapper to change or observe some
+// methods. All other methods are forwarded to the target, including methods
+// that a later release adds.
 //
 // Destroy the clients first, then the wrapper, then the target. The target may
-// still complete calls when the wrapper is gone, so a callback that an override
-// passes to it must not refer to the wrapper.
+// still complete calls after the wrapper is destroyed. A callback that an
+// override passes to the target must therefore not refer to the wrapper.
 //
 // Thread safety: the same as the target's.
 
@@ -82,8 +83,9 @@ class TRIVET_EXPORT LockBackendWrapper : public LockBackend {
   }
 
   // Calls this object's Acquire, so an override of Acquire sees every request.
-  // If the override calls LockBackendWrapper::Acquire before it returns, the
-  // target receives AcquireWithIntent.
+  // If the override calls LockBackendWrapper::Acquire before the override
+  // returns, the target receives the request as AcquireWithIntent, with the
+  // same intent.
   void AcquireWithIntent(const LeaseKey& key, absl::Duration ttl,
                          AcquireIntent intent, MonotonicTime deadline,
                          Done<std::optional<LeaseGrant>> done) override {
@@ -95,9 +97,10 @@ class TRIVET_EXPORT LockBackendWrapper : public LockBackend {
   LockBackend* target() const { return target_; }
 
   // Returns the intent of the running Acquire call if that call came through
-  // AcquireWithIntent, and otherwise nullopt. Only the first TakeIntent gets
-  // the intent. An override of Acquire needs it if the override calls the
-  // target directly, or saves the request to forward it later.
+  // AcquireWithIntent, and otherwise nullopt. Within one Acquire call, only the
+  // first TakeIntent returns the intent. An override of Acquire needs
+  // TakeIntent if the override calls the target directly, or saves the request
+  // to forward it later.
   std::optional<AcquireIntent> TakeIntent() const { return intent_.Take(); }
 
  private:

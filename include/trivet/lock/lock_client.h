@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // LockClient: distributed locks on your own executor and backend. For a client
-// that owns both, see Locks in trivet/adapters/backends/locks.h.
+// that owns its executor and backend, see Locks in
+// trivet/adapters/backends/locks.h.
 //
 //   auto locks = LockClient::Create(&executor, &backend, "worker-7", {});
 //   absl::StatusOr<Lease> lease =
@@ -22,14 +23,14 @@
 // Destroying a LockClient completes pending acquisitions and releases with
 // kCancelled, on the destroying thread. A request made from one of those
 // callbacks fails with kCancelled inside the call. The destructor sends a
-// release for every requested lock, but never waits for I/O. It waits only for
-// a callback that is running on another thread, and may itself run inside a
-// callback. After it returns, the client calls no callback and no host
-// interface.
+// release for every lock that the client holds or waits for, but never waits
+// for I/O. It waits only for a callback that is running on another thread, and
+// may itself run inside a callback. After it returns, the client calls no
+// callback and no host interface.
 //
-// After fork(), the child's copies of leases are not held and have token 0. Its
-// copy of a client sends nothing, and fails requests with kFailedPrecondition
-// inside the call. Create a new client in the child.
+// After fork(), the child's copies of leases are not held and have token 0. The
+// child's copy of a client sends nothing, and fails requests with
+// kFailedPrecondition inside the call. Create a new client in the child.
 //
 // Thread safety: LockClient and Lease are thread-safe.
 
@@ -86,7 +87,7 @@ class TRIVET_EXPORT Lease {
 
   // CheckHeld returns OK if the lease is certainly held now, and otherwise
   // kFailedPrecondition with the reason. ValidFor returns how long the lease
-  // stays valid without another renewal. Neither does I/O.
+  // stays valid without another renewal. Neither method does I/O.
   absl::Status CheckHeld() const;
   absl::Duration ValidFor() const;
 
@@ -94,9 +95,10 @@ class TRIVET_EXPORT Lease {
   // renewals are retried. Otherwise OK. Does no I/O.
   absl::Status renewal_status() const;
 
-  // Calls `on_lost` once, on the executor, if the lease is or has already been
-  // lost. A loss is final: acquire the lock again to continue. A later call
-  // replaces a callback that has not been triggered yet.
+  // Calls `on_lost` once, on the executor, when the lease is lost, even if the
+  // loss came before this call. A loss is final: acquire the lock again to
+  // continue. Another call of OnLost replaces `on_lost`, unless a loss has
+  // already triggered it.
   void OnLost(absl::AnyInvocable<void(absl::Status why) &&> on_lost);
 
   // Makes the counters and the observer report the end of this lease as a loss,
@@ -105,16 +107,16 @@ class TRIVET_EXPORT Lease {
   void CountAsLost(absl::Status why);
 
   // Records that a job has succeeded. Call it on a lease from LockOncePer or
-  // LockAtMostEvery, before the release. For any other held lease it does
-  // nothing.
+  // LockAtMostEvery, before the release. On a held lease from any other method,
+  // the call does nothing.
   //
   // With OnceOptions::until_success, the call retries for up to a ttl. It fails
   // with kUnavailable or the backend's permanent error, or with
   // kFailedPrecondition if the lease has ended. After an error, another caller
   // may repeat the work.
   //
-  // Without until_success, the result is recorded only for operators to read,
-  // so errors are ignored.
+  // Without until_success, the success is recorded only for operators to read,
+  // so a failure to record it is ignored.
   void MarkDoneAsync(absl::AnyInvocable<void(absl::Status) &&> done);
   absl::Status MarkDone();  // REQUIRES: executor->MayBlock().
 
@@ -126,10 +128,10 @@ class TRIVET_EXPORT Lease {
   absl::Status MarkFailed(std::string_view cause);
 
   // Releases the lease, which no longer counts as held after this call. `done`
-  // receives OK, also if the lease had already ended. If the backend does not
+  // receives OK, even if the lease had already ended. If the backend does not
   // confirm the release, `done` receives kUnavailable or the backend's
-  // permanent error, and the lease is left to expire. A moved-from lease calls
-  // `done` inside this call.
+  // permanent error, and the lease is left to expire. On a moved-from lease,
+  // `done` runs inside this call.
   void ReleaseAsync(absl::AnyInvocable<void(absl::Status) &&> done);
   absl::Status Release();  // REQUIRES: executor->MayBlock().
 
@@ -159,11 +161,13 @@ class TRIVET_EXPORT Lease {
   std::shared_ptr<Session> session_;
 };
 
-// The timing of a client's leases, its required fence, observer and log.
+// The options of a LockClient: the timing of its leases, the strength that it
+// requires of fencing tokens, its observer and its log.
 struct LockClientOptions {
   LeaseOptions lease;
 
-  // The weakest acceptable fence. Use kMonotonic if the tokens protect data.
+  // Create fails if the backend's tokens are less reliable than this. Use
+  // kMonotonic if the tokens protect data.
   FenceStrength require_fence = FenceStrength::kNone;
 
   // Both pointers are optional and not owned. The objects must outlive the
@@ -179,14 +183,16 @@ class TRIVET_EXPORT LockClient {
       absl::AnyInvocable<void(absl::StatusOr<std::optional<Lease>>) &&>;
 
   // A handle that cancels a waiting call, which then fails with kCancelled.
-  // Cancel does nothing once the call has completed. May outlive the client.
+  // Cancel does nothing once the call has completed. The handle may outlive the
+  // client.
   class TRIVET_EXPORT Waiting {
    public:
     Waiting() = default;  // Cancel does nothing.
     void Cancel();
 
-    // Returns the error that the call would end with if it timed out now. OK
-    // before its first attempt has ended, and once it has completed.
+    // Returns the error that the call would end with if it timed out now.
+    // Returns OK before the call's first attempt has ended, and after the call
+    // has completed.
     absl::Status status() const;
 
    private:
@@ -197,7 +203,8 @@ class TRIVET_EXPORT LockClient {
   };
 
   // Does not own `executor` or `backend`; both must outlive the client. `owner`
-  // is a human-readable label for this process in the store, of 1 to 512 bytes.
+  // is a human-readable label of 1 to 512 bytes, under which the store shows
+  // this process as a lock's holder.
   //   kInvalidArgument     `options` or `owner` is invalid, or the ttl is
   //                        outside the backend's limits.
   //   kFailedPrecondition  The backend's fence is weaker than require_fence.
@@ -206,30 +213,31 @@ class TRIVET_EXPORT LockClient {
       LockClientOptions options);
 
   // The top of this file describes the shutdown. A client also shuts down if
-  // its AsioExecutor, its io_context or its backend is destroyed first,
-  // provided that the backend is one of trivet's. Later calls on the client
-  // then fail.
+  // its AsioExecutor or its io_context is destroyed first. The same holds for
+  // its backend, if that backend is one of trivet's own. Later calls on the
+  // client then fail.
   ~LockClient();
 
   // Waits up to `timeout` for `lock`. A zero timeout makes one attempt. The
-  // first attempt may outlast `timeout`. It ends when the store answers, or has
-  // been silent for LeaseOptions::request_timeout.
+  // first attempt may outlast `timeout`. That attempt ends when the store
+  // answers, or when the store has been silent for
+  // LeaseOptions::request_timeout.
   //   kDeadlineExceeded  Another lease still held the lock.
   //   kUnavailable       The backend failed or did not reply in time.
   //   kInvalidArgument   The name is not 1 to Traits().lock_name_max bytes, or
   //                      `timeout` is negative.
   // A permanent backend error, such as kPermissionDenied or kDataLoss, ends the
-  // wait at once and keeps its code. If the name ends in "#shared", the call
-  // also waits until all leases from LockShared have ended. Meanwhile,
-  // LockShared grants no new ones.
+  // wait at once and is returned with its own code. If the name ends in
+  // "#shared", the call also waits until all leases from LockShared have ended.
+  // Meanwhile, LockShared grants no new leases.
   //
-  // For any other name, the callers on this client get the lock in the order of
-  // their calls. Together they take one place in the store's queue. If calls
-  // follow each other closely, the client keeps that place for up to a second
-  // after the last caller has timed out.
+  // If the name does not end in "#shared", the callers on this client get the
+  // lock in the order of their calls. All of them share one entry in the
+  // store's queue of waiters. If calls follow each other closely, the client
+  // keeps that entry for up to a second after the last caller has timed out.
   //
-  // Lock fails at once with kFailedPrecondition if it is called from the work
-  // that Locks::RunLocked runs under the same lock.
+  // Locks::RunLocked runs a function under a lock. If that function calls Lock
+  // for the same lock, Lock fails at once with kFailedPrecondition.
   Waiting LockAsync(std::string_view lock, absl::Duration timeout,
                     LockDone done);
   absl::StatusOr<Lease> Lock(std::string_view lock, absl::Duration timeout);
@@ -245,9 +253,10 @@ class TRIVET_EXPORT LockClient {
   // lock. If callers pass different limits, the largest limit bounds the number
   // of holders.
   //
-  // Callers are admitted one at a time. While others are being admitted, the
-  // call may wait beyond `timeout`, until no caller has been admitted for a
-  // second. It fails like LockAsync, and:
+  // Callers get their shared leases one at a time. As long as other callers
+  // keep getting leases, this call may wait beyond `timeout`. It then gives up
+  // once no caller has got a lease for a second. The call fails like LockAsync,
+  // and with:
   //   kInvalidArgument   The name does not end in "#shared", or `limit` is not
   //                      1 to kSharedHoldersMax.
   Waiting LockSharedAsync(std::string_view lock, absl::Duration timeout,
@@ -257,23 +266,26 @@ class TRIVET_EXPORT LockClient {
                                    int limit = kSharedHoldersMax);
 
   // Takes `lock` for a job that runs once in each `period`. The result is
-  // nullopt if that period is already done (see OnceOptions::until_success). A
-  // LockObserver sees this case as OnGiveUp with kAlreadyExists.
+  // nullopt if the job already counts as done for that period (see
+  // OnceOptions::until_success). A LockObserver sees this case as OnGiveUp with
+  // kAlreadyExists.
   //
   // The store keeps a record of the job's runs for a year. The call waits up to
-  // `timeout` for the lock, but at least a second. It may then wait up to a ttl
-  // more for the record. It fails like LockAsync, and:
-  //   kDeadlineExceeded  Also returned if a caller for a later period is
-  //                      waiting or has run. This period's run is then missed.
-  //                      That case can occur before `timeout`, but never if
+  // `timeout` for the lock, but at least a second. After it has the lock, the
+  // call may take up to one more ttl to access the record. It fails like
+  // LockAsync, and with:
+  //   kDeadlineExceeded  Besides a time-out, this code can mean that a caller
+  //                      for a later period is waiting or has run. This
+  //                      period's run is then missed. The call can fail for
+  //                      that reason before `timeout`, but never does so if
   //                      OnceOptions::at is set.
   //   kInvalidArgument   `period` is not whole seconds from 1 s to 364 days, or
   //                      the name ends in "#shared".
   //   kUnimplemented     The backend lacks Inspect, fencing tokens, or leases
   //                      of more than a day.
-  //   kOutOfRange        The job's record does not reach back to this period,
-  //                      so the job may already have run in it. Check
-  //                      OnceOptions::at and this host's clock.
+  //   kOutOfRange        The job's record begins after this period, so it
+  //                      cannot show whether the job has already run in this
+  //                      period. Check OnceOptions::at and this host's clock.
   //   kAborted           The write of the record has an unknown outcome, so the
   //                      period may count as done without a run. A cancelled
   //                      call can have the same effect.
@@ -286,8 +298,9 @@ class TRIVET_EXPORT LockClient {
 
   // Like LockOncePer, but the result is nullopt if a run started less than
   // `interval` ago. The interval is measured on the store's clock if the
-  // backend implements ReadClock, and otherwise from OnceOptions::at. All calls
-  // for one `lock` share one record of runs, even if their intervals differ.
+  // backend implements ReadClock, and otherwise OnceOptions::at is taken as the
+  // present time. All calls for one `lock` share one record of runs, even if
+  // their intervals differ.
   Waiting LockAtMostEveryAsync(std::string_view lock, absl::Duration interval,
                                absl::Duration timeout, TryLockDone done,
                                const OnceOptions& options = {});
@@ -342,11 +355,13 @@ class TRIVET_EXPORT LockClient {
         });
   }
 
-  // For shutdown: ends all waits with kCancelled, and fails later ones the same
-  // way. Leases stay held until they are released.
+  // Ends all waits for locks with kCancelled, and makes later waits fail with
+  // kCancelled too. Use it for a shutdown. Leases stay held until they are
+  // released.
   void CancelWaits();
 
-  // Does no I/O. In a forked child, all counters are 0.
+  // Returns the client's counters, without I/O. In a forked child, all counters
+  // are 0.
   LockCounters Counters() const;
 
  private:

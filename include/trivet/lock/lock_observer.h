@@ -11,7 +11,7 @@
 //   LockClientOptions options;
 //   options.observer = &losses;
 //
-// Each acquisition takes one of these paths to its end, also if the client is
+// Each acquisition takes one of these paths to its end, even if the client is
 // destroyed:
 //
 //   OnWait --+--> OnGiveUp
@@ -34,15 +34,18 @@ TRIVET_NAMESPACE_BEGIN
 
 // Totals since the client was created. See LockClient::Counters.
 struct LockCounters {
-  uint64_t waits = 0;  // Acquisitions begun, contended or not.
+  uint64_t waits = 0;  // Acquisitions begun, even if the lock was free.
   uint64_t grants = 0;
   uint64_t give_ups = 0;  // Waits that timed out, failed or were cancelled.
   uint64_t releases = 0;
-  uint64_t losses = 0;    // Includes the leases of Lease::CountAsLost.
+  // Includes the leases on which Lease::CountAsLost was called.
+  uint64_t losses = 0;
   uint64_t renewals = 0;  // Replies to renewals, failed ones included.
   uint64_t failed_renewals = 0;
-  absl::Duration wait_time;      // Summed over grants and give_ups.
-  absl::Duration renewal_time;   // Summed over renewals.
+  // The total duration of the waits that `grants` and `give_ups` count.
+  absl::Duration wait_time;
+  // The total duration of the renewals that `renewals` counts.
+  absl::Duration renewal_time;
   uint64_t failed_attempts = 0;  // Requests to acquire that got an error.
 
   uint64_t waiting() const { return waits - grants - give_ups; }

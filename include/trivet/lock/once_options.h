@@ -18,8 +18,9 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 
 namespace internal {
-// Carries the default value of OnceOptions::at to the initializer of
-// OnceOptions::default_at.
+// The initializer of OnceOptions::at stores the default time here. The
+// initializer of OnceOptions::default_at then takes it, so that both fields
+// start with the same time.
 inline std::optional<absl::Time>& DefaultTimeOfThisThread() {
   thread_local std::optional<absl::Time> time;
   return time;
@@ -32,18 +33,19 @@ struct OnceOptions {
 
   // If false, a period counts as done as soon as a run starts, even if that run
   // then fails or crashes. If true, a period counts as done only when a run
-  // succeeds, and other callers repeat the work until then. That work must be
-  // safe to repeat.
+  // succeeds, and other callers repeat the work until one of them succeeds. The
+  // work must therefore be safe to repeat.
   bool until_success = false;
 
-  // Selects the period to run for: the one that contains this time. Periods
-  // count from the start of 1970 in UTC. If you leave the default, each call
-  // uses the time of that call, so the object can be reused. Pass the scheduled
-  // time if you know it. Otherwise a caller that is delayed into the next
-  // period runs for that next period.
+  // The job runs for the period that contains this time. Periods count from the
+  // start of 1970 in UTC. If you leave the default, each call uses the time of
+  // that call, so the object can be reused. Pass the scheduled time if you know
+  // it. Otherwise a caller that is delayed into the next period runs for that
+  // next period.
   absl::Time at = internal::DefaultTimeOfThisThread().emplace(absl::Now());
 
-  // Do not set this. It tells whether `at` still has its default.
+  // Do not set this field. It holds the default value of `at`, so that
+  // TimeOfCall can tell whether you have changed `at`.
   std::optional<absl::Time> default_at =
       std::exchange(internal::DefaultTimeOfThisThread(), std::nullopt);
 };
