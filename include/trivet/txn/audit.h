@@ -3,9 +3,9 @@
 // The inputs and the result of an audit, which detects lost commits.
 //
 // With each commit, a participant's resource stores a marker: a row with the
-// transaction's id. An audit compares the markers with the number of commits in
-// the coordinator's log. A difference means that the data or the log was
-// restored to an earlier state, or that a branch was finished by hand.
+// transaction's id. An audit compares the number of markers with the number of
+// commits in the coordinator's log. A difference means that the data or the log
+// was restored to an earlier state, or that a branch was finished by hand.
 //
 // src/txn/DESIGN.md has the rules, under "Markers and audits". PrepareRequest,
 // in txn_message.h, explains the term "horizon".
@@ -26,10 +26,12 @@
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 
-// A coordinator's account of its transactions with one participant.
+// A *statement*: a coordinator's report on its transactions with one
+// participant. An audit compares the statement with that participant's markers.
 struct CommitStatement {
-  // Identifies the start of the count. It changes whenever the coordinator
-  // begins a new count.
+  // Identifies the point from which the coordinator has counted this
+  // participant's commits. It changes whenever the coordinator begins a new
+  // count.
   TxnNumber origin;
   TxnNumber next;  // No transaction at or above this number has begun.
   std::vector<TxnNumber> undecided;
@@ -44,16 +46,18 @@ struct AuditRequest {
   TxnNumber horizon;  // The coordinator's horizon.
   // nullopt if the coordinator does not answer, or runs release 0.7 or older.
   std::optional<CommitStatement> statement;
-  // The commits for which Resource::Apply has returned kDataLoss.
+  // The committed transactions for which Resource::Apply has returned
+  // kDataLoss.
   std::vector<TxnNumber> lost;
-  // The resource stores a horizon of its own, below which it keeps only a count
-  // of the markers. The audit may raise that horizon up to this number.
+  // To save space, the resource replaces old markers with a count. It does so
+  // for all transactions below a number that it stores. The audit may raise
+  // that stored number up to `advance_to`.
   TxnNumber advance_to;
   // If set, the call compares nothing. Instead it exempts the branches below
   // this number from all later audits.
   std::optional<TxnNumber> waive_below;
-  // The commit that the participant applied last. The resource must have a
-  // marker for it.
+  // The last commit that the participant has applied. The resource must have a
+  // marker for that commit.
   std::optional<TxnNumber> last_commit;
 };
 
@@ -61,10 +65,11 @@ struct AuditRequest {
 struct AuditResult {
   // False if the statement is older than the data, and so proves nothing.
   bool is_conclusive = false;
-  // The resource's data proves that the coordinator has issued all numbers
-  // below this one. If the data has more commits than the statement, the
-  // coordinator's log is outdated. `seen` is then raised to the start of the
-  // next epoch, which makes the coordinator stop.
+  // The resource's data proves that the coordinator has issued all transaction
+  // numbers below `seen`. If the data has more commits than the statement, the
+  // coordinator's log is outdated. The audit then sets `seen` to the first
+  // number of the next epoch. The coordinator has not issued that number, so it
+  // notices its outdated log and stops.
   TxnNumber seen;
   // Describes the difference that the audit found. Empty if there is none.
   std::string finding;

@@ -15,15 +15,16 @@
 //
 // Destruction: the destructor itself runs all pending callbacks. The RunDone of
 // an unfinished transaction gets kCancelled. That transaction may still commit;
-// the next coordinator to open the log then finishes it and lists it in
+// the next coordinator to open the log then finishes the commit and lists it in
 // Untold(). After the destructor returns, no callback runs, no host interface
-// is called, and late completions are ignored. The destructor waits for host
-// calls in progress on other threads, but never for I/O. It may run inside a
-// callback or inside a call to a host interface.
+// is called, and the results of earlier calls to host interfaces are ignored.
+// The destructor waits for calls to host interfaces that are running on other
+// threads, but never for I/O. It may run inside a callback or inside a call to
+// a host interface.
 //
 // After fork(), the child's copy sends and writes nothing. Its calls fail with
-// kFailedPrecondition or do nothing, and run their callbacks inline. The child
-// must open a new coordinator with a separate log.
+// kFailedPrecondition or do nothing, and run their callbacks inside the call.
+// The child must open a new coordinator with a separate log.
 
 #ifndef TRIVET_TXN_COORDINATOR_H_
 #define TRIVET_TXN_COORDINATOR_H_
@@ -63,23 +64,26 @@ class TRIVET_EXPORT Coordinator {
   // Does not own the pointer arguments, which must outlive the coordinator.
   //
   // `name` is the coordinator's transport address, 1 to 479 bytes. A
-  // coordinator and its standbys share the name and the log, and each passes
-  // its lease's fencing token as options.epoch. Once a standby has claimed the
-  // log, the log refuses the previous coordinator's appends. Safety therefore
-  // depends only on the log, not on the lease.
+  // coordinator and its standbys use the same name and the same log. Each of
+  // these processes passes the fencing token of its lease as options.epoch.
+  // Once a standby has claimed the log, the log refuses the previous
+  // coordinator's appends. Safety therefore depends only on the log, not on the
+  // lease.
   //
   // Open writes an id into an empty log. From then on, the log can be opened
-  // only under `name`. Do not replace a lost log with an empty one while
-  // participants may be in doubt: a coordinator ignores inquiries about another
-  // log's transactions.
+  // only under `name`. Do not replace a lost log with an empty one while a
+  // participant may still be waiting for a decision. The new coordinator would
+  // ignore the participant's inquiries, because they concern the transactions
+  // of another log.
   //
   // Returns any error of LogStore::Claim, or:
   //   kInvalidArgument  `name` or `options` is invalid, or `options` needs
   //                     records larger than the log's RecordSizeMax.
   //   kAborted          A later epoch has claimed the log.
   //   kDataLoss         The log is damaged, belongs to a participant or another
-  //                     coordinator, has issued the same epoch twice, or was
-  //                     found to be older than a participant's log.
+  //                     coordinator, has issued the same epoch twice, or is
+  //                     outdated. A participant's log can reveal that this log
+  //                     is outdated.
   //   kUnimplemented    A newer version of trivet wrote the log.
   static absl::StatusOr<std::unique_ptr<Coordinator>> Open(
       Executor* executor, Transport* transport, LogStore* log, std::string name,
@@ -90,18 +94,21 @@ class TRIVET_EXPORT Coordinator {
   Coordinator& operator=(const Coordinator&) = delete;
 
   // Runs one transaction and calls `done` on the executor. An abort or an
-  // unknown decision is an Outcome, not an error. A commit is reported once it
-  // is durable, possibly before the participants have applied it.
+  // unknown decision is reported as an Outcome, not as an error. A commit is
+  // reported once the decision is durable in the log, possibly before the
+  // participants have applied it.
   //
   // Every error except kCancelled means that the transaction never began:
   //   kInvalidArgument     There are no branches or more than max_branches; a
-  //                        name is empty, repeated or longer than 512 bytes;
-  //                        work exceeds max_work_bytes; the key or the trace is
-  //                        too long; or the timeout is not positive and finite.
+  //                        participant's name is empty, repeated or longer than
+  //                        512 bytes; work exceeds max_work_bytes; the key or
+  //                        the trace is too long; or the timeout is not
+  //                        positive and finite.
   //   kResourceExhausted   max_in_flight transactions are in flight.
   //   kFailedPrecondition  The coordinator has stopped or is draining.
   //                        Outcome::ToStatus uses the same code for refused
-  //                        work. RunOnceAsync does not have this ambiguity.
+  //                        work. RunOnceAsync uses different codes for these
+  //                        cases.
   //   kCancelled           The coordinator was destroyed; see Destruction.
   //   Any error of Transport::CheckRoute, for an undeliverable branch.
   void RunAsync(std::vector<Branch> branches, RunDone done);
@@ -127,9 +134,12 @@ class TRIVET_EXPORT Coordinator {
   // conflicts, time-outs and overload. The Outcome is either a commit or a
   // refusal (see Vote::is_refusal). options.prepare_timeout limits each try.
   //   kInvalidArgument, kNotFound  As from RunAsync, or the key is empty.
-  // After any other error the request may have committed, so repeat it:
-  //   kDeadlineExceeded   `timeout` has passed. The message has the last cause.
-  //   kResourceExhausted  The participants are overloaded. Pause first.
+  // After any other error the request may have committed, so repeat it with the
+  // same key:
+  //   kDeadlineExceeded   `timeout` has passed. The message says why the last
+  //                       try failed.
+  //   kResourceExhausted  The participants are overloaded. Wait before you
+  //                       repeat the request.
   //   kCancelled          The coordinator is draining, or was destroyed.
   //   kUnavailable        The coordinator has stopped; see Health().
   void RunOnceAsync(RunOptions options, std::vector<Branch> branches,
@@ -163,9 +173,10 @@ class TRIVET_EXPORT Coordinator {
   // kNotFound does not prove an abort, because the coordinator also forgets
   // finished commits. To make retries safe, set RunOptions::key.
   //
-  // kNotFound proves an abort only in one case: the transaction had two or more
-  // branches, its Outcome had no decision, Forget was not called for it, and
-  // the log has since been reopened.
+  // kNotFound proves an abort only if all of these conditions hold. The
+  // transaction had two or more branches. Its Outcome had no decision. The log
+  // has been reopened since that Outcome. Forget has not been called for the
+  // transaction.
   absl::StatusOr<std::optional<Decision>> OutcomeOf(const TxnId& id) const;
 
   // Untold returns the commits that Open recovered from the log, and that this
@@ -176,29 +187,31 @@ class TRIVET_EXPORT Coordinator {
   void Forget(const TxnId& id);
 
   // Handles an envelope addressed to this coordinator. The host must call it
-  // for each one. Undecodable bytes are dropped and counted. Never blocks, but
-  // may run protocol steps on the calling thread.
+  // for every such envelope. Undecodable bytes are dropped, and counted in
+  // Counters(). Receive never blocks, but it may run protocol steps on the
+  // calling thread.
   void Receive(Envelope envelope);
 
   // Refuses new transactions from now on. Calls `done` once every outcome has
   // been reported and the participants have acknowledged every commit. If the
-  // coordinator has stopped, it does not wait for acknowledgements. There is no
-  // timeout.
+  // coordinator has stopped, Drain does not wait for acknowledgements. There is
+  // no timeout.
   void Drain(absl::AnyInvocable<void() &&> done);
 
   // Returns OK, or the reason why the coordinator stopped permanently. The code
-  // is kAborted if another process has claimed the log. It is kDataLoss if the
-  // log is older than a participant's, as after a restore from a backup. Any
-  // other code is an error of the log. A stopped coordinator sends nothing. To
-  // recover, destroy it and call Open again.
+  // is kAborted if another process has claimed the log. The code is kDataLoss
+  // if a participant's log shows that the coordinator's log is outdated, as
+  // after a restore from a backup. Any other code is an error of the log. A
+  // stopped coordinator sends nothing. To recover, destroy it and call Open
+  // again.
   absl::Status Health() const;
 
   // Calls `callback` on the executor once Health() is no longer OK. Destroying
-  // a coordinator that has not stopped does not call it.
+  // a coordinator that has not stopped does not call `callback`.
   void OnStop(absl::AnyInvocable<void() &&> callback);
 
-  // Lists the committed branches that are not acknowledged. Takes time linear
-  // in the number of transactions.
+  // Lists the branches of committed transactions whose participants have not
+  // acknowledged the commit. Takes time linear in the number of transactions.
   RoleStatus Status() const;
 
   TxnCounters Counters() const;

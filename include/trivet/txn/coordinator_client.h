@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // CoordinatorClient: lets any number of front ends send requests to an elected
-// coordinator. A front end needs no port, store or election.
+// coordinator. A front end is a process that has no coordinator or participant
+// of its own. It needs no port, store or election.
 //
-// Over gRPC, OpenCoordinatorClient of trivet/adapters/node/node.h returns one.
-// See src/manual/transactions/front-ends.md.
+// For a client that uses gRPC, call OpenCoordinatorClient in
+// trivet/adapters/node/node.h. See src/manual/transactions/front-ends.md.
 //
 // Thread safety: thread-safe. It has no thread of its own. In a forked child,
 // every call fails.
@@ -36,15 +37,17 @@ class TRIVET_EXPORT CoordinatorClient {
   // an error to `done`. `done` may run on any thread, inside the call, or after
   // the client is destroyed. The network may delay or repeat a call.
   //
-  // The function must be thread-safe. It may block, but then one candidate that
-  // does not answer keeps the client from asking the others. The client retries
-  // after every error, and gives up early only if all candidates have returned
-  // kInvalidArgument, kPermissionDenied, kUnauthenticated or kUnimplemented.
+  // The function must be thread-safe. It may block. However, while it blocks on
+  // a process that does not answer, the client cannot ask the other processes.
+  // The client retries after every error, and gives up early only if all
+  // processes have returned kInvalidArgument, kPermissionDenied,
+  // kUnauthenticated or kUnimplemented.
   using Carrier =
       std::function<void(const std::string& address, std::string call,
                          absl::Duration timeout, ReplyDone done)>;
 
-  // `addresses` has one entry for each candidate of the role `coordinator`.
+  // `addresses` lists the candidates: the processes that may be elected as the
+  // coordinator named `coordinator`.
   //   kInvalidArgument  An argument is empty.
   static absl::StatusOr<std::unique_ptr<CoordinatorClient>> Create(
       std::string coordinator, const std::vector<std::string>& addresses,
@@ -56,10 +59,10 @@ class TRIVET_EXPORT CoordinatorClient {
   CoordinatorClient& operator=(const CoordinatorClient&) = delete;
 
   // These methods block, and return the same results as the ElectedCoordinator
-  // methods with the same names. They find the current leader, and keep looking
-  // for it during a fail-over. Once a request is refused, no earlier call with
-  // its key can still commit. A time-out above 24 h counts as 24 h. There are
-  // three further errors:
+  // methods with the same names. They find the candidate that is currently
+  // serving, and keep looking for one during a fail-over. Once a call has
+  // reported a refusal, no earlier call with the same key can still commit. A
+  // time-out above 24 h counts as 24 h. There are three further errors:
   //   kPermissionDenied  ElectedOptions::callers does not list this caller.
   //   kUnauthenticated   The caller's certificate lacks the caller's name. A
   //                      failed TLS handshake is retried like an outage.

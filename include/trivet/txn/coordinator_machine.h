@@ -12,16 +12,18 @@
 //                                             Ended, forgotten
 //
 // A transaction commits if and only if every participant votes yes or read-only
-// in time. With a request key, the votes must be all yes or all read-only.
+// in time. If the transaction has a request key (RunOptions::key), the votes
+// must also be the same: all yes, or all read-only.
 //
 // Invariants (C4 holds by construction; the others are asserted):
-//   C1  No abort is sent to a yes-voter between a durable CommitDecided and
-//       Ended.
+//   C1  After a transaction's CommitDecided record is durable, and until its
+//       Ended record, no abort is sent to a participant that voted yes.
 //   C2  No DecisionNotice(kCommit) is sent before CommitDecided is durable.
 //   C3  The machine treats an unknown id as aborted only in a reply to a
-//       participant, and only after it has replayed the log. The id's number
-//       must have been issued, in this or an earlier epoch.
-//   C4  Nothing is sent under an epoch before LogStore::Claim returned it.
+//       participant, and only after it has replayed the log. It does so only if
+//       the id's number has been issued, in this epoch or an earlier one.
+//   C4  No message is sent under an epoch before LogStore::Claim has returned
+//       that epoch.
 //   C5  Only the first vote of a participant counts.
 //
 //   CoordinatorMachine machine({"bank-1#9f3c", self, epoch}, {}, seed, {});
@@ -68,21 +70,24 @@ struct TRIVET_EXPORT CoordinatorOptions {
   // The epoch at which to claim the log. nullopt means the last epoch plus one.
   // If several processes share the log, pass the value of a lease's fencing
   // token. The token must have generation 0 and come from a kMonotonic backend.
-  // Each token is valid for one Open. With a lease in etcd or Redis, leave this
-  // unset.
+  // Each token can be used for only one Open. If the lease is in etcd or Redis,
+  // whose tokens have other generations, leave `epoch` unset.
   std::optional<Epoch> epoch;
 
   // A transaction aborts if a vote is still missing after this long.
   absl::Duration prepare_timeout = absl::Seconds(5);
-  // Bounds of the backoff for resending prepare requests and commit notices.
+  // The shortest and longest pause of the backoff with which the coordinator
+  // resends prepare requests and commit decisions.
   absl::Duration resend_min = absl::Milliseconds(100);
   absl::Duration resend_max = absl::Seconds(10);
-  size_t max_in_flight = 65536;     // 1 to 2^24.
-  size_t max_work_bytes = 1 << 20;  // Per branch; at most 2^30.
+  size_t max_in_flight = 65536;  // 1 to 2^24.
+  // The size limit of a branch's work; at most 2^30.
+  size_t max_work_bytes = 1 << 20;
 
-  // Branches per transaction, 1 to 65536. A commit record names all yes-voters,
-  // so Open requires a RecordSizeMax of at least max_branches * 514 + 1024
-  // bytes. A log that rejects a record stops the coordinator.
+  // The most branches in one transaction, 1 to 65536. A commit record names all
+  // participants that voted yes, so Open requires a LogStore::RecordSizeMax of
+  // at least max_branches * 514 + 1024 bytes. If the log rejects a record, the
+  // coordinator stops.
   size_t max_branches = 1024;
 
   // Both pointers are optional and not owned. The objects must outlive the
@@ -91,7 +96,8 @@ struct TRIVET_EXPORT CoordinatorOptions {
   const EventLog* event_log = nullptr;
   TxnObserver* observer = nullptr;
 
-  // Returns kInvalidArgument with the invalid field, its value and the limit.
+  // Returns kInvalidArgument if a field is invalid. The message names the
+  // field, its value and the limit.
   absl::Status Validate() const;
 };
 
@@ -106,7 +112,9 @@ class TRIVET_EXPORT CoordinatorMachine {
   // --- Events ---------------------------------------------------------------
   // A caller starts a transaction.
   struct Begun {
-    uint64_t call = 0;  // Chosen by the caller; echoed in Finished or Refused.
+    // An id that the caller chooses. The machine repeats it in Finished or
+    // Refused.
+    uint64_t call = 0;
     MonotonicTime deadline;
     std::vector<Share> shares;
     // `key`, `is_look_up` and `trace` are as in RunOptions.
@@ -118,8 +126,8 @@ class TRIVET_EXPORT CoordinatorMachine {
   };
   // A caller asks to abort its transaction.
   //
-  // Ignored once all votes are in. Takes time linear in the number of
-  // transactions.
+  // The machine ignores this event if all votes have already arrived. Handling
+  // the event takes time linear in the number of transactions.
   struct AbortRequested {
     uint64_t call = 0;
   };
@@ -138,7 +146,8 @@ class TRIVET_EXPORT CoordinatorMachine {
     TxnNumber number;
     std::optional<Decision> decision;  // nullopt if unknown; see Outcome.
     std::string reason;
-    std::vector<PeerId> silent = {};  // After a time-out: the missing voters.
+    // After a time-out: the participants whose votes were missing.
+    std::vector<PeerId> silent = {};
     std::vector<std::string> results = {};  // See Outcome.
     bool is_refusal = false;
     std::optional<PeerId> no_voter = std::nullopt;
@@ -174,9 +183,9 @@ class TRIVET_EXPORT CoordinatorMachine {
   };
 
   // `recovered` holds the records that Claim visited, oldest first, and is
-  // empty for a new log. The first Step, with any event, resends every
-  // undelivered commit. For a new log, it writes the LogIdentity record
-  // instead.
+  // empty for a new log. The first Step, with any event, resends every commit
+  // that has not been acknowledged. For a new log, the first Step writes the
+  // LogIdentity record instead.
   // REQUIRES: options.Validate().ok(), and self.name contains '#'.
   CoordinatorMachine(RoleIdentity self, CoordinatorOptions options,
                      uint64_t jitter_seed,
@@ -195,14 +204,15 @@ class TRIVET_EXPORT CoordinatorMachine {
   MonotonicTime NextWakeup() const;
 
   // Returns the number of transactions that are undecided, or committed but not
-  // yet acknowledged by every yes-voter.
+  // yet acknowledged by every participant that voted yes.
   size_t in_flight() const;
 
   // See Coordinator::OutcomeOf and Coordinator::Untold.
   absl::StatusOr<std::optional<Decision>> OutcomeOf(TxnNumber number) const;
   std::vector<TxnNumber> Untold() const;
 
-  // Returns the committed branches without an ack, in the order of their ids.
+  // Returns the branches of committed transactions whose participants have not
+  // acknowledged the commit, in the order of the transactions' ids.
   std::vector<PendingBranch> Unfinished() const;
 
  private:

@@ -11,11 +11,11 @@
 // Thread safety: thread-safe.
 //
 // Destruction: after the destructor returns, neither the resource nor any other
-// host interface is called, and late completions are ignored. The destructor
-// waits for host calls in progress on other threads, but never for I/O. It may
-// run inside a call to the resource or another host interface. It runs the
-// pending callbacks of Drain. The next Open on the log resumes unfinished
-// transactions.
+// host interface is called, and the results of earlier calls are ignored. The
+// destructor waits for calls to host interfaces that are running on other
+// threads, but never for I/O. It may run inside a call to the resource or
+// another host interface. It runs the pending callbacks of Drain. The next Open
+// on the log resumes unfinished transactions.
 //
 // After fork(), the child's copy does nothing, and its Health() returns
 // kFailedPrecondition.
@@ -53,14 +53,16 @@ struct RoleProblems;
 class TRIVET_EXPORT Participant {
  public:
   // Claims `log`, replays it and calls Resource::Fence. The participant then
-  // inquires about in-doubt transactions and repeats every Apply that may not
-  // have finished. Blocks on the log and the fence. Does not own the pointer
-  // arguments, which must outlive the participant. `name` is its transport
+  // asks the coordinators about the transactions that are in doubt (see
+  // InDoubt), and repeats every Apply that may not have finished. Open blocks
+  // on the log and on Resource::Fence. Does not own the pointer arguments,
+  // which must outlive the participant. `name` is the participant's transport
   // address, 1 to 512 bytes.
   //
-  // An empty log is bound to `name`. Do not replace a lost log with an empty
-  // one: the participant would forget its yes votes, and it stops if it
-  // receives a commit for one of them.
+  // Open writes `name` into an empty log. From then on, the log can be opened
+  // only under that name. Do not replace a lost log with an empty one, because
+  // the participant would forget its yes votes. It would then stop as soon as a
+  // coordinator sent the commit of such a forgotten transaction.
   //
   // Returns any error of the log, Resource::Identify or Resource::Fence, or:
   //   kInvalidArgument  `name` or `options` is invalid, or `options` needs
@@ -69,18 +71,19 @@ class TRIVET_EXPORT Participant {
   //   kDataLoss         The log is damaged, belongs to a coordinator or another
   //                     participant, or does not match Resource::Identify.
   //   kUnimplemented    A newer version of trivet wrote the log.
-  //   kDeadlineExceeded An append to the log took a minute, or 10 s if Open
-  //                     runs on the executor's thread. If the log needs that
-  //                     thread to finish an append, use OpenAsync.
+  //   kDeadlineExceeded An append to the log has not finished within a minute.
+  //                     The limit is 10 s if Open runs on the executor's
+  //                     thread. If the log needs that thread to finish an
+  //                     append, use OpenAsync.
   static absl::StatusOr<std::unique_ptr<Participant>> Open(
       Executor* executor, Transport* transport, LogStore* log,
       Resource* resource, std::string name, ParticipantOptions options);
 
   // Like Open, but it returns immediately and calls `done` on the executor. No
   // thread waits for an append. LogStore::Claim, Resource::Identify and
-  // Resource::Fence run in tasks of the executor; an ElectedParticipant calls
-  // them on a thread of its own. The pointers must stay valid until `done` is
-  // called.
+  // Resource::Fence run in tasks of the executor. (An ElectedParticipant calls
+  // these three methods on a thread of its own instead.) The pointers must stay
+  // valid until `done` is called.
   using OpenDone =
       absl::AnyInvocable<void(absl::StatusOr<std::unique_ptr<Participant>>) &&>;
   static void OpenAsync(Executor* executor, Transport* transport, LogStore* log,
@@ -93,38 +96,44 @@ class TRIVET_EXPORT Participant {
   Participant& operator=(const Participant&) = delete;
 
   // Handles an envelope addressed to this participant. The host must call it
-  // for each one. Undecodable bytes, and messages that name a coordinator other
-  // than the sender, are dropped and counted. Never blocks, but may run
-  // protocol steps on the calling thread.
+  // for every such envelope. Receive drops undecodable bytes, and messages that
+  // name a coordinator other than their sender, and counts both in Counters().
+  // It never blocks, but it may run protocol steps on the calling thread.
   void Receive(Envelope envelope);
 
-  // InDoubt returns the transactions that voted yes here and still await the
-  // decision. Monitor it: the resource must keep each of them prepared.
+  // InDoubt returns the transactions that are *in doubt*: this participant has
+  // voted yes on them, and has not learned the decision. Monitor this list,
+  // because the resource must keep each of these transactions prepared.
   struct Doubt {
     TxnId id;
-    absl::Duration age;  // Since the vote, or since Open if recovered.
+    // The time since the vote, or since Open if the transaction was recovered
+    // from the log.
+    absl::Duration age;
   };
   std::vector<Doubt> InDoubt() const;
 
   // Decides an in-doubt transaction without its coordinator (a heuristic
-  // decision). This breaks atomicity if the coordinator decided otherwise. It
-  // is meant for operators, when the coordinator's log is permanently lost.
+  // decision). Such a decision breaks atomicity if the coordinator decided
+  // otherwise. Resolve is meant for operators, for the case that the
+  // coordinator's log is permanently lost.
   //
   // OK means that the request was queued. Once the decision is durable, it is
   // applied and appears in Verdicts(). If the coordinator's decision arrives
   // first, the request is ignored.
   //
-  // For an id in Verdicts(), Resolve removes the entry and ignores `decision`.
-  // This is allowed only after the coordinator's own decision has arrived,
-  // because the participant needs the entry to handle a late commit.
+  // If `id` is already in Verdicts(), Resolve removes that entry and ignores
+  // `decision`. The removal is allowed only after the coordinator's own
+  // decision has arrived. Until then, the participant needs the entry to handle
+  // a late commit from the coordinator.
   //   kNotFound            `id` is neither in doubt nor in Verdicts().
   //   kFailedPrecondition  The participant stopped, or `id` is in Verdicts()
   //                        and the coordinator has not answered.
   absl::Status Resolve(const TxnId& id, Decision decision);
 
-  // Verdicts returns the durable heuristic decisions that have not been
-  // removed. If `answer` differs from `decision`, the outcome is mixed: this
-  // branch did the opposite of its transaction, and its data needs repair.
+  // Verdicts returns the durable decisions that were made through Resolve and
+  // have not been removed. If `answer` differs from `decision`, the outcome is
+  // mixed: this branch did the opposite of its transaction, and its data needs
+  // repair.
   struct Verdict {
     TxnId id;
     // The operator's decision.
@@ -134,10 +143,11 @@ class TRIVET_EXPORT Participant {
   };
   std::vector<Verdict> Verdicts() const;
 
-  // Votes no on new branches from now on. Calls `done` on the executor once
-  // every existing branch is applied and every commit acknowledged, or the
-  // participant has stopped. There is no timeout: a branch in doubt waits for
-  // its coordinator, and a failing Apply is retried.
+  // Votes no on new branches from now on. Calls `done` on the executor once the
+  // participant has applied the decision of every existing branch and
+  // acknowledged every commit. `done` is also called if the participant stops.
+  // There is no timeout: a branch in doubt waits for its coordinator, and a
+  // failing Apply is retried.
   void Drain(absl::AnyInvocable<void() &&> done);
 
   // Returns OK, or the reason why the participant stopped permanently. The code
@@ -147,18 +157,19 @@ class TRIVET_EXPORT Participant {
   //
   // A stopped participant sends nothing and no longer calls its resource. To
   // recover, destroy it and call Open again. If another process has taken over,
-  // that Open deposes it.
+  // the new Open takes the log and the resource back, and that process's
+  // participant stops.
   absl::Status Health() const;
 
   // Calls `callback` on the executor once Health() is no longer OK. Destroying
-  // a participant that has not stopped does not call it.
+  // a participant that has not stopped does not call `callback`.
   void OnStop(absl::AnyInvocable<void() &&> callback);
 
-  // Lists the branches that are in doubt, unapplied or mixed. The result has a
-  // warning if ListPrepared fails, or if the log is shared and the resource
-  // does not implement Fence. It also has the warnings of
-  // Resource::SafetyWarnings. The call sorts all branches in memory, so call it
-  // at the rate of a health check.
+  // Lists the branches that are in doubt, unapplied or mixed (see
+  // UnfinishedBranch::State). The result has a warning if ListPrepared fails,
+  // or if the log is shared and the resource does not implement Fence. It also
+  // has the warnings of Resource::SafetyWarnings. The call sorts all branches
+  // in memory, so call it only about as often as a health check.
   RoleStatus Status() const;
 
   TxnCounters Counters() const;

@@ -22,17 +22,20 @@
 //
 // Invariants (P5 holds by construction; P1 to P4 and P6 are asserted):
 //   P1  VoteReply(kYes) is sent only after Prepared is durable.
-//   P2  In doubt, the machine never decides by itself, however long it takes.
+//   P2  While a branch is in doubt, the machine never decides it without the
+//       coordinator or an operator, however long the wait.
 //   P3  DecisionAck is sent only after Apply has returned OK and Resolved is
-//       durable. Otherwise a committed branch could ask a coordinator that has
-//       forgotten it, and presume abort.
-//   P4  A PrepareRequest below the coordinator's horizon, or for an id already
-//       resolved, is never passed to the host.
+//       durable. The coordinator forgets the commit after the ack. Without this
+//       rule, a participant could then ask about the branch after a crash, and
+//       be told that it has aborted.
+//   P4  The machine never asks the host to prepare a transaction whose number
+//       is below the coordinator's horizon, or that is already resolved.
 //   P5  A Resolved record is trimmed only after a horizon above its number is
 //       durable.
 //   P6  A branch is not forgotten before Apply has returned OK.
-//   P7  No call of an older epoch changes a fenced resource. The host ensures
-//       this by calling Resource::Fence before the first Step.
+//   P7  Once the resource is fenced at an epoch, no call from a participant
+//       with an older epoch changes the resource. The host ensures this by
+//       calling Resource::Fence before the first Step.
 //
 // src/txn/DESIGN.md has the full state table, and tests/txn/scripts has an
 // example of each row.
@@ -69,10 +72,11 @@ class EventLog;  // In trivet/host/event_log.h.
 
 // A participant's retry intervals and limits.
 struct TRIVET_EXPORT ParticipantOptions {
-  // Bounds of the backoff for asking a coordinator for a decision or a horizon.
-  // A branch in doubt keeps rows locked, so the pause between its inquiries is
-  // at most twice inquire_min. A failed Resource::ListPrepared is retried
-  // within that time too.
+  // The shortest and longest pause of the backoff with which the participant
+  // asks a coordinator for a decision or a horizon. A branch in doubt keeps
+  // rows locked, so the pause between the inquiries about such a branch is at
+  // most twice inquire_min. A failed Resource::ListPrepared is also retried
+  // within twice inquire_min.
   absl::Duration inquire_min = absl::Milliseconds(500);
   absl::Duration inquire_max = absl::Seconds(30);
   // Bounds of the backoff for retrying a failed Resource::Apply. After
@@ -80,8 +84,8 @@ struct TRIVET_EXPORT ParticipantOptions {
   absl::Duration apply_retry_min = absl::Milliseconds(50);
   absl::Duration apply_retry_max = absl::Seconds(10);
   // The participant logs a coordinator's new horizon together with the next
-  // forced append. If no such append comes within this time, the horizon gets
-  // an append of its own.
+  // forced append. If no such append comes within this time, the participant
+  // makes a separate append for the horizon.
   absl::Duration horizon_delay = absl::Seconds(1);
   // The interval between calls of Resource::ListPrepared.
   absl::Duration orphan_scan = absl::Seconds(30);
@@ -91,8 +95,8 @@ struct TRIVET_EXPORT ParticipantOptions {
 
   // The size limit for a branch's work and result together; at most 2^30. A
   // larger branch gets a no vote. Open requires a RecordSizeMax of at least
-  // max_work_bytes + 1024 bytes. A log that rejects a record stops the
-  // participant.
+  // max_work_bytes + 1024 bytes. If the log rejects a record, the participant
+  // stops.
   size_t max_work_bytes = 1 << 20;
 
   // Both pointers are optional and not owned. The objects must outlive the
@@ -101,37 +105,45 @@ struct TRIVET_EXPORT ParticipantOptions {
   const EventLog* event_log = nullptr;
   TxnObserver* observer = nullptr;
 
-  // Returns kInvalidArgument with the invalid field, its value and the limit.
+  // Returns kInvalidArgument if a field is invalid. The message names the
+  // field, its value and the limit.
   absl::Status Validate() const;
 };
 
 class TRIVET_EXPORT ParticipantMachine {
  public:
   // --- Events ---------------------------------------------------------------
-  struct Voted {  // The host answered Prepare.
+  struct Voted {  // The result of a Prepare effect.
     TxnKey txn;
     Vote vote;
   };
-  struct ApplyReturned {  // The host answered Apply. OK means durable.
+  // The result of an Apply effect. OK means that the resource has applied the
+  // decision durably.
+  struct ApplyReturned {
     TxnKey txn;
     absl::Status status;
   };
-  // The host answered Audit.
+  // The result of an Audit effect. Deliver it in Listed::audited.
   struct Audited {
     PeerId coordinator{};
     absl::StatusOr<AuditResult> result;
   };
-  struct Listed {  // The host answered list_prepared.
+  // The result of the effect `list_prepared`, or of an Audit effect.
+  struct Listed {
     absl::StatusOr<std::vector<TxnKey>> prepared;
-    // If set, the host answered an Audit instead.
+    // If set, this event carries the result of an Audit, not a list of prepared
+    // branches.
     std::optional<Audited> audited = std::nullopt;
   };
   struct ResolveRequested {  // An operator's heuristic decision.
-    TxnKey txn;              // Ignored unless in doubt.
+    // The event is ignored unless this transaction is in doubt.
+    TxnKey txn;
     Decision decision = Decision::kAbort;
   };
   struct ForgetRequested {  // Removes an entry from Verdicts().
-    TxnKey txn;             // Ignored until the coordinator has answered.
+    // The event is ignored until the coordinator's decision for this
+    // transaction has arrived.
+    TxnKey txn;
   };
   using Ticked = ::trivet::Ticked;
   using Event =
@@ -143,18 +155,23 @@ class TRIVET_EXPORT ParticipantMachine {
   struct Prepare {
     TxnKey txn;
     std::string work;
-    std::string key = {};     // If not empty, see Resource::PrepareOnce.
-    bool is_look_up = false;  // Run no work; see RunOptions.
-    std::string trace = {};   // See RunOptions.
+    // If not empty, call Resource::PrepareOnce with this key instead.
+    std::string key = {};
+    // If true, run no work; see RunOptions::is_look_up.
+    bool is_look_up = false;
+    std::string trace = {};  // See RunOptions.
   };
   // A call of Resource::Apply to make.
   struct Apply {
     TxnKey txn;
     Decision decision = Decision::kAbort;
-    std::string work;  // As prepared; empty when aborting an unknown id.
+    // The work that was prepared. Empty if the call aborts a transaction of
+    // which the machine has no record.
+    std::string work;
   };
   // A call of Resource::Audit to make.
-  struct Audit {  // Only with RoleIdentity::has_markers.
+  // The machine emits this effect only if RoleIdentity::has_markers is true.
+  struct Audit {
     PeerId coordinator{};
     AuditRequest request;
   };
@@ -164,7 +181,8 @@ class TRIVET_EXPORT ParticipantMachine {
     std::vector<Apply> applies;      // See Resource::Apply.
     bool list_prepared = false;      // See Resource::ListPrepared.
     std::vector<Audit> audits = {};  // See Resource::Audit.
-    // See Resource::InterruptAbortedBranch. A driver may ignore these.
+    // The branches for which to call Resource::InterruptAbortedBranch. A driver
+    // may skip these calls.
     std::vector<TxnKey> interrupts = {};
 
     void Clear();  // Keeps the vectors' capacity.
@@ -172,8 +190,8 @@ class TRIVET_EXPORT ParticipantMachine {
 
   // `recovered` holds the records that Claim visited, oldest first. The first
   // Step, with any event, inquires about in-doubt transactions and repeats
-  // every Apply that may not have finished. For a new log, it writes the
-  // LogOwner record instead.
+  // every Apply that may not have finished. For a new log, the first Step
+  // writes the LogOwner record instead.
   // REQUIRES: options.Validate().ok(). Unless `recovered` is empty, it contains
   // a LogOwner, and every LogOwner in it names self.name.
   ParticipantMachine(const RoleIdentity& self, ParticipantOptions options,
@@ -183,22 +201,27 @@ class TRIVET_EXPORT ParticipantMachine {
   ParticipantMachine(ParticipantMachine&&) noexcept;
   ParticipantMachine& operator=(ParticipantMachine&&) noexcept;
 
-  // See CoordinatorMachine. A stopped machine ignores all events.
+  // Step and NextWakeup work as in CoordinatorMachine. A stopped machine
+  // ignores all events.
   void Step(MonotonicTime now, Event&& event, Effects* effects);
   MonotonicTime NextWakeup() const;
 
-  // A transaction that voted yes here and still awaits the decision.
+  // A transaction on which this participant has voted yes, and whose decision
+  // it has not learned.
   struct Doubt {
     TxnKey txn;
-    MonotonicTime since;  // The time of the vote, or of the first Step.
+    // The time of the vote. For a transaction that was recovered from the log,
+    // the time of the first Step.
+    MonotonicTime since;
     // False if the log lacks the work that Apply needs.
     bool can_commit = true;
   };
   std::vector<Doubt> InDoubt() const;
   bool IsInDoubt(const TxnKey& txn) const;
 
-  // A durable heuristic decision that has not been removed. If `answer` differs
-  // from `decision`, the outcome is mixed.
+  // An operator's decision that is durable and has not been removed. If
+  // `answer` differs from `decision`, the outcome is mixed: this branch did the
+  // opposite of its transaction.
   struct Verdict {
     TxnKey txn;
     Decision decision = Decision::kAbort;  // The operator's decision.
@@ -206,20 +229,22 @@ class TRIVET_EXPORT ParticipantMachine {
   };
   std::vector<Verdict> Verdicts() const;
 
-  // Returns the branches that are in doubt, unapplied or mixed, sorted by key.
+  // Returns the branches that are in doubt, unapplied or mixed, sorted by
+  // TxnKey.
   std::vector<PendingBranch> Unfinished() const;
   // Returns the error of the last Listed event, or OK.
   absl::Status scan_error() const;
   // Returns the coordinators whose latest audit has failed, with the error.
   // The error is kDeadlineExceeded if the coordinator does not answer.
   std::vector<Audited> FailedAudits() const;
-  // Returns whether an Appended or Listed event is outstanding.
+  // Returns whether the machine is waiting for an Appended or Listed event.
   bool awaits_host() const;
 
   // Returns the number of branches that the host has not finished.
   size_t in_flight() const;
   // Returns the number of finished branches that the machine still remembers.
-  // It forgets a branch once the coordinator's horizon is above its number.
+  // It forgets a branch once the coordinator's horizon is above the branch's
+  // transaction number.
   size_t remembered() const;
 
  private:

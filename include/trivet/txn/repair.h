@@ -1,23 +1,23 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Functions that do the repairs of the `trivet txn` command on any LogStore and
-// Resource. See src/manual/operate/lost-data.md and stuck-transactions.md for
-// the steps.
+// These functions perform the same repairs as the `trivet txn` command, but on
+// any LogStore and Resource. See src/manual/operate/lost-data.md and
+// stuck-transactions.md for the steps.
 //
 //   auto accepted = AcceptLoss({{"shard-a", &log, &tables}});
 //
 // Each function takes the roles (coordinators and participants) whose logs and
-// data this process can reach. One role is enough. Given several, the function
-// checks them against each other.
+// data this process can reach. One role is enough. If you pass several roles,
+// the function checks their logs and data against each other.
 //
-// Destroy each role's Coordinator or Participant object first, and open it
-// again afterwards. The functions must claim a LogStore to read it, which
-// deposes a role that is still running. If a resource matches its log, they may
-// also call Resource::Fence, as Participant::Open does. To watch a running
-// role, use its Status().
+// Destroy each role's Coordinator or Participant object before the call, and
+// open the role again afterwards. The functions must claim a LogStore to read
+// it, and that claim stops a role that is still running on the log. If a
+// resource matches its log, the functions may also call Resource::Fence, as
+// Participant::Open does. To inspect a running role, use its Status().
 //
-// The functions block. After an error or a crash, repeat the call. Each returns
-// any error of a log or resource, or:
+// The functions block. After an error or a crash, repeat the call. Each
+// function returns any error of a log or resource, or:
 //   kInvalidArgument   A StoppedRole lacks a required field, or its log belongs
 //                      to another role.
 //   kDeadlineExceeded  A log or resource did not call back within
@@ -48,7 +48,8 @@ TRIVET_NAMESPACE_BEGIN
 // Open. The pointers are not owned.
 struct StoppedRole {
   std::string name;
-  LogStore* log = nullptr;  // In place of a lost log, pass the new, empty one.
+  // If the role's log is lost, pass the new, empty log.
+  LogStore* log = nullptr;
   // Null for a coordinator, and for a participant whose data is gone for good.
   Resource* resource = nullptr;
 
@@ -56,20 +57,22 @@ struct StoppedRole {
   // lease's fencing token, pass a new token for each call.
   Epoch epoch = 0;
 
-  // Needed only if you have implemented Resource::Audit yourself. The function
-  // describes the findings that the resource's audits have stored, or returns
-  // "" if there are none. If `accept` is true, it also corrects the markers and
-  // counts, and deletes the findings.
+  // Set this function only if you have implemented Resource::Audit yourself. It
+  // returns a description of the differences (findings) that the resource's
+  // audits have stored, or "" if there are none. If `accept` is true, the
+  // function must also correct the resource's markers and its counts of
+  // commits, and delete the findings.
   std::function<absl::StatusOr<std::string>(bool accept)> review_findings = {};
 };
 
 // How a repair waits for the callbacks of a log or resource.
 struct RepairOptions {
-  absl::Duration timeout = absl::Seconds(30);  // For each callback.
+  // The longest wait for each callback.
+  absl::Duration timeout = absl::Seconds(30);
 
-  // Set `poll` if the callbacks run on the calling thread's event loop. It is
-  // called repeatedly during a wait, and must run that loop once, without
-  // blocking.
+  // Set `poll` if the callbacks run on the calling thread's event loop. `poll`
+  // is called repeatedly during a wait. Each call must run that loop once,
+  // without blocking.
   std::function<void()> poll = {};
 };
 
@@ -78,8 +81,10 @@ struct StoredTransaction {
   // One participant's branch.
   struct Part {
     std::string participant;
-    std::string state;         // For people, as `trivet txn show` prints it.
-    bool is_prepared = false;  // It is neither committed nor rolled back.
+    // The branch's state as text for people, as `trivet txn show` prints it.
+    std::string state;
+    // True if the branch is neither committed nor rolled back yet.
+    bool is_prepared = false;
     // The decision that this participant has stored, if any.
     std::optional<Decision> decision;
     std::optional<std::string> work;
@@ -96,7 +101,8 @@ struct StoredTransaction {
 struct RepairReport {
   std::vector<StoredTransaction> transactions;
   std::vector<std::string> losses;
-  std::vector<std::string> unread;  // What InspectRoles omits, and why.
+  // Describes what InspectRoles has left out of the report, and why.
+  std::vector<std::string> unread;
 };
 
 // `trivet txn list`: returns the unfinished transactions, and the losses that
@@ -116,34 +122,36 @@ TRIVET_EXPORT absl::StatusOr<StoredTransaction> InspectTransaction(
 // undone, and breaks atomicity if a role that is missing from `roles` has
 // decided otherwise.
 //   kNotFound            These roles have no record of `id`.
-//   kFailedPrecondition  A given role contradicts `decision`, no branch is
-//                        prepared, or a branch needs RestoreCommit.
+//   kFailedPrecondition  One of `roles` has stored the opposite decision, no
+//                        branch is prepared, or a branch needs RestoreCommit.
 TRIVET_EXPORT absl::Status ResolveTransaction(
     const std::vector<StoppedRole>& roles, const TxnId& id, Decision decision,
     const RepairOptions& options = {});
 
 // `trivet txn accept`: accepts a loss of data, so that the roles that stopped
-// with kDataLoss can open again. This cannot be undone, and repairs no data, so
-// never call it unattended. Returns the accepted losses. It also returns the
-// committed transactions whose branch was lost, as far as the markers reveal
-// them. Repair the data of those transactions by hand, because the logs no
-// longer keep their work.
+// with kDataLoss can open again. The call cannot be undone, and repairs no
+// data, so never call it unattended. Returns the accepted losses. It also
+// returns the committed transactions whose branch was lost, as far as the
+// markers reveal them. Repair the data of those transactions by hand, because
+// the logs no longer keep their work.
 //
 // If `roles` lacks the coordinator, the participant's next audit may find a
 // further loss. The participant then stops again, and you must call AcceptLoss
 // again.
 //   kNotFound            These roles show no loss.
-//   kFailedPrecondition  A commit can still be saved; the message says how.
+//   kFailedPrecondition  A commit that seems lost can still be saved. The
+//                        message says how.
 TRIVET_EXPORT absl::StatusOr<RepairReport> AcceptLoss(
     const std::vector<StoppedRole>& roles, const RepairOptions& options = {});
 
-// Writes a commit back into a participant's log that has lost it. A participant
-// whose resource has no markers stops whenever its coordinator sends such a
-// commit. The coordinator's Status() lists these commits as kUnacknowledged.
+// Writes a commit back into a participant's log that has lost it. You need this
+// function if the participant's resource has no markers, because that
+// participant stops whenever its coordinator resends the lost commit. The
+// coordinator's Status() lists these commits as kUnacknowledged.
 //
-// If the resource still has the branch, this call commits it with `work`,
-// which may be empty if Apply does not read it. Otherwise the branch counts as
-// applied.
+// If the resource still has the prepared branch, this call commits the branch
+// with `work`. `work` may be empty if Resource::Apply does not read it. If the
+// resource no longer has the branch, the commit counts as already applied.
 //   kFailedPrecondition  The log has an abort of `id`, or different work for
 //                        `id`. The code is also returned if the role needs
 //                        AcceptLoss first, or its resource has markers.
@@ -154,8 +162,8 @@ TRIVET_EXPORT absl::Status RestoreCommit(const StoppedRole& participant,
 
 // `trivet txn retire`: makes the given coordinators stop waiting for
 // `participant`. That participant must never run again with its prepared
-// branches. If it has not applied a commit, that transaction stays committed
-// only at the other participants.
+// branches. If the participant has not applied some commit, that transaction's
+// changes exist only at the other participants.
 //
 // If `roles` has the participant with a null resource, and also has its
 // coordinators, the call ends the branches in the participant's log too.

@@ -36,19 +36,20 @@ class ResourceData;
 }  // namespace internal
 
 // The Participant calls these methods from any thread, with none of its mutexes
-// held. Calls for one transaction never overlap; calls for different ones may.
-// A method with a `done` must start its work and return, because blocking
-// stalls all of the participant's transactions.
+// held. Calls for one transaction never overlap, but calls for different
+// transactions may overlap. A method that takes a `done` callback must start
+// its work and return without waiting, because blocking stalls all of the
+// participant's transactions.
 //
 // Call `done` exactly once, on any thread or inside the call. Report kYes or OK
-// only once the result is durable. `done` may re-enter the resource, so do not
-// call it while holding a mutex that these methods need. It is safe to call or
-// destroy `done` after the participant is destroyed. Every `done` must be
-// called or destroyed by the time that both the resource and its executor are
-// destroyed.
+// only once the result is durable. `done` may call the resource again, so do
+// not call `done` while holding a mutex that these methods need. It is safe to
+// call or destroy `done` after the participant is destroyed. Every `done` must
+// be called or destroyed by the time that both the resource and its executor
+// are destroyed.
 //
 // Identify, Fence and FenceWithMarkers may block, but must not wait for the
-// host's event loop: a participant may be opened on the loop's thread.
+// host's event loop, because a participant may be opened on the loop's thread.
 //
 // To wrap a Resource, derive from ResourceWrapper, which forwards every method.
 class TRIVET_EXPORT Resource {
@@ -57,9 +58,10 @@ class TRIVET_EXPORT Resource {
 
   // Lists the transactions that are prepared for this participant. Called at
   // Open and then every ParticipantOptions::orphan_scan. If the participant
-  // does not know a listed id, it asks the coordinator for the decision. A
-  // crash between Prepare and the logging of the vote leaves such an id behind.
-  // An error is retried at the next scan.
+  // does not know a listed id, it asks the coordinator for the decision. Such
+  // an id remains if the process crashes after Prepare, but before the
+  // participant has logged its vote. After an error, the participant calls
+  // ListPrepared again.
   virtual void ListPrepared(
       absl::AnyInvocable<void(absl::StatusOr<std::vector<TxnId>>) &&> done) = 0;
 
@@ -70,41 +72,44 @@ class TRIVET_EXPORT Resource {
   // prepared state.
   //
   // trivet does not isolate branches from each other. Lock each row before
-  // reading it, or reserve what the work needs, and keep that until Apply.
-  // These locks must outlive a restart. New work can arrive before ListPrepared
-  // has answered, and some stores, such as RocksDB, recover prepared
+  // reading it, or reserve what the work needs, and keep these locks and
+  // reservations until Apply. They must survive a restart, and be back in force
+  // before the first Prepare, because new work can arrive before ListPrepared
+  // has answered. Note that some stores, such as RocksDB, recover prepared
   // transactions without their locks.
   //
   // If another branch has locked a row, vote kNo with the obstacle
-  // Vote::kConflict, or wait without delaying that branch's Apply. Limit the
-  // wait, because two transactions can wait for each other at different
-  // participants.
+  // Vote::kConflict, or wait for the row. A wait must not delay the Apply of
+  // the branch that has the lock. Limit the wait, because two transactions can
+  // wait for each other at different participants.
   virtual void Prepare(const TxnId& id, std::string work,
                        absl::AnyInvocable<void(Vote) &&> done) = 0;
 
   // Commits or aborts the prepared `work`. Must be idempotent: after a crash it
   // may be called again with the same work. Aborting an unknown id must
-  // succeed. `work` is empty if the participant has no record of the id. An
-  // error is retried with backoff.
+  // succeed. `work` is empty if the participant has no record of the id. After
+  // an error, the participant calls Apply again, with backoff.
   virtual void Apply(const TxnId& id, Decision decision, std::string work,
                      absl::AnyInvocable<void(absl::Status) &&> done) = 0;
 
-  // Stops the processes that served as `participant` earlier from changing the
-  // data. Implement it if the participant has standbys. Otherwise a deposed
-  // process that is still running goes on preparing and applying at the same
-  // time as its successor.
+  // Prevents all processes that have earlier served as `participant` from
+  // changing the data. Implement it if the participant has standbys. Without
+  // Fence, a process that has been replaced but is still running goes on
+  // preparing and applying at the same time as its successor.
   //
-  // Participant::Open calls it after claiming the log at `epoch`, and before
-  // any method with a `done`. It may block. Store `epoch` durably with the
-  // data, unless the stored epoch is at least as large. Also remember `epoch`
-  // in this object. Each later call must note the object's epoch when the call
-  // is made. It must then compare that epoch with the stored one, in the same
-  // atomic step as its change to the data.
+  // Participant::Open calls Fence after it has claimed the log at `epoch`, and
+  // before any method that takes a `done`. Fence may block. Store `epoch`
+  // durably with the data, unless the stored epoch is at least as large. Also
+  // remember `epoch` in this object. Each later call of another method must
+  // copy the remembered epoch at the moment of the call. That call must then
+  // compare its copy with the durably stored epoch, in the same atomic step in
+  // which it changes the data.
   //
-  // After OK, no call of a smaller epoch changes anything, in any process:
-  // Prepare votes no, and Apply and ListPrepared fail with kAborted. That code
-  // stops the participant, so do not return it for any other failure. A wrapper
-  // around a Resource must forward this method.
+  // After Fence has returned OK, no call with a smaller epoch may change
+  // anything, in any process. For such a call, Prepare votes no, and Apply and
+  // ListPrepared fail with kAborted. kAborted stops the participant, so do not
+  // return that code for any other failure. A wrapper around a Resource must
+  // forward this method.
   //   kAborted        An epoch at or above `epoch` was stored before.
   //   kUnimplemented  The resource has no fence. Open continues without one.
   virtual absl::Status Fence(const std::string& /*participant*/,
@@ -131,35 +136,42 @@ class TRIVET_EXPORT Resource {
   // NOLINTEND(performance-unnecessary-value-param)
   static constexpr char kNoPrepareOnce[] =
       "the resource does not implement PrepareOnce, which a request key needs";
-  // This Vote::reason sets Outcome::key_has_committed.
+  // If a vote has this text as its Vote::reason, the coordinator sets
+  // Outcome::key_has_committed.
   static constexpr char kOtherWork[] = "the key was used for other work";
-  // This Vote::reason is not a refusal, and not a failure of the resource.
+  // A no vote with this text as its Vote::reason counts neither as a refusal
+  // nor as a failure of the resource.
   static constexpr char kKeyInProgress[] =
       "another transaction with this key is in progress";
 
   // Identify returns the identity of the data, which ties the resource to one
   // log. Participant::Open calls it before Fence, stores the id in the log, and
-  // then waits for two appends.
+  // waits for two appends to the log.
   //
   // Open fails with kDataLoss, and rolls nothing back, if the log and the data
-  // do not match. That happens if either one was lost, belongs to another
-  // installation, or was restored from before the last Open.
+  // do not match. They do not match if the log or the data was lost, belongs to
+  // another installation, or was restored from a backup that is older than the
+  // last Open.
   //
   // Identify may block. Implement it only together with Fence. A wrapper must
   // forward this method.
   //   kUnimplemented  The resource has no identity. Open checks nothing.
   struct Identity {
-    std::string id;  // 1 to 256 random bytes, stored when the data was new.
+    // 1 to 256 random bytes, which the resource has stored when it created the
+    // data.
+    std::string id;
     // The epoch that Fence stored last, or 0.
     Epoch epoch = 0;
 
-    // Optional: where the data is, such as an absolute path. It must be the
-    // same in the participant and all its standbys, and differ for a copy of
-    // the data. ElectedParticipant uses it to refuse such a copy.
+    // Optional: where the data is, such as an absolute path. The value must be
+    // the same in the participant and all its standbys, and differ for a copy
+    // of the data. ElectedParticipant uses the value to refuse to run on a
+    // copy.
     std::string place = {};
 
-    // Whether the resource implements FenceWithMarkers. If it does, the
-    // participant warns if a wrapper does not forward that method.
+    // Whether the resource implements FenceWithMarkers. If this is true but
+    // FenceWithMarkers returns kUnimplemented, the participant warns that a
+    // wrapper does not forward that method.
     bool has_markers = false;
   };
   virtual absl::StatusOr<Identity> Identify(
@@ -170,17 +182,17 @@ class TRIVET_EXPORT Resource {
   // Marks the resource as a database for DatabaseTransaction. ResourceDatabase
   // calls this method in place of Identify and Fence, and repeats it until it
   // succeeds. From then on, all processes that pass the same `database` may use
-  // the data concurrently. The resource must then refuse a Participant, which
-  // would abort the branches of those processes. This method may block. A
-  // wrapper must forward this method.
+  // the data concurrently. The resource must then refuse to serve a
+  // Participant, because a Participant would abort the branches of those
+  // processes. This method may block. A wrapper must forward this method.
   //   kFailedPrecondition  The resource serves a Participant.
   virtual absl::Status JoinDatabases(const std::string& /*database*/) {
     return absl::OkStatus();
   }
 
-  // Returns a text for each unsafe condition that does not stop the resource,
-  // with its remedy. Participant::Status shows the texts. This method must not
-  // block.
+  // Returns one warning for each unsafe condition that does not stop the
+  // resource. Each warning names the remedy. Participant::Status shows the
+  // warnings. This method must not block.
   virtual std::vector<std::string> SafetyWarnings() const { return {}; }
 
   // Returns the result that was stored with `key`, or nullopt if the key has
@@ -202,13 +214,15 @@ class TRIVET_EXPORT Resource {
   // FenceWithMarkers does all that Fence does, and turns markers on. If it
   // returns kUnimplemented, Participant::Open calls Fence instead.
   //
-  // Each branch of this epoch commits a marker, a row with its id, together
-  // with its changes. Apply then needs no `work`. It must fail with kDataLoss
-  // if it is to commit an id that has neither a prepared branch nor a marker.
+  // A *marker* is a row with a branch's transaction id. Each branch that runs
+  // in this epoch commits its marker together with its changes. Apply then
+  // needs no `work`. Apply must fail with kDataLoss if it is asked to commit an
+  // id that has neither a prepared branch nor a marker.
   //
   // If the previous epoch wrote no markers, audits must skip the branches that
-  // ran without them. For each id in `waivers`, these are the branches of that
-  // id's coordinator with a lower number.
+  // ran without markers. `waivers` identifies those branches: for each id in
+  // `waivers`, skip all branches that have the same coordinator and a lower
+  // transaction number.
   //
   // FenceWithMarkers fails with kDataLoss if an audit has found a loss that no
   // operator has accepted yet.

@@ -1,12 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// ResourceWrapper: a Resource that forwards every call to another one. Derive
-// from it to change or observe some methods. All other methods are forwarded to
-// the target, including methods that a later release adds.
+// ResourceWrapper: a Resource that forwards every call to another resource, its
+// *target*. Derive from the wrapper to change or observe some methods. All
+// other methods are forwarded to the target, including methods that a later
+// release adds.
 //
 // A participant calls PrepareOnce instead of Prepare for a transaction with a
-// key, and FenceWithMarkers instead of Fence if the target has markers. To see
-// every branch or every fence, override both methods of the pair.
+// request key. To see every branch, override both of these methods. Likewise, a
+// participant calls FenceWithMarkers instead of Fence if the target has
+// markers. To see every fence, override both Fence and FenceWithMarkers.
 //
 // Thread safety: the same as the target's.
 

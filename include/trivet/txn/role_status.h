@@ -2,7 +2,8 @@
 //
 // RoleStatus: the work that a Coordinator or Participant has not finished, and
 // why. A running role retries without limit while its Health() stays OK, so
-// alert on the age of these entries.
+// Health() does not reveal stuck work. Alert on the age of the unfinished
+// branches instead.
 //
 // Thread safety: values.
 
@@ -31,8 +32,12 @@ struct UnfinishedBranch {
 
   TxnId id;
   State state = kInDoubt;
-  std::string peer;    // The transport address of the branch's other role.
-  absl::Duration age;  // In this state, or since Open if recovered.
+  // The transport address of the other side: the coordinator in a participant's
+  // status, and the participant in a coordinator's status.
+  std::string peer;
+  // The time that the branch has been in `state`. For a branch that was
+  // recovered from the log, the time since Open.
+  absl::Duration age;
 
   // For kUnapplied: the last error of Apply, or an error saying that Prepare is
   // overdue. For kInDoubt and kUnacknowledged: why the transport cannot reach
@@ -41,10 +46,10 @@ struct UnfinishedBranch {
 };
 
 struct RoleStatus {
-  absl::Status health;  // As Health().
+  absl::Status health;  // The result of the role's Health().
 
-  // Includes healthy branches that began a moment ago. A mixed branch that is
-  // also unapplied has two entries.
+  // The unfinished branches, including healthy ones that began a moment ago. A
+  // mixed branch that is also unapplied has two entries.
   std::vector<UnfinishedBranch> unfinished;
 
   // Describes each problem that does not stop the role, and its remedy.
@@ -53,10 +58,11 @@ struct RoleStatus {
   // When this process's certificate expires, as Transport::Diagnose reports it.
   absl::Time certificate_expiry = absl::InfiniteFuture();
 
-  // A problem that may be limited to this process, or OK if there is none. It
-  // is set if the resource fails every branch, if no message arrives from any
-  // connected peer, or if the certificate has expired. If the problem lasts, an
-  // elected role resigns so that a standby can take over.
+  // Describes a problem that a standby in another process might not have. OK if
+  // there is no such problem. The field is set if the resource fails every
+  // branch, if no message arrives from any connected peer, or if the
+  // certificate has expired. If the problem lasts, an elected role resigns so
+  // that a standby can take over.
   absl::Status obstacle = {};
 };
 

@@ -28,8 +28,8 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 
 // Numbers the transactions of one coordinator. `epoch` comes from
-// LogStore::Claim, and `sequence` counts from 1 within it. A number is never
-// reused, even if its transaction wrote nothing to the log.
+// LogStore::Claim, and `sequence` counts from 1 within each epoch. A number is
+// never reused, even if its transaction wrote nothing to the log.
 struct TxnNumber {
   uint64_t epoch = 0;
   uint64_t sequence = 0;
@@ -74,7 +74,8 @@ struct TRIVET_EXPORT TxnId {
   }
 };
 
-// Ties a transaction to the request that it runs for.
+// Links a transaction to the caller's request. A request may need several
+// transactions, one for each try.
 struct TxnContext {
   TxnId id;           // Each try of a request has a new id.
   std::string key;    // RunOptions::key, or empty.
@@ -94,26 +95,27 @@ struct RunOptions {
   std::optional<absl::Duration> prepare_timeout;
 
   // The request key, which makes a retry safe after any crash. Of all
-  // transactions with one key, at most one takes effect. Each of the others
-  // either aborts, or changes nothing and reports a commit with the first one's
-  // results. Repeat a key only with the same branches, and only while the
-  // resources remember it. Every resource must implement Resource::PrepareOnce.
-  // Empty means no key.
+  // transactions with one key, at most one takes effect. Every other
+  // transaction with that key either aborts, or changes nothing and reports a
+  // commit with the results of the transaction that took effect. Repeat a key
+  // only with the same branches, and only while the resources remember the key.
+  // Every resource must implement Resource::PrepareOnce. Empty means no key.
   static constexpr size_t kKeyBytesMax = 256;
   std::string key = {};
 
   // If true, the transaction runs no work. It only looks up `key` with each
   // participant's Resource::FindKey. If all participants have the key, the
-  // Outcome is a commit with the stored results. If one lacks the key, the
-  // Outcome is a refusal with the reason kKeyNotFound. A participant of release
-  // 0.7 or older does not answer.
+  // Outcome is a commit with the stored results. If any participant lacks the
+  // key, the Outcome is a refusal with the reason kKeyNotFound. A participant
+  // of release 0.7 or older does not answer.
   bool is_look_up = false;
   static constexpr char kKeyNotFound[] = "the key has not committed";
 
-  // Any text that helps to follow the request, such as a W3C traceparent. It
-  // reaches TxnObserver, SqlSession::context and TraceOfBranch. It is neither
-  // stored nor compared, so a repeat of a key may have a different trace. A
-  // participant of release 0.8 or older ignores it.
+  // Any text that helps to follow the request, such as a W3C traceparent. The
+  // trace is passed on to TxnObserver, SqlSession::context and TraceOfBranch.
+  // It is neither stored nor compared, so a request may be repeated with the
+  // same key and a different trace. A participant of release 0.8 or older
+  // ignores the trace.
   static constexpr size_t kTraceBytesMax = 1024;
   std::string trace = {};
 };
@@ -125,40 +127,49 @@ struct Vote {
     kNo,        // Will not commit. The transaction aborts.
     kReadOnly,  // Changed nothing and does not need the decision.
   };
-  // The size limits of `reason`, which is truncated if it is longer. A refusal
-  // has the limit kRefusalBytesMax, and its reason ends with a note if it was
-  // cut. A peer that runs release 0.8 cuts every reason at kReasonBytesMax.
+  // The size limits of `reason`, which is truncated if it is longer. The limit
+  // is kRefusalBytesMax for a refusal (see `is_refusal`), and kReasonBytesMax
+  // for any other vote. If a refusal's reason was truncated, it ends with a
+  // note that says so. A peer that runs release 0.8 cuts every reason at
+  // kReasonBytesMax.
   static constexpr size_t kReasonBytesMax = 256;
   static constexpr size_t kRefusalBytesMax = 16384;
 
   Kind kind = kNo;
   std::string reason;  // Explains a kNo; becomes Outcome::reason.
 
-  // With kYes or kReadOnly: becomes an entry of Outcome::results. If the work
-  // and the result together exceed max_work_bytes, the transaction aborts.
+  // The result of the work, for a kYes or kReadOnly vote. It becomes an entry
+  // of Outcome::results. If the work and the result together exceed
+  // max_work_bytes, the transaction aborts.
   std::string result;
 
-  // With kNo: the work itself was rejected, so a retry would not help.
+  // Set this on a kNo vote to make it a *refusal*: the work itself was
+  // rejected, so a retry would not help.
   bool is_refusal = false;
 
-  // With a kNo that is not a refusal: the cause, from which RunOnce decides
-  // when to retry.
+  // The cause of a kNo vote that is not a refusal. RunOnce uses the cause to
+  // decide when to retry.
   enum Obstacle {
     kNoObstacle,
-    kOverload,  // Too many branches wait. Send fewer at a time.
-    kHeldRow,   // Something outside of the service holds a lock. Pause.
-    // Another branch has locked a row or the request key. This does not count
-    // as a failure of the resource. The coordinator receives it as kNoObstacle,
-    // and RunOnce retries soon.
+    // Too many branches are waiting. The coordinator should send fewer at a
+    // time.
+    kOverload,
+    // A program outside of the service has locked a row. The coordinator should
+    // pause before it retries.
+    kHeldRow,
+    // Another branch has locked a row or the request key. Such a vote does not
+    // count as a failure of the resource. The coordinator receives this value
+    // as kNoObstacle, and RunOnce retries soon.
     kConflict,
-    // Only the participant sets this. The resource has refused the work, but
-    // the refusal is not final: Apply keeps failing for an earlier commit,
-    // whose changes might make the work acceptable.
+    // Only the participant sets this value, never the resource. The resource
+    // has refused the work, but Apply keeps failing for an earlier commit. That
+    // commit's changes might make the work acceptable, so the refusal is not
+    // final.
     kFailingCommit,
   };
   Obstacle obstacle = kNoObstacle;
 
-  // With a refusal: becomes the code of Outcome::RefusalStatus. kOk is treated
+  // For a refusal, the code that Outcome::RefusalStatus returns. kOk is treated
   // as kFailedPrecondition.
   absl::StatusCode refusal_code = absl::StatusCode::kFailedPrecondition;
 
@@ -170,33 +181,38 @@ enum class Decision { kCommit, kAbort };
 
 // Why an aborted transaction may succeed if it is run again from its start.
 enum class RetryCause {
-  kNone,  // It did not abort, or no such cause is known.
+  // The transaction did not abort, or none of the causes below is known to
+  // apply.
+  kNone,
   kSerializationFailure,
   kDeadlock,
   kLockTimeout,
-  kUnavailable,  // A database was unreachable or too slow. Pause first.
+  // A database was unreachable or too slow. Wait before you retry.
+  kUnavailable,
 };
 
 // The result of a transaction. It commits only if every participant voted yes
 // or read-only.
 struct TRIVET_EXPORT Outcome {
-  // OK only for a commit. Otherwise the message has the reason, and the code
-  // says what to do:
-  //   kFailedPrecondition  It was refused, and a retry would not help.
-  //   kAlreadyExists       Its request key has committed with other branches.
-  //   kAborted             It was rolled back. Run it again from its start.
-  //   kUnknown             It may have committed. Ask OutcomeOf(id), or repeat
-  //                        it with the same request key.
+  // Returns OK only for a commit. Otherwise the error's message has the reason,
+  // and its code says what to do:
+  //   kFailedPrecondition  The work was refused, and a retry would not help.
+  //   kAlreadyExists       The request key has committed with other branches.
+  //   kAborted             The transaction was rolled back. Run it again from
+  //                        its start.
+  //   kUnknown             The transaction may have committed. Call
+  //                        OutcomeOf(id), or repeat the transaction with the
+  //                        same request key.
   absl::Status ToStatus() const;
 
   // After a refusal, returns the error with which the participant's function
-  // rejected the work. Its code and its message are unchanged. After any other
-  // outcome, returns OK.
+  // rejected the work. The error's code and message are unchanged. After any
+  // other outcome, returns OK.
   absl::Status RefusalStatus() const;
 
   TxnId id;
-  // nullopt if the log failed while writing the decision. Reopen the
-  // coordinator and call OutcomeOf(id).
+  // The decision. It is nullopt if the log failed while writing the decision.
+  // In that case, reopen the coordinator and call OutcomeOf(id).
   std::optional<Decision> decision;
   // Why the transaction did not commit. The text comes from a participant's no
   // vote, or from the coordinator.
@@ -208,15 +224,16 @@ struct TRIVET_EXPORT Outcome {
   // the branches. The coordinator does not log the results. To get them again
   // after a crash, use RunOptions::key.
   std::vector<std::string> results = {};
-  // After an abort: whether it was a refusal; see Vote::is_refusal. In a
-  // DatabaseTransaction, a violated constraint is a refusal.
+  // True if the transaction has aborted because of a refusal; see
+  // Vote::is_refusal. In a DatabaseTransaction, a violated constraint is a
+  // refusal.
   bool is_refusal = false;
   // The participant whose no vote gave `reason`, if there is one.
   std::string no_voter = {};
   // Whether an earlier transaction has committed the request key, so that this
   // transaction changed nothing. If this Outcome is a commit, the earlier
-  // transaction had the same branches. If it is a refusal, the earlier
-  // transaction had other work or other participants.
+  // transaction had the same branches. If this Outcome is a refusal, the
+  // earlier transaction had other work or other participants.
   bool key_has_committed = false;
   // The Vote::obstacle of the no vote from `no_voter`.
   Vote::Obstacle obstacle = Vote::kNoObstacle;

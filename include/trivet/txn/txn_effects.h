@@ -3,12 +3,13 @@
 // The events and effects that both transaction machines share.
 //
 // Effects are independent of each other. If a message depends on a durable
-// record, the machine emits it only after that record's Appended event. A
-// driver, the code that passes events to a machine and performs its effects,
-// therefore has one rule:
+// record, the machine emits it only after that record's Appended event. The
+// code that passes events to a machine and performs its effects is called a
+// *driver*. A driver has to follow only one rule:
 //
-//   Perform the effects of a step in any order, or lose them in a crash. Log
-//   writes keep their ticket order, also from step to step.
+//   The effects of a step may be performed in any order, or lost in a crash.
+//   Only log writes must keep the order of their LogWrite::ticket, both within
+//   a step and from one step to the next.
 //
 // For group commit, a driver may collect the effects of many steps in one
 // TxnEffects, then make one append and one envelope per peer.
@@ -39,9 +40,9 @@ TRIVET_NAMESPACE_BEGIN
 
 // Identifies the coordinator or participant that a machine runs.
 struct RoleIdentity {
-  // For a participant, its address. For a coordinator, its full name: the
-  // address, '#', and the id in the log's LogIdentity (a new id if the log is
-  // empty).
+  // The role's name. For a participant, this is its transport address. For a
+  // coordinator, this is its *full name*: the address, '#', and the id from the
+  // log's LogIdentity record. If the log is empty, use a new id.
   std::string name;
   // The PeerId that stands for `name`.
   PeerId self{};
@@ -69,29 +70,31 @@ struct PendingBranch {
 
 // --- Events of both roles ----------------------------------------------------
 
-// A message arrived. The machine trusts `from`, so it must be the sender that
-// the transport reported. A coordinator is identified by its full name.
+// A message arrived. The machine trusts `from`, so `from` must be the sender
+// that the transport reported. A coordinator is identified by its full name.
 struct Received {
   PeerId from{};
   TxnMessage message;
 };
 
-// The write with `ticket` completed, and `index` is that record's position.
-// kAborted means that the writer is fenced and the record was not written.
-// After any other error, the record may have been written. Deliver one Appended
-// per LogWrite, in ticket order; events out of order are ignored.
+// The write with `ticket` completed, and `index` is that record's position in
+// the log. The error kAborted means that another writer has claimed the log,
+// and that the record was not written. After any other error, the record may
+// have been written. Deliver one Appended per LogWrite, in ticket order; events
+// out of order are ignored.
 struct Appended {
   uint64_t ticket = 0;
   absl::StatusOr<LogIndex> index;
 };
 
-// Time has passed. Deliver it at NextWakeup().
+// Time has passed. Deliver this event at NextWakeup().
 struct Ticked {};
 
 // --- Effects of both roles ---------------------------------------------------
 
 // A record to append. A driver combines the writes of one TxnEffects into one
-// append, forced if any of them is. A successful lazy write may not be durable.
+// append. That append must be kForced if any of the writes is kForced. A kLazy
+// write may not be durable even after it has succeeded.
 struct LogWrite {
   uint64_t ticket = 0;  // Increases with every write, across steps.
   Durability durability = Durability::kForced;

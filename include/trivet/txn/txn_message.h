@@ -15,7 +15,8 @@
 // coordinator that has begun a new epoch sends a HorizonRequest to ask for an
 // audit (see audit.h). The participant replies with a HorizonNotice once the
 // audit has passed. Both messages then carry the first transaction number of
-// the new epoch. Release 0.8 ignores them in this direction.
+// the new epoch. Release 0.8 ignores both messages when they travel in this
+// opposite direction.
 //
 // The protocol (src/txn/DESIGN.md) tolerates lost, duplicated, delayed and
 // reordered messages.
@@ -43,10 +44,10 @@
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 
-// A number that stands for a role's name. The machine's driver assigns it. A
-// PeerId is valid only within the process; messages and records are encoded
-// with names. A coordinator's name includes its log's id. A participant's name
-// is its address.
+// A number that stands for a role's name. The code that drives a state machine
+// assigns these numbers. A PeerId is valid only within the process; messages
+// and records are encoded with names. A coordinator's name includes its log's
+// id. A participant's name is its address.
 enum class PeerId : uint32_t {};
 
 // A TxnId that has a PeerId in place of the coordinator's name.
@@ -72,8 +73,9 @@ struct TxnKey {
 //
 // `horizon` is the smallest transaction number for which the coordinator may
 // still need a vote or an ack from this participant. The participant may forget
-// finished branches below the horizon. It refuses requests below the horizon,
-// so that it cannot mistake a late duplicate for new work.
+// finished branches below the horizon. The participant also rejects each
+// PrepareRequest whose number is below the horizon, so it cannot mistake a late
+// duplicate for new work.
 struct PrepareRequest {
   TxnKey txn;
   TxnNumber horizon;
@@ -81,8 +83,9 @@ struct PrepareRequest {
   // `key` and `is_look_up` are as in RunOptions.
   std::string key = {};
   bool is_look_up = false;
-  // With a key: the commits that this participant has not acknowledged, oldest
-  // first. The participant applies them before it runs `work`.
+  // If `key` is set, this lists the commits that this participant has not
+  // acknowledged, oldest first. The participant applies those commits before it
+  // runs `work`.
   std::vector<TxnNumber> after = {};
   std::string trace = {};  // See RunOptions.
 };
@@ -100,7 +103,8 @@ struct DecisionNotice {
   Decision decision = Decision::kAbort;
 };
 
-// Confirms that the participant has applied a commit, and has logged that.
+// Confirms that the participant has applied a commit, and has recorded that
+// fact in its log.
 struct DecisionAck {
   TxnKey txn;
 };
@@ -110,15 +114,17 @@ struct DecisionInquiry {
   TxnKey txn;
 };
 
-// Asks for a HorizonNotice. Sent by a participant that needs a newer horizon to
-// forget its finished transactions, or a statement for an audit.
+// Asks for a HorizonNotice. A participant sends this request if it needs a
+// newer horizon in order to forget its finished transactions. It also sends the
+// request if it needs a CommitStatement for an audit.
 struct HorizonRequest {
   PeerId coordinator{};
-  // If set, the request asks for a CommitStatement. The participant knows that
-  // all numbers below this one have been issued.
+  // If `seen` is set, the request asks for a CommitStatement. The participant
+  // knows that the coordinator has issued all transaction numbers below `seen`.
   std::optional<TxnNumber> seen = std::nullopt;
 };
-// Announces a coordinator's horizon, with a statement if one was requested.
+// Announces a coordinator's horizon, with a CommitStatement if one was
+// requested.
 struct HorizonNotice {
   PeerId coordinator{};
   TxnNumber horizon;

@@ -11,13 +11,15 @@
 //   CoordinatorOptions options;
 //   options.observer = &slow_votes;
 //
-// The calls for one transaction at one role come in this order:
+// A coordinator or participant makes the calls for one transaction in this
+// order:
 //
 //   OnBegin --> OnVote ... --> OnDecision --> OnApplied ... --> OnEnd
 //
-// Each OnBegin gets its OnEnd, at the latest when the role is destroyed. The
-// steps between them may be missing. Look-ups of a request key, and the
-// transactions that a role has recovered from its log, are not reported.
+// Each OnBegin is followed by an OnEnd, at the latest when the coordinator or
+// participant is destroyed. Any of the calls between these two may be missing.
+// Look-ups of a request key, and the transactions that a role has recovered
+// from its log, are not reported.
 
 #ifndef TRIVET_TXN_TXN_OBSERVER_H_
 #define TRIVET_TXN_TXN_OBSERVER_H_
@@ -33,10 +35,10 @@
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 
-// A transaction at one role.
+// A transaction as one role, a coordinator or a participant, sees it.
 struct ObservedTxn : TxnContext {
   std::string role;        // The name of the coordinator or participant.
-  absl::Duration elapsed;  // From OnBegin to this step.
+  absl::Duration elapsed;  // The time from OnBegin to this call.
 };
 
 // Override the methods that you need. They run like the role's other callbacks:
@@ -46,15 +48,16 @@ class TRIVET_EXPORT TxnObserver {
  public:
   virtual ~TxnObserver() = default;
 
-  // A coordinator asks for the votes, or a participant calls its resource.
+  // Called when a coordinator asks for the votes, or when a participant passes
+  // the branch to its resource.
   virtual void OnBegin(const ObservedTxn& /*txn*/) {}
 
   // A coordinator has counted a vote, or a participant's resource has voted.
   virtual void OnVote(const ObservedTxn& /*txn*/,
                       std::string_view /*participant*/, const Vote& /*vote*/) {}
 
-  // The arguments are as in Outcome. A participant learns the decision only
-  // after a yes vote, and never the reason.
+  // `decision` and `reason` are as in Outcome. On a participant, this method is
+  // called only after a yes vote, and the participant never learns the reason.
   virtual void OnDecision(const ObservedTxn& /*txn*/,
                           std::optional<Decision> /*decision*/,
                           std::string_view /*reason*/) {}

@@ -9,7 +9,8 @@
 //                 Forgotten      lazy, after Coordinator::Forget
 //                 HorizonPassed  forced, if a participant's horizon shows that
 //                                the log is outdated. Open then fails until a
-//                                repair appends a HorizonPassed of 0.0
+//                                repair appends another HorizonPassed, whose
+//                                horizon is the number 0.0
 //   participant   LogOwner       lazy, first in a new log, always retained
 //                 Prepared       forced, before VoteReply(kYes)
 //                 Resolved       after the host applied it. A commit is forced,
@@ -22,11 +23,14 @@
 //                                applied
 //                 Forgotten      lazy, after an operator removed a verdict
 //
-// Aborts are never logged by the coordinator: no record means abort. The epoch
-// itself is made durable by LogStore::Claim.
+// A forced record is synced to disk before the role goes on, and a lazy record
+// is not. The coordinator never logs an abort: a transaction without a record
+// counts as aborted. The role's epoch needs no record, because LogStore::Claim
+// makes it durable.
 //
-// Replay must tolerate duplicate records and a missing prefix, because
-// compaction appends the live records again and then trims the log.
+// Replay must tolerate duplicate records, and a log whose oldest records are
+// missing. Both occur because compaction appends the records that are still
+// needed again, and then trims the log.
 //
 // The encoding (src/txn/codec.h) contains the roles' names, not PeerIds. It is
 // versioned and stable (tests/golden/txn_record_v1).
@@ -49,8 +53,9 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 
 // The id of a coordinator's log: 32 hexadecimal digits, chosen when the log is
-// new, so that a recreated log cannot reuse transaction ids. Coordinator builds
-// it from random digits and a checksum of its name.
+// new. Every transaction id contains the log's id, so a recreated log cannot
+// reuse transaction ids. Coordinator builds the id from random digits and a
+// checksum of the coordinator's name.
 struct LogIdentity {
   std::string id;
 };
@@ -59,16 +64,20 @@ struct LogIdentity {
 struct CommitDecided {
   TxnKey txn;
   std::vector<PeerId> yes_voters;
-  // Used only in a special record with the transaction number 0.0, which stores
-  // how many commits each participant has had. No real transaction has that
-  // number, and an Ended record always follows.
+  // Empty in the record of a real transaction. A special record with the
+  // transaction number 0.0, which no real transaction has, uses this field to
+  // store how many commits each participant has had. An Ended record always
+  // follows that special record.
   std::vector<uint64_t> counts = {};
 };
-// Every yes-voter has acknowledged the commit, so the coordinator may drop it.
+// Every participant that voted yes has acknowledged the commit, so the
+// coordinator may forget the transaction.
 struct Ended {
   TxnKey txn;
 };
-// The host has forgotten a coordinator's commit or a participant's verdict.
+// In a coordinator's log: Coordinator::Forget was called for this commit. In a
+// participant's log: the operator's decision for this transaction was removed
+// from Participant::Verdicts.
 struct Forgotten {
   TxnKey txn;
 };
@@ -87,8 +96,9 @@ struct Applied {
   TxnKey txn;
 };
 // In a participant's log: a horizon that the coordinator has sent (see
-// PrepareRequest). In a coordinator's log: a number by which a participant has
-// shown that this log is outdated.
+// PrepareRequest). In a coordinator's log: a transaction number that a
+// participant has seen, but that this log has not issued. Such a number proves
+// that this log is outdated.
 struct HorizonPassed {
   PeerId coordinator{};
   TxnNumber horizon;
@@ -98,14 +108,16 @@ struct Heuristic {  // An operator's decision.
   Decision decision = Decision::kAbort;
 };
 
-// Names the log's participant, so that no other participant can open it. A lazy
-// write suffices, because no later record can be durable without it.
+// Names the log's participant, so that no other participant can open the log. A
+// lazy write suffices, because no later record can become durable before this
+// record does.
 struct LogOwner {
   std::string participant;
 
-  // Set if the resource implements Identify: the resource's id, and the range
-  // in which its stored epoch must lie. Participant::Open writes such a record
-  // with a forced append. If the log has several, the last one applies.
+  // These fields are set if the resource implements Identify. `resource` is the
+  // resource's id. The epoch that the resource has stored must lie between
+  // `epoch_min` and `epoch_max`. Participant::Open writes such a record with a
+  // forced append. If the log has several such records, the last one applies.
   std::string resource = {};
   uint64_t epoch_min = 0;
   uint64_t epoch_max = 0;
