@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // CallHint: carries a value through a virtual method that has no parameter for
-// it. For example, LockBackendWrapper::AcquireWithIntent calls the user's
-// override of Acquire, and passes the intent in a CallHint. The value is lost
-// if the override forwards the call after it has returned, so safety must not
-// depend on the value. This class is internal to trivet.
+// that value. For example, LockBackendWrapper::AcquireWithIntent calls the
+// user's override of Acquire, and passes the intent in a CallHint. The value is
+// lost if the override returns first and forwards the call later, so safety
+// must not depend on the value. This class is internal to trivet.
 //
 // Thread safety: each thread has its own hint.
 
@@ -24,7 +24,7 @@ class CallHint {
   struct Slot;
 
  public:
-  // Sets the hint for as long as it exists.
+  // Sets the hint's value on this thread, until the Scope is destroyed.
   class Scope {
    public:
     Scope(const CallHint* hint, T value) : current_(hint->current_) {
@@ -38,7 +38,9 @@ class CallHint {
     Slot& (*const current_)();
   };
 
-  // Returns the value only once, because a callback may start another call.
+  // Returns the value that a Scope has set, and clears it. The value is cleared
+  // because a callback may start another call on this thread, and that call
+  // must not get the same value.
   std::optional<T> Take() const {
     Slot& slot = current_();
     if (slot.owner != this) return std::nullopt;

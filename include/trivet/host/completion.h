@@ -47,15 +47,18 @@ struct FutureToken {
   }
 };
 
-// Starts the operation at once. Waiting for the future on one of the executor's
-// threads can deadlock.
+// With this token, the asynchronous call starts at once and returns a
+// std::future. Waiting for the future on one of the executor's threads can
+// deadlock.
 inline constexpr FutureToken kFuture;
 
 #ifdef __cpp_impl_coroutine
-// Starts the operation at co_await. The coroutine resumes as a separate task of
-// `executor`, so it delays no callback. The coroutine and the executor must
-// exist until then. An asio::awaitable accepts only its own awaitables; use
-// AsioToken there.
+// A token that makes an asynchronous call return an awaitable. The operation
+// starts at co_await. The coroutine resumes as a separate task of `executor`,
+// so the coroutine does not delay trivet's callbacks. The coroutine and the
+// executor must exist until the coroutine has resumed. Inside an
+// asio::awaitable, use AsioToken instead, because Asio accepts only its own
+// awaitables.
 class Await {
  public:
   using IsCompletionToken = void;
@@ -72,7 +75,8 @@ class Await {
   struct Awaitable {
     bool await_ready() const noexcept { return false; }
     void await_suspend(std::coroutine_handle<> coroutine) {
-      // The coroutine may resume and destroy *this before the call returns.
+      // Move `call` out of *this first, because the coroutine may resume and
+      // destroy *this while `call` is still running.
       Call start = std::move(call);
       start([this, coroutine](Result value) {
         result = std::move(value);
@@ -106,15 +110,17 @@ class Cancellable {
   template <typename Result, typename Call>
   auto Start(Call call) const {
     using Listener = std::optional<std::stop_callback<Executor::Task>>;
-    return token_.template Start<Result>([call = std::move(call),
-                                          stop = stop_](auto done) {
-      const auto listener = std::make_shared<Listener>();  // Lives with `done`.
-      auto waiting =
-          call([listener, done = std::move(done)](Result result) mutable {
-            done(std::move(result));
-          });
-      listener->emplace(stop, [waiting]() mutable { waiting.Cancel(); });
-    });
+    return token_.template Start<Result>(
+        [call = std::move(call), stop = stop_](auto done) {
+          // The completion callback below keeps `listener` alive for as long as
+          // the call is pending.
+          const auto listener = std::make_shared<Listener>();
+          auto waiting =
+              call([listener, done = std::move(done)](Result result) mutable {
+                done(std::move(result));
+              });
+          listener->emplace(stop, [waiting]() mutable { waiting.Cancel(); });
+        });
   }
 
  private:

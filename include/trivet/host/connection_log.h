@@ -22,8 +22,11 @@ TRIVET_NAMESPACE_BEGIN
 // A connection that was made or lost, or a server that was changed or skipped.
 struct ConnectionEvent {
   enum class Kind {
-    kConnected,      // For the first time, or to the same server as before.
-    kServerChanged,  // A fail-over, or a move to another listed server.
+    // The client has connected for the first time, or has reconnected to the
+    // same server.
+    kConnected,
+    // The client has moved to another server, as in a fail-over.
+    kServerChanged,
     kConnectionLost,
     // A server is unreachable, does not answer, or cannot be used. The event is
     // not repeated while the cause stays the same.
@@ -36,9 +39,9 @@ struct ConnectionEvent {
 
 // Each store calls its ConnectionLog on a dedicated thread, with the events in
 // order. The callback may therefore block without delaying a request. If 1,000
-// events are queued, later ones are dropped, and the next message says how
-// many. The store's destructor waits for the remaining calls. The callback must
-// not throw, or destroy the store.
+// events are queued, later ones are dropped, and the next message says how many
+// were dropped. The store's destructor waits for the remaining calls. The
+// callback must not throw, or destroy the store.
 using ConnectionLog = std::function<void(const ConnectionEvent&)>;
 
 TRIVET_NAMESPACE_END

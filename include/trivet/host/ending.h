@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Ending: lets an executor or a backend shut down the clients that still use
-// it, so that objects may be destroyed in any order. This class is internal to
-// trivet.
+// Ending: lets an executor or a backend shut down the clients that still use it
+// when it is destroyed. Executors, backends and clients may therefore be
+// destroyed in any order. This class is internal to trivet.
 //
 // Thread safety: thread-safe.
 
@@ -59,9 +59,9 @@ class Ending {
   }
 
  private:
-  // A spin lock. The state machines include this header, and must not include
-  // <mutex>. Threads contend for the lock only while they create clients, and
-  // hold it for a few instructions.
+  // A spin lock. A std::mutex is not possible here, because the state machines
+  // include this header and must not include <mutex>. Threads contend for the
+  // lock only while they create clients, and hold it for a few instructions.
   class Guard {
    public:
     explicit Guard(std::atomic<bool>* is_busy) : is_busy_(*is_busy) {

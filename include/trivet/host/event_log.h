@@ -29,9 +29,10 @@ TRIVET_NAMESPACE_BEGIN
 // One line of the log.
 struct TRIVET_EXPORT LogEvent {
   enum class Level {
-    kDebug,    // Each grant, release and step of a transaction.
+    // Each grant and release of a lock, and each step of a transaction.
+    kDebug,
     kInfo,     // Connections and elections.
-    kWarning,  // Work waits or is at risk, and trivet keeps trying.
+    kWarning,  // Work is delayed or at risk, and trivet keeps trying.
     kError,    // An operator must act.
     kOff,      // No event has this level.
   };
@@ -56,10 +57,10 @@ class TRIVET_EXPORT EventLog {
  public:
   using Callback = std::function<void(const LogEvent&)>;
 
-  // `callback` receives the events at or above `level`. It runs on executors
-  // and on trivet's threads, so it must be thread-safe. It must not block,
-  // throw, or destroy the object that reports. A null callback drops all
-  // events.
+  // `callback` receives the events at or above `level`. The callback runs on
+  // executors and on trivet's threads, so it must be thread-safe. It must not
+  // block, throw, or destroy the object that reports the event. A null callback
+  // drops all events.
   explicit EventLog(Callback callback,
                     LogEvent::Level level = LogEvent::Level::kWarning)
       : callback_(std::move(callback)), level_(level) {}

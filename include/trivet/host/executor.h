@@ -3,12 +3,12 @@
 // Executor: the host's clock, task queue and timers.
 //
 // The clock and the timers share one interface because a deadline is meaningful
-// only on the clock that fires it. Replacing this one object runs all of
-// trivet's drivers in virtual time; see testing/simulation.h.
+// only on the clock that its timer uses. To run all of trivet in virtual time,
+// you need to replace only the Executor; see testing/simulation.h.
 //
 // Thread safety: implementations must allow every method from any thread,
-// including from inside a running task. Post and PostAt must then wake the loop
-// by a thread-safe call, such as uv_async_send.
+// including from inside a running task. Post and PostAt must therefore wake the
+// event loop with a thread-safe call, such as uv_async_send.
 
 #ifndef TRIVET_HOST_EXECUTOR_H_
 #define TRIVET_HOST_EXECUTOR_H_
@@ -37,37 +37,39 @@ class TRIVET_EXPORT Executor {
   // suspended (CLOCK_BOOTTIME where available), because leases expire while a
   // machine sleeps.
   //
-  // Read the system's clock at each call. A loop's cached time, such as uv_now,
-  // stands still inside a task, so a stalled holder would trust an expired
-  // lease. Do not use the time of day either: setting it back has the same
-  // effect.
+  // Read the system's clock at each call. An event loop's cached time, such as
+  // uv_now, stands still inside a task. A lock's holder that stalls in a task
+  // would then trust an expired lease. Do not use the time of day either,
+  // because an expired lease would look valid after that clock was set back.
   virtual MonotonicTime Now() const = 0;
 
   // Runs `task` once, soon, never inside this call. Tasks posted by one thread
   // start in the order posted; tasks may otherwise run concurrently.
   virtual void Post(Task task) = 0;
 
-  // Runs `task` once, at `when` or later. Timers cannot be cancelled: trivet
-  // tolerates stale wake-ups, and each driver sets a timer only for its
-  // earliest deadline, not for every lease or transaction. A task that will
-  // never run must be destroyed. Any number of timers may be pending, also
-  // for the same time. Round a delay up, never down.
+  // Runs `task` once, at `when` or later. There is no way to cancel a timer,
+  // and trivet needs none. It ignores a timer that is no longer needed, and
+  // each of its objects sets a timer only for its earliest deadline, not for
+  // every lease or transaction. A task that will never run must be destroyed.
+  // Any number of timers may be pending, even for the same time. Round a delay
+  // up, never down.
   virtual void PostAt(MonotonicTime when, Task task) = 0;
 
-  // Returns whether the calling thread may wait for tasks of this executor. It
-  // is false on the executor's own threads and in a simulation, where trivet's
-  // blocking methods abort the process rather than deadlock.
+  // Returns whether the calling thread may wait for tasks of this executor. The
+  // result is false on the executor's own threads and in a simulation. If it is
+  // false, trivet's blocking methods abort the process rather than deadlock.
   virtual bool MayBlock() const = 0;
 
   // Identifies the clock of Now() to other processes, in at most 256 bytes. Two
   // executors that return the same name must agree on the time to within a
-  // second, so the name changes with each boot. CasLockBackend uses it to
-  // continue a wait that an earlier process began. If Now() reads
-  // CLOCK_BOOTTIME, return the content of /proc/sys/kernel/random/boot_id.
+  // second, so the name must change with each boot. CasLockBackend uses the
+  // name to decide whether it can trust a time that an earlier process has
+  // recorded. If Now() reads CLOCK_BOOTTIME, return the content of
+  // /proc/sys/kernel/random/boot_id.
   //
   // The default, "", means that no other executor has the same clock. A process
-  // that lives for less than a ttl can then take over from a dead holder only
-  // if the store reports VersionedValue::age.
+  // that lives for less than a ttl can then take a lock over from a dead holder
+  // only if the store reports VersionedValue::age.
   virtual std::string ClockName() const { return ""; }
 
   // Override this if your event loop ends when it has no work. Return an object
@@ -76,8 +78,9 @@ class TRIVET_EXPORT Executor {
   // destroyed.
   virtual std::shared_ptr<void> KeepRunning() { return nullptr; }
 
-  // Internal. It lets one of trivet's own executors shut down the LockClients
-  // that still use it when it is destroyed.
+  // For trivet's internal use. When one of trivet's own executors is destroyed,
+  // it uses the returned object to shut down the LockClients that still use the
+  // executor.
   virtual internal::Ending* ending() { return nullptr; }
 };
 

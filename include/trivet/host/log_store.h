@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // LogStore: the host's durable, append-only log. A transaction coordinator or
-// participant recovers from it after a crash. The log also fences off a deposed
-// coordinator.
+// participant recovers from it after a crash. The log also refuses the appends
+// of a coordinator that another process has replaced.
 //
 // Contract:
 //
@@ -10,18 +10,19 @@
 //               holds at least every record up to the last kForced append that
 //               reported success.
 //   Whole       A record is replayed whole or not at all. The store is
-//               responsible for checksums and torn tails.
+//               responsible for checksums, and for discarding a partly written
+//               record at the end of the log.
 //   Visited     Every record that Claim visits is durable before Claim returns,
-//               and later Claims visit it again until it is trimmed. A record
-//               that is readable after a crash may not be durable, so the store
-//               must rewrite it.
+//               and later Claims visit that record again until it is trimmed.
+//               After a crash, a record may be readable although it was never
+//               synced, so Claim must write such a record again.
 //   Contiguous  If a record is retained, all later records are retained too.
 //   Fenced      Once Claim(e) has succeeded, no append with a smaller epoch
 //               ever succeeds, from any process.
-//   Unknown     After any append error but kAborted, the records may or may not
-//               be in the log. Every later append through this object then
-//               fails until the log is claimed again, because a failed sync
-//               cannot be retried.
+//   Unknown     After an append has failed with any error except kAborted, the
+//               records may or may not be in the log. Every later append
+//               through this object then fails until the log is claimed again,
+//               because a failed sync cannot be retried.
 //
 // A local file can meet this contract with a file lock and an epoch record. A
 // store with compare-and-set (etcd, SQL) needs one conditional write per
@@ -61,8 +62,10 @@ using Epoch = uint64_t;
 
 // The guarantee that a successful append gives.
 enum class Durability {
-  kForced,  // The records survive power loss once `done` is called.
-  kLazy,    // The records may be lost in a crash, in reverse append order.
+  kForced,  // The records survive a power loss once `done` is called.
+  // A crash may lose the records. If it loses one record, it loses all later
+  // records too.
+  kLazy,
 };
 
 class TRIVET_EXPORT LogStore {
@@ -77,10 +80,10 @@ class TRIVET_EXPORT LogStore {
   // in index order. Stops at the first error and returns it. `wanted` is the
   // epoch to claim: a lease's fencing token if several hosts share the log, or
   // 0 for the last epoch plus one. Returns the claimed epoch. The epoch stays
-  // claimed even if `visit` fails, and is durable on return.
+  // claimed even if `visit` fails. The claim is durable when Claim returns.
   //
-  // May block, but must not wait for the host's event loop: a role may be
-  // opened on the loop's thread.
+  // Claim may block, but must not wait for the host's event loop, because a
+  // coordinator or participant may be opened on the loop's thread.
   //   kAborted   An epoch at or above `wanted` was claimed before.
   //   kDataLoss  The log has damage that a crash cannot explain.
   virtual absl::StatusOr<Epoch> Claim(Epoch wanted, Visitor visit) = 0;
@@ -90,18 +93,20 @@ class TRIVET_EXPORT LogStore {
   // mutexes held. Appends complete in the order they were issued. A
   // failed append calls `done` too.
   //
-  // kAborted means that the writer is fenced and none of the records was or
-  // will be written. An implementation must never retry an append. It must
-  // accept any number of records, because compaction rewrites all live records
-  // in one append.
+  // kAborted means that a higher epoch has been claimed, and that none of the
+  // records was or will be written. An implementation must never retry an
+  // append. It must accept any number of records, because compaction appends
+  // all records that are still needed in one call.
   virtual void Append(Epoch epoch, std::vector<std::string> records,
                       Durability durability, AppendDone done) = 0;
 
   // Allows the store to discard records before `first_needed`, oldest first.
-  // The store may keep them, but must not leave holes. It must ignore the call
-  // if a higher epoch has been claimed by the time the call arrives. A crash
-  // at any point of a trim must leave every record from `first_needed` on.
-  // REQUIRES: `first_needed` is at most the last reported index plus one.
+  // The store may keep those records, but the records that it keeps must have
+  // consecutive indexes. The store must ignore the call if a higher epoch has
+  // been claimed by the time the call arrives. A crash at any point of a trim
+  // must leave intact the record `first_needed` and all later records.
+  // REQUIRES: `first_needed` is at most one above the last index that the log
+  // has reported.
   virtual void Trim(Epoch epoch, LogIndex first_needed) = 0;
 
   // Returns the largest record that Append accepts, in bytes. A coordinator or
@@ -109,14 +114,16 @@ class TRIVET_EXPORT LogStore {
   // around a LogStore must forward this method.
   virtual size_t RecordSizeMax() const { return SIZE_MAX; }
 
-  // Returns whether another process can claim the log while this one runs, as
-  // with a log on a server. A participant then warns if its resource has no
-  // fence. A wrapper around a LogStore must forward this method.
+  // Returns whether another process can claim the log while this process has it
+  // open, as with a log on a server. If the log is shared, a participant warns
+  // unless its resource implements Resource::Fence. A wrapper around a LogStore
+  // must forward this method.
   virtual bool IsShared() const { return false; }
 
   // Like Append with kForced, for records that no caller is waiting for. The
-  // store may hold them back for a few milliseconds, so that they share the
-  // sync of the next forced append instead of delaying it.
+  // store may delay these records for a few milliseconds, so that they share
+  // the sync of the next forced append. A separate sync for them could delay
+  // that append.
   virtual void AppendWithNextSync(Epoch epoch, std::vector<std::string> records,
                                   AppendDone done) {
     Append(epoch, std::move(records), Durability::kForced, std::move(done));

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// LogStoreWrapper: a LogStore that forwards every call to another one. Derive
-// from it to change or observe some methods. All other methods are forwarded to
-// the target, including methods that a later release adds.
+// LogStoreWrapper: a LogStore that forwards every call to another log, its
+// *target*. Derive from the wrapper to change or observe some methods. All
+// other methods are forwarded to the target, including methods that a later
+// release adds.
 //
 // Thread safety: the same as the target's.
 
@@ -45,8 +46,9 @@ class TRIVET_EXPORT LogStoreWrapper : public LogStore {
   bool IsShared() const override { return target_->IsShared(); }
 
   // Calls this object's Append with kForced, so an override of Append sees
-  // every record. If the override calls LogStoreWrapper::Append before it
-  // returns, the target receives AppendWithNextSync.
+  // every record. If the override calls LogStoreWrapper::Append before the
+  // override returns, the target receives the records through
+  // AppendWithNextSync.
   void AppendWithNextSync(Epoch epoch, std::vector<std::string> records,
                           AppendDone done) override {
     const internal::CallHint<Durability>::Scope scope(&next_sync_,

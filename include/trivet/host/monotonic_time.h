@@ -3,8 +3,9 @@
 // MonotonicTime: a point on one process's monotonic clock, in nanoseconds.
 //
 // Unlike absl::Time, it has no defined origin, text form or serialization, so
-// it cannot be sent, stored or compared across machines by accident. It is one
-// saturating int64, because the state machines compare times on every step.
+// it cannot be sent, stored or compared across machines by accident. It is
+// stored as one int64, which is fast to compare, because the state machines
+// compare times on every step.
 //
 // Thread safety: thread-compatible value type.
 
@@ -29,7 +30,7 @@ class TRIVET_EXPORT MonotonicTime {
   static constexpr MonotonicTime InfiniteFuture() {
     return MonotonicTime(INT64_MAX);
   }
-  // For clocks and simulators only.
+  // Only implementations of clocks and simulators should call this.
   static MonotonicTime FromOrigin(absl::Duration since_origin);
 
   // Arithmetic saturates. Adding to or subtracting from an infinite time leaves

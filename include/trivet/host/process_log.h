@@ -3,7 +3,7 @@
 // ProcessLog: the process's default EventLog, which writes to stderr.
 //
 // Locks, Databases, Node and the elected roles use it unless their options name
-// another log. The other classes log only if you pass them one:
+// another log. The other classes log only if you pass them an EventLog:
 //
 //   ShardOptions options;
 //   options.event_log = ProcessLog();
@@ -13,7 +13,8 @@
 //
 // A separate thread writes the events, so a blocked stderr or callback delays
 // nothing else. That thread exists only while events are queued. If thousands
-// are queued, later ones are dropped, and the log then says how many.
+// of events are queued, later events are dropped, and the log then says how
+// many were dropped.
 //
 // Thread safety: thread-safe. A forked child keeps its parent's callback.
 
@@ -29,13 +30,13 @@ TRIVET_NAMESPACE_BEGIN
 // Returns the process's log, which is never destroyed.
 TRIVET_EXPORT const EventLog* ProcessLog();
 
-// Sends the process's log to `callback`, or to stderr again if that is null.
-// `level` applies unless TRIVET_LOG is set. The callback gets one event at a
-// time. It may block, but must not throw or call this function. It may run
+// Sends the process's log to `callback`, or to stderr again if `callback` is
+// null. `level` applies unless TRIVET_LOG is set. The callback gets one event
+// at a time. It may block, but must not throw or call this function. It may run
 // while the process exits, so it must own every object that it uses.
 //
-// Calls FlushProcessLog first, and waits for a running call of the previous
-// callback.
+// This function first calls FlushProcessLog, and waits for a running call of
+// the previous callback.
 TRIVET_EXPORT void RedirectProcessLog(
     EventLog::Callback callback,
     LogEvent::Level level = LogEvent::Level::kWarning);

@@ -3,7 +3,8 @@
 // Transport: the host's interface for sending bytes to another node.
 //
 // A Transport only sends. When bytes arrive, the host calls Receive() on the
-// destination object, so there is no handler to register or keep alive.
+// destination object, which is a Coordinator or a Participant. trivet therefore
+// registers no handler with the transport.
 
 #ifndef TRIVET_HOST_TRANSPORT_H_
 #define TRIVET_HOST_TRANSPORT_H_
@@ -23,8 +24,9 @@ TRIVET_NAMESPACE_BEGIN
 
 // A message between two roles (coordinators or participants). `from` and `to`
 // are role names, chosen by the host and opaque to trivet. Route the envelope
-// to the process that currently runs the role. A primary and its standbys share
-// a name, and delivery to a former primary is safe.
+// to the process that currently runs the role. The process that runs a role and
+// its standby processes use the same name. It is safe to deliver an envelope to
+// a process that no longer runs the role.
 struct Envelope {
   std::string from;
   std::string to;
@@ -42,7 +44,8 @@ struct TransportStatus {
     size_t queued = 0;
     uint64_t written = 0;
     uint64_t dropped = 0;
-    absl::Status error;  // Why it is not connected; OK if it never failed.
+    // Why the link is not connected. OK if it has never failed.
+    absl::Status error;
   };
   std::vector<Link> links;
 
@@ -51,7 +54,8 @@ struct TransportStatus {
   // such as "too_large".
   std::map<std::string, uint64_t> dropped;
 
-  // When this process's certificate, or one that it depends on, expires.
+  // The time at which this process's certificate expires, or a certificate that
+  // it depends on, whichever is earlier.
   absl::Time certificate_expiry = absl::InfiniteFuture();
   // If a new certificate was supplied but is not in use, the reason. Otherwise
   // OK.
@@ -59,8 +63,8 @@ struct TransportStatus {
   bool certificate_has_expired = false;
 
   // The roles that run in this process, and so need no link. An elected role
-  // resigns if it has no connected link, and a link to a role outside this list
-  // has failed.
+  // resigns if two conditions hold: none of its links is connected, and a link
+  // to a role outside this list has failed.
   std::vector<std::string> local_roles = {};
 };
 
@@ -75,16 +79,18 @@ class TRIVET_EXPORT Transport {
   // An implementation MAY lose, delay, duplicate or reorder envelopes. It MUST
   // NOT alter a payload, invent one, or deliver one to the wrong node.
   //
-  // It must never block, nor call a role's Receive inside the call. A peer that
-  // is down or slow must not hold up the others: once its queue is full, drop
-  // the envelope. A payload may contain any bytes, including zeros.
+  // Send must never block, nor call a role's Receive inside the call. A peer
+  // that is down or slow must not delay the envelopes for other peers. If the
+  // queue for a peer is full, drop the envelope. A payload may contain any
+  // bytes, including zeros.
   //
   // Thread safety: called from any thread, also from several at once. If a
   // socket belongs to one thread, post the envelope to that thread.
   virtual void Send(Envelope envelope) = 0;
 
   // The other methods are optional. They must be thread-safe, and must neither
-  // block nor call a role. TransportWrapper forwards them.
+  // block nor call a Coordinator or Participant. TransportWrapper forwards
+  // them.
 
   // Returns an error if Send would always drop an envelope with these names and
   // this payload size. Returns OK if the destination is merely down. After an

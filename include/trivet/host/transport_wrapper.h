@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// TransportWrapper: a Transport that forwards every call to another one. Derive
-// from it to change or observe some methods. All other methods are forwarded to
-// the target, including methods that a later release adds.
+// TransportWrapper: a Transport that forwards every call to another transport,
+// its *target*. Derive from the wrapper to change or observe some methods. All
+// other methods are forwarded to the target, including methods that a later
+// release adds.
 //
 // Thread safety: the same as the target's.
 

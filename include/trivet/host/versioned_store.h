@@ -26,25 +26,26 @@ struct VersionedValue {
 
   // A lower bound on the time since the last write, or 0 if the store cannot
   // tell. If the age is at least the lease's ttl, CasLockBackend takes the lock
-  // over at once. Too large an age therefore gives a lock two holders. Measure
-  // the age on the store's clock, and subtract that clock's rounding error and
-  // the largest jump that it can make.
+  // over at once. An age that is too large can therefore give a lock two
+  // holders. Measure the age on the store's clock, and subtract that clock's
+  // rounding error and the largest jump that it can make.
   absl::Duration age = absl::ZeroDuration();
 };
 
 // Contract: each key is a linearizable register, and its version strictly
 // increases with every successful write. Keys are never deleted, so a version
 // is never reused. CasLockBackend derives fencing tokens from the versions. If
-// an operator can delete a key, give the recreated key a version above all its
-// old ones, for example the store's time in microseconds.
+// an operator can delete a key, give the recreated key a version above all of
+// the key's earlier versions, for example the store's time in microseconds.
 //
-//   Atomic   The comparison and the write are one step of the store, also
-//            against other processes.
+//   Atomic   The comparison and the write of CompareAndSet are one atomic step,
+//            even if other processes write the same key.
 //   Fresh    Get sees every write that any client has completed, so it must not
 //            use a cache or a replica that lags.
-//   Durable  A write is synced before it is reported or read.
+//   Durable  A write is synced to disk before CompareAndSet reports success,
+//            and before any Get returns the new value.
 //   Bytes    Keys and values contain any bytes. Keys of up to 512 bytes must
-//            work; hash them if the store's limit is lower.
+//            work; hash the keys if the store's limit is lower.
 //
 // Methods are called from any thread. Call `done` exactly once, on any thread
 // or inside the call, without holding a mutex that the methods need. To wrap a
@@ -66,8 +67,8 @@ class TRIVET_EXPORT VersionedStore {
 
   // Optional, for a store on a local disk. Returns an error if the store's
   // paths no longer lead to the files that it opened, as when a disk is mounted
-  // over them. A ShardNode calls this method on its `local` store before each
-  // request, so it must be thread-safe and must not block.
+  // over them. A ShardNode calls this method on its ShardOptions::local store
+  // before each request, so the method must be thread-safe and must not block.
   virtual absl::Status CheckMedium() const { return absl::OkStatus(); }
 };
 
