@@ -4,14 +4,15 @@
 //
 // Each unit of work goes to the first node of HashRing::Walk(key) that is below
 // its capacity. Let m be the number of units on the ring's nodes, including the
-// new one, w the node's weight, and W the total weight of the nodes that have
-// points:
+// new unit, w the node's weight, and W the total weight of the nodes that have
+// points on the ring:
 //
 //   capacity = ceil((1 + epsilon) x m x w / W)
 //
-// The capacities add up to more than the m - 1 existing units, so some node is
-// always below its capacity. A smaller epsilon gives a tighter bound and sends
-// more keys away from their owner. A typical value is 0.25.
+// The capacities add up to more than the m - 1 units that are already assigned,
+// so some node is always below its capacity. A smaller epsilon keeps the loads
+// more even, but sends more keys to a node other than their owner. A typical
+// value is 0.25.
 //
 //   absl::StatusOr<BoundedLoad> load = BoundedLoad::Create(ring, 0.25);
 //   BoundedLoad::Unit unit = load->Assign("user:42");
@@ -46,20 +47,20 @@ class TRIVET_EXPORT BoundedLoad {
   class Unit;
 
   // Creates a BoundedLoad with a copy of `ring` and no load. `epsilon` is
-  // rounded to the nearest multiple of 2^-32. Returns kInvalidArgument if it is
-  // not in [2^-20, 2^20].
+  // rounded to the nearest multiple of 2^-32. Returns kInvalidArgument if
+  // `epsilon` is not in [2^-20, 2^20].
   static absl::StatusOr<BoundedLoad> Create(const HashRing& ring,
                                             double epsilon);
 
-  // Moving a BoundedLoad moves its units. The moved-from object may only be
-  // destroyed or assigned to.
+  // When a BoundedLoad is moved, its unfinished units belong to the new object.
+  // The moved-from object may only be destroyed or assigned to.
   // NOLINTNEXTLINE(performance-noexcept-move-constructor): a deque allocates.
   BoundedLoad(BoundedLoad&&) = default;
   BoundedLoad& operator=(BoundedLoad&&) = default;
 
-  // Chooses a node for one unit of work on `key` and increments its load. Never
-  // fails and does not allocate. Costs one lookup if the key's owner is below
-  // its capacity, and a scan of all points in the worst case.
+  // Chooses a node for one unit of work on `key` and increments that node's
+  // load. Never fails and does not allocate. Costs one lookup if the key's
+  // owner is below its capacity, and a scan of all points in the worst case.
   //
   // Pass the result to Finish. Destroying a Unit does not reduce the load.
   Unit Assign(std::string_view key);
@@ -69,8 +70,8 @@ class TRIVET_EXPORT BoundedLoad {
   void Finish(Unit unit);
 
   // Replaces the ring. The new capacities apply immediately. Unfinished units
-  // stay with their node, even if it is removed. If that node is added again,
-  // they count toward its load again.
+  // stay with their node, even if the new ring lacks that node. If the node is
+  // added again later, these units count toward its load again.
   void SetRing(const HashRing& ring);
 
   const HashRing& ring() const { return ring_; }
@@ -83,10 +84,12 @@ class TRIVET_EXPORT BoundedLoad {
   uint64_t TotalLoad() const { return total_; }
 
  private:
-  // One node's load. Its index in counters_ is stable while the load is not 0.
+  // The load of one node. The counter keeps its index in counters_ as long as
+  // its load is not 0.
   struct Counter {
     uint64_t load = 0;
-    uint32_t weight = 0;              // 0: not in ring_, or without points.
+    // 0 if the node is not in ring_, or has no points.
+    uint32_t weight = 0;
     const std::string* id = nullptr;  // Points into ids_.
   };
 
@@ -95,20 +98,26 @@ class TRIVET_EXPORT BoundedLoad {
   NodeIndex NextWithCapacity(Token token) const;
 
   HashRing ring_;
-  uint64_t factor_;            // 1 + epsilon, in units of 2^-32.
-  uint64_t weight_total_ = 0;  // Sum over the nodes of ring_ that have points.
-  uint64_t total_ = 0;         // The load of the same nodes.
-  std::vector<uint32_t> counter_of_;  // By NodeIndex.
+  uint64_t factor_;  // 1 + epsilon, in units of 2^-32.
+  // The total weight of the nodes of ring_ that have points.
+  uint64_t weight_total_ = 0;
+  // The total load of the nodes of ring_ that have points.
+  uint64_t total_ = 0;
+  // Maps each NodeIndex of ring_ to an index in counters_.
+  std::vector<uint32_t> counter_of_;
   std::vector<Counter> counters_;
-  std::deque<std::string> ids_;  // By counter. A deque keeps addresses stable.
+  // The nodes' ids, in the order of counters_. Counters and Units point to
+  // these strings, so they are in a deque, which never moves its elements.
+  std::deque<std::string> ids_;
 };
 
 // One unit of work, which counts toward its node's load until Finish.
 //
 // Move-only. Do not finish a moved-from Unit or call its id().
 //
-// node() is an index into the ring that was current at Assign. The result of
-// id() is valid until the unit is finished or the BoundedLoad is destroyed.
+// node() is an index into the nodes of the ring that was in use when Assign was
+// called. The result of id() is valid until the unit is finished or the
+// BoundedLoad is destroyed.
 class TRIVET_EXPORT BoundedLoad::Unit {
  public:
   Unit(Unit&& other) noexcept

@@ -3,8 +3,9 @@
 // HashRing maps keys to nodes by consistent hashing.
 //
 // A consistent-hash ring places several points ("virtual nodes") per node on a
-// circle of 64-bit tokens. A key belongs to the first point at or after its own
-// token. Adding or removing one node moves only the keys next to its points.
+// circle of 64-bit tokens. A key's token is the hash of the key. The key
+// belongs to the node of the first point at or after that token. Adding or
+// removing one node moves only the keys next to that node's points.
 //
 //   token:   0        a1      b1     a2        c1         b2       2^64
 //            |---------*-------*------*---------*----------*---------|
@@ -18,12 +19,13 @@
 //   const RingNode& home = ring->Lookup("user:42");
 //   for (const RingNode& node : ring->Walk("user:42")) Try(node);  // In order.
 //
-// The placement is a stable format (tests/golden/placement_v1.tsv). Equal
-// members and options give the same owners in every process, compiler, byte
-// order and release, regardless of the order in which members were added. A
-// node's points depend only on that node, so changing one node never moves a
-// key between two others. The placements that are compatible with other
-// programs have weaker guarantees; see placement.h.
+// The placement, which is the rule that puts nodes and keys on the circle, is a
+// stable format (tests/golden/placement_v1.tsv). Equal members and options give
+// the same owners in every process, compiler, byte order and release,
+// regardless of the order in which members were added. A node's points depend
+// only on that node, so changing one node never moves a key between two other
+// nodes. The placements that are compatible with other programs have weaker
+// guarantees; see placement.h.
 //
 // Thread safety: immutable; any number of threads may read one copy.
 // Source: Karger et al., "Consistent Hashing and Random Trees", STOC 1997.
@@ -59,7 +61,7 @@ class TRIVET_EXPORT HashRing {
   class Builder;
   class NodeWalk;
 
-  // A move is a copy, so a moved-from ring stays usable.
+  // Moving a ring copies it, so a moved-from ring stays usable.
   HashRing(const HashRing&) = default;
   HashRing& operator=(const HashRing&) = default;
 
@@ -74,37 +76,39 @@ class TRIVET_EXPORT HashRing {
   // Returns the position of `key` on the circle.
   Token TokenOf(std::string_view key) const;
 
-  // Sets owners[i] to LookupIndex(keys[i]), overlapping the cache misses of
-  // different keys. The ketama placements also hash several keys at a time.
-  // Does not allocate. REQUIRES: owners.size() == keys.size().
+  // Sets owners[i] to LookupIndex(keys[i]). This is faster than separate
+  // lookups, because the cache misses of different keys overlap. The ketama
+  // placements also hash several keys at a time. Does not allocate.
+  // REQUIRES: owners.size() == keys.size().
   void LookupBatch(absl::Span<const std::string_view> keys,
                    absl::Span<NodeIndex> owners) const;
 
   // Returns a range that yields each node once, in ring order, starting with
   // the owner of `key`. Use it to choose nodes by health or load. Nodes without
-  // points (see placement.h) are omitted. The first 16 nodes need no
-  // allocation.
+  // points (see placement.h) are omitted. The walk allocates no memory for its
+  // first 16 nodes.
   NodeWalk Walk(std::string_view key) const& ABSL_ATTRIBUTE_LIFETIME_BOUND;
 
   // Returns the first node of Walk(key) for which keep(node) is true, or null.
   template <typename Keep>
   const RingNode* FirstWhere(std::string_view key, Keep keep) const&;
 
-  // Choose the nodes for the replicas of `key`. Both methods fill `into` with
-  // distinct nodes and return the filled prefix, which is shorter than `into`
-  // only if too few nodes have points. For one key, the list for a small `into`
-  // is a prefix of the list for a larger one. Neither method allocates.
+  // These two methods choose the nodes for the replicas of `key`. Both methods
+  // fill `into` with distinct nodes and return the filled part of `into`. That
+  // part is shorter than `into` only if too few nodes have points. For one key,
+  // the list for a small `into` is a prefix of the list for a larger one.
+  // Neither method allocates.
   //
   // PreferenceList takes the first nodes of Walk(key). PreferZones follows the
-  // same walk in rounds: it takes one node from every zone, then a second from
-  // every zone that has one, and so on.
+  // same walk in rounds: it takes one node from every zone, then a second node
+  // from every zone that has a second node, and so on.
   using NodeSpan = absl::Span<const RingNode*>;
   NodeSpan PreferenceList(std::string_view key, NodeSpan into) const&;
   NodeSpan PreferZones(std::string_view key, NodeSpan into) const&;
 
   // Returns the nodes, sorted bytewise by id. With a placement that matches
-  // another program (see placement.h), they are in the order in which they were
-  // added.
+  // another program (see placement.h), the nodes are instead in the order in
+  // which they were added.
   absl::Span<const RingNode> nodes() const& ABSL_ATTRIBUTE_LIFETIME_BOUND;
 
   // Returns the fraction of all hashes that each node owns, in the order of
@@ -112,16 +116,19 @@ class TRIVET_EXPORT HashRing {
   std::vector<double> Shares() const;
 
   // Returns the number of points on the ring. With Placement::kEven, returns
-  // the number of arcs.
+  // the number of equal ranges (arcs) into which that placement cuts the
+  // circle.
   size_t vnode_count() const;
 
   // Returns a digest of the nodes, weights, zones and the options that the
   // placement uses. Compare fingerprints to check that two processes agree:
-  // equal values mean equal rings, barring a 64-bit collision. The value is as
-  // stable as the placement.
+  // equal values mean equal rings, barring a 64-bit collision. Like the
+  // placement, the fingerprint is the same in every process and release.
   uint64_t Fingerprint() const;
 
-  // Deleted for temporaries, because the result would dangle.
+  // These overloads are deleted so that the methods cannot be called on a
+  // temporary ring. Their results would refer to a ring that has been
+  // destroyed.
   const RingNode& Lookup(std::string_view) const&& = delete;
   const RingNode& LookupToken(Token) const&& = delete;
   NodeWalk Walk(std::string_view) const&& = delete;
@@ -139,16 +146,19 @@ class TRIVET_EXPORT HashRing {
 };
 
 // Records membership changes, which Build applies in order and validates. Every
-// call of Build applies all recorded steps again, so start a new Builder from
-// the resulting ring for later changes.
+// call of Build applies all recorded steps again, so do not keep one Builder
+// for later changes. Start a new Builder from the resulting ring instead.
 class TRIVET_EXPORT HashRing::Builder {
  public:
   explicit Builder(HashRingOptions options = {});
-  explicit Builder(const HashRing& ring);  // Keeps its members and options.
+  // Starts from the members and options of `ring`.
+  explicit Builder(const HashRing& ring);
 
   Builder& Add(RingNode node);
   Builder& Add(std::string id, uint32_t weight = 1, std::string zone = {});
-  Builder& Set(RingNode node);  // Replaces the node with this id in place.
+  // Replaces the node that has the same id, and keeps its position in the order
+  // of the nodes.
+  Builder& Set(RingNode node);
   Builder& Remove(std::string_view id);
 
   // Builds the ring. Returns kInvalidArgument, with the node, the value and the
@@ -159,8 +169,8 @@ class TRIVET_EXPORT HashRing::Builder {
   // - an option, the total weight or the number of nodes is out of range (see
   //   placement.h)
   //
-  // All checks run before any point is allocated, so the members may come from
-  // untrusted input.
+  // All checks run before memory for the points is allocated, so the members
+  // may come from untrusted input.
   absl::StatusOr<HashRing> Build() const;
 
  private:
@@ -168,7 +178,8 @@ class TRIVET_EXPORT HashRing::Builder {
     enum Kind { kAdd, kSet, kRemove } kind;
     RingNode node;
   };
-  std::shared_ptr<const Rep> base_;  // Null: starts from no members.
+  // The ring that the steps change. Null if the Builder starts without members.
+  std::shared_ptr<const Rep> base_;
   HashRingOptions options_;
   std::vector<Step> steps_;
 };
@@ -194,10 +205,10 @@ class TRIVET_EXPORT HashRing::NodeWalk {
 
    private:
     friend class NodeWalk;
-    NodeWalk* walk_ = nullptr;  // Null: past the last node.
+    NodeWalk* walk_ = nullptr;  // Null once the iterator is past the last node.
   };
 
-  NodeWalk(const NodeWalk&) = default;  // A move is a copy.
+  NodeWalk(const NodeWalk&) = default;  // Moving a walk copies it.
   NodeWalk& operator=(const NodeWalk&) = default;
   iterator begin();  // Resumes at the current node.
   iterator end();
@@ -208,12 +219,18 @@ class TRIVET_EXPORT HashRing::NodeWalk {
   bool Visit(NodeIndex node);
   NodeIndex NextOnArc();
 
-  const Rep* rep_;                  // Null: the walk is over.
-  uint32_t line_, slot_;            // The current point.
-  size_t visited_count_ = 0;        // Includes the current node.
-  uint32_t visited_[16] = {};       // Visited nodes, as a list or a bitmap.
-  std::vector<uint32_t> overflow_;  // A bitmap that replaces a full list.
-  NodeIndex node_;                  // The current node.
+  const Rep* rep_;  // The ring. Null once the walk has ended.
+  // The current point: its line in the ring's table of points, and its slot in
+  // that line. For Placement::kEven, see NextOnArc.
+  uint32_t line_, slot_;
+  // The number of nodes that the walk has yielded, including the current node.
+  size_t visited_count_ = 0;
+  // The nodes that the walk has yielded. This is a bitmap if the ring is small
+  // enough, and otherwise a list of node indexes.
+  uint32_t visited_[16] = {};
+  // A bitmap that takes over from visited_ when the list in visited_ is full.
+  std::vector<uint32_t> overflow_;
+  NodeIndex node_;  // The current node.
 };
 
 template <typename Keep>

@@ -7,8 +7,9 @@
 //   user:{42}:orders   42
 //   user:42            user:42
 //
-// HashRing always hashes all bytes that it is given. To use tags, pass it
-// HashTagOf(key) in every call that takes a key, in every process.
+// HashRing always hashes all bytes that it is given. To use tags, pass
+// HashTagOf(key) in place of the key in every call of the ring, in every
+// process.
 //
 // Thread safety: thread-safe.
 
@@ -24,9 +25,9 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 
 // Returns the bytes between the first `open` in `key` and the next `close`.
-// Returns all of `key` if either is missing or nothing is between them. This is
-// the rule of Redis Cluster, and of twemproxy's hash_tag. The result points
-// into `key`.
+// Returns all of `key` if one of the two characters is missing, or nothing is
+// between them. This is the rule of Redis Cluster, and of twemproxy's hash_tag.
+// The result points into `key`.
 constexpr std::string_view HashTagOf(std::string_view key, char open = '{',
                                      char close = '}') {
   const size_t begin = key.find(open);

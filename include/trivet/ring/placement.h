@@ -27,13 +27,14 @@
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 
-// A position on the circle. Arithmetic wraps.
+// A position on the circle. Arithmetic on tokens wraps around at 2^64.
 using Token = uint64_t;
 
 // A member of a ring.
 struct RingNode {
-  // Determines the node's points, and must be unique within a ring. 1 to 255
-  // arbitrary bytes, compared and hashed without normalisation.
+  // The id determines the node's points, and must be unique within a ring. It
+  // has 1 to 255 arbitrary bytes, which are compared and hashed without
+  // normalisation.
   std::string id;
 
   // The node's relative share of the keys. At least 1. With kTrivet and kEven,
@@ -58,40 +59,45 @@ struct RingNode {
 // formulas.
 //
 // All values except kTrivet and kEven are compatible placements: they match
-// another program bit for bit, including its defects. With these:
+// another program bit for bit, including its defects. For a compatible
+// placement:
 // - A node's id must be the text that the other program hashes.
 // - Order matters. Add nodes in the order of that program's configuration.
 // - HashRing::nodes() keeps the order in which nodes were added.
 // - The weights must add up to at most 4294967295.
 enum class Placement {
-  // The default. A node's 64-bit points depend only on that node: they are the
-  // XXH3 hash of its id, mixed with a counter.
+  // The default. A node's 64-bit points depend only on that node: each point is
+  // the XXH3 hash of the node's id, mixed with a counter.
   kTrivet,
 
-  // Matches Envoy's ring_hash with XX_HASH, and gRPC's ring_hash if
-  // ring_size_max is 4096 (gRPC's cap), as of their 2025 sources. The id is the
-  // host's hash key, by default "ADDRESS:PORT". ring_size_min and ring_size_max
-  // determine the number of points.
+  // Matches Envoy's ring_hash with XX_HASH. It also matches gRPC's ring_hash if
+  // ring_size_max is 4096, which is gRPC's cap. Both matches refer to the
+  // sources of 2025. A node's id is the host's hash key, by default
+  // "ADDRESS:PORT". ring_size_min and ring_size_max determine the number of
+  // points.
   //
   // Defects: adding or removing a host moves keys between the other hosts. With
-  // more hosts than ring_size_max, some get no points. At gRPC's cap, 5,904 of
-  // 10,000 hosts get none, and adding one host moves 67 % of all keys.
+  // more hosts than ring_size_max, some hosts get no points. At gRPC's cap,
+  // 5,904 of 10,000 hosts get no points, and adding one host moves 67 % of all
+  // keys.
   kEnvoy,
 
-  // Matches libketama 1.0 (Last.fm). The id is the address in its server file,
-  // such as "10.0.1.1:11211", and the weight is the memory column.
+  // Matches libketama 1.0 (Last.fm). A node's id is its address in libketama's
+  // server file, such as "10.0.1.1:11211". Its weight is the value in that
+  // file's memory column.
   //
-  // Defects: a server with a small weight may get no points (weight 1 against
-  // 100 in a pool of 10). Changing one server moves keys between the others.
-  // The 32-bit points can collide. In pools of 61, 122, 237... equal servers,
-  // rounding gives each 156 points instead of 160.
+  // Defects: a server with a small weight may get no points (for example, a
+  // server of weight 1 in a pool of 10 where the others have weight 100).
+  // Changing one server moves keys between the others. The 32-bit points can
+  // collide. In pools of 61, 122, 237... equal servers, rounding gives each
+  // server 156 points instead of 160.
   kKetama,
 
   // Matches libmemcached 1.1.4 with MEMCACHED_BEHAVIOR_KETAMA_WEIGHTED, and
   // twemproxy 0.5.0 with "distribution: ketama"; see KeyHash. The id is
   // "HOST:PORT". A trailing ":11211" is not hashed, so "HOST" and "HOST:11211"
   // get the same points. twemproxy sorts servers by name, shorter names first;
-  // add them in that order to match it.
+  // to match twemproxy, add the nodes in that order.
   //
   // Defects: as for kKetama, except that the rounding affects pools of 25, 47,
   // 50, 55... servers.
@@ -99,11 +105,12 @@ enum class Placement {
 
   // Matches "hash KEY consistent" in an upstream of nginx 1.22.1. The id is the
   // argument of "server": "HOST:PORT", "HOST", "[IPV6]:PORT" or "unix:PATH".
-  // nginx sends an empty key to any server; trivet hashes it with CRC-32 like
-  // other keys.
+  // The two differ only for an empty key: nginx sends it to any server, whereas
+  // trivet hashes it with CRC-32 like other keys.
   //
   // Defects: when 32-bit points collide, only the first server keeps the point.
-  // A server may therefore have slightly fewer than weight x vnodes_per_weight.
+  // A server may therefore have slightly fewer than weight x vnodes_per_weight
+  // points.
   kNginx,
 
   // Matches libmemcached 1.1.4 with MEMCACHED_BEHAVIOR_KETAMA, or another
@@ -118,19 +125,22 @@ enum class Placement {
 
   // Gives more even shares than kTrivet, with the same guarantees: the order of
   // Add does not matter, and no key moves between unchanged nodes. This
-  // placement has no points. It cuts the circle into equal arcs (see arc_bits),
-  // and ranks all nodes separately for each arc. An arc's ranking takes the
-  // place of the ring order in HashRing::Walk. Large weights take no memory. A
-  // ring has at most 65,534 nodes.
+  // placement has no points. Instead it cuts the circle into equal ranges,
+  // called arcs (see arc_bits), and ranks all nodes separately for each arc.
+  // The first node of an arc's ranking owns the arc, and HashRing::Walk yields
+  // the nodes in the order of that ranking. A large weight takes no more memory
+  // than a small one. A ring has at most 65,534 nodes.
   //
   // Costs: finding the nodes after the owner takes time linear in the number of
-  // nodes. Every change is a full build, and Diff returns many short ranges.
+  // nodes. Every change of the members builds the whole ring again, and Diff
+  // returns many short ranges.
   kEven,
 };
 
-// The hash of a key with a ketama placement, named as in twemproxy and
-// libmemcached. Some of their hash functions read each byte as a char. trivet
-// treats that char as signed, as their builds for x86-64 do.
+// The function that hashes keys in the ketama placements. The values have the
+// same names as in twemproxy and libmemcached. Some hash functions of those two
+// programs read each byte as a char. trivet treats that char as signed, as
+// their builds for x86-64 do.
 enum class KeyHash {
   // Means kMd5, except with kKetamaUnweighted, where it means libmemcached's
   // default, kOneAtATime. Placements other than the ketama ones allow only
@@ -151,10 +161,11 @@ enum class KeyHash {
 struct HashRingOptions {
   Placement placement = Placement::kTrivet;
 
-  // For kTrivet and kNginx, the points per unit of weight; at least 1. For
-  // kKetama and kKetamaWeighted, the points of a server of average weight; a
-  // multiple of 4. The other programs use 160. The remaining placements ignore
-  // it.
+  // For kTrivet and kNginx, this is the number of points per unit of weight,
+  // and must be at least 1. For kKetama and kKetamaWeighted, it is the number
+  // of points of a server of average weight, and must be a multiple of 4. The
+  // programs that these placements match use 160. The remaining placements
+  // ignore this option.
   //
   // More points even out the shares and cost 17 bytes each. Among many equal
   // nodes, the largest share is about 1.3 times the mean with 160 points, and
@@ -171,16 +182,17 @@ struct HashRingOptions {
   // compute the placement.
   //
   // A secret makes it impractical to choose many keys that map to one node, as
-  // long as the attacker cannot guess it or observe where keys go. Use at least
-  // 16 random bytes. XXH3 is a fast keyed hash, not a cryptographic one.
+  // long as the attacker cannot guess the secret or observe where keys go. Use
+  // at least 16 random bytes. XXH3 is a fast keyed hash, not a cryptographic
+  // one.
   std::string secret;
 
   KeyHash key_hash = KeyHash::kDefault;
 
   // kEven cuts the circle into 2^arc_bits arcs, which take 2 bytes each. The
-  // value must be 8 to 24. The other placements ignore it. Allow 1,000 arcs for
-  // each node that the ring will ever have, because changing this value moves
-  // nearly all keys.
+  // value must be 8 to 24. The other placements ignore this option. Changing
+  // the value later moves nearly all keys, so choose it for the largest number
+  // of nodes that the ring will ever have. Allow 1,000 arcs for each node.
   uint32_t arc_bits = 20;
 };
 

@@ -20,9 +20,10 @@
 //
 //   Diff(before, after, 3, ReplicaPolicy::kPreferZones);
 //
-// The source of a transfer always held the data in `before`. A removed node is
-// the source only if no remaining member held the data. The plan therefore
-// works after the loss of a node, as long as one replica survived.
+// The source of a transfer is always a node that held the data in `before`. A
+// node that is missing from `after` is the source only if no remaining member
+// held the data. The transfers can therefore be carried out after the loss of a
+// node, as long as one replica has survived.
 //
 // Thread safety: pure functions.
 
@@ -40,7 +41,7 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 
 // The tokens in (after, through]. The range wraps past zero if after > through,
-// and is the whole circle if they are equal. To test a key, pass
+// and is the whole circle if after == through. To test a key, pass
 // HashRing::TokenOf(key) to Contains.
 struct TRIVET_EXPORT TokenRange {
   Token after;
@@ -72,25 +73,27 @@ struct RangeTransfer {
 
 // Returns the transfers that turn `before` into `after`, sorted by
 // range.through. Adjacent ranges with the same source and destination are
-// merged. The result is empty if and only if no token changes owner. `from` is
-// the owner in `before`, even if that node was removed. Takes time linear in
-// the points or arcs of both rings.
+// merged. The result is empty if and only if no token changes owner. The `from`
+// of each transfer is the range's owner in `before`, even if that node was
+// removed. Takes time linear in the points or arcs of both rings.
 // REQUIRES: both rings have the same placement, key hash and secret.
 TRIVET_EXPORT std::vector<RangeTransfer> Diff(const HashRing& before,
                                               const HashRing& after);
 
-// As above, for data stored on the first `replicas` nodes of each key's
-// preference list, or on all nodes if there are fewer. Returns a transfer for
-// each node that enters a range's list, sorted by range.through and then by
-// `to`. Takes O(points of both rings x replicas) time. With kEven, it computes
-// the list of every arc in both rings.
+// Like the overload above, but for data that is stored on the first `replicas`
+// nodes of each key's HashRing::PreferenceList. If the ring has fewer nodes,
+// the data is stored on all of them. Returns one transfer for each node that is
+// on a range's list in `after`, but not in `before`. The transfers are sorted
+// by range.through, and then by `to`. Takes O(points of both rings x replicas)
+// time. With kEven, it computes the list of every arc in both rings.
 //
 // `from` is chosen from the range's list in `before`. It is:
 // 1. the first node that is also on the list in `after`, or else
 // 2. the first node that is still a member of `after`, or else
 // 3. the first node.
 //
-// Ignores zones. For copies placed by PreferZones, use the overload below.
+// This overload ignores zones. For copies placed by PreferZones, use the
+// overload below.
 TRIVET_EXPORT std::vector<RangeTransfer> Diff(const HashRing& before,
                                               const HashRing& after,
                                               size_t replicas);
@@ -98,8 +101,9 @@ TRIVET_EXPORT std::vector<RangeTransfer> Diff(const HashRing& before,
 // The method of HashRing that chooses the nodes for a key's copies.
 enum class ReplicaPolicy { kPreferenceList, kPreferZones };
 
-// As above, for replicas placed by `policy`. The rules for `from` apply to the
-// list in ring order. With kPreferZones, changing a node's zone moves data.
+// Like the overload above, but for replicas placed by `policy`. To choose
+// `from`, it sorts the range's list in ring order, and then applies the three
+// rules above. With kPreferZones, changing a node's zone moves data.
 TRIVET_EXPORT std::vector<RangeTransfer> Diff(const HashRing& before,
                                               const HashRing& after,
                                               size_t replicas,

@@ -44,9 +44,9 @@ class TRIVET_EXPORT SharedRing {
   SharedRing(const SharedRing&) = delete;
   SharedRing& operator=(const SharedRing&) = delete;
 
-  // One thread's cached copy of the ring. Create one per thread and keep it.
-  // get() returns the current ring, and costs one atomic load if the ring has
-  // not changed. References obtained through get() are valid until the next
+  // One thread's cached copy of the ring. Create one Reader per thread and keep
+  // it. get() returns the current ring, and costs one atomic load if the ring
+  // has not changed. References obtained through get() are valid until the next
   // get(). An idle Reader keeps its last ring alive. A Reader must not outlive
   // the SharedRing.
   class Reader;
@@ -60,16 +60,19 @@ class TRIVET_EXPORT SharedRing {
   // Update returns its error and keeps the current ring. `change` must not call
   // Update.
   //
-  // Changing a few nodes is fast if `change` starts a Builder from its
-  // argument. The new ring is then a patched copy, and reuses the memory of a
-  // retired ring. SharedRing keeps one retired ring for this purpose.
+  // Changing a few nodes is fast if `change` starts a Builder from the ring
+  // that it is given. Build then copies that ring and changes only the affected
+  // points. The copy reuses the memory of a ring that an earlier Update has
+  // replaced. SharedRing keeps one replaced ring for this purpose.
   absl::Status Update(
       absl::FunctionRef<absl::StatusOr<HashRing>(const HashRing&)> change);
 
  private:
   class Impl;
   std::unique_ptr<Impl> impl_;
-  const std::atomic<uint64_t>* version_;  // In impl_; incremented by Update.
+  // Points to a counter in impl_, which Update increments whenever it replaces
+  // the ring.
+  const std::atomic<uint64_t>* version_;
 };
 
 // Gives one thread the current ring without a lock.
@@ -83,7 +86,8 @@ class SharedRing::Reader {
   const HashRing& get() & ABSL_ATTRIBUTE_LIFETIME_BOUND {
     const uint64_t now = shared_->version_->load(std::memory_order_acquire);
     if (ABSL_PREDICT_FALSE(now != version_)) {
-      ring_ = shared_->Load();  // At least as new as `now`.
+      // The loaded ring is at least as new as the version `now`.
+      ring_ = shared_->Load();
       version_ = now;
     }
     return ring_;
