@@ -23,8 +23,10 @@ TRIVET_NAMESPACE_BEGIN
 using ShardId = uint32_t;
 
 // Accompanies all data that one node sends another, so that the receiver can
-// refuse late data. A shard's `epoch` rises whenever its copies change. Within
-// an epoch, `order` rises with each stamp that the leader issues.
+// refuse late data. A shard's `epoch` rises whenever the list of the nodes that
+// hold its copies changes. Within an epoch, `order` rises with each stamp that
+// the shard's leader issues. The leader is the node that serves the shard's
+// requests.
 struct ShardStamp {
   ShardId shard = 0;
   uint64_t epoch = 0;
@@ -32,8 +34,8 @@ struct ShardStamp {
 };
 
 // The methods run on the executor and must not block. Calls for one shard never
-// overlap each other. Of Open, Send, Drop and SendAhead, only SendAhead can run
-// while the shard has a ShardNode::Pass.
+// overlap each other. While a ShardNode::Pass for a shard exists, the node does
+// not call Open, Send or Drop for that shard, but it may call SendAhead.
 //
 // Call `done` exactly once, on any thread. Report OK only when the result is
 // durable. `done` never calls back into the host, and you may call it after the
@@ -50,38 +52,44 @@ class TRIVET_EXPORT ShardHost {
   // that the node already has. `copies` has the ids of the shard's nodes, with
   // the leader first. With three replicas, a failed write may have reached only
   // some copies. The leader must therefore make all copies equal before it
-  // calls `done`, and send `stamp` with those messages.
+  // calls `done`. It must send `stamp` with each message that it uses for that
+  // purpose.
   //
-  // If the leader's Open keeps failing, it is called again in the same epoch
-  // with one follower missing from `copies`. That shows which node is at fault.
-  // The shard then serves no request until the Open of a later epoch.
+  // If the leader's Open keeps failing, the node calls Open again in the same
+  // epoch, but leaves one of the other nodes out of `copies`. If that call
+  // succeeds, the node that was left out is at fault. After such a call, the
+  // shard serves no request until the Open of a later epoch.
   virtual void Open(const ShardStamp& stamp, std::vector<std::string> copies,
                     Done done) = 0;
 
-  // Replaces the shard's data on the node `to` with this node's data. After
-  // SendAhead, it sends only the remainder. The receiver must pass `stamp` to
-  // ShardNode::Admit. The shard's writes are paused until `done`, so use a
-  // time-out. The default sends nothing, which suits caches and data in a
-  // shared database.
+  // Replaces the shard's data on the node `to` with this node's data. If
+  // SendAhead has already sent a part of the data, Send needs to send only the
+  // rest. The receiver must pass `stamp` to ShardNode::Admit. The shard's
+  // writes are paused until you call `done`, so give the transfer a time-out.
+  // The default sends nothing, which suits caches and data in a shared
+  // database.
   virtual void Send(const ShardStamp& stamp, std::string to, Done done);
 
   // Deletes this node's data of the shard, if it has any.
   virtual void Drop(ShardId shard, Done done) = 0;
 
   // Optional: asks the node `to` to call ShardNode::Heard(version). The message
-  // may be lost. Without it, moves are slower, because nodes notice a new table
-  // only when they poll.
+  // may be lost. `version` is a version of the table, which lists the nodes and
+  // each shard's copies. If you do not implement Tell, shards move more slowly,
+  // because nodes then notice a new table only when they poll.
   virtual void Tell(std::string to, uint64_t version);
 
   // Optional: sends one piece of the shard before Send, while writes go on.
   // Report true to be called again for the next piece. First send all keys in
   // order, and then the keys that were written meanwhile. Report false once
-  // only one piece remains, or the remainder no longer shrinks. Even after
-  // false, SendAhead may be called again if passes delay Send.
+  // only one piece remains, or the remainder no longer shrinks. Even after you
+  // have reported false, SendAhead may be called again while Send waits for a
+  // ShardNode::Pass to end.
   //
-  // If `first` is true, the sender and the receiver must both start the
-  // transfer from nothing. It is true at the start of each move, and after each
-  // error. The default sends nothing, and reports false.
+  // If `first` is true, the sender and the receiver must both discard what
+  // earlier pieces have transferred, and start again. `first` is true at the
+  // start of each move, and after each error. The default sends nothing, and
+  // reports false.
   virtual void SendAhead(const ShardStamp& stamp, std::string to, bool first,
                          More done);
 };

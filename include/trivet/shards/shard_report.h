@@ -19,9 +19,10 @@
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 
-// A summary of the table.
+// A summary of the table, which lists the nodes and each shard's copies.
 struct ShardReport {
-  // A node, with the number of its copies and of the shards that it leads.
+  // A node. `copies` is the number of shards of which it has a copy, and
+  // `leads` is the number of shards that it leads.
   struct Member {
     std::string id;
     uint32_t weight = 0;
@@ -41,20 +42,28 @@ struct ShardReport {
   //   no_local      It keeps data without ShardOptions::local.
   //   no_rights     It may not read the registers that protect the table.
   //   other_locks   It and another node use different lock stores.
-  //   one_copy      It acknowledges writes that only one of several copies has.
-  //   fewer_copies  The table has fewer copies than its ShardOptions::replicas.
+  //   one_copy      It acknowledges a write when only one of a shard's several
+  //                 copies has the write.
+  //   fewer_copies  The table specifies fewer copies of each shard than the
+  //                 node's ShardOptions::replicas.
   //   no_status     Its status is missing or unreadable.
   //   not_joined    It waits to join, or has stopped. Its process may be gone.
   //   duplicate_id  A second process has its id.
   //   host_error    A call of its host fails or hangs.
   //   no_shards     It is a member, and waits for its first shards.
   //   read_only     It leads shards with fewer live copies than `min_copies`.
-  //   awaits        It lets shards wait for a dead node; see `rebuild_after`.
-  //   no_zone       It has no zone while others do, or cannot read the zones.
-  //   zone_typo     Its zone differs from another only in case or punctuation.
-  //   few_zones     It shares a zone, and there are fewer zones than copies.
-  //   best_copy     It has the newest remaining copy of lost shards.
-  //   absent        It has left the table, and may have copies of lost shards.
+  //   awaits        It delays the rebuilding of a dead node's copies; see
+  //                 ShardOptions::rebuild_after.
+  //   no_zone       It has no zone although other nodes have zones, or it
+  //                 cannot read the zones.
+  //   zone_typo     Its zone's name differs from another zone's name only in
+  //                 case or punctuation.
+  //   few_zones     It shares its zone with another node, and the cluster has
+  //                 fewer zones than a shard has copies.
+  //   best_copy     It has the newest remaining copy of some *lost* shards,
+  //                 which are shards without a live copy.
+  //   absent        It is no longer in the table, and may have copies of lost
+  //                 shards.
   //   drain         Its weight is 0. The text gives the state of the drain.
   struct Note {
     std::string node;
@@ -62,24 +71,27 @@ struct ShardReport {
     std::string text;
   };
 
-  uint64_t version = 0;  // 0: no table has been read.
+  uint64_t version = 0;  // The table's version, or 0 if no table has been read.
   size_t shards = 0;
   size_t replicas = 0;
   std::vector<Member> nodes;
   std::vector<Move> moves;
   // The shards that lack copies, each with its number of live copies.
   std::map<ShardId, size_t> short_of_copies;
-  // For each set of dead nodes, the number of shards whose copies are all on
+  // Counts the shards whose copies are all on dead nodes. Each key is a set of
+  // dead nodes, and its value is the number of shards that have their copies on
   // exactly those nodes.
   std::map<std::vector<std::string>, size_t> waiting_for = {};
   std::vector<Note> notes = {};  // Filled in only by ShardRouter::Diagnose.
   // The shards with several copies in one zone, although another zone has room.
   // ShardRouter::Report leaves this list and the nodes' zones empty.
   std::vector<ShardId> crowded = {};
-  // Empty unless the cluster has stopped and waits for ShardRouter::Recover. It
-  // then gives the cause, and the fields above may be wrong or empty.
+  // Empty unless the cluster has raised an *alarm*: it has stopped, and waits
+  // for ShardRouter::Recover. During an alarm this text gives the cause, and
+  // the fields above may be wrong or empty.
   std::string alarm = {};
-  // The nodes that have answered the alarm, and are ready for the recovery.
+  // The nodes that have reacted to the alarm by reporting what their disks
+  // hold. These nodes are ready for the recovery.
   std::vector<std::string> answered = {};
   // The cluster's id. Empty if no node has had ShardOptions::local.
   std::string cluster = {};
@@ -95,8 +107,10 @@ struct ShardHostError {
   // held for so long that it blocks those calls, and "Write" for failures that
   // were reported with ShardNode::NoteWrite.
   std::string call;
-  std::vector<std::string> peers;  // The receiver, or the other copies.
-  absl::Duration age;              // How long the call has failed or hung.
+  // The other nodes that the call involves: the receiver of the data, or the
+  // nodes with the shard's other copies.
+  std::vector<std::string> peers;
+  absl::Duration age;  // How long the call has failed or hung.
   // The host's error. Its message also repeats the fields above.
   absl::Status status;
 };
@@ -107,7 +121,8 @@ struct ShardCounters {
   // shards that the node leads.
   size_t copies = 0;
   size_t leads = 0;
-  // Finished calls of the host since Join, and the failures among them.
+  // The numbers of the ShardHost calls that have finished since Join, and of
+  // the calls among them that have failed.
   uint64_t opens = 0;
   uint64_t sends = 0;
   uint64_t drops = 0;
