@@ -6,12 +6,13 @@
 // event loop. See src/manual/transactions/own-server.md and
 // examples/15_own_server.
 //
-// `send` and each `done` run inside Poll, and may call or destroy the Host. If
-// one of them throws, the exception propagates out of Poll, and no other work
-// is lost. Only Open and the destructor wait for the store.
+// HostOptions::send and each `done` callback run inside Poll, and may call or
+// destroy the Host. If one of them throws, the exception propagates out of
+// Poll, and no other work is lost. Only Open and the destructor wait for the
+// store.
 //
-// While the store's writes fail, requests wait and the node votes no. Work
-// resumes by itself once they succeed again.
+// While the store's writes fail, requests wait and the node votes no on new
+// branches. Work resumes by itself once the writes succeed again.
 //
 // Thread safety: thread-safe. Destroy it on the loop's thread, or after the
 // loop has ended. A forked child must not use or destroy its copy.
@@ -50,15 +51,16 @@ namespace embed {
 // What your server supplies to a Host. Only `name` and `send` are required.
 struct HostOptions {
   // The node's name, which callers use as Branch::participant. The name is
-  // saved in the store and can never change, so do not use an address that can.
-  // It must be 1 to 256 bytes long. It must not end in ".coordinator", because
-  // trivet appends that suffix to name the node's coordinator.
+  // saved in the store and can never change, so do not use an address that
+  // might change. It must be 1 to 256 bytes long. It must not end in
+  // ".coordinator", because trivet appends that suffix to name the node's
+  // coordinator.
   std::string name;
 
   // Sends `bytes` to `node` as one message. Your server on `node` must pass the
   // message to Host::Deliver. `send` must not block. It may lose, repeat or
-  // reorder messages, so drop them while `node` is unreachable or unknown. It
-  // is never called for this node itself.
+  // reorder messages, so you may drop messages while `node` is unreachable or
+  // unknown. It is never called for this node itself.
   std::function<void(const std::string& node, std::string bytes)> send;
 
   // Makes the loop call Poll; see PolledExecutor::Create. It may be called
@@ -66,16 +68,17 @@ struct HostOptions {
   // `wake` is null, call Poll whenever fd() is readable.
   std::function<void()> wake;
 
-  // Runs this node's branches. If it is null, the node refuses every branch.
+  // Runs the work of this node's branches. If `work` is null, the node refuses
+  // every branch.
   RowWork work;
 
   // The names of the nodes that store the locks. The list must be the same on
   // every node.
   //
-  // With one node, fencing tokens and LockOncePer work, but no lock is
-  // available while that node is down. With three or more, locks are available
-  // while a majority runs, with the limits of QuorumLockBackend. If the list is
-  // empty, do not call locks().
+  // If the list has one node, fencing tokens and LockOncePer work, but no lock
+  // is available while that node is down. If it has three or more nodes, locks
+  // are available while a majority of them runs, but the limits of
+  // QuorumLockBackend apply. If the list is empty, do not call locks().
   std::vector<std::string> lock_nodes;
 
   // The event_log of `storage` is the default for `coordinator`, `participant`
@@ -93,7 +96,7 @@ struct HostStatus {
   RoleStatus participant;
   TxnCounters coordinator_counters;
   TxnCounters participant_counters;
-  uint64_t syncs = 0;  // Calls of WriteAndSync.
+  uint64_t syncs = 0;  // The number of calls of KeyValueStore::WriteAndSync.
 };
 
 class TRIVET_EXPORT Host {
@@ -121,28 +124,31 @@ class TRIVET_EXPORT Host {
   Host(const Host&) = delete;
   Host& operator=(const Host&) = delete;
 
-  // As in PolledExecutor. The Host owns the executor, which you may use too.
+  // These methods work as in PolledExecutor. The Host owns the executor, which
+  // you may use too.
   int fd() const;
   void Poll();
   Executor* executor();
 
   // Handles one message from another node's `send`. Returns false, and logs a
-  // warning, if it is damaged or meant for another node. It trusts the sender,
-  // so accept messages only from your own nodes.
+  // warning, if the message is damaged or meant for another node. Deliver
+  // trusts the sender, so accept messages only from your own nodes.
   bool Deliver(std::string_view bytes);
 
   // Commits all `branches` or none, and retries until `timeout`. Each branch
-  // must name a different node, and the results are in their order.
+  // must name a different node, and the results are in the order of `branches`.
   //
   // A `key` takes effect at most once on each node that a branch names. If you
   // repeat the request with the same branches, through any Host, it changes
-  // nothing and returns the first request's results. Requests with one key and
-  // no node in common both take effect.
-  //   kFailedPrecondition  A RowWork has refused it, and nothing has changed.
+  // nothing and returns the first request's results. However, if two requests
+  // have the same key but no node in common, both take effect.
+  //   kFailedPrecondition  A RowWork has refused the request, and nothing has
+  //                        changed.
   //   kAlreadyExists       The key has committed with other work, or on only
   //                        some of these nodes.
   //   kInvalidArgument     As from Coordinator::RunAsync, or `key` is empty.
-  // After any other error it may have committed. Repeat it with the same key.
+  // After any other error the request may have committed. Repeat it with the
+  // same key.
   void RunOnceAsync(std::string key, std::vector<Branch> branches,
                     absl::Duration timeout, Done<Results> done);
 
@@ -153,7 +159,7 @@ class TRIVET_EXPORT Host {
                         Done<absl::StatusOr<Outcome>> done);
 
   // Asks `node` for the result that it stored for the request `key`. Runs no
-  // work. nullopt means that the key has not committed there so far.
+  // work. nullopt means that the key has not committed on that node so far.
   void LookUpAsync(std::string key, std::string node, absl::Duration timeout,
                    Done<Found> done);
 
@@ -167,25 +173,25 @@ class TRIVET_EXPORT Host {
   LockClient* locks();
 
   // Begins a graceful shutdown. It cancels the waits for locks, and refuses new
-  // requests and branches. It finishes the running ones, so that no other node
-  // keeps rows locked for this node. Keep the loop and the network running
-  // until `done` is called, and then destroy the Host. If `timeout` passes
-  // first, `done` gets kDeadlineExceeded, and the next Open finishes the
-  // remaining work.
+  // requests and branches. It finishes the running requests and branches, so
+  // that no other node has to keep rows locked while this node is down. Keep
+  // the loop and the network running until `done` is called, and then destroy
+  // the Host. If `timeout` passes first, `done` gets kDeadlineExceeded, and the
+  // next Open finishes the remaining work.
   //
-  // It also waits until each Lease is destroyed or released, and the lock nodes
-  // have confirmed the releases. It does not wait for a lock node that has been
-  // silent for 2 s.
+  // StopAsync also waits until each Lease is destroyed or released, and the
+  // lock nodes have confirmed the releases. It does not wait for a lock node
+  // that has been silent for 2 s.
   void StopAsync(absl::Duration timeout, Done<absl::Status> done);
 
   // Returns OK if the node serves, or:
-  //   kUnavailable  The store's writes are failing, a read has failed twice a
-  //                 second apart, or StopAsync was called.
+  //   kUnavailable  The store's writes are failing, two reads that were a
+  //                 second apart have failed, or StopAsync was called.
   //   kDataLoss     A node's store was lost or restored; see StoppedHost.
   absl::Status Health() const;
 
-  // Returns the health, the counters and the unfinished branches. Call it at
-  // the rate of a health check.
+  // Returns the health, the counters and the unfinished branches. Call it only
+  // about as often as a health check.
   HostStatus Status() const;
 
  private:

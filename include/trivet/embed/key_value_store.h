@@ -11,7 +11,7 @@
 // SQLite, take such a lock yourself.
 //
 // Thread safety: trivet makes all calls from one thread of its own, one at a
-// time. It treats an exception like an error.
+// time. If a call throws an exception, trivet treats the call as failed.
 
 #ifndef TRIVET_EMBED_KEY_VALUE_STORE_H_
 #define TRIVET_EMBED_KEY_VALUE_STORE_H_
@@ -39,7 +39,8 @@ class TRIVET_EXPORT KeyValueStore {
   using Writes = std::map<std::string, Value>;
 
   // trivet's own keys start with this prefix, and Rows refuses such a key. No
-  // UTF-8 text starts with it. Your rows are stored under their own keys.
+  // UTF-8 text starts with the prefix. trivet stores your rows under your keys,
+  // and adds no prefix to them.
   static constexpr std::string_view kReservedPrefix = "\xFFtrivet/";
 
   virtual ~KeyValueStore() = default;
@@ -54,12 +55,13 @@ class TRIVET_EXPORT KeyValueStore {
                                        size_t limit) = 0;
 
   // Sets each key to its value, or deletes it for nullopt. Deleting a missing
-  // key is not an error. A crash keeps all of `writes` or none. After OK, these
-  // writes and all earlier data of the store must survive a power cut.
+  // key is not an error. After a crash, the store must have either all of
+  // `writes` or none of them. After OK, these writes and all earlier data of
+  // the store must survive a power cut.
   //
   // After an error, the write may or may not have happened. trivet writes the
   // same keys again, at least once a second, until that succeeds. If your store
-  // must be resumed or reopened after an error, do that here.
+  // must be resumed or reopened after an error, do that in this method.
   virtual absl::Status WriteAndSync(const Writes& writes) = 0;
 
   // Returns the size of the longest key that the store accepts, in bytes. It

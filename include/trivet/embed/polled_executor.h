@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// PolledExecutor: an Executor for any event loop. Its tasks run inside Poll.
-// It uses a ThreadExecutor for its clock and timers. That executor's two
-// threads only wake your loop.
+// PolledExecutor: an Executor for any event loop. Its tasks run inside Poll. It
+// uses a ThreadExecutor for its clock and timers. The two threads of the
+// ThreadExecutor do nothing but wake your loop, and run none of your tasks.
 //
 // Thread safety: thread-safe. A forked child must not use or destroy its copy.
 
@@ -25,9 +25,11 @@ namespace embed {
 class TRIVET_EXPORT PolledExecutor final : public Executor {
  public:
   // `wake` must make the loop call Poll soon, as uv_async_send does. It runs on
-  // any thread, and is not repeated until Poll has begun. It must not block,
-  // throw or call trivet. Without `wake`, watch fd().
-  //   kInvalidArgument    `wake` is null on Windows, which has no descriptor.
+  // any thread. After one call, `wake` is not called again until the next Poll
+  // has begun. It must not block, throw or call trivet. If `wake` is null, call
+  // Poll whenever fd() is readable.
+  //   kInvalidArgument    `wake` is null on Windows, where fd() is not
+  //                       available.
   //   kResourceExhausted  The system has no thread or descriptor left.
   static absl::StatusOr<std::unique_ptr<PolledExecutor>> Create(
       std::function<void()> wake = nullptr);
@@ -53,8 +55,8 @@ class TRIVET_EXPORT PolledExecutor final : public Executor {
   void PostAt(MonotonicTime when, Task task) override;
   std::string ClockName() const override;
 
-  // False on the thread that called Poll last. Before the first Poll, it is
-  // false on the thread that called Create.
+  // Returns false on the thread that called Poll last. Before the first Poll,
+  // returns false on the thread that called Create.
   bool MayBlock() const override;
 
  private:

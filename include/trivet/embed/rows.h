@@ -5,12 +5,13 @@
 //
 // Transactions are serializable. A branch locks each row that it reads or
 // writes until the transaction commits or aborts. These locks survive a crash.
-// A transaction that needs a locked row waits, and its callback then runs again
-// from the start. So a callback must change nothing but its Rows.
+// A transaction that needs a locked row waits, and its callback (a RowWork or
+// LocalWork) then runs again from the start. A callback must therefore change
+// nothing but its Rows.
 //
-// Thread safety: callbacks run on the store's thread, one at a time. A slow one
-// delays all other work of that store, including the renewals of locks. A Rows
-// is valid only during its callback.
+// Thread safety: callbacks run on the store's thread, one at a time. A slow
+// callback delays all other work of that store, including the renewals of
+// locks. A Rows is valid only during its callback.
 
 #ifndef TRIVET_EMBED_ROWS_H_
 #define TRIVET_EMBED_ROWS_H_
@@ -34,7 +35,7 @@ namespace embed {
 // discards the callback's result and reports the error instead.
 class TRIVET_EXPORT Rows {
  public:
-  // Sees this transaction's own writes.
+  // Returns the row's value, including this transaction's own writes.
   virtual std::optional<std::string> Get(const std::string& key) = 0;
 
   virtual void Put(const std::string& key, std::string value) = 0;
@@ -48,7 +49,7 @@ class TRIVET_EXPORT Rows {
 };
 
 // Runs one Branch::work, and returns its result. The writes take effect if the
-// whole transaction commits. An error aborts the transaction. After
+// whole transaction commits. An error aborts the transaction. If the error is
 // kUnavailable, kAborted, kDeadlineExceeded, kResourceExhausted or kInternal,
 // the request is retried. Any other code, or an exception, refuses the request.
 using RowWork = std::function<absl::StatusOr<std::string>(
@@ -58,15 +59,17 @@ using RowWork = std::function<absl::StatusOr<std::string>(
 using LocalWork = std::function<absl::StatusOr<std::string>(Rows& rows)>;
 
 // Receives the result of a LocalWork once all data that the work has read or
-// written is durable. The result may also be one of the following errors. Only
-// after kUnknown can a row have changed.
-//   kDeadlineExceeded  A row stayed locked. The message names the transaction.
+// written is durable. The result may also be one of the following errors. After
+// any of these errors except kUnknown, no row has changed.
+//   kDeadlineExceeded  A row stayed locked until the timeout. The message names
+//                      the transaction that has the lock.
 //   kInvalidArgument   A key is not allowed, or the work is null.
 //   kInternal          The work threw an exception.
 //   kUnavailable       The store fails.
 //   kCancelled         The store was closed first.
-//   kUnknown           The store failed to write the changes. They take effect
-//                      when it recovers. A restart before that may lose them.
+//   kUnknown           The store failed to write the changes. The changes take
+//                      effect when the store works again. If the process
+//                      restarts before then, they may be lost.
 using LocalDone = absl::AnyInvocable<void(absl::StatusOr<std::string>) &&>;
 
 }  // namespace embed

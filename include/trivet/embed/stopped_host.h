@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// StoppedHost: the store of a Host that is not running, for the functions of
-// trivet/txn/repair.h. See "A lost or restored disk" in
-// src/manual/transactions/own-server.md.
+// StoppedHost: opens the store of a Host that is not running, so that the
+// functions of trivet/txn/repair.h can repair it. See "A lost or restored disk"
+// in src/manual/transactions/own-server.md.
 //
 // Thread safety: thread-compatible.
 

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Storage: provides LogStores, Resources and a VersionedStore on top of one
-// KeyValueStore. They all share one thread, and their writes share syncs. Use
-// Storage to set up coordinators, participants or locks yourself. A Host does
-// not need one.
+// KeyValueStore. These objects all share one thread, and their writes share
+// syncs. Use Storage to set up coordinators, participants or locks yourself. If
+// you use a Host, you do not need a Storage.
 //
 // If a write fails, all calls fail with kUnavailable until trivet has repeated
 // that write successfully. A log that has failed an append must then be claimed
@@ -40,8 +40,9 @@ class LocalTransactions;
 // How long a store keeps request keys, and where it reports its problems.
 struct StorageOptions {
   // A request key is remembered for at least this long after its commit. Only
-  // the time for which the store is open counts, so a wrong time of day cannot
-  // make a key expire. The value must be at least 1 s, and may be infinite.
+  // the time for which the store is open counts, so a wrong system clock cannot
+  // make a key expire early. The value must be at least 1 s, and may be
+  // infinite.
   absl::Duration key_retention = absl::Hours(24);
 
   // Not owned. Null means ProcessLog().
@@ -50,9 +51,9 @@ struct StorageOptions {
 
 class TRIVET_EXPORT Storage {
  public:
-  // Tests the three calls of `store`, and locks the rows of prepared branches.
-  // Blocks, but reads none of your rows. Does not own `store`, which must
-  // outlive the Storage and all objects that it returns.
+  // Tests the Get, Scan and WriteAndSync of `store`, and restores the row locks
+  // of the prepared branches. Blocks, but reads none of your rows. Does not own
+  // `store`, which must outlive the Storage and all objects that it returns.
   //   kInvalidArgument     `store` is null, or `options` is invalid.
   //   kFailedPrecondition  `store` breaks its contract; the message says how.
   //   kUnavailable         A call of `store` has failed.
@@ -66,12 +67,13 @@ class TRIVET_EXPORT Storage {
 
   // NewLog, NewResource and NewRegisters do no I/O, and their results may
   // outlive the Storage. Two logs with the same name have the same data, and so
-  // do two resources. Pass the name of the coordinator or participant.
+  // do two resources with the same name. As `name`, pass the name of the
+  // coordinator or participant.
   std::unique_ptr<LogStore> NewLog(std::string name);
 
   // The resource implements Fence, Identify, PrepareOnce and FenceWithMarkers.
   // All resources of a store share its rows and their locks. With a null
-  // `work`, the resource refuses every new branch, which is enough for the
+  // `work`, the resource refuses every new branch, but it still works with the
   // functions of repair.h.
   std::unique_ptr<Resource> NewResource(std::string name, RowWork work);
 
@@ -80,10 +82,10 @@ class TRIVET_EXPORT Storage {
   std::unique_ptr<VersionedStore> NewRegisters();
 
   // Runs a local transaction, which waits up to `timeout` for locked rows.
-  // Outside of a branch, use it for every access to the rows that branches use:
-  // a direct write would ignore their locks, and a direct read can miss a
-  // reported commit. Transact blocks, and fails with kFailedPrecondition on the
-  // store's thread.
+  // Outside of a branch, use a local transaction for every access to the rows
+  // that branches use. A direct write to the store would ignore the row locks,
+  // and a direct read can miss a commit that has already been reported.
+  // Transact blocks, and fails with kFailedPrecondition on the store's thread.
   void TransactAsync(LocalWork work, absl::Duration timeout, LocalDone done);
   absl::StatusOr<std::string> Transact(LocalWork work, absl::Duration timeout);
 
