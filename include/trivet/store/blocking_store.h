@@ -2,7 +2,7 @@
 //
 // BlockingStore: the interface for adding a store of your own. You implement
 // two blocking methods. trivet calls them from a thread with a queue of
-// requests, and builds locks and shards on them.
+// requests, and builds locks and shards on these two methods.
 //
 // RegisterStore in trivet/adapters/backends/register_store.h gives your store a
 // URL scheme. src/manual/stores/own-store.md shows a whole store.
@@ -26,8 +26,8 @@ TRIVET_NAMESPACE_BEGIN
 //
 // Give each call a time-out well below the ttl of your leases. Return
 // kUnavailable if the call times out or the store is unreachable. trivet then
-// fails all queued requests with the same error, so that an outage builds no
-// backlog.
+// fails all queued requests with the same error, so that requests do not pile
+// up during an outage.
 //
 // A wait for a lock fails if a call returns kInvalidArgument,
 // kPermissionDenied, kUnauthenticated, kUnimplemented or kDataLoss. After any
