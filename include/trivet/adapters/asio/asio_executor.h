@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // AsioExecutor: runs trivet's tasks on a Boost.Asio io_context. The executor
-// keeps io_context::run() from returning while a LockClient or another trivet
-// object uses it, and no longer. See src/manual/locks/coroutines.md.
+// keeps io_context::run() from returning only as long as a LockClient or
+// another trivet object uses the executor. See src/manual/locks/coroutines.md.
 //
 // Thread safety: thread-safe.
 
@@ -44,7 +44,7 @@ class AsioExecutor final : public Executor {
         new AsioExecutor(io, *std::move(timers)));
   }
 
-  // Shuts down each LockClient that still uses it.
+  // Shuts down each LockClient that still uses this executor.
   ~AsioExecutor() override { ending_->Announce(/*is_usable=*/true); }
 
   MonotonicTime Now() const override { return timers_->Now(); }
@@ -113,7 +113,8 @@ class AsioExecutor final : public Executor {
       std::make_shared<internal::Ending::Listener>(
           [ending = ending_](bool is_usable) { ending->Announce(is_usable); });
   bool keeps_running_ = true;
-  // Asio's own timers stop while the machine is suspended, and a timer that is
+  // The timers run on a ThreadExecutor, not on Asio, for two reasons. Asio's
+  // own timers stop while the machine is suspended. Also, an Asio timer that is
   // no longer needed would keep run() from returning.
   const std::unique_ptr<ThreadExecutor> timers_;
 };

@@ -36,7 +36,8 @@ struct AsioLocks {
     auto own_executor = AsioExecutor::Create(io);
     if (!own_executor.ok()) return own_executor.status();
     parts->executor = *std::move(own_executor);
-    // The returned pointer keeps run() from returning, not the executor.
+    // The executor must not keep run() from returning, because `io` owns it.
+    // The pointer that Open returns does that instead.
     parts->executor->keeps_running_ = false;
     auto own_backend = OpenLockBackend(url, parts->executor.get());
     if (!own_backend.ok()) return own_backend.status();
@@ -63,7 +64,7 @@ struct AsioLocks {
       if (found.empty()) return;
       parts = std::static_pointer_cast<AsioLocks>(found.mapped());
     }
-    parts->backend = nullptr;  // That shuts the client down.
+    parts->backend = nullptr;  // Destroying the backend shuts the client down.
   }
 
   std::unique_ptr<AsioExecutor> executor;

@@ -46,7 +46,8 @@ class AsioService : public boost::asio::execution_context::service {
   explicit AsioService(boost::asio::execution_context& owner)
       : service(owner) {}
 
-  // Asio has destroyed all handlers by now.
+  // Destroying the owned clients is safe here, because Asio has already
+  // destroyed all handlers that could use them.
   ~AsioService() override { link_->owned.clear(); }
 
  private:
@@ -64,7 +65,8 @@ class AsioService : public boost::asio::execution_context::service {
   const std::shared_ptr<AsioLink> link_ = std::make_shared<AsioLink>();
 };
 
-// The context whose AsioExecutor runs a task on this thread, or null.
+// While this thread runs a task of an AsioExecutor, this points to the executor
+// of that task's io_context. Otherwise it is null.
 inline const boost::asio::io_context::executor_type*& AsioOfThisTask() {
   thread_local const boost::asio::io_context::executor_type* io = nullptr;
   return io;

@@ -31,8 +31,9 @@ TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 // A completion handler that waits for its result. The handler's Asio context
-// owns it, as it owns the handlers of Asio's own operations. The handler
-// therefore never runs after the context has been destroyed.
+// owns this object, just as the context owns the handlers of Asio's own
+// operations. The handler therefore never runs after the context has been
+// destroyed.
 template <typename Handler>
 class AsioPending {
  public:
@@ -102,13 +103,15 @@ class AsioToken {
   explicit AsioToken(Token token) : token_(std::move(token)) {}
 
   // Starts `call`, and passes its result to the token's completion handler. The
-  // handler runs as a separate task on its associated executor, which has
-  // outstanding work until then. A handler without an associated executor runs
-  // on the io_context of the caller's AsioExecutor. The handler is dropped if
-  // its context is destroyed first.
+  // handler runs as a separate task on its associated executor. Until the
+  // handler runs, that executor has outstanding work, so its run() does not
+  // return. A handler without an associated executor runs on the io_context of
+  // the caller's AsioExecutor. The handler is dropped if its context is
+  // destroyed first.
   template <typename Result, typename Call>
   auto Start(Call call) const {
-    // The coroutine may resume and free its own copy before `start` returns.
+    // `start` is taken by value, because the coroutine may resume and destroy
+    // its own copy of the call while `start` is still running.
     // NOLINTNEXTLINE(performance-unnecessary-value-param)
     const auto initiate = [](auto handler, Call start) {
       start(internal::AsioPending<decltype(handler)>::template Add<Result>(

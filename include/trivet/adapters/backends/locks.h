@@ -107,9 +107,10 @@ struct LocksOptions {
 
   LockClientOptions client;
 
-  // If renewals fail, the work is asked to stop this long before its lease
-  // expires. In a paused process, the request can come later. The value must
-  // not be negative, and is capped at a third of the lease's ttl.
+  // If renewals fail, trivet asks the work to stop when its lease has only this
+  // much time left. In a paused process, the request to stop can come later.
+  // The value must not be negative, and is capped at a third of the lease's
+  // ttl.
   absl::Duration stop_before = absl::Seconds(5);
 
   // Receives an event when the client reconnects, follows a fail-over or skips
@@ -117,10 +118,10 @@ struct LocksOptions {
   // yourself, set `log` in the backend's options.
   ConnectionLog log = nullptr;
 
-  // If true, work may call RunLocked or RunShared, on its own thread, for the
-  // lock that it already holds. The inner work then runs at once, with the same
-  // lease and token. If false, such a nested wait for an exclusive lock fails
-  // with kFailedPrecondition.
+  // If true, a work function may call RunLocked or RunShared for the lock that
+  // it already holds, on the thread that runs the work. The inner work then
+  // runs at once, with the same lease and token. If false, such a nested wait
+  // for an exclusive lock fails with kFailedPrecondition.
   bool reentrant = false;
 };
 
@@ -131,7 +132,8 @@ class TRIVET_EXPORT Locks {
   // Opens the store at `url`. Fails like OpenLockBackend and
   // LockClient::Create. Does not wait for a server: the first request reports
   // connection errors. To call this overload, link the CMake target
-  // trivet::backends. The rest of this header needs only trivet::locks.
+  // trivet::backends. The rest of this header needs only the target
+  // trivet::locks.
   static absl::StatusOr<std::unique_ptr<Locks>> Open(std::string_view url,
                                                      LocksOptions options = {});
 
@@ -166,7 +168,7 @@ class TRIVET_EXPORT Locks {
                                    int limit = kSharedHoldersMax);
 
   // Waits up to `timeout` for `lock`, runs `work` on this thread, and releases
-  // the lock, also if `work` throws. Returns the error of Lock, or else the
+  // the lock, even if `work` throws. Returns the error of Lock, or else the
   // status of `work`.
   //
   // Returns kAborted if `work` returns OK after it was asked to stop or after
@@ -194,8 +196,9 @@ class TRIVET_EXPORT Locks {
                                   const OnceOptions& options = {});
 
   // Runs `work` unless a run started less than `interval` ago, on the store's
-  // clock. For a daily job, pass about 20 hours. The result and the errors are
-  // the same as for RunOncePer.
+  // clock. For a daily job, pass about 20 hours, so that a start slightly
+  // earlier than on the day before is not skipped. The result and the errors
+  // are the same as for RunOncePer.
   absl::StatusOr<bool> RunAtMostEvery(std::string_view lock,
                                       absl::Duration interval,
                                       absl::Duration timeout, Work work,
@@ -213,8 +216,8 @@ class TRIVET_EXPORT Locks {
   // Whether RequestStop was called. It is async-signal-safe.
   bool StopRequested() const;
 
-  // Return the components that this object owns. Use the client for
-  // asynchronous calls and for counters, and pass it to LockAll and
+  // These methods return the components that this object owns. Use the client
+  // for asynchronous calls and for counters, and pass it to LockAll and
   // LeaderElection.
   LockClient* client() const;
   LockBackend* backend() const;
@@ -252,14 +255,15 @@ class TRIVET_EXPORT Locks {
   std::shared_ptr<Impl> impl_;
 };
 
-// Runs `work` on its own thread whenever this process holds `lock`. Give each
-// process a worker for the same lock, and one of them works at a time.
+// Runs `work` on its own thread whenever this process holds `lock`. If each
+// process has a worker for the same lock, only one of the workers runs its work
+// at a time.
 class TRIVET_EXPORT LockedWorker {
  public:
   // When `work` returns, the worker releases the lock, waits for `pause` and
-  // competes again. It does the same after any error. `work` must not throw.
-  // `locks` must outlive the worker. The worker stops for good after
-  // Locks::RequestStop.
+  // tries to take the lock again. It also pauses and tries again after any
+  // error. `work` must not throw. `locks` must outlive the worker. The worker
+  // stops for good after Locks::RequestStop.
   //
   // The worker's thread blocks all signals except faults such as SIGSEGV. A
   // child process that the work starts inherits this signal mask.

@@ -35,8 +35,8 @@ class TRIVET_EXPORT Partitions {
 
   // The function that works on one partition. Each partition runs it on a
   // separate thread, as a LockedWorker does. It must return soon after
-  // HeldLock::StopRequested becomes true. If it returns before that, it is
-  // called again after a second.
+  // HeldLock::StopRequested becomes true. If it returns without a request to
+  // stop, it is called again after a second.
   using Work = std::function<absl::Status(int partition, const HeldLock& held)>;
 
   // Runs `work` for this process's share of the partitions 0 to `count` - 1,
@@ -51,8 +51,9 @@ class TRIVET_EXPORT Partitions {
   static absl::StatusOr<std::unique_ptr<Partitions>> Start(
       Locks* locks, const std::string& name, int count, Work work);
 
-  // Asks the work to stop, waits for it, and leaves its partitions to the other
-  // processes. REQUIRES: not called by the work.
+  // Asks the work to stop, waits for it, and leaves this process's partitions
+  // to the other processes.
+  // REQUIRES: not called by the work.
   ~Partitions();
 
   Partitions(const Partitions&) = delete;

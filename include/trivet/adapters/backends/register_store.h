@@ -40,8 +40,8 @@ struct StoreUrl {
   std::map<std::string, std::string> options;
 
   // The caller's log for the store's connection events. It does not come from
-  // the URL, and may be null. A call of `log` may block, so do not make it on
-  // the thread that renews leases.
+  // the URL, and may be null. A call of `log` may block, so do not call `log`
+  // on the thread that renews leases.
   ConnectionLog log = nullptr;
 
   // Returns the option's value, or "" if it is absent.
@@ -58,7 +58,8 @@ struct StoreType {
   // A letter, then letters, digits, '+', '-' and '.'. Case is ignored.
   std::string scheme;
 
-  // Opens the store's registers. It may be empty if the store has only locks.
+  // Opens the store's registers, which are its keys with compare-and-set. This
+  // function may be empty if the store has only locks.
   std::function<absl::StatusOr<std::unique_ptr<VersionedStore>>(
       const StoreUrl& url)>
       open_registers;
@@ -79,7 +80,7 @@ struct StoreType {
 // same scheme, `type` takes precedence. Your program therefore keeps its store
 // if a later release of trivet adds the scheme. Errors:
 //   kInvalidArgument  the scheme is malformed, or both functions are empty.
-//   kAlreadyExists    this function has already added the scheme.
+//   kAlreadyExists    an earlier call has already added the scheme.
 //
 // Thread safety: thread-safe.
 TRIVET_EXPORT absl::Status RegisterStore(StoreType type);

@@ -53,17 +53,18 @@ class TRIVET_EXPORT DatabaseBranch {
   virtual absl::Status AwaitFinish();
 
   // Implement this method if the database can be the commit point. It inserts a
-  // decision row with `id` and `parts`, and durably commits that row together
-  // with the branch. It must fail if `id` already has a row. After
-  // kUnavailable, the branch may have committed. After any other error, it has
-  // not.
+  // row with `id` and `parts` into the decision table, and durably commits that
+  // row together with the branch. `parts` is a text that lists the other
+  // branches' databases and receipts. The method must fail if `id` already has
+  // a row. After kUnavailable, the branch may have committed. After any other
+  // error, the branch has not committed.
   virtual absl::Status CommitWithDecision(const TxnId& id,
                                           const std::string& parts);
 
-  // Called after an abort, before the destructor. It may roll back a branch
-  // that is not prepared. If some changes cannot be undone, return an error
-  // that describes them. Its message is added to Outcome::reason. The default
-  // does nothing, and leaves the rollback to the destructor.
+  // Called after an abort, before the destructor. The method may roll back a
+  // branch that is not prepared. If some changes cannot be undone, return an
+  // error that describes them. The error's message is added to Outcome::reason.
+  // The default does nothing, and leaves the rollback to the destructor.
   virtual absl::Status RollBack() { return absl::OkStatus(); }
 
   // Called once, before the other methods. A branch may send its BEGIN when it
@@ -120,9 +121,9 @@ class TRIVET_EXPORT Database {
   // --- As the commit point ---------------------------------------------------
   virtual bool can_decide() const { return false; }
 
-  // Returns the prefix of the ids of the transactions that this database
-  // decides. If several decision tables can share one id(), return id(), then
-  // '-', then a word that identifies the table.
+  // Returns the text with which a transaction's id starts if this database is
+  // the transaction's commit point. If several decision tables can share one
+  // id(), return id(), then '-', then a word that identifies the table.
   virtual std::string decision_table_id() const { return id(); }
 
   // Returns kFailedPrecondition if the decision table is missing, or if
@@ -131,7 +132,8 @@ class TRIVET_EXPORT Database {
 
   // Returns the decision row of `txn`. If there is none, first inserts a row
   // that records an abort. The row is durable on return. trivet also calls
-  // Settle with ids of its own, to record how far a process has got.
+  // Settle with ids that belong to no transaction. Those rows record when a
+  // process has begun and finished a series of commits.
   virtual absl::StatusOr<DecisionRow> Settle(const TxnId& txn);
 
   // Returns the rows of the commits that are not marked as finished. If `only`
@@ -146,13 +148,13 @@ class TRIVET_EXPORT Database {
   // MarkFinished records that every branch of `txn` has committed.
   //
   // Forget allows the rows of `txns` to be deleted, and may delete them at
-  // once. The built-in databases keep them until the first Expire after a
-  // minute, because a replica may lag.
+  // once. The built-in databases keep the rows for a minute, because a replica
+  // may lag, and delete them at the next Expire after that minute.
   //
   // Expire deletes the rows of aborts and of finished commits after a day or
-  // more, unless Forget or SetRowRetention has set another time. It must keep a
-  // row if a transaction that is still open could otherwise store the opposite
-  // decision.
+  // more, unless Forget or SetRowRetention has set another time. Expire must
+  // not delete a row while a transaction that is still open could insert the
+  // opposite decision in its place.
   virtual absl::Status MarkFinished(const TxnId& txn);
   virtual absl::Status Forget(const std::vector<TxnId>& txns);
   virtual absl::Status Expire();
@@ -164,7 +166,7 @@ class TRIVET_EXPORT Database {
 
   // The generation is a number that rises with each fail-over, or 0 if it is
   // unknown. Transaction ids record it, so that a former primary cannot abort
-  // the transactions of its successor. generation() returns the latest known
+  // the transactions of the new primary. generation() returns the latest known
   // value without I/O. ReadGeneration() asks the server.
   virtual uint64_t generation() { return 0; }
   virtual absl::StatusOr<uint64_t> ReadGeneration() { return generation(); }
@@ -198,13 +200,14 @@ class TRIVET_EXPORT Database {
   // SetRowRetention sets when Expire deletes the rows of `txns`. The change
   // need not be durable. It must not affect a row that KeepDecision has marked.
   // If you implement SetRowRetention, Settle and MarkFinished must keep their
-  // rows for as long as kLong does.
+  // rows for 40 days, as kLong does.
   //
   // The default returns kUnimplemented. The transactions of a crashed process
   // must then be recovered within a day.
   enum class RowRetention {
-    // Marks the row of an unfinished commit as finished, and keeps it for 40
-    // days. The other values leave the rows of unfinished commits unchanged.
+    // kLong applies to the row of an unfinished commit. It marks that commit as
+    // finished, and keeps the row for 40 days. The other values leave the rows
+    // of unfinished commits unchanged.
     kLong,
     kDay,         // Keeps the row for a day.
     kMinute,      // Keeps the row for a minute.
@@ -219,8 +222,8 @@ class TRIVET_EXPORT Database {
   virtual absl::StatusOr<bool> HasRowOutlivedADay(const TxnId& txn);
 
   // --- Commits that a fail-over has lost -------------------------------------
-  // Unless you override these methods, recovery notices a lost branch only if
-  // its commit is not yet marked as finished.
+  // Unless you override these methods, recovery notices that a committed branch
+  // was lost only while the commit point's row is not yet marked as finished.
 
   // Called on a commit point, to page through its commit rows in a fixed order.
   // Returns the next few thousand rows, finished or not, except the rows that
@@ -234,8 +237,8 @@ class TRIVET_EXPORT Database {
   // implement FindLostReceipts.
   virtual absl::StatusOr<std::string> ReadServerRun();
 
-  // Returns those `receipts` whose branches are neither prepared nor committed.
-  // Maps each of them to a kDataLoss error. Changes no data.
+  // Finds the `receipts` whose branches are neither prepared nor committed. The
+  // result maps each such receipt to a kDataLoss error. Changes no data.
   virtual absl::StatusOr<std::map<std::string, absl::Status>> FindLostReceipts(
       const std::vector<std::string>& receipts);
 };

@@ -48,8 +48,9 @@ struct DatabasesOptions {
   absl::Duration recovery_interval = absl::Seconds(5);
 
   // Recovery skips a prepared branch that is younger than this, because its
-  // process is probably still committing. 0 to 1 h. Every value is safe, but a
-  // small value makes recovery abort transactions that would have committed.
+  // process is probably still committing. The value is 0 to 1 h. Every value is
+  // safe, but a small value makes recovery abort transactions that would have
+  // committed.
   absl::Duration patience = absl::Seconds(5);
 
   // Receives the findings of recovery. Null means ProcessLog(). Not owned; must
@@ -106,9 +107,10 @@ class TRIVET_EXPORT Databases {
   explicit Databases(const std::vector<Database*>& databases,
                      DatabasesOptions options = {});
 
-  // Waits until the first run of recovery is complete. A later run is stopped
-  // after its current step. Then records in each commit point that this
-  // object's transactions have ended.
+  // Waits until the first run of recovery is complete. If a later run is in
+  // progress, the destructor stops that run after its current step. The
+  // destructor then records in each commit point that this object's
+  // transactions have ended.
   // REQUIRES: no DatabaseTransaction uses this object.
   ~Databases();
 
@@ -120,8 +122,9 @@ class TRIVET_EXPORT Databases {
   // while the transaction's commit point is unreachable.
   //
   // Call it within a month of the commit, or within a day if any process still
-  // runs release 0.8. Do not call it for other transactions: once the row with
-  // a decision has been deleted, a commit may be reported as an abort. Errors:
+  // runs release 0.8. Do not call it for a transaction whose outcome was known.
+  // The row with that transaction's decision may already be deleted, and a
+  // commit may be reported as an abort. Errors:
   //   kInvalidArgument     The commit point is not one of these databases.
   //   kNotFound            Commit has already reported the decision.
   //   kFailedPrecondition  The outcome cannot be determined. The decision is in
@@ -135,12 +138,12 @@ class TRIVET_EXPORT Databases {
   // Runs recovery once, on this thread. Returns the first error.
   absl::Status Recover();
 
-  // These methods return the findings of the latest run of recovery. Alert on
-  // all three. Each waits up to 2 s for the first run.
+  // These methods return the findings of the latest run of recovery. Set up
+  // alerts on all three methods. Each method waits up to 2 s for the first run.
   //
   // Health returns the error of that run. It is kUnavailable until every
-  // database from OpenLazily has answered. An unfinished commit of another
-  // service leaves Health OK if it locks no row in these databases.
+  // database from OpenLazily has answered. If another service has an unfinished
+  // commit that locks no row in these databases, Health stays OK.
   //
   // Lost lists the committed transactions that are missing in a database.
   //
@@ -176,14 +179,14 @@ class TRIVET_EXPORT DatabaseTransaction {
   DatabaseTransaction(const DatabaseTransaction&) = delete;
   DatabaseTransaction& operator=(const DatabaseTransaction&) = delete;
 
-  // A function that adds one branch to a transaction. To get one, call the
-  // method On of a PostgresDatabase, MysqlDatabase or SqliteDatabase.
+  // A function that adds one branch to a transaction. To get one, call On() on
+  // a PostgresDatabase, MysqlDatabase or SqliteDatabase.
   using BranchStart = std::function<absl::Status(DatabaseTransaction*)>;
 
   // Begins all `branches`, as if you called each database's Begin in this
   // order, but waits for the servers in parallel. If a Begin fails, BeginAll
   // rolls back every branch and returns that error. A BranchStart that you
-  // write yourself must run no statement besides calling Begin.
+  // write yourself must only call Begin, and run no statement of its own.
   absl::Status BeginAll(const std::vector<BranchStart>& branches);
 
   // Commits all branches or none, and blocks until that is done. Returns OK

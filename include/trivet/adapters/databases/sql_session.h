@@ -35,8 +35,8 @@
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 
-// A parameter of a statement, or a column of a row. It is passed apart from the
-// SQL, so it needs no quoting.
+// A parameter of a statement, or a column of a row. A parameter is passed
+// separately from the SQL text, so it needs no quoting.
 struct TRIVET_EXPORT SqlValue {
   enum Type { kNull, kInteger, kReal, kText, kBlob };
 
@@ -56,7 +56,8 @@ struct TRIVET_EXPORT SqlValue {
       : SqlValue(value.has_value() ? SqlValue(*value) : SqlValue()) {}
 
   // Returns a value of arbitrary bytes: a BLOB in SQLite, or a bytea in
-  // PostgreSQL. Use it for data that may contain NUL, which text cannot.
+  // PostgreSQL. Use it for data that may contain NUL, because a text value
+  // cannot contain NUL.
   static SqlValue Blob(std::string bytes);
 
   // Returns a value of type kInteger if `digits` is an integer that fits into
@@ -88,8 +89,8 @@ class TRIVET_EXPORT SqlSession {
   //
   // After an error, this and all later calls return no rows, and the resource
   // reports that error in place of whatever your function returns. Check that a
-  // row exists before you index it. You need not distinguish an error from an
-  // empty result.
+  // row exists before you index it. Because the resource reports the error,
+  // your function may treat an error like an empty result.
   std::vector<Row> Run(const std::string& sql, const Row& parameters = {});
 
   // Like Run, for a statement that returns exactly one row. Returns status()
@@ -132,8 +133,8 @@ class TRIVET_EXPORT SqlSession {
 // mean that a retry may succeed. Any other error is a refusal, which the caller
 // gets from Outcome::RefusalStatus. An exception counts as kInternal.
 //
-// It may block. It may run again for the same work, so it must change nothing
-// but the database.
+// The function may block. It may run again for the same work, so it must change
+// nothing but the database.
 using SqlWork = std::function<absl::StatusOr<std::string>(
     SqlSession& sql, const std::string& work)>;
 

@@ -10,8 +10,8 @@
 // *term*. The other candidates are *standbys*.
 //
 // If the serving candidate loses the lease or a write fails, it closes the
-// role, releases the lease and competes again. After kDataLoss it stops for
-// good. Safety does not depend on the lease: the log's epochs and the
+// role, releases the lease and tries to get the lease again. After kDataLoss it
+// stops for good. Safety does not depend on the lease: the log's epochs and the
 // resource's fence refuse the writes of an earlier term. See
 // src/manual/transactions/across-services.md.
 //
@@ -94,8 +94,8 @@ struct RoleNetwork {
   std::function<void(const std::string& role, Receiver receiver)> route;
   // Returns an error if this process may not send envelopes as `role`.
   std::function<absl::Status(const std::string& role)> check;
-  // True if the transport reaches no other process. All roles on the transport
-  // then serve in the process in which their coordinator is elected.
+  // True if the transport reaches no other process. A participant on such a
+  // transport serves only in the process in which its coordinator is elected.
   bool is_in_process;
   // These two functions are set only for a transport that has RouteCalls and
   // ConnectToAllPeers, as GrpcTransport does.
@@ -145,18 +145,19 @@ struct ElectedOptions {
   bool create = false;
 
   // If set, the election uses these Locks in place of `store`, for example
-  // Locks on Redis. Every backend is safe for this. The Locks must outlive the
-  // role. Locks::RequestStop stops the role, and a signal handler may call it.
+  // Locks on Redis. The role is safe with every lock backend. The Locks must
+  // outlive the role. Locks::RequestStop stops the role, and a signal handler
+  // may call it.
   Locks* locks = nullptr;
 
-  // How long a candidate waits after a term before it competes again. 1 ms to
-  // 1 h.
+  // How long a candidate waits after a term before it tries to get the lease
+  // again. 1 ms to 1 h.
   absl::Duration pause = absl::Milliseconds(200);
 
-  // The ttl of the role's lease: how long a standby waits for a serving
-  // candidate that is dead or paused. If `locks` is set, the ttl of those Locks
-  // applies instead. A participant also ends its term if its resource keeps
-  // failing for `lease_ttl`.
+  // The ttl of the role's lease: how long a standby waits before it replaces a
+  // serving candidate that is dead or paused. If `locks` is set, the ttl of
+  // those Locks applies instead. A participant also ends its term if its
+  // resource keeps failing for `lease_ttl`.
   absl::Duration lease_ttl = absl::Seconds(15);
 
   // How long a role that is asked to stop may go on finishing its transactions.
@@ -172,8 +173,8 @@ struct ElectedOptions {
   std::vector<std::string> moved_to = {};
 
   // If true, a standby fails a request at once with kUnavailable, and the error
-  // has the `candidate` name of the serving process. If false, the request
-  // waits for the standby to be elected.
+  // names the serving process by its `candidate` option. If false, the request
+  // waits until this standby is elected.
   bool standby_refuses = false;
 
   // The name under which other candidates report this one, such as the address
@@ -184,23 +185,26 @@ struct ElectedOptions {
   // If set, this function opens the role's log, and no log is kept in `store`.
   // It must return kNotFound if the log is missing and `create` is false.
   //
-  // The election then uses `locks`, or else `store`, which may be the URL of
-  // any lock store. If the log's LogStore::IsShared is false, you may leave
-  // both unset. The function must then return kFailedPrecondition while another
+  // With `open_log`, the election uses `locks` if that is set, and otherwise
+  // `store`, which may be the URL of any lock store. If the log's
+  // LogStore::IsShared is false, you may leave both `locks` and `store` unset.
+  // In that case, the function must return kFailedPrecondition while another
   // process has the log open.
   //
   // Start calls the function once. The role's thread calls it again before each
-  // term, and drops its pointer to the log after the term, possibly while
+  // term. After the term, the role drops its pointer to the log, possibly while
   // appends are pending. You may keep the log and return it again. Return a
-  // separate log for each `name`: a participant whose resource reports a
-  // Resource::Identity::place also opens a second log, NAME.home.
+  // separate log for each `name`, because a role may open two logs. If a
+  // participant's resource reports a Resource::Identity::place, the participant
+  // also opens a log named NAME.home.
   using OpenLog = std::function<absl::StatusOr<std::shared_ptr<LogStore>>(
       const std::string& name, bool create)>;
   OpenLog open_log = nullptr;
 
-  // For a coordinator: the front ends that may call it through a
-  // CoordinatorClient. List the names under which they call. By default no
-  // front end may call. A listed front end can run any work at any participant.
+  // For a coordinator: the names of the front ends that may call it. A front
+  // end is a process that sends requests through a CoordinatorClient. By
+  // default no front end may call. A listed front end can run any work at any
+  // participant.
   std::vector<std::string> callers = {};
 };
 
@@ -211,7 +215,8 @@ class TRIVET_EXPORT ElectedRole {
   // Calls Stop, waits for calls on other threads, and runs the pending
   // callbacks of requests.
   // REQUIRES: not called inside one of the role's calls to its resource, log,
-  // transport or observer, or inside a callback that was passed through With.
+  // transport or observer, or inside a callback that was given to the role's
+  // Coordinator or Participant inside With.
   virtual ~ElectedRole();
   ElectedRole(const ElectedRole&) = delete;
   ElectedRole& operator=(const ElectedRole&) = delete;
@@ -226,9 +231,9 @@ class TRIVET_EXPORT ElectedRole {
   // candidate will try again.
   absl::Status Health() const;
 
-  // Returns true if this candidate is waiting for another one to stop serving,
-  // and its own data and certificate passed their last check. A process is
-  // healthy if IsStandby() is true or Health() is OK.
+  // Returns true if this candidate is waiting for another candidate to stop
+  // serving, and this candidate's data and certificate passed their last check.
+  // A process is healthy if IsStandby() is true or Health() is OK.
   bool IsStandby() const;
 
   // Waits up to `timeout` until this candidate serves or has stopped for good.
@@ -268,9 +273,10 @@ class TRIVET_EXPORT ElectedCoordinator final : public ElectedRole {
   // election. `name` has 1 to 200 bytes, and does not end in ".home". Leave
   // options.epoch unset.
   //
-  // A term may find commits in the log that it has not reported to any caller;
-  // see Coordinator::Untold. It passes each of them to `on_untold`, if that is
-  // set, and then forgets them.
+  // At the start of a term, the coordinator may find commits in the log that it
+  // has not reported to any caller; see Coordinator::Untold. The coordinator
+  // passes each such commit to `on_untold`, if that function is set, and then
+  // forgets the commit.
   //
   // Fails like Locks::Open, or with:
   //   kInvalidArgument  An argument is invalid, or the store cannot keep a log.
@@ -307,8 +313,9 @@ class TRIVET_EXPORT ElectedCoordinator final : public ElectedRole {
   //       `timeout`. Pause before you repeat the request.
   //   kAborted
   //       A participant has refused the request several times, but it also
-  //       keeps failing to apply an earlier commit that might change its
-  //       answer. The message gives both causes.
+  //       keeps failing to apply an earlier commit. The participant might
+  //       accept the request once that commit is applied. The message gives
+  //       both causes.
   //
   // RunOnce fails with kInvalidArgument or kNotFound in the same cases as
   // Coordinator::RunAsync. It also fails if `key` is empty, or if it is called
@@ -337,7 +344,7 @@ class TRIVET_EXPORT ElectedCoordinator final : public ElectedRole {
   // Asks `participant` whether `key` has committed, and runs no work. Returns
   // the result that the participant has stored for the key, or nullopt if the
   // key has not committed. LookUp waits while a branch with the key is
-  // prepared. It does not cancel an attempt that has not reached the
+  // prepared. LookUp does not cancel a RunOnce whose branch has not reached the
   // participant yet, so the key can still commit later. Fails like RunOnce, or
   // with kUnimplemented if the participant's resource does not implement
   // FindKey.
@@ -368,7 +375,8 @@ class TRIVET_EXPORT ElectedCoordinator final : public ElectedRole {
   // Handles one call of a CoordinatorClient that has arrived over your own
   // network. With a GrpcTransport, you need not call this. `call` has the bytes
   // that the client passed to its Carrier. `caller` is the sender's name, which
-  // you must have authenticated. It is checked against ElectedOptions::callers.
+  // you must have authenticated. ServeCall checks the name against
+  // ElectedOptions::callers.
   //
   // ServeCall does not block. It passes the bytes of the reply to `done`, even
   // if the call has failed. `done` runs on any thread or inside ServeCall, and

@@ -12,9 +12,9 @@
 // make the fence accept tokens of a new generation, overwrite that value by
 // hand.
 //
-// Keys are used as they are, without EtcdOptions.prefix. Do not use keys that
-// start with the prefix, a lock's name and '/', because any key in that range
-// counts as a holder of that lock.
+// Keys are used as they are, without EtcdOptions.prefix. Do not use a key that
+// starts with EtcdOptions.prefix, followed by a lock's name and '/'. Any such
+// key counts as a holder of that lock.
 //
 // Thread safety: thread-safe. Read and Write block until etcd answers.
 

@@ -21,8 +21,9 @@
 // the name used here, and the lock's revision is FencingToken.value.
 //
 // A lease can outlast its ttl by a second or a tenth of the ttl, whichever is
-// more, rounded up to whole seconds. etcd restarts all leases when its leader
-// changes, so the wait for a dead holder's lock can then be twice as long.
+// more, rounded up to whole seconds. etcd gives every lease its full ttl again
+// when etcd's leader changes, so the wait for a dead holder's lock can then be
+// twice as long.
 //
 // Errors:
 //   kInvalidArgument     A name or a ttl is out of bounds.

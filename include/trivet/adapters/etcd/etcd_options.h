@@ -57,8 +57,8 @@ struct EtcdOptions {
 
   // How long a request may take, from 1 ms to 1 min. After that it fails with
   // kUnavailable and the client moves to the next endpoint. The time-out of a
-  // lease's renewal is also capped at an eighth of the ttl or 250 ms, whichever
-  // is longer.
+  // lease's renewal has a second cap, which is the longer of 250 ms and an
+  // eighth of the ttl.
   absl::Duration answer_timeout = absl::Seconds(2);
 
   // Alternatives to `password`. For each new connection, trivet reads

@@ -13,9 +13,10 @@
 // distinguishes a torn tail from corruption.
 //
 // A writer thread batches all queued appends into one write, followed by one
-// fdatasync if any of them is kForced. It then runs their callbacks with no
-// lock held. For throughput, keep many appends in flight rather than blocking a
-// thread on each. A callback must not block or destroy the log.
+// fdatasync if any of them is kForced. The thread then runs the appends'
+// callbacks with no mutex held. For throughput, keep many appends in flight
+// rather than blocking a thread on each append. A callback must not block or
+// destroy the log.
 //
 // Several owners in one process may share the object, each with its own Claim.
 // After a new Claim, the earlier owner's appends are refused. While the object
@@ -59,15 +60,16 @@ struct FileLogOptions {
   // run.
   size_t segment_size = size_t{8} << 20;
 
-  // The maximum size of a record in bytes, from 1 to segment_size - 256. For
-  // the log of a coordinator or participant, see max_work_bytes in its options.
+  // The maximum size of a record in bytes, from 1 to segment_size - 256. A
+  // participant needs room for its ParticipantOptions::max_work_bytes, and a
+  // coordinator for its CoordinatorOptions::max_branches; see those options.
   size_t record_size_max = size_t{2} << 20;
 };
 
 // Counters since the object was created.
 struct FileLogStats {
   uint64_t appends = 0;   // Appends that were written.
-  uint64_t records = 0;   // Records in them.
+  uint64_t records = 0;   // The records in those appends.
   uint64_t syncs = 0;     // fdatasync calls that made appends durable.
   uint64_t segments = 0;  // Segments brought into use.
 };

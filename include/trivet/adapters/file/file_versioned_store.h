@@ -11,10 +11,10 @@
 // have the store open, so it cannot arbitrate between processes.
 //
 // The store keeps all registers in memory and appends every write to a file
-// log, which it compacts when most of it is obsolete. See file_log_store.h for
-// files, permissions and corruption. Operations take effect in the order
-// issued. An operation completes only after every write that its result reveals
-// is durable.
+// log, and compacts that log when most of its records are obsolete. See
+// file_log_store.h for files, permissions and corruption. Operations take
+// effect in the order issued. An operation completes only when all writes that
+// its result depends on are durable.
 //
 // CompareAndSet fails with kAborted on a version mismatch. A key or value that
 // is too large fails with kInvalidArgument, and nothing is written. After a
@@ -57,14 +57,15 @@ class TRIVET_EXPORT FileVersionedStore : public VersionedStore {
   // Opens the store in `directory`. Fails like FileLogStore::Open, with any
   // error from reading the log, or with kDataLoss if its records are not
   // registers. Open also returns kDataLoss if this is a shard node's
-  // ShardOptions::local store and a backup was unpacked over its files. The
-  // node's data may then be older than the store says.
+  // ShardOptions::local store and a backup was unpacked over the store's
+  // existing files. The node's data may then be older than the store says.
   static absl::StatusOr<std::unique_ptr<FileVersionedStore>> Open(
       std::string directory);
 
-  // Calls Open, or Create if there is no store. Use it for ShardOptions::local,
-  // because a shard node notices if its store was lost. Never use it for
-  // leases.
+  // Calls Open, or Create if there is no store. That is safe for
+  // ShardOptions::local, because a shard node notices if its store was lost.
+  // Never use OpenOrCreate for leases, because a new store would repeat old
+  // fencing tokens.
   static absl::StatusOr<std::unique_ptr<FileVersionedStore>> OpenOrCreate(
       std::string directory);
 

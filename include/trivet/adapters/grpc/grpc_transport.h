@@ -10,7 +10,7 @@
 //   (*network)->Register("shard-a",
 //                        [&](Envelope e) { shard_a.Receive(std::move(e)); });
 //
-// Node sets this up together with threads and logs. See
+// The class Node sets up a GrpcTransport together with threads and logs. See
 // src/manual/transactions/over-grpc.md for certificates and failures.
 //
 // Thread safety: thread-safe. In a forked child, the inherited transport does
@@ -64,8 +64,8 @@ struct GrpcTransportOptions {
 
   // The address of each role. If a role has standbys, list all of its
   // addresses, separated by commas. Each address gets a copy of every envelope.
-  // A host name with several IP addresses reaches only one of them, so each
-  // standby needs a name of its own.
+  // If a host name has several IP addresses, the transport connects to only one
+  // of them, so each standby needs a host name of its own.
   std::map<std::string, std::string> peers;
 
   // Without TLS, any process that can connect can pose as any role. Only
@@ -74,8 +74,9 @@ struct GrpcTransportOptions {
   std::optional<TlsFiles> tls;
   bool allow_plaintext = false;
 
-  // Maps a role to its lower-case DNS name in certificates. The default is the
-  // role itself. It must be thread-safe and must not block.
+  // Maps a role to its lower-case DNS name in certificates. By default, the DNS
+  // name is the role's name. The function must be thread-safe and must not
+  // block.
   std::function<std::string(std::string_view role)> certificate_name;
 
   // The maximum size of an envelope, counting its two role names and its
@@ -107,7 +108,9 @@ struct GrpcPeerState {
   bool connected = false;
   size_t queued = 0;
   uint64_t written = 0;  // Handed to gRPC, but not necessarily delivered.
-  uint64_t dropped = 0;  // By a full queue, old age or a failed write.
+  // Dropped because the queue was full, the envelope had waited too long, or a
+  // write failed.
+  uint64_t dropped = 0;
   std::string last_error;
 };
 

@@ -10,7 +10,7 @@
 //
 // Envelopes are delivered on the executor, never inside Send. Envelopes from
 // one role to another arrive one at a time and in order. An envelope is dropped
-// if its destination is not registered when its turn comes.
+// if its destination is not registered at the time of its delivery.
 //
 // Thread safety: thread-safe.
 

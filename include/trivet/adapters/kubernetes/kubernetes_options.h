@@ -40,14 +40,15 @@ struct KubernetesOptions {
   std::string prefix;
 
   // How long a request may take, from 1 ms to 1 min. The time-out of a lease's
-  // renewal is also capped at an eighth of the ttl or 250 ms, whichever is
-  // longer.
+  // renewal has a second cap, which is the longer of 250 ms and an eighth of
+  // the ttl.
   absl::Duration answer_timeout = absl::Seconds(2);
 
-  // How far the API servers' clocks may differ or jump. A client takes over a
-  // lease at its first attempt if the server's clock shows no renewal for the
-  // lease's ttl, plus `clock_skew`, plus one second. If `clock_skew` is
-  // infinite, a client must first see the lease stay unchanged for a whole ttl.
+  // How far the API servers' clocks may differ or jump. A client's first
+  // attempt takes a lease over if the last renewal is old enough by the
+  // server's clock. The required age is the lease's ttl, plus `clock_skew`,
+  // plus one second. If `clock_skew` is infinite, a client must first see the
+  // lease stay unchanged for a whole ttl.
   absl::Duration clock_skew = absl::Minutes(1);
 
   // By default, a wait for a lock fails at once if the server's port is closed

@@ -11,15 +11,16 @@
 // The backend is fair: a request that is refused joins a queue, and a free lock
 // is granted only to the head of the queue. A queue entry lasts for the
 // requested ttl, and each repeated Acquire extends it. The head is notified
-// when the lock is released or expires, or when the entry before it leaves the
-// queue while the lock is free.
+// when the lock is released or expires, or when it becomes the head while the
+// lock is free.
 //
 // The backend uses the executor's clock, so it works in virtual time. Tokens
 // increase for the lifetime of the object, which keeps a small record for every
 // lock name it has seen. A new object starts at 1 again, so do not store tokens
 // beyond the object's lifetime.
 //
-// AwaitRelease callbacks run on the executor, and all others inside the call.
+// AwaitRelease callbacks run on the executor, and all other callbacks run
+// inside the call.
 //
 // Thread safety: thread-safe.
 

@@ -56,8 +56,8 @@ class TRIVET_EXPORT MysqlDatabase : public Database {
   // to Open. If you set an isolation level, do so before this call.
   //
   // Until the transaction ends, a wait for a locked row or table lasts at most
-  // 4 to 6 s, which ends deadlocks across databases. The connection's
-  // wait_timeout is at most 60 s during that time.
+  // 4 to 6 s. This limit ends deadlocks that span several databases. The
+  // connection's wait_timeout is at most 60 s during that time.
   //
   // Fails like DatabaseTransaction::Join, and with:
   //   kFailedPrecondition  The connection has an open transaction or an unread

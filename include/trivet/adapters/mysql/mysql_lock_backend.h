@@ -16,10 +16,10 @@
 //
 // Fence strength: kMonotonic. A fail-over to a lagging replica can lose a
 // grant, so that two clients hold the lock. Tokens are derived from the
-// server's clock. They still increase after such a fail-over, provided that the
-// two servers' clocks differ by less than the duration of the fail-over. Leases
-// also expire by the server's clock, so do not set it forward while leases are
-// held. See src/manual/stores/mysql.md.
+// server's clock. The tokens still increase after such a fail-over, provided
+// that the two servers' clocks differ by less than the duration of the
+// fail-over. Leases also expire by the server's clock, so do not set that clock
+// forward while leases are held. See src/manual/stores/mysql.md.
 //
 // Errors:
 //   kInvalidArgument     A name or ttl is out of range.

@@ -51,8 +51,8 @@ struct MysqlOptions {
 
   // How long a statement may take, from 1 ms to 1 min. After that it fails with
   // kUnavailable and its connection is closed. The time-out of a lease's
-  // renewal is also capped at an eighth of the ttl or 250 ms, whichever is
-  // longer.
+  // renewal has a second cap, which is the longer of 250 ms and an eighth of
+  // the ttl.
   absl::Duration answer_timeout = absl::Seconds(5);
 
   // By default, a wait for a lock fails at once if the servers' ports are
@@ -65,10 +65,10 @@ struct MysqlOptions {
   ConnectionLog log = nullptr;
 
   // If false, the client accepts any certificate that the authority in
-  // `ca_file` has signed, whatever its host name. Use this for the certificate
-  // that MySQL generates for itself. It requires `tls`, `ca_file` and
-  // libmariadb 3.3. With any other version of libmariadb, Open fails with
-  // kUnimplemented.
+  // `ca_file` has signed, whatever its host name. Set it to false for the
+  // certificate that MySQL generates for itself. The value false requires
+  // `tls`, `ca_file` and libmariadb 3.3. With any other version of libmariadb,
+  // Open fails with kUnimplemented.
   bool verify_host_name = true;
 
   // If false, the client does not create the table trivet_lease, and requests

@@ -6,10 +6,10 @@
 // increasing even if a row is deleted and written again. A server that does not
 // sync each commit to disk is refused with kFailedPrecondition.
 //
-// InnoDB makes a commit visible before it is on disk. The first read of another
-// client's write therefore forces a disk sync, by writing to the table
-// trivet_sync. Even a client that only reads needs INSERT and UPDATE on that
-// table.
+// InnoDB makes a commit visible before it is on disk. When a client first reads
+// a value that another client has written, it therefore forces a disk sync, by
+// writing to the table trivet_sync. Even a client that only reads needs INSERT
+// and UPDATE on that table.
 //
 // See mysql_lock_backend.h for the other errors and thread safety.
 

@@ -16,9 +16,9 @@
 //
 // See src/manual/transactions/over-grpc.md and examples/10_three_processes.
 //
-// Thread safety: thread-safe. Its methods block, so do not call them from its
-// executor. In a forked child, the only valid use of the inherited Node is to
-// destroy it.
+// Thread safety: thread-safe. Its methods block, so do not call them on a
+// thread of the node's executor. In a forked child, the only valid use of the
+// inherited Node is to destroy it.
 
 #ifndef TRIVET_ADAPTERS_NODE_NODE_H_
 #define TRIVET_ADAPTERS_NODE_NODE_H_

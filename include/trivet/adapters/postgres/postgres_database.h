@@ -14,8 +14,8 @@
 // If the server does not answer one of trivet's statements within
 // answer_timeout, trivet shuts that connection down. Check PQstatus before you
 // reuse the connection. Deferred constraints are checked during the commit,
-// within the same time-out. If they are slow, run SET CONSTRAINTS ALL IMMEDIATE
-// before Commit.
+// within the same time-out. If those checks are slow, run SET CONSTRAINTS ALL
+// IMMEDIATE before Commit.
 //
 // Thread safety: thread-safe.
 
@@ -40,8 +40,9 @@ class TRIVET_EXPORT PostgresDatabase : public Database {
  public:
   // Connects, and keeps that connection for recovery. Fails like the first
   // request of a PostgresLockBackend. Connect directly, or through a pool that
-  // only trivet uses. Other clients could fill a shared pool while they wait
-  // for rows that only recovery can unlock.
+  // only trivet uses. In a shared pool, other clients could take all
+  // connections while they wait for rows that only recovery can unlock.
+  // Recovery would then get no connection.
   static absl::StatusOr<std::unique_ptr<PostgresDatabase>> Open(
       const PostgresOptions& options);
 

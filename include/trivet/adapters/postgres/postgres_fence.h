@@ -30,8 +30,8 @@
 // usual.
 //
 // You run the COMMIT yourself. If the COMMIT's wait for a synchronous standby
-// is cancelled, PostgreSQL only sends a warning. A fail-over may then lose both
-// the token and the data.
+// is cancelled, PostgreSQL only sends a warning, and reports success. A
+// fail-over may then lose both the token and the data.
 //
 // Thread safety: the same as for the connection.
 

@@ -17,10 +17,10 @@
 // transaction mode.
 //
 // Fence strength: kMonotonic. A grant is reported only after it is on disk, and
-// on the standbys that synchronous_standby_names requires. A fail-over to a
-// lagging standby can lose a grant, so that two clients hold the lock. Tokens
-// still increase, provided that the two servers' clocks differ by less than the
-// duration of the fail-over.
+// has reached the standbys that synchronous_standby_names requires. A fail-over
+// to a lagging standby can lose a grant, so that two clients hold the lock.
+// Tokens still increase, provided that the two servers' clocks differ by less
+// than the duration of the fail-over.
 //
 // Leases expire by the server's wall clock. Do not set that clock forward while
 // leases are held. Setting it back, or failing over to a server with another
@@ -30,11 +30,11 @@
 // poll. Behind a pooler, trivet does not use LISTEN, and a waiter notices a
 // release within answer_timeout.
 //
-// Waiters are served in no particular order at first. After 250 ms, the waiter
-// that has waited longest reserves the next grant, in the table
-// trivet_reservation. Locks also work if the database user has no access to
-// that table, but a waiter with a slow network path to the server may then
-// never get the lock.
+// Waiters that have waited for less than 250 ms are served in no particular
+// order. Beyond that time, the waiter that has waited longest reserves the next
+// grant, with a row in the table trivet_reservation. Locks also work if the
+// database user has no access to that table, but a waiter with a slow network
+// path to the server may then never get the lock.
 //
 // Errors:
 //   kInvalidArgument     A name or ttl is out of range.

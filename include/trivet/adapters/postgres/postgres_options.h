@@ -35,9 +35,9 @@ struct PostgresOptions {
   std::string schema = "public";
 
   // If PostgreSQL is silent this long while a request is pending, the
-  // connection is closed and the requests sent on it fail with kUnavailable. 10
-  // ms to 1 min. The time-out of a lease's renewal is also capped at an eighth
-  // of the ttl or 250 ms, whichever is longer.
+  // connection is closed and the requests sent on it fail with kUnavailable.
+  // The value is 10 ms to 1 min. The time-out of a lease's renewal has a second
+  // cap, which is the longer of 250 ms and an eighth of the ttl.
   absl::Duration answer_timeout = absl::Seconds(5);
 
   // Alternatives to a password in `connection`. For each new connection, trivet

@@ -9,8 +9,9 @@
 // src/manual/transactions/across-services.md.
 //
 // The server needs max_prepared_transactions > 0. The connection must be
-// direct, not through a pooler, because the fence belongs to a session. All
-// processes of one participant must log in as the same database user.
+// direct, not through a pooler, because the fence relies on the state of a
+// database session. All processes of one participant must log in as the same
+// database user.
 //
 // Your function must not release advisory locks that it has not taken. A SET
 // statement in your function lasts only for that branch. Inside a stored
@@ -37,17 +38,17 @@ TRIVET_NAMESPACE_BEGIN
 // The concurrency, time-outs and key retention of a PostgresResource.
 struct PostgresResourceOptions {
   // How many branches run your function at once, 1 to 256. With 1, all
-  // participants lock rows in the coordinator's order, which avoids deadlocks
-  // between them. Raise it for a distant server or slow SQL. The resource opens
-  // up to 2 * `connections` + 2 connections in total. The additional ones
-  // commit or roll back prepared branches, and monitor the branches' waits for
-  // locks.
+  // participants lock rows in the same order, which the coordinator sets. That
+  // avoids deadlocks between participants. Raise the value for a distant server
+  // or slow SQL. The resource opens up to 2 * `connections` + 2 connections in
+  // total. The connections beyond `connections` commit or roll back prepared
+  // branches, and monitor the branches' waits for locks.
   int connections = 1;
 
   // A wait for a locked row fails after a random time between half of
-  // `lock_timeout` and all of it. This ends a deadlock between two servers,
-  // which neither server can detect. A branch with a request key may stop
-  // waiting sooner; see "Under load" in
+  // `lock_timeout` and all of it. This limit ends a deadlock between two
+  // servers, which neither server can detect. A branch with a request key may
+  // stop waiting sooner; see "Under load" in
   // src/manual/transactions/across-services.md. 2 ms to 1 h.
   absl::Duration lock_timeout = absl::Seconds(1);
 
@@ -57,10 +58,10 @@ struct PostgresResourceOptions {
   absl::Duration statement_timeout = absl::Seconds(5);
 
   // A request key is remembered for at least this long after its branch ran, by
-  // the server's clock. If that clock jumps forward, the retention shrinks by
-  // at most a tenth, and by another tenth at each restart of the resource. The
-  // participant's periodic scans delete older keys and markers. 1 s to
-  // infinite.
+  // the server's clock. If that clock jumps forward, keys expire early by at
+  // most a tenth of this time. Each restart of the resource can cost another
+  // tenth. The participant's periodic scans delete older keys and markers. 1 s
+  // to infinite.
   absl::Duration key_retention = absl::Hours(24);
 };
 

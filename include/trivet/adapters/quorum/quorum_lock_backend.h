@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// QuorumLockBackend: leases on a majority of independent backends, so some of
-// them may be down. Use it to avoid duplicate work, not to protect data.
+// QuorumLockBackend: leases on a majority of independent backends, so locks
+// stay available while a minority of the backends is down. Use it to avoid
+// duplicate work, not to protect data.
 //
 //   auto backend = QuorumLockBackend::Create(&executor, {&one, &two, &three});
 //   if (!backend.ok()) return backend.status();
@@ -12,8 +13,9 @@
 //   Release            +--> member 3   silent
 //
 // The algorithm is Redlock (S. Sanfilippo, "Distributed Locks with Redis"). The
-// backends are called members. Every request goes to all N members at once. It
-// completes as soon as no missing reply can change its result.
+// backends are called members. Every request goes to all N members at once. The
+// request completes as soon as the replies that are still missing cannot change
+// its result.
 //
 // A majority is N / 2 + 1, so up to (N - 1) / 2 dead or slow members do not
 // delay a grant. The members' replies give these results:
@@ -38,12 +40,13 @@
 //               every FencingGate refuses. To protect data, use a single
 //               backend with fencing.
 //
-// Competing callers can split the members so that none has a majority. The
-// caller that got the first member in the list then asks the other members
-// again, while the other callers release their grants. These repeats can delay
-// a refusal by 150 ms plus the time of four requests. List the members in the
-// same order in every process. If the orders differ, or if a caller stalls,
-// every caller may be refused although the lock has no holder.
+// Competing callers can each get grants from some members, so that no caller
+// has a majority. The caller that has the grant of the first member in the list
+// then asks the other members again, while the other callers release their
+// grants. These repeats can delay a refusal by 150 ms plus the time of four
+// requests. List the members in the same order in every process. If the orders
+// differ, or if a caller stalls, every caller may be refused although the lock
+// has no holder.
 //
 // Waiters poll, and are served in no particular order. Traits() has the
 // strictest limits of all members. Requests also fail with kInvalidArgument if

@@ -28,9 +28,9 @@
 // keys.
 //
 // Waiters are notified of a release through pub/sub, on a second connection.
-// They also retry when the holder's lease is due to expire. Waiters are served
-// in no particular order at first. After 250 ms, the waiter that has waited
-// longest reserves the next grant.
+// They also retry when the holder's lease is due to expire. Waiters that have
+// waited for less than 250 ms are served in no particular order. Beyond that
+// time, the waiter that has waited longest reserves the next grant.
 //
 // Errors:
 //   kInvalidArgument     A name or ttl is out of range.

@@ -45,9 +45,9 @@ struct RedisOptions {
   bool tls = false;
 
   // If Redis is silent this long while a request is pending, the connection is
-  // closed and its pending requests fail with kUnavailable. 1 ms to 1 min. The
-  // time-out of a lease's renewal is also capped at an eighth of the ttl or 250
-  // ms, whichever is longer.
+  // closed and its pending requests fail with kUnavailable. The value is 1 ms
+  // to 1 min. The time-out of a lease's renewal has a second cap, which is the
+  // longer of 250 ms and an eighth of the ttl.
   absl::Duration answer_timeout = absl::Seconds(5);
 
   // If true, requests fail with kInvalidArgument when Redis may evict keys, or
@@ -79,18 +79,20 @@ struct RedisOptions {
   std::string password_file = {};
   std::function<absl::StatusOr<std::string>()> password_function = nullptr;
 
-  // Redis Sentinel: the Sentinels as "HOST:PORT", and their name for the
-  // master. They replace `host` and `port`. The client logs in to the Sentinels
-  // with the sentinel_* credentials, or without a login if those are empty. It
-  // uses the same TLS settings as for the master.
+  // To use Redis Sentinel, list the Sentinels as "HOST:PORT", and set
+  // `master_name` to the name under which they know the master. These two
+  // options replace `host` and `port`. The client logs in to the Sentinels with
+  // the sentinel_* credentials, or without a login if those are empty. It uses
+  // the same TLS settings as for the master.
   std::vector<std::string> sentinels = {};
   std::string master_name = {};
   std::string sentinel_username = {};
   std::string sentinel_password = {};
   std::string sentinel_password_file = {};
 
-  // Redis Cluster: one or more of its nodes as "HOST:PORT". They replace `host`
-  // and `port`, and the client discovers the others. `database` must be 0.
+  // To use Redis Cluster, list one or more of its nodes as "HOST:PORT". The
+  // list replaces `host` and `port`, and the client discovers the other nodes.
+  // `database` must be 0.
   std::vector<std::string> cluster_nodes = {};
 
   // Behind NAT or a tunnel: maps a "HOST:PORT" that a Sentinel or the cluster
@@ -105,8 +107,8 @@ struct RedisOptions {
   // If `min_replicas` is 1 to 64, a grant or renewal must also reach that many
   // replicas (WAIT), or it fails with kUnavailable. So no lock is granted or
   // renewed while fewer replicas are connected. To ensure that a fail-over
-  // cannot give a lock two holders, set it to the number of replicas of each
-  // master, including replicas that cannot be promoted.
+  // cannot give a lock two holders, set `min_replicas` to the number of
+  // replicas of each master, including replicas that cannot be promoted.
   int min_replicas = 0;
 
   // Optional. Receives an event when the client reconnects, follows a fail-over

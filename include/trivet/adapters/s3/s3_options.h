@@ -32,8 +32,9 @@ struct S3Options {
   std::string prefix;
 
   // If empty, the region comes from the environment variable AWS_REGION or
-  // AWS_DEFAULT_REGION. If neither is set, it is us-east-1 when an endpoint is
-  // given, and otherwise the region in the AWS profile.
+  // AWS_DEFAULT_REGION. If neither variable is set, the region is us-east-1
+  // when an endpoint is given. Without an endpoint, the region comes from the
+  // AWS profile.
   std::string region;
 
   // The server, as "http[s]://HOST[:PORT][/PATH]". If empty, it comes from
@@ -69,14 +70,15 @@ struct S3Options {
   std::string profile;
 
   // How long a request may take, from 1 ms to 1 min. The time-out of a lease's
-  // renewal is also capped at an eighth of the ttl or 250 ms, whichever is
-  // longer.
+  // renewal has a second cap, which is the longer of 250 ms and an eighth of
+  // the ttl.
   absl::Duration answer_timeout = absl::Seconds(2);
 
-  // How far the servers' clocks may differ or jump. A client takes over a lease
-  // at its first attempt if the server's clock shows no renewal for the lease's
-  // ttl, plus `clock_skew`, plus one second. If `clock_skew` is infinite, a
-  // client must first see the lease stay unchanged for a whole ttl.
+  // How far the servers' clocks may differ or jump. A client's first attempt
+  // takes a lease over if the last renewal is old enough by the server's clock.
+  // The required age is the lease's ttl, plus `clock_skew`, plus one second. If
+  // `clock_skew` is infinite, a client must first see the lease stay unchanged
+  // for a whole ttl.
   absl::Duration clock_skew = absl::Minutes(1);
 
   // By default, a wait for a lock fails at once if the server's port is closed

@@ -12,12 +12,13 @@
 //               +--> locks.db: a row for each lock (holder, token, end)
 //   process B --+
 //
-// Leases expire by the time since boot, which cannot be set and keeps counting
-// while the machine is suspended. Each row records the boot id and time
-// namespace of the clock that wrote it. That clock differs from a reader's
-// clock after a reboot, or between containers with their own time namespaces.
-// The reader then ignores the row's expiry time, and takes the lock only after
-// it has seen the row unchanged for the row's full ttl.
+// Leases expire by a clock that counts the time since boot. That clock cannot
+// be set, and keeps counting while the machine is suspended. Each row records
+// the boot id and time namespace of the clock that wrote it. A process that
+// reads the row has a different clock after a reboot, or if it runs in a
+// container with another time namespace. Such a process ignores the row's
+// expiry time, and takes the lock only after it has seen the row unchanged for
+// the row's full ttl.
 //
 // Fence strength: kMonotonic. A grant is reported only after it is on disk, and
 // a lock's row is never deleted, so tokens keep increasing across crashes and
@@ -46,9 +47,10 @@
 //
 // A forked child must not open a database that was open at the fork, either
 // through trivet or through SQLite directly. SQLite would treat the parent's
-// file locks as the child's and corrupt the file. Open fails for every file if
-// trivet had a database open at the fork, but it cannot detect other
-// connections. Call exec in the child, or fork before opening.
+// file locks as the child's and corrupt the file. If trivet had any database
+// open at the fork, Open fails in the child for every file. Open cannot detect
+// connections that you have opened without trivet. Call exec in the child, or
+// fork before opening.
 //
 // Thread safety: thread-safe. Callbacks run on the backend's thread or inside
 // the call, with no mutex held. They must not block or destroy the backend.

@@ -40,8 +40,8 @@ TRIVET_NAMESPACE_BEGIN
 struct SqliteResourceOptions {
   using Finish = std::function<void(SqlSession& sql, const std::string& work)>;
 
-  // If true, Open creates the file if it is missing. A participant whose data
-  // was lost still notices that the new file is not its own.
+  // If true, Open creates the file if it is missing. This does not hide a loss
+  // of data: a participant notices that the new file does not match its log.
   bool create = false;
 
   // Statements that run at every Open, such as CREATE TABLE IF NOT EXISTS. Use
@@ -59,8 +59,8 @@ struct SqliteResourceOptions {
   Finish cancel;
 
   // A request key is remembered for at least this long, by this machine's wall
-  // clock. If that clock jumps forward, the retention shrinks by at most a
-  // tenth, and by another tenth at each restart of the resource. The
+  // clock. If that clock jumps forward, keys expire early by at most a tenth of
+  // this time. Each restart of the resource can cost another tenth. The
   // participant's periodic scans delete older keys and markers. 1 s to
   // infinite.
   absl::Duration key_retention = absl::Hours(24);
@@ -68,9 +68,10 @@ struct SqliteResourceOptions {
   SqliteOptions file = {};
 
   // If true, foreign keys are checked at the end of each `reserve`, `confirm`,
-  // `cancel` and Transact. They are not checked for `schema`, so that it can
-  // rebuild a table. PRAGMA foreign_keys has no effect in your SQL. If the
-  // PRAGMA disagrees with this option, SafetyWarnings reports that.
+  // `cancel` and Transact. They are not checked for `schema`, so that the
+  // statements in `schema` can rebuild a table. PRAGMA foreign_keys has no
+  // effect in your SQL. If the PRAGMA disagrees with this option,
+  // SafetyWarnings reports that.
   bool foreign_keys = false;
 };
 

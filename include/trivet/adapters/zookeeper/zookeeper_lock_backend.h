@@ -20,9 +20,10 @@
 // A ttl may be at most half of that timeout. If the server allows only shorter
 // sessions, leases can be shorter than requested.
 //
-// Each waiter watches its predecessor, so a release wakes one waiter. With
-// ZooKeeperLayout::kPlain, Curator's InterProcessMutex and kazoo's Lock can
-// share the queue. See src/manual/stores/zookeeper.md.
+// Each waiter watches the entry before its own in the lock's queue, so a
+// release wakes only one waiter. With ZooKeeperLayout::kPlain, Curator's
+// InterProcessMutex and kazoo's Lock can share the queue. See
+// src/manual/stores/zookeeper.md.
 //
 // Errors:
 //   kInvalidArgument     A name or a ttl is out of bounds.
