@@ -4,8 +4,8 @@
 //
 // Every later release keeps the interfaces of this one; see the README. The
 // binary interface may change with the minor version. The inline namespace and
-// the soname change with it, so a program that is already built keeps loading
-// the version that it was linked with.
+// the soname change with the minor version too, so a program that is already
+// built keeps loading the version that it was linked with.
 
 #ifndef TRIVET_CONFIG_H_
 #define TRIVET_CONFIG_H_
@@ -31,8 +31,8 @@
 #define TRIVET_EXPORT
 #endif
 
-// The step through TRIVET_INTERNAL_APPLY replaces the three names by numbers
-// before they are quoted or joined.
+// These macros go through TRIVET_INTERNAL_APPLY so that the preprocessor
+// expands the three version macros to numbers before it quotes or joins them.
 #define TRIVET_INTERNAL_VERSION(format)                                     \
   TRIVET_INTERNAL_APPLY(format, TRIVET_VERSION_MAJOR, TRIVET_VERSION_MINOR, \
                         TRIVET_VERSION_PATCH)
