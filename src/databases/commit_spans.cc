@@ -119,8 +119,9 @@ void CommitSpans::ConfirmRollbacks(
 
 void CommitSpans::MarkCommits(Database* commit_point) {
   std::vector<TxnId> kept;
-  // The commits that belong to no span. Their rows get the short retention now.
-  // The other commits' rows get it when their span ends.
+  // The commits that belong to no span. Forget is called for them now, so their
+  // decision rows may be deleted. The rows of the other commits are kept until
+  // their span ends.
   std::vector<TxnId> forgotten;
   {
     const MutexLock lock(&mu_);

@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The constants on which the safety of transactions across services depends,
-// each with what breaks beyond it. None is a time: a time-out only aborts an
-// undecided transaction, or repeats a message. Request keys expire in the
-// resource; see src/databases/assumptions.h.
+// each with what breaks beyond it. Times matter only after a log was restored.
+// Otherwise a time-out only aborts an undecided transaction, or repeats a
+// message. Request keys expire in the resource; see
+// src/databases/assumptions.h.
 
 #ifndef TRIVET_SRC_TXN_ASSUMPTIONS_H_
 #define TRIVET_SRC_TXN_ASSUMPTIONS_H_

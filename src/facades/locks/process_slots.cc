@@ -64,8 +64,9 @@ absl::StatusOr<T> AskForSlots(const Locks& locks, Start start) {
                                        absl::FormatDuration(kSlotReadTimeout)));
 }
 
-// Whether this process has ever taken a slot. Until it has, a slot with this
-// process's own label must belong to an earlier process.
+// Whether this process has ever taken a slot. A slot's lease stores its
+// holder's label (see ProcessLabel) as the owner. Until this process has taken
+// a slot, a lease with this process's label must belong to an earlier process.
 std::atomic<bool> has_taken_a_slot{false};
 
 // Whether `label` belongs to a dead process which this process replaces. `own`
@@ -273,8 +274,9 @@ absl::Status ProcessSlots::Join() {
   }
   if (!lease_.has_value()) return absl::OkStatus();
   has_taken_a_slot = true;
-  // Read the slots again. If two processes with different numbers of partitions
-  // join at once, at least one of them now sees the other's label.
+  // Read the slots again. Each slot's label states its process's number of
+  // partitions. If two processes with different numbers join at once, at least
+  // one of them now sees the mismatch.
   live_.clear();
   window_ = std::max(window_, slot_ + 1 + kFreeSlotsInWindow);
   status = Read();

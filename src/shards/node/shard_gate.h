@@ -116,8 +116,9 @@ class ShardGate {
     return stamp_;
   }
 
-  // The results stay valid while a pass exists.
   ShardId shard() const { return stamp_.shard; }
+  // The returned vector stays unchanged while a pass exists, because StartEpoch
+  // runs only when there is no pass.
   const std::vector<std::string>& others() const {
     return first_has_failed_ ? reversed_ : others_;
   }

@@ -43,13 +43,15 @@ struct DiskCounter {
   // A random id that tells this mark from those of other clusters.
   uint64_t series = 0;
   uint64_t count = 0;
-  // The latest version of the table that the node has seen. A node that keeps a
-  // NodeRecord writes 0 here. Releases up to 0.7 kept no record.
+  // 0 if the node keeps a NodeRecord. Otherwise the latest version of the shard
+  // table that the node has seen. A node keeps no record if it runs release 0.7
+  // or older, or if the store forbids it to read TABLE/head.
   uint64_t table_version = 0;
   // An operator has allowed the node to join with its outdated disk.
   bool is_accepted = false;
-  // An operator has accepted the disk, and the node has not yet joined the
-  // table with that disk.
+  // Before the node joins, it must leave each shard that has a live copy
+  // elsewhere to that copy (S18). Set when the node goes on with an outdated
+  // disk, after `trivet shards accept` or with ShardOptions::begin_anew.
   bool must_yield = false;
 };
 

@@ -59,8 +59,10 @@ absl::Status MissingTableError();
 
 // Returns "it went back from WHAT FROM to TO".
 std::string WentBackText(const char* what, uint64_t from, uint64_t to);
-// Returns the error for a table that has reverted to an earlier state. It is
-// used on nodes that cannot stop the cluster with an alarm.
+// Returns the error for a table that has reverted to an earlier state. A node
+// normally reports such a table in TABLE/head, which stops all nodes. A node
+// that cannot do so, such as one without ShardOptions::local, stops alone with
+// this error.
 absl::Status TableWentBackError(const std::string& text);
 
 // Adds the table's name to an error.

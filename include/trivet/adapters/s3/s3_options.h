@@ -47,11 +47,12 @@ struct S3Options {
   // If neither is set, the system's authorities are trusted.
   std::string ca_file;
 
-  // Set at most one of the next three fields. If you set none of them and no
-  // `profile`, trivet uses the first of these sources that is set:
+  // Set at most one of the next three fields. If those fields and `profile` are
+  // all unset, trivet uses the first of the following sources that is set.
+  // Sources 2 and 3 use the profile that AWS_PROFILE names, or else "default".
   // 1. AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and AWS_SESSION_TOKEN.
   // 2. The keys in the file AWS_SHARED_CREDENTIALS_FILE or ~/.aws/credentials.
-  // 3. The profile's other settings, such as credential_process.
+  // 3. That profile's other settings, such as credential_process.
   // 4. A web identity token.
   // 5. A container's credentials endpoint.
   //
