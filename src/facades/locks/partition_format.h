@@ -44,6 +44,10 @@ inline std::string ProcessLabel(int count, const std::string& owner) {
       .substr(0, kLeaseFieldMax);
 }
 
+// The count in the label of a process that takes a slot only to erase an
+// expired lease. Such a slot does not stand for a live process.
+inline constexpr int kCountOfEraser = 0;
+
 inline std::optional<int> CountOfProcessLabel(const std::string& label) {
   const size_t end = label.find(kAfterPartitionCount);
   int count = 0;

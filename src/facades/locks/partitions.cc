@@ -148,7 +148,7 @@ class Partitions::Impl : public internal::ForkGuard {
   // gives up its slot for a while, so that other processes take the partitions.
   // Returns an error during that time.
   absl::Status GiveWayIfAllFail() {
-    if (slots_.view().live.size() > 1 && TakeFailureOfAll()) {
+    if (TakeFailureOfAll()) {
       away_until_ = Now() + kRestTtls * ttl();
       slots_.StayAway(away_until_);
     }

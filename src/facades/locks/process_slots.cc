@@ -55,6 +55,10 @@ constexpr absl::Duration kSlotReleaseTimeout = absl::Seconds(2);
 // most of the slots.
 constexpr absl::Duration kProbation = absl::Milliseconds(1500);
 
+// Longer than a poll of the slots, so that every process sees that all slots
+// are free before one of them is taken again.
+constexpr absl::Duration kTimeToSeeNoProcess = absl::Seconds(1);
+
 template <typename T, typename Start>
 absl::StatusOr<T> AskForSlots(const Locks& locks, Start start) {
   const MonotonicTime deadline = locks.executor()->Now() + kSlotReadTimeout;
@@ -129,6 +133,11 @@ absl::Status ProcessSlots::Open(const LocksOptions& options) {
                                    {options.client.lease});
   if (!client.ok()) return client.status();
   client_ = *std::move(client);
+  client = LockClient::Create(locks_.executor(), locks_.backend(),
+                              ProcessLabel(kCountOfEraser, options.owner),
+                              {options.client.lease});
+  if (!client.ok()) return client.status();
+  eraser_ = *std::move(client);
   return absl::OkStatus();
 }
 
@@ -200,17 +209,20 @@ absl::Status ProcessSlots::Read() {
   if (!labels.ok()) return labels.status();
   stranger_.reset();
   for (const auto& [slot, label] : *labels) {
-    if (held->count(slot) == 0) {
-      // The slot's lease has expired, but is still stored. On a store without a
-      // clock, each new process would treat that lease as held for a ttl.
-      // Taking and releasing the slot erases the lease.
-      TryToTake(slot).IgnoreError();
-    } else if (CountOfProcessLabel(label) == count_) {
+    const std::optional<int> count = CountOfProcessLabel(label);
+    if (held->count(slot) == 0 || count == kCountOfEraser) continue;
+    if (count == count_) {
       live.insert(slot);
       if (IsOfPredecessor(label, label_)) predecessors_.insert(slot);
     } else {
       stranger_ = label;
     }
+  }
+  const bool is_first =
+      lease_.has_value() && !live.empty() && *live.begin() == slot_;
+  for (const int slot : departed_) {
+    if (held->count(slot) == 0 && (is_first || labels->count(slot) > 0))
+      Erase(slot);
   }
   departed_ = std::exchange(live_, live);
   for (const int slot : live) departed_.erase(slot);
@@ -223,6 +235,14 @@ absl::Status ProcessSlots::Read() {
   }
   window_ = std::max(window_ - 1, used + kFreeSlotsInWindow);
   return absl::OkStatus();
+}
+
+// The expired lease of a killed process may still be stored, and can then count
+// as held for another ttl. A store without a clock shows it to each new
+// process, and PostgreSQL revives it at each restart. A grant and its release
+// erase it.
+void ProcessSlots::Erase(int slot) const {
+  eraser_->TryLock(absl::StrCat(prefix_, slot)).IgnoreError();
 }
 
 absl::StatusOr<std::set<int>> ProcessSlots::FindHeld(int count) const {
@@ -258,16 +278,19 @@ absl::StatusOr<std::map<int, std::string>> ProcessSlots::LabelsOf(
   return labels;
 }
 
-absl::StatusOr<std::optional<Lease>> ProcessSlots::TryToTake(int slot) const {
-  return client_->TryLock(absl::StrCat(prefix_, slot));
-}
-
 absl::Status ProcessSlots::Join() {
+  // If all processes have given way, their fault was probably a shared one, and
+  // may since have ended in some of them. So all try again.
+  if (live_.empty()) {
+    away_until_ =
+        std::min(away_until_, locks_.executor()->Now() + kTimeToSeeNoProcess);
+  }
   absl::Status status = CheckSameCount();
   if (!status.ok() || MustWaitToJoin()) return status;
   for (int slot = 0; slot < kProcessSlots && !lease_.has_value(); ++slot) {
     if (live_.count(slot) > 0) continue;
-    absl::StatusOr<std::optional<Lease>> taken = TryToTake(slot);
+    absl::StatusOr<std::optional<Lease>> taken =
+        client_->TryLock(absl::StrCat(prefix_, slot));
     if (!taken.ok()) return taken.status();
     lease_ = *std::move(taken);
     slot_ = slot;
@@ -286,9 +309,9 @@ absl::Status ProcessSlots::Join() {
 }
 
 bool ProcessSlots::MustWaitToJoin() const {
-  if (live_.empty()) return false;
   const MonotonicTime now = locks_.executor()->Now();
   if (now < away_until_) return true;
+  if (live_.empty()) return false;
   // Wait until the slot of the dead process that this process replaces has
   // expired. A program in a crash loop then holds one slot, instead of one for
   // each start.

@@ -52,7 +52,7 @@ class ProcessSlots {
 
   void Leave();
   // Gives up this process's slot. Before `until`, Poll takes a slot again only
-  // if no other process has one.
+  // if it has seen that no process has one.
   void StayAway(MonotonicTime until);
 
  private:
@@ -60,10 +60,10 @@ class ProcessSlots {
 
   absl::Status ReleaseLostSlot();
   absl::Status Read();
+  void Erase(int slot) const;
   absl::StatusOr<std::set<int>> FindHeld(int count) const;
   absl::StatusOr<std::map<int, std::string>> LabelsOf(
       const std::set<int>& slots) const;
-  absl::StatusOr<std::optional<Lease>> TryToTake(int slot) const;
   absl::Status Join();
   bool MustWaitToJoin() const;
   absl::Status CheckSameCount();
@@ -71,6 +71,7 @@ class ProcessSlots {
   const Locks& locks_;
   const std::unique_ptr<KeyKeeper> backend_;
   std::unique_ptr<LockClient> client_;
+  std::unique_ptr<LockClient> eraser_;  // See kCountOfEraser.
   const std::string prefix_;
   const int count_;
   const MonotonicTime started_;

@@ -198,6 +198,66 @@ TEST_F(PartitionsTest, AProcessWhoseWorkAlwaysFailsGivesWay) {
   });
 }
 
+TEST_F(PartitionsTest, OneSickProcessKeepsNoPartitionsAfterASharedOutage) {
+  std::atomic<char> sick{0};  // While it is 0, the work of both fails.
+  const auto locks = WithShortLeases(std::make_unique<Link>(locks_->backend()));
+  const auto start = [&](char name) {
+    return Partitions::Start(locks.get(), "mail", 4,
+                             [&, name](int partition, const HeldLock& held) {
+                               if (sick == 0 || sick == name)
+                                 return absl::UnavailableError("no relay");
+                               return owners_.WorkOf(name)(partition, held);
+                             })
+        .value();
+  };
+  const auto is_away = [](const std::unique_ptr<Partitions>& process) {
+    return absl::StrContains(process->Health().message(), "to the others");
+  };
+  const auto a = start('a');
+  const auto b = start('b');
+  ASSERT_TRUE(Eventually([&] { return is_away(a) && is_away(b); }));
+  sick = 'a';
+  EXPECT_TRUE(owners_.Await({{'b', 4}}));
+}
+
+// PostgreSQL would revive that lease at each restart.
+TEST_F(PartitionsTest, TheExpiredSlotOfAKilledProcessIsErased) {
+  struct Watched : Link {
+    using Link::Link;
+    void Release(const LeaseKey& key, MonotonicTime deadline,
+                 Done<bool> done) override {
+      if (key.lock == "mail.process.1" &&
+          absl::StartsWith(key.owner, "0 partitions: "))
+        ++erased;
+      Link::Release(key, deadline, std::move(done));
+    }
+    std::atomic<int> erased{0};
+  };
+  auto watched = std::make_unique<Watched>(locks_->backend());
+  auto cut = std::make_unique<Link>(locks_->backend());
+  const Watched& store = *watched;
+  Link& link = *cut;
+  const auto first = WithShortLeases(std::move(watched));
+  const auto second = WithShortLeases(std::move(cut));
+  const auto a =
+      Partitions::Start(first.get(), "mail", 8, owners_.WorkOf('a')).value();
+  const auto b =
+      Partitions::Start(second.get(), "mail", 8, owners_.WorkOf('b')).value();
+  ASSERT_TRUE(owners_.Await({{'a', 4}, {'b', 4}}));
+  link.is_cut = true;
+  EXPECT_TRUE(Eventually([&] { return store.erased > 0; }));
+  EXPECT_TRUE(owners_.Await({{'a', 8}}));
+}
+
+TEST_F(PartitionsTest, ASlotThatIsBeingErasedGetsNoShare) {
+  const auto eraser = LockClient::Create(locks_->executor(), locks_->backend(),
+                                         "0 partitions: other", {})
+                          .value();
+  const Lease slot = eraser->Lock("mail.process.0", kPatience).value();
+  const auto a = Start('a', 8).value();
+  EXPECT_TRUE(owners_.Await({{'a', 8}}));
+}
+
 TEST_F(PartitionsTest, AProcessWithoutASlotStandsBy) {
   const auto others = LockClient::Create(locks_->executor(), locks_->backend(),
                                          "64 partitions: other", {})
