@@ -43,14 +43,19 @@ constexpr absl::Duration kTurn = absl::Milliseconds(20);
 
 // Leaders start their moves one after another. Otherwise their writes of the
 // table would conflict, and be retried while their shards are paused.
-absl::Duration TimeUntilTurn(const ShardTable& table, MemberIndex me) {
+absl::Duration TimeUntilTurn(const StepContext& context) {
+  const ShardTable& table = context.table;
+  const MemberIndex me = context.me;
   std::set<MemberIndex> leaders = {me};
   for (const ShardRow& row : table.rows) {
     if (!table.IsLive(row.to)) continue;
     if (row.leader() == me) break;
     leaders.insert(row.leader());
   }
-  return kTurn * leaders.size();
+  if (!context.options.stateless) return kTurn * leaders.size();
+  // Stateless leaders have nothing to send, so all would write at once. A turn
+  // must last for a write that conflicts, a read, and the repeated write.
+  return kTurn + std::max(kTurn, 2 * context.read_time) * (leaders.size() - 1);
 }
 
 bool AwaitsLateNodes(const StepContext& context, const ShardRow& row) {
@@ -185,7 +190,7 @@ CopyMachine::Phase CopyMachine::NextWhileOpen(const StepContext& context,
   const std::string& to = context.table.members[row.to].id;
   if (phase_ == Phase::kOpen) {
     if (!std::exchange(move_seen_, true))
-      retry_at_ = context.now + TimeUntilTurn(context.table, context.me);
+      retry_at_ = context.now + TimeUntilTurn(context);
     if (failures_ >= kSendAttempts || !MayCall(context)) return phase_;
     const Progress progress = std::exchange(progress_, Progress::kSome);
     if (progress != Progress::kNearlyAll) {
@@ -413,6 +418,9 @@ bool CopyMachine::Change(const StepContext& context, ShardTable* next) {
     case RowChange::kOffer:
       if (row->instead == partial_.LeftOut(*row)) partial_.RestartTimer();
       next->Offer(row);
+      // The exception to S2. Without data, a dead receiver loses nothing, and
+      // many receivers would write in turn while their shards have no owner.
+      if (context.options.stateless && row->is_offered()) next->Take(row);
       break;
     case RowChange::kCancel:
       next->Cancel(row);

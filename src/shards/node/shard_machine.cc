@@ -126,7 +126,8 @@ StepContext ShardMachine::Context() {
           restore_.guard().had_counter(),
           &late_,
           sends_,
-          sickness_.is_stranded()};
+          sickness_.is_stranded(),
+          exchange_.read_time()};
 }
 
 // Advances the copies that `event` affects. Returns whether any of them needs a
@@ -471,6 +472,7 @@ void ShardMachine::GiveWay() {
 bool ShardMachine::StaysAway(const StepContext& context) {
   if (!table_.IsLive(me_) && restore_.DiskSilence(now_) > options_.ttl)
     return true;
+  sickness_.ReturnSoonIfAllAreAway(context);
   if (sickness_.IsNeeded(context, me_)) {
     membership_.On(Membership::Event::kResumed);
     return false;

@@ -126,6 +126,8 @@ std::string ShardMachine::WhatTheDiskWaitsFor() const {
 }
 
 bool ShardMachine::HasLeft() const {
+  // A stateless node that is no member serves nothing and has nothing to save.
+  if (options_.stateless && !IsMember()) return Weight() == 0;
   if (!IsMember() || Weight() > 0 || table_.members[me_].weight > 0)
     return false;
   if (options_.stateless && AvailableNodes(table_, {}) == 0) return true;

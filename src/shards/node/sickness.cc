@@ -58,9 +58,8 @@ bool Sickness::Diagnose(const StepContext& context, const FailingCopies& writes,
   if (options.min_copies > 1 && writes.IsCutOff(context)) {
     symptom_ = Symptom::kCutOff;
   } else {
-    if (context.now < next_diagnosis_)
-      // The checks below read all rows, so they run only at intervals.
-      return false;
+    // The checks below read all rows, so they run only at intervals.
+    if (context.now < next_diagnosis_) return false;
     next_diagnosis_ = context.now + kStoreRetry;
     symptom_ = JudgeOpens(context);
     if (ReachesNoSpare(context, writes)) symptom_ = Symptom::kCutOff;
@@ -141,12 +140,17 @@ bool Sickness::ReachesNoSpare(const StepContext& context,
   return peers.size() >= 2;
 }
 
+// The delay lets every node that is away see the table without nodes.
+void Sickness::ReturnSoonIfAllAreAway(const StepContext& context) {
+  if (context.options.stateless && AvailableNodes(context.table, {}) == 0)
+    away_until_ =
+        std::min(away_until_, context.now + context.options.poll * 1.5);
+}
+
 bool Sickness::IsNeeded(const StepContext& context, MemberIndex me) const {
   const ShardTable& table = context.table;
-  if (context.options.stateless) {  // Any other node can start its shards.
-    const bool is_available = table.IsLive(me) && table.members[me].weight > 0;
-    return AvailableNodes(table, {}) == (is_available ? 1U : 0U);
-  }
+  // Even the last stateless node gives way, so that the others try again.
+  if (context.options.stateless) return false;
   const size_t min_copies = context.options.min_copies;
   return std::any_of(
       table.rows.begin(), table.rows.end(), [&](const ShardRow& row) {

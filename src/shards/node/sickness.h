@@ -56,6 +56,9 @@ class TRIVET_EXPORT Sickness {
   // cannot meet min_copies without it. `me` is this node's index in the table,
   // or kNoMember.
   bool IsNeeded(const StepContext& context, MemberIndex me) const;
+  // If no stateless node is left to serve, all nodes return. Their fault was
+  // probably a shared one, and may since have ended on some of them.
+  void ReturnSoonIfAllAreAway(const StepContext& context);
   MonotonicTime away_until() const { return away_until_; }
   std::string Describe() const;
 

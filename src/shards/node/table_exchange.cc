@@ -54,6 +54,7 @@ const TableExchange::Read& TableExchange::OnRead(
   }
   read_at_ = context.now;
   read_pause_ = pause;
+  read_time_ = context.now - read_.began;
   // The read found nothing new. Pause, so that false hints of a newer table
   // cannot overload the store with reads.
   if (stored->version <= read_.known) read_pause_ += absl::Milliseconds(5);

@@ -67,6 +67,8 @@ class TRIVET_EXPORT TableExchange {
 
   // Whether a write may still take effect.
   bool is_writing() const { return is_writing_; }
+  // How long the latest successful read of the head and the table took.
+  absl::Duration read_time() const { return read_time_; }
   const absl::Status& read_error() const { return read_error_; }
   const absl::Status& error() const {
     return read_error_.ok() ? write_error_ : read_error_;
@@ -79,6 +81,7 @@ class TRIVET_EXPORT TableExchange {
   MonotonicTime read_at_ = MonotonicTime::InfinitePast();
   // How long after `read_at_` a read that WantRead has asked for may start.
   absl::Duration read_pause_;
+  absl::Duration read_time_;
   absl::Status read_error_;
 
   ShardTable proposal_;

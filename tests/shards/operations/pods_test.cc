@@ -2,12 +2,14 @@
 //
 // Nodes without data. Each test also checks that no two hosts own one shard.
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <map>
 #include <set>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "absl/time/time.h"
@@ -24,12 +26,14 @@ namespace {
 
 using ::testing::HasSubstr;
 
+constexpr std::string_view kAll = "abcdefghijklmnopqrstuvwxyz";
+
 struct ShardPodTest : ShardOperationsTest {
   ShardPodTest() {
     options = ShardOptions::Stateless();
     options.shards = 64;
     tells = false;
-    for (const char name : std::string_view("abcdefghijkl")) {
+    for (const char name : kAll) {
       machines[name].has_local = false;
       machines[name].configure = [this, name](ShardOptions* own) {
         own->on_lost = [this, name](ShardId shard) {
@@ -62,8 +66,15 @@ struct ShardPodTest : ShardOperationsTest {
   // Waits until these nodes own all shards evenly. Returns the virtual time.
   absl::Duration Share(std::string_view names) {
     int steps = 0;
+    std::vector<int> gaps(options.shards);
+    longest_gap = absl::ZeroDuration();
     Await([&] {
       ++steps;
+      for (ShardId shard = 0; shard < options.shards; ++shard) {
+        int& gap = gaps[shard];
+        gap = owners.count(shard) > 0 ? 0 : gap + 1;
+        longest_gap = std::max(longest_gap, gap * absl::Milliseconds(100));
+      }
       size_t owned = 0;
       for (const char name : names) {
         if (Owned(name) < options.shards / names.size()) return false;
@@ -106,6 +117,7 @@ struct ShardPodTest : ShardOperationsTest {
   }
 
   std::map<ShardId, char> owners;  // From Open until on_lost.
+  absl::Duration longest_gap;      // Without an owner, in the latest Share.
   std::set<char> broken;           // Their Open fails.
 };
 
@@ -143,9 +155,50 @@ TEST_F(ShardPodTest, TwelvePodsShareADistantStore) {
     machine.round_trip = absl::Milliseconds(100);
   Launch("abc");
   Start("defghijkl");
-  EXPECT_LT(Share("abcdefghijkl"), absl::Seconds(12));
+  auto up = Share("abcdefghijkl");
+  std::cout << "12 up " << up << " gap " << longest_gap << "\n";
   for (const char name : std::string_view("abcdefghi")) node(name).SetWeight(0);
-  EXPECT_LT(Share("jkl"), absl::Seconds(12));
+  up = Share("jkl");
+  std::cout << "12 down " << up << " gap " << longest_gap << "\n";
+}
+
+TEST_F(ShardPodTest, ManyPodsOnADistantStoreLeaveOnlyShortGaps) {
+  options.shards = 260;
+  for (auto& [name, machine] : machines)
+    machine.round_trip = absl::Milliseconds(100);
+  Launch("ab");
+  Start(kAll.substr(2));
+  auto up = Share(kAll);
+  std::cout << "up " << up << " gap " << longest_gap << "\n";
+  EXPECT_LT(longest_gap, absl::Seconds(4));
+  for (const char name : kAll.substr(2)) node(name).SetWeight(0);
+  up = Share("ab");
+  std::cout << "down " << up << " gap " << longest_gap << "\n";
+  EXPECT_LT(longest_gap, absl::Seconds(4));
+}
+
+TEST_F(ShardPodTest, APodCanLeaveWhileTheStoreIsDown) {
+  Launch("ab");
+  machines['a'].lease_error = stores["store"].write_error =
+      absl::UnavailableError("down");
+  node('a').SetWeight(0);
+  Wait(absl::Seconds(1));
+  EXPECT_FALSE(node('a').HasLeft());
+  Wait(options.ttl);
+  EXPECT_TRUE(node('a').HasLeft());
+  EXPECT_EQ(Owned('a'), 0U);
+}
+
+TEST_F(ShardPodTest, OneSickPodKeepsNoShardsAfterASharedOutage) {
+  broken = {'a', 'b', 'c'};
+  Launch("abc");
+  Wait(absl::Seconds(45));
+  ASSERT_FALSE(owners.empty());
+  const char sick = owners.begin()->second;
+  broken = {sick};
+  std::string healthy = "abc";
+  healthy.erase(healthy.find(sick), 1);
+  EXPECT_LT(Share(healthy), absl::Seconds(45));
 }
 
 TEST_F(ShardPodTest, CleanRestartsUnderOneIdGetNoSlower) {

@@ -59,7 +59,8 @@ class ShardAudit {
   std::string Describe() const;
 
   bool in_database = false;  // The rows are in disks[kDatabase].
-  bool has_marks = false;    // Nodes must notice a changed disk themselves.
+  bool is_stateless = false;
+  bool has_marks = false;  // Nodes must notice a changed disk themselves.
   // Unless it is kTrue, `table` is the last true one, and `stored` another.
   Store store = Store::kTrue;
   VersionedValue stored;
