@@ -344,6 +344,11 @@ bool CopyMachine::MayStrike(const StepContext& context,
                             const ShardRow& row) const {
   if (DelaysStrike(context.options, context.table, context.now))
     return context.IsDue(strike_at_);
+  // A node that is cut off could rebuild no copy, and would keep the only one.
+  if (context.doubts_network &&
+      context.table.LiveCopies(row) < context.options.min_copies &&
+      !context.IsDue(strike_at_))
+    return false;  // S63
   return !AwaitsLateNodes(context, row);
 }
 
@@ -384,14 +389,15 @@ CopyMachine::RowChange CopyMachine::NextRemedy(const StepContext& context,
                                                const ShardRow& row) const {
   if (row.is_offered() || row.epoch != epoch_) return RowChange::kNone;
   const ShardTable& table = context.table;
-  const bool has_failed =
-      partial_.HaveAllFailed(row) ||
-      (partial_.is_partial() && HasFailedToSend(row)) ||
-      (context.is_stranded && row.copies.size() > 1 &&
-       AvailableNodes(table, row) > context.options.min_copies);
+  const bool is_stranded =
+      context.is_stranded && row.copies.size() > 1 &&
+      AvailableNodes(table, row) > context.options.min_copies;
+  const bool has_failed = is_stranded || partial_.HaveAllFailed(row) ||
+                          (partial_.is_partial() && HasFailedToSend(row));
   // Passing the lead without a Send is safe only with three replicas. Only then
   // is the next leader's Open required to make the copies equal.
   if (has_failed && table.replicas >= 3) return RowChange::kPassLead;  // S62
+  if (is_stranded) return RowChange::kResign;
   if (!partial_.is_partial() || phase_ != Phase::kOpen) return RowChange::kNone;
   if (PartialOpens::MayEvict(context, row)) return RowChange::kEvict;
   if (row.is_moving()) return RowChange::kNone;
@@ -431,6 +437,9 @@ bool CopyMachine::Change(const StepContext& context, ShardTable* next) {
     case RowChange::kEvict:
       partial_.RestartTimer();
       next->Evict(partial_.LeftOut(*row), row);
+      break;
+    case RowChange::kResign:
+      next->Evict(context.me, row);
       break;
     case RowChange::kReplace:
       row->to = ChooseSpare(context.table, shard_);

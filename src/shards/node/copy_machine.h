@@ -99,6 +99,7 @@ class TRIVET_EXPORT CopyMachine {
     kOffer,
     kCancel,
     kPassLead,
+    kResign,   // The leader evicts its own copy.
     kEvict,    // Removes the follower that a partial Open has left out.
     kReplace,  // Begins a move that replaces that follower.
   };

@@ -56,6 +56,11 @@ class TRIVET_EXPORT FailingCopies {
   // their leases, and have succeeded on no peer.
   bool IsCutOff(const StepContext& context) const;
 
+  // Counts the peers that hold their leases, and on which writes have been
+  // failing for at least `span`. A peer counts only if its latest failure came
+  // after the last successful write on any peer.
+  size_t CountUnreached(const StepContext& context, absl::Duration span) const;
+
   // Whether writes fail only on this node's own copies, and this node leads a
   // shard that has too few copies for one to be evicted.
   bool IsStuckWithOwnDisk(const StepContext& context) const;
@@ -80,10 +85,6 @@ class TRIVET_EXPORT FailingCopies {
     int successes_needed = 0;
   };
 
-  // Counts the peers that hold their leases, and on which writes have been
-  // failing for at least `span`. A peer counts only if its latest failure came
-  // after the last successful write on any peer.
-  size_t CountUnreached(const StepContext& context, absl::Duration span) const;
   bool IsDue(const StepContext& context, const Streak& streak) const;
   bool Replace(const StepContext& context, ShardTable* next) const;
 

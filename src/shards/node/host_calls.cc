@@ -147,12 +147,17 @@ std::vector<ShardHostError> HostCalls::Errors(MonotonicTime now,
     }
     const std::string age = AgeText(now - attempt->began);
     const absl::Status& cause = attempt->status;
-    errors.push_back(
-        {shard, call, attempt->peers, now - attempt->began,
-         cause.ok() ? absl::DeadlineExceededError(
-                          absl::StrCat(text, " has not ended after ", age))
-                    : WithContext(absl::StrCat(text, " has failed for ", age),
-                                  cause)});
+    const std::string failure =
+        cause.ok() || now < attempt->ended + slow_after_
+            ? " has failed for " + age
+            : absl::StrCat(" has failed for ",
+                           AgeText(attempt->ended - attempt->began),
+                           ", but was last tried ",
+                           AgeText(now - attempt->ended), " ago");
+    errors.push_back({shard, call, attempt->peers, now - attempt->began,
+                      cause.ok() ? absl::DeadlineExceededError(absl::StrCat(
+                                       text, " has not ended after ", age))
+                                 : WithContext(text + failure, cause)});
   }
   return errors;
 }

@@ -127,6 +127,7 @@ StepContext ShardMachine::Context() {
           &late_,
           sends_,
           sickness_.is_stranded(),
+          sickness_.doubts_network(),
           exchange_.read_time()};
 }
 
@@ -369,7 +370,7 @@ void ShardMachine::Exchange(const StepContext& context) {
 }
 
 void ShardMachine::On(const Written& event) {
-  if (event.status.ok() && event.node != id_) sickness_.OnDelivered();
+  if (event.status.ok() && event.node != id_) sickness_.OnDelivered(now_);
   failing_.OnWrite(now_, event.shard, event.node, event.status);
   failing_.Observe(table_);
 }
@@ -388,7 +389,7 @@ void ShardMachine::On(const CallDone& event) {
     sickness_.OnOpenDone(now_, event.shard, row.IsLedBy(me_),
                          ok && !copy.is_partial());
   }
-  if (ok && (copy.is_sending() || event.more)) sickness_.OnDelivered();
+  if (ok && (copy.is_sending() || event.more)) sickness_.OnDelivered(now_);
   copy.OnCallDone(now_, ok, event.more);
   if (copy.HaveAllPartialOpensFailed(row)) sickness_.OnPartialOpensFailed();
   if (options_.min_copies > 1 && copy.HasFailedToSend(row))
@@ -473,7 +474,9 @@ bool ShardMachine::StaysAway(const StepContext& context) {
   if (!table_.IsLive(me_) && restore_.DiskSilence(now_) > options_.ttl)
     return true;
   sickness_.ReturnSoonIfAllAreAway(context);
-  if (sickness_.IsNeeded(context, me_)) {
+  if (sickness_.IsNeeded(context, me_) ||
+      (!table_.IsLive(me_) && sickness_.IsStillListed(context, me_))) {
+    sickness_.OnEarlyReturn();
     membership_.On(Membership::Event::kResumed);
     return false;
   }
@@ -517,7 +520,8 @@ void ShardMachine::ProposeChanges(const StepContext& context,
     return GiveWay();  // S55
   // Unlike `context`, this context reflects the diagnosis that was just made.
   StepContext changing = Context();
-  if (changing.is_stranded != context.is_stranded) {
+  if (changing.is_stranded != context.is_stranded ||
+      changing.doubts_network != context.doubts_network) {
     copies_want_change = std::any_of(
         copies_.begin(), copies_.end(),
         [&](const CopyMachine& copy) { return copy.WantsChange(changing); });

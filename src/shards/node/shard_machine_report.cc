@@ -53,7 +53,8 @@ std::string ReadOnlyText(size_t shards, size_t min_copies) {
   return absl::StrCat("refuses writes for ", CountText(shards, "shard"),
                       " with fewer live copies than min_copies, which is ",
                       min_copies,
-                      "; if no move is under way, start or add a node");
+                      "; if no move is under way, start or add a node, or "
+                      "repair a node whose calls fail");
 }
 
 }  // namespace

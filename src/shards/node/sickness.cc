@@ -28,6 +28,20 @@ void Sickness::OnEnter() {
   unopened_.clear();
   unsent_.clear();
   has_led_ = fails_with_each_ = is_stranded_ = false;
+  doubts_network_ = has_returned_early_;
+}
+
+void Sickness::OnDelivered(MonotonicTime now) {
+  unsent_.clear();
+  has_returned_early_ = false;
+  delivered_at_ = now;
+}
+
+// The node has not been replaced, so giving way again is no relapse.
+void Sickness::OnEarlyReturn() {
+  has_returned_early_ =
+      symptom_ == Symptom::kCutOff || symptom_ == Symptom::kCannotOpen;
+  relapses_ = std::max(relapses_ - 1, 0);
 }
 
 void Sickness::OnOpenDone(MonotonicTime now, ShardId shard, bool leads,
@@ -53,6 +67,7 @@ void Sickness::OnPartialOpensFailed() {
 bool Sickness::Diagnose(const StepContext& context, const FailingCopies& writes,
                         absl::Duration disk_silence) {
   const ShardOptions& options = context.options;
+  doubts_network_ = DoubtsNetwork(context, writes);
   // With min_copies=1, a leader that reaches no follower can serve alone. It
   // therefore evicts its followers instead of giving way.
   if (options.min_copies > 1 && writes.IsCutOff(context)) {
@@ -69,8 +84,19 @@ bool Sickness::Diagnose(const StepContext& context, const FailingCopies& writes,
   }
   const bool stays =
       symptom_ == Symptom::kNone || IsNeeded(context, context.me);
-  is_stranded_ = stays && symptom_ == Symptom::kCutOff;
+  // With two replicas, the node loses its copy of each shard whose lead it
+  // leaves. So it does that only if it can never give way, because it has the
+  // only copy of some shard.
+  const std::vector<ShardRow>& rows = context.table.rows;
+  is_stranded_ =
+      stays && symptom_ == Symptom::kCutOff &&
+      (context.table.replicas >= 3 ||
+       std::any_of(rows.begin(), rows.end(), [&](const ShardRow& row) {
+         return row.copies.size() == 1 && row.Has(context.me);
+       }));
   if (stays) return false;
+  left_at_ = context.now;
+  has_returned_early_ = false;
 
   // The node can learn whether its fault is gone only by taking shards again,
   // and each such attempt can pause writes. So the node stays away twice as
@@ -138,6 +164,34 @@ bool Sickness::ReachesNoSpare(const StepContext& context,
       peers.insert(static_cast<MemberIndex>(i));
   }
   return peers.size() >= 2;
+}
+
+bool Sickness::DoubtsNetwork(const StepContext& context,
+                             const FailingCopies& writes) const {
+  if (has_returned_early_) return true;
+  if (context.now - EvictionDelay(context.options) / 2 < delivered_at_)
+    return false;
+  // Calls fail for a moment whenever a peer has an older table.
+  const absl::Duration lasting = 2 * context.options.patience;
+  const ShardTable& table = context.table;
+  return writes.CountUnreached(context, lasting) > 0 ||
+         std::any_of(unopened_.begin(), unopened_.end(), [&](const auto& open) {
+           const ShardRow& row = table.rows[open.first];
+           return open.second + lasting < context.now &&
+                  row.IsLedBy(context.me) && row.copies.size() > 1 &&
+                  table.LiveCopies(row) == row.copies.size();
+         });
+}
+
+bool Sickness::IsStillListed(const StepContext& context, MemberIndex me) const {
+  const std::vector<ShardRow>& rows = context.table.rows;
+  // A peer that has its network strikes the copies as soon as it reads the
+  // table.
+  return symptom_ != Symptom::kSilentDisk && symptom_ != Symptom::kSlowDisk &&
+         !context.options.begin_anew &&
+         context.IsDue(left_at_ + context.options.poll + context.options.ttl) &&
+         std::any_of(rows.begin(), rows.end(),
+                     [&](const ShardRow& row) { return row.Has(me); });
 }
 
 // The delay lets every node that is away see the table without nodes.

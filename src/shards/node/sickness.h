@@ -34,9 +34,11 @@ class TRIVET_EXPORT Sickness {
   void OnPartialOpensFailed();
   // Reports that a write or a shard's data from this node has reached another
   // node.
-  void OnDelivered() { unsent_.clear(); }
+  void OnDelivered(MonotonicTime now);
   // Whether OnDelivered would change anything.
-  bool awaits_delivery() const { return !unsent_.empty(); }
+  bool awaits_delivery() const {
+    return !unsent_.empty() || !unopened_.empty() || has_returned_early_;
+  }
   void OnMoveFailed(MonotonicTime now, uint64_t receiver_session) {
     unsent_.try_emplace(receiver_session, now);
   }
@@ -46,9 +48,12 @@ class TRIVET_EXPORT Sickness {
   bool Diagnose(const StepContext& context, const FailingCopies& writes,
                 absl::Duration disk_silence);
   // Whether the latest diagnosis found that the node reaches no peer, but must
-  // keep its copies (S60). Such a node only passes the lead of its shards to
+  // not give way (S60). Such a node only leaves the lead of its shards to their
   // followers (S62).
   bool is_stranded() const { return is_stranded_; }
+  // Whether the latest diagnosis found that the node may be cut off: its calls
+  // fail on a live peer, and no peer has received its data lately (S63).
+  bool doubts_network() const { return doubts_network_; }
 
   // The remaining methods are for a node that gives way.
   //
@@ -56,6 +61,12 @@ class TRIVET_EXPORT Sickness {
   // cannot meet min_copies without it. `me` is this node's index in the table,
   // or kNoMember.
   bool IsNeeded(const StepContext& context, MemberIndex me) const;
+  // Whether the node must return because its peers keep its copies in the
+  // table. They then reach no other node either (S63). REQUIRES: the table
+  // shows the node, which has the index `me`, as dead.
+  bool IsStillListed(const StepContext& context, MemberIndex me) const;
+  // Reports that the node returns before away_until.
+  void OnEarlyReturn();
   // If no stateless node is left to serve, all nodes return. Their fault was
   // probably a shared one, and may since have ended on some of them.
   void ReturnSoonIfAllAreAway(const StepContext& context);
@@ -68,10 +79,17 @@ class TRIVET_EXPORT Sickness {
   Symptom JudgeOpens(const StepContext& context);
   bool ReachesNoSpare(const StepContext& context,
                       const FailingCopies& writes) const;
+  bool DoubtsNetwork(const StepContext& context,
+                     const FailingCopies& writes) const;
   bool MayLeave(const StepContext& context, const ShardRow& row) const;
 
   Symptom symptom_ = Symptom::kNone;
   bool is_stranded_ = false;
+  bool doubts_network_ = false;
+  // The node has returned before away_until_, and has delivered nothing since.
+  bool has_returned_early_ = false;
+  MonotonicTime delivered_at_ = MonotonicTime::InfinitePast();
+  MonotonicTime left_at_ = MonotonicTime::InfinitePast();
   MonotonicTime next_diagnosis_ = MonotonicTime::InfinitePast();
   MonotonicTime away_until_ = MonotonicTime::InfinitePast();
   int relapses_ = 0;

@@ -65,6 +65,7 @@ struct StepContext {
   size_t sends = 0;  // The number of moving shards that the node leads.
   // Whether the node reaches no peer, but must keep its copies. See Sickness.
   bool is_stranded = false;
+  bool doubts_network = false;    // See Sickness::doubts_network.
   absl::Duration read_time = {};  // See TableExchange::read_time.
 };
 

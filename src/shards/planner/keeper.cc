@@ -175,6 +175,8 @@ bool ShardKeeper::Act(const ShardOptions& options, MonotonicTime now,
   }
   for (const auto& [link, failure] : avoided_) {
     if (now < failure.until) input.avoided[link] = failure.shard;
+    if (now >= failure.until - options.avoid_for + options.poll)
+      input.retriable.insert(link);
   }
   input.first = after_failure_;
   absences_.Await(*table, now, &input);

@@ -262,6 +262,24 @@ class Planner {
           (best == kNoMember || rank(to) < rank(best)))
         best = to;
     }
+    if (best != kNoMember) return BeginMove(best, kNoMember, row);
+    if (is_urgent) RetryAvoided(row);
+  }
+
+  // After an outage of the network, moves to all nodes may have failed. A shard
+  // that refuses writes must not wait for `avoid_for` then.
+  void RetryAvoided(ShardRow* row) {
+    MemberIndex best = kNoMember;
+    for (MemberIndex to = 0; to < static_cast<MemberIndex>(loads_.size());
+         ++to) {
+      if (!table_.IsLive(to) || Weight(to) == 0 || row->Has(to)) continue;
+      if (!IsAvoided(*row, to)) return;  // That node is only busy.
+      if (loads_[to].receives < options_.moves_per_node &&
+          input_.retriable.count({table_.members[row->leader()].session,
+                                  table_.members[to].session}) > 0 &&
+          (best == kNoMember || Excess(to) < Excess(best)))
+        best = to;
+    }
     if (best != kNoMember) BeginMove(best, kNoMember, row);
   }
 

@@ -34,6 +34,9 @@ struct PlanInput {
   // Moves that have recently failed. The key has the sessions of the sender and
   // the receiver. The value is the shard that must not move, or kEveryShard.
   std::map<std::pair<uint64_t, uint64_t>, size_t> avoided = {};
+  // The keys of `avoided` that a shard below min_copies may use, if it has no
+  // other receiver.
+  std::set<std::pair<uint64_t, uint64_t>> retriable = {};
   size_t first = 0;  // The search for moves starts at this shard.
   // Maps each shard that waits for a node to that node. The node had the
   // missing copy, and should get it back. The value is kNoMember while the node

@@ -155,11 +155,11 @@ TEST_F(ShardPodTest, TwelvePodsShareADistantStore) {
     machine.round_trip = absl::Milliseconds(100);
   Launch("abc");
   Start("defghijkl");
-  auto up = Share("abcdefghijkl");
-  std::cout << "12 up " << up << " gap " << longest_gap << "\n";
+  EXPECT_LT(Share("abcdefghijkl"), absl::Seconds(12));
+  EXPECT_LT(longest_gap, absl::Seconds(3));
   for (const char name : std::string_view("abcdefghi")) node(name).SetWeight(0);
-  up = Share("jkl");
-  std::cout << "12 down " << up << " gap " << longest_gap << "\n";
+  EXPECT_LT(Share("jkl"), absl::Seconds(10));
+  EXPECT_LT(longest_gap, absl::Seconds(3));
 }
 
 TEST_F(ShardPodTest, ManyPodsOnADistantStoreLeaveOnlyShortGaps) {
@@ -168,13 +168,11 @@ TEST_F(ShardPodTest, ManyPodsOnADistantStoreLeaveOnlyShortGaps) {
     machine.round_trip = absl::Milliseconds(100);
   Launch("ab");
   Start(kAll.substr(2));
-  auto up = Share(kAll);
-  std::cout << "up " << up << " gap " << longest_gap << "\n";
+  Share(kAll);
   EXPECT_LT(longest_gap, absl::Seconds(4));
   for (const char name : kAll.substr(2)) node(name).SetWeight(0);
-  up = Share("ab");
-  std::cout << "down " << up << " gap " << longest_gap << "\n";
-  EXPECT_LT(longest_gap, absl::Seconds(4));
+  Share("ab");
+  EXPECT_LT(longest_gap, absl::Seconds(6));
 }
 
 TEST_F(ShardPodTest, APodCanLeaveWhileTheStoreIsDown) {

@@ -47,6 +47,18 @@ struct ShardSickNodeTest : ShardOperationsTest {
         ASSERT_GE(live, least);
     }
   }
+  // Writes once a second, and expects the table to list at least `listed`
+  // copies of each shard, also on dead nodes.
+  void ExpectCopiesFor(int seconds, size_t listed) {
+    for (; seconds > 0; --seconds, Wait(absl::Seconds(1))) {
+      Write(2);
+      for (const internal::ShardRow& row : Table().rows)
+        ASSERT_GE(row.copies.size(), listed) << seconds;
+    }
+  }
+  internal::ShardTable Table() {
+    return internal::DecodeShardTable(stores["store"].values["shards"]).value();
+  }
   char Leader() {
     Report();
     return router.Find("k").node[0];
@@ -276,19 +288,66 @@ TEST_F(ShardSickNodeTest, S61_AShardThatIsOpenWithoutAFollowerServesNothing) {
 // A follower may have a failed write, and this host's Open does not equalize.
 TEST_F(ShardSickNodeTest, S62_WithTwoReplicasNoFollowerLeadsBesideItsLeader) {
   Found("abcde", 2);
-  const auto table = [&] {
-    return internal::DecodeShardTable(stores["store"].values["shards"]).value();
-  };
-  const internal::ShardTable before = table();
+  const internal::ShardTable before = Table();
   for (auto& [name, machine] : machines) machine.is_cut_off = true;
   for (int second = 0; second < 40; ++second, Wait(absl::Seconds(1))) {
     Write(2);
-    const internal::ShardTable now = table();
+    const internal::ShardTable now = Table();
     for (size_t shard = 0; shard < now.rows.size(); ++shard) {
       if (now.rows[shard].copies.size() < 2) continue;
       ASSERT_EQ(now.IdsOf(now.rows[shard]), before.IdsOf(before.rows[shard]));
     }
   }
+}
+
+TEST_F(ShardSickNodeTest, S63_ANodeWithoutPeersKeepsARebootingCopyListed) {
+  equalizes_two = true;
+  Found("abc", 2);
+  machines['a'].is_cut_off = true;
+  ExpectCopiesFor(2, 1);
+  Kill("b");
+  ExpectCopiesFor(20, 1);
+  Start("b");
+  EXPECT_TRUE(WritesReturnWithin(80)) << Notes();
+}
+
+TEST_F(ShardSickNodeTest, ANodeWithALastCopyLeavesItsOtherShards) {
+  equalizes_two = true;
+  Found("abcd", 2);
+  const auto stuck = [&] {
+    const internal::ShardTable table = Table();
+    size_t count = 0;
+    for (const internal::ShardRow& row : table.rows)
+      count += row.copies.size() > 1 && row.Has(table.Find("a")) ? 1U : 0U;
+    return count;
+  };
+  Kill("b");
+  machines['a'].is_cut_off = true;
+  for (int second = 0; second < 130 && stuck() > 0; ++second)
+    ExpectCopiesFor(1, 1);
+  EXPECT_EQ(stuck(), 0U) << Notes();
+  EXPECT_GT(Member('a').copies, 0U);
+  machines['a'].is_cut_off = false;
+  EXPECT_TRUE(WritesReturnWithin(15)) << Notes();
+}
+
+TEST_F(ShardSickNodeTest, TwoCopiesStayListedWhileTheWholeNetworkIsDown) {
+  equalizes_two = true;
+  Found("abc", 2);
+  for (auto& [name, machine] : machines) machine.is_cut_off = true;
+  ExpectCopiesFor(100, 2);
+  machines['a'].is_cut_off = machines['b'].is_cut_off = false;
+  EXPECT_TRUE(WritesReturnWithin(80)) << Notes();
+}
+
+TEST_F(ShardSickNodeTest, AShardThatRefusesWritesSoonRetriesAFailedMove) {
+  Found("abc", 2);
+  machines['a'].is_full = machines['b'].is_full = true;
+  Kill("c");
+  Wait(absl::Seconds(30));
+  ASSERT_LT(Write(2), kKeys);
+  machines['a'].is_full = machines['b'].is_full = false;
+  EXPECT_TRUE(WritesReturnWithin(10)) << Notes();
 }
 
 TEST_F(ShardSickNodeTest, ACrashLoopDelaysNoOverdueRebuild) {
