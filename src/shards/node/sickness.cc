@@ -48,6 +48,7 @@ void Sickness::OnOpenDone(MonotonicTime now, ShardId shard, bool leads,
                           bool ok) {
   if (leads && ok) {
     has_led_ = true;
+    opened_at_ = now;
     fails_with_each_ = false;
   }
   if (leads && !ok) {
@@ -77,6 +78,7 @@ bool Sickness::Diagnose(const StepContext& context, const FailingCopies& writes,
     if (context.now < next_diagnosis_) return false;
     next_diagnosis_ = context.now + kStoreRetry;
     symptom_ = JudgeOpens(context);
+    if (OpensNoNewShard(context)) symptom_ = Symptom::kCannotOpen;
     if (ReachesNoSpare(context, writes)) symptom_ = Symptom::kCutOff;
     if (writes.IsStuckWithOwnDisk(context)) symptom_ = Symptom::kSlowDisk;
     if (disk_silence > options.ttl + options.give_up_after)
@@ -166,6 +168,19 @@ bool Sickness::ReachesNoSpare(const StepContext& context,
   return peers.size() >= 2;
 }
 
+// A stateless node may still serve its earlier shards although it can open no
+// new one. If a shard itself is the cause, other Opens succeed at about the
+// time of its first failure, or it is the only shard that fails.
+bool Sickness::OpensNoNewShard(const StepContext& context) const {
+  const ShardOptions& options = context.options;
+  return options.stateless &&
+         std::count_if(
+             unopened_.begin(), unopened_.end(), [&](const auto& open) {
+               return open.second - options.patience > opened_at_ &&
+                      open.second + LeftoverRetention(options) < context.now;
+             }) >= 2;
+}
+
 bool Sickness::DoubtsNetwork(const StepContext& context,
                              const FailingCopies& writes) const {
   if (has_returned_early_) return true;
@@ -187,8 +202,7 @@ bool Sickness::IsStillListed(const StepContext& context, MemberIndex me) const {
   const std::vector<ShardRow>& rows = context.table.rows;
   // A peer that has its network strikes the copies as soon as it reads the
   // table.
-  return symptom_ != Symptom::kSilentDisk && symptom_ != Symptom::kSlowDisk &&
-         !context.options.begin_anew &&
+  return !context.options.begin_anew &&
          context.IsDue(left_at_ + context.options.poll + context.options.ttl) &&
          std::any_of(rows.begin(), rows.end(),
                      [&](const ShardRow& row) { return row.Has(me); });

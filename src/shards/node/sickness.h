@@ -79,6 +79,7 @@ class TRIVET_EXPORT Sickness {
   Symptom JudgeOpens(const StepContext& context);
   bool ReachesNoSpare(const StepContext& context,
                       const FailingCopies& writes) const;
+  bool OpensNoNewShard(const StepContext& context) const;
   bool DoubtsNetwork(const StepContext& context,
                      const FailingCopies& writes) const;
   bool MayLeave(const StepContext& context, const ShardRow& row) const;
@@ -98,6 +99,8 @@ class TRIVET_EXPORT Sickness {
   std::map<ShardId, MonotonicTime> unopened_;
   // Whether the node has opened a shard as its leader in this session.
   bool has_led_ = false;
+  // When the node last opened a shard as its leader.
+  MonotonicTime opened_at_ = MonotonicTime::InfinitePast();
   // Whether OnPartialOpensFailed was called since the node last opened a shard
   // as its leader.
   bool fails_with_each_ = false;

@@ -223,6 +223,28 @@ TEST_F(ShardPodTest, APodWhoseOpenFailsGivesWay) {
   EXPECT_TRUE(node('c').HasLeft());
 }
 
+TEST_F(ShardPodTest, APodThatOpensNoNewShardGivesWay) {
+  Launch("abc");
+  Wait(options.ttl);
+  broken = {'a'};
+  node('b').SetWeight(0);
+  EXPECT_LT(Share("c"), absl::Seconds(25));
+}
+
+TEST_F(ShardPodTest, APodKeepsItsShardsBesideSomeThatOpenNowhere) {
+  fault = [record = fault](char name, std::string_view call, ShardId shard) {
+    const absl::Status status = record(name, call, shard);
+    return call == "Open" && shard < 8 ? absl::InternalError("bad") : status;
+  };
+  Launch("abc");
+  Wait(options.ttl);
+  node('b').SetWeight(0);
+  for (int second = 0; second < 50; ++second, Wait(absl::Seconds(1))) {
+    for (const char name : {'a', 'c'})
+      ASSERT_EQ(node(name).Health(), absl::OkStatus());
+  }
+}
+
 TEST_F(ShardPodTest, APodWhoseOpenFailsCanBeDrained) {
   broken = {'c'};
   Launch("abc");

@@ -311,6 +311,16 @@ TEST_F(ShardSickNodeTest, S63_ANodeWithoutPeersKeepsARebootingCopyListed) {
   EXPECT_TRUE(WritesReturnWithin(80)) << Notes();
 }
 
+TEST_F(ShardSickNodeTest, ADiskThatHungBesideANodeWithoutPeersKeepsItsCopies) {
+  equalizes_two = true;
+  Found("abc", 2);
+  machines['a'].is_cut_off = true;
+  volume('b').mark.hangs = true;
+  ExpectCopiesFor(20, 1);
+  ResumeDisk('b');
+  EXPECT_TRUE(WritesReturnWithin(80)) << Notes();
+}
+
 TEST_F(ShardSickNodeTest, ANodeWithALastCopyLeavesItsOtherShards) {
   equalizes_two = true;
   Found("abcd", 2);
