@@ -285,19 +285,23 @@ TEST_F(ShardSickNodeTest, S61_AShardThatIsOpenWithoutAFollowerServesNothing) {
   EXPECT_EQ(Write(2), 0U);
 }
 
-// A follower may have a failed write, and this host's Open does not equalize.
+// The follower may have a failed write that the leader lacks, and a host need
+// not equalize two replicas. The leader's partial Open succeeds, and its move
+// fails.
 TEST_F(ShardSickNodeTest, S62_WithTwoReplicasNoFollowerLeadsBesideItsLeader) {
-  Found("abcde", 2);
-  const internal::ShardTable before = Table();
-  for (auto& [name, machine] : machines) machine.is_cut_off = true;
-  for (int second = 0; second < 40; ++second, Wait(absl::Seconds(1))) {
-    Write(2);
-    const internal::ShardTable now = Table();
-    for (size_t shard = 0; shard < now.rows.size(); ++shard) {
-      if (now.rows[shard].copies.size() < 2) continue;
-      ASSERT_EQ(now.IdsOf(now.rows[shard]), before.IdsOf(before.rows[shard]));
-    }
-  }
+  equalizes_two = true;
+  Found("abc", 2, /*shards=*/1);
+  const std::string leader(1, Leader());
+  machines[leader[0]].is_cut_off = true;
+  Kill(leader);
+  Start(leader);
+  Await([&] {
+    const internal::ShardTable table = Table();
+    const internal::ShardRow& row = table.rows[0];
+    if (!row.Has(table.Find(leader))) return true;
+    EXPECT_EQ(table.IdsOf(row)[0], leader);
+    return false;
+  });
 }
 
 TEST_F(ShardSickNodeTest, S63_ANodeWithoutPeersKeepsARebootingCopyListed) {
