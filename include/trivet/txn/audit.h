@@ -2,15 +2,16 @@
 //
 // The inputs and the result of an audit, which detects lost commits.
 //
-// With each commit, a participant's resource stores a marker: a row with the
-// transaction's id. An audit compares the number of markers with the number of
-// commits in the coordinator's log. A difference means that the data or the log
-// was restored to an earlier state, or that a branch was finished by hand.
+// A participant's *resource* is the data that its transactions change. With
+// each commit, the resource stores a *marker*: a row with the transaction's id.
+// An audit compares the number of markers with the number of commits in the
+// coordinator's log. A difference means that the data or the log was restored
+// to an earlier state, or that an operator has committed or rolled back the
+// participant's part of a transaction directly in the database.
 //
-// src/txn/DESIGN.md has the rules, under "Markers and audits". PrepareRequest,
-// in txn_message.h, explains the term "horizon".
+// src/txn/DESIGN.md has the rules, under "Markers and audits".
 //
-// Thread safety: values.
+// Thread safety: all types are plain values, and so thread-compatible.
 
 #ifndef TRIVET_TXN_AUDIT_H_
 #define TRIVET_TXN_AUDIT_H_
@@ -29,32 +30,37 @@ TRIVET_NAMESPACE_BEGIN
 // A *statement*: a coordinator's report on its transactions with one
 // participant. An audit compares the statement with that participant's markers.
 struct CommitStatement {
-  // Identifies the point from which the coordinator has counted this
-  // participant's commits. It changes whenever the coordinator begins a new
-  // count.
+  // The transaction number at which the coordinator began to count this
+  // participant's commits. It changes when the coordinator restarts the count,
+  // for example because its log has lost the count.
   TxnNumber origin;
   TxnNumber next;  // No transaction at or above this number has begun.
   std::vector<TxnNumber> undecided;
-  std::vector<TxnNumber> unacknowledged;  // Committed, but not acknowledged.
-  uint64_t acknowledged = 0;              // The number of acknowledged commits.
+  // The committed transactions that the participant has not acknowledged.
+  std::vector<TxnNumber> unacknowledged;
+  // The number of commits since `origin` that the participant has acknowledged.
+  uint64_t acknowledged = 0;
 };
 
 // What Resource::Audit compares with its markers.
 //
 // All transaction numbers in one request belong to the same coordinator.
 struct AuditRequest {
-  TxnNumber horizon;  // The coordinator's horizon.
-  // nullopt if the coordinator does not answer, or runs release 0.7 or older.
+  // The coordinator needs no further vote or acknowledgement from this
+  // participant for any transaction below this number.
+  TxnNumber horizon;
+  // The coordinator's statement. It is nullopt if the coordinator does not
+  // answer, or runs trivet 0.7 or older.
   std::optional<CommitStatement> statement;
   // The committed transactions for which Resource::Apply has returned
-  // kDataLoss.
+  // kDataLoss. That error means that the resource found neither the prepared
+  // changes nor a marker.
   std::vector<TxnNumber> lost;
-  // To save space, the resource replaces old markers with a count. It does so
-  // for all transactions below a number that it stores. The audit may raise
-  // that stored number up to `advance_to`.
+  // To save space, the resource may delete old markers and keep only their
+  // count. This audit allows it to do so for transactions below `advance_to`.
   TxnNumber advance_to;
-  // If set, the call compares nothing. Instead it exempts the branches below
-  // this number from all later audits.
+  // If this field is set, Resource::Audit compares nothing. It only exempts the
+  // transactions below this number from all later audits.
   std::optional<TxnNumber> waive_below;
   // The last commit that the participant has applied. The resource must have a
   // marker for that commit.
@@ -63,13 +69,18 @@ struct AuditRequest {
 
 // What Resource::Audit has found.
 struct AuditResult {
-  // False if the statement is older than the data, and so proves nothing.
+  // Whether the audit could compare the statement with the markers. It is false
+  // if the statement is too old, that is, if the resource no longer keeps track
+  // of single transactions as far back as AuditRequest::horizon.
   bool is_conclusive = false;
   // The resource's data proves that the coordinator has issued all transaction
-  // numbers below `seen`. If the data has more commits than the statement, the
-  // coordinator's log is outdated. The audit then sets `seen` to the first
-  // number of the next epoch. The coordinator has not issued that number, so it
-  // notices its outdated log and stops.
+  // numbers below `seen`. The participant sends `seen` to the coordinator. If
+  // the coordinator's log does not show all of those numbers as issued, the log
+  // has lost records, and the coordinator stops.
+  //
+  // If the data has more commits than the statement, the audit deliberately
+  // makes the coordinator stop. To do so, it sets `seen` to a number in the
+  // coordinator's next TxnNumber::epoch, which has not begun yet.
   TxnNumber seen;
   // Describes the difference that the audit found. Empty if there is none.
   std::string finding;

@@ -1,7 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Coordinator: runs two-phase commits over the host's transport and log. See
+// Coordinator: runs two-phase commits. See
 // src/manual/transactions/own-resource.md for a guide.
+//
+// The *host* is the program that uses this class. It supplies the *host
+// interfaces*: an executor, a transport and a log. A *branch* is one
+// participant's part of a transaction.
 //
 //   auto coordinator =
 //       Coordinator::Open(&executor, &net, &log, "bank-1", {});
@@ -13,18 +17,21 @@
 //
 // Thread safety: thread-safe.
 //
-// Destruction: the destructor itself runs all pending callbacks. The RunDone of
-// an unfinished transaction gets kCancelled. That transaction may still commit;
-// the next coordinator to open the log then finishes the commit and lists it in
-// Untold(). After the destructor returns, no callback runs, no host interface
-// is called, and the results of earlier calls to host interfaces are ignored.
-// The destructor waits for calls to host interfaces that are running on other
+// Destruction: the destructor itself runs all pending callbacks. The callback
+// of an unfinished transaction gets kCancelled, but the transaction may still
+// commit. If it does, the next coordinator to open the log finishes the commit
+// and lists it in Untold().
+//
+// After the destructor returns, no callback runs, no host interface is called,
+// and the results of earlier calls to host interfaces are ignored. The
+// destructor waits for calls to host interfaces that are running on other
 // threads, but never for I/O. It may run inside a callback or inside a call to
 // a host interface.
 //
-// After fork(), the child's copy sends and writes nothing. Its calls fail with
-// kFailedPrecondition or do nothing, and run their callbacks inside the call.
-// The child must open a new coordinator with a separate log.
+// After fork(), the child process's copy of the coordinator sends and writes
+// nothing. Its calls fail with kFailedPrecondition or do nothing, and run their
+// callbacks inside the call. The child must open a new coordinator with a
+// separate log.
 
 #ifndef TRIVET_TXN_COORDINATOR_H_
 #define TRIVET_TXN_COORDINATOR_H_
@@ -60,30 +67,33 @@ class TRIVET_EXPORT Coordinator {
  public:
   using RunDone = absl::AnyInvocable<void(absl::StatusOr<Outcome>) &&>;
 
-  // Claims `log`, replays it and resumes unfinished commits. Blocks on the log.
-  // Does not own the pointer arguments, which must outlive the coordinator.
+  // Claims `log`, replays it and resumes unfinished commits. To *claim* a log
+  // is to become its only writer, under a new and higher *epoch* number. Open
+  // blocks while it waits for the log. Does not own the pointer arguments,
+  // which must outlive the coordinator.
   //
-  // `name` is the coordinator's transport address, 1 to 479 bytes. A
-  // coordinator and its standbys use the same name and the same log. Each of
-  // these processes passes the fencing token of its lease as options.epoch.
-  // Once a standby has claimed the log, the log refuses the previous
-  // coordinator's appends. Safety therefore depends only on the log, not on the
-  // lease.
+  // `name` is the coordinator's transport address, 1 to 479 bytes.
+  //
+  // For fail-over, run standby processes with the same name and the same log,
+  // and elect one process with a lease. The elected process calls Open, and
+  // passes the fencing token of its lease as options.epoch. Once a standby has
+  // claimed the log, the log refuses the previous coordinator's appends. Safety
+  // therefore depends only on the log, not on the lease.
   //
   // Open writes an id into an empty log. From then on, the log can be opened
   // only under `name`. Do not replace a lost log with an empty one while a
   // participant may still be waiting for a decision. The new coordinator would
-  // ignore the participant's inquiries, because they concern the transactions
-  // of another log.
+  // ignore the participant's inquiries, because their transaction ids contain
+  // the id of the lost log.
   //
   // Returns any error of LogStore::Claim, or:
   //   kInvalidArgument  `name` or `options` is invalid, or `options` needs
   //                     records larger than the log's RecordSizeMax.
   //   kAborted          A later epoch has claimed the log.
   //   kDataLoss         The log is damaged, belongs to a participant or another
-  //                     coordinator, has issued the same epoch twice, or is
-  //                     outdated. A participant's log can reveal that this log
-  //                     is outdated.
+  //                     coordinator, or has issued the same epoch twice. Or a
+  //                     participant has revealed that the log has lost its
+  //                     latest records, as after a restore from a backup.
   //   kUnimplemented    A newer version of trivet wrote the log.
   static absl::StatusOr<std::unique_ptr<Coordinator>> Open(
       Executor* executor, Transport* transport, LogStore* log, std::string name,
@@ -98,24 +108,26 @@ class TRIVET_EXPORT Coordinator {
   // reported once the decision is durable in the log, possibly before the
   // participants have applied it.
   //
-  // Every error except kCancelled means that the transaction never began:
+  // Every error except kCancelled means that the transaction never began. The
+  // limits named max_... are fields of CoordinatorOptions.
   //   kInvalidArgument     There are no branches or more than max_branches; a
   //                        participant's name is empty, repeated or longer than
   //                        512 bytes; work exceeds max_work_bytes; the key or
   //                        the trace is too long; or the timeout is not
   //                        positive and finite.
   //   kResourceExhausted   max_in_flight transactions are in flight.
-  //   kFailedPrecondition  The coordinator has stopped or is draining.
-  //                        Outcome::ToStatus uses the same code for refused
-  //                        work. RunOnceAsync uses different codes for these
-  //                        cases.
+  //   kFailedPrecondition  The coordinator has stopped, or Drain was called.
+  //                        Note that Outcome::ToStatus returns the same code
+  //                        if a participant has refused the work.
   //   kCancelled           The coordinator was destroyed; see Destruction.
   //   Any error of Transport::CheckRoute, for an undeliverable branch.
   void RunAsync(std::vector<Branch> branches, RunDone done);
   void RunAsync(std::vector<Branch> branches, RunOptions options, RunDone done);
 
-  // These return a future or an awaitable; see trivet/host/completion.h. Inside
-  // co_await, g++ 12 needs `branches` as a variable, not as a list in braces.
+  // These overloads take a completion token in place of `done`, and return a
+  // future or an awaitable; see trivet/host/completion.h. With g++ 12, pass
+  // `branches` as a variable inside a co_await expression, not as a list in
+  // braces.
   template <typename Token, typename = typename Token::IsCompletionToken>
   auto RunAsync(std::vector<Branch> branches, RunOptions options,
                 const Token& token) {
@@ -130,17 +142,23 @@ class TRIVET_EXPORT Coordinator {
     return RunAsync(std::move(branches), RunOptions(), token);
   }
 
-  // Runs `branches` under the request key options.key, and retries after
-  // conflicts, time-outs and overload. The Outcome is either a commit or a
-  // refusal (see Vote::is_refusal). options.prepare_timeout limits each try.
-  //   kInvalidArgument, kNotFound  As from RunAsync, or the key is empty.
+  // Runs `branches` as a transaction, and retries after conflicts, time-outs
+  // and overload. All tries carry the *request key* options.key, which ensures
+  // that at most one of them takes effect. options.prepare_timeout limits each
+  // try.
+  //
+  // The Outcome is either a commit or a *refusal*: a participant has rejected
+  // the work itself, so a retry would not help. Errors:
+  //   kInvalidArgument    As for RunAsync, or the key is empty.
+  //   kNotFound           Transport::CheckRoute has returned this code for a
+  //                       participant.
   // After any other error the request may have committed, so repeat it with the
   // same key:
   //   kDeadlineExceeded   `timeout` has passed. The message says why the last
   //                       try failed.
   //   kResourceExhausted  The participants are overloaded. Wait before you
   //                       repeat the request.
-  //   kCancelled          The coordinator is draining, or was destroyed.
+  //   kCancelled          Drain was called, or the coordinator was destroyed.
   //   kUnavailable        The coordinator has stopped; see Health().
   void RunOnceAsync(RunOptions options, std::vector<Branch> branches,
                     absl::Duration timeout, RunDone done);
@@ -160,9 +178,10 @@ class TRIVET_EXPORT Coordinator {
   absl::StatusOr<Outcome> Run(std::vector<Branch> branches);
 
   // Like Run, but returns the Outcome::results of a commit. For any other
-  // outcome, returns the error of Outcome::ToStatus. If the coordinator has
-  // stopped or is draining, the error is kUnavailable, so kFailedPrecondition
-  // always means that the work was refused.
+  // outcome, returns the error of Outcome::ToStatus. Unlike Run, it returns
+  // kUnavailable if the coordinator has stopped or Drain was called.
+  // kFailedPrecondition therefore always means that a participant has refused
+  // the work.
   absl::StatusOr<std::vector<std::string>> RunOrError(
       std::vector<Branch> branches);
 
@@ -170,13 +189,13 @@ class TRIVET_EXPORT Coordinator {
   // nullopt if the transaction is undecided, and kNotFound otherwise. Returns
   // kInvalidArgument if `id` belongs to another coordinator or log.
   //
-  // kNotFound does not prove an abort, because the coordinator also forgets
-  // finished commits. To make retries safe, set RunOptions::key.
+  // In general, kNotFound does not prove an abort, because the coordinator also
+  // forgets finished commits. To make retries safe, set RunOptions::key.
   //
-  // kNotFound proves an abort only if all of these conditions hold. The
-  // transaction had two or more branches. Its Outcome had no decision. The log
-  // has been reopened since that Outcome. Forget has not been called for the
-  // transaction.
+  // kNotFound proves an abort in one case only. Suppose that a transaction with
+  // two or more branches was reported with an unknown decision, and that the
+  // log has been reopened since. kNotFound then means that the transaction has
+  // aborted, unless Forget was called for it.
   absl::StatusOr<std::optional<Decision>> OutcomeOf(const TxnId& id) const;
 
   // Untold returns the commits that Open recovered from the log, and that this
@@ -186,10 +205,10 @@ class TRIVET_EXPORT Coordinator {
   std::vector<TxnId> Untold() const;
   void Forget(const TxnId& id);
 
-  // Handles an envelope addressed to this coordinator. The host must call it
-  // for every such envelope. Undecodable bytes are dropped, and counted in
-  // Counters(). Receive never blocks, but it may run protocol steps on the
-  // calling thread.
+  // Handles an envelope that the transport has received for this coordinator.
+  // The host must call Receive for every such envelope. Undecodable bytes are
+  // dropped, and counted in Counters(). Receive never blocks, but it may run
+  // protocol steps on the calling thread.
   void Receive(Envelope envelope);
 
   // Refuses new transactions from now on. Calls `done` once every outcome has
@@ -200,10 +219,10 @@ class TRIVET_EXPORT Coordinator {
 
   // Returns OK, or the reason why the coordinator stopped permanently. The code
   // is kAborted if another process has claimed the log. The code is kDataLoss
-  // if a participant's log shows that the coordinator's log is outdated, as
-  // after a restore from a backup. Any other code is an error of the log. A
-  // stopped coordinator sends nothing. To recover, destroy it and call Open
-  // again.
+  // if a participant has revealed that the coordinator's log has lost its
+  // latest records, as after a restore from a backup. Any other code is an
+  // error of the log. A stopped coordinator sends nothing. To recover, destroy
+  // it and call Open again.
   absl::Status Health() const;
 
   // Calls `callback` on the executor once Health() is no longer OK. Destroying

@@ -1,14 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// CoordinatorClient: lets any number of front ends send requests to an elected
-// coordinator. A front end is a process that has no coordinator or participant
-// of its own. It needs no port, store or election.
+// CoordinatorClient: sends transactions to a coordinator that runs in another
+// process. Several processes, the *candidates*, each have an ElectedCoordinator
+// with the same name, and one of them at a time is elected to serve. The client
+// finds the elected candidate.
+//
+// The client is meant for *front ends*: processes that have no coordinator or
+// participant of their own. There may be any number of front ends. A front end
+// needs no listening port and no store, and takes no part in the election.
 //
 // For a client that uses gRPC, call OpenCoordinatorClient in
 // trivet/adapters/node/node.h. See src/manual/transactions/front-ends.md.
 //
-// Thread safety: thread-safe. It has no thread of its own. In a forked child,
-// every call fails.
+// Thread safety: thread-safe. The client has no thread of its own. In a forked
+// child, every call fails.
 
 #ifndef TRIVET_TXN_COORDINATOR_CLIENT_H_
 #define TRIVET_TXN_COORDINATOR_CLIENT_H_
@@ -32,10 +37,11 @@ class TRIVET_EXPORT CoordinatorClient {
  public:
   using ReplyDone = absl::AnyInvocable<void(absl::StatusOr<std::string>) &&>;
 
-  // A function that sends `call` to ElectedCoordinator::ServeCall in the
-  // process at `address`. Within `timeout`, it must pass ServeCall's reply or
-  // an error to `done`. `done` may run on any thread, inside the call, or after
-  // the client is destroyed. The network may delay or repeat a call.
+  // The client's network layer: a function that sends the encoded request
+  // `call` to ElectedCoordinator::ServeCall in the process at `address`. Within
+  // `timeout`, the function must pass ServeCall's reply or an error to `done`.
+  // `done` may run on any thread, before the function returns, or after the
+  // client is destroyed. The network may delay or duplicate a request.
   //
   // The function must be thread-safe. It may block. However, while it blocks on
   // a process that does not answer, the client cannot ask the other processes.
@@ -46,27 +52,33 @@ class TRIVET_EXPORT CoordinatorClient {
       std::function<void(const std::string& address, std::string call,
                          absl::Duration timeout, ReplyDone done)>;
 
-  // `addresses` lists the candidates: the processes that may be elected as the
-  // coordinator named `coordinator`.
+  // Creates a client for the coordinator named `coordinator`. `addresses` lists
+  // the addresses of its candidates.
   //   kInvalidArgument  An argument is empty.
   static absl::StatusOr<std::unique_ptr<CoordinatorClient>> Create(
       std::string coordinator, const std::vector<std::string>& addresses,
       Carrier carry);
 
-  // REQUIRES: no call is running.
+  // REQUIRES: no method of the client is running.
   ~CoordinatorClient();
   CoordinatorClient(const CoordinatorClient&) = delete;
   CoordinatorClient& operator=(const CoordinatorClient&) = delete;
 
   // These methods block, and return the same results as the ElectedCoordinator
   // methods with the same names. They find the candidate that is currently
-  // serving, and keep looking for one during a fail-over. Once a call has
-  // reported a refusal, no earlier call with the same key can still commit. A
-  // time-out above 24 h counts as 24 h. There are three further errors:
+  // serving, and keep looking for one during a fail-over. A time-out above 24 h
+  // counts as 24 h.
+  //
+  // `key` identifies a request, so that the request takes effect at most once.
+  // A reported refusal (Outcome::is_refusal) is final: no earlier call with the
+  // same key can commit afterwards, even if the network has delayed that call.
+  //
+  // Besides the errors of ElectedCoordinator, the methods can return:
   //   kPermissionDenied  ElectedOptions::callers does not list this caller.
   //   kUnauthenticated   The caller's certificate lacks the caller's name. A
   //                      failed TLS handshake is retried like an outage.
-  //   kUnimplemented     All candidates run release 0.8.
+  //   kUnimplemented     All candidates run trivet 0.8, which does not support
+  //                      front ends.
   absl::StatusOr<Outcome> RunOnce(const std::string& key,
                                   const std::vector<Branch>& branches,
                                   absl::Duration timeout);

@@ -1,7 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // CoordinatorMachine: the coordinator's half of presumed-abort two-phase
-// commit, as a state machine without I/O. Each transaction has these states:
+// commit, as a state machine without I/O. The code that uses the machine, its
+// *driver*, passes it events and performs the *effects* that it returns, such
+// as messages to send and log records to write.
+//
+// A *branch* is one participant's part of a transaction. An *epoch* is the
+// number under which a process has become the log's only writer, by calling
+// LogStore::Claim. CommitDecided and Ended are log records (txn_record.h).
+//
+// Each transaction has these states:
 //
 //   Begun ----> Preparing --every vote in, none no--> Deciding
 //                   |                                     | CommitDecided
@@ -12,16 +20,21 @@
 //                                             Ended, forgotten
 //
 // A transaction commits if and only if every participant votes yes or read-only
-// in time. If the transaction has a request key (RunOptions::key), the votes
-// must also be the same: all yes, or all read-only.
+// in time. A read-only vote means that the branch has nothing to commit.
 //
-// Invariants (C4 holds by construction; the others are asserted):
+// A transaction with a request key (RunOptions::key) has one more condition:
+// the votes must be all yes, or all read-only. With a key, a read-only vote
+// means that the request has committed before. A second commit could then
+// repeat the work at the participants that voted yes.
+//
+// Invariants (C4 holds by construction; assertions check the others):
 //   C1  After a transaction's CommitDecided record is durable, and until its
 //       Ended record, no abort is sent to a participant that voted yes.
 //   C2  No DecisionNotice(kCommit) is sent before CommitDecided is durable.
-//   C3  The machine treats an unknown id as aborted only in a reply to a
-//       participant, and only after it has replayed the log. It does so only if
-//       the id's number has been issued, in this epoch or an earlier one.
+//   C3  The machine presumes that an unknown transaction has aborted only when
+//       it replies to a participant, and only after it has replayed the log. It
+//       never presumes so for a transaction number that it has yet to issue, or
+//       that belongs to a later epoch.
 //   C4  No message is sent under an epoch before LogStore::Claim has returned
 //       that epoch.
 //   C5  Only the first vote of a participant counts.
@@ -33,7 +46,7 @@
 //   machine.Step(now, Appended{ticket, index}, &todo);    // and so on
 //
 // src/txn/DESIGN.md has the full state table, and tests/txn/scripts has an
-// example of each row.
+// example of each row of that table.
 //
 // Thread safety: thread-compatible.
 
@@ -68,10 +81,13 @@ class EventLog;  // In trivet/host/event_log.h.
 // A coordinator's epoch, time-outs and limits.
 struct TRIVET_EXPORT CoordinatorOptions {
   // The epoch at which to claim the log. nullopt means the last epoch plus one.
-  // If several processes share the log, pass the value of a lease's fencing
-  // token. The token must have generation 0 and come from a kMonotonic backend.
-  // Each token can be used for only one Open. If the lease is in etcd or Redis,
-  // whose tokens have other generations, leave `epoch` unset.
+  //
+  // If several processes share the log and are elected with a lease, pass
+  // FencingToken::value of that lease. Each token can be used for only one
+  // Coordinator::Open. The values must never decrease, so the lock backend must
+  // have FenceStrength::kMonotonic, and FencingToken::generation must be 0.
+  // Tokens from etcd or Redis have other generations, so leave `epoch` unset
+  // with those stores.
   std::optional<Epoch> epoch;
 
   // A transaction aborts if a vote is still missing after this long.
@@ -80,19 +96,22 @@ struct TRIVET_EXPORT CoordinatorOptions {
   // resends prepare requests and commit decisions.
   absl::Duration resend_min = absl::Milliseconds(100);
   absl::Duration resend_max = absl::Seconds(10);
-  size_t max_in_flight = 65536;  // 1 to 2^24.
-  // The size limit of a branch's work; at most 2^30.
+  // The most transactions that may be unfinished at once, 1 to 2^24.
+  size_t max_in_flight = 65536;
+  // The size limit of Branch::work; at most 2^30.
   size_t max_work_bytes = 1 << 20;
 
   // The most branches in one transaction, 1 to 65536. A commit record names all
-  // participants that voted yes, so Open requires a LogStore::RecordSizeMax of
-  // at least max_branches * 514 + 1024 bytes. If the log rejects a record, the
-  // coordinator stops.
+  // participants that voted yes, so Coordinator::Open requires a
+  // LogStore::RecordSizeMax of at least max_branches * 514 + 1024 bytes. If the
+  // log rejects a record, the coordinator stops.
   size_t max_branches = 1024;
 
-  // Both pointers are optional and not owned. The objects must outlive the
-  // coordinator. If `event_log` is null, an ElectedCoordinator and a
-  // coordinator of a Node use ProcessLog().
+  // `event_log` receives diagnostic messages, and `observer` is told of each
+  // transaction's progress. Both pointers are optional and not owned. The
+  // objects must outlive the coordinator. If `event_log` is null and an
+  // ElectedCoordinator or a Node runs the coordinator, the messages go to
+  // ProcessLog().
   const EventLog* event_log = nullptr;
   TxnObserver* observer = nullptr;
 
@@ -103,7 +122,8 @@ struct TRIVET_EXPORT CoordinatorOptions {
 
 class TRIVET_EXPORT CoordinatorMachine {
  public:
-  // A Branch that has a PeerId in place of the participant's name.
+  // One branch of a transaction. It is like Branch, but identifies the
+  // participant by a number, not by its name.
   struct Share {
     PeerId participant{};
     std::string work;
@@ -112,8 +132,8 @@ class TRIVET_EXPORT CoordinatorMachine {
   // --- Events ---------------------------------------------------------------
   // A caller starts a transaction.
   struct Begun {
-    // An id that the caller chooses. The machine repeats it in Finished or
-    // Refused.
+    // An id that the caller chooses. The machine copies the id into the
+    // Finished or Refused effect that answers this event.
     uint64_t call = 0;
     MonotonicTime deadline;
     std::vector<Share> shares;
@@ -121,7 +141,7 @@ class TRIVET_EXPORT CoordinatorMachine {
     std::string key = {};
     bool is_look_up = false;
     std::string trace = {};
-    // Whether to report the transaction's steps in Effects::observed.
+    // Whether to report the transaction's progress in Effects::observed.
     bool is_observed = false;
   };
   // A caller asks to abort its transaction.
@@ -131,7 +151,9 @@ class TRIVET_EXPORT CoordinatorMachine {
   struct AbortRequested {
     uint64_t call = 0;
   };
-  // Lets the machine forget a commit that it recovered from the log.
+  // Lets the machine forget a commit that it has recovered from the log. The
+  // machine keeps such a commit until this event, because the transaction's
+  // caller may not have learned the outcome.
   struct ForgetRequested {  // See Coordinator::Forget.
     TxnNumber number;
   };
@@ -140,27 +162,29 @@ class TRIVET_EXPORT CoordinatorMachine {
                              Appended, Ticked>;
 
   // --- Effects --------------------------------------------------------------
-  // The outcome to report to a caller.
+  // The outcome to report to a caller. `call` is the id from Begun. The fields
+  // from `decision` on have the same meaning as in Outcome.
   struct Finished {
     uint64_t call = 0;
     TxnNumber number;
-    std::optional<Decision> decision;  // nullopt if unknown; see Outcome.
+    std::optional<Decision> decision;  // nullopt if the decision is unknown.
     std::string reason;
     // After a time-out: the participants whose votes were missing.
     std::vector<PeerId> silent = {};
-    std::vector<std::string> results = {};  // See Outcome.
+    std::vector<std::string> results = {};
     bool is_refusal = false;
     std::optional<PeerId> no_voter = std::nullopt;
     bool key_has_committed = false;
     Vote::Obstacle obstacle = Vote::kNoObstacle;
     absl::StatusCode refusal_code = absl::StatusCode::kFailedPrecondition;
   };
-  // A transaction that never began.
+  // The machine has rejected a Begun event, so the transaction never began.
   struct Refused {
     uint64_t call = 0;
     absl::Status status;  // Why it never began; see Coordinator::RunAsync.
   };
-  // A step to report to a TxnObserver.
+  // A transaction's progress, which the driver reports to a TxnObserver. `kind`
+  // says which method of the observer to call.
   struct Observed {
     enum Kind { kBegin, kVote, kDecision, kApplied, kEnd };
     Kind kind = kBegin;
@@ -173,7 +197,7 @@ class TRIVET_EXPORT CoordinatorMachine {
     std::optional<Decision> decision;
     std::string reason;
   };
-  // What the driver must do after a step.
+  // What the driver must do after a call of Step.
   struct TRIVET_EXPORT Effects : TxnEffects {
     std::vector<Finished> finished;
     std::vector<Refused> refused;
@@ -182,11 +206,12 @@ class TRIVET_EXPORT CoordinatorMachine {
     void Clear();  // Keeps the vectors' capacity.
   };
 
-  // `recovered` holds the records that Claim visited, oldest first, and is
-  // empty for a new log. The first Step, with any event, resends every commit
-  // that has not been acknowledged. For a new log, the first Step writes the
-  // LogIdentity record instead.
-  // REQUIRES: options.Validate().ok(), and self.name contains '#'.
+  // `recovered` holds the records that LogStore::Claim has read from the log,
+  // oldest first. It is empty for a new log. The first Step, with any event,
+  // resends every commit that has not been acknowledged. For a new log, the
+  // first Step writes the LogIdentity record, which stores the log's id.
+  // REQUIRES: options.Validate().ok(), and self.name has the form
+  // "ADDRESS#LOG_ID".
   CoordinatorMachine(RoleIdentity self, CoordinatorOptions options,
                      uint64_t jitter_seed,
                      absl::Span<const LoggedRecord> recovered);
@@ -194,8 +219,8 @@ class TRIVET_EXPORT CoordinatorMachine {
   CoordinatorMachine(CoordinatorMachine&&) noexcept;
   CoordinatorMachine& operator=(CoordinatorMachine&&) noexcept;
 
-  // Handles one event and appends the resulting effects to `effects`. A stopped
-  // machine emits only Finished and Refused.
+  // Handles one event and appends the resulting effects to `effects`. Once the
+  // machine has set Effects::stopped, it emits only Finished and Refused.
   // REQUIRES: `now` does not decrease from step to step.
   void Step(MonotonicTime now, Event&& event, Effects* effects);
 
@@ -207,7 +232,10 @@ class TRIVET_EXPORT CoordinatorMachine {
   // yet acknowledged by every participant that voted yes.
   size_t in_flight() const;
 
-  // See Coordinator::OutcomeOf and Coordinator::Untold.
+  // OutcomeOf returns what the machine remembers of a transaction's decision.
+  // Untold returns the commits that the machine has recovered from the log and
+  // has reported to no caller. The Coordinator methods with these names have
+  // the details.
   absl::StatusOr<std::optional<Decision>> OutcomeOf(TxnNumber number) const;
   std::vector<TxnNumber> Untold() const;
 

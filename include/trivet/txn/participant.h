@@ -1,7 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Participant: lets one Resource take part in transactions. See
-// src/manual/transactions/own-resource.md for a guide.
+// Participant: lets one Resource, such as a database, take part in two-phase
+// commits. See src/manual/transactions/own-resource.md for a guide.
+//
+// The *host* is the program that uses this class. It supplies the *host
+// interfaces*: an executor, a transport, a log and the resource. A *branch* is
+// this participant's part of a transaction. The participant calls
+// Resource::Prepare to vote on a branch, and Resource::Apply to commit or roll
+// back the branch.
 //
 //   auto shard = Participant::Open(&executor, &net, &log, &tables, "shard-a",
 //                                  {});
@@ -13,12 +19,12 @@
 // Destruction: after the destructor returns, neither the resource nor any other
 // host interface is called, and the results of earlier calls are ignored. The
 // destructor waits for calls to host interfaces that are running on other
-// threads, but never for I/O. It may run inside a call to the resource or
-// another host interface. It runs the pending callbacks of Drain. The next Open
-// on the log resumes unfinished transactions.
+// threads, but never for I/O. The destructor may run inside a call to a host
+// interface. It runs any callbacks that were passed to Drain and are still
+// pending. The next Open on the log resumes unfinished transactions.
 //
-// After fork(), the child's copy does nothing, and its Health() returns
-// kFailedPrecondition.
+// After fork(), the child process's copy of the participant does nothing, and
+// its Health() returns kFailedPrecondition.
 
 #ifndef TRIVET_TXN_PARTICIPANT_H_
 #define TRIVET_TXN_PARTICIPANT_H_
@@ -52,12 +58,15 @@ struct RoleProblems;
 
 class TRIVET_EXPORT Participant {
  public:
-  // Claims `log`, replays it and calls Resource::Fence. The participant then
-  // asks the coordinators about the transactions that are in doubt (see
-  // InDoubt), and repeats every Apply that may not have finished. Open blocks
-  // on the log and on Resource::Fence. Does not own the pointer arguments,
-  // which must outlive the participant. `name` is the participant's transport
-  // address, 1 to 512 bytes.
+  // Claims `log`, replays it and calls Resource::Fence. To *claim* a log is to
+  // become its only writer, under a new and higher *epoch* number. Fence
+  // likewise keeps earlier processes from changing the resource. The
+  // participant then asks the coordinators for the decisions that it lacks (see
+  // InDoubt), and repeats every Apply that may not have finished.
+  //
+  // Open blocks while it waits for the log and for Resource::Fence. Does not
+  // own the pointer arguments, which must outlive the participant. `name` is
+  // the participant's transport address, 1 to 512 bytes.
   //
   // Open writes `name` into an empty log. From then on, the log can be opened
   // only under that name. Do not replace a lost log with an empty one, because
@@ -69,7 +78,8 @@ class TRIVET_EXPORT Participant {
   //                     records larger than the log's RecordSizeMax.
   //   kAborted          A later epoch has claimed the log or the resource.
   //   kDataLoss         The log is damaged, belongs to a coordinator or another
-  //                     participant, or does not match Resource::Identify.
+  //                     participant, or was not written for this resource's
+  //                     data (see Resource::Identify).
   //   kUnimplemented    A newer version of trivet wrote the log.
   //   kDeadlineExceeded An append to the log has not finished within a minute.
   //                     The limit is 10 s if Open runs on the executor's
@@ -95,15 +105,17 @@ class TRIVET_EXPORT Participant {
   Participant(const Participant&) = delete;
   Participant& operator=(const Participant&) = delete;
 
-  // Handles an envelope addressed to this participant. The host must call it
-  // for every such envelope. Receive drops undecodable bytes, and messages that
-  // name a coordinator other than their sender, and counts both in Counters().
-  // It never blocks, but it may run protocol steps on the calling thread.
+  // Handles an envelope that the transport has received for this participant.
+  // The host must call Receive for every such envelope. Receive drops
+  // undecodable bytes. It also drops a message about a transaction unless the
+  // sender is that transaction's coordinator. Counters() counts both cases.
+  // Receive never blocks, but it may run protocol steps on the calling thread.
   void Receive(Envelope envelope);
 
   // InDoubt returns the transactions that are *in doubt*: this participant has
   // voted yes on them, and has not learned the decision. Monitor this list,
-  // because the resource must keep each of these transactions prepared.
+  // because each of these transactions keeps its locks in the resource until
+  // the decision arrives.
   struct Doubt {
     TxnId id;
     // The time since the vote, or since Open if the transaction was recovered
@@ -117,17 +129,19 @@ class TRIVET_EXPORT Participant {
   // otherwise. Resolve is meant for operators, for the case that the
   // coordinator's log is permanently lost.
   //
-  // OK means that the request was queued. Once the decision is durable, it is
-  // applied and appears in Verdicts(). If the coordinator's decision arrives
-  // first, the request is ignored.
+  // OK means only that `decision` was queued. Once `decision` is durable in the
+  // log, it is applied and appears in Verdicts(). If the coordinator's decision
+  // arrives first, `decision` is ignored.
   //
   // If `id` is already in Verdicts(), Resolve removes that entry and ignores
   // `decision`. The removal is allowed only after the coordinator's own
-  // decision has arrived. Until then, the participant needs the entry to handle
-  // a late commit from the coordinator.
+  // decision has arrived. Without the entry, a late commit from the coordinator
+  // would name an unknown transaction, and could stop the participant.
   //   kNotFound            `id` is neither in doubt nor in Verdicts().
-  //   kFailedPrecondition  The participant stopped, or `id` is in Verdicts()
-  //                        and the coordinator has not answered.
+  //   kFailedPrecondition  The participant has stopped. Or `id` is in
+  //                        Verdicts(), and the coordinator's decision has not
+  //                        arrived. Or `decision` is kCommit, and the log lacks
+  //                        the branch's work, which Apply needs.
   absl::Status Resolve(const TxnId& id, Decision decision);
 
   // Verdicts returns the durable decisions that were made through Resolve and
@@ -152,24 +166,29 @@ class TRIVET_EXPORT Participant {
 
   // Returns OK, or the reason why the participant stopped permanently. The code
   // is kAborted if another process has taken over the log or the resource. It
-  // is kDataLoss if a commit revealed that the participant's previous log was
-  // lost. Any other code is an error of the log.
+  // is kDataLoss if the participant has noticed that its log or its data has
+  // lost records, for example because a coordinator has committed a branch that
+  // the log does not know. Any other code is an error of the log.
   //
   // A stopped participant sends nothing and no longer calls its resource. To
-  // recover, destroy it and call Open again. If another process has taken over,
-  // the new Open takes the log and the resource back, and that process's
-  // participant stops.
+  // recover, destroy it and call Open again. Note that after kAborted, the new
+  // Open takes the log and the resource back from the other process, whose
+  // participant then stops.
   absl::Status Health() const;
 
   // Calls `callback` on the executor once Health() is no longer OK. Destroying
   // a participant that has not stopped does not call `callback`.
   void OnStop(absl::AnyInvocable<void() &&> callback);
 
-  // Lists the branches that are in doubt, unapplied or mixed (see
-  // UnfinishedBranch::State). The result has a warning if ListPrepared fails,
-  // or if the log is shared and the resource does not implement Fence. It also
-  // has the warnings of Resource::SafetyWarnings. The call sorts all branches
-  // in memory, so call it only about as often as a health check.
+  // Lists the branches that are in doubt, that are decided but not yet applied,
+  // or that have a mixed outcome (see Verdicts).
+  //
+  // The result has a warning if Resource::ListPrepared fails. It has another
+  // warning if other processes can claim the log and the resource does not
+  // implement Fence. It also has the warnings of Resource::SafetyWarnings.
+  //
+  // Status sorts all branches that the participant has in memory, so call it
+  // only about as often as a health check.
   RoleStatus Status() const;
 
   TxnCounters Counters() const;

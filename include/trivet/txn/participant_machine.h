@@ -1,10 +1,22 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // ParticipantMachine: the participant's half of presumed-abort two-phase
-// commit, as a state machine without I/O.
+// commit, as a state machine without I/O. The code that uses the machine, its
+// *driver*, passes it events and performs the *effects* that it returns:
+// messages, log writes and calls of the *resource*, which holds the data.
 //
-//   PrepareRequest --> Voting -- host votes no or read-only --> forgotten
-//                        | host votes yes
+// A *branch* is this participant's part of a transaction. Resource::Prepare
+// votes on a branch, and Resource::Apply commits it or rolls it back. The log
+// record Prepared stores a yes vote, and the record Resolved stores the
+// coordinator's decision.
+//
+// Each coordinator sends a *horizon*: the transaction number below which it
+// needs no further vote or ack from this participant.
+//
+// Each branch has these states:
+//
+//   PrepareRequest --> Voting -- resource votes no or read-only --> forgotten
+//                        | resource votes yes
 //                        v
 //                     Logging -- Prepared durable --> InDoubt
 //                                      VoteReply(yes)   | ^ + inquire,
@@ -12,33 +24,31 @@
 //                         DecisionNotice, or an         |
 //                         operator's durable decision   v
 //                                                   Applying
-//                                    host applied it    |
+//                                Apply has succeeded    |
 //                                                       v
 //        forgotten <-- a horizon above it durable --  Done    DecisionAck once
 //                                                             Resolved(commit)
 //                                                             is durable
 //
-// PrepareRequest, in txn_message.h, explains the horizon.
-//
-// Invariants (P5 holds by construction; P1 to P4 and P6 are asserted):
+// Invariants (P5 holds by construction; assertions check P1 to P4 and P6):
 //   P1  VoteReply(kYes) is sent only after Prepared is durable.
 //   P2  While a branch is in doubt, the machine never decides it without the
 //       coordinator or an operator, however long the wait.
 //   P3  DecisionAck is sent only after Apply has returned OK and Resolved is
-//       durable. The coordinator forgets the commit after the ack. Without this
-//       rule, a participant could then ask about the branch after a crash, and
-//       be told that it has aborted.
-//   P4  The machine never asks the host to prepare a transaction whose number
-//       is below the coordinator's horizon, or that is already resolved.
-//   P5  A Resolved record is trimmed only after a horizon above its number is
-//       durable.
+//       durable. The coordinator forgets a commit after the acks. If the
+//       participant acked earlier and then crashed, it would ask for the
+//       decision again, and the coordinator would wrongly answer with an abort.
+//   P4  The machine never asks the resource to prepare a transaction that is
+//       below the coordinator's horizon, or whose decision the machine knows.
+//   P5  A Resolved record is deleted from the log only after a horizon above
+//       its transaction's number is durable.
 //   P6  A branch is not forgotten before Apply has returned OK.
-//   P7  Once the resource is fenced at an epoch, no call from a participant
-//       with an older epoch changes the resource. The host ensures this by
+//   P7  Once a process has taken over as this participant, no call from an
+//       earlier process changes the resource. The driver ensures this by
 //       calling Resource::Fence before the first Step.
 //
 // src/txn/DESIGN.md has the full state table, and tests/txn/scripts has an
-// example of each row.
+// example of each row of that table.
 //
 // Thread safety: thread-compatible.
 
@@ -73,35 +83,40 @@ class EventLog;  // In trivet/host/event_log.h.
 // A participant's retry intervals and limits.
 struct TRIVET_EXPORT ParticipantOptions {
   // The shortest and longest pause of the backoff with which the participant
-  // asks a coordinator for a decision or a horizon. A branch in doubt keeps
-  // rows locked, so the pause between the inquiries about such a branch is at
-  // most twice inquire_min. A failed Resource::ListPrepared is also retried
-  // within twice inquire_min.
+  // asks a coordinator for a decision or a horizon. A branch keeps rows locked
+  // until its decision arrives, so the pause between inquiries for a decision
+  // is at most twice inquire_min. A failed Resource::ListPrepared is also
+  // retried within twice inquire_min.
   absl::Duration inquire_min = absl::Milliseconds(500);
   absl::Duration inquire_max = absl::Seconds(30);
-  // Bounds of the backoff for retrying a failed Resource::Apply. After
-  // kUnavailable, the pause is at most 20 * apply_retry_min.
+  // Bounds of the backoff for retrying a failed Resource::Apply. If Apply has
+  // failed with kUnavailable, the pause is at most 20 * apply_retry_min.
   absl::Duration apply_retry_min = absl::Milliseconds(50);
   absl::Duration apply_retry_max = absl::Seconds(10);
-  // The participant logs a coordinator's new horizon together with the next
-  // forced append. If no such append comes within this time, the participant
+  // How long a coordinator's new horizon may wait to be written to the log. To
+  // save a disk sync, the participant adds the horizon to the next append that
+  // is synced anyway. If no such append comes within this time, the participant
   // makes a separate append for the horizon.
   absl::Duration horizon_delay = absl::Seconds(1);
-  // The interval between calls of Resource::ListPrepared.
+  // The interval between calls of Resource::ListPrepared. These calls find
+  // *orphans*: branches that are prepared in the resource but unknown to the
+  // participant.
   absl::Duration orphan_scan = absl::Seconds(30);
   // The limit on unfinished branches, 1 to 2^24. At the limit, the participant
-  // votes no.
+  // votes no on new branches.
   size_t max_in_flight = 65536;
 
-  // The size limit for a branch's work and result together; at most 2^30. A
-  // larger branch gets a no vote. Open requires a RecordSizeMax of at least
-  // max_work_bytes + 1024 bytes. If the log rejects a record, the participant
-  // stops.
+  // The size limit for Branch::work and Vote::result together; at most 2^30. A
+  // larger branch gets a no vote. Participant::Open requires a
+  // LogStore::RecordSizeMax of at least max_work_bytes + 1024 bytes. If the log
+  // rejects a record, the participant stops.
   size_t max_work_bytes = 1 << 20;
 
-  // Both pointers are optional and not owned. The objects must outlive the
-  // participant. If `event_log` is null, an ElectedParticipant and a
-  // participant of a Node use ProcessLog().
+  // `event_log` receives diagnostic messages, and `observer` is told of each
+  // transaction's progress. Both pointers are optional and not owned. The
+  // objects must outlive the participant. If `event_log` is null and an
+  // ElectedParticipant or a Node runs the participant, the messages go to
+  // ProcessLog().
   const EventLog* event_log = nullptr;
   TxnObserver* observer = nullptr;
 
@@ -123,24 +138,29 @@ class TRIVET_EXPORT ParticipantMachine {
     TxnKey txn;
     absl::Status status;
   };
-  // The result of an Audit effect. Deliver it in Listed::audited.
+  // The result of an Audit effect. It is not an event of its own: pass it to
+  // Step in the field `audited` of a Listed event.
   struct Audited {
     PeerId coordinator{};
     absl::StatusOr<AuditResult> result;
   };
-  // The result of the effect `list_prepared`, or of an Audit effect.
+  // The result of Resource::ListPrepared (see Effects::list_prepared), or of an
+  // Audit effect.
   struct Listed {
     absl::StatusOr<std::vector<TxnKey>> prepared;
     // If set, this event carries the result of an Audit, not a list of prepared
     // branches.
     std::optional<Audited> audited = std::nullopt;
   };
-  struct ResolveRequested {  // An operator's heuristic decision.
-    // The event is ignored unless this transaction is in doubt.
+  // An operator decides a branch without the coordinator (a heuristic
+  // decision).
+  struct ResolveRequested {
+    // The event is ignored unless InDoubt() lists this transaction.
     TxnKey txn;
     Decision decision = Decision::kAbort;
   };
-  struct ForgetRequested {  // Removes an entry from Verdicts().
+  // An operator removes an earlier heuristic decision from Verdicts().
+  struct ForgetRequested {
     // The event is ignored until the coordinator's decision for this
     // transaction has arrived.
     TxnKey txn;
@@ -155,9 +175,11 @@ class TRIVET_EXPORT ParticipantMachine {
   struct Prepare {
     TxnKey txn;
     std::string work;
-    // If not empty, call Resource::PrepareOnce with this key instead.
+    // The transaction's RunOptions::key. If it is not empty, call
+    // Resource::PrepareOnce in place of Prepare.
     std::string key = {};
-    // If true, run no work; see RunOptions::is_look_up.
+    // If true, prepare nothing, and only look up `key` with Resource::FindKey;
+    // see RunOptions::is_look_up.
     bool is_look_up = false;
     std::string trace = {};  // See RunOptions.
   };
@@ -169,8 +191,9 @@ class TRIVET_EXPORT ParticipantMachine {
     // which the machine has no record.
     std::string work;
   };
-  // A call of Resource::Audit to make.
-  // The machine emits this effect only if RoleIdentity::has_markers is true.
+  // A call of Resource::Audit to make. An *audit* checks that neither the
+  // resource nor the coordinator's log has lost a commit; see audit.h. The
+  // machine emits this effect only if RoleIdentity::has_markers is true.
   struct Audit {
     PeerId coordinator{};
     AuditRequest request;
@@ -181,17 +204,19 @@ class TRIVET_EXPORT ParticipantMachine {
     std::vector<Apply> applies;      // See Resource::Apply.
     bool list_prepared = false;      // See Resource::ListPrepared.
     std::vector<Audit> audits = {};  // See Resource::Audit.
-    // The branches for which to call Resource::InterruptAbortedBranch. A driver
-    // may skip these calls.
+    // The branches that were aborted while the resource was still preparing
+    // them. Call Resource::InterruptAbortedBranch for each. These calls are
+    // only hints, so a driver may skip them.
     std::vector<TxnKey> interrupts = {};
 
     void Clear();  // Keeps the vectors' capacity.
   };
 
-  // `recovered` holds the records that Claim visited, oldest first. The first
-  // Step, with any event, inquires about in-doubt transactions and repeats
-  // every Apply that may not have finished. For a new log, the first Step
-  // writes the LogOwner record instead.
+  // `recovered` holds the records that LogStore::Claim has read from the log,
+  // oldest first. The first Step, with any event, asks the coordinators for the
+  // missing decisions, and repeats every Apply that may not have finished. For
+  // a new log, the first Step writes a LogOwner record, which stores the
+  // participant's name.
   // REQUIRES: options.Validate().ok(). Unless `recovered` is empty, it contains
   // a LogOwner, and every LogOwner in it names self.name.
   ParticipantMachine(const RoleIdentity& self, ParticipantOptions options,
@@ -201,19 +226,22 @@ class TRIVET_EXPORT ParticipantMachine {
   ParticipantMachine(ParticipantMachine&&) noexcept;
   ParticipantMachine& operator=(ParticipantMachine&&) noexcept;
 
-  // Step and NextWakeup work as in CoordinatorMachine. A stopped machine
-  // ignores all events.
+  // Step handles one event, and appends the resulting effects to `effects`.
+  // Once the machine has set Effects::stopped, it ignores all events.
+  // NextWakeup returns when Step(Ticked{}) is next due. Both methods work as in
+  // CoordinatorMachine.
   void Step(MonotonicTime now, Event&& event, Effects* effects);
   MonotonicTime NextWakeup() const;
 
-  // A transaction on which this participant has voted yes, and whose decision
-  // it has not learned.
+  // A transaction that is *in doubt*: this participant has voted yes on it, and
+  // has not learned the decision.
   struct Doubt {
     TxnKey txn;
     // The time of the vote. For a transaction that was recovered from the log,
     // the time of the first Step.
     MonotonicTime since;
-    // False if the log lacks the work that Apply needs.
+    // Whether an operator can commit the branch. It is false if Resource::Apply
+    // needs the branch's work, and the log has no record of the branch.
     bool can_commit = true;
   };
   std::vector<Doubt> InDoubt() const;
@@ -229,18 +257,20 @@ class TRIVET_EXPORT ParticipantMachine {
   };
   std::vector<Verdict> Verdicts() const;
 
-  // Returns the branches that are in doubt, unapplied or mixed, sorted by
-  // TxnKey.
+  // Returns the branches that are in doubt, are decided but not yet applied, or
+  // have a mixed outcome. The list is sorted by TxnKey.
   std::vector<PendingBranch> Unfinished() const;
-  // Returns the error of the last Listed event, or OK.
+  // Returns the error of the latest Resource::ListPrepared, or OK.
   absl::Status scan_error() const;
   // Returns the coordinators whose latest audit has failed, with the error.
   // The error is kDeadlineExceeded if the coordinator does not answer.
   std::vector<Audited> FailedAudits() const;
-  // Returns whether the machine is waiting for an Appended or Listed event.
+  // Returns whether the machine is waiting for the result of a log write, of
+  // Resource::ListPrepared or of Resource::Audit.
   bool awaits_host() const;
 
-  // Returns the number of branches that the host has not finished.
+  // Returns the number of unfinished branches: those that have not reached the
+  // state Done.
   size_t in_flight() const;
   // Returns the number of finished branches that the machine still remembers.
   // It forgets a branch once the coordinator's horizon is above the branch's

@@ -1,20 +1,28 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// These functions perform the same repairs as the `trivet txn` command, but on
-// any LogStore and Resource. See src/manual/operate/lost-data.md and
-// stuck-transactions.md for the steps.
+// With these functions, an operator repairs two-phase commits that are stuck or
+// have lost data. The functions perform the same repairs as the `trivet txn`
+// command, but on any LogStore and Resource. See
+// src/manual/operate/lost-data.md and stuck-transactions.md for the steps.
 //
 //   auto accepted = AcceptLoss({{"shard-a", &log, &tables}});
 //
-// Each function takes the roles (coordinators and participants) whose logs and
-// data this process can reach. One role is enough. If you pass several roles,
-// the function checks their logs and data against each other.
+// A *role* is a coordinator or a participant. A *branch* is one participant's
+// part of a transaction, and its *work* describes the branch's changes. Some
+// resources store a *marker* with each commit: a row with the transaction's id.
+// An *audit* compares the markers with the coordinator's log to find lost
+// commits.
+//
+// Each function takes the roles whose logs and data this process can reach. One
+// role is enough. If you pass several roles, the function checks their logs and
+// data against each other.
 //
 // Destroy each role's Coordinator or Participant object before the call, and
-// open the role again afterwards. The functions must claim a LogStore to read
-// it, and that claim stops a role that is still running on the log. If a
-// resource matches its log, the functions may also call Resource::Fence, as
-// Participant::Open does. To inspect a running role, use its Status().
+// open the role again afterwards. The reason is that the functions read each
+// log with LogStore::Claim, which makes the caller the log's only writer. A
+// role that is still running on that log would stop. The functions may also
+// call Resource::Fence, as Participant::Open does, unless the resource and the
+// log do not belong together. To inspect a running role, use its Status().
 //
 // The functions block. After an error or a crash, repeat the call. Each
 // function returns any error of a log or resource, or:
@@ -48,20 +56,23 @@ TRIVET_NAMESPACE_BEGIN
 // Open. The pointers are not owned.
 struct StoppedRole {
   std::string name;
-  // If the role's log is lost, pass the new, empty log.
+  // The role's log. If that log is lost, pass the new, empty log.
   LogStore* log = nullptr;
-  // Null for a coordinator, and for a participant whose data is gone for good.
+  // The participant's data. It is null for a coordinator, and for a participant
+  // whose data is permanently lost.
   Resource* resource = nullptr;
 
-  // The epoch to claim, as in the role's options. If the role normally uses a
-  // lease's fencing token, pass a new token for each call.
+  // The epoch to pass to LogStore::Claim. 0 means the log's last epoch plus
+  // one. If the role normally uses a lease's fencing token as its epoch, pass a
+  // new token for each call.
   Epoch epoch = 0;
 
-  // Set this function only if you have implemented Resource::Audit yourself. It
-  // returns a description of the differences (findings) that the resource's
-  // audits have stored, or "" if there are none. If `accept` is true, the
-  // function must also correct the resource's markers and its counts of
-  // commits, and delete the findings.
+  // Set this function only if you have implemented Resource::Audit yourself.
+  // When an audit finds a difference, the resource stores it as a *finding*.
+  // The function returns a description of the stored findings, or "" if there
+  // are none. If `accept` is true, the function must also delete the findings,
+  // and adjust the resource's markers and counts of commits so that later
+  // audits pass.
   std::function<absl::StatusOr<std::string>(bool accept)> review_findings = {};
 };
 
@@ -101,39 +112,42 @@ struct StoredTransaction {
 struct RepairReport {
   std::vector<StoredTransaction> transactions;
   std::vector<std::string> losses;
-  // Describes what InspectRoles has left out of the report, and why.
+  // Describes each log or resource that InspectRoles could not read completely,
+  // and why. The report may lack their transactions and losses.
   std::vector<std::string> unread;
 };
 
-// `trivet txn list`: returns the unfinished transactions, and the losses that
-// AcceptLoss would accept. It audits each resource that has markers against the
-// given logs.
+// Like `trivet txn list`. Returns the unfinished transactions, and the losses
+// of data that AcceptLoss would accept. To find the losses, it audits each
+// resource that has markers against the given logs.
 TRIVET_EXPORT absl::StatusOr<RepairReport> InspectRoles(
     const std::vector<StoppedRole>& roles, const RepairOptions& options = {});
 
-// `trivet txn show`: returns one transaction, even a finished one.
+// Like `trivet txn show`. Returns one transaction, even a finished one.
 //   kNotFound  These roles no longer have a record of it, or never had one.
 TRIVET_EXPORT absl::StatusOr<StoredTransaction> InspectTransaction(
     const std::vector<StoppedRole>& roles, const TxnId& id,
     const RepairOptions& options = {});
 
-// `trivet txn resolve`: decides the prepared branches of `id`. Each participant
-// applies the decision after its next Open, at the latest. This cannot be
-// undone, and breaks atomicity if a role that is missing from `roles` has
-// decided otherwise.
+// Like `trivet txn resolve`. Commits or aborts the prepared branches of `id`,
+// without waiting for the coordinator. Each participant applies the decision
+// after its next Open, at the latest. The call cannot be undone. It breaks
+// atomicity if a role that is missing from `roles` has decided otherwise.
 //   kNotFound            These roles have no record of `id`.
-//   kFailedPrecondition  One of `roles` has stored the opposite decision, no
-//                        branch is prepared, or a branch needs RestoreCommit.
+//   kFailedPrecondition  One of `roles` has stored the opposite decision, or
+//                        no branch is prepared. Or a participant's log lacks
+//                        the work to commit; pass that work to RestoreCommit.
 TRIVET_EXPORT absl::Status ResolveTransaction(
     const std::vector<StoppedRole>& roles, const TxnId& id, Decision decision,
     const RepairOptions& options = {});
 
-// `trivet txn accept`: accepts a loss of data, so that the roles that stopped
-// with kDataLoss can open again. The call cannot be undone, and repairs no
-// data, so never call it unattended. Returns the accepted losses. It also
-// returns the committed transactions whose branch was lost, as far as the
-// markers reveal them. Repair the data of those transactions by hand, because
-// the logs no longer keep their work.
+// Like `trivet txn accept`. Accepts a loss of data, so that the roles that
+// stopped with kDataLoss can open again. The call cannot be undone, and repairs
+// no data, so never call it unattended.
+//
+// Returns the accepted losses. It also returns the committed transactions whose
+// branch was lost, as far as the markers reveal them. Repair the data of those
+// transactions by hand, because the logs no longer keep their work.
 //
 // If `roles` lacks the coordinator, the participant's next audit may find a
 // further loss. The participant then stops again, and you must call AcceptLoss
@@ -144,10 +158,11 @@ TRIVET_EXPORT absl::Status ResolveTransaction(
 TRIVET_EXPORT absl::StatusOr<RepairReport> AcceptLoss(
     const std::vector<StoppedRole>& roles, const RepairOptions& options = {});
 
-// Writes a commit back into a participant's log that has lost it. You need this
-// function if the participant's resource has no markers, because that
-// participant stops whenever its coordinator resends the lost commit. The
-// coordinator's Status() lists these commits as kUnacknowledged.
+// Writes a commit back into a participant's log that has lost it. Only a
+// participant whose resource has no markers needs this function. Such a
+// participant stops whenever its coordinator resends a commit that is missing
+// from the participant's log. To find the commits that the coordinator resends,
+// look for kUnacknowledged in Coordinator::Status().
 //
 // If the resource still has the prepared branch, this call commits the branch
 // with `work`. `work` may be empty if Resource::Apply does not read it. If the
@@ -160,14 +175,15 @@ TRIVET_EXPORT absl::Status RestoreCommit(const StoppedRole& participant,
                                          const std::string& work,
                                          const RepairOptions& options = {});
 
-// `trivet txn retire`: makes the given coordinators stop waiting for
-// `participant`. That participant must never run again with its prepared
-// branches. If the participant has not applied some commit, that transaction's
-// changes exist only at the other participants.
+// Like `trivet txn retire`. Makes the coordinators in `roles` stop waiting for
+// the acknowledgements of `participant`, which will not return. The participant
+// must never start again while its data still has prepared branches. A commit
+// that the participant has not applied remains incomplete: its changes exist
+// only at the other participants.
 //
-// If `roles` has the participant with a null resource, and also has its
-// coordinators, the call ends the branches in the participant's log too.
-// Returns a description of each change.
+// The call can also mark the branches in the participant's own log as finished.
+// For that, `roles` must contain the participant, with a null `resource`, and
+// the participant's coordinators. Returns a description of each change.
 //   kNotFound            None of the roles waits for `participant`.
 //   kFailedPrecondition  `participant` has a prepared branch, or a loss that
 //                        needs AcceptLoss first.

@@ -1,8 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Resource: the data that a transaction changes, such as tables, files or
-// balances. The host implements it. See src/manual/transactions/own-resource.md
-// and examples/03_transfer_money.
+// balances. The program that uses trivet, the *host*, implements this interface
+// and passes it to Participant::Open. See
+// src/manual/transactions/own-resource.md and examples/03_transfer_money.
+//
+// A *branch* is one resource's part of a transaction. Its *work* is a string
+// that tells the resource what to change. A *standby* is a process that is
+// ready to take over as the same participant.
+//
+// You must implement ListPrepared, Prepare and Apply. The other methods are
+// optional.
 //
 //   participant                     resource
 //        | -- Prepare(id, work) ------> |   reserve, persist, sync
@@ -41,27 +49,28 @@ class ResourceData;
 // its work and return without waiting, because blocking stalls all of the
 // participant's transactions.
 //
-// Call `done` exactly once, on any thread or inside the call. Report kYes or OK
-// only once the result is durable. `done` may call the resource again, so do
-// not call `done` while holding a mutex that these methods need. It is safe to
-// call or destroy `done` after the participant is destroyed. Every `done` must
-// be called or destroyed by the time that both the resource and its executor
-// are destroyed.
+// Call `done` exactly once, on any thread, before or after the method returns.
+// Report kYes or OK only once the result is durable. `done` may call the
+// resource again, so do not call `done` while holding a mutex that these
+// methods need. It is safe to call or destroy `done` after the participant is
+// destroyed. Every `done` must be called or destroyed by the time that both the
+// resource and its executor are destroyed.
 //
 // Identify, Fence and FenceWithMarkers may block, but must not wait for the
-// host's event loop, because a participant may be opened on the loop's thread.
+// host's event loop, because Participant::Open calls them and may itself run on
+// the loop's thread.
 //
 // To wrap a Resource, derive from ResourceWrapper, which forwards every method.
 class TRIVET_EXPORT Resource {
  public:
   virtual ~Resource() = default;
 
-  // Lists the transactions that are prepared for this participant. Called at
-  // Open and then every ParticipantOptions::orphan_scan. If the participant
-  // does not know a listed id, it asks the coordinator for the decision. Such
-  // an id remains if the process crashes after Prepare, but before the
-  // participant has logged its vote. After an error, the participant calls
-  // ListPrepared again.
+  // Lists the transactions that are prepared for this participant. The
+  // participant calls this method when it opens, and then at the interval
+  // ParticipantOptions::orphan_scan. If the participant does not know a listed
+  // id, it asks the coordinator for the decision. Such an unknown id is left
+  // behind if the process crashes after Prepare, but before the participant has
+  // logged its vote. After an error, the participant calls ListPrepared again.
   virtual void ListPrepared(
       absl::AnyInvocable<void(absl::StatusOr<std::vector<TxnId>>) &&> done) = 0;
 
@@ -74,9 +83,10 @@ class TRIVET_EXPORT Resource {
   // trivet does not isolate branches from each other. Lock each row before
   // reading it, or reserve what the work needs, and keep these locks and
   // reservations until Apply. They must survive a restart, and be back in force
-  // before the first Prepare, because new work can arrive before ListPrepared
-  // has answered. Note that some stores, such as RocksDB, recover prepared
-  // transactions without their locks.
+  // before the first Prepare. It is too late to restore them in ListPrepared,
+  // because new work can arrive before ListPrepared has answered. Note that
+  // some stores, such as RocksDB, recover prepared transactions without their
+  // locks.
   //
   // If another branch has locked a row, vote kNo with the obstacle
   // Vote::kConflict, or wait for the row. A wait must not delay the Apply of
@@ -87,8 +97,8 @@ class TRIVET_EXPORT Resource {
 
   // Commits or aborts the prepared `work`. Must be idempotent: after a crash it
   // may be called again with the same work. Aborting an unknown id must
-  // succeed. `work` is empty if the participant has no record of the id. After
-  // an error, the participant calls Apply again, with backoff.
+  // succeed. `work` is empty if the participant's log has no record of the id.
+  // After an error, the participant calls Apply again, with backoff.
   virtual void Apply(const TxnId& id, Decision decision, std::string work,
                      absl::AnyInvocable<void(absl::Status) &&> done) = 0;
 
@@ -97,19 +107,23 @@ class TRIVET_EXPORT Resource {
   // Fence, a process that has been replaced but is still running goes on
   // preparing and applying at the same time as its successor.
   //
-  // Participant::Open calls Fence after it has claimed the log at `epoch`, and
-  // before any method that takes a `done`. Fence may block. Store `epoch`
-  // durably with the data, unless the stored epoch is at least as large. Also
-  // remember `epoch` in this object. Each later call of another method must
-  // copy the remembered epoch at the moment of the call. That call must then
-  // compare its copy with the durably stored epoch, in the same atomic step in
-  // which it changes the data.
+  // `epoch` is a number that rises each time a process opens the participant's
+  // log. Participant::Open calls Fence once it has become the log's only
+  // writer, and before it calls any method that takes a `done`. Fence may
+  // block.
   //
-  // After Fence has returned OK, no call with a smaller epoch may change
-  // anything, in any process. For such a call, Prepare votes no, and Apply and
-  // ListPrepared fail with kAborted. kAborted stops the participant, so do not
-  // return that code for any other failure. A wrapper around a Resource must
-  // forward this method.
+  // Fence must store `epoch` durably with the data, unless the stored epoch is
+  // at least as large. It must also remember `epoch` in this object. Every
+  // other method must copy the remembered epoch as soon as it is called, and
+  // not when its queued work runs. The method must then compare its copy with
+  // the durably stored epoch, in the same atomic step in which it changes the
+  // data.
+  //
+  // After Fence has returned OK, no call whose copy of the epoch is smaller may
+  // change anything, in any process. For such a call, Prepare votes no, and
+  // Apply and ListPrepared fail with kAborted. kAborted stops the participant,
+  // so do not return that code for any other failure. A wrapper around a
+  // Resource must forward this method.
   //   kAborted        An epoch at or above `epoch` was stored before.
   //   kUnimplemented  The resource has no fence. Open continues without one.
   virtual absl::Status Fence(const std::string& /*participant*/,
@@ -117,8 +131,11 @@ class TRIVET_EXPORT Resource {
     return absl::UnimplementedError("the resource does not implement Fence");
   }
 
-  // Replaces Prepare for a transaction with a RunOptions::key. Store the key,
-  // the work and the result atomically with the commit. Vote as follows:
+  // Replaces Prepare for a transaction with a *request key* (RunOptions::key).
+  // All retries of a request carry the same key, and at most one of them may
+  // take effect. Store the key, the work and Vote::result atomically with the
+  // commit. Vote as follows, where "as a refusal" means with Vote::is_refusal
+  // set, and kOtherWork and kKeyInProgress are values for Vote::reason:
   //   The key has committed with this work   kReadOnly, with the stored result
   //   The key has committed with other work  kNo, as a refusal, with kOtherWork
   //   Another id is prepared with the key    kNo, with kKeyInProgress
@@ -139,14 +156,16 @@ class TRIVET_EXPORT Resource {
   // If a vote has this text as its Vote::reason, the coordinator sets
   // Outcome::key_has_committed.
   static constexpr char kOtherWork[] = "the key was used for other work";
-  // A no vote with this text as its Vote::reason counts neither as a refusal
-  // nor as a failure of the resource.
+  // The Vote::reason for a key that another prepared transaction is using. Such
+  // a no vote is not a refusal. The participant also does not take it as a sign
+  // that the resource is failing.
   static constexpr char kKeyInProgress[] =
       "another transaction with this key is in progress";
 
-  // Identify returns the identity of the data, which ties the resource to one
-  // log. Participant::Open calls it before Fence, stores the id in the log, and
-  // waits for two appends to the log.
+  // Identify returns the identity of the data, so that Participant::Open can
+  // check that the data and the participant's log belong together. Open calls
+  // Identify before Fence, and stores the identity in the log. This costs Open
+  // two appends to the log.
   //
   // Open fails with kDataLoss, and rolls nothing back, if the log and the data
   // do not match. They do not match if the log or the data was lost, belongs to
@@ -163,10 +182,10 @@ class TRIVET_EXPORT Resource {
     // The epoch that Fence stored last, or 0.
     Epoch epoch = 0;
 
-    // Optional: where the data is, such as an absolute path. The value must be
-    // the same in the participant and all its standbys, and differ for a copy
-    // of the data. ElectedParticipant uses the value to refuse to run on a
-    // copy.
+    // Optional: the location of the data, such as an absolute path. A copy of
+    // the data has the same `id`, so ElectedParticipant uses the location to
+    // recognize a copy, and refuses to run on it. The value must be the same in
+    // the participant and all its standbys, and must differ for a copy.
     std::string place = {};
 
     // Whether the resource implements FenceWithMarkers. If this is true but
@@ -179,12 +198,16 @@ class TRIVET_EXPORT Resource {
     return absl::UnimplementedError("the resource does not implement Identify");
   }
 
-  // Marks the resource as a database for DatabaseTransaction. ResourceDatabase
-  // calls this method in place of Identify and Fence, and repeats it until it
-  // succeeds. From then on, all processes that pass the same `database` may use
-  // the data concurrently. The resource must then refuse to serve a
-  // Participant, because a Participant would abort the branches of those
-  // processes. This method may block. A wrapper must forward this method.
+  // A resource can also be used without a Participant: the adapter
+  // ResourceDatabase lets it take part in a DatabaseTransaction. This method
+  // marks the resource as used in that way, under the name `database`.
+  // ResourceDatabase calls this method in place of Identify and Fence, and
+  // repeats the call until it succeeds.
+  //
+  // After this method has succeeded, all processes that pass the same
+  // `database` may use the data concurrently. The resource must then refuse to
+  // serve a Participant, because a Participant would abort the branches of
+  // those processes. This method may block. A wrapper must forward this method.
   //   kFailedPrecondition  The resource serves a Participant.
   virtual absl::Status JoinDatabases(const std::string& /*database*/) {
     return absl::OkStatus();
@@ -195,9 +218,10 @@ class TRIVET_EXPORT Resource {
   // warnings. This method must not block.
   virtual std::vector<std::string> SafetyWarnings() const { return {}; }
 
-  // Returns the result that was stored with `key`, or nullopt if the key has
-  // not committed. Fails with kUnavailable while a branch with the key is
-  // prepared. A wrapper must forward this method.
+  // Returns the Vote::result that PrepareOnce has stored with the request key
+  // `key`, or nullopt if the key has not committed. Fails with kUnavailable
+  // while a branch with the key is prepared. A wrapper must forward this
+  // method.
   // NOLINTBEGIN(performance-unnecessary-value-param): overrides keep them.
   virtual void FindKey(
       std::string /*key*/,
@@ -214,18 +238,19 @@ class TRIVET_EXPORT Resource {
   // FenceWithMarkers does all that Fence does, and turns markers on. If it
   // returns kUnimplemented, Participant::Open calls Fence instead.
   //
-  // A *marker* is a row with a branch's transaction id. Each branch that runs
-  // in this epoch commits its marker together with its changes. Apply then
-  // needs no `work`. Apply must fail with kDataLoss if it is asked to commit an
-  // id that has neither a prepared branch nor a marker.
+  // A *marker* is a row with a branch's transaction id. From this call on, each
+  // branch must commit its marker together with its changes. Apply must then be
+  // able to commit a prepared branch even if `work` is empty. Apply must fail
+  // with kDataLoss if it is asked to commit an id that has neither a prepared
+  // branch nor a marker.
   //
-  // If the previous epoch wrote no markers, audits must skip the branches that
-  // ran without markers. `waivers` identifies those branches: for each id in
-  // `waivers`, skip all branches that have the same coordinator and a lower
-  // transaction number.
+  // If the participant's previous process wrote no markers, Audit must skip the
+  // earlier branches, because their commits would seem lost. `waivers`
+  // identifies the earlier branches: for each id in `waivers`, skip all
+  // branches that have the same coordinator and a lower transaction number.
   //
-  // FenceWithMarkers fails with kDataLoss if an audit has found a loss that no
-  // operator has accepted yet.
+  // FenceWithMarkers fails with kDataLoss if Audit has found a lost commit, and
+  // no operator has accepted that loss yet (see AcceptLoss in repair.h).
   virtual absl::Status FenceWithMarkers(const std::string& /*participant*/,
                                         Epoch /*epoch*/,
                                         const std::vector<TxnId>& /*waivers*/) {
@@ -233,8 +258,9 @@ class TRIVET_EXPORT Resource {
   }
 
   // Compares the markers with the coordinator's count of commits (see audit.h),
-  // and stores any difference as a finding. Calls for one coordinator never
-  // overlap. Fails like ListPrepared.
+  // and durably stores any difference that it finds. Calls for one coordinator
+  // never overlap. Like ListPrepared, this method fails with kAborted after
+  // another process has called Fence with a larger epoch.
   virtual void Audit(
       const std::string& /*coordinator*/, AuditRequest /*request*/,
       absl::AnyInvocable<void(absl::StatusOr<AuditResult>) &&> done) {
@@ -244,8 +270,8 @@ class TRIVET_EXPORT Resource {
   // NOLINTEND(performance-unnecessary-value-param)
 
   // Gives the functions of repair.h access to the markers of a resource that
-  // trivet supplies. Your own resource does not implement it. It may block. A
-  // wrapper must forward this method.
+  // trivet supplies. Do not implement this method in your own resource. The
+  // method may block. A wrapper must forward this method.
   using RepairAccess = std::shared_ptr<internal::ResourceData>;
   virtual absl::StatusOr<RepairAccess> OpenForRepair(
       const std::string& /*participant*/) {
@@ -255,8 +281,8 @@ class TRIVET_EXPORT Resource {
 
   // A hint that transaction `id` has aborted while its Prepare or PrepareOnce
   // may still be queued or running. The resource may drop or cancel that work,
-  // but must still call its `done`. If the resource votes yes anyway, Apply
-  // follows as usual.
+  // but must still call the `done` of that Prepare or PrepareOnce. If the
+  // resource votes yes anyway, Apply follows as usual.
   //
   // Unlike the other methods, this one may overlap with another call for `id`.
   // Ignore the hint if the resource has already voted on `id`. This method must

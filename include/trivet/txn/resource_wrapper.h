@@ -5,10 +5,11 @@
 // other methods are forwarded to the target, including methods that a later
 // release adds.
 //
-// A participant calls PrepareOnce instead of Prepare for a transaction with a
-// request key. To see every branch, override both of these methods. Likewise, a
-// participant calls FenceWithMarkers instead of Fence if the target has
-// markers. To see every fence, override both Fence and FenceWithMarkers.
+// A participant calls PrepareOnce instead of Prepare for a transaction that has
+// a RunOptions::key. To see every transaction, override both of these methods.
+// Likewise, a participant calls FenceWithMarkers instead of Fence if the target
+// implements FenceWithMarkers. So if you override Fence, override
+// FenceWithMarkers too.
 //
 // Thread safety: the same as the target's.
 
@@ -34,7 +35,7 @@ TRIVET_NAMESPACE_BEGIN
 
 class TRIVET_EXPORT ResourceWrapper : public Resource {
  public:
-  // Does not own `target`, which must outlive the last call.
+  // Does not own `target`, which must outlive the last call of the wrapper.
   explicit ResourceWrapper(Resource* target) : target_(target) {}
 
   void ListPrepared(

@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// RoleStatus: the work that a Coordinator or Participant has not finished, and
-// why. A running role retries without limit while its Health() stays OK, so
-// Health() does not reveal stuck work. Alert on the age of the unfinished
-// branches instead.
+// RoleStatus: the branches that a role has not finished, and why. A *role* is a
+// Coordinator or a Participant. A *branch* is one participant's part of a
+// transaction. A *standby* is a process that is ready to take over a role.
 //
-// Thread safety: values.
+// A role retries a stuck branch forever, and its Health() stays OK meanwhile.
+// To notice stuck branches, alert on their age, not on Health().
+//
+// Thread safety: all types are plain values, and so thread-compatible.
 
 #ifndef TRIVET_TXN_ROLE_STATUS_H_
 #define TRIVET_TXN_ROLE_STATUS_H_
@@ -32,16 +34,18 @@ struct UnfinishedBranch {
 
   TxnId id;
   State state = kInDoubt;
-  // The transport address of the other side: the coordinator in a participant's
-  // status, and the participant in a coordinator's status.
+  // In a participant's status, the transport address of the branch's
+  // coordinator. In a coordinator's status, the address of the branch's
+  // participant.
   std::string peer;
   // The time that the branch has been in `state`. For a branch that was
-  // recovered from the log, the time since Open.
+  // recovered from the log, the time since the role was opened.
   absl::Duration age;
 
-  // For kUnapplied: the last error of Apply, or an error saying that Prepare is
-  // overdue. For kInDoubt and kUnacknowledged: why the transport cannot reach
-  // `peer` or one of its standbys. OK if no error is known.
+  // Why the branch is stuck, or OK if no error is known. For kUnapplied, this
+  // is the last error of Resource::Apply, or an error saying that
+  // Resource::Prepare has not voted in time. For kInDoubt and kUnacknowledged,
+  // it says why the transport cannot reach `peer` or one of its standbys.
   absl::Status last_error;
 };
 
@@ -49,20 +53,22 @@ struct RoleStatus {
   absl::Status health;  // The result of the role's Health().
 
   // The unfinished branches, including healthy ones that began a moment ago. A
-  // mixed branch that is also unapplied has two entries.
+  // branch that is both kMixed and kUnapplied has two entries.
   std::vector<UnfinishedBranch> unfinished;
 
   // Describes each problem that does not stop the role, and its remedy.
   std::vector<std::string> warnings;
 
-  // When this process's certificate expires, as Transport::Diagnose reports it.
+  // When this process's TLS certificate expires, as Transport::Diagnose reports
+  // it.
   absl::Time certificate_expiry = absl::InfiniteFuture();
 
-  // Describes a problem that a standby in another process might not have. OK if
-  // there is no such problem. The field is set if the resource fails every
-  // branch, if no message arrives from any connected peer, or if the
-  // certificate has expired. If the problem lasts, an elected role resigns so
-  // that a standby can take over.
+  // A problem that may be local to this process, so that a standby might serve
+  // the role better. OK if there is no such problem. The field is set if every
+  // branch fails in the participant's Resource, if no message arrives from any
+  // connected peer, or if the certificate has expired. If the problem lasts, an
+  // ElectedCoordinator or ElectedParticipant resigns so that a standby can take
+  // over.
   absl::Status obstacle = {};
 };
 

@@ -1,11 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The value types that coordinators and participants share.
+// The value types that the coordinators and participants of two-phase commits
+// share. A *branch* is one participant's part of a transaction, and its *work*
+// is a string that says what to change. The participant passes the work to its
+// *resource* (resource.h), which holds the data and votes on the branch.
 //
 //   TxnId id = outcome.id;                 // "bank-1#9f3c/3.17"
 //   if (outcome.decision == Decision::kCommit) Ship(id.ToString());
 //
-// Thread safety: values.
+// Thread safety: all types are plain values, and so thread-compatible.
 
 #ifndef TRIVET_TXN_TRANSACTION_H_
 #define TRIVET_TXN_TRANSACTION_H_
@@ -27,9 +30,10 @@
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 
-// Numbers the transactions of one coordinator. `epoch` comes from
-// LogStore::Claim, and `sequence` counts from 1 within each epoch. A number is
-// never reused, even if its transaction wrote nothing to the log.
+// Numbers the transactions of one coordinator. `epoch` rises each time a
+// process opens the coordinator's log (LogStore::Claim), and `sequence` counts
+// from 1 within each epoch. A number is never reused, even if its transaction
+// wrote nothing to the log.
 struct TxnNumber {
   uint64_t epoch = 0;
   uint64_t sequence = 0;
@@ -82,8 +86,10 @@ struct TxnContext {
   std::string trace;  // RunOptions::trace, or empty.
 };
 
-// One participant's share of a transaction. `work` is opaque to trivet, at most
-// max_work_bytes long, and must fit into one envelope of the transport.
+// One participant's part of a transaction. trivet does not interpret `work`.
+// The size of `work` must not exceed the option max_work_bytes of the
+// coordinator or the participant, and `work` must fit into one message of the
+// transport.
 struct Branch {
   std::string participant;
   std::string work;
@@ -96,31 +102,34 @@ struct RunOptions {
 
   // The request key, which makes a retry safe after any crash. Of all
   // transactions with one key, at most one takes effect. Every other
-  // transaction with that key either aborts, or changes nothing and reports a
-  // commit with the results of the transaction that took effect. Repeat a key
-  // only with the same branches, and only while the resources remember the key.
-  // Every resource must implement Resource::PrepareOnce. Empty means no key.
+  // transaction with that key changes nothing. It either aborts, or reports a
+  // commit with the results of the transaction that took effect.
+  //
+  // Repeat a key only with the same branches, and only while the resources
+  // remember the key. Every resource must implement Resource::PrepareOnce.
+  // Empty means no key.
   static constexpr size_t kKeyBytesMax = 256;
   std::string key = {};
 
   // If true, the transaction runs no work. It only looks up `key` with each
   // participant's Resource::FindKey. If all participants have the key, the
   // Outcome is a commit with the stored results. If any participant lacks the
-  // key, the Outcome is a refusal with the reason kKeyNotFound. A participant
-  // of release 0.7 or older does not answer.
+  // key, the Outcome is an abort with `is_refusal` set and the reason
+  // kKeyNotFound. A participant that runs trivet 0.7 or older does not answer a
+  // look-up.
   bool is_look_up = false;
   static constexpr char kKeyNotFound[] = "the key has not committed";
 
   // Any text that helps to follow the request, such as a W3C traceparent. The
   // trace is passed on to TxnObserver, SqlSession::context and TraceOfBranch.
   // It is neither stored nor compared, so a request may be repeated with the
-  // same key and a different trace. A participant of release 0.8 or older
+  // same key and a different trace. A participant that runs trivet 0.8 or older
   // ignores the trace.
   static constexpr size_t kTraceBytesMax = 1024;
   std::string trace = {};
 };
 
-// A resource's answer to Prepare.
+// A resource's answer to Resource::Prepare.
 struct Vote {
   enum Kind {
     kYes,       // Prepared: will commit or abort on demand, even after a crash.
@@ -130,8 +139,8 @@ struct Vote {
   // The size limits of `reason`, which is truncated if it is longer. The limit
   // is kRefusalBytesMax for a refusal (see `is_refusal`), and kReasonBytesMax
   // for any other vote. If a refusal's reason was truncated, it ends with a
-  // note that says so. A peer that runs release 0.8 cuts every reason at
-  // kReasonBytesMax.
+  // note that says so. A coordinator or participant that runs trivet 0.8
+  // truncates every reason at kReasonBytesMax.
   static constexpr size_t kReasonBytesMax = 256;
   static constexpr size_t kRefusalBytesMax = 16384;
 
@@ -140,31 +149,33 @@ struct Vote {
 
   // The result of the work, for a kYes or kReadOnly vote. It becomes an entry
   // of Outcome::results. If the work and the result together exceed
-  // max_work_bytes, the transaction aborts.
+  // ParticipantOptions::max_work_bytes, the transaction aborts.
   std::string result;
 
   // Set this on a kNo vote to make it a *refusal*: the work itself was
   // rejected, so a retry would not help.
   bool is_refusal = false;
 
-  // The cause of a kNo vote that is not a refusal. RunOnce uses the cause to
-  // decide when to retry.
+  // The cause of a kNo vote that is not a refusal. A coordinator's RunOnce
+  // methods retry a request automatically, and use the cause to decide when to
+  // retry.
   enum Obstacle {
     kNoObstacle,
-    // Too many branches are waiting. The coordinator should send fewer at a
-    // time.
+    // Too many branches are waiting for the resource. The coordinator should
+    // send fewer at a time.
     kOverload,
     // A program outside of the service has locked a row. The coordinator should
     // pause before it retries.
     kHeldRow,
-    // Another branch has locked a row or the request key. Such a vote does not
-    // count as a failure of the resource. The coordinator receives this value
-    // as kNoObstacle, and RunOnce retries soon.
+    // Another branch has locked a row or the request key. The participant does
+    // not take such a vote as a sign that the resource is failing. It sends the
+    // vote to the coordinator with kNoObstacle, so RunOnce retries soon.
     kConflict,
     // Only the participant sets this value, never the resource. The resource
-    // has refused the work, but Apply keeps failing for an earlier commit. That
-    // commit's changes might make the work acceptable, so the refusal is not
-    // final.
+    // has refused the work, but it still lacks the changes of an earlier
+    // commit, for which Resource::Apply keeps failing. Those changes might make
+    // the work acceptable, so the participant sends a no vote that is not a
+    // refusal.
     kFailingCommit,
   };
   Obstacle obstacle = kNoObstacle;
@@ -179,7 +190,8 @@ struct Vote {
 
 enum class Decision { kCommit, kAbort };
 
-// Why an aborted transaction may succeed if it is run again from its start.
+// The temporary problem that has aborted a transaction. After such a problem,
+// the transaction may succeed if it is run again from its start.
 enum class RetryCause {
   // The transaction did not abort, or none of the causes below is known to
   // apply.
@@ -197,17 +209,19 @@ struct TRIVET_EXPORT Outcome {
   // Returns OK only for a commit. Otherwise the error's message has the reason,
   // and its code says what to do:
   //   kFailedPrecondition  The work was refused, and a retry would not help.
-  //   kAlreadyExists       The request key has committed with other branches.
+  //   kAlreadyExists       An earlier transaction with other branches has
+  //                        committed under the same request key.
   //   kAborted             The transaction was rolled back. Run it again from
   //                        its start.
   //   kUnknown             The transaction may have committed. Call
-  //                        OutcomeOf(id), or repeat the transaction with the
-  //                        same request key.
+  //                        Coordinator::OutcomeOf(id), or repeat the
+  //                        transaction with the same request key.
   absl::Status ToStatus() const;
 
-  // After a refusal, returns the error with which the participant's function
-  // rejected the work. The error's code and message are unchanged. After any
-  // other outcome, returns OK.
+  // After a refusal, returns the error with which the resource rejected the
+  // work: `refusal_code`, with `reason` as the message. Unlike ToStatus, this
+  // method changes neither the code nor the message. After any other outcome,
+  // returns OK.
   absl::Status RefusalStatus() const;
 
   TxnId id;
@@ -217,12 +231,15 @@ struct TRIVET_EXPORT Outcome {
   // Why the transaction did not commit. The text comes from a participant's no
   // vote, or from the coordinator.
   std::string reason;
-  // Set by DatabaseTransaction. A Coordinator leaves it at kNone.
+  // Whether a retry may help after an abort. Only DatabaseTransaction, which
+  // commits across databases without a Coordinator, sets this field. A
+  // Coordinator leaves it at kNone.
   RetryCause retry_cause = RetryCause::kNone;
 
   // After a Coordinator's commit: each branch's Vote::result, in the order of
   // the branches. The coordinator does not log the results. To get them again
-  // after a crash, use RunOptions::key.
+  // after a crash, set RunOptions::key, and repeat the transaction with the
+  // same key.
   std::vector<std::string> results = {};
   // True if the transaction has aborted because of a refusal; see
   // Vote::is_refusal. In a DatabaseTransaction, a violated constraint is a
@@ -230,16 +247,15 @@ struct TRIVET_EXPORT Outcome {
   bool is_refusal = false;
   // The participant whose no vote gave `reason`, if there is one.
   std::string no_voter = {};
-  // Whether an earlier transaction has committed the request key, so that this
-  // transaction changed nothing. If this Outcome is a commit, the earlier
-  // transaction had the same branches. If this Outcome is a refusal, the
-  // earlier transaction had other work or other participants.
+  // Whether an earlier transaction with the same request key has committed, so
+  // that this transaction changed nothing. If this Outcome is a commit, the
+  // earlier transaction had the same branches. If this Outcome is a refusal,
+  // the earlier transaction had other work or other participants.
   bool key_has_committed = false;
   // The Vote::obstacle of the no vote from `no_voter`.
   Vote::Obstacle obstacle = Vote::kNoObstacle;
   // The Vote::refusal_code of the no vote from `no_voter`. It is always
-  // kFailedPrecondition if the coordinator or that participant runs release
-  // 0.8.
+  // kFailedPrecondition if the coordinator or that participant runs trivet 0.8.
   absl::StatusCode refusal_code = absl::StatusCode::kFailedPrecondition;
   // After a time-out: the participants whose votes were missing.
   std::vector<std::string> silent = {};

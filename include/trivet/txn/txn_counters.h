@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// TxnCounters: a Coordinator's or Participant's traffic since Open. Poll
-// Counters() to monitor a role.
+// TxnCounters: counts of the messages, log writes and outcomes of a *role*,
+// that is, of a Coordinator or a Participant. The counts begin when the role is
+// opened. Poll the role's Counters() to monitor it.
 //
-// Thread safety: a value.
+// Thread safety: a plain value, and so thread-compatible.
 
 #ifndef TRIVET_TXN_TXN_COUNTERS_H_
 #define TRIVET_TXN_TXN_COUNTERS_H_
@@ -16,22 +17,25 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 
 struct TxnCounters {
-  // One envelope can carry several messages for the same peer.
+  // Network traffic. An *envelope* is the unit that the transport sends. It can
+  // carry several protocol messages for the same peer.
   uint64_t envelopes_sent = 0;
   uint64_t messages_sent = 0;
   uint64_t envelopes_received = 0;
   uint64_t messages_received = 0;  // Excludes dropped messages.
 
-  // One append can carry several records. The append is forced (synced to disk)
-  // if any of its records is forced.
+  // Writes to the role's log. A *forced* record must be synced to disk, and a
+  // *lazy* record need not be. One append can carry several records, and is
+  // synced if any of them is forced.
   uint64_t appends = 0;
   uint64_t records_forced = 0;
   uint64_t records_lazy = 0;
 
-  // Counts the envelopes that were dropped because they had another
-  // destination, and the messages that were dropped because they named the
-  // wrong sender or coordinator. The cause is wrong routing, a sender from
-  // outside the service, or a coordinator whose log was replaced.
+  // Counts the envelopes that were dropped because they were addressed to
+  // another role. Also counts the messages that were dropped because they name
+  // the wrong coordinator: a message must name the coordinator that sends or
+  // receives it. The cause is wrong routing, a sender from outside the service,
+  // or a coordinator whose log was replaced.
   uint64_t misaddressed = 0;
 
   // Counts the envelopes that could not be decoded, in whole or in part. The
@@ -39,13 +43,14 @@ struct TxnCounters {
   // newer version of trivet.
   uint64_t malformed = 0;
 
-  // Counts the messages, and the ids from Resource::ListPrepared, that were
-  // dropped because of a role's name in them. A name is rejected if it is empty
-  // or longer than 512 bytes. A new name is also rejected once the role has
-  // seen 65,536 distinct names since Open.
+  // Counts the messages that were dropped because they contain a rejected name
+  // of a coordinator or participant. Also counts the transaction ids from
+  // Resource::ListPrepared that were dropped for the same reason. A name is
+  // rejected if it is empty or longer than 512 bytes. A new name is also
+  // rejected once the role has seen 65,536 distinct names since it was opened.
   uint64_t bad_names = 0;
 
-  // The outcomes that a coordinator has reported.
+  // The outcomes that a coordinator has reported to its callers.
   uint64_t commits = 0;
   uint64_t aborts = 0;
   uint64_t unknown_outcomes = 0;

@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The events and effects that both transaction machines share.
+// The events and effects that CoordinatorMachine and ParticipantMachine share.
+// These state machines do no I/O. In each *step*, a machine takes one *event*,
+// such as a received message. It returns *effects*, such as messages to send
+// and log records to write.
 //
 // Effects are independent of each other. If a message depends on a durable
 // record, the machine emits it only after that record's Appended event. The
@@ -15,7 +18,7 @@
 // TxnEffects, then make one append and one envelope per peer.
 // examples/04_own_event_loop has a complete single-threaded driver.
 //
-// Thread safety: values.
+// Thread safety: all types are plain values, and so thread-compatible.
 
 #ifndef TRIVET_TXN_TXN_EFFECTS_H_
 #define TRIVET_TXN_TXN_EFFECTS_H_
@@ -40,26 +43,33 @@ TRIVET_NAMESPACE_BEGIN
 
 // Identifies the coordinator or participant that a machine runs.
 struct RoleIdentity {
-  // The role's name. For a participant, this is its transport address. For a
-  // coordinator, this is its *full name*: the address, '#', and the id from the
-  // log's LogIdentity record. If the log is empty, use a new id.
+  // The name of the coordinator or participant. For a participant, this is its
+  // transport address. For a coordinator, this is its *full name*: the address,
+  // '#', and the id from the log's LogIdentity record. If the coordinator's log
+  // is empty, choose a new id.
   std::string name;
-  // The PeerId that stands for `name`.
+  // The number that stands for `name` in events and effects. The driver assigns
+  // such a number to each name.
   PeerId self{};
-  Epoch epoch = 0;  // The result of LogStore::Claim.
+  // The number under which this process has become the log's only writer, as
+  // LogStore::Claim returned it.
+  Epoch epoch = 0;
   // For a participant: whether Resource::Fence returned OK.
   bool has_fence = false;
   // For a participant: whether Resource::FenceWithMarkers returned OK.
   bool has_markers = false;
 };
 
-// A record read back at recovery.
+// A record that was read from the log at start-up, with its position in the
+// log.
 struct LoggedRecord {
   LogIndex index = 0;
   TxnRecord record;
 };
 
-// An UnfinishedBranch as a machine reports it.
+// One participant's part of a transaction that a machine has not finished. It
+// is like UnfinishedBranch, but has PeerIds in place of names, and a start time
+// in place of an age.
 struct PendingBranch {
   TxnKey txn;
   UnfinishedBranch::State state = UnfinishedBranch::kInDoubt;
@@ -68,35 +78,40 @@ struct PendingBranch {
   absl::Status last_error = {};  // The last error of Resource::Apply.
 };
 
-// --- Events of both roles ----------------------------------------------------
+// --- Events of both machines -------------------------------------------------
 
 // A message arrived. The machine trusts `from`, so `from` must be the sender
-// that the transport reported. A coordinator is identified by its full name.
+// that the transport reported. For a coordinator, `from` must stand for its
+// full name (see RoleIdentity::name), not just its address.
 struct Received {
   PeerId from{};
   TxnMessage message;
 };
 
-// The write with `ticket` completed, and `index` is that record's position in
-// the log. The error kAborted means that another writer has claimed the log,
-// and that the record was not written. After any other error, the record may
-// have been written. Deliver one Appended per LogWrite, in ticket order; events
-// out of order are ignored.
+// The LogWrite with this `ticket` has completed, and `index` is that record's
+// position in the log. The error kAborted means that another writer has claimed
+// the log, and that the record was not written. After any other error, the
+// record may have been written. Deliver one Appended per LogWrite, in ticket
+// order; events out of order are ignored.
 struct Appended {
   uint64_t ticket = 0;
   absl::StatusOr<LogIndex> index;
 };
 
-// Time has passed. Deliver this event at NextWakeup().
+// Time has passed. Deliver this event at the time that the machine's
+// NextWakeup() returns.
 struct Ticked {};
 
-// --- Effects of both roles ---------------------------------------------------
+// --- Effects of both machines ------------------------------------------------
 
-// A record to append. A driver combines the writes of one TxnEffects into one
-// append. That append must be kForced if any of the writes is kForced. A kLazy
-// write may not be durable even after it has succeeded.
+// A record to append to the log. A driver combines the writes of one TxnEffects
+// into one append. That append must be kForced (synced to disk) if any of the
+// writes is kForced. A kLazy write may not be durable even after it has
+// succeeded.
 struct LogWrite {
-  uint64_t ticket = 0;  // Increases with every write, across steps.
+  // The write's serial number, which increases with every write of the machine.
+  // The driver passes it back in Appended.
+  uint64_t ticket = 0;
   Durability durability = Durability::kForced;
   TxnRecord record;
 };
@@ -107,18 +122,20 @@ struct Outgoing {
   TxnMessage message;
 };
 
-// The effects that both machines have: what to write, send and trim.
+// The effects that both machines have: the records to write, the messages to
+// send, and the old records to delete.
 struct TRIVET_EXPORT TxnEffects {
   std::vector<LogWrite> writes;
   std::vector<Outgoing> messages;
 
-  // Records before this index may be trimmed. 0 means no change.
+  // The driver may delete the log's records before this index, with
+  // LogStore::Trim. 0 means that there is nothing new to delete.
   LogIndex trim_before = 0;
 
-  // Set when the machine stops permanently. The driver must still report
-  // results to callers, and may perform or drop the other effects. The machine
-  // writes and sends nothing more. To recover, claim the log again and build a
-  // new machine.
+  // The reason why the machine has stopped permanently, if it has. The driver
+  // must still report results to callers, and may perform or drop the other
+  // effects. The machine writes and sends nothing more. To recover, claim the
+  // log again and build a new machine.
   std::optional<absl::Status> stopped;
 
   void Clear();  // Keeps the vectors' capacity.

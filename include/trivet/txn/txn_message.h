@@ -11,21 +11,26 @@
 //        | <----------------- HorizonRequest - |   (no recent horizon)
 //        | -- HorizonNotice -----------------> |
 //
-// HorizonRequest and HorizonNotice also travel in the opposite direction. A
-// coordinator that has begun a new epoch sends a HorizonRequest to ask for an
-// audit (see audit.h). The participant replies with a HorizonNotice once the
-// audit has passed. Both messages then carry the first transaction number of
-// the new epoch. Release 0.8 ignores both messages when they travel in this
-// opposite direction.
+// A participant is *in doubt* if it has voted yes and lacks the decision. The
+// *horizon* is the transaction number below which a participant may forget its
+// finished transactions; see PrepareRequest. An *audit* is a participant's
+// check that no commit was lost; see audit.h.
+//
+// HorizonRequest and HorizonNotice have a second use, in the opposite
+// direction. After a restart or a fail-over, a coordinator sends a
+// HorizonRequest to ask a participant for an audit. The participant replies
+// with a HorizonNotice once the audit has passed. In this use, both messages
+// carry the first transaction number of the restarted coordinator. trivet 0.8
+// ignores both messages in this use.
 //
 // The protocol (src/txn/DESIGN.md) tolerates lost, duplicated, delayed and
 // reordered messages.
 //
-// A payload is a sequence of versioned frames, so one envelope can carry many
-// messages. The encoding (src/txn/codec.h) contains the roles' names, not
-// PeerIds, and is stable (tests/golden/txn_message_v1).
+// Each message is encoded as a frame with a version number (src/txn/codec.h),
+// and one envelope of the transport can carry many frames. The encoding is
+// stable; tests/golden/txn_message_v1 checks that it does not change.
 //
-// Thread safety: values.
+// Thread safety: all types are plain values, and so thread-compatible.
 
 #ifndef TRIVET_TXN_TXN_MESSAGE_H_
 #define TRIVET_TXN_TXN_MESSAGE_H_
@@ -44,10 +49,13 @@
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 
-// A number that stands for a role's name. The code that drives a state machine
-// assigns these numbers. A PeerId is valid only within the process; messages
-// and records are encoded with names. A coordinator's name includes its log's
-// id. A participant's name is its address.
+// A number that stands for the name of a coordinator or participant. A
+// participant's name is its address. A coordinator's name is its address, '#',
+// and the id of its log.
+//
+// The code that runs a CoordinatorMachine or ParticipantMachine assigns these
+// numbers. A PeerId is valid only within one process, so encoded messages and
+// log records contain the names.
 enum class PeerId : uint32_t {};
 
 // A TxnId that has a PeerId in place of the coordinator's name.
@@ -73,7 +81,7 @@ struct TxnKey {
 //
 // `horizon` is the smallest transaction number for which the coordinator may
 // still need a vote or an ack from this participant. The participant may forget
-// finished branches below the horizon. The participant also rejects each
+// finished transactions below the horizon. The participant also rejects each
 // PrepareRequest whose number is below the horizon, so it cannot mistake a late
 // duplicate for new work.
 struct PrepareRequest {
@@ -83,9 +91,9 @@ struct PrepareRequest {
   // `key` and `is_look_up` are as in RunOptions.
   std::string key = {};
   bool is_look_up = false;
-  // If `key` is set, this lists the commits that this participant has not
-  // acknowledged, oldest first. The participant applies those commits before it
-  // runs `work`.
+  // The commits that this participant has not acknowledged, oldest first. The
+  // list is filled only if `key` is set. The participant applies those commits
+  // before it runs `work`, so that `work` sees their changes.
   std::vector<TxnNumber> after = {};
   std::string trace = {};  // See RunOptions.
 };
@@ -116,11 +124,15 @@ struct DecisionInquiry {
 
 // Asks for a HorizonNotice. A participant sends this request if it needs a
 // newer horizon in order to forget its finished transactions. It also sends the
-// request if it needs a CommitStatement for an audit.
+// request if it needs a CommitStatement, the coordinator's count of commits,
+// for an audit.
 struct HorizonRequest {
   PeerId coordinator{};
   // If `seen` is set, the request asks for a CommitStatement. The participant
-  // knows that the coordinator has issued all transaction numbers below `seen`.
+  // then has evidence that the coordinator has issued all transaction numbers
+  // below `seen`. If `seen` is above the coordinator's next number, the
+  // coordinator stops, because its log has lost records or another process has
+  // taken over.
   std::optional<TxnNumber> seen = std::nullopt;
 };
 // Announces a coordinator's horizon, with a CommitStatement if one was

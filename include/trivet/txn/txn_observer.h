@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// TxnObserver: the steps of each transaction, for traces and timings.
+// TxnObserver: callbacks that report the progress of each two-phase commit, for
+// tracing and timing. Pass an observer in the options of a *role*, that is, of
+// a coordinator or a participant.
 //
 //   struct SlowVotes : TxnObserver {
 //     void OnVote(const ObservedTxn& txn, std::string_view,
@@ -18,8 +20,8 @@
 //
 // Each OnBegin is followed by an OnEnd, at the latest when the coordinator or
 // participant is destroyed. Any of the calls between these two may be missing.
-// Look-ups of a request key, and the transactions that a role has recovered
-// from its log, are not reported.
+// Two kinds of transaction are not reported: those with RunOptions::is_look_up,
+// and those that a role has recovered from its log.
 
 #ifndef TRIVET_TXN_TXN_OBSERVER_H_
 #define TRIVET_TXN_TXN_OBSERVER_H_
@@ -35,35 +37,36 @@
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 
-// A transaction as one role, a coordinator or a participant, sees it.
+// The transaction that a call of TxnObserver is about.
 struct ObservedTxn : TxnContext {
   std::string role;        // The name of the coordinator or participant.
   absl::Duration elapsed;  // The time from OnBegin to this call.
 };
 
-// Override the methods that you need. They run like the role's other callbacks:
-// on the executor or in the role's destructor, one at a time. They must not
-// block or destroy the role. An observer of several roles must be thread-safe.
+// Override the methods that you need. A role calls them one at a time, on its
+// executor or in its destructor. They must not block, and must not destroy the
+// role. An observer of several roles must be thread-safe.
 class TRIVET_EXPORT TxnObserver {
  public:
   virtual ~TxnObserver() = default;
 
-  // Called when a coordinator asks for the votes, or when a participant passes
-  // the branch to its resource.
+  // Called when a coordinator asks for the votes, or when a participant asks
+  // its Resource to prepare the transaction.
   virtual void OnBegin(const ObservedTxn& /*txn*/) {}
 
   // A coordinator has counted a vote, or a participant's resource has voted.
   virtual void OnVote(const ObservedTxn& /*txn*/,
                       std::string_view /*participant*/, const Vote& /*vote*/) {}
 
-  // `decision` and `reason` are as in Outcome. On a participant, this method is
-  // called only after a yes vote, and the participant never learns the reason.
+  // The role has made or learned the decision. `decision` and `reason` are as
+  // in Outcome. A participant calls this method only if it has voted yes, and
+  // it never learns the reason for an abort.
   virtual void OnDecision(const ObservedTxn& /*txn*/,
                           std::optional<Decision> /*decision*/,
                           std::string_view /*reason*/) {}
 
-  // A participant has applied the decision. On a coordinator, this method is
-  // called only for commits.
+  // A participant has applied the decision. A coordinator calls this method
+  // only for commits, because participants do not acknowledge aborts.
   virtual void OnApplied(const ObservedTxn& /*txn*/,
                          std::string_view /*participant*/) {}
 

@@ -1,41 +1,48 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The log records from which each role recovers after a crash.
+// The log records from which the coordinator and the participants of a
+// two-phase commit recover after a crash. Each of these *roles* has its own
+// log.
+//
+// The table shows when each record is written. A *forced* record is synced to
+// disk before the role goes on, and a *lazy* record is not. A *horizon* is the
+// transaction number below which a participant may forget its finished
+// transactions. A participant's *resource* holds its data.
 //
 //   coordinator   LogIdentity    forced, first in a new log, always retained
 //                 CommitDecided  forced, before any DecisionNotice(kCommit)
 //                 Ended          lazy, after the last DecisionAck, once the
-//                                outcome was reported
+//                                outcome was reported to the caller
 //                 Forgotten      lazy, after Coordinator::Forget
-//                 HorizonPassed  forced, if a participant's horizon shows that
-//                                the log is outdated. Open then fails until a
-//                                repair appends another HorizonPassed, whose
-//                                horizon is the number 0.0
+//                 HorizonPassed  forced, when a participant reveals that this
+//                                log has lost records
 //   participant   LogOwner       lazy, first in a new log, always retained
 //                 Prepared       forced, before VoteReply(kYes)
-//                 Resolved       after the host applied it. A commit is forced,
-//                                before DecisionAck; an abort is lazy
-//                 Applied        lazy, after the host applied a commit or an
-//                                operator's decision
-//                 HorizonPassed  forced, before records below it are trimmed;
-//                                shares the next forced append
+//                 Resolved       after the resource has applied the decision.
+//                                For a commit: forced, before DecisionAck.
+//                                For an abort: lazy
+//                 Applied        lazy, after the resource has applied a commit
+//                                or an operator's decision
+//                 HorizonPassed  forced, before the records of transactions
+//                                below the horizon are deleted. It waits to
+//                                share the sync of the next forced record
 //                 Heuristic      forced, before an operator's decision is
 //                                applied
-//                 Forgotten      lazy, after an operator removed a verdict
+//                 Forgotten      lazy, after an operator has removed such a
+//                                decision from Participant::Verdicts
 //
-// A forced record is synced to disk before the role goes on, and a lazy record
-// is not. The coordinator never logs an abort: a transaction without a record
-// counts as aborted. The role's epoch needs no record, because LogStore::Claim
-// makes it durable.
+// The coordinator never logs an abort: a transaction without a record counts as
+// aborted. No record is needed for the *epoch*, the number that rises each time
+// a process opens the log, because LogStore::Claim stores the epoch durably.
 //
 // Replay must tolerate duplicate records, and a log whose oldest records are
-// missing. Both occur because compaction appends the records that are still
-// needed again, and then trims the log.
+// missing. Both are results of compaction, which appends copies of the records
+// that are still needed, and then deletes the oldest part of the log.
 //
 // The encoding (src/txn/codec.h) contains the roles' names, not PeerIds. It is
-// versioned and stable (tests/golden/txn_record_v1).
+// versioned, and tests/golden/txn_record_v1 checks that it does not change.
 //
-// Thread safety: values.
+// Thread safety: all types are plain values, and so thread-compatible.
 
 #ifndef TRIVET_TXN_TXN_RECORD_H_
 #define TRIVET_TXN_TXN_RECORD_H_
@@ -64,10 +71,11 @@ struct LogIdentity {
 struct CommitDecided {
   TxnKey txn;
   std::vector<PeerId> yes_voters;
-  // Empty in the record of a real transaction. A special record with the
-  // transaction number 0.0, which no real transaction has, uses this field to
-  // store how many commits each participant has had. An Ended record always
-  // follows that special record.
+  // How many transactions each participant has committed; audits (audit.h) need
+  // these counts. The field is empty in the record of a real transaction.
+  // Compaction stores the counts in special CommitDecided records, whose
+  // TxnNumber is {0, 0}. An Ended record always follows them, so that they look
+  // like a finished transaction.
   std::vector<uint64_t> counts = {};
 };
 // Every participant that voted yes has acknowledged the commit, so the
@@ -75,9 +83,10 @@ struct CommitDecided {
 struct Ended {
   TxnKey txn;
 };
-// In a coordinator's log: Coordinator::Forget was called for this commit. In a
-// participant's log: the operator's decision for this transaction was removed
-// from Participant::Verdicts.
+// In a coordinator's log: Coordinator::Forget was called for this commit, so
+// the commit no longer has to be reported to a caller. In a participant's log:
+// the operator's decision for this transaction was removed from
+// Participant::Verdicts.
 struct Forgotten {
   TxnKey txn;
 };
@@ -87,7 +96,8 @@ struct Prepared {
   std::string work;
   std::string result = {};  // See Vote.
 };
-struct Resolved {  // The coordinator's decision.
+// The coordinator's decision, as a participant has received it.
+struct Resolved {
   TxnKey txn;
   Decision decision = Decision::kAbort;
 };
@@ -96,14 +106,20 @@ struct Applied {
   TxnKey txn;
 };
 // In a participant's log: a horizon that the coordinator has sent (see
-// PrepareRequest). In a coordinator's log: a transaction number that a
-// participant has seen, but that this log has not issued. Such a number proves
-// that this log is outdated.
+// PrepareRequest).
+//
+// In a coordinator's log: a participant has revealed that this log has lost its
+// latest records, as after a restore from a backup. `horizon` is a transaction
+// number that the participant has seen, but that this log has not issued.
+// Coordinator::Open then fails, until a repair (repair.h) appends another
+// HorizonPassed whose `horizon` is {0, 0}.
 struct HorizonPassed {
   PeerId coordinator{};
   TxnNumber horizon;
 };
-struct Heuristic {  // An operator's decision.
+// A decision that an operator has made at a participant, without the
+// coordinator.
+struct Heuristic {
   TxnKey txn;
   Decision decision = Decision::kAbort;
 };
@@ -114,10 +130,14 @@ struct Heuristic {  // An operator's decision.
 struct LogOwner {
   std::string participant;
 
-  // These fields are set if the resource implements Identify. `resource` is the
-  // resource's id. The epoch that the resource has stored must lie between
-  // `epoch_min` and `epoch_max`. Participant::Open writes such a record with a
-  // forced append. If the log has several such records, the last one applies.
+  // These fields let Participant::Open check that the log and the resource
+  // belong together. They are set only if the resource implements
+  // Resource::Identify. `resource` is the resource's id. The epoch that
+  // Resource::Fence has stored must lie between `epoch_min` and `epoch_max`;
+  // otherwise the log or the data comes from a backup.
+  //
+  // A LogOwner with these fields is forced. If the log has several LogOwner
+  // records, the last one applies.
   std::string resource = {};
   uint64_t epoch_min = 0;
   uint64_t epoch_max = 0;
