@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// BlockingStore: the interface for adding a store of your own. You implement
-// two blocking methods. trivet calls them from a thread with a queue of
-// requests, and builds locks and shards on these two methods.
+// BlockingStore: the interface through which trivet can use a key-value store
+// of your own. You implement two blocking methods, Get and CompareAndSet.
+// trivet queues its requests, and calls the methods from a separate thread.
+// These two methods are all that trivet's locks and shards need from a store.
 //
 // RegisterStore in trivet/adapters/backends/register_store.h gives your store a
-// URL scheme. src/manual/stores/own-store.md shows a whole store.
+// URL scheme. src/manual/stores/own-store.md shows a complete implementation.
 
 #ifndef TRIVET_STORE_BLOCKING_STORE_H_
 #define TRIVET_STORE_BLOCKING_STORE_H_
@@ -21,22 +22,26 @@
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 
-// Get and CompareAndSet have the same contract as in VersionedStore. They run
-// one at a time, on a thread that trivet starts, and must not throw.
+// Get and CompareAndSet have the same contract as in VersionedStore: each key
+// is a linearizable register, whose version rises with every write. The two
+// methods run one at a time, on a thread that trivet starts, and must not
+// throw.
 //
-// Give each call a time-out well below the ttl of your leases. Return
-// kUnavailable if the call times out or the store is unreachable. trivet then
-// fails all queued requests with the same error, so that requests do not pile
-// up during an outage.
+// Give each call a time-out well below the time to live (ttl) of the lock
+// leases that the store holds. Return kUnavailable if the call times out or the
+// store is unreachable. trivet then fails all queued requests with the same
+// error, so that requests do not pile up during an outage.
 //
-// A wait for a lock fails if a call returns kInvalidArgument,
-// kPermissionDenied, kUnauthenticated, kUnimplemented or kDataLoss. After any
-// other error, the wait retries.
+// A caller that is waiting for a lock gets an error if Get or CompareAndSet
+// returns kInvalidArgument, kPermissionDenied, kUnauthenticated, kUnimplemented
+// or kDataLoss. After any other error, trivet retries, and the caller keeps
+// waiting.
 class TRIVET_EXPORT BlockingStore {
  public:
   virtual ~BlockingStore() = default;
 
-  // Returns version 0 if `key` was never written.
+  // Returns the value and the version of `key`. The version is 0 if `key` was
+  // never written.
   virtual absl::StatusOr<VersionedValue> Get(const std::string& key) = 0;
 
   // Writes `value` durably if `key` is still at `expected_version`, and returns
@@ -47,15 +52,15 @@ class TRIVET_EXPORT BlockingStore {
                                                  const std::string& value) = 0;
 };
 
-// Returns a VersionedStore that owns `store`, and calls it on a new thread.
-// Errors:
+// Wraps `store` in trivet's asynchronous interface, VersionedStore. The
+// returned object owns `store`, and calls its methods on a new thread. Errors:
 //   kInvalidArgument    `store` is null.
 //   kResourceExhausted  the thread cannot be started.
 //
 // The returned store is thread-safe. Its callbacks run on the new thread, and
-// must not block or destroy the store. Its destructor waits for the running
-// call, and fails the queued calls with kUnavailable. In a forked child, every
-// call fails.
+// must neither block nor destroy the returned store. Its destructor waits for
+// any running call of `store`, and fails the queued calls with kUnavailable. In
+// a forked child, every call fails.
 TRIVET_EXPORT absl::StatusOr<std::unique_ptr<VersionedStore>>
 MakeVersionedStore(std::unique_ptr<BlockingStore> store);
 
