@@ -2,10 +2,11 @@
 //
 // trivet's version, and the macros that all of its headers use.
 //
-// Every later release keeps the interfaces of this one; see the README. The
-// binary interface may change with the minor version. The inline namespace and
-// the soname change with the minor version too, so a program that is already
-// built keeps loading the version that it was linked with.
+// Every later release keeps the source interfaces (API) of this release; see
+// the README. The binary interface (ABI) may change with each minor version.
+// Each minor version therefore has its own inline namespace and soname, so that
+// a program that is already built keeps loading the version that it was linked
+// with.
 
 #ifndef TRIVET_CONFIG_H_
 #define TRIVET_CONFIG_H_

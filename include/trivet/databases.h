@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// One commit over several databases, on your own connections. Start with
-// DatabaseTransaction. Link trivet::trivet, which also brings the databases'
-// client libraries; src/manual/transactions/across-databases.md is the guide.
+// The header to include for a transaction that commits atomically in several
+// databases, on connections that your program has opened. Start with
+// DatabaseTransaction. Link trivet::trivet, which also links the databases'
+// client libraries. The guide is src/manual/transactions/across-databases.md.
 
 #ifndef TRIVET_DATABASES_H_
 #define TRIVET_DATABASES_H_
@@ -14,7 +15,8 @@
 #include "trivet/host/process_log.h"
 #include "trivet/txn/transaction.h"
 
-// These are installed only if trivet was built with them.
+// Optional adapters. Each header is installed only if trivet was built with
+// that adapter.
 #if __has_include("trivet/adapters/mysql/mysql_database.h")
 #include "trivet/adapters/mysql/mysql_database.h"
 #endif

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Transactions and locks inside your own server: on its event loop, its network
-// and its key-value store. Start with embed::Host. Link trivet::embed;
-// src/manual/transactions/own-server.md is the guide.
+// The header to include for running transactions and locks inside your own
+// server. trivet then uses the server's event loop, network and key-value
+// store. Start with embed::Host. Link trivet::embed. The guide is
+// src/manual/transactions/own-server.md.
 
 #ifndef TRIVET_EMBED_H_
 #define TRIVET_EMBED_H_

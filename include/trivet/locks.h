@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Locks in any store, from a URL. Start with Locks::RunLocked, RunShared,
-// RunOncePer, LockedWorker or Partitions. Link trivet::trivet;
-// src/manual/locks/take-a-lock.md is the guide.
+// The header to include for distributed locks. The locks are kept in a store
+// that you name by a URL, such as a PostgreSQL or Redis server. Start with
+// Locks::RunLocked, RunShared, RunOncePer, LockedWorker or Partitions. Link
+// trivet::trivet. The guide is src/manual/locks/take-a-lock.md.
 
 #ifndef TRIVET_LOCKS_H_
 #define TRIVET_LOCKS_H_
@@ -26,7 +27,9 @@
 #include "trivet/lock/lock_observer.h"
 #include "trivet/lock/once_options.h"
 
-// The fencing-token checks for each store whose adapter is installed.
+// Checks of fencing tokens, with which a store rejects the writes of a lock's
+// former holder. Each header is installed only if trivet was built with the
+// adapter for that store.
 #if __has_include("trivet/adapters/etcd/etcd_fence.h")
 #include "trivet/adapters/etcd/etcd_fence.h"
 #endif

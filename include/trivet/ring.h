@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Consistent hashing: which node owns a key? Start with HashRing. Link
-// trivet::trivet; src/manual/ring/route-keys.md is the guide.
+// The header to include for consistent hashing, which assigns keys to nodes.
+// Start with HashRing. Link trivet::trivet. The guide is
+// src/manual/ring/route-keys.md.
 
 #ifndef TRIVET_RING_H_
 #define TRIVET_RING_H_

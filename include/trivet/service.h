@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Requests that take effect once, across services. Start with
-// ElectedCoordinator::RunOnceOrError. Link trivet::trivet;
-// src/manual/transactions/across-services.md is the guide.
+// The header to include for transactions across services. A request changes the
+// data of all its services or of none, and takes effect only once even if it is
+// retried. Start with ElectedCoordinator::RunOnceOrError. Link trivet::trivet.
+// The guide is src/manual/transactions/across-services.md.
 
 #ifndef TRIVET_SERVICE_H_
 #define TRIVET_SERVICE_H_
@@ -19,7 +20,8 @@
 #include "trivet/txn/transaction.h"
 #include "trivet/txn/txn_observer.h"
 
-// These are installed only if trivet was built with them.
+// Optional adapters. Each header is installed only if trivet was built with
+// that adapter.
 #if __has_include("trivet/adapters/node/node.h")
 #include "trivet/adapters/node/node.h"
 #endif

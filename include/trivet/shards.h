@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Sharded data that trivet moves between nodes automatically. Start with
-// ShardNode. Link trivet::trivet; src/manual/shards/build-a-service.md is the
-// guide.
+// The header to include for a sharded service, whose shards trivet moves
+// between nodes automatically. Start with ShardNode. Link trivet::trivet. The
+// guide is src/manual/shards/build-a-service.md.
 
 #ifndef TRIVET_SHARDS_H_
 #define TRIVET_SHARDS_H_
@@ -19,7 +19,8 @@
 #include "trivet/shards/shard_report.h"
 #include "trivet/shards/shard_router.h"
 
-// These are installed only if trivet was built with them.
+// Optional adapters. Each header is installed only if trivet was built with
+// that adapter.
 #if __has_include("trivet/adapters/backends/locks.h")
 #include "trivet/adapters/backends/locks.h"
 #endif
