@@ -1,18 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// CasLockBackend: leases on any store with compare-and-set and no clock.
+// CasLockBackend: implements leases on any store that has compare-and-set
+// (CAS). The store needs no clock. In this picture, v7 and v9 are versions of
+// one key:
 //
 //   holder     CAS(v7 -> lease A, ttl 15 s, token 8)   CAS(beat) ... silence
 //   contender        reads v9    reads v9    reads v9
 //                    |<------- ttl --------->| CAS(v9 -> lease B, token 10)
 //
 // Each lock has one register (a key of the VersionedStore), which holds the
-// lease id, the ttl and a counter that each renewal increments (`beat` in the
-// picture). A contender, which is a process that wants the lock, takes the lock
-// over only after it has seen the register stay unchanged for the whole stored
-// ttl. The contender measures that time on its own clock, from the *reply* to
-// its first read of the register's current version. The clocks of two machines
-// are therefore never compared.
+// lease's id, its time to live (ttl), and a counter that each renewal
+// increments (`beat` in the picture). A contender, which is a process that
+// wants the lock, takes the lock over only after it has seen the register stay
+// unchanged for the whole stored ttl. The contender measures that time on its
+// own clock, from the *reply* to its first read of the register's current
+// version. The clocks of two machines are therefore never compared.
 //
 // The fencing token is the register's version before the grant, plus one. The
 // token is stored in the register's value, and renewals keep it.
@@ -21,24 +23,26 @@
 // for a whole ttl. Such a process takes the lock over from a dead holder in one
 // of two ways:
 //
-//   * At once, if the store reports a VersionedValue::age of at least the ttl.
-//     A process that reads the register more often than once per ttl ignores
-//     the reported age of a new version. It measures the age with its own reads
-//     instead.
+//   * At once, if the store reports that the register's last write is at least
+//     a ttl old (VersionedValue::age). A process that reads the register more
+//     often than once per ttl does not rely on this report for a version that
+//     appears between its reads. It measures that version's age on its own
+//     clock.
 //   * Otherwise, the first process writes the time at which it saw the lease
 //     into a second register, "trivet/seen/NAME". A later process takes the
 //     lock over if it finds the lease unchanged at least ttl + 1 s after that
-//     time. Both processes must have the same Executor::ClockName(). For a
-//     ThreadExecutor, that means the same machine since its last boot.
+//     time. Both processes must use the same clock, as identified by
+//     Executor::ClockName(). With a ThreadExecutor, they must run on the same
+//     machine, with no reboot between them.
 //
 // Delete a lock's register, "trivet/lock/NAME", only while the lock is free. If
 // you delete the register of a held lock, the result depends on which process
 // requests the lock next. A process that recently saw the lock held recreates
 // the register, and marks the lock as held for one more ttl. Any other process
 // gets the lock at once. Tokens still rise if the store's versions keep rising
-// after a deletion, as in etcd, PostgreSQL and SQLite. If a restore sets a
-// register back to an earlier version in which the lock was free, the register
-// is treated as deleted.
+// after a deletion, as in etcd, PostgreSQL and SQLite. Restoring a backup may
+// set a register back to a version in which the lock was free. The backend
+// treats such a register as deleted.
 //
 // A register that holds anything but a trivet lease is never overwritten.
 // Requests for that lock fail with kDataLoss, or with kUnimplemented if a newer
@@ -49,8 +53,9 @@
 // register unchanged. A contender can therefore take over an expired lease even
 // if its attempts are far apart.
 //
-// The destructor completes pending requests with kUnavailable. A request made
-// from one of those callbacks fails the same way, inside the call.
+// The destructor completes pending requests with kUnavailable. If the callback
+// of such a request makes a new request, the new request fails with
+// kUnavailable before its method returns.
 //
 // Thread safety: thread-safe.
 

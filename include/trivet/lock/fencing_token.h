@@ -39,16 +39,17 @@ TRIVET_NAMESPACE_BEGIN
 enum class FenceStrength {
   kNone,                     // Tokens have no order, as with QuorumLockBackend.
   kMonotonicUnlessDataLost,  // Tokens may decrease after a Redis fail-over.
-  kMonotonic,                // Tokens decrease only if the store is restored.
+  kMonotonic,                // Only restoring a backup can decrease tokens.
 };
 
-// "none", "monotonic unless data is lost", "monotonic".
+// Returns "none", "monotonic unless data is lost" or "monotonic".
 TRIVET_EXPORT std::string_view ToString(FenceStrength strength);
 
-// Tokens are partially ordered. `generation` changes when the lock store is
-// rebuilt, and tokens of different generations cannot be compared. A
-// FencingGate therefore refuses a token whose generation differs from that of
-// its highest token. There is no operator<; use CheckFence.
+// Tokens are partially ordered. `value` rises with each grant of a lock.
+// `generation` changes when the store that keeps the locks is rebuilt, as when
+// Redis has lost its data. Tokens of different generations cannot be compared.
+// A FencingGate therefore refuses a token whose generation differs from that of
+// the highest token it has admitted. There is no operator<; use CheckFence.
 struct FencingToken {
   uint64_t generation = 0;
   uint64_t value = 0;  // 0 is smaller than every granted token.
@@ -65,8 +66,9 @@ struct FencingToken {
   }
 };
 
-// Convert to and from "generation.value". ParseFencingToken returns
-// kInvalidArgument for any text that ToString would not produce.
+// These functions convert a token to and from the text "generation.value".
+// ParseFencingToken returns kInvalidArgument for any text that ToString would
+// not produce.
 TRIVET_EXPORT std::string ToString(FencingToken token);
 TRIVET_EXPORT absl::StatusOr<FencingToken> ParseFencingToken(
     std::string_view text);
@@ -77,7 +79,7 @@ TRIVET_EXPORT absl::StatusOr<FencingToken> ParseFencingToken(
 //   OK                   Admit the write and store `token` as the highest.
 //   kFailedPrecondition  The token is stale: a later holder has written.
 //   kAborted             The generations differ. An operator must decide which
-//                        generation's lock store is the valid one.
+//                        of the two generations to accept.
 //   kInvalidArgument     The token's value is 0, which is never valid.
 TRIVET_EXPORT absl::Status CheckFence(std::optional<FencingToken> highest,
                                       FencingToken token);

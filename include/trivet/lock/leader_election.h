@@ -51,24 +51,25 @@ class TRIVET_EXPORT LeaderEvents {
  public:
   virtual ~LeaderEvents() = default;
 
-  // The candidate became the leader. It may already have been deposed again;
-  // see CheckLeading.
+  // The candidate became the leader. `term` is the fencing token of its lease
+  // on the lock. The lease may already be lost when this method runs, so call
+  // LeaderElection::CheckLeading before you act.
   virtual void OnElected(FencingToken term) = 0;
 
   // The leader lost its lease and is a candidate again.
   virtual void OnDeposed(absl::Status why) = 0;
 
-  // The campaign ended because of a permanent error: the name is invalid, the
-  // store lacks a required feature (kUnimplemented), or LockClient::CancelWaits
-  // was called.
+  // The campaign ended because of a permanent error: the election's name is
+  // invalid, the store lacks a required feature (kUnimplemented), or
+  // LockClient::CancelWaits was called.
   virtual void OnCampaignFailed(absl::Status why) = 0;
 
   // An attempt to get the lock has failed, for example because a permission is
   // missing. The campaign goes on after a pause, which grows up to 10 s. An
   // outage of the store causes only one call of this method, a few seconds
-  // after the outage begins. CheckLeading also reports these errors and those
-  // of OnCampaignFailed.
-  // NOLINTNEXTLINE(performance-unnecessary-value-param): like the others.
+  // after the outage begins. LeaderElection::CheckLeading also reports the
+  // errors that are passed to this method or to OnCampaignFailed.
+  // NOLINTNEXTLINE(performance-unnecessary-value-param): as in OnDeposed.
   virtual void OnCampaignError(absl::Status /*why*/) {}
 };
 
@@ -78,8 +79,9 @@ class TRIVET_EXPORT LeaderElection {
   LeaderElection(LockClient* client, std::string election,
                  LeaderEvents* events);
 
-  // Resigns without waiting for the backend. Waits for a callback that is
-  // running on another thread. No callback starts afterwards.
+  // Resigns without waiting for the store to confirm the release of the lock.
+  // Waits for a LeaderEvents callback that is running on another thread. No
+  // callback starts afterwards.
   ~LeaderElection();
   LeaderElection(const LeaderElection&) = delete;
   LeaderElection& operator=(const LeaderElection&) = delete;
@@ -89,13 +91,15 @@ class TRIVET_EXPORT LeaderElection {
   void Campaign();
 
   // Ends the campaign, and any leadership, immediately. Does not call
-  // OnDeposed. If this object is the leader, `done` behaves as in
-  // Lease::ReleaseAsync and runs after any LeaderEvents callback in progress.
-  // If this object is not the leader, `done` runs inside this call.
+  // OnDeposed. If this object is the leader, the call releases the lock, and
+  // `done` receives the result as in Lease::ReleaseAsync. `done` then runs
+  // after any LeaderEvents callback in progress. If this object is not the
+  // leader, `done` runs inside this call.
   void ResignAsync(absl::AnyInvocable<void(absl::Status) &&> done);
   absl::Status Resign();  // REQUIRES: executor->MayBlock().
 
-  // Returns a future or an awaitable; see trivet/host/completion.h.
+  // Takes a completion token, such as kFuture, in place of the callback, and
+  // returns a future or an awaitable. See trivet/host/completion.h.
   template <typename Token, typename = typename Token::IsCompletionToken>
   auto ResignAsync(const Token& token) {
     return token.template Start<absl::Status>(

@@ -2,6 +2,12 @@
 //
 // LeaseMachine: the lifecycle of one lease, as a pure state machine.
 //
+// The machine does no I/O. Its *driver* passes events to Step, and carries out
+// the effects that Step returns. The main effects are requests to a
+// LockBackend: Acquire, Renew, Release and AwaitRelease. A request has an
+// *unknown outcome* if it fails or times out, because the backend may still
+// have executed it.
+//
 //               granted
 //   kAcquiring ---------> kHeld (renews periodically)
 //     ^    | refused,      |  |
@@ -14,32 +20,38 @@
 //     v
 //   kReleased (terminal)
 //
-// Invariants, asserted where possible. Test names carry these labels.
+// The machine keeps the following invariants, and asserts them where possible.
+// The names of tests contain the labels L1 to L8.
 //
 //   L1  A lease's *validity* is the time for which its holder may rely on it.
 //       Validity counts from the moment a request was *sent*, and ends at
-//       sent + granted_ttl / clock_rate_bound - margin. A grant may stem from
-//       an earlier request whose outcome was unknown. In that case, the machine
-//       confirms the grant with a renewal before the lease counts as held.
+//       sent + granted_ttl / clock_rate_bound - margin. LeaseOptions supplies
+//       clock_rate_bound and margin. A grant may stem from an earlier request
+//       whose outcome was unknown, and the start of its validity is then
+//       unknown too. In that case, the machine renews the lease before the
+//       lease counts as held.
 //   L2  If a step runs at or after the end of the validity, the machine enters
 //       kLost before it handles the step's event. kLost is final.
 //   L3  One machine handles one acquisition of a lock. All its retries use the
 //       same lease id.
 //   L4  If a request has an unknown outcome, the machine assumes neither that
 //       the lock is free nor that it holds the lock. It retries, or sends a
-//       Release. It also sends a Release when it gives up waiting.
+//       Release. It also sends a Release when it gives up waiting, in order to
+//       leave the store's queue of waiters.
 //   L5  A reply to an Acquire may arrive after the machine has given up,
 //       released or lost the lease. The machine then sends a Release, because
 //       the Acquire may have left a grant or an entry in the store's queue. A
-//       late reply never revives a lost lease. A held lease keeps its first
-//       token.
-//   L6  Hints (MaybeFreed) may be lost, late, duplicated or spurious.
+//       late reply never revives a lost lease. If a late reply arrives while
+//       the lease is held, the lease keeps its fencing token.
+//   L6  The event MaybeFreed is only a hint that the lock may be free. The
+//       machine stays correct if hints are lost, late, duplicated or spurious.
 //   L7  The machine renews after min(renew_after, granted_ttl / 3), so two
 //       attempts to renew fit into the validity. A renewal never shortens the
 //       validity. If a renewal returns a different token, the lease is lost.
 //   L8  A refused renewal leads to kLost, and a refused release to kReleased.
 //
-// No I/O, no clock, no threads, no virtual calls. Thread-compatible.
+// The machine reads no clock, starts no thread and makes no virtual calls. It
+// is thread-compatible.
 
 #ifndef TRIVET_LOCK_LEASE_MACHINE_H_
 #define TRIVET_LOCK_LEASE_MACHINE_H_
@@ -71,20 +83,21 @@ enum class LeaseState {
   kLost,
 };
 
-// "acquiring", "waiting", ...
+// Returns the state's name, such as "acquiring".
 TRIVET_EXPORT std::string_view ToString(LeaseState state);
 
 class TRIVET_EXPORT LeaseMachine {
  public:
   // --- Events ----------------------------------------------------------------
   // The client asks for the lock.
-  struct Started {  // REQUIRES: is the first event, and occurs once.
-    MonotonicTime give_up_at;
-    bool wait = true;  // If false, makes one attempt only.
+  struct Started {             // REQUIRES: is the first event, and occurs once.
+    MonotonicTime give_up_at;  // When to stop waiting for the lock.
+    bool wait = true;          // If false, makes one attempt only.
     // If true, the first attempt is finished even if it outlasts `give_up_at`.
     bool finish_first_attempt = false;
-    // While the machine waits for the lock, it uses this value in place of
-    // LeaseOptions::retry_min and retry_max, wherever this value is larger.
+    // Slows down the polling of a lock. While the machine waits for the lock,
+    // it raises the bounds of its backoff, LeaseOptions::retry_min and
+    // retry_max, to at least this value.
     absl::Duration poll = {};
   };
   // Stops waiting for the lock. A lease that is already held stays held.
@@ -108,22 +121,21 @@ class TRIVET_EXPORT LeaseMachine {
     uint64_t request;
     absl::StatusOr<bool> reply;
   };
-  // AwaitRelease has completed, so the lock may be free.
+  // The backend's AwaitRelease has completed, so the lock may be free.
   struct MaybeFreed {};
   using Event = std::variant<Started, Cancelled, ReleaseRequested, Ticked,
                              Acquired, Renewed, Released, MaybeFreed>;
 
   // --- Effects ---------------------------------------------------------------
   enum class Method { kAcquire, kRenew, kRelease, kAwaitRelease };
-  // A call that the driver must make on the backend. The event with the reply
-  // must have `id` as its `request`.
+  // A call that the driver must make on the backend. When the driver passes the
+  // reply to Step, it must set the event's field `request` to `id`.
   struct Request {
     uint64_t id;
     Method method;
     MonotonicTime deadline;  // The deadline to pass to the backend.
   };
-  // What the driver must do after a step. The driver is the code that passes
-  // events to the machine.
+  // What the driver must do after a step.
   struct Effects {
     std::vector<Request> requests;      // The calls to make on the backend.
     std::optional<LeaseState> entered;  // The new state, if it changed.
@@ -140,10 +152,11 @@ class TRIVET_EXPORT LeaseMachine {
   // REQUIRES: `now` does not decrease from step to step.
   void Step(MonotonicTime now, Event&& event, Effects* effects);
 
-  // Optional. Pass the value of LockBackend::Progress before each Step. If the
-  // value has changed by the time that an attempt to acquire would time out,
-  // the backend is still working. The machine then extends the attempt by
-  // another request_timeout, up to 14 times.
+  // Keeps an attempt to acquire from timing out while the backend is still
+  // working. The driver may pass the value of LockBackend::Progress before each
+  // Step. That value changes whenever the backend hears from a server. If it
+  // has changed when the attempt would time out, the machine extends the
+  // attempt by another LeaseOptions::request_timeout, up to 14 times.
   void NoteProgress(uint64_t progress) { progress_ = progress; }
 
   // Returns when the next Ticked event is due, or InfiniteFuture if none is.
@@ -216,11 +229,12 @@ class TRIVET_EXPORT LeaseMachine {
   FencingToken token_;
   MonotonicTime valid_until_ = MonotonicTime::InfinitePast();
   absl::Duration renew_every_;
-  // The cause that the machine reports if the wait fails or the lease runs out
-  // now.
+  // Why the latest request has failed or was refused. The machine reports this
+  // cause if it gives up the wait, or if the lease runs out.
   absl::Status last_error_;
   // The status of the latest reply to an Acquire or a Renew, even if that reply
-  // came after its request had timed out.
+  // came after its request had timed out. The errors of later time-outs quote
+  // this status, because it may name their cause.
   absl::Status last_reply_;
 
   MonotonicTime now_ = MonotonicTime::InfinitePast();
@@ -231,8 +245,9 @@ class TRIVET_EXPORT LeaseMachine {
   // stops retrying the release, depending on its state.
   MonotonicTime limit_at_ = MonotonicTime::InfiniteFuture();
 
-  bool wait_ = true;
-  // True once an Acquire has had an unknown outcome.
+  bool wait_ = true;  // Started::wait.
+  // True once an Acquire has had an unknown outcome. A later grant may stem
+  // from that Acquire, so the machine must confirm the grant with a Renew (L1).
   bool in_doubt_ = false;
   // True if the machine has a grant that it must confirm with a Renew before
   // the lease counts as held (L1).
@@ -247,16 +262,19 @@ class TRIVET_EXPORT LeaseMachine {
   uint64_t last_request_ = 0;
   // The id of the request whose reply the machine is waiting for, or 0.
   uint64_t current_ = 0;
-  // The id of the request whose reply made the machine enter kHeld.
+  // The id of the request whose reply made the machine enter kHeld. A reply to
+  // an older Renew may refer to an earlier grant, so such a reply cannot end
+  // the lease.
   uint64_t held_from_ = 0;
   // Only the reply to a Release with at least this id ends kReleasing. An
-  // earlier Release may have reached the backend before a late Acquire (L5).
+  // earlier Release may have reached the backend before a delayed Acquire, and
+  // would then not have undone that Acquire (L5).
   uint64_t release_from_ = 0;
   MonotonicTime give_up_at_;
   absl::Duration poll_;
   // The ids and send times of the newest requests that have had no reply.
   std::vector<Sent> sent_;
-  uint64_t progress_ = 0;
+  uint64_t progress_ = 0;  // The latest argument of NoteProgress.
   // The value that progress_ had when the timeout of the request current_ was
   // last set.
   uint64_t progress_before_ = 0;

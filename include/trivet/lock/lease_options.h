@@ -2,6 +2,9 @@
 //
 // LeaseOptions: a lease's duration and its renewal and retry schedule.
 //
+// The picture starts when the request for the lease is sent. `rate` stands for
+// clock_rate_bound.
+//
 //   sent   renew_after        2 * renew_after            ttl / rate - margin
 //     |---------|-------------------|--------------------------|
 //     held      first renewal       second, if that failed     Lost
@@ -28,9 +31,9 @@ struct TRIVET_EXPORT LeaseOptions {
   // after that third.
   absl::Duration renew_after = absl::Seconds(5);
 
-  // A request is retried if the store is silent for this long; see
-  // LockBackend::Progress. While the lease is held, this timeout is capped at
-  // the interval between renewals.
+  // A request is retried if the backend hears nothing from its store for this
+  // long (see LockBackend::Progress). While the lease is held, this timeout is
+  // capped at the interval between renewals.
   absl::Duration request_timeout = absl::Seconds(2);
 
   // Bounds of the jittered exponential backoff between retries, and between
@@ -39,18 +42,21 @@ struct TRIVET_EXPORT LeaseOptions {
   absl::Duration retry_max = absl::Seconds(2);
 
   // The largest factor by which the backend's clock may run faster than this
-  // process's clock.
+  // process's clock. The holder divides the ttl by this factor, so that it
+  // stops relying on the lease before the backend ends the lease.
   double clock_rate_bound = 1.01;
 
-  // The holder treats its lease as ending this much earlier, because a backend
-  // may round times to milliseconds.
+  // The holder treats its lease as ending this much earlier than computed,
+  // because a backend may round times to milliseconds.
   absl::Duration margin = absl::Milliseconds(1);
 
-  // Returns kInvalidArgument unless all of these conditions hold. Every
-  // duration is positive and finite, except that margin may be zero. retry_min
-  // <= retry_max. clock_rate_bound is in [1, 2]. Two attempts to renew fit into
-  // the time for which a lease is valid: 2 * min(renew_after, ttl / 3) +
-  // retry_min < ttl / clock_rate_bound - margin.
+  // Returns kInvalidArgument unless all of these conditions hold:
+  // - Every duration is positive and finite, except that margin may be zero.
+  // - retry_min is at most retry_max.
+  // - clock_rate_bound is in [1, 2].
+  // - Two attempts to renew fit into the time for which a lease is valid. That
+  //   is, 2 * min(renew_after, ttl / 3) + retry_min is less than
+  //   ttl / clock_rate_bound - margin.
   absl::Status Validate() const;
 };
 

@@ -45,11 +45,11 @@ class TRIVET_EXPORT LeaseSet {
   LeaseSet& operator=(LeaseSet&&) noexcept = default;
   ~LeaseSet() = default;  // Releases without waiting for the backend.
 
-  // Sorted by lock name.
+  // Returns the leases, sorted by lock name.
   const std::vector<Lease>& leases() const { return leases_; }
 
-  // Returns the token for `lock`. If `lock` is not in the set, the token's
-  // value is 0, which every FencingGate refuses.
+  // Returns the fencing token for `lock`. If `lock` is not in the set, the
+  // token's value is 0, which every FencingGate refuses.
   FencingToken fencing_token(std::string_view lock) const;
 
   // CheckHeld returns the first error of Lease::CheckHeld, or OK if all leases
@@ -57,7 +57,8 @@ class TRIVET_EXPORT LeaseSet {
   absl::Status CheckHeld() const;
   absl::Duration ValidFor() const;
 
-  // Like Lease::OnLost. Calls `on_lost` once, for the first lease that is lost.
+  // Calls `on_lost` once, for the first lease of the set that is lost. See
+  // Lease::OnLost for the details.
   void OnLost(absl::AnyInvocable<void(absl::Status why) &&> on_lost);
 
   // Releases all leases; none counts as held after this call. When every
@@ -66,7 +67,8 @@ class TRIVET_EXPORT LeaseSet {
   void ReleaseAsync(absl::AnyInvocable<void(absl::Status) &&> done);
   absl::Status Release();  // REQUIRES: executor->MayBlock().
 
-  // Returns a future or an awaitable; see trivet/host/completion.h.
+  // Takes a completion token, such as kFuture, in place of the callback, and
+  // returns a future or an awaitable. See trivet/host/completion.h.
   template <typename Token, typename = typename Token::IsCompletionToken>
   auto ReleaseAsync(const Token& token) {
     return token.template Start<absl::Status>(
@@ -81,7 +83,7 @@ class TRIVET_EXPORT LeaseSet {
 
 // A handle that cancels a LockAllAsync call, which then fails with kCancelled.
 // Cancel does nothing once the call has completed. The handle may outlive the
-// client.
+// LockClient.
 class TRIVET_EXPORT LockAllWaiting {
  public:
   LockAllWaiting() = default;  // Cancel does nothing.
@@ -110,7 +112,8 @@ TRIVET_EXPORT absl::StatusOr<LeaseSet> LockAll(LockClient* client,
                                                std::vector<std::string> locks,
                                                absl::Duration timeout);
 
-// Returns a future or an awaitable; see trivet/host/completion.h.
+// Takes a completion token, such as kFuture, in place of the callback, and
+// returns a future or an awaitable. See trivet/host/completion.h.
 template <typename Token, typename = typename Token::IsCompletionToken>
 auto LockAllAsync(LockClient* client, std::vector<std::string> locks,
                   absl::Duration timeout, const Token& token) {

@@ -6,19 +6,24 @@
 //   LeaseMachine  --Acquire, Renew, Release-->  LockBackend
 //   (policy)      <--grant, refusal, error----  (lock state)
 //
-// A backend has no renewal timers, retries or policy. It alone decides who
-// holds a lock and when a lease expires. It measures `ttl` on its own clock.
-// The conformance suite tests each clause of this contract on every backend in
-// trivet:
+// A *lease* gives a lock to one holder for a limited time, its `ttl`. The
+// backend alone decides which lease holds a lock and when that lease expires.
+// It measures `ttl` on its own clock. The backend has no renewal timers and no
+// retries. Its caller, a LockClient, renews and retries, with one LeaseMachine
+// for each lease.
+//
+// The backend must keep the following clauses. The conformance suite tests each
+// clause on every backend in trivet. A lease_id is the unique id that the
+// client chooses for one acquisition (see LeaseKey).
 //
 //   Exclusive    At most one lease per lock is live at any moment of the
 //                backend's clock.
-//   Fenced       Each new lease on a lock has a larger token than every earlier
-//                lease on that lock. This holds even after an expiry, a
-//                release, a restart, or the deletion of the directory that
-//                contains the lock. Traits().fence states how reliably the
-//                backend keeps this clause, and the suite checks that statement
-//                too.
+//   Fenced       Each new lease on a lock has a larger fencing token than every
+//                earlier lease on that lock. This holds even after an expiry, a
+//                release or a restart. In a store with directories, such as
+//                ZooKeeper, it also holds after the lock's directory is
+//                deleted. Traits().fence states how reliably the backend keeps
+//                this clause, and the suite checks that statement too.
 //   Idempotent   Acquire with the lease_id that holds the lock returns that
 //                same grant again, token unchanged. This lets a client repeat a
 //                request whose reply was lost.
@@ -27,11 +32,11 @@
 //   Not before   A lease never ends earlier than `granted_ttl` after the
 //                request that granted or renewed it reached the backend.
 //   In line      If Traits().fair is true, a refused lease_id keeps its place
-//                in the queue until it gets the lock, Release is called for it,
-//                or its ttl runs out.
+//                in the lock's queue of waiters until it gets the lock, Release
+//                is called for it, or its ttl runs out.
 //
 // Thread safety: implementations must allow every method from any thread, also
-// from inside `done`.
+// from inside a request's callback.
 
 #ifndef TRIVET_LOCK_LOCK_BACKEND_H_
 #define TRIVET_LOCK_LOCK_BACKEND_H_
@@ -56,7 +61,8 @@ TRIVET_NAMESPACE_BEGIN
 
 // Identifies one acquisition. `lease_id` is globally unique and unguessable:
 // trivet builds a new id for each acquisition from the kernel's random bytes,
-// and uses the same id in every retry. `owner` is a human-readable label.
+// and uses the same id in every retry. `owner` is a human-readable label for
+// the client.
 struct LeaseKey {
   std::string lock;
   std::string lease_id;
@@ -65,24 +71,26 @@ struct LeaseKey {
 
 // A lease that a backend has granted or renewed.
 struct LeaseGrant {
-  // Traits().fence states how reliably tokens increase.
+  // The lease's fencing token. LockBackendTraits::fence states how reliably
+  // tokens increase.
   FencingToken token;
   absl::Duration granted_ttl;  // May exceed the requested ttl.
 };
 
-// The holder of a lock. `owner` is the holder's LeaseKey::owner. If a client
-// other than trivet holds the lock, `owner` is empty and the token is 0.
+// The holder of a lock. `owner` is the holder's LeaseKey::owner. If a program
+// that does not use trivet holds the lock, `owner` is empty and the token is 0.
 struct LeaseHolder {
   std::string owner;
   FencingToken token;
-  bool is_broken = false;  // See LockBackend::BreakLease.
+  // True if LockBackend::BreakLease has been applied to the lease.
+  bool is_broken = false;
 
   // The time left until the lease expires unless it is renewed. nullopt if the
   // backend cannot tell.
   std::optional<absl::Duration> remaining = std::nullopt;
 
-  // The name of a holder that is not a trivet client. Empty if the backend
-  // cannot tell.
+  // The holder's name, if the holder is a program that does not use trivet.
+  // Empty if the backend cannot tell.
   std::string foreign_name = {};
 };
 
@@ -92,7 +100,8 @@ struct HeldLease {
   LeaseHolder holder;
 };
 
-// What the caller of LockBackend::AcquireWithIntent does after a refusal.
+// Tells LockBackend::AcquireWithIntent whether its caller will wait if the lock
+// is refused.
 struct AcquireIntent {
   // True if the caller gives up after a refusal. The backend then need not add
   // the caller to a queue.
@@ -106,7 +115,8 @@ struct AcquireIntent {
 // A backend's guarantees and limits. They are constant for its lifetime.
 struct LockBackendTraits {
   FenceStrength fence = FenceStrength::kNone;
-  bool fair = false;  // First come, first served.
+  // True if waiters get a lock in the order of their first requests.
+  bool fair = false;
   // True if the backend implements AwaitRelease. Otherwise clients only poll.
   bool notifies = false;
   absl::Duration ttl_min = absl::ZeroDuration();
@@ -153,45 +163,47 @@ class TRIVET_EXPORT LockBackend {
   virtual void Release(const LeaseKey& key, MonotonicTime deadline,
                        Done<bool> done) = 0;
 
-  // Calls `done` at most once, when `key.lock` may have become free for this
-  // lease_id. The call of `done` is only a hint: it may be late, spurious or
-  // missing. A Release of the same lease_id ends the wait. Clients call
-  // AwaitRelease only after a refusal, and only if Traits().notifies. The
-  // default does nothing.
+  // Calls `done` at most once, when another Acquire with `key` may succeed. The
+  // call of `done` is only a hint: it may be late, spurious or missing. A
+  // Release of the same lease_id ends the wait. Clients call AwaitRelease only
+  // after a refusal, and only if Traits().notifies. The default does nothing.
   virtual void AwaitRelease(const LeaseKey& key,
                             absl::AnyInvocable<void() &&> done);
 
   // Reports the holder of `key.lock`, or nullopt if the lock is free. Ignores
   // the other fields of `key`. The result may be stale on arrival, and a
-  // backend without a clock may report an expired lease. The result must
-  // reflect every request that completed before this call, because
-  // LockClient::LockOncePer relies on that. The default reports kUnimplemented.
+  // backend whose store has no clock may report an expired lease. The result
+  // must reflect every request that completed before this call, because
+  // LockClient::LockOncePer uses Inspect to learn whether a job has already
+  // run. The default reports kUnimplemented.
   virtual void Inspect(const LeaseKey& key, MonotonicTime deadline,
                        Done<std::optional<LeaseHolder>> done);
 
   // Describes settings of the store that can give a lock two holders, such as a
-  // Redis that evicts keys. A LockClient logs these warnings. A backend learns
-  // a server's settings at the latest when that server answers the backend's
-  // first request. This method never blocks. The default returns no warnings.
+  // Redis that evicts keys. A LockClient logs these warnings. The warnings
+  // about a server are available at the latest once that server has answered
+  // the backend's first request. This method never blocks. The default returns
+  // no warnings.
   virtual std::vector<std::string> SafetyWarnings() const { return {}; }
 
-  // Reports the held locks whose names start with `prefix`, in any order, as
-  // Inspect would. The list is not an atomic snapshot. Fails with
-  // kResourceExhausted if there are more than kListedMax such locks. The
-  // default reports kUnimplemented.
+  // Reports the held locks whose names start with `prefix`, in any order. Each
+  // holder is described as by Inspect. The list is not an atomic snapshot.
+  // Fails with kResourceExhausted if there are more than kListedMax such locks.
+  // The default reports kUnimplemented.
   //
-  // LockClient::LockOncePer stores the record of a job's runs in a lease. Such
-  // leases do not cause kResourceExhausted, but the list may omit all of them
-  // beyond the first kListedMax.
+  // LockClient::LockOncePer keeps the history of a job's runs in a long-lived
+  // lease. These history leases never cause kResourceExhausted. If there are
+  // more than kListedMax of them, the list may omit the excess.
   static constexpr size_t kListedMax = 10'000;
   virtual void ListHeld(const std::string& prefix, MonotonicTime deadline,
                         Done<std::vector<HeldLease>> done);
 
   // Lets an operator end the lease on `key.lock` that has `token`. The lease
   // can no longer be renewed or released, so its holder loses it at the next
-  // renewal. The lock stays taken until the lease expires, as the clause "Not
-  // before" demands. Reports false if no such lease holds the lock. Ignores the
-  // other fields of `key`. The default reports kUnimplemented.
+  // renewal. The lock stays taken until the lease expires, because the holder
+  // may rely on the lease until then (the clause "Not before" above). Reports
+  // false if no such lease holds the lock. Ignores the other fields of `key`.
+  // The default reports kUnimplemented.
   virtual void BreakLease(const LeaseKey& key, FencingToken token,
                           MonotonicTime deadline, Done<bool> done);
 
@@ -205,15 +217,18 @@ class TRIVET_EXPORT LockBackend {
   // Checks the `count` locks whose names are `prefix` followed by a number from
   // 0 to `count` - 1. Reports the numbers of the locks that may be held, in any
   // order. The result must include every lease that was granted before this
-  // call and has not ended. A shared lock consists of such numbered locks,
-  // called slots, and the client uses this method to find the slots that are
+  // call and has not ended.
+  //
+  // A LockClient builds a shared lock from such numbered locks, one for each
+  // possible holder. It uses this method to find the numbered locks that are
   // held. The default reports kUnimplemented, and the client then tries to
-  // acquire each slot instead.
+  // acquire each numbered lock instead.
   virtual void FindHeld(const std::string& prefix, int count,
                         MonotonicTime deadline, Done<std::vector<int>> done);
 
   // Reports the time of day on the server that stores `key.lock`. The default
-  // reports kUnimplemented, and LockAtMostEvery then uses the caller's clock.
+  // reports kUnimplemented, and LockClient::LockAtMostEvery then uses the
+  // caller's clock.
   virtual void ReadClock(const LeaseKey& key, MonotonicTime deadline,
                          Done<absl::Time> done);
 
@@ -232,21 +247,25 @@ class TRIVET_EXPORT LockBackend {
   // call, those leases stay held until they expire.
   void ShutDownClients() { ending_.Announce(/*is_usable=*/true); }
 
-  // Call this in the destructor of a backend that completes requests on its own
-  // threads. A LockClient sends releases when it is destroyed, and does not
-  // wait for the replies. This method waits for those replies, for up to each
-  // client's request_timeout.
+  // Waits for the replies to the releases that destroyed LockClients have sent.
+  // A LockClient's destructor does not wait for those replies, so a backend
+  // that stopped at once could drop the releases. Call this method in the
+  // destructor of a backend that completes requests on its own threads. It
+  // waits for up to each client's LeaseOptions::request_timeout.
   void AwaitLastReleases() { releases_.Announce(/*is_usable=*/true); }
 
  private:
   friend class LockClient;
 
-  // A wrapper returns the backend that it wraps. The AwaitLastReleases of that
-  // backend then also waits for the releases that the wrapper's clients have
-  // sent.
+  // Returns the backend to which this backend forwards its requests, or null.
+  // LockBackendWrapper overrides this method, so that AwaitLastReleases of the
+  // wrapped backend also waits for the releases of the wrapper's clients.
   virtual LockBackend* NextToAwaitReleases() { return nullptr; }
 
+  // The callbacks that ShutDownClients runs, one for each LockClient.
   internal::Ending ending_;
+  // The callbacks that AwaitLastReleases runs. Each callback waits for the
+  // releases of one destroyed LockClient.
   internal::Ending releases_;
 };
 

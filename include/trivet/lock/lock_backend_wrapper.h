@@ -3,11 +3,12 @@
 // LockBackendWrapper: a LockBackend that forwards every call to another
 // backend, its *target*. Derive from the wrapper to change or observe some
 // methods. All other methods are forwarded to the target, including methods
-// that a later release adds.
+// that a later version of trivet adds.
 //
-// Destroy the clients first, then the wrapper, then the target. The target may
-// still complete calls after the wrapper is destroyed. A callback that an
-// override passes to the target must therefore not refer to the wrapper.
+// Destroy the LockClients that use the wrapper first, then the wrapper, then
+// the target. The target may still complete calls after the wrapper is
+// destroyed. A callback that an override passes to the target must therefore
+// not refer to the wrapper.
 //
 // Thread safety: the same as the target's.
 
@@ -83,9 +84,10 @@ class TRIVET_EXPORT LockBackendWrapper : public LockBackend {
   }
 
   // Calls this object's Acquire, so an override of Acquire sees every request.
-  // If the override calls LockBackendWrapper::Acquire before the override
-  // returns, the target receives the request as AcquireWithIntent, with the
-  // same intent.
+  // Acquire has no parameter for `intent`, so the wrapper remembers `intent`
+  // until that call returns. If the override calls LockBackendWrapper::Acquire
+  // within that time, the target receives the request as AcquireWithIntent,
+  // with the same intent.
   void AcquireWithIntent(const LeaseKey& key, absl::Duration ttl,
                          AcquireIntent intent, MonotonicTime deadline,
                          Done<std::optional<LeaseGrant>> done) override {
@@ -107,6 +109,7 @@ class TRIVET_EXPORT LockBackendWrapper : public LockBackend {
   LockBackend* NextToAwaitReleases() override { return target_; }
 
   LockBackend* target_;
+  // Carries the intent from AcquireWithIntent to TakeIntent.
   internal::CallHint<AcquireIntent> intent_;
 };
 

@@ -4,6 +4,10 @@
 // that owns its executor and backend, see Locks in
 // trivet/adapters/backends/locks.h.
 //
+// A lock is held through a Lease, which expires after its time to live (ttl)
+// unless it is renewed. The client renews its leases through the *backend*, a
+// LockBackend that keeps them in a *store* such as Redis.
+//
 //   auto locks = LockClient::Create(&executor, &backend, "worker-7", {});
 //   absl::StatusOr<Lease> lease =
 //       (*locks)->Lock("invoices", absl::Seconds(30));
@@ -16,17 +20,19 @@
 // before each step and pass fencing_token() to every resource that you write
 // to.
 //
-// Callbacks run on the executor, one at a time, and never inside the call that
-// takes them, except as noted below. Blocking methods abort the process if
-// !executor->MayBlock().
+// Callbacks run on the executor, one at a time, and never inside the call to
+// which you pass them, except as noted below. A blocking method aborts the
+// process if Executor::MayBlock is false, as it is on the executor's own
+// threads.
 //
 // Destroying a LockClient completes pending acquisitions and releases with
-// kCancelled, on the destroying thread. A request made from one of those
-// callbacks fails with kCancelled inside the call. The destructor sends a
-// release for every lock that the client holds or waits for, but never waits
-// for I/O. It waits only for a callback that is running on another thread, and
-// may itself run inside a callback. After it returns, the client calls no
-// callback and no host interface.
+// kCancelled, on the destroying thread. If one of their callbacks makes a new
+// request, that request fails with kCancelled inside the call. The destructor
+// sends a release for every lock that the client holds or waits for, but never
+// waits for I/O. It waits only for a callback that is running on another
+// thread. You may destroy the client inside one of its callbacks. After the
+// destructor has returned, the client calls no callback, and no longer uses the
+// executor or the backend.
 //
 // After fork(), the child's copies of leases are not held and have token 0. The
 // child's copy of a client sends nothing, and fails requests with
@@ -66,8 +72,9 @@ class RunningWork;
 // The largest number of holders that a shared lock can have.
 inline constexpr int kSharedHoldersMax = 64;
 
-// Holds a lock until released, lost or destroyed. Move-only; a moved-from Lease
-// holds nothing. Renews itself. Must not outlive its LockClient.
+// Holds a lock until released, lost or destroyed. The lease is renewed
+// automatically. Move-only; a moved-from Lease holds nothing. Must not outlive
+// its LockClient.
 class TRIVET_EXPORT Lease {
  public:
   Lease(Lease&&) noexcept;
@@ -81,8 +88,9 @@ class TRIVET_EXPORT Lease {
   std::string_view lock_name() const;
   FencingToken fencing_token() const;
 
-  // For a lease from LockShared, returns a number from 0 to `limit` - 1 that no
-  // other holder has. For any other lease, returns -1.
+  // For a lease from LockClient::LockShared, returns a number that no other
+  // holder of the lock has. The number is at least 0, and below the `limit`
+  // that was passed to LockShared. For any other lease, returns -1.
   int slot() const;
 
   // CheckHeld returns OK if the lease is certainly held now, and otherwise
@@ -91,8 +99,9 @@ class TRIVET_EXPORT Lease {
   absl::Status CheckHeld() const;
   absl::Duration ValidFor() const;
 
-  // Returns why the latest renewal failed, while the lease is still held and
-  // renewals are retried. Otherwise OK. Does no I/O.
+  // If the latest renewal has failed but the lease is still held, returns that
+  // renewal's error. The client keeps retrying meanwhile. In all other cases,
+  // returns OK. Does no I/O.
   absl::Status renewal_status() const;
 
   // Calls `on_lost` once, on the executor, when the lease is lost, even if the
@@ -101,19 +110,20 @@ class TRIVET_EXPORT Lease {
   // already triggered it.
   void OnLost(absl::AnyInvocable<void(absl::Status why) &&> on_lost);
 
-  // Makes the counters and the observer report the end of this lease as a loss,
-  // not as a release. Call it if you gave up work because renewals failed. The
-  // lease stays held and renewed. REQUIRES: !why.ok().
+  // Makes LockClient::Counters and the client's LockObserver report the end of
+  // this lease as a loss, not as a release. Call it if you gave up work because
+  // renewals failed. The lease stays held and renewed. REQUIRES: !why.ok().
   void CountAsLost(absl::Status why);
 
   // Records that a job has succeeded. Call it on a lease from LockOncePer or
   // LockAtMostEvery, before the release. On a held lease from any other method,
   // the call does nothing.
   //
-  // With OnceOptions::until_success, the call retries for up to a ttl. It fails
-  // with kUnavailable or the backend's permanent error, or with
+  // With OnceOptions::until_success, this record of success keeps other callers
+  // from repeating the job. The call retries the write for up to a ttl. It
+  // fails with kUnavailable or the backend's permanent error, or with
   // kFailedPrecondition if the lease has ended. After an error, another caller
-  // may repeat the work.
+  // may repeat the job.
   //
   // Without until_success, the success is recorded only for operators to read,
   // so a failure to record it is ignored.
@@ -135,7 +145,9 @@ class TRIVET_EXPORT Lease {
   void ReleaseAsync(absl::AnyInvocable<void(absl::Status) &&> done);
   absl::Status Release();  // REQUIRES: executor->MayBlock().
 
-  // These return a future or an awaitable; see trivet/host/completion.h.
+  // These overloads take a completion token, such as kFuture, in place of the
+  // callback. They return a future or an awaitable. See
+  // trivet/host/completion.h.
   template <typename Token, typename = typename Token::IsCompletionToken>
   auto MarkDoneAsync(const Token& token) {
     return token.template Start<absl::Status>(
@@ -166,12 +178,13 @@ class TRIVET_EXPORT Lease {
 struct LockClientOptions {
   LeaseOptions lease;
 
-  // Create fails if the backend's tokens are less reliable than this. Use
-  // kMonotonic if the tokens protect data.
+  // LockClient::Create fails if the backend's fencing tokens increase less
+  // reliably than this. Use kMonotonic if the tokens protect data.
   FenceStrength require_fence = FenceStrength::kNone;
 
   // Both pointers are optional and not owned. The objects must outlive the
-  // client. If `event_log` is null, the class Locks uses ProcessLog().
+  // client. If `event_log` is null, a LockClient logs nothing, but the class
+  // Locks logs to ProcessLog().
   LockObserver* observer = nullptr;
   const EventLog* event_log = nullptr;
 };
@@ -207,14 +220,17 @@ class TRIVET_EXPORT LockClient {
   // this process as a lock's holder.
   //   kInvalidArgument     `options` or `owner` is invalid, or the ttl is
   //                        outside the backend's limits.
-  //   kFailedPrecondition  The backend's fence is weaker than require_fence.
+  //   kFailedPrecondition  The backend's fencing tokens are less reliable than
+  //                        `options.require_fence` demands.
   static absl::StatusOr<std::unique_ptr<LockClient>> Create(
       Executor* executor, LockBackend* backend, std::string owner,
       LockClientOptions options);
 
-  // The top of this file describes the shutdown. A client also shuts down if
-  // its AsioExecutor or its io_context is destroyed first. The same holds for
-  // its backend, if that backend is one of trivet's own. Later calls on the
+  // Shuts the client down, as the top of this file describes.
+  //
+  // A client shuts down early if it runs on an AsioExecutor, and that executor
+  // or its io_context is destroyed. It also shuts down early if it uses one of
+  // trivet's own backends, and that backend is destroyed. Later calls on the
   // client then fail.
   ~LockClient();
 
@@ -227,14 +243,17 @@ class TRIVET_EXPORT LockClient {
   //   kInvalidArgument   The name is not 1 to Traits().lock_name_max bytes, or
   //                      `timeout` is negative.
   // A permanent backend error, such as kPermissionDenied or kDataLoss, ends the
-  // wait at once and is returned with its own code. If the name ends in
-  // "#shared", the call also waits until all leases from LockShared have ended.
-  // Meanwhile, LockShared grants no new leases.
+  // wait at once and is returned with its own code.
+  //
+  // A name that ends in "#shared" denotes a shared lock (see LockSharedAsync).
+  // This call takes such a lock exclusively, so it also waits until all shared
+  // leases on the lock have ended. Meanwhile, no new shared leases are granted.
   //
   // If the name does not end in "#shared", the callers on this client get the
   // lock in the order of their calls. All of them share one entry in the
   // store's queue of waiters. If calls follow each other closely, the client
-  // keeps that entry for up to a second after the last caller has timed out.
+  // keeps that entry for up to a second after the last caller has timed out, so
+  // that the next call can use it.
   //
   // Locks::RunLocked runs a function under a lock. If that function calls Lock
   // for the same lock, Lock fails at once with kFailedPrecondition.
@@ -253,10 +272,10 @@ class TRIVET_EXPORT LockClient {
   // lock. If callers pass different limits, the largest limit bounds the number
   // of holders.
   //
-  // Callers get their shared leases one at a time. As long as other callers
-  // keep getting leases, this call may wait beyond `timeout`. It then gives up
-  // once no caller has got a lease for a second. The call fails like LockAsync,
-  // and with:
+  // Shared leases on one lock are granted one after another, so a burst of
+  // callers takes time to serve. As long as other callers keep getting leases,
+  // this call may therefore wait beyond `timeout`. It then gives up once a
+  // second has passed without a grant. The call fails like LockAsync, and with:
   //   kInvalidArgument   The name does not end in "#shared", or `limit` is not
   //                      1 to kSharedHoldersMax.
   Waiting LockSharedAsync(std::string_view lock, absl::Duration timeout,
@@ -267,25 +286,25 @@ class TRIVET_EXPORT LockClient {
 
   // Takes `lock` for a job that runs once in each `period`. The result is
   // nullopt if the job already counts as done for that period (see
-  // OnceOptions::until_success). A LockObserver sees this case as OnGiveUp with
-  // kAlreadyExists.
+  // OnceOptions::until_success). In that case, the client calls
+  // LockObserver::OnGiveUp with kAlreadyExists.
   //
   // The store keeps a record of the job's runs for a year. The call waits up to
   // `timeout` for the lock, but at least a second. After it has the lock, the
   // call may take up to one more ttl to access the record. It fails like
   // LockAsync, and with:
-  //   kDeadlineExceeded  Besides a time-out, this code can mean that a caller
-  //                      for a later period is waiting or has run. This
-  //                      period's run is then missed. The call can fail for
-  //                      that reason before `timeout`, but never does so if
-  //                      OnceOptions::at is set.
+  //   kDeadlineExceeded  The wait has timed out, or the call has been
+  //                      overtaken: a caller for a later period is waiting or
+  //                      has run. An overtaken call can fail before `timeout`,
+  //                      and the run for its period is then missed. A call is
+  //                      never overtaken if you set OnceOptions::at.
   //   kInvalidArgument   `period` is not whole seconds from 1 s to 364 days, or
   //                      the name ends in "#shared".
   //   kUnimplemented     The backend lacks Inspect, fencing tokens, or leases
   //                      of more than a day.
-  //   kOutOfRange        The job's record begins after this period, so it
-  //                      cannot show whether the job has already run in this
-  //                      period. Check OnceOptions::at and this host's clock.
+  //   kOutOfRange        The record covers only later periods, so it cannot
+  //                      show whether the job has already run in this period.
+  //                      Check OnceOptions::at and this machine's clock.
   //   kAborted           The write of the record has an unknown outcome, so the
   //                      period may count as done without a run. A cancelled
   //                      call can have the same effect.
@@ -298,9 +317,9 @@ class TRIVET_EXPORT LockClient {
 
   // Like LockOncePer, but the result is nullopt if a run started less than
   // `interval` ago. The interval is measured on the store's clock if the
-  // backend implements ReadClock, and otherwise OnceOptions::at is taken as the
-  // present time. All calls for one `lock` share one record of runs, even if
-  // their intervals differ.
+  // backend implements LockBackend::ReadClock. Otherwise, OnceOptions::at is
+  // taken as the present time. All calls for one `lock` share one record of
+  // runs, even if their intervals differ.
   Waiting LockAtMostEveryAsync(std::string_view lock, absl::Duration interval,
                                absl::Duration timeout, TryLockDone done,
                                const OnceOptions& options = {});
@@ -308,7 +327,9 @@ class TRIVET_EXPORT LockClient {
       std::string_view lock, absl::Duration interval, absl::Duration timeout,
       const OnceOptions& options = {});
 
-  // These return a future or an awaitable; see trivet/host/completion.h.
+  // These overloads take a completion token, such as kFuture, in place of the
+  // callback. They return a future or an awaitable. See
+  // trivet/host/completion.h.
   template <typename Token, typename = typename Token::IsCompletionToken>
   auto LockAtMostEveryAsync(std::string_view lock, absl::Duration interval,
                             absl::Duration timeout, const Token& token,

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// LockObserver and LockCounters: what a LockClient does, for logs and metrics.
+// LockObserver and LockCounters report the activity of a LockClient, for logs
+// and metrics.
 //
 //   struct LossLog : LockObserver {
 //     void OnLoss(std::string_view, const absl::Status& why,
@@ -11,8 +12,8 @@
 //   LockClientOptions options;
 //   options.observer = &losses;
 //
-// Each acquisition takes one of these paths to its end, even if the client is
-// destroyed:
+// For each acquisition of a lock, the observer's methods are called along one
+// of these paths. The path is completed even if the client is destroyed:
 //
 //   OnWait --+--> OnGiveUp
 //            +--> OnGrant --> OnRenewal ... --+--> OnRelease
@@ -38,7 +39,7 @@ struct LockCounters {
   uint64_t grants = 0;
   uint64_t give_ups = 0;  // Waits that timed out, failed or were cancelled.
   uint64_t releases = 0;
-  // Includes the leases on which Lease::CountAsLost was called.
+  // Leases that were lost, or on which Lease::CountAsLost was called.
   uint64_t losses = 0;
   uint64_t renewals = 0;  // Replies to renewals, failed ones included.
   uint64_t failed_renewals = 0;
@@ -65,8 +66,8 @@ class TRIVET_EXPORT LockObserver {
   virtual void OnGiveUp(std::string_view /*lock*/, const absl::Status& /*why*/,
                         absl::Duration /*waited*/) {}
 
-  // `result` is OK, the backend's error, or kFailedPrecondition if the store
-  // had ended the lease.
+  // An attempt to renew the lease on `lock` has ended. `result` is OK, the
+  // backend's error, or kFailedPrecondition if the store had ended the lease.
   virtual void OnRenewal(std::string_view /*lock*/,
                          const absl::Status& /*result*/,
                          absl::Duration /*latency*/) {}

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// OnceOptions: the options of a job that runs once per period.
+// OnceOptions: the options of a job that runs once per period, such as once per
+// hour, although several processes try to run it. Each of these *callers*
+// passes the options to a method such as LockClient::LockOncePer.
 //
 // Thread safety: thread-compatible value type.
 
@@ -18,9 +20,10 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 
 namespace internal {
-// The initializer of OnceOptions::at stores the default time here. The
-// initializer of OnceOptions::default_at then takes it, so that both fields
-// start with the same time.
+// Passes one reading of the clock between two field initializers of
+// OnceOptions, so that `at` and `default_at` start with the same time. The
+// initializer of `at` stores the time here, and the initializer of `default_at`
+// takes it out.
 inline std::optional<absl::Time>& DefaultTimeOfThisThread() {
   thread_local std::optional<absl::Time> time;
   return time;
@@ -39,9 +42,9 @@ struct OnceOptions {
 
   // The job runs for the period that contains this time. Periods count from the
   // start of 1970 in UTC. If you leave the default, each call uses the time of
-  // that call, so the object can be reused. Pass the scheduled time if you know
-  // it. Otherwise a caller that is delayed into the next period runs for that
-  // next period.
+  // that call, so the object can be reused. Set this field to the job's
+  // scheduled time if you know that time. Otherwise, if a caller is delayed
+  // into the next period, its run counts for that next period.
   absl::Time at = internal::DefaultTimeOfThisThread().emplace(absl::Now());
 
   // Do not set this field. It holds the default value of `at`, so that
