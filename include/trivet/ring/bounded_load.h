@@ -2,10 +2,14 @@
 //
 // BoundedLoad is consistent hashing with a limit on each node's load.
 //
-// Each unit of work goes to the first node of HashRing::Walk(key) that is below
-// its capacity. Let m be the number of units on the ring's nodes, including the
-// new unit, w the node's weight, and W the total weight of the nodes that have
-// points on the ring:
+// A node's *load* is its number of unfinished units of work, such as requests.
+// Each unit has a key, and goes to the key's owner if the owner's load is below
+// its capacity. Otherwise the unit goes to the first node after the owner in
+// HashRing::Walk(key) that is below its capacity.
+//
+// A node's *points* are its positions on the ring. A node without points gets
+// no work. Let m be the total load including the new unit, w the node's weight,
+// and W the total weight of the nodes that have points:
 //
 //   capacity = ceil((1 + epsilon) x m x w / W)
 //
@@ -84,13 +88,13 @@ class TRIVET_EXPORT BoundedLoad {
   uint64_t TotalLoad() const { return total_; }
 
  private:
-  // The load of one node. The counter keeps its index in counters_ as long as
-  // its load is not 0.
+  // The load of one node. Units refer to the counter by its index in counters_,
+  // so that index does not change while the load is above 0.
   struct Counter {
     uint64_t load = 0;
-    // 0 if the node is not in ring_, or has no points.
+    // The node's weight, or 0 if the node is not in ring_ or has no points.
     uint32_t weight = 0;
-    const std::string* id = nullptr;  // Points into ids_.
+    const std::string* id = nullptr;  // The node's id, which is in ids_.
   };
 
   BoundedLoad(const HashRing& ring, uint64_t factor);
@@ -106,8 +110,9 @@ class TRIVET_EXPORT BoundedLoad {
   // Maps each NodeIndex of ring_ to an index in counters_.
   std::vector<uint32_t> counter_of_;
   std::vector<Counter> counters_;
-  // The nodes' ids, in the order of counters_. Counters and Units point to
-  // these strings, so they are in a deque, which never moves its elements.
+  // The nodes' ids, in the order of counters_. Counters and Units hold pointers
+  // to these strings. The container is therefore a deque, which does not move
+  // its elements when it grows.
   std::deque<std::string> ids_;
 };
 

@@ -12,20 +12,22 @@
 //   owner:       a         b       a       c         b        a (wraps)
 //
 // A HashRing is an immutable value. A copy only increments a reference count.
-// To change the members, build a new ring and replace your copy:
+// To change its nodes, which are also called members, build a new ring and
+// replace your copy:
 //
 //   absl::StatusOr<HashRing> ring =
 //       HashRing::Builder().Add("cache-1").Add("cache-2", 2).Build();
 //   const RingNode& home = ring->Lookup("user:42");
 //   for (const RingNode& node : ring->Walk("user:42")) Try(node);  // In order.
 //
-// The placement, which is the rule that puts nodes and keys on the circle, is a
-// stable format (tests/golden/placement_v1.tsv). Equal members and options give
-// the same owners in every process, compiler, byte order and release,
-// regardless of the order in which members were added. A node's points depend
-// only on that node, so changing one node never moves a key between two other
-// nodes. The placements that are compatible with other programs have weaker
-// guarantees; see placement.h.
+// The placement, which is the rule that puts nodes and keys on the circle,
+// never changes; tests/golden/placement_v1.tsv records its expected results.
+// Equal members and options give the same owners in every process, with every
+// compiler, byte order and release of trivet. The order in which members were
+// added does not matter. A node's points depend only on that node, so changing
+// one node never moves a key between two other nodes. You can instead choose a
+// placement that matches another program, such as nginx. Those placements have
+// weaker guarantees; see placement.h.
 //
 // Thread safety: immutable; any number of threads may read one copy.
 // Source: Karger et al., "Consistent Hashing and Random Trees", STOC 1997.
@@ -65,9 +67,10 @@ class TRIVET_EXPORT HashRing {
   HashRing(const HashRing&) = default;
   HashRing& operator=(const HashRing&) = default;
 
-  // Return the node that owns a key or token. Lookups never fail, do not
-  // allocate, and nearly always read one cache line of the point table.
-  // References to nodes stay valid as long as any copy of this ring exists.
+  // These methods return the node that owns a key or token. Lookups never fail,
+  // do not allocate, and nearly always read only one cache line of the ring's
+  // table of points. References to nodes stay valid as long as any copy of this
+  // ring exists.
   const RingNode& Lookup(
       std::string_view key) const& ABSL_ATTRIBUTE_LIFETIME_BOUND;
   const RingNode& LookupToken(Token token) const& ABSL_ATTRIBUTE_LIFETIME_BOUND;
@@ -77,16 +80,17 @@ class TRIVET_EXPORT HashRing {
   Token TokenOf(std::string_view key) const;
 
   // Sets owners[i] to LookupIndex(keys[i]). This is faster than separate
-  // lookups, because the cache misses of different keys overlap. The ketama
-  // placements also hash several keys at a time. Does not allocate.
+  // lookups, because the cache misses of different keys overlap. With the
+  // ketama placements (see placement.h), it also hashes several keys at a time.
+  // Does not allocate.
   // REQUIRES: owners.size() == keys.size().
   void LookupBatch(absl::Span<const std::string_view> keys,
                    absl::Span<NodeIndex> owners) const;
 
   // Returns a range that yields each node once, in ring order, starting with
-  // the owner of `key`. Use it to choose nodes by health or load. Nodes without
-  // points (see placement.h) are omitted. The walk allocates no memory for its
-  // first 16 nodes.
+  // the owner of `key`. Use it to choose nodes by health or load. The walk
+  // omits nodes without points, which occur only in some placements that match
+  // other programs. The walk allocates no memory for its first 16 nodes.
   NodeWalk Walk(std::string_view key) const& ABSL_ATTRIBUTE_LIFETIME_BOUND;
 
   // Returns the first node of Walk(key) for which keep(node) is true, or null.
@@ -99,9 +103,10 @@ class TRIVET_EXPORT HashRing {
   // the list for a small `into` is a prefix of the list for a larger one.
   // Neither method allocates.
   //
-  // PreferenceList takes the first nodes of Walk(key). PreferZones follows the
-  // same walk in rounds: it takes one node from every zone, then a second node
-  // from every zone that has a second node, and so on.
+  // PreferenceList takes the first nodes of Walk(key). PreferZones spreads the
+  // replicas over failure domains (RingNode::zone). It follows the same walk in
+  // rounds: it takes one node from every zone, then a second node from every
+  // zone that has a second node, and so on.
   using NodeSpan = absl::Span<const RingNode*>;
   NodeSpan PreferenceList(std::string_view key, NodeSpan into) const&;
   NodeSpan PreferZones(std::string_view key, NodeSpan into) const&;
@@ -146,7 +151,7 @@ class TRIVET_EXPORT HashRing {
 };
 
 // Records membership changes, which Build applies in order and validates. Every
-// call of Build applies all recorded steps again, so do not keep one Builder
+// call of Build applies all recorded changes again, so do not keep one Builder
 // for later changes. Start a new Builder from the resulting ring instead.
 class TRIVET_EXPORT HashRing::Builder {
  public:
@@ -156,8 +161,8 @@ class TRIVET_EXPORT HashRing::Builder {
 
   Builder& Add(RingNode node);
   Builder& Add(std::string id, uint32_t weight = 1, std::string zone = {});
-  // Replaces the node that has the same id, and keeps its position in the order
-  // of the nodes.
+  // Replaces the node that has the same id, and leaves that id's position in
+  // HashRing::nodes() unchanged.
   Builder& Set(RingNode node);
   Builder& Remove(std::string_view id);
 
@@ -220,15 +225,20 @@ class TRIVET_EXPORT HashRing::NodeWalk {
   NodeIndex NextOnArc();
 
   const Rep* rep_;  // The ring. Null once the walk has ended.
-  // The current point: its line in the ring's table of points, and its slot in
-  // that line. For Placement::kEven, see NextOnArc.
+  // The position of the current point. The ring's table of points consists of
+  // cache lines; line_ selects a line, and slot_ selects a point in that line.
+  //
+  // Placement::kEven has no points. There, line_ is the range (arc) of the
+  // circle that contains the key, and slot_ is the number of nodes in visited_.
   uint32_t line_, slot_;
   // The number of nodes that the walk has yielded, including the current node.
   size_t visited_count_ = 0;
   // The nodes that the walk has yielded. This is a bitmap if the ring is small
-  // enough, and otherwise a list of node indexes.
+  // enough, and otherwise a list of node indexes. With Placement::kEven, it
+  // lists the first nodes of the walk, which are computed ahead.
   uint32_t visited_[16] = {};
-  // A bitmap that takes over from visited_ when the list in visited_ is full.
+  // Replaces visited_ when the list in visited_ is full. It is a bitmap of the
+  // yielded nodes, or with Placement::kEven, a list of all nodes of the walk.
   std::vector<uint32_t> overflow_;
   NodeIndex node_;  // The current node.
 };

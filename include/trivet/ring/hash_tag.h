@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // A hash tag keeps related keys on one node. It is the part of a key that is
-// hashed in place of the whole key:
+// hashed in place of the whole key. Here are three keys, each with the part
+// that is hashed:
 //
 //   user:{42}:cart     42
 //   user:{42}:orders   42

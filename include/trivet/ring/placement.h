@@ -1,10 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The inputs of a ring: its nodes, and the options that map nodes and keys to
-// tokens.
+// The inputs of a HashRing: its nodes, and the options that put nodes and keys
+// on the ring.
 //
-//   node  --id, weight-->  its points    a point is the Token of one vnode
-//   key   --its bytes--->  its token     the next point at or after it owns it
+// The ring is a circle of 64-bit positions, called *tokens*. A node's id and
+// weight determine several tokens, which are the node's *points* (also called
+// virtual nodes, or vnodes). A key is hashed to one token. The key's *owner* is
+// the node that has the first point at or after that token. A node's *share* is
+// the fraction of all keys that it owns.
 //
 //   HashRingOptions options;
 //   options.vnodes_per_weight = 1000;        // Better balance, more memory.
@@ -37,8 +40,9 @@ struct RingNode {
   // normalisation.
   std::string id;
 
-  // The node's relative share of the keys. At least 1. With kTrivet and kEven,
-  // a change of weight moves keys only to or from this node.
+  // The node's relative share of the keys. At least 1. With Placement::kTrivet
+  // and Placement::kEven, a change of weight moves keys only to or from this
+  // node.
   uint32_t weight = 1;
 
   // The failure domain, at most 255 bytes. HashRing::PreferZones spreads
@@ -71,15 +75,15 @@ enum class Placement {
   kTrivet,
 
   // Matches Envoy's ring_hash with XX_HASH. It also matches gRPC's ring_hash if
-  // ring_size_max is 4096, which is gRPC's cap. Both matches refer to the
-  // sources of 2025. A node's id is the host's hash key, by default
-  // "ADDRESS:PORT". ring_size_min and ring_size_max determine the number of
-  // points.
+  // HashRingOptions::ring_size_max is 4096, which is gRPC's cap. Both
+  // statements refer to those programs' source code of 2025. A node's id is the
+  // text that Envoy hashes for a host, by default "ADDRESS:PORT". The options
+  // ring_size_min and ring_size_max determine the number of points.
   //
   // Defects: adding or removing a host moves keys between the other hosts. With
-  // more hosts than ring_size_max, some hosts get no points. At gRPC's cap,
-  // 5,904 of 10,000 hosts get no points, and adding one host moves 67 % of all
-  // keys.
+  // more hosts than ring_size_max, some hosts get no points. For example, with
+  // 10,000 hosts and a ring_size_max of 4096, 5,904 hosts get no points, and
+  // adding one host moves 67 % of all keys.
   kEnvoy,
 
   // Matches libketama 1.0 (Last.fm). A node's id is its address in libketama's
@@ -94,19 +98,20 @@ enum class Placement {
   kKetama,
 
   // Matches libmemcached 1.1.4 with MEMCACHED_BEHAVIOR_KETAMA_WEIGHTED, and
-  // twemproxy 0.5.0 with "distribution: ketama"; see KeyHash. The id is
-  // "HOST:PORT". A trailing ":11211" is not hashed, so "HOST" and "HOST:11211"
-  // get the same points. twemproxy sorts servers by name, shorter names first;
-  // to match twemproxy, add the nodes in that order.
+  // twemproxy 0.5.0 with "distribution: ketama". Set HashRingOptions::key_hash
+  // to the function with which that program hashes keys. The id is "HOST:PORT".
+  // A trailing ":11211" is not hashed, so "HOST" and "HOST:11211" get the same
+  // points. twemproxy sorts servers by name, shorter names first; to match
+  // twemproxy, add the nodes in that order.
   //
-  // Defects: as for kKetama, except that the rounding affects pools of 25, 47,
-  // 50, 55... servers.
+  // Defects: as for kKetama, except that the pools in which each server gets
+  // only 156 points are those of 25, 47, 50, 55... equal servers.
   kKetamaWeighted,
 
   // Matches "hash KEY consistent" in an upstream of nginx 1.22.1. The id is the
   // argument of "server": "HOST:PORT", "HOST", "[IPV6]:PORT" or "unix:PATH".
-  // The two differ only for an empty key: nginx sends it to any server, whereas
-  // trivet hashes it with CRC-32 like other keys.
+  // trivet differs from nginx only for an empty key: nginx sends that key to
+  // any server, whereas trivet hashes it with CRC-32 like other keys.
   //
   // Defects: when 32-bit points collide, only the first server keeps the point.
   // A server may therefore have slightly fewer than weight x vnodes_per_weight
@@ -133,7 +138,7 @@ enum class Placement {
   //
   // Costs: finding the nodes after the owner takes time linear in the number of
   // nodes. Every change of the members builds the whole ring again, and Diff
-  // returns many short ranges.
+  // (in ring_diff.h) returns many short ranges.
   kEven,
 };
 
@@ -163,13 +168,13 @@ struct HashRingOptions {
 
   // For kTrivet and kNginx, this is the number of points per unit of weight,
   // and must be at least 1. For kKetama and kKetamaWeighted, it is the number
-  // of points of a server of average weight, and must be a multiple of 4. The
-  // programs that these placements match use 160. The remaining placements
-  // ignore this option.
+  // of points of a server of average weight, and must be a multiple of 4. nginx
+  // and the ketama programs use 160. The remaining placements ignore this
+  // option.
   //
   // More points even out the shares and cost 17 bytes each. Among many equal
-  // nodes, the largest share is about 1.3 times the mean with 160 points, and
-  // 1.1 times with 1000.
+  // nodes, the largest share is about 1.3 times the mean with 160 points per
+  // node, and 1.1 times with 1000.
   uint32_t vnodes_per_weight = 160;
 
   // Envoy's minimum_ring_size and maximum_ring_size. Only kEnvoy uses them, and

@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Diff lists the token ranges that change owner between two rings.
+// Diff lists the ranges of tokens that change owner between two rings. A token
+// is a key's hash, which is its position on the ring. For each range, Diff
+// returns a *transfer*, which names the node to copy from and the node to copy
+// to.
 //
 // Use it to plan data movement. For example, when node c joins:
 //
@@ -75,17 +78,21 @@ struct RangeTransfer {
 // range.through. Adjacent ranges with the same source and destination are
 // merged. The result is empty if and only if no token changes owner. The `from`
 // of each transfer is the range's owner in `before`, even if that node was
-// removed. Takes time linear in the points or arcs of both rings.
+// removed. Takes time linear in the HashRing::vnode_count() of both rings.
 // REQUIRES: both rings have the same placement, key hash and secret.
 TRIVET_EXPORT std::vector<RangeTransfer> Diff(const HashRing& before,
                                               const HashRing& after);
 
 // Like the overload above, but for data that is stored on the first `replicas`
 // nodes of each key's HashRing::PreferenceList. If the ring has fewer nodes,
-// the data is stored on all of them. Returns one transfer for each node that is
-// on a range's list in `after`, but not in `before`. The transfers are sorted
-// by range.through, and then by `to`. Takes O(points of both rings x replicas)
-// time. With kEven, it computes the list of every arc in both rings.
+// the data is stored on all of them. A range's *list* consists of the nodes
+// that store the range's keys. Returns one transfer for each node that is on a
+// range's list in `after`, but not on its list in `before`. The transfers are
+// sorted by range.through, and then by `to`.
+//
+// The time is proportional to `replicas` times the vnode_count() of both rings.
+// Placement::kEven cuts the circle into many equal ranges, and this overload
+// computes the list of every such range in both rings.
 //
 // `from` is chosen from the range's list in `before`. It is:
 // 1. the first node that is also on the list in `after`, or else
@@ -102,8 +109,9 @@ TRIVET_EXPORT std::vector<RangeTransfer> Diff(const HashRing& before,
 enum class ReplicaPolicy { kPreferenceList, kPreferZones };
 
 // Like the overload above, but for replicas placed by `policy`. To choose
-// `from`, it sorts the range's list in ring order, and then applies the three
-// rules above. With kPreferZones, changing a node's zone moves data.
+// `from`, it sorts the range's list into the order of HashRing::Walk, and then
+// applies the three rules above. With kPreferZones, changing a node's zone
+// moves data.
 TRIVET_EXPORT std::vector<RangeTransfer> Diff(const HashRing& before,
                                               const HashRing& after,
                                               size_t replicas,

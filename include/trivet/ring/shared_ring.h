@@ -62,8 +62,8 @@ class TRIVET_EXPORT SharedRing {
   //
   // Changing a few nodes is fast if `change` starts a Builder from the ring
   // that it is given. Build then copies that ring and changes only the affected
-  // points. The copy reuses the memory of a ring that an earlier Update has
-  // replaced. SharedRing keeps one replaced ring for this purpose.
+  // points. SharedRing keeps one ring that an earlier Update has replaced, so
+  // that Build can reuse that ring's memory for the copy.
   absl::Status Update(
       absl::FunctionRef<absl::StatusOr<HashRing>(const HashRing&)> change);
 
@@ -86,7 +86,8 @@ class SharedRing::Reader {
   const HashRing& get() & ABSL_ATTRIBUTE_LIFETIME_BOUND {
     const uint64_t now = shared_->version_->load(std::memory_order_acquire);
     if (ABSL_PREDICT_FALSE(now != version_)) {
-      // The loaded ring is at least as new as the version `now`.
+      // If another Update runs meanwhile, Load may return a ring that is newer
+      // than `now`. That is harmless: a later get() loads the ring again.
       ring_ = shared_->Load();
       version_ = now;
     }
@@ -96,6 +97,7 @@ class SharedRing::Reader {
 
  private:
   const SharedRing* shared_;
+  // The value of the SharedRing's update counter just before ring_ was loaded.
   uint64_t version_;
   HashRing ring_;
 };
