@@ -1,10 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // CallHint: carries a value through a virtual method that has no parameter for
-// that value. For example, LockBackendWrapper::AcquireWithIntent calls the
-// user's override of Acquire, and passes the intent in a CallHint. The value is
-// lost if the override returns first and forwards the call later, so safety
-// must not depend on the value. This class is internal to trivet.
+// that value. The caller stores the value in a thread-local variable with a
+// Scope, and code inside the virtual method reads it with Take. This class is
+// internal to trivet.
+//
+// For example, LockBackendWrapper::AcquireWithIntent calls the user's override
+// of Acquire, which lacks the parameter `intent`. When the override calls the
+// base class's Acquire, that method takes `intent` from a CallHint. The value
+// is lost if the override makes this call only later, after it has returned.
+// Safety must therefore not depend on the value.
 //
 // Thread safety: each thread has its own hint.
 
@@ -58,8 +63,9 @@ class CallHint {
     return slot;
   }
 
-  // Each shared library may have its own copy of Current. This pointer makes
-  // all calls on one object use the same copy.
+  // Each shared library may have its own copy of Current, with its own
+  // thread-local Slot. All calls on this object go through this pointer, so
+  // that Take reads the Slot that Scope has written.
   Slot& (*current_)() = Current;
 };
 

@@ -1,13 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Completion tokens. Pass one to an ...Async function in place of its callback:
+// Completion tokens choose how an asynchronous call delivers its result. Pass a
+// token in place of the callback of a function whose name ends in Async:
 //
 //   std::future<absl::StatusOr<Lease>> pending =
 //       locks->LockAsync("invoices", absl::Seconds(30), kFuture);
 //
 //   kFuture                     returns a std::future
 //   Await(executor)             returns an awaitable, in C++20
-//   Cancellable(either, stop)   also obeys a std::stop_token, in C++20
+//   Cancellable(token, stop)    adds a std::stop_token to either, in C++20
 //
 // Thread safety: tokens are immutable values.
 
@@ -55,10 +56,10 @@ inline constexpr FutureToken kFuture;
 #ifdef __cpp_impl_coroutine
 // A token that makes an asynchronous call return an awaitable. The operation
 // starts at co_await. The coroutine resumes as a separate task of `executor`,
-// so the coroutine does not delay trivet's callbacks. The coroutine and the
-// executor must exist until the coroutine has resumed. Inside an
-// asio::awaitable, use AsioToken instead, because Asio accepts only its own
-// awaitables.
+// not inside trivet's callback, so the coroutine does not delay trivet's other
+// callbacks. The coroutine and the executor must exist until the coroutine has
+// resumed. Inside an asio::awaitable, use AsioToken instead, because Asio
+// accepts only its own awaitables.
 class Await {
  public:
   using IsCompletionToken = void;
@@ -96,9 +97,9 @@ class Await {
 #endif
 
 #ifdef __cpp_lib_jthread
-// Wraps another token, for the calls that wait for a lock. A stop request ends
-// the wait with kCancelled. It does not release a lock that was already
-// granted.
+// Wraps another completion token, and lets a std::stop_token cancel the call.
+// Use it only with calls that wait for a lock. A stop request ends the wait
+// with kCancelled. It does not release a lock that was already granted.
 template <typename Token>
 class Cancellable {
  public:

@@ -1,12 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// ConnectionLog: receives what happens to a store's connections.
+// ConnectionLog: a callback that is told when trivet's client for a store, such
+// as Redis or etcd, makes or loses a connection.
 //
 //   ConnectionLog log = [](const ConnectionEvent& event) {
 //     std::puts(event.message.c_str());
 //   };
 //
-// Set it as `log` in LocksOptions, or in the options of a network store.
+// Assign the callback to the field `log` of LocksOptions, or of the options of
+// one store's client, such as EtcdOptions.
 
 #ifndef TRIVET_HOST_CONNECTION_LOG_H_
 #define TRIVET_HOST_CONNECTION_LOG_H_
@@ -28,8 +30,9 @@ struct ConnectionEvent {
     // The client has moved to another server, as in a fail-over.
     kServerChanged,
     kConnectionLost,
-    // A server is unreachable, does not answer, or cannot be used. The event is
-    // not repeated while the cause stays the same.
+    // The client has passed over a server that is unreachable, does not answer,
+    // or cannot be used. The event is not repeated while the cause stays the
+    // same.
     kServerSkipped,
   };
 
@@ -37,11 +40,11 @@ struct ConnectionEvent {
   std::string message;  // Names the server and the cause, never a password.
 };
 
-// Each store calls its ConnectionLog on a dedicated thread, with the events in
+// Each client calls its ConnectionLog on a dedicated thread, with the events in
 // order. The callback may therefore block without delaying a request. If 1,000
 // events are queued, later ones are dropped, and the next message says how many
-// were dropped. The store's destructor waits for the remaining calls. The
-// callback must not throw, or destroy the store.
+// were dropped. The client's destructor waits for the remaining calls. The
+// callback must not throw, or destroy the client.
 using ConnectionLog = std::function<void(const ConnectionEvent&)>;
 
 TRIVET_NAMESPACE_END

@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Ending: lets an executor or a backend shut down the clients that still use it
-// when it is destroyed. Executors, backends and clients may therefore be
-// destroyed in any order. This class is internal to trivet.
+// Ending: a list of callbacks (listeners) that run when the list's owner is
+// destroyed. The owner is an executor or a lock backend. Each LockClient that
+// uses the owner adds a listener, which shuts that client down. The owner and
+// its clients may therefore be destroyed in any order. This class is internal
+// to trivet.
 //
 // Thread safety: thread-safe.
 
@@ -47,6 +49,7 @@ class Ending {
     listeners_.push_back(std::move(listener));
   }
 
+  // Calls each listener that still exists, and empties the list.
   void Announce(bool is_usable) {
     std::vector<std::weak_ptr<Listener>> all;
     {
@@ -59,9 +62,10 @@ class Ending {
   }
 
  private:
-  // A spin lock. A std::mutex is not possible here, because the state machines
-  // include this header and must not include <mutex>. Threads contend for the
-  // lock only while they create clients, and hold it for a few instructions.
+  // A spin lock. A std::mutex is not possible here: trivet's state machines
+  // include this header, and they must not include <mutex>, even indirectly.
+  // Threads contend for the lock only while they create clients, and hold it
+  // for a few instructions.
   class Guard {
    public:
     explicit Guard(std::atomic<bool>* is_busy) : is_busy_(*is_busy) {

@@ -49,7 +49,7 @@ struct TRIVET_EXPORT LogEvent {
   std::string name;  // Such as "store_failing".
 
   // A description for people. It never contains a control character, a password
-  // or a request's work.
+  // or the payload of a transaction.
   std::string message;
 };
 
@@ -65,8 +65,8 @@ class TRIVET_EXPORT EventLog {
                     LogEvent::Level level = LogEvent::Level::kWarning)
       : callback_(std::move(callback)), level_(level) {}
 
-  // Changes the level. If you lower it, objects that are already open may still
-  // omit the events below the previous level.
+  // Changes the level. If you lower the level, objects that already use this
+  // log may still omit the events below the previous level.
   void set_level(LogEvent::Level level) { level_ = level; }
 
   // Returns whether an event of `level` reaches the callback.
@@ -75,8 +75,8 @@ class TRIVET_EXPORT EventLog {
            callback_ != nullptr;
   }
 
-  // Calls the callback, if the log accepts the event. First cuts the message
-  // after 2,000 bytes, and escapes its control characters.
+  // Passes `event` to the callback if Accepts(event.level) is true. The message
+  // is first cut after 2,000 bytes, and its control characters are escaped.
   void Write(LogEvent event) const;
 
  private:

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Executor: the host's clock, task queue and timers.
+// Executor: the interface through which trivet reads the clock, runs tasks and
+// sets timers. Implement it to run trivet on your own event loop or thread
+// pool.
 //
 // The clock and the timers share one interface because a deadline is meaningful
 // only on the clock that its timer uses. To run all of trivet in virtual time,
@@ -33,9 +35,9 @@ class TRIVET_EXPORT Executor {
 
   virtual ~Executor() = default;
 
-  // Returns the current time, which never decreases. It must include time spent
-  // suspended (CLOCK_BOOTTIME where available), because leases expire while a
-  // machine sleeps.
+  // Returns the current time, which never decreases. The clock must keep
+  // running while the machine is suspended, as CLOCK_BOOTTIME does, because a
+  // lock's lease also expires during that time.
   //
   // Read the system's clock at each call. An event loop's cached time, such as
   // uv_now, stands still inside a task. A lock's holder that stalls in a task
@@ -47,12 +49,14 @@ class TRIVET_EXPORT Executor {
   // start in the order posted; tasks may otherwise run concurrently.
   virtual void Post(Task task) = 0;
 
-  // Runs `task` once, at `when` or later. There is no way to cancel a timer,
-  // and trivet needs none. It ignores a timer that is no longer needed, and
-  // each of its objects sets a timer only for its earliest deadline, not for
-  // every lease or transaction. A task that will never run must be destroyed.
-  // Any number of timers may be pending, even for the same time. Round a delay
-  // up, never down.
+  // Runs `task` once, at `when` or later. If your timers have a coarse
+  // resolution, round the delay up, never down. Any number of timers may be
+  // pending, even for the same time. If a task will never run, as after a
+  // shutdown, the executor must destroy the task.
+  //
+  // A timer cannot be cancelled. If a timer is no longer needed, trivet ignores
+  // it when it fires. Each of trivet's objects sets a timer only for its
+  // earliest deadline, not for every lease or transaction.
   virtual void PostAt(MonotonicTime when, Task task) = 0;
 
   // Returns whether the calling thread may wait for tasks of this executor. The
@@ -67,9 +71,11 @@ class TRIVET_EXPORT Executor {
   // recorded. If Now() reads CLOCK_BOOTTIME, return the content of
   // /proc/sys/kernel/random/boot_id.
   //
-  // The default, "", means that no other executor has the same clock. A process
-  // that lives for less than a ttl can then take a lock over from a dead holder
-  // only if the store reports VersionedValue::age.
+  // The default, "", means that no other executor has the same clock.
+  // CasLockBackend takes a lock over from a dead holder only after the lease
+  // has gone unrenewed for its whole duration (ttl). Without a clock name, a
+  // process that lives for less than a ttl cannot measure so long a time. It
+  // can then take the lock over only if the store reports VersionedValue::age.
   virtual std::string ClockName() const { return ""; }
 
   // Override this if your event loop ends when it has no work. Return an object
@@ -78,9 +84,9 @@ class TRIVET_EXPORT Executor {
   // destroyed.
   virtual std::shared_ptr<void> KeepRunning() { return nullptr; }
 
-  // For trivet's internal use. When one of trivet's own executors is destroyed,
-  // it uses the returned object to shut down the LockClients that still use the
-  // executor.
+  // For trivet's internal use. Returns a list of callbacks that run when this
+  // executor is destroyed, or null. Each LockClient adds a callback that shuts
+  // the client down.
   virtual internal::Ending* ending() { return nullptr; }
 };
 

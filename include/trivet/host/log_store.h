@@ -1,8 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// LogStore: the host's durable, append-only log. A transaction coordinator or
-// participant recovers from it after a crash. The log also refuses the appends
-// of a coordinator that another process has replaced.
+// LogStore: the interface to a durable, append-only log. A transaction
+// coordinator or participant recovers from the log after a crash.
+//
+// A writer first calls Claim, which makes it the log's only writer and *visits*
+// the stored records, that is, passes them to a callback. Each claim has a
+// number, its *epoch*, which is higher than all earlier epochs. The log refuses
+// appends with an older epoch, so a process that has been replaced can no
+// longer write. Trim lets the log discard old records. The records that remain
+// are *retained*.
 //
 // Contract:
 //
@@ -15,7 +21,8 @@
 //   Visited     Every record that Claim visits is durable before Claim returns,
 //               and later Claims visit that record again until it is trimmed.
 //               After a crash, a record may be readable although it was never
-//               synced, so Claim must write such a record again.
+//               synced, so Claim must write such a record again to make it
+//               durable.
 //   Contiguous  If a record is retained, all later records are retained too.
 //   Fenced      Once Claim(e) has succeeded, no append with a smaller epoch
 //               ever succeeds, from any process.
@@ -24,9 +31,9 @@
 //               through this object then fails until the log is claimed again,
 //               because a failed sync cannot be retried.
 //
-// A local file can meet this contract with a file lock and an epoch record. A
-// store with compare-and-set (etcd, SQL) needs one conditional write per
-// append.
+// A local file can meet this contract with a file lock and a record that stores
+// the epoch. A store with compare-and-set (etcd, SQL) needs one conditional
+// write per append.
 //
 // To wrap a LogStore, derive from LogStoreWrapper.
 //
@@ -95,8 +102,8 @@ class TRIVET_EXPORT LogStore {
   //
   // kAborted means that a higher epoch has been claimed, and that none of the
   // records was or will be written. An implementation must never retry an
-  // append. It must accept any number of records, because compaction appends
-  // all records that are still needed in one call.
+  // append. It must accept any number of records, because a writer that
+  // compacts its log appends all records that it still needs in one call.
   virtual void Append(Epoch epoch, std::vector<std::string> records,
                       Durability durability, AppendDone done) = 0;
 
@@ -115,15 +122,17 @@ class TRIVET_EXPORT LogStore {
   virtual size_t RecordSizeMax() const { return SIZE_MAX; }
 
   // Returns whether another process can claim the log while this process has it
-  // open, as with a log on a server. If the log is shared, a participant warns
-  // unless its resource implements Resource::Fence. A wrapper around a LogStore
-  // must forward this method.
+  // open, as with a log on a server. With such a log, a participant that has
+  // been replaced may still be running, and could still change its data. A
+  // participant therefore warns if its log is shared and its Resource does not
+  // implement Resource::Fence. A wrapper around a LogStore must forward this
+  // method.
   virtual bool IsShared() const { return false; }
 
   // Like Append with kForced, for records that no caller is waiting for. The
   // store may delay these records for a few milliseconds, so that they share
-  // the sync of the next forced append. A separate sync for them could delay
-  // that append.
+  // the sync of the next forced append. If these records had a sync of their
+  // own, the next forced append might have to wait for that sync.
   virtual void AppendWithNextSync(Epoch epoch, std::vector<std::string> records,
                                   AppendDone done) {
     Append(epoch, std::move(records), Durability::kForced, std::move(done));

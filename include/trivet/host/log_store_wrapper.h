@@ -3,7 +3,7 @@
 // LogStoreWrapper: a LogStore that forwards every call to another log, its
 // *target*. Derive from the wrapper to change or observe some methods. All
 // other methods are forwarded to the target, including methods that a later
-// release adds.
+// version of trivet adds.
 //
 // Thread safety: the same as the target's.
 
@@ -61,6 +61,7 @@ class TRIVET_EXPORT LogStoreWrapper : public LogStore {
 
  private:
   LogStore* target_;
+  // Tells Append that the running call came through AppendWithNextSync.
   internal::CallHint<Durability> next_sync_;
 };
 

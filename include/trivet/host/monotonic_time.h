@@ -4,8 +4,8 @@
 //
 // Unlike absl::Time, it has no defined origin, text form or serialization, so
 // it cannot be sent, stored or compared across machines by accident. It is
-// stored as one int64, which is fast to compare, because the state machines
-// compare times on every step.
+// stored as one int64, which is fast to compare, because trivet compares times
+// for every event that it handles.
 //
 // Thread safety: thread-compatible value type.
 
@@ -30,7 +30,8 @@ class TRIVET_EXPORT MonotonicTime {
   static constexpr MonotonicTime InfiniteFuture() {
     return MonotonicTime(INT64_MAX);
   }
-  // Only implementations of clocks and simulators should call this.
+  // Returns the time that lies `since_origin` after the clock's origin. Only
+  // implementations of clocks and simulators should call this.
   static MonotonicTime FromOrigin(absl::Duration since_origin);
 
   // Arithmetic saturates. Adding to or subtracting from an infinite time leaves

@@ -2,8 +2,9 @@
 //
 // ProcessLog: the process's default EventLog, which writes to stderr.
 //
-// Locks, Databases, Node and the elected roles use it unless their options name
-// another log. The other classes log only if you pass them an EventLog:
+// The classes Locks, Databases, Node, ElectedCoordinator and ElectedParticipant
+// use this log unless their options name another log. trivet's other classes
+// log only if you pass them an EventLog:
 //
 //   ShardOptions options;
 //   options.event_log = ProcessLog();
@@ -11,10 +12,11 @@
 // The environment variable TRIVET_LOG sets the level: off, error, warning (the
 // default), info or debug.
 //
-// A separate thread writes the events, so a blocked stderr or callback delays
-// nothing else. That thread exists only while events are queued. If thousands
-// of events are queued, later events are dropped, and the log then says how
-// many were dropped.
+// A separate thread writes the events, or passes them to the callback of
+// RedirectProcessLog. A blocked stderr or callback therefore delays nothing
+// else. The thread exists only while events are queued. If thousands of events
+// are queued, later events are dropped, and the log then says how many were
+// dropped.
 //
 // Thread safety: thread-safe. A forked child keeps its parent's callback.
 

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Transport: the host's interface for sending bytes to another node.
+// Transport: the interface through which trivet sends messages to other
+// processes. The *host*, which is the program that uses trivet, supplies the
+// implementation.
 //
 // A Transport only sends. When bytes arrive, the host calls Receive() on the
 // destination object, which is a Coordinator or a Participant. trivet therefore
@@ -24,9 +26,9 @@ TRIVET_NAMESPACE_BEGIN
 
 // A message between two roles (coordinators or participants). `from` and `to`
 // are role names, chosen by the host and opaque to trivet. Route the envelope
-// to the process that currently runs the role. The process that runs a role and
-// its standby processes use the same name. It is safe to deliver an envelope to
-// a process that no longer runs the role.
+// to the process that currently runs the role. Standby processes, which wait to
+// take a role over, use the same role name as the process that runs the role.
+// It is safe to deliver an envelope to a process that no longer runs the role.
 struct Envelope {
   std::string from;
   std::string to;
@@ -49,21 +51,23 @@ struct TransportStatus {
   };
   std::vector<Link> links;
 
-  uint64_t received = 0;
+  uint64_t received = 0;  // The number of envelopes received.
   // The number of dropped envelopes that no Link counts. The key is the cause,
   // such as "too_large".
   std::map<std::string, uint64_t> dropped;
 
-  // The time at which this process's certificate expires, or a certificate that
-  // it depends on, whichever is earlier.
+  // The earliest expiry time among this process's TLS certificate and the
+  // certificates of its chain.
   absl::Time certificate_expiry = absl::InfiniteFuture();
   // If a new certificate was supplied but is not in use, the reason. Otherwise
   // OK.
   absl::Status certificate_error = {};
   bool certificate_has_expired = false;
 
-  // The roles that run in this process, and so need no link. An elected role
-  // resigns if two conditions hold: none of its links is connected, and a link
+  // The names of the roles that run in this process, and so need no link.
+  //
+  // A process that was elected to run a role resigns if it is cut off from the
+  // network. It counts as cut off if none of its links is connected, and a link
   // to a role outside this list has failed.
   std::vector<std::string> local_roles = {};
 };
@@ -77,7 +81,7 @@ class TRIVET_EXPORT Transport {
   // its own schedule.
   //
   // An implementation MAY lose, delay, duplicate or reorder envelopes. It MUST
-  // NOT alter a payload, invent one, or deliver one to the wrong node.
+  // NOT alter a payload, invent one, or deliver one to the wrong role.
   //
   // Send must never block, nor call a role's Receive inside the call. A peer
   // that is down or slow must not delay the envelopes for other peers. If the
@@ -88,14 +92,15 @@ class TRIVET_EXPORT Transport {
   // socket belongs to one thread, post the envelope to that thread.
   virtual void Send(Envelope envelope) = 0;
 
-  // The other methods are optional. They must be thread-safe, and must neither
-  // block nor call a Coordinator or Participant. TransportWrapper forwards
-  // them.
+  // Overriding the methods below is optional. They must be thread-safe, and
+  // must neither block nor call a Coordinator or Participant. TransportWrapper
+  // forwards them.
 
   // Returns an error if Send would always drop an envelope with these names and
-  // this payload size. Returns OK if the destination is merely down. After an
-  // error, the coordinator does not begin the transaction, and returns that
-  // error to its caller.
+  // this payload size. Returns OK if the destination is merely down. A
+  // coordinator calls this method before it begins a transaction. After an
+  // error, it does not begin the transaction, and returns that error to its
+  // caller.
   virtual absl::Status CheckRoute(const std::string& /*from*/,
                                   const std::string& /*to*/,
                                   size_t /*payload_size*/) const {

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// VersionedStore: the host's key-value store with compare-and-set.
-// CasLockBackend and trivet::shards use it.
+// VersionedStore: the interface to a key-value store with compare-and-set.
+// CasLockBackend keeps the leases of locks in such a store, and trivet::shards
+// keeps its metadata there.
 
 #ifndef TRIVET_HOST_VERSIONED_STORE_H_
 #define TRIVET_HOST_VERSIONED_STORE_H_
@@ -25,8 +26,9 @@ struct VersionedValue {
   uint64_t version = 0;
 
   // A lower bound on the time since the last write, or 0 if the store cannot
-  // tell. If the age is at least the lease's ttl, CasLockBackend takes the lock
-  // over at once. An age that is too large can therefore give a lock two
+  // tell. If the register holds a lock's lease, and the age is at least that
+  // lease's duration, CasLockBackend treats the lease as expired and takes the
+  // lock over at once. An age that is too large can therefore give a lock two
   // holders. Measure the age on the store's clock, and subtract that clock's
   // rounding error and the largest jump that it can make.
   absl::Duration age = absl::ZeroDuration();
@@ -65,10 +67,11 @@ class TRIVET_EXPORT VersionedStore {
   virtual void CompareAndSet(std::string key, uint64_t expected_version,
                              std::string value, Done<uint64_t> done) = 0;
 
-  // Optional, for a store on a local disk. Returns an error if the store's
-  // paths no longer lead to the files that it opened, as when a disk is mounted
-  // over them. A ShardNode calls this method on its ShardOptions::local store
-  // before each request, so the method must be thread-safe and must not block.
+  // Returns an error if the store's paths no longer lead to the files that it
+  // opened, as when a disk is mounted over them. Only a store on a local disk
+  // needs to override this method. A ShardNode calls this method on its
+  // ShardOptions::local store before each request, so the method must be
+  // thread-safe and must not block.
   virtual absl::Status CheckMedium() const { return absl::OkStatus(); }
 };
 

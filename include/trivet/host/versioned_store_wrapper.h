@@ -3,7 +3,7 @@
 // VersionedStoreWrapper: a VersionedStore that forwards every call to another
 // store, its *target*. Derive from the wrapper to change or observe some
 // methods. All other methods are forwarded to the target, including methods
-// that a later release adds.
+// that a later version of trivet adds.
 //
 // Thread safety: the same as the target's.
 
