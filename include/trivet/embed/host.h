@@ -1,18 +1,24 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Host: one node of your server. It coordinates transactions, takes part in
-// them with the rows of its store, and takes locks. You supply a KeyValueStore,
-// a function that sends bytes to another node, and a function that wakes your
-// event loop. See src/manual/transactions/own-server.md and
+// Host: one node of your server. It coordinates transactions across nodes, runs
+// its own part of such transactions, and takes locks. You supply a
+// KeyValueStore, a function that sends bytes to another node, and a function
+// that wakes your event loop. See src/manual/transactions/own-server.md and
 // examples/15_own_server.
+//
+// A *row* is one of your entries in the node's KeyValueStore. A *branch* is one
+// node's part of a transaction, and reads or changes that node's rows. A
+// *request* is your call to commit a set of branches. All retries of a request
+// share its *key*, so that the request takes effect only once.
 //
 // HostOptions::send and each `done` callback run inside Poll, and may call or
 // destroy the Host. If one of them throws, the exception propagates out of
-// Poll, and no other work is lost. Only Open and the destructor wait for the
-// store.
+// Poll, and no other work is lost. Open and the destructor are the only methods
+// that block on the store.
 //
-// While the store's writes fail, requests wait and the node votes no on new
-// branches. Work resumes by itself once the writes succeed again.
+// While the store's writes fail, requests wait and the node votes to abort each
+// transaction that brings it a new branch. Work resumes by itself once the
+// writes succeed again.
 //
 // Thread safety: thread-safe. Destroy it on the loop's thread, or after the
 // loop has ended. A forked child must not use or destroy its copy.
@@ -63,26 +69,28 @@ struct HostOptions {
   // unknown. It is never called for this node itself.
   std::function<void(const std::string& node, std::string bytes)> send;
 
-  // Makes the loop call Poll; see PolledExecutor::Create. It may be called
-  // before Open has returned, and the loop must then call Poll afterwards. If
-  // `wake` is null, call Poll whenever fd() is readable.
+  // Makes your event loop call Poll; see PolledExecutor::Create. `wake` may be
+  // called before Open has returned. The loop must then call Poll once Open has
+  // returned. If `wake` is null, call Poll whenever fd() is readable.
   std::function<void()> wake;
 
-  // Runs the work of this node's branches. If `work` is null, the node refuses
-  // every branch.
+  // The function that runs each branch on this node, by reading and writing the
+  // node's rows. If `work` is null, the node refuses every branch.
   RowWork work;
 
   // The names of the nodes that store the locks. The list must be the same on
   // every node.
   //
-  // If the list has one node, fencing tokens and LockOncePer work, but no lock
-  // is available while that node is down. If it has three or more nodes, locks
-  // are available while a majority of them runs, but the limits of
-  // QuorumLockBackend apply. If the list is empty, do not call locks().
+  // If the list has one node, fencing tokens and LockClient::LockOncePer work,
+  // but no lock is available while that node is down. If it has three or more
+  // nodes, locks are available while a majority of them runs. The limits of
+  // QuorumLockBackend then apply; for example, the locks have no usable fencing
+  // tokens. If the list is empty, do not call locks().
   std::vector<std::string> lock_nodes;
 
-  // The event_log of `storage` is the default for `coordinator`, `participant`
-  // and `locks`. Leave CoordinatorOptions::epoch unset.
+  // The options of the Host's parts. If `coordinator`, `participant` or `locks`
+  // has no event_log, that part uses `storage.event_log`. Leave
+  // `coordinator.epoch` unset, because each Open chooses the next epoch itself.
   StorageOptions storage;
   CoordinatorOptions coordinator;
   ParticipantOptions participant;
@@ -110,29 +118,32 @@ class TRIVET_EXPORT Host {
   // store, and needs neither the loop nor other nodes. Does not own `store`,
   // which must outlive the Host. Fails like Storage::Open, or:
   //   kFailedPrecondition  The store belongs to a node with another name.
-  //   kDataLoss            An earlier run found that commits were lost; see
+  //   kDataLoss            An earlier run of this node found that committed
+  //                        transactions were lost. Repair the store with
   //                        StoppedHost.
   static absl::StatusOr<std::unique_ptr<Host>> Open(KeyValueStore* store,
                                                     HostOptions options);
 
-  // Runs each pending `done`. A request that has no result yet gets kCancelled,
-  // and may still commit. The destructor does not call `send`, so a lock that
-  // is still held is left to expire. Before you destroy the Host, destroy each
-  // Lease and stop watching fd(). `wake` may be called until the destructor
-  // returns.
+  // Runs the `done` callback of each pending call. A request that has no result
+  // yet gets kCancelled, and may still commit. The destructor sends no
+  // messages, so it cannot release a lock that is still held; that lock
+  // expires. Before you destroy the Host, destroy each Lease and stop watching
+  // fd(). `wake` may be called until the destructor returns.
   ~Host();
   Host(const Host&) = delete;
   Host& operator=(const Host&) = delete;
 
-  // These methods work as in PolledExecutor. The Host owns the executor, which
-  // you may use too.
+  // The Host owns a PolledExecutor. fd() and Poll() call the methods of the
+  // same names on that executor. executor() returns it, so that you can post
+  // your own tasks.
   int fd() const;
   void Poll();
   Executor* executor();
 
-  // Handles one message from another node's `send`. Returns false, and logs a
-  // warning, if the message is damaged or meant for another node. Deliver
-  // trusts the sender, so accept messages only from your own nodes.
+  // Handles one message that another node has sent with HostOptions::send.
+  // Returns false, and logs a warning, if the message is damaged or meant for
+  // another node. Deliver trusts the sender, so accept messages only from your
+  // own nodes.
   bool Deliver(std::string_view bytes);
 
   // Commits all `branches` or none, and retries until `timeout`. Each branch
@@ -142,24 +153,27 @@ class TRIVET_EXPORT Host {
   // repeat the request with the same branches, through any Host, it changes
   // nothing and returns the first request's results. However, if two requests
   // have the same key but no node in common, both take effect.
-  //   kFailedPrecondition  A RowWork has refused the request, and nothing has
-  //                        changed.
-  //   kAlreadyExists       The key has committed with other work, or on only
-  //                        some of these nodes.
+  //   kFailedPrecondition  A node's HostOptions::work has refused the request,
+  //                        and nothing has changed.
+  //   kAlreadyExists       An earlier request with this key has committed with
+  //                        a different Branch::work, or on only some of the
+  //                        nodes that `branches` names.
   //   kInvalidArgument     As from Coordinator::RunAsync, or `key` is empty.
   // After any other error the request may have committed. Repeat it with the
   // same key.
   void RunOnceAsync(std::string key, std::vector<Branch> branches,
                     absl::Duration timeout, Done<Results> done);
 
-  // Like RunOnceAsync, but takes RunOptions, whose trace may have up to 1,008
-  // bytes. It reports a refusal as an Outcome, not as an error.
+  // Like RunOnceAsync, but takes the key as part of `options`. `options.trace`
+  // may have up to 1,008 bytes. If a node refuses the request, `done` gets an
+  // Outcome that describes the refusal, and not an error.
   void RunOnceWithAsync(RunOptions options, std::vector<Branch> branches,
                         absl::Duration timeout,
                         Done<absl::StatusOr<Outcome>> done);
 
-  // Asks `node` for the result that it stored for the request `key`. Runs no
-  // work. nullopt means that the key has not committed on that node so far.
+  // Asks `node` for the result that it stored for the request `key`. The call
+  // changes no rows. `done` gets nullopt if no request with this key has
+  // committed on that node so far.
   void LookUpAsync(std::string key, std::string node, absl::Duration timeout,
                    Done<Found> done);
 
@@ -167,8 +181,9 @@ class TRIVET_EXPORT Host {
   // every commit that any node has already reported to a caller.
   void TransactAsync(LocalWork work, absl::Duration timeout, LocalDone done);
 
-  // Returns the client for the locks of HostOptions::lock_nodes, which the Host
-  // owns. On the loop's thread, use only its ...Async methods.
+  // Returns the client for the locks that are stored on
+  // HostOptions::lock_nodes. The Host owns the client. On the loop's thread,
+  // use only the client's ...Async methods.
   // REQUIRES: lock_nodes is not empty.
   LockClient* locks();
 
@@ -179,15 +194,16 @@ class TRIVET_EXPORT Host {
   // the Host. If `timeout` passes first, `done` gets kDeadlineExceeded, and the
   // next Open finishes the remaining work.
   //
-  // StopAsync also waits until each Lease is destroyed or released, and the
-  // lock nodes have confirmed the releases. It does not wait for a lock node
-  // that has been silent for 2 s.
+  // The shutdown also waits until each Lease is destroyed or released, and the
+  // nodes in HostOptions::lock_nodes have confirmed the releases. It does not
+  // wait for a node that has sent no answer for 2 s.
   void StopAsync(absl::Duration timeout, Done<absl::Status> done);
 
-  // Returns OK if the node serves, or:
-  //   kUnavailable  The store's writes are failing, two reads that were a
-  //                 second apart have failed, or StopAsync was called.
-  //   kDataLoss     A node's store was lost or restored; see StoppedHost.
+  // Returns OK if the node can serve requests, or:
+  //   kUnavailable  The store's writes are failing, a failed read of the store
+  //                 has failed again a second later, or StopAsync was called.
+  //   kDataLoss     The store of this node or another node was lost, or was
+  //                 restored from a backup; see StoppedHost.
   absl::Status Health() const;
 
   // Returns the health, the counters and the unfinished branches. Call it only

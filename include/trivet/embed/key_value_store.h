@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// KeyValueStore: three blocking calls on your ordered store, such as RocksDB,
-// LMDB or one table of SQLite. The store needs no transactions of its own.
+// KeyValueStore: the interface through which trivet uses your ordered store,
+// such as RocksDB, LMDB or one table of SQLite. You implement three blocking
+// methods: Get, Scan and WriteAndSync. The store needs no transactions of its
+// own.
 //
 // Keys and values are any bytes, including zero bytes. A value may be empty,
 // and has no size limit. Keys are ordered as by memcmp.
@@ -38,9 +40,10 @@ class TRIVET_EXPORT KeyValueStore {
   using Entries = std::vector<std::pair<std::string, std::string>>;
   using Writes = std::map<std::string, Value>;
 
-  // trivet's own keys start with this prefix, and Rows refuses such a key. No
-  // UTF-8 text starts with the prefix. trivet stores your rows under your keys,
-  // and adds no prefix to them.
+  // trivet keeps its own entries in your store, under keys that start with this
+  // prefix. A transaction that uses such a key fails. No UTF-8 text starts with
+  // the prefix. trivet stores your data under your keys, and adds no prefix to
+  // them.
   static constexpr std::string_view kReservedPrefix = "\xFFtrivet/";
 
   virtual ~KeyValueStore() = default;
@@ -64,9 +67,9 @@ class TRIVET_EXPORT KeyValueStore {
   // must be resumed or reopened after an error, do that in this method.
   virtual absl::Status WriteAndSync(const Writes& writes) = 0;
 
-  // Returns the size of the longest key that the store accepts, in bytes. It
-  // must be at least 300. Rows refuses longer keys. The default is the limit of
-  // LMDB.
+  // Returns the size of the longest key that the store accepts, in bytes. The
+  // size must be at least 300. A transaction that uses a longer key fails. The
+  // default is the limit of LMDB.
   virtual size_t KeySizeMax() const { return 511; }
 };
 

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// PolledExecutor: an Executor for any event loop. Its tasks run inside Poll. It
-// uses a ThreadExecutor for its clock and timers. The two threads of the
-// ThreadExecutor do nothing but wake your loop, and run none of your tasks.
+// PolledExecutor: an Executor for any event loop. Your loop calls Poll, and the
+// executor's tasks run inside that call. The executor uses a ThreadExecutor for
+// its clock and timers. The two threads of the ThreadExecutor do nothing but
+// wake your loop, and run none of your tasks.
 //
 // Thread safety: thread-safe. A forked child must not use or destroy its copy.
 
@@ -34,8 +35,9 @@ class TRIVET_EXPORT PolledExecutor final : public Executor {
   static absl::StatusOr<std::unique_ptr<PolledExecutor>> Create(
       std::function<void()> wake = nullptr);
 
-  // Destroys the remaining tasks, and waits for a Poll or `wake` on another
-  // thread. `wake` is not called afterwards. May run inside a task.
+  // Destroys the remaining tasks, and waits for any call of Poll or `wake` that
+  // is running on another thread. `wake` is not called afterwards. A task may
+  // destroy the executor that runs it.
   ~PolledExecutor() override;
   PolledExecutor(const PolledExecutor&) = delete;
   PolledExecutor& operator=(const PolledExecutor&) = delete;
@@ -44,10 +46,10 @@ class TRIVET_EXPORT PolledExecutor final : public Executor {
   // read or close it. Returns -1 if Create was given a `wake` function.
   int fd() const;
 
-  // Runs tasks that are due, and never waits. After 1,024 tasks it wakes the
-  // loop again and returns. Does nothing while another Poll is running. If a
-  // task throws, the exception propagates out of Poll, and the other tasks stay
-  // queued.
+  // Runs tasks that are due, and never waits. One call runs at most 1,024
+  // tasks. If more tasks are due, Poll wakes the loop so that the loop calls
+  // Poll again. Does nothing while another Poll is running. If a task throws,
+  // the exception propagates out of Poll, and the other tasks stay queued.
   void Poll();
 
   MonotonicTime Now() const override;
@@ -55,8 +57,9 @@ class TRIVET_EXPORT PolledExecutor final : public Executor {
   void PostAt(MonotonicTime when, Task task) override;
   std::string ClockName() const override;
 
-  // Returns false on the thread that called Poll last. Before the first Poll,
-  // returns false on the thread that called Create.
+  // Returns false on the event loop's thread, which must not block, and true on
+  // all other threads. The loop's thread is the thread that called Poll last.
+  // Before the first Poll, it is the thread that called Create.
   bool MayBlock() const override;
 
  private:

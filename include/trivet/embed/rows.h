@@ -3,15 +3,20 @@
 // Rows: a transaction's view of a KeyValueStore. A row is one key, whether or
 // not it has a value.
 //
+// A transaction across nodes has one *branch* on each of them, which your
+// RowWork callback runs. A *local transaction* uses only one store, and your
+// LocalWork callback runs it. Both kinds of callback get a Rows.
+//
 // Transactions are serializable. A branch locks each row that it reads or
 // writes until the transaction commits or aborts. These locks survive a crash.
-// A transaction that needs a locked row waits, and its callback (a RowWork or
-// LocalWork) then runs again from the start. A callback must therefore change
+// A transaction that needs a locked row waits until the row is free, and its
+// callback then runs again from the start. A callback must therefore change
 // nothing but its Rows.
 //
-// Thread safety: callbacks run on the store's thread, one at a time. A slow
-// callback delays all other work of that store, including the renewals of
-// locks. A Rows is valid only during its callback.
+// Thread safety: callbacks run one at a time, on the thread that trivet uses
+// for all calls of the store. A slow callback delays all other work of that
+// store, including the renewals of the leases that the store keeps. A Rows is
+// valid only during its callback.
 
 #ifndef TRIVET_EMBED_ROWS_H_
 #define TRIVET_EMBED_ROWS_H_
@@ -41,17 +46,20 @@ class TRIVET_EXPORT Rows {
   virtual void Put(const std::string& key, std::string value) = 0;
   virtual void Delete(const std::string& key) = 0;
 
-  // The branch's id, request key and trace. Empty in a local transaction.
+  // Returns the transaction's id, and the RunOptions::key and RunOptions::trace
+  // of its request. In a local transaction, all three are empty.
   virtual const TxnContext& context() const = 0;
 
  protected:
   ~Rows() = default;
 };
 
-// Runs one Branch::work, and returns its result. The writes take effect if the
-// whole transaction commits. An error aborts the transaction. If the error is
+// Runs one branch, and returns the branch's result. `work` is the Branch::work
+// that the caller has sent to this node. The writes take effect if the whole
+// transaction commits. An error aborts the transaction. If the error is
 // kUnavailable, kAborted, kDeadlineExceeded, kResourceExhausted or kInternal,
-// the request is retried. Any other code, or an exception, refuses the request.
+// trivet retries the caller's request in a new transaction. Any other code, or
+// an exception, refuses the request, which is then not retried.
 using RowWork = std::function<absl::StatusOr<std::string>(
     Rows& rows, const std::string& work)>;
 
@@ -65,8 +73,9 @@ using LocalWork = std::function<absl::StatusOr<std::string>(Rows& rows)>;
 //                      the transaction that has the lock.
 //   kInvalidArgument   A key is not allowed, or the work is null.
 //   kInternal          The work threw an exception.
-//   kUnavailable       The store fails.
-//   kCancelled         The store was closed first.
+//   kUnavailable       The store's reads or writes are failing.
+//   kCancelled         The Host or Storage was destroyed before the work could
+//                      finish.
 //   kUnknown           The store failed to write the changes. The changes take
 //                      effect when the store works again. If the process
 //                      restarts before then, they may be lost.

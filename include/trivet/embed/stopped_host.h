@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // StoppedHost: opens the store of a Host that is not running, so that the
-// functions of trivet/txn/repair.h can repair it. See "A lost or restored disk"
-// in src/manual/transactions/own-server.md.
+// functions of trivet/txn/repair.h can repair the store. See "A lost or
+// restored disk" in src/manual/transactions/own-server.md.
 //
 // Thread safety: thread-compatible.
 
@@ -27,17 +27,17 @@ struct HostStores;
 class TRIVET_EXPORT StoppedHost {
  public:
   // `name` is the node's HostOptions::name. Blocks, and fails like Host::Open,
-  // except that it also opens a store that has lost commits. Does not own
-  // `store`, which must outlive the result. Destroy the result before you open
-  // the Host again.
+  // except that it succeeds even if the node has found that committed
+  // transactions were lost. Does not own `store`, which must outlive the
+  // result. Destroy the result before you open the Host again.
   static absl::StatusOr<std::unique_ptr<StoppedHost>> Open(
       KeyValueStore* store, const std::string& name);
   ~StoppedHost();
   StoppedHost(const StoppedHost&) = delete;
   StoppedHost& operator=(const StoppedHost&) = delete;
 
-  // Returns the node's coordinator and participant, which are valid while this
-  // object exists.
+  // Returns the node's coordinator and participant, in the form that the
+  // functions of repair.h take. The result is valid while this object exists.
   std::vector<StoppedRole> roles() const;
 
  private:

@@ -1,18 +1,25 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Storage: provides LogStores, Resources and a VersionedStore on top of one
-// KeyValueStore. These objects all share one thread, and their writes share
-// syncs. Use Storage to set up coordinators, participants or locks yourself. If
-// you use a Host, you do not need a Storage.
+// KeyValueStore. These objects call the store on one shared thread, *the
+// store's thread*, and one sync can cover the writes of several objects. Use
+// Storage to set up coordinators, participants or locks yourself. If you use a
+// Host, you do not need a Storage.
 //
-// If a write fails, all calls fail with kUnavailable until trivet has repeated
-// that write successfully. A log that has failed an append must then be claimed
-// again, as LogStore says.
+// A *row* is one of your entries in the store. A *branch* is the part of a
+// distributed transaction that one Resource runs. A branch locks the rows that
+// it uses.
+//
+// If a write to the store fails, all calls of these objects fail with
+// kUnavailable until trivet has repeated that write successfully. If an append
+// to a log has failed, call LogStore::Claim before you append to that log
+// again.
 //
 // Thread safety: thread-safe, like the objects that it returns. Their callbacks
 // run on the store's thread. The callbacks must not block, throw, or destroy
-// one of these objects. Each destructor waits for the store, and completes the
-// object's pending calls. A forked child must not use or destroy its copies.
+// one of these objects. The destructor of each object completes that object's
+// pending calls, and may block on the store to do so. A forked child must not
+// use or destroy its copies.
 
 #ifndef TRIVET_EMBED_STORAGE_H_
 #define TRIVET_EMBED_STORAGE_H_
@@ -39,21 +46,24 @@ class LocalTransactions;
 
 // How long a store keeps request keys, and where it reports its problems.
 struct StorageOptions {
-  // A request key is remembered for at least this long after its commit. Only
-  // the time for which the store is open counts, so a wrong system clock cannot
-  // make a key expire early. The value must be at least 1 s, and may be
-  // infinite.
+  // The minimum time for which the store remembers the key (RunOptions::key) of
+  // a request after its commit. While the key is remembered, repeating the
+  // request has no effect. Only the time for which the store is open counts, so
+  // a wrong system clock cannot make a key expire early. The value must be at
+  // least one second, and may be infinite.
   absl::Duration key_retention = absl::Hours(24);
 
-  // Not owned. Null means ProcessLog().
+  // The log to which the store's problems are reported. Not owned. Null means
+  // ProcessLog().
   const EventLog* event_log = nullptr;
 };
 
 class TRIVET_EXPORT Storage {
  public:
-  // Tests the Get, Scan and WriteAndSync of `store`, and restores the row locks
-  // of the prepared branches. Blocks, but reads none of your rows. Does not own
-  // `store`, which must outlive the Storage and all objects that it returns.
+  // Tests the Get, Scan and WriteAndSync of `store`. Then restores the row
+  // locks of the branches that an earlier run has prepared but not finished.
+  // Blocks, but reads none of your rows. Does not own `store`, which must
+  // outlive the Storage and all objects that it returns.
   //   kInvalidArgument     `store` is null, or `options` is invalid.
   //   kFailedPrecondition  `store` breaks its contract; the message says how.
   //   kUnavailable         A call of `store` has failed.
@@ -68,28 +78,34 @@ class TRIVET_EXPORT Storage {
   // NewLog, NewResource and NewRegisters do no I/O, and their results may
   // outlive the Storage. Two logs with the same name have the same data, and so
   // do two resources with the same name. As `name`, pass the name of the
-  // coordinator or participant.
+  // coordinator or participant that will use the object.
   std::unique_ptr<LogStore> NewLog(std::string name);
 
-  // The resource implements Fence, Identify, PrepareOnce and FenceWithMarkers.
-  // All resources of a store share its rows and their locks. With a null
-  // `work`, the resource refuses every new branch, but it still works with the
-  // functions of repair.h.
+  // Returns a resource that runs each branch by calling `work`. The resource
+  // implements the optional methods Fence, Identify, PrepareOnce and
+  // FenceWithMarkers. All resources of a store share its rows and their locks.
+  // If `work` is null, the resource refuses every new branch, but you can still
+  // pass it to the functions of trivet/txn/repair.h.
   std::unique_ptr<Resource> NewResource(std::string name, RowWork work);
 
-  // Returns access to the store's one set of registers, which is separate from
-  // its rows. The registers report VersionedValue::age.
+  // Returns a VersionedStore, whose entries are called *registers*. All objects
+  // that this method returns access the same registers, which are separate from
+  // the rows. A read of a register fills in VersionedValue::age.
   std::unique_ptr<VersionedStore> NewRegisters();
 
-  // Runs a local transaction, which waits up to `timeout` for locked rows.
-  // Outside of a branch, use a local transaction for every access to the rows
-  // that branches use. A direct write to the store would ignore the row locks,
-  // and a direct read can miss a commit that has already been reported.
-  // Transact blocks, and fails with kFailedPrecondition on the store's thread.
+  // Runs `work` as a *local transaction*, which uses only this store. The
+  // transaction waits up to `timeout` for locked rows. Outside of a branch, use
+  // a local transaction for every access to the rows that branches use. A
+  // direct write to the store would ignore the row locks, and a direct read can
+  // miss a commit that has already been reported to a caller.
+  //
+  // Transact is the blocking form. It fails with kFailedPrecondition if you
+  // call it on the store's thread.
   void TransactAsync(LocalWork work, absl::Duration timeout, LocalDone done);
   absl::StatusOr<std::string> Transact(LocalWork work, absl::Duration timeout);
 
-  // Returns kUnavailable with the store's error while its writes fail.
+  // Returns kUnavailable, with the store's error message, while the store's
+  // writes fail. Otherwise returns OK.
   absl::Status Health() const;
 
  private:
