@@ -2,6 +2,11 @@
 //
 // ExecutorSuite: tests each clause of the contract in host/executor.h.
 //
+// Each test is called a *promise*; see promise.h. To run the promises on your
+// executor, derive a class from ExecutorSubject. That class's optional methods
+// are called *hooks*. The table lists the promises for each clause. Parentheses
+// name the hook or condition that a promise needs.
+//
 //   Now       NowNeverDecreases, NowIgnoresTheTimeOfDay,
 //             NowAdvancesAtTheRealRate, NowAdvancesInsideATask (real time only)
 //   ClockName ClockNameIsConstant
@@ -40,17 +45,18 @@ class TRIVET_EXPORT ExecutorSubject {
   virtual Pace pace() const = 0;
 
   // Returns the maximum number of tasks that the executor runs concurrently.
-  // The test of the tasks' order allows a task to overtake up to threads() - 1
-  // earlier tasks.
+  // Concurrent tasks may appear to start out of order, so the suite allows a
+  // task to overtake up to threads() - 1 tasks that were posted earlier.
   virtual int threads() const { return 1; }
 
   // Optional hook: destroys the executor. Returns false if unsupported.
   virtual bool Destroy() { return false; }
 
-  // Optional hook, needed only if Now() equals the Unix time. The hook adds
-  // `step` to the time of day as the executor would read it, for example
-  // through libfaketime. It must not set the machine's clock. Returns false if
-  // unsupported.
+  // Optional hook: adds `step` to the time of day as the executor would read
+  // it, for example through libfaketime. The suite then checks that Now() does
+  // not jump. The hook is needed only if Now() equals the Unix time, which
+  // suggests that Now() follows the time of day. The hook must not set the
+  // machine's clock. Returns false if unsupported.
   virtual bool ShiftFakeTimeOfDay(absl::Duration /*step*/) { return false; }
 };
 

@@ -8,9 +8,13 @@
 //                           [] { return std::make_unique<MySubject>(); });
 //
 // The macro defines the test MyExecutor_ExecutorSuite.NowNeverDecreases, and so
-// on for each promise. If a promise cannot be checked, its test is skipped, and
-// the message gives the reason, such as a missing hook. The test of a promise
-// that you list as an expected failure is reported as skipped too:
+// on for each promise. Its third argument creates the *subject*, your object
+// that wraps the implementation under test. If a promise cannot be checked, its
+// test is skipped, and the message gives the reason, such as an optional method
+// that the subject lacks.
+//
+// A fourth argument may list the promises that you expect to fail, each with a
+// reason. If such a promise fails, its test is reported as skipped:
 //
 //   TRIVET_TEST_CONFORMANCE(MyRedis, LockBackendSuite, MakeRedis,
 //                           {{"FencedAcrossRestart", "it has no disk"}});

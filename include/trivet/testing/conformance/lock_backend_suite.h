@@ -2,6 +2,11 @@
 //
 // LockBackendSuite: tests each clause of the contract in lock/lock_backend.h.
 //
+// Each test is called a *promise*; see promise.h. To run the promises on your
+// backend, derive a class from LockBackendSubject. That class's optional
+// methods are called *hooks*. The table lists the promises for each clause.
+// Parentheses name the hook or condition that a promise needs.
+//
 //   Exclusive    Exclusive, ExclusiveAfterRelease, Ends,
 //                ARaceHasOneWinner (hook: rival),
 //                EndsForAProcessThatTriesOnce (hooks: Restart, rival)
@@ -19,11 +24,11 @@
 //                Destroy), EveryMethodMayBeCalledInsideDone
 //   Hints        Notifies, NotifiesAtMostOnce, NotifiesNobodyWhoReleased
 //                (where Traits().notifies)
-//   Inspect      ShowsTheHolder                (where it is implemented)
-//   ListHeld     ListsWhatIsHeld               (the same)
-//   BreakLease   ABrokenLeaseEndsAtItsExpiry   (the same)
-//   FindHeld     FindsEachHeldSlot             (the same)
-//   ReadClock    TellsTheTime                  (the same)
+//   Inspect      ShowsTheHolder                (if the method is implemented)
+//   ListHeld     ListsWhatIsHeld               (if the method is implemented)
+//   BreakLease   ABrokenLeaseEndsAtItsExpiry   (if the method is implemented)
+//   FindHeld     FindsEachHeldSlot             (if the method is implemented)
+//   ReadClock    TellsTheTime                  (if the method is implemented)
 //
 // The suite cannot test that a backend has no timers or retries of its own, nor
 // can it test the state of a lock after an error.
@@ -53,18 +58,23 @@ class TRIVET_EXPORT LockBackendSubject {
   virtual LockBackend* backend() = 0;
   virtual Pace pace() const = 0;
 
-  // Returns the current time on the clock that deadlines use.
+  // Returns the current time on the clock with which the backend interprets the
+  // `deadline` of a request.
   virtual MonotonicTime Now() const = 0;
 
   // Returns the ttl of the suite's leases. The suite clamps it to the limits in
   // Traits(). The tests wait for several ttls, so return a short ttl if the
   // backend runs in real time. The ttl should still be at least ten times the
-  // longest latency of a request. If a step of a test is delayed by more than a
-  // tenth of the ttl, a failure of that test is reported as "not checked".
+  // longest latency of a request.
+  //
+  // A stalled machine can make a lease expire, and so make a correct backend
+  // fail a test. If a step of a failed test was delayed by more than a tenth of
+  // the ttl, the suite therefore reports the test as "not checked".
   virtual absl::Duration ttl() const { return absl::Seconds(10); }
 
-  // Optional hook: shuts down the backend and its store, then reopens them. No
-  // request is in flight. Returns false if unsupported.
+  // Optional hook: shuts down the backend and its store, then reopens them. The
+  // suite calls it only while no request is in flight. Returns false if
+  // unsupported.
   virtual bool Restart() { return false; }
 
   // Optional hook: destroys the backend. Returns false if unsupported.
@@ -72,9 +82,13 @@ class TRIVET_EXPORT LockBackendSubject {
 
   // Optional hook: returns a second backend on the same store, as another
   // process would have. The suite uses the two backends to send two requests at
-  // the same time. If your backend sends one request at a time, only this hook
-  // can reveal a store that accepts both of two conflicting writes. The hook is
-  // also needed if the store extends its leases when it restarts.
+  // the same time. A single backend may send its requests one at a time. The
+  // suite could then never detect a store that grants two simultaneous requests
+  // for one lock.
+  //
+  // The hook is also needed if the store extends its leases when it restarts.
+  // Without the hook, the suite simulates a new process by calling Restart,
+  // which would extend the lease whose expiry the test is waiting for.
   virtual LockBackend* rival() { return nullptr; }
 
   // Optional hook: like Restart, but also discards every write that was not

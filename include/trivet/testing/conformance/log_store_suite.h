@@ -2,6 +2,10 @@
 //
 // LogStoreSuite: tests each clause of the contract in host/log_store.h.
 //
+// Each test is called a *promise*; see promise.h. To run the promises on your
+// log, derive a class from LogStoreSubject. That class's optional methods are
+// called *hooks*. The table lists the promises for each clause.
+//
 //   Prefix      PrefixKeepsWhatWasForced, PrefixKeepsWhatCameBeforeAForcedOne,
 //               PrefixOfWhatWasAppended*, PrefixKeepsWhatSharedASync*
 //   Whole       WholeWhateverTheBytes, WholeOrNotAtAll*
@@ -22,7 +26,7 @@
 //   RecordSizeMax  RecordSizeMaxIsTaken
 //
 // Parentheses name the hook or condition that a promise needs, and * means that
-// it needs Stop(kPowerLoss). If the subject lacks that support, the promise is
+// it needs Stop(kPowerLoss). If your class lacks that support, the promise is
 // not checked.
 //
 // The suite cannot test that appends are never retried, that checksums detect
@@ -45,7 +49,8 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace testing {
 
-// The log under test, and hooks that stop and restart its writer.
+// The log under test, and hooks that stop and restart its *writer*: the
+// process, real or simulated, that has the log open.
 class TRIVET_EXPORT LogStoreSubject {
  public:
   // How the writer stops.
@@ -57,21 +62,22 @@ class TRIVET_EXPORT LogStoreSubject {
   virtual ~LogStoreSubject() = default;
 
   // Returns the open log, or nullptr between Stop and Start. Initially the log
-  // must be empty and never claimed.
+  // must be empty, and Claim must never have been called on it.
   virtual LogStore* log() = 0;
   virtual Pace pace() const = 0;
 
   // Stops the writer. Returns false if `how` is unsupported; kClose must be
-  // supported. Stop(kPowerLoss) may be called inside a `done` callback and must
-  // take effect immediately: no data becomes durable afterwards. Appends in
-  // flight need not complete.
+  // supported. Stop(kPowerLoss) may be called inside the callback of an append.
+  // It must take effect immediately: no data becomes durable afterwards.
+  // Appends in flight need not complete.
   //
   // Return true for kPowerLoss only if unsynced writes are really discarded.
   // Otherwise a store that omits a sync passes the suite; see "Power cuts" in
   // src/manual/reference/testkit.md.
   virtual bool Stop(End how) = 0;
 
-  // Reopens the log after Stop. Never called inside a `done` callback.
+  // Reopens the log after Stop. The suite never calls Start inside the callback
+  // of an append.
   virtual void Start() = 0;
 
   // Optional hook: returns a second LogStore for the same log, as another host

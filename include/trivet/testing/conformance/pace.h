@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Pace: waits in either real or simulated time, so that the same conformance
-// suite runs in both.
+// Pace: waits in either real time or the virtual time of a Simulation, so that
+// the same test runs in both. The conformance suites, which test your
+// implementations of trivet's interfaces, do their waiting through a Pace.
 //
 //   Pace pace;  // Real time.
 //   Pace simulated([&sim](absl::Duration span) { sim.RunFor(span); });
@@ -28,12 +29,13 @@ namespace testing {
 
 class TRIVET_EXPORT Pace {
  public:
-  // Uses real time. `patience` is the timeout of Await. The timeout can be
-  // generous, because Await returns as soon as its goal holds.
+  // Uses real time. `patience` is the timeout of Await. A long timeout does not
+  // slow down a passing test, because Await returns as soon as its `goal` is
+  // true.
   explicit Pace(absl::Duration patience = absl::Seconds(60));
 
-  // Uses virtual time, with a patience of 60 seconds. `run` must advance the
-  // simulation by `span` and run the events in that interval.
+  // Uses virtual time, in which Await times out after 60 seconds. `run` must
+  // advance the simulation by `span` and run the events in that interval.
   explicit Pace(absl::AnyInvocable<void(absl::Duration span)> run);
 
   bool is_virtual() const;
@@ -43,7 +45,9 @@ class TRIVET_EXPORT Pace {
   // the `goal` of Await or AwaitFor reads. `change` must not block.
   void Update(absl::FunctionRef<void()> change) const;
 
-  // Waits until `goal` returns true. Returns false on timeout.
+  // Waits until `goal` returns true, or returns false after a timeout. The
+  // timeout of Await is patience(), and AwaitFor takes its timeout as an
+  // argument.
   bool Await(absl::FunctionRef<bool()> goal) const;
   bool AwaitFor(absl::Duration patience, absl::FunctionRef<bool()> goal) const;
 

@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Promise: a function that tests one clause of a host interface's contract and
-// describes any failure. A suite is the list of promises for one interface.
+// Promise: a function that tests one clause of an interface's contract, and
+// describes any failure. The interfaces are those that you can implement for
+// trivet, such as Executor or LogStore. A suite is the list of promises for one
+// interface.
 //
 //   const std::vector<TriedPromise> all = TryAll<ExecutorSuite>(MakeMine);
 //   std::puts(DescribeFindings(all).c_str());
@@ -11,16 +13,16 @@
 //
 // A *subject* is an object of yours that wraps the implementation under test.
 // Its optional methods, called *hooks*, let a promise do more, such as restart
-// the store. The factory creates a new subject and implementation for each
-// promise. This header needs no test framework; conformance/gtest.h registers
-// promises with GoogleTest.
+// the store. You also supply a *factory*, a function that creates a new subject
+// and implementation for each promise. This header needs no test framework;
+// conformance/gtest.h registers promises with GoogleTest.
 //
 // A promise that was not checked proves nothing. If the subject lacks a hook
 // that the promise needs, Finding::text names that hook.
 //
-// If an implementation cannot keep a promise, name it in an ExpectedFailure. If
-// a promise that you have named there passes, that counts as an error, so your
-// list of expected failures cannot become outdated.
+// If an implementation cannot keep a promise, name the promise in an
+// ExpectedFailure. The promise must then fail, and passing counts as an error.
+// Your list of expected failures therefore cannot become outdated.
 //
 // Thread safety: none. Promises start the threads that they need.
 
@@ -51,8 +53,8 @@ struct TRIVET_EXPORT Finding {
   Kind kind = kKept;
   std::string text;
 
-  // If `kind` is kKept, this may suggest an improvement that the contract does
-  // not demand. Otherwise it is empty.
+  // An optional suggestion for an improvement that the contract does not
+  // demand. It is empty unless `kind` is kKept.
   std::string advice = {};
 
   // True if `kind` is kBroken and a thread is still blocked inside the
@@ -74,8 +76,8 @@ struct Promise {
   Finding (*check)(Subject& subject);
 };
 
-// A promise that a subject is known to break, and why. The promise must then
-// fail.
+// A promise that a subject is known to break, and why. If the subject keeps the
+// promise after all, JudgeFinding reports an error.
 struct ExpectedFailure {
   std::string promise;
   std::string reason;

@@ -2,6 +2,10 @@
 //
 // ResourceSuite: tests each clause of the contract in txn/resource.h.
 //
+// Each test is called a *promise*; see promise.h. To run the promises on your
+// resource, derive a class from ResourceSubject. That class's optional methods
+// are called *hooks*. The table lists the promises for each clause.
+//
 //   Done          EveryCallIsAnsweredOnce, DoneMayCallTheResource,
 //                 NothingIsOwedAfterItsEnd*
 //   Threads       CallsMayOverlapOnAnyThread (real time only)
@@ -26,14 +30,14 @@
 //                 AKeyOutlivesAPowerCut; all need RestartWithoutUnsyncedWrites
 //
 // Parentheses name the hook or condition that a promise needs, and * means that
-// it needs Restart. If the subject lacks that support, the promise is not
+// it needs Restart. If your class lacks that support, the promise is not
 // checked. The suite also skips the promises for methods that the resource does
-// not implement. Like a participant, the suite calls Fence before any other
-// method, and again after each Restart.
+// not implement. The suite calls Resource::Fence before any other method, and
+// again after each Restart, as a Participant does when it opens.
 //
 // A resource may vote no at any time, and Apply may fail temporarily, so the
-// suite retries for up to Pace::patience(). The suite cannot test that calls
-// never block.
+// suite repeats such calls for up to Pace::patience(). The suite cannot test
+// that calls never block.
 
 #ifndef TRIVET_TESTING_CONFORMANCE_RESOURCE_SUITE_H_
 #define TRIVET_TESTING_CONFORMANCE_RESOURCE_SUITE_H_
@@ -55,10 +59,11 @@ namespace testing {
 // transaction has used it.
 class TRIVET_EXPORT ResourceSubject {
  public:
-  // The capacity that the resource must have: it must have room for kRoom
-  // transactions, counting both committed and prepared ones. Give the resource
-  // no more capacity than that. Otherwise the suite cannot detect an abort that
-  // fails to free the capacity that its transaction has reserved.
+  // The suite treats the resource as having a limited capacity, like a number
+  // of seats, of which each transaction uses one unit. The resource must have
+  // room for exactly kRoom transactions, counting both committed and prepared
+  // ones. With more room, the suite could not detect an abort that fails to
+  // free the unit that its transaction has reserved.
   static constexpr int kRoom = 10;
 
   virtual ~ResourceSubject() = default;
@@ -66,16 +71,18 @@ class TRIVET_EXPORT ResourceSubject {
   virtual Resource* resource() = 0;
   virtual Pace pace() const = 0;
 
-  // Returns the work for a new transaction that uses one unit of capacity. May
-  // be called more than kRoom times. kRoom transactions must be able to stay
-  // prepared at once, so no two of them may lock the same row.
+  // Returns the `work` argument of Resource::Prepare for a new transaction that
+  // uses one unit of capacity. May be called more than kRoom times. kRoom
+  // transactions must be able to stay prepared at once, so no two of them may
+  // lock the same row.
   virtual std::string NewWork() = 0;
 
-  // Returns how many works from NewWork have taken effect, judging by the
-  // resource's data. Called only while no transaction is prepared.
+  // Reads the resource's data, and returns how many transactions with work from
+  // NewWork have taken effect. Called only while no transaction is prepared.
   virtual int CountDone() = 0;
 
-  // Optional hook: returns work that gets a no vote, or "" if there is none.
+  // Optional hook: returns work on which the resource votes no, or "" if there
+  // is no such work.
   virtual std::string refused_work() { return ""; }
 
   // Optional hook: simulates the worst crash that the resource must survive,
@@ -84,15 +91,17 @@ class TRIVET_EXPORT ResourceSubject {
   // executor may still hold a `done` callback. Returns false if unsupported.
   virtual bool Restart() { return false; }
 
-  // Optional hook: returns a second object for the same data, as a standby
-  // process would open it, or nullptr. The subject owns the returned object.
+  // Optional hook: returns a second Resource for the same data, as a standby
+  // process would open it to take over. This object owns the result. Returns
+  // nullptr if unsupported.
   virtual Resource* standby_resource() { return nullptr; }
 
-  // Optional hook: returns two works that must not be prepared at the same
-  // time, such as two increments of one row, or two bookings of the last seat.
-  // Each work alone gets a yes vote, and adds 1 to CountDone() if it commits.
-  // While one work is prepared, the resource may vote no on the other work, or
-  // make it wait. Called at most once. Returns empty strings if unsupported.
+  // Optional hook: returns the work of two transactions that must not be
+  // prepared at the same time, such as two increments of one row, or two
+  // bookings of the last seat. Each transaction alone gets a yes vote, and adds
+  // 1 to CountDone() if it commits. While one of the two is prepared, the
+  // resource may vote no on the other, or make the other wait. Called at most
+  // once. Returns empty strings if unsupported.
   virtual std::pair<std::string, std::string> NewConflictingWorkPair() {
     return {};
   }

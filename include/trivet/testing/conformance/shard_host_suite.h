@@ -2,6 +2,11 @@
 //
 // ShardHostSuite: tests a ShardHost that copies data between nodes.
 //
+// Each test is called a *promise*; see promise.h. To run the promises on your
+// ShardHost, derive a class from ShardHostSubject. That class's optional
+// methods are called *hooks*. The table lists the promises for each method of
+// ShardHost, and for shards with three copies.
+//
 //   Open       OpenKeepsTheData
 //   Send       SendReplaces, SendOfNothingClears, LateOrderIsRefused,
 //              OtherEpochIsRefused
@@ -11,9 +16,10 @@
 //   3 copies   InterruptedWriteIsFinished, OpenSpreadsTheHighestWrite
 //
 // The suite runs two or three nodes with one shard, and calls each node's
-// ShardHost directly. The last four promises in the list need the hook SetWire,
-// and the last two also need the hook Write. The suite does not test
-// durability. See src/manual/shards/replication.md for the rules.
+// ShardHost directly. LatePieceIsRefused and WriteDuringAPieceIsSent need the
+// hook SetWire. The promises for three copies need the hooks SetWire and Write.
+// The suite does not test durability. See src/manual/shards/replication.md for
+// the rules.
 
 #ifndef TRIVET_TESTING_CONFORMANCE_SHARD_HOST_SUITE_H_
 #define TRIVET_TESTING_CONFORMANCE_SHARD_HOST_SUITE_H_
@@ -44,34 +50,41 @@ class TRIVET_EXPORT ShardHostSubject {
   virtual Executor* executor() = 0;
   virtual Pace pace() const = 0;
 
-  // Returns a new, empty host for the node `id`. The host must pass the stamps
-  // of incoming data to `node`, with ShardNode::Admit. The node is destroyed
-  // before the subject, after all calls have completed.
+  // Returns a new, empty ShardHost for the node `id`. When that host receives
+  // data from another host, it must pass the data's ShardStamp to
+  // ShardNode::Admit on `node`. Admit refuses data that arrives late. The suite
+  // destroys `node` before this object, after all calls have completed.
   virtual ShardHost* AddHost(const std::string& id, ShardNode* node) = 0;
 
-  // Put and Get access shard 0 of one host directly, without replication. Put
-  // writes only to that host's copy. If your host numbers the writes of a copy,
-  // Put must take the next number, like any other write. SendAhead must notice
-  // the key that Put has written. Get returns 0 for a missing key.
+  // Put and Get access shard 0 on the host `id` directly. Put writes only to
+  // that host's copy of the shard, and does not replicate the write. In all
+  // other respects Put must act like a normal write. If your host numbers the
+  // writes of a copy, Put must take the next number. If your host tracks
+  // changed keys for SendAhead, Put must mark its key as changed. Get returns 0
+  // for a missing key.
   virtual void Put(const std::string& id, const std::string& key,
                    uint64_t value) = 0;
   virtual uint64_t Get(const std::string& id, const std::string& key) = 0;
 
-  // A Wire is a function of the suite that simulates the network. It carries
-  // one request to the host `to`. You supply `deliver`, which passes the
-  // request to that host and waits for the answer. The wire may call `deliver`
-  // late, twice or never, so `deliver` must own the request. If the wire
-  // returns false, report an error to the sender.
+  // A Wire is a function of the suite that simulates the network. Your host
+  // calls the wire for each request that it sends to the host `to`. You supply
+  // `deliver`, which passes the request to `to` and waits for the answer. The
+  // wire may call `deliver` late, twice or never, so `deliver` must own the
+  // request's data. If the wire returns false, the sending host must treat the
+  // request as failed.
   using Wire =
       std::function<bool(const std::string& to, std::function<void()> deliver)>;
 
   // Optional hook: makes the hosts send all requests to each other through
-  // `wire`, and returns true. The suite calls SetWire before AddHost. While a
-  // SendAhead is running, the wire may call Put.
+  // `wire`, and returns true. The suite calls SetWire before AddHost. The wire
+  // may call Put while it carries a request of SendAhead, to simulate a write
+  // during the transfer.
   virtual bool SetWire(Wire wire);
 
-  // Optional, for hosts that support three copies. Serves a client's write on
-  // the leader `id`, with ShardNode::Write. The default returns kUnimplemented.
+  // Optional hook, for hosts that support three copies of a shard. Performs a
+  // client's write as your service would, through ShardNode::Write and with
+  // replication. `id` is the shard's leader, the node that serves its requests.
+  // The default returns kUnimplemented.
   virtual absl::Status Write(const std::string& id, const std::string& key,
                              uint64_t value);
 };

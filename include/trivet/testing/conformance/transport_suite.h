@@ -2,6 +2,12 @@
 //
 // TransportSuite: tests each clause of the contract in host/transport.h.
 //
+// Each test is called a *promise*; see promise.h. To run the promises on your
+// transport, derive a class from TransportSubject. That class's optional
+// methods are called *hooks*. The table lists the promises for each clause.
+// Parentheses name the hook or condition that a promise needs. An *envelope* is
+// one message, and a *role* is the name to which it is addressed.
+//
 //   Send: one attempt    CarriesToTheRole, CarriesManyAtOnce
 //   Returns at once      SendNeverRunsAReceiver,
 //                        SendDoesNotWaitForAReceiver (real time only),
@@ -17,8 +23,8 @@
 //
 // A transport may lose, delay, duplicate and reorder envelopes, so the suite
 // resends each envelope until it arrives, and accepts any number of copies. The
-// transport must deliver a payload of kPayloadMax bytes, unless the subject
-// declares a lower payload_max().
+// transport must deliver a payload of kPayloadMax bytes, unless your class
+// overrides payload_max() with a lower limit.
 //
 // A data race in Send shows only by chance. Also run the suite under
 // ThreadSanitizer.
@@ -41,8 +47,8 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace testing {
 
-// The network under test: one node that sends and one that serves roles. They
-// may be the same node.
+// The network under test: one node that sends envelopes, and one node that
+// receives them. They may be the same node.
 class TRIVET_EXPORT TransportSubject {
  public:
   static constexpr size_t kPayloadMax = size_t{1} << 20;
@@ -52,8 +58,8 @@ class TRIVET_EXPORT TransportSubject {
   virtual ~TransportSubject() = default;
 
   // Routes envelopes for `role` to `receiver`, which may be called until
-  // StopServing or the subject's destruction. The suite serves all roles before
-  // it first calls transport().
+  // StopServing or the subject's destruction. The suite calls Serve for all
+  // roles before it first calls transport().
   virtual void Serve(std::string role, Receiver receiver) = 0;
 
   // Returns the transport of the sending node.

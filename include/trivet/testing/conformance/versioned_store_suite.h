@@ -3,6 +3,11 @@
 // VersionedStoreSuite: tests each clause of the contract in
 // host/versioned_store.h.
 //
+// Each test is called a *promise*; see promise.h. To run the promises on your
+// store, derive a class from VersionedStoreSubject. That class's optional
+// methods are called *hooks*. The table lists the promises for each clause.
+// Parentheses name the hook or condition that a promise needs.
+//
 //   Version 0       NeverWrittenIsVersionZeroAndEmpty
 //   Linearizable    AWriteIsReadByWhoeverAsksAfterIt, ARaceHasOneWinner,
 //                   ReadsNeverGoBack,
@@ -17,8 +22,9 @@
 //   Each key        RegistersAreIndependent, KeysAndValuesAreAnyBytes
 //   Done            EveryCallIsAnsweredOnce
 //
-// The suite does not test the state of a register after an error other than
-// kAborted, because the contract leaves that state unknown.
+// The suite does not test the state of a register (one key of the store) after
+// a call has failed with an error other than kAborted, because the contract
+// leaves that state unknown.
 
 #ifndef TRIVET_TESTING_CONFORMANCE_VERSIONED_STORE_SUITE_H_
 #define TRIVET_TESTING_CONFORMANCE_VERSIONED_STORE_SUITE_H_
@@ -43,7 +49,8 @@ class TRIVET_EXPORT VersionedStoreSubject {
   virtual Pace pace() const = 0;
 
   // Optional hook: simulates the worst crash that the store must survive, then
-  // reopens the store. No call is in flight. Returns false if unsupported.
+  // reopens the store. The suite calls it only while no call of the store is in
+  // flight. Returns false if unsupported.
   virtual bool Restart() { return false; }
 
   // Optional hook: returns a second client of the same store, as another host
