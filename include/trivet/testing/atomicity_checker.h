@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // AtomicityChecker: checks that all participants of a transaction reach the
-// same valid decision.
+// same valid decision in two-phase commit. It reports a violation under the
+// name of the broken property:
 //
 //   AC1  No participant commits a transaction that another one aborts.
 //   AC2  A commit or abort is never undone, and only a prepared transaction
@@ -10,9 +11,10 @@
 //        read-only.
 //   P4   No participant is asked to prepare a transaction it has committed.
 //
-// Report the actual effects of each Resource to the checker. A participant that
-// voted read-only takes no further part in the transaction. If that participant
-// later aborts, the other participants may still commit.
+// Your test calls the checker's methods to report what each participant's
+// Resource has actually done. A participant votes *read-only* if it has nothing
+// to commit, and then takes no further part in the transaction. If that
+// participant later aborts, the other participants may still commit.
 //
 // Thread safety: thread-compatible.
 
@@ -37,8 +39,9 @@ class TRIVET_EXPORT AtomicityChecker {
  public:
   explicit AtomicityChecker(Violations* violations);
 
-  // Registers the participants of a transaction. Call it at every point where
-  // your test may first see `id`. Repeating the call is harmless.
+  // Registers the participants of a transaction. Repeating the call is
+  // harmless, so make it in every place where your test may see `id` for the
+  // first time.
   void Knows(const TxnId& id, const std::vector<std::string>& participants);
 
   // Asked records a call of Resource::Prepare, and Voted records its result.
@@ -48,8 +51,8 @@ class TRIVET_EXPORT AtomicityChecker {
 
   // Records that a vote reached the coordinator that began the transaction.
   // Such a vote is called *counted*. Only the first call for each participant
-  // has an effect. Before you count a yes or read-only vote, report it through
-  // Voted. A no vote can be counted without a call of Voted.
+  // has an effect. Report a yes or read-only vote to Voted before you report it
+  // to Counted. A no vote needs no earlier call of Voted.
   //
   // A participant that votes read-only and crashes may vote differently when
   // asked again. If you call Counted, the checker judges the participant by the
@@ -64,6 +67,7 @@ class TRIVET_EXPORT AtomicityChecker {
   void Aborted(const TxnId& id, std::string_view participant);
 
  private:
+  // What one participant has done in one transaction.
   struct Branch {
     bool voted_yes = false;
     bool voted_read_only = false;
@@ -73,7 +77,8 @@ class TRIVET_EXPORT AtomicityChecker {
     std::optional<Vote::Kind> counted;
     bool prepared = false;
     bool committed = false;
-    // True if the branch has aborted, and has not been prepared again.
+    // True if the participant has aborted the transaction, and has not prepared
+    // it again.
     bool aborted = false;
   };
   using Branches = std::map<std::string, Branch, std::less<>>;

@@ -31,10 +31,10 @@ class TRIVET_EXPORT ExclusionChecker {
  public:
   explicit ExclusionChecker(Violations* violations) : violations_(violations) {}
 
-  // Registers the client `holder`, whose function `held` returns whether that
-  // client believes that it holds `lock`. Replaces the client's earlier
-  // registration for the same lock. Every Check() may call `held`, until
-  // Forget() removes the client.
+  // Registers a client under the name `holder`. `held` must return whether that
+  // client currently believes that it holds `lock`. Replaces the client's
+  // earlier registration for the same lock. Every Check() may call `held`,
+  // until Forget() removes the client.
   void Believes(std::string_view lock, std::string_view holder,
                 std::function<bool()> held);
 

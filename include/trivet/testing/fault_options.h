@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // FaultOptions: the faults that a Simulation injects. Each kind of fault,
-// called a *class*, has its own field and is off by default.
+// called a *class*, has its own field and is off by default. A field such as
+// pause_max limits how long each fault of its class (here `pause`) lasts. An
+// *envelope* is a message that a Transport carries.
 //
 //   FaultOptions faults;
 //   faults.envelope_loss = 0.01;
@@ -14,9 +16,10 @@
 // for that class and location. There is no shared stream of random numbers, so
 // suppressing one fault or adding a host does not change the other draws.
 //
-// Classes marked "scenario-defined" need a model that Simulation lacks, such as
-// disk sectors or a lock service. They take effect only if your test scenario
-// calls SimHost::Strikes for them, as trivet's own test scenarios do.
+// Classes marked "scenario-defined" affect things that Simulation does not
+// model, such as disk sectors or a lock service. They take effect only if your
+// test (the *scenario*) models that thing itself, and passes the field to
+// SimHost::Strikes as the probability.
 //
 // Thread safety: thread-compatible value type.
 
@@ -55,7 +58,10 @@ struct TRIVET_EXPORT FaultOptions {
   absl::Duration delay_max = absl::Milliseconds(2);
   double delay_tail = 0;
   absl::Duration delay_tail_max = absl::Seconds(5);
-  double envelope_reordering = 0;  // Adds a delay of up to 8 * delay_max.
+
+  // The probability that an envelope gets an extra delay of up to eight times
+  // delay_max, so that later envelopes can overtake it.
+  double envelope_reordering = 0;
 
   // The probabilities that a request or its reply is lost, for each remote
   // call. A remote call goes to another host, or to a service of the simulation
@@ -75,9 +81,11 @@ struct TRIVET_EXPORT FaultOptions {
   absl::Duration partition_max = absl::Seconds(3);
 
   // --- Hosts ----------------------------------------------------------------
-  // `crash` is the probability that a process crashes at a *crash point*. Each
-  // event of the host and each call of a host interface is a crash point.
-  // `power_loss` is the fraction of crashes that are power losses.
+  // `crash` is the probability that a process crashes at a *crash point*. There
+  // is a crash point before each task, callback or message that the process
+  // handles. Calls that use the network or write to disk are crash points too,
+  // except LogStore::Trim. `power_loss` is the fraction of crashes that are
+  // power losses. A crashed process restarts within restart_max.
   double crash = 0;
   double power_loss = 0;
   absl::Duration restart_max = absl::Seconds(1);
@@ -109,30 +117,36 @@ struct TRIVET_EXPORT FaultOptions {
   absl::Duration slow_host_max = absl::Seconds(3);
   absl::Duration slow_event_max = absl::Milliseconds(10);
 
-  double clock_rate_spread = 0;  // Clock rates lie within 1 +/- this value.
+  // Each host's clock runs at a random rate, between 1 - clock_rate_spread and
+  // 1 + clock_rate_spread times the true rate.
+  double clock_rate_spread = 0;
   absl::Duration timer_late_max = absl::ZeroDuration();
 
   // --- Disks ----------------------------------------------------------------
+  // These faults affect the methods of a LogStore: Append, Trim, and Claim,
+  // which makes its caller the log's writer and reads the log's records.
   absl::Duration sync_max = absl::Milliseconds(2);
   double slow_sync = 0;  // A sync takes up to slow_sync_max.
   absl::Duration slow_sync_max = absl::Seconds(1);
-  double sync_error = 0;  // A forced append fails; its records may survive.
+  // An append that needs a sync fails, but its records may still survive.
+  double sync_error = 0;
   // An append is written only in part, and fails with kResourceExhausted.
   double disk_full = 0;
-  double claim_error = 0;   // Claim fails; the epoch may have been claimed.
+  double claim_error = 0;   // Claim fails, but may have taken effect.
   double read_error = 0;    // Claim fails partway through the records.
   double trim_ignored = 0;  // Trim discards nothing.
 
-  // These four classes are scenario-defined. They are for disks that model
-  // files and sectors, such as trivet's tests/sim/file_disk.h. The first three
-  // classes apply at a power loss, to each unsynced sector or file name that
-  // would otherwise survive. bit_rot applies at a restart, and flips one bit of
+  // These four classes are scenario-defined. They are for simulated disks that
+  // have files and sectors, such as trivet's tests/sim/file_disk.h. sector_loss
+  // and torn_write apply at a power loss, to each unsynced sector that would
+  // otherwise survive. name_loss applies in the same way to each unsynced
+  // change of a directory. bit_rot applies at a restart, and flips one bit of
   // data that was synced long before.
   double sector_loss = 0;
   double torn_write = 0;  // Only the first part of a sector is written.
   double name_loss = 0;
-  // If a host detects the flipped bit, the host is lost, as in host_loss. Bit
-  // rot affects at most one host in a run.
+  // If a host detects a bit that bit_rot has flipped, the host is lost
+  // permanently, as with host_loss. Bit rot affects at most one host in a run.
   double bit_rot = 0;
 
   // --- Lock services --------------------------------------------------------
@@ -143,14 +157,16 @@ struct TRIVET_EXPORT FaultOptions {
   // leases of one client, as a restart of the store may do.
   double lease_lost = 0;
   double session_loss = 0;
-  double ttl_restored = 0;  // A lease's full ttl starts again.
+  double ttl_restored = 0;  // A lease is extended to its full ttl again.
 
-  // A read from a host's versioned_store() returns the state before the latest
-  // write. Such a read breaks the VersionedStore contract, but the locks on
-  // that store must still exclude each other and give rising tokens. For a
-  // LockBackend the class is scenario-defined (see
-  // tests/sim/stale_lock_backend.h), and a stale read can only make the backend
-  // refuse a free lock.
+  // The probability that a read from SimHost::versioned_store() returns the
+  // state before the latest write. Such a read breaks the VersionedStore
+  // contract. Locks that are kept in that store must nevertheless have one
+  // holder at a time, and rising fencing tokens.
+  //
+  // For a LockBackend, this class is scenario-defined (see trivet's
+  // tests/sim/stale_lock_backend.h). There, a stale read can only make the
+  // backend refuse a free lock.
   double stale_read = 0;
 
   // A fault class is named after its field. Classes returns the enabled

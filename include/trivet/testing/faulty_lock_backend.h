@@ -8,9 +8,10 @@
 //   auto client = LockClient::Create(host.executor(), &backend, "host-7", {});
 //
 // Requests and replies are delayed or lost according to FaultOptions. A call
-// with no reply fails with kUnavailable after call_timeout. If only the reply
-// was lost, the request has taken effect. Before each renewal, the lease ends
-// with probability lease_lost. The process may crash at every call.
+// with no reply fails with kUnavailable after FaultOptions::call_timeout. If
+// only the reply was lost, the request has taken effect. Before each renewal,
+// the wrapper ends the lease with the probability FaultOptions::lease_lost. The
+// process may crash at every call.
 //
 // For a backend that runs on a separate host, use SimLockBackend.
 //
@@ -74,9 +75,10 @@ class TRIVET_EXPORT FaultyLockBackend : public LockBackendWrapper {
                  Done<absl::Time> done) override;
 
  private:
-  // Returns null so that the target's destructor does not wait for the releases
-  // of this wrapper's clients. A simulation has one thread, which must not
-  // block.
+  // Returns null, and not the wrapped backend as other wrappers do. Otherwise
+  // the wrapped backend's destructor would block until the Release calls of
+  // this wrapper's clients are answered. A simulation has only one thread,
+  // which must not block.
   LockBackend* NextToAwaitReleases() override { return nullptr; }
 
   template <typename T, typename Send>

@@ -10,12 +10,12 @@
 //
 // The wrapper injects FaultOptions::crash_in_append, and those disk faults of
 // FaultOptions that are not marked as scenario-defined. A failed append may
-// still have been written. After a failed append, all appends fail until the
-// log is claimed again, as LogStore specifies. Appends complete in order.
+// still have been written. After a failed append, all appends fail until Claim
+// is called again, as LogStore specifies. Appends complete in order.
 //
-// The process may crash before each call is forwarded, and also after a Claim
-// or Append. The wrapper does not discard your store's data in a crash. For a
-// log that loses unsynced records, see SimHost::log().
+// The process may crash before the wrapper forwards a Claim, Append or Trim,
+// and also after a Claim or Append. The wrapper does not discard your store's
+// data in a crash. For a log that loses unsynced records, see SimHost::log().
 //
 // Thread safety: none. A Simulation is single-threaded.
 
@@ -58,7 +58,8 @@ class TRIVET_EXPORT FaultyLogStore : public LogStoreWrapper {
   SimHost* const host_;
   const std::string name_;
   Epoch claimed_ = 0;  // The latest epoch claimed through this wrapper.
-  // True if an append has failed since the claim of claimed_.
+  // True if the wrapper has made an append fail since the latest successful
+  // Claim.
   bool failed_ = false;
   const std::shared_ptr<CompletionQueue> completions_;
 };

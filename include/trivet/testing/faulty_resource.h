@@ -8,15 +8,17 @@
 //   auto shard = Participant::Open(host.executor(), host.transport(), &log,
 //                                  &resource, "shard-a", {});
 //
-// With probability `error`, Prepare votes no, and ListPrepared and Apply fail
-// with kUnavailable. A failed Apply may or may not have taken effect. The
-// Resource contract allows all these failures, so a participant must tolerate
-// them. PrepareOnce fails like Prepare, and Audit like ListPrepared. The
-// methods that take no `done` callback are forwarded without faults. Identify
-// is forwarded only after a call of ExposeIdentity.
+// The constructor's argument `error` is the probability that a call fails. A
+// failing Prepare votes no, and a failing ListPrepared or Apply reports
+// kUnavailable. A failed Apply may or may not have taken effect. The Resource
+// contract allows all these failures, so a participant must tolerate them.
+// PrepareOnce fails like Prepare, and Audit like ListPrepared. The methods that
+// take no `done` callback are forwarded without faults. Identify is forwarded
+// only after a call of ExposeIdentity.
 //
-// The process may crash before and after your resource handles each call. Each
-// call of `done` is delayed by up to FaultOptions::sync_max.
+// The process may crash before and after your resource handles a call that
+// takes a `done` callback. Each call of `done` is delayed by up to
+// FaultOptions::sync_max.
 //
 // Thread safety: none. A Simulation is single-threaded.
 
@@ -53,9 +55,9 @@ class TRIVET_EXPORT FaultyResource : public ResourceWrapper {
                  double error);
 
   // Makes the wrapper forward Identify, which otherwise returns kUnimplemented.
-  // After this call, open the participant with Participant::OpenAsync.
-  // Participant::Open would block, because it waits for an append to the log if
-  // the resource has an identity, and a simulated process must not block.
+  // After this call, open the participant with Participant::OpenAsync. If the
+  // resource has an identity, Participant::Open blocks until it has written
+  // that identity to the log, and a simulated process must not block.
   void ExposeIdentity() { exposes_identity_ = true; }
 
   absl::StatusOr<Identity> Identify(const std::string& participant) override;

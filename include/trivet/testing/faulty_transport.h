@@ -8,10 +8,11 @@
 //   auto coordinator =
 //       Coordinator::Open(host.executor(), &transport, &log, "bank", {});
 //
-// Envelopes are lost, duplicated, corrupted, delayed and reordered according to
-// FaultOptions before they reach your transport. The simulation's network
-// partitions do not affect these envelopes. The process may crash at each
-// Send(). SimHost::transport() already has these faults and needs no wrapper.
+// Messages (Envelopes) are lost, duplicated, corrupted, delayed and reordered
+// according to FaultOptions before they reach your transport. The simulation's
+// network partitions do not affect these envelopes. The process may crash at
+// each Send(). SimHost::transport() already has these faults and needs no
+// wrapper.
 //
 // Thread safety: none. A Simulation is single-threaded.
 

@@ -1,12 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // FencingChecker: checks that fencing tokens increase and that a resource
-// rejects writes with stale tokens.
+// rejects writes with stale tokens. The *resource* is the data that a lock
+// protects.
 //
 //   auto before = fencing.Latest("jobs");    // A client requests the lock.
 //   fencing.Granted("jobs", token, before);  // It receives a lease.
 //   fencing.Admitted("jobs", token);         // The resource accepts a write.
 //   fencing.Refused("jobs", token);          // The resource rejects a write.
+//
+// The checker reports a violation under the name of the broken property:
 //
 //   Fence    The tokens of the writes that a lock's resource admits never
 //            decrease.
@@ -16,10 +19,12 @@
 //            complete in either order.
 //   Refused  A write is refused only after a larger token was admitted.
 //
-// The properties compare only tokens with the same FencingToken::generation. A
-// backend that promises kMonotonic must keep one generation for each lock. With
-// such a backend, a change of generation violates Rises, and a repeated
-// FencingToken::value violates Unique even if the generations differ.
+// A token consists of a generation and a value. The generation changes when the
+// lock store is rebuilt, so the checker normally compares only tokens of the
+// same generation. But a lock backend that promises FenceStrength::kMonotonic
+// must keep one generation for each lock. With such a backend, a change of
+// generation violates Rises, and a repeated value violates Unique even if the
+// generations differ.
 //
 // Thread safety: thread-compatible.
 
@@ -44,7 +49,8 @@ namespace testing {
 
 class TRIVET_EXPORT FencingChecker {
  public:
-  // `fence` is the backend's Traits().fence.
+  // `fence` says how reliably the tokens must increase. Pass the Traits().fence
+  // of the LockBackend that grants the leases.
   explicit FencingChecker(
       Violations* violations,
       FenceStrength fence = FenceStrength::kMonotonicUnlessDataLost)
@@ -63,8 +69,9 @@ class TRIVET_EXPORT FencingChecker {
 
  private:
   // The state of one lock. `granted` has the values of all granted tokens, and
-  // `highest` has the largest token that the resource has admitted. The keys of
-  // both maps come from GenerationOf(). `latest` is the result of Latest().
+  // `highest` has the largest token that the resource has admitted. Both maps
+  // have one entry for each generation, as GenerationOf() returns it. `latest`
+  // is the result of Latest().
   struct Lock {
     std::map<uint64_t, std::set<uint64_t>> granted;
     std::map<uint64_t, FencingToken> highest;

@@ -1,11 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // GrantChecker: a LockBackend wrapper that checks each grant and refusal
-// against the backend's contract. It runs on the same host as the backend.
+// against the backend's contract. In a simulation, create the checker on the
+// host that runs the backend.
 //
 //   MemoryLockBackend leases(server.executor());
 //   GrantChecker checked(server.executor(), &leases, &violations);
 //   SimLockBackend backend(&host, "locks", &checked);    // in each process
+//
+// The checker reports a violation under the name of the broken property:
 //
 //   Exclusive   No lease begins while another is live on the backend's clock.
 //   Fenced      Each new lease has a larger token than every earlier lease, to
@@ -57,14 +60,15 @@ class TRIVET_EXPORT GrantChecker : public LockBackend {
   // lock again under the same lease_id, as a delayed request of the holder
   // would. Returns false if the lock has no holder.
   //
-  // The holder is not notified, so it still relies on a lease that no longer
-  // excludes other clients. EndedEarly returns whether EndEarly has ended the
-  // lease that has `token`.
+  // EndEarly does not notify the holder, which therefore still relies on a
+  // lease that no longer excludes other clients.
+  //
+  // EndedEarly returns whether EndEarly has ended the lease that has `token`.
   bool EndEarly(std::string_view lock, bool again = false);
   bool EndedEarly(std::string_view lock, FencingToken token) const;
 
   // Calls EndEarly on every lock that `owner` holds, as if the store had lost
-  // that client's session. Returns false if `owner` holds no lock.
+  // all leases of that client at once. Returns false if `owner` holds no lock.
   bool EndSession(std::string_view owner);
 
   // Extends a live lease to `ttl` from now, as a restarted store may do.
@@ -85,6 +89,7 @@ class TRIVET_EXPORT GrantChecker : public LockBackend {
                Done<std::optional<LeaseHolder>> done) override;
 
  private:
+  // The state of one lock, as the checker has seen it in the backend's replies.
   struct Lock {
     // The key of the latest lease that was granted. Empty once that lease has
     // been released.
@@ -95,11 +100,13 @@ class TRIVET_EXPORT GrantChecker : public LockBackend {
     MonotonicTime until;
     MonotonicTime until_latest;
     FencingToken token;  // The token of the latest lease.
-    // Maps each generation to the largest token value that was granted in it.
+    // Maps each FencingToken::generation to the largest token value that was
+    // granted in it.
     std::map<uint64_t, uint64_t> highest;
     std::vector<FencingToken> ended_early;
-    // Maps each refused lease_id to the time at which its entry in the
-    // backend's queue of waiters expires.
+    // The clients that may be waiting for the lock. Maps the lease_id of each
+    // refused Acquire to the time until which the backend may keep that client
+    // in its queue.
     std::map<std::string, MonotonicTime> waiters;
   };
   void OnAcquired(const LeaseKey& key, absl::Duration ttl,

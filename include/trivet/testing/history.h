@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // History: the result of one simulation run. HistoryOptions selects the run;
-// equal options give equal histories.
+// equal options give equal histories. A *scenario* is your test function, which
+// sets up a Simulation and runs it; see sim_main.h.
 //
 //   HistoryOptions --> your scenario --> Simulation --> History
 //     seed                                                violations
-//     faults left out, for shrinking                      faults that struck
-//     trace, scripts wanted or not                        hash, trace, counters
+//     faults to suppress                                  injected faults
+//     what to record                                      hash, trace, counters
 //
 // Thread safety: value types.
 
@@ -28,10 +29,11 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace testing {
 
-// A randomly injected fault. Its id consists of its class, its location (a host
-// or a link), and a count. The count says how often the simulation had already
-// decided whether to inject that class at that location. An id does not depend
-// on other faults, so it stays the same if other parts of the history change.
+// A randomly injected fault. Its id consists of its kind, its location (a host
+// or a network link), and a count. The count is the number of earlier chances
+// for that kind of fault at that location, such as the envelopes sent on the
+// link. An id does not depend on other faults, so it stays the same if other
+// parts of the history change.
 struct SimFault {
   std::string kind;  // "envelope loss"
   std::string id;    // "envelope loss bank -> shard-a 17"
@@ -42,20 +44,22 @@ struct SimFault {
 struct FaultFilter {
   // The names of the FaultOptions fields to turn off.
   std::vector<std::string> off;
-  std::vector<std::string> muted;  // Ids of faults to suppress.
+  std::vector<std::string> muted;  // The SimFault::ids of faults to suppress.
   // If set, only the faults with these ids are injected.
   std::optional<std::vector<std::string>> kept;
 
   bool empty() const { return off.empty() && muted.empty() && !kept; }
 };
 
-// Receives the scripts of a history. A *script* lists the inputs and effects of
-// one coordinator or participant, from its start to its end. The argument
-// `script` is the script's name, such as "007_till_on_desk" for the role "till"
-// on the host "desk". The name is usable as a file name.
+// Receives the scripts of a history. A *script* records one transaction
+// coordinator or participant, from its start to its end. It lists each input of
+// that object's state machine, and the actions (*effects*) with which the
+// machine responds. The argument `script` is the script's name, such as
+// "007_till_on_desk" for the coordinator or participant "till" on the host
+// "desk". The name is usable as a file name.
 //
 // The sink should append `text` to the named script. The sink gets each input
-// before the role's state machine handles it, so even an input that crashes the
+// before the state machine handles it, so even an input that crashes the
 // program is recorded. The sink gets the resulting effects afterwards.
 using ScriptSink =
     std::function<void(const std::string& script, std::string_view text)>;
@@ -77,7 +81,8 @@ struct TRIVET_EXPORT HistoryOptions {
 // `counters`.
 struct History {
   Violations violations;
-  // Describes the settings that were derived from the seed.
+  // Describes the run's settings: the text that the scenario has passed to
+  // Simulation::Report(), followed by the FaultOptions.
   std::string configuration;
   // The names of the FaultOptions fields that were turned on.
   std::vector<std::string> classes;

@@ -3,10 +3,10 @@
 // IsolationChecker: checks that no reader sees only some of a transaction's
 // changes. Its violations have the property name "IS".
 //
-// trivet guarantees this isolation if each resource holds its locks from its
-// yes vote in Resource::Prepare until Resource::Apply has taken effect. trivet
-// cannot prevent partial reads from a resource that exposes prepared changes or
-// unlocks early.
+// trivet guarantees this isolation if each participant's Resource keeps the
+// transaction's data locked long enough: from the yes vote in Resource::Prepare
+// until Resource::Apply has taken effect. trivet cannot prevent partial reads
+// from a resource that exposes prepared changes or unlocks early.
 //
 //   IsolationChecker isolation(&violations);
 //   isolation.Knows(id, {"shard-a", "shard-b"});
@@ -36,8 +36,10 @@ class TRIVET_EXPORT IsolationChecker {
  public:
   explicit IsolationChecker(Violations* violations);
 
-  // These methods work as in AtomicityChecker. A reader is not expected to see
-  // any change at a participant that voted read-only.
+  // As in AtomicityChecker, Knows registers a transaction's participants, Voted
+  // records a vote, and Counted records that the vote has reached the
+  // coordinator. A participant that voted read-only has changed nothing, so a
+  // reader is not expected to see a change there.
   void Knows(const TxnId& id, const std::vector<std::string>& participants);
   void Voted(const TxnId& id, std::string_view participant, Vote::Kind vote);
   void Counted(const TxnId& id, std::string_view participant, Vote::Kind vote);

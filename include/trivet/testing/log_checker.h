@@ -1,7 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// LogChecker: checks that a log accepts appends only under the latest claimed
-// epoch, and loses no durable record.
+// LogChecker: checks that a LogStore loses no durable record, and accepts
+// appends only from its latest writer.
+//
+// A process becomes the writer by calling LogStore::Claim. Each such *claim*
+// has a number, its *epoch*, which the writer then passes with each append. A
+// claim also *visits* the log's records: it passes each record to a callback,
+// the *visitor*. A *forced* append must be durable when it succeeds. Trim
+// allows the log to discard old records, which are then called *trimmed*.
 //
 // One checker observes one log. Wrap the LogStore of every host that writes the
 // log in a CheckedLog:
@@ -11,11 +17,13 @@
 //   auto coordinator =
 //       Coordinator::Open(host.executor(), host.transport(), &log, "bank", {});
 //
-//   FN          Once an epoch is claimed, an append with a lower epoch must
-//               fail. Such an append may succeed only if it reached the log
-//               before the claim, and the claim has visited the appended
-//               records unchanged. Each claim has a higher epoch than all
-//               earlier claims, including the claims whose visitor failed.
+// The checker reports a violation under the name of the broken property:
+//
+//   FN          Fencing. Once an epoch is claimed, an append with a lower epoch
+//               must fail. The one exception is an append that reached the log
+//               before the claim, and whose records the claim has visited
+//               unchanged. Each claim has a higher epoch than all earlier
+//               claims, including the claims whose visitor failed.
 //   Prefix      A claim visits, unchanged, every record up to the last
 //               successful forced append, and every record that an earlier
 //               claim visited. Trimmed records are exempt. A record counts as
@@ -51,14 +59,19 @@ class TRIVET_EXPORT LogChecker {
  public:
   LogChecker(std::string name, Violations* violations);
 
+  // Records a successful claim. `visited` has the records that the claim has
+  // visited, and `first` is the index of the first of them. CheckedLog calls
+  // Claimed, ClaimFailed, Appended, Trimmed and OutOfOrder for you.
   void Claimed(Epoch epoch, LogIndex first,
                const std::vector<std::string>& visited);
 
   // Records a claim that failed after it had visited the records `visited`.
-  // These records now count as durable. If the visitor caused the failure, the
-  // claim's epoch stays claimed. In that case pass the epoch as `epoch`, or
-  // pass 0 if you know only that it is above all earlier epochs. Pass nullopt
-  // if you do not know whether any epoch was claimed.
+  // From now on the checker requires these records to be durable.
+  //
+  // If the visitor caused the failure, the log has still accepted the claim's
+  // epoch. Pass that epoch as `epoch`, or pass 0 if you know only that it is
+  // above all earlier epochs. Pass nullopt if you do not know whether the log
+  // has accepted an epoch.
   void ClaimFailed(std::optional<Epoch> epoch, LogIndex first,
                    const std::vector<std::string>& visited);
   void Appended(Epoch epoch, const std::vector<uint64_t>& records,
@@ -88,8 +101,8 @@ class TRIVET_EXPORT LogChecker {
   const std::string name_;
   Violations* const violations_;
   Epoch epoch_ = 0;  // The largest epoch claimed.
-  // The index of the log's last record at the time when epoch_ was claimed.
-  // nullopt if that index is unknown, because the claim failed before it had
+  // The index of the log's last record at the time when epoch_ was claimed. It
+  // is nullopt if that claim failed, because the claim may then not have
   // visited all records.
   std::optional<LogIndex> claimed_last_ = 0;
   LogIndex trimmed_ = 1;  // The first record that must be kept.

@@ -29,7 +29,8 @@ class TRIVET_EXPORT ProgressChecker {
  public:
   explicit ProgressChecker(Violations* violations) : violations_(violations) {}
 
-  // Adds a condition. `what` describes it in the violation text.
+  // Adds a condition for Await. `holds` returns whether the condition is met.
+  // `what` describes the condition in the text of a violation.
   void Expect(std::string what, std::function<bool()> holds);
 
   // Runs `sim` until all conditions hold at the same time, polling every 50 ms

@@ -1,22 +1,28 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// RingAgreementChecker: checks that hosts with the same members agree on the
-// owner of every key, regardless of the order of membership changes.
+// RingAgreementChecker: checks that hosts whose hash rings have the same
+// members agree on the owner of every key, regardless of the order of
+// membership changes. A *token* is a key's hash, which is its position on the
+// ring.
 //
 //   RingAgreementChecker agreement(&violations);
 //   // whenever a host begins to use a ring:
 //   agreement.Uses("cache-1", members, ring);
 //
-//   Members      A ring has the members that it was built for.
-//   Fingerprint  Rings with the same members have the same fingerprint.
-//   Owner        Rings with the same fingerprint have the same owner for every
-//                token. The checker tests this with Diff, and also compares
-//                lookups. Each call looks up a new sample of range boundaries
-//                and random tokens.
+// The checker reports a violation under the name of the broken property:
 //
-// All rings must have equal options. The checker cannot detect an error that
-// all hosts share. To find such errors, compare the ring with another
-// implementation, as trivet's own tests do.
+//   Members      A ring has the members that it was built for.
+//   Fingerprint  Rings with the same members have the same
+//                HashRing::Fingerprint().
+//   Owner        Rings with the same fingerprint have the same owner for every
+//                token. The checker compares the rings with Diff, from
+//                ring_diff.h. Each call of Uses also looks up a new sample of
+//                tokens in the rings: random tokens, and the first and last
+//                tokens of ranges that one member owns.
+//
+// All rings must be built with equal options. The checker cannot detect an
+// error that all hosts share. To find such errors, compare the ring with
+// another implementation, as trivet's own tests do.
 //
 // Thread safety: thread-compatible.
 
@@ -63,8 +69,8 @@ class TRIVET_EXPORT RingAgreementChecker {
   struct Reference {
     std::string host;
     HashRing ring;
-    // All token ranges of `ring`. The field `from` of each entry names the
-    // range's owner.
+    // The ranges into which `ring` divides the tokens. The field `from` of each
+    // entry names the range's owner, and `to` is unused.
     std::vector<RangeTransfer> owned;
   };
   void Compare(const Reference& reference, std::string_view host,

@@ -13,12 +13,13 @@
 //     return std::make_shared<Bank>(h);            // at every start
 //   });
 //
-// The executor, the transport, the logs and the store are the process's
-// *ports*. They belong to one run of the process. When the process ends, its
-// ports are disabled first: further calls of a port have no effect, and the
-// process's pending tasks, callbacks and messages are destroyed. Then the
-// process object is destroyed. Pointers to the disabled ports stay valid for
-// the lifetime of the Simulation.
+// The *process* is the object that your Boot function creates at each start of
+// the host. The host gives the process an executor, a transport, logs and a
+// VersionedStore, which are called its *ports*. The ports belong to one run of
+// the process. When the process ends, its ports are disabled first: further
+// calls of a port have no effect, and the process's pending tasks, callbacks
+// and messages are destroyed. Then the process object is destroyed. Pointers to
+// the disabled ports stay valid for the lifetime of the Simulation.
 //
 // Thread safety: none; everything in a Simulation runs on one thread.
 
@@ -56,8 +57,8 @@ class TRIVET_EXPORT SimHost {
   // within FaultOptions::restart_max.
   using Boot = absl::AnyInvocable<std::shared_ptr<void>(SimHost&)>;
 
-  // A value for the `service` argument of Call(). It names a service that every
-  // host can call and that never crashes.
+  // The name of a built-in host that never crashes. Pass it to Call() as
+  // `service` to simulate a server without adding a host for it.
   static constexpr std::string_view kWorld = "world";
 
   SimHost(const SimHost&) = delete;
@@ -70,13 +71,14 @@ class TRIVET_EXPORT SimHost {
   // Returns the executor. Each host's clock has its own origin and rate.
   Executor* executor();
 
-  // Returns the transport. It delivers each envelope to one of the hosts that
-  // have called OnReceive() for the envelope's destination.
+  // Returns the transport. It delivers each message, an Envelope, to one of the
+  // hosts that have called OnReceive() for the envelope's destination.
   Transport* transport();
 
-  // Returns a log on this host's disk. A crash of the process keeps a prefix of
-  // the unsynced records, in the simulated page cache. A power loss keeps only
-  // an arbitrary prefix of those cached records.
+  // Returns a log on this host's disk. Records that are not synced yet stay in
+  // a simulated page cache. If the process crashes, the cache keeps the records
+  // of all successful appends, and an arbitrary prefix of the later records. If
+  // the power fails, only an arbitrary prefix of the unsynced records survives.
   LogStore* log(std::string_view file);
 
   // Returns a log that all hosts reach over the network. A record is durable as
@@ -87,20 +89,20 @@ class TRIVET_EXPORT SimHost {
   // A store that all hosts share and reach over the network.
   VersionedStore* versioned_store();
 
-  // Passes the envelopes that are addressed to `role` to the function
-  // `receive`. A null `receive` unregisters the role. A host may serve several
-  // roles, and several hosts may serve the same role.
+  // Makes this process serve the address `role`: `receive` gets the envelopes
+  // that are sent to that address. A null `receive` unregisters the role. A
+  // host may serve several roles, and several hosts may serve the same role.
   void OnReceive(std::string role, absl::AnyInvocable<void(Envelope)> receive);
 
-  // Sends one request to `service`. Use it to build your own ports, as
-  // sim_lock_backend.h does.
+  // Simulates one remote call to the host named `service`. Use it to build your
+  // own simulated clients, as SimLockBackend does.
   //
-  // `act` runs on the service unless the request is lost, even if the caller
-  // has crashed meanwhile. `act` calls `reply` to respond. `done` runs once on
-  // this host, unless this process ends first. `done` gets OK, or kUnavailable
-  // if no reply has arrived within `timeout`. The default `timeout` is
-  // FaultOptions::call_timeout. After kUnavailable, `act` may have run or may
-  // still run.
+  // `act` runs on that host unless the request is lost, even if the caller has
+  // crashed meanwhile. `act` calls `reply` to respond. `done` runs once on the
+  // calling host, unless this process ends first. `done` gets OK, or
+  // kUnavailable if no reply has arrived within `timeout`. The default
+  // `timeout` is FaultOptions::call_timeout. After kUnavailable, `act` may have
+  // run or may still run.
   // REQUIRES: `service` is a host's name or kWorld.
   using Reply = absl::AnyInvocable<void() &&>;
   void Call(std::string_view service,
@@ -109,33 +111,40 @@ class TRIVET_EXPORT SimHost {
             std::optional<absl::Duration> timeout = std::nullopt);
 
   // --- Custom faults --------------------------------------------------------
-  // Returns whether your port or mock should inject a fault now. Like a
-  // built-in fault, your fault appears in the trace and in FaultsFired(), can
-  // be suppressed with Simulation::Mute(), and never occurs after
-  // Simulation::Calm(). Its id consists of `kind`, this host, `place` and the
-  // number of earlier calls with the same `kind` and `place` on this host.
-  // `kind` must differ from the names of the built-in fault classes.
+  // Returns true, with the given `probability`, if your mock should inject a
+  // fault now. `kind` is your name for this type of fault, and must differ from
+  // the names of the built-in faults. `place` tells apart several users of one
+  // `kind` on this host, such as two disks.
+  //
+  // Like a built-in fault, your fault appears in the trace and in
+  // Simulation::FaultsFired(), can be suppressed with Simulation::Mute(), and
+  // never occurs after Simulation::Calm(). Its SimFault::id consists of `kind`,
+  // this host, `place` and the number of earlier calls with the same `kind` and
+  // `place` on this host.
   bool Strikes(std::string_view kind, double probability,
                std::string_view place = {});
 
-  // Returns the next seeded random number for `kind` and `place`. Use it for
-  // the parameters of a custom fault, such as the length of a delay. Call it
-  // whether or not the fault occurs. Otherwise, suppressing one fault would
-  // change the numbers that later faults get.
+  // Returns the next number of a random sequence that depends only on the seed,
+  // this host, `kind` and `place`. Use it for the parameters of a custom fault,
+  // such as the length of a delay. Call it whether or not the fault occurs.
+  // Otherwise, suppressing one fault would skip one call, and all later faults
+  // would get different numbers.
   uint64_t Draw(std::string_view kind, std::string_view place = {});
 
   // Marks a point where the process may crash at random, for example inside
-  // your own port. If `in_append` is true, the probability
-  // FaultOptions::crash_in_append applies in addition to FaultOptions::crash.
-  // Returns false if the process has crashed. The calling code then keeps
-  // running, but the process's ports are disabled.
+  // your own port. The process crashes there with the probability
+  // FaultOptions::crash. Set `in_append` inside an append to a log, so that
+  // FaultOptions::crash_in_append applies too. Returns false if the process has
+  // crashed. The calling code then keeps running, but the process's ports are
+  // disabled.
   bool PassCrashPoint(bool in_append = false);
 
   const FaultOptions& faults() const;
 
   // Sets the callback that runs whenever the process ends, before the process
   // object is destroyed. The callback also runs if the power fails while the
-  // process is down. Use it to model your own disks.
+  // process is down. Use it to make your own simulated disk lose its unsynced
+  // data.
   void OnStop(absl::AnyInvocable<void(bool power_loss)> on_stop);
 
   // --- Control --------------------------------------------------------------
@@ -143,15 +152,16 @@ class TRIVET_EXPORT SimHost {
   // is running, the process object is destroyed after that code returns. The
   // host stays down until Restart().
   void Crash();
-  // Calls Crash() and drops the page cache. The cache is dropped even if the
-  // process is already down.
+  // Like Crash(), but this host's logs may also lose their unsynced records;
+  // see log(). The logs are affected even if the process is already down.
   void PowerLoss();
 
-  // Runs none of the process's events for `span`. The clock and disks keep
-  // going.
+  // Freezes the process for `span`: its tasks, callbacks and incoming messages
+  // wait. The host's clock and disks keep going.
   void Pause(absl::Duration span);
 
-  // Starts the process. Does nothing if it is running or the host is lost.
+  // Starts the process. Does nothing if the process is running, or if the host
+  // is lost (see Lose).
   void Restart();
 
   // Ends the process permanently: the host never starts again.

@@ -12,8 +12,8 @@
 // Requests and replies may be delayed or lost. If only the reply is lost, the
 // request has still taken effect. The class works with any LockBackend. It
 // ignores the `deadline` arguments. Instead, a call without a reply fails with
-// kUnavailable after FaultOptions::call_timeout. Only AwaitRelease() has no
-// timeout.
+// kUnavailable after FaultOptions::call_timeout. AwaitRelease() is the
+// exception: it never times out.
 //
 // Thread safety: none, as in every Simulation.
 

@@ -2,7 +2,11 @@
 //
 // SimMain: a main() that finds, shrinks and replays failing histories of your
 // service. A *history* is one simulation run with one seed. To *shrink* a
-// history is to remove the faults that its failure does not need.
+// history is to remove the injected faults that its failure does not need. A
+// *scenario* is your function that runs one history, such as RunMailbox below.
+// A *replay file* lists the seeds and faults of histories, so that they can be
+// run again. A *planted bug* is a deliberate bug that you can turn on, to test
+// that a scenario detects it.
 //
 //   History RunMailbox(const HistoryOptions& options) {
 //     Violations violations;
@@ -53,17 +57,17 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace testing {
 
-// A named simulation test. Child processes call `run` for one history after
-// another, so it must keep no state between calls. Each child process is a fork
-// of the program. It exits normally, so it runs static destructors and
-// std::atexit() handlers. A child's stderr is shown after the child exits. If
-// that output is very long, only its end is shown.
+// A named simulation test. A child process calls `run` for one history after
+// another, so `run` must keep no state between calls. Each child process is a
+// fork of the program. The child exits normally, so it runs static destructors
+// and std::atexit() handlers. A child's stderr is shown after the child exits.
+// If that output is very long, only its end is shown.
 struct TRIVET_EXPORT Scenario {
   std::string name;  // One word without '#', '/' or a leading '-'.
   std::function<History(const HistoryOptions& options)> run;
 };
 
-// Deliberate bugs, which show that the checkers can detect a failure. `--bug
+// Deliberate bugs, which show that your scenarios can detect a failure. `--bug
 // NAME` activates one bug. That command succeeds if some history fails with the
 // bug and passes without the bug.
 struct TRIVET_EXPORT PlantedBugs {
@@ -74,7 +78,8 @@ struct TRIVET_EXPORT PlantedBugs {
     uint64_t histories_max = 0;  // How many seeds to try, starting at 0.
   };
   std::vector<Bug> bugs;
-  // Turns on the bug `name`. An empty name turns the bug off again.
+  // Your function that turns on the bug `name`. An empty name turns the bug off
+  // again.
   std::function<void(std::string_view name)> activate;
 };
 

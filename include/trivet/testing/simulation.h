@@ -9,7 +9,11 @@
 //   });
 //   absl::Status ended = sim.RunUntil([&] { return done; }, absl::Minutes(5));
 //
-//   AddHost, ports           Calm, Partition, Crash
+// All work in a Simulation is an *event* in one queue: a task, the arrival of a
+// message (an Envelope), or the completion of a call. The *trace* is a readable
+// record of the events.
+//
+//   AddHost, your process    Calm, Partition, Crash
 //        |                          |
 //        v                          v
 //   +------------------------------------------+
@@ -25,8 +29,10 @@
 // generates derive from the seed.
 //
 // Thread safety: none. Use a Simulation only on the thread that created it.
-// Equal seeds give equal histories, provided that the program neither sorts by
-// pointer values nor iterates over hash tables that are seeded per process.
+//
+// Equal seeds give equal runs, provided that your program is deterministic. It
+// must not sort by pointer values, or iterate over hash tables whose order
+// differs in each process, such as absl::flat_hash_map.
 
 #ifndef TRIVET_TESTING_SIMULATION_H_
 #define TRIVET_TESTING_SIMULATION_H_
@@ -62,8 +68,10 @@ class TRIVET_EXPORT Simulation {
   // REQUIRES: faults.Validate().ok(). Otherwise prints the error and aborts.
   explicit Simulation(uint64_t seed, FaultOptions faults = {});
 
-  // Use this constructor in a Scenario of SimMain. The simulation injects
-  // `faults`, except those that the filter `options.faults` suppresses.
+  // Use this constructor in a Scenario (see sim_main.h), with the `options`
+  // that the scenario receives. The simulation takes its seed from `options`.
+  // It injects `faults`, except those that the filter `options.faults`
+  // suppresses.
   Simulation(const HistoryOptions& options, FaultOptions faults);
   Simulation(const Simulation&) = delete;
   Simulation& operator=(const Simulation&) = delete;
@@ -72,9 +80,10 @@ class TRIVET_EXPORT Simulation {
   ~Simulation();
 
   // Adds a host, owned by the Simulation, and starts its process before
-  // returning. If `boot` is null, the host runs only the tasks and calls that
-  // it is given, and never crashes at random. Use such a host for a service
-  // that other hosts call.
+  // returning. `boot` creates the process at each start. If `boot` is null, the
+  // host never crashes at random, and runs only the tasks that you post to it
+  // and the requests of SimHost::Call. Use such a host for a service that other
+  // hosts call.
   // REQUIRES: `name` is unused and is not SimHost::kWorld.
   SimHost& AddHost(std::string name, Boot boot = nullptr);
 
@@ -94,8 +103,8 @@ class TRIVET_EXPORT Simulation {
   // flight keep their delays.
   void Calm();
 
-  // Runs events for `span` of virtual time. `span` may be infinite, because
-  // virtual time ends after 73 years.
+  // Runs events for `span` of virtual time. If `span` is infinite, the run
+  // continues to the end of virtual time, which is 73 years after the start.
   void RunFor(absl::Duration span);
 
   // Runs events until `goal` returns true. If `goal` is still false after
@@ -133,15 +142,16 @@ class TRIVET_EXPORT Simulation {
       absl::AnyInvocable<std::string(std::string_view payload)> describe);
 
   // FaultsFired() lists the random faults injected so far. Mute() suppresses
-  // faults by id; call it before the first AddHost(). To find the cause of a
-  // failure, rerun its seed with more and more faults muted, as long as the run
-  // still fails.
+  // faults by their SimFault::id; call it before the first AddHost(). To find
+  // the cause of a failure, rerun its seed with more and more faults muted, as
+  // long as the run still fails.
   std::vector<Fault> FaultsFired() const;
   void Mute(const std::vector<std::string>& fault_ids);
 
-  // Collects the results above and `violations` in a History. `configuration`
-  // describes the settings, other than faults, that the test has derived from
-  // the seed.
+  // Returns the result of this run as a History, with `violations`, the
+  // injected faults and the trace's hash. `configuration` is your description
+  // of the settings, other than faults, that the test has derived from the
+  // seed.
   History Report(const Violations& violations,
                  std::string_view configuration = {}) const;
 

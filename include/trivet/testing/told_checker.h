@@ -1,12 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // ToldChecker: checks that the outcome reported to a caller is the final
-// outcome of the transaction. Its violations have the property name "CL".
+// outcome of the transaction. Its violations have the property name "CL". The
+// table shows what the checker requires for each outcome that callers were
+// told.
 //
 //   Reported  Requirement
-//   commit    No participant aborts after the coordinator has counted its vote,
+//   commit    No participant aborts after its vote has reached the coordinator,
 //             and every participant eventually commits. Participants that voted
-//             read-only are exempt.
+//             read-only have nothing to commit, and are exempt.
 //   abort     No participant commits.
 //   both      Always a violation.
 //   neither   No participant has committed at the end of the run.
@@ -41,9 +43,10 @@ class TRIVET_EXPORT ToldChecker {
   // Coordinator::OutcomeOf or from Coordinator::Untold.
   void Told(const TxnId& id, Decision decision);
 
-  // These methods work as in AtomicityChecker. A participant that has voted
-  // read-only need not commit, unless Counted reports a different vote from
-  // that participant.
+  // These methods record what the participants do, as in AtomicityChecker.
+  // Counted records that a vote has reached the coordinator. A participant that
+  // has voted read-only need not commit, unless Counted reports a different
+  // vote from that participant.
   void Knows(const TxnId& id, const std::vector<std::string>& participants);
   void Voted(const TxnId& id, std::string_view participant, Vote::Kind vote);
   void Counted(const TxnId& id, std::string_view participant, Vote::Kind vote);
@@ -52,11 +55,14 @@ class TRIVET_EXPORT ToldChecker {
 
   // Call Finish at the end of a run, when all transactions have ended.
   //
-  // `excused` returns true for a participant that need not commit. Return true
-  // if the participant is permanently lost. Also return true if its coordinator
-  // is permanently lost and its branch is still prepared. An empty
-  // `participant` stands for the coordinator. In that case, return true if the
-  // coordinator was lost and therefore could not report the outcome.
+  // Finish calls your function `excused` before it reports that a participant
+  // has never committed. Return true to suppress the report if the participant
+  // is permanently lost. Also return true if the coordinator is permanently
+  // lost, and the participant is still prepared and waiting for the decision.
+  //
+  // Finish calls `excused` with an empty `participant` if a transaction has
+  // committed, but no caller was told. Return true if the coordinator was lost
+  // and therefore could not report the outcome.
   using Excused =
       absl::FunctionRef<bool(const TxnId& id, std::string_view participant)>;
   void Finish(Excused excused = [](const TxnId&, std::string_view) {

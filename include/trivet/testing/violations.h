@@ -27,8 +27,9 @@ namespace testing {
 
 class TRIVET_EXPORT Violations {
  public:
-  // Adds the entry "property: what". `property` is a short name such as "AC1".
-  // list() keeps only the first 100 entries; count() counts all entries.
+  // Adds the entry "property: what". `property` is the short name of the broken
+  // rule, such as "AC1", and `what` says what happened. list() keeps only the
+  // first 100 entries; count() counts all entries.
   void Add(std::string_view property, std::string_view what);
 
   bool empty() const { return count_ == 0; }
