@@ -33,8 +33,8 @@ struct AsioLocks;
 
 class AsioExecutor final : public Executor {
  public:
-  // Fails if no thread can be started. If `io` is destroyed first, the executor
-  // drops its tasks.
+  // Fails if no thread can be started. If `io` is destroyed before the
+  // executor, the executor discards its tasks without running them.
   static absl::StatusOr<std::unique_ptr<AsioExecutor>> Create(
       boost::asio::io_context& io) {
     absl::StatusOr<std::unique_ptr<ThreadExecutor>> timers =

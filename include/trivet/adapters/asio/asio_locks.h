@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// OpenAsioLocks: a LockClient that belongs to an io_context. To use it, also
-// link the CMake target trivet::backends. See src/manual/locks/coroutines.md.
+// OpenAsioLocks: creates a LockClient that a Boost.Asio io_context owns. To use
+// this header, also link the CMake target trivet::backends. See
+// src/manual/locks/coroutines.md.
 //
 // Thread safety: thread-safe.
 
@@ -36,8 +37,9 @@ struct AsioLocks {
     auto own_executor = AsioExecutor::Create(io);
     if (!own_executor.ok()) return own_executor.status();
     parts->executor = *std::move(own_executor);
-    // The executor must not keep run() from returning, because `io` owns it.
-    // The pointer that Open returns does that instead.
+    // `io` will own the executor. If the executor counted as outstanding work
+    // of `io`, io.run() would never return. So only the shared_ptr that Open
+    // returns counts as outstanding work.
     parts->executor->keeps_running_ = false;
     auto own_backend = OpenLockBackend(url, parts->executor.get());
     if (!own_backend.ok()) return own_backend.status();
@@ -74,8 +76,8 @@ struct AsioLocks {
 
 }  // namespace internal
 
-// Opens the store at `url`, and returns a client whose callbacks run on `io`.
-// `io` owns the client, with its threads and connections, until you call
+// Opens the lock store at `url`, and returns a client whose callbacks run on
+// `io`. `io` owns the client, with its threads and connections, until you call
 // CloseAsioLocks. A coroutine may therefore keep a plain pointer to the client.
 // Destroying `io` releases the client's locks. io.run() does not return while a
 // copy of the returned shared_ptr exists. Fails like OpenLockBackend and
@@ -86,11 +88,11 @@ inline absl::StatusOr<std::shared_ptr<LockClient>> OpenAsioLocks(
   return internal::AsioLocks::Open(io, url, std::move(owner), options);
 }
 
-// Closes a client from OpenAsioLocks: ends its waits with kCancelled, releases
-// its locks and closes its connections. Later calls of the client fail. The
-// client is destroyed with the last copy of its shared_ptr. Blocks until the
-// store has answered, for up to LeaseOptions.request_timeout. Does nothing if
-// `io` does not own `client`.
+// Closes a client from OpenAsioLocks: ends its waits for locks with kCancelled,
+// releases its locks and closes its connections. Later calls of the client
+// fail. The client is destroyed with the last copy of its shared_ptr. Blocks
+// until the lock store has answered the release requests, for up to
+// LeaseOptions.request_timeout. Does nothing if `io` does not own `client`.
 // REQUIRES: no other thread is inside a call of the client.
 inline void CloseAsioLocks(boost::asio::io_context& io,
                            const std::shared_ptr<LockClient>& client) {

@@ -26,9 +26,11 @@ namespace internal {
 struct AsioLink {
   std::mutex mu;
   bool is_open = true;
-  // The completion handlers of pending calls.
+  // The completion handlers of the ...Async calls that have no result yet,
+  // keyed by their addresses.
   std::map<void*, std::shared_ptr<void>> handlers;
-  // The objects that OpenAsioLocks has created, keyed by their LockClient.
+  // Each LockClient that OpenAsioLocks has created for this context, together
+  // with its executor and backend. The key is the address of the client.
   std::map<const void*, std::shared_ptr<void>> owned;
   Ending ending;
 };
@@ -46,13 +48,14 @@ class AsioService : public boost::asio::execution_context::service {
   explicit AsioService(boost::asio::execution_context& owner)
       : service(owner) {}
 
-  // Destroying the owned clients is safe here, because Asio has already
-  // destroyed all handlers that could use them.
+  // Destroys the LockClients in `owned`. That is safe here, because Asio has
+  // already destroyed all handlers that could use those clients.
   ~AsioService() override { link_->owned.clear(); }
 
  private:
   void shutdown() override {
-    // The handlers are destroyed after the mutex is released.
+    // Declared outside the block below, so that the destructors of the handlers
+    // run without the mutex.
     std::map<void*, std::shared_ptr<void>> dropped;
     {
       const std::lock_guard<std::mutex> lock(link_->mu);
@@ -65,8 +68,9 @@ class AsioService : public boost::asio::execution_context::service {
   const std::shared_ptr<AsioLink> link_ = std::make_shared<AsioLink>();
 };
 
-// While this thread runs a task of an AsioExecutor, this points to the executor
-// of that task's io_context. Otherwise it is null.
+// Returns a thread-local pointer. While this thread runs a task that was posted
+// to trivet's AsioExecutor, the pointer refers to Asio's executor for the
+// io_context that runs the task. At other times, the pointer is null.
 inline const boost::asio::io_context::executor_type*& AsioOfThisTask() {
   thread_local const boost::asio::io_context::executor_type* io = nullptr;
   return io;

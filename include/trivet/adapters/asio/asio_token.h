@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// AsioToken: lets an ...Async function take a completion token of Boost.Asio.
-// With use_awaitable, an asio::awaitable can co_await the result. See
+// AsioToken: lets trivet's asynchronous functions, such as
+// LockClient::LockAsync, take a Boost.Asio completion token in place of a
+// callback. With use_awaitable, an asio::awaitable can co_await the result. See
 // src/manual/locks/coroutines.md.
 //
 // Thread safety: a token is an immutable value.
@@ -30,16 +31,17 @@ TRIVET_NAMESPACE_BEGIN
 
 namespace internal {
 
-// A completion handler that waits for its result. The handler's Asio context
-// owns this object, just as the context owns the handlers of Asio's own
-// operations. The handler therefore never runs after the context has been
-// destroyed.
+// Holds a completion handler until the result of its asynchronous call arrives.
+// The handler's Asio context owns this object, just as the context owns the
+// handlers of Asio's own operations. The handler therefore never runs after the
+// context has been destroyed.
 template <typename Handler>
 class AsioPending {
  public:
   using IoExecutor = boost::asio::associated_executor_t<Handler>;
 
-  // Returns a callback for the result.
+  // Stores `handler` in its Asio context. Returns a callback that takes the
+  // call's result, and posts `handler` with that result.
   template <typename Result>
   static auto Add(Handler handler) {
     auto owned = std::make_shared<AsioPending>(std::move(handler));
@@ -94,7 +96,7 @@ class AsioPending {
 }  // namespace internal
 
 // Wraps a completion token of Asio, such as use_awaitable, for trivet's
-// ...Async functions.
+// asynchronous functions.
 template <typename Token>
 class AsioToken {
  public:
@@ -106,12 +108,13 @@ class AsioToken {
   // handler runs as a separate task on its associated executor. Until the
   // handler runs, that executor has outstanding work, so its run() does not
   // return. A handler without an associated executor runs on the io_context of
-  // the caller's AsioExecutor. The handler is dropped if its context is
-  // destroyed first.
+  // the AsioExecutor that delivers the result. The handler is dropped if its
+  // Asio context is destroyed before the handler runs.
   template <typename Result, typename Call>
   auto Start(Call call) const {
-    // `start` is taken by value, because the coroutine may resume and destroy
-    // its own copy of the call while `start` is still running.
+    // `start` is a copy of `call`. A reference could dangle: the coroutine that
+    // awaits the result may resume, and destroy the original, while `start` is
+    // still running.
     // NOLINTNEXTLINE(performance-unnecessary-value-param)
     const auto initiate = [](auto handler, Call start) {
       start(internal::AsioPending<decltype(handler)>::template Add<Result>(
