@@ -1,20 +1,23 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// EtcdFence: fenced writes to data stored in etcd. The highest token is stored
-// at a key that you choose, and is checked and updated in the same transaction
+// EtcdFence: fenced writes to data stored in etcd. Each write carries the
+// fencing token of a lock's holder, and is refused if an earlier write had a
+// higher token. The highest token so far is stored at a key that you choose,
+// called the *fence*. The fence is checked and updated in the same transaction
 // as the data.
 //
 //   const auto store = EtcdFence::Open(EtcdOptions());
 //   if (!store.ok()) return store.status();
 //   return (*store)->Write("/report-fence", token, {{"/report", "done"}});
 //
-// Tokens from any lock backend work. The fence's value is ToString(token). To
-// make the fence accept tokens of a new generation, overwrite that value by
-// hand.
+// Tokens from any lock backend work. The fence's value is ToString(token). The
+// fence refuses a token whose FencingToken.generation differs from the stored
+// one, as can happen after the lock store was rebuilt. To accept the new
+// generation, overwrite the fence's value by hand.
 //
 // Keys are used as they are, without EtcdOptions.prefix. Do not use a key that
-// starts with EtcdOptions.prefix, followed by a lock's name and '/'. Any such
-// key counts as a holder of that lock.
+// starts with EtcdOptions.prefix, followed by a lock's name and '/'.
+// EtcdLockBackend would mistake such a key for a holder of that lock.
 //
 // Thread safety: thread-safe. Read and Write block until etcd answers.
 
@@ -37,11 +40,11 @@ TRIVET_NAMESPACE_BEGIN
 
 class TRIVET_EXPORT EtcdFence {
  public:
-  // New values by key. nullopt deletes the entry. Deleting a missing entry is
-  // not an error.
+  // Maps each key to its new value. nullopt deletes the key from etcd. Deleting
+  // a missing key is not an error.
   using Changes = std::map<std::string, std::optional<std::string>>;
 
-  // Does not connect. Fails like EtcdLockBackend::Open.
+  // Creates the object without connecting. Fails like EtcdLockBackend::Open.
   static absl::StatusOr<std::unique_ptr<EtcdFence>> Open(
       const EtcdOptions& options);
   ~EtcdFence();
@@ -50,8 +53,8 @@ class TRIVET_EXPORT EtcdFence {
   // admitted, stores it and applies all of `changes` atomically. Otherwise
   // changes nothing.
   //
-  // Before a new holder reads any data, it should call Write with empty
-  // `changes`. The fence then refuses the previous holder's writes.
+  // Before a new holder of the lock reads any data, it should call Write with
+  // empty `changes`. The fence then refuses the previous holder's writes.
   //
   // Returns the errors of CheckFence and of EtcdLockBackend, and:
   //   kInvalidArgument  A key is empty, `changes` contains `fence`, or there

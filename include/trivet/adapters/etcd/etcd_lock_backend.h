@@ -9,21 +9,22 @@
 //   if (!backend.ok()) return backend.status();
 //   auto client = LockClient::Create(&executor, backend->get(), "host-7", {});
 //
-// Tokens are kMonotonic. A majority of etcd's members commits each grant, so
-// tokens never decrease while etcd keeps its data. If you restore a cluster
-// from a backup, give it a new --initial-cluster-token, as etcd's manual
-// advises. The restored cluster's fencing tokens then have a different
-// FencingToken.generation.
+// Fencing tokens have the strength FenceStrength::kMonotonic. A majority of
+// etcd's members commits each grant, so tokens never decrease while etcd keeps
+// its data. If you restore a cluster from a backup, give it a new
+// --initial-cluster-token, as etcd's manual advises. The restored cluster's
+// fencing tokens then have a different FencingToken.generation.
 //
 // With EtcdLayout::kPlain, the locks are compatible with `etcdctl lock`, etcd's
 // v3lock service and the Go client's concurrency.Mutex: all of them wait in one
 // queue. For those clients, the lock's name is EtcdOptions.prefix followed by
-// the name used here, and the lock's revision is FencingToken.value.
+// the name used here. The etcd revision that those clients get with a lock
+// corresponds to FencingToken.value.
 //
-// A lease can outlast its ttl by a second or a tenth of the ttl, whichever is
-// more, rounded up to whole seconds. etcd gives every lease its full ttl again
-// when etcd's leader changes, so the wait for a dead holder's lock can then be
-// twice as long.
+// In etcd, a lease can last longer than the requested ttl. The extra time is
+// max(1 s, ttl / 10), rounded up to whole seconds. etcd gives every lease its
+// full ttl again when etcd's leader changes, so the wait for a dead holder's
+// lock can then be twice as long.
 //
 // Errors:
 //   kInvalidArgument     A name or a ttl is out of bounds.

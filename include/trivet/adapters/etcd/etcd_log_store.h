@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A LogStore in etcd, which a coordinator or participant can share with its
-// standbys on other machines.
+// A LogStore in etcd, for the recovery log of a coordinator or participant of
+// two-phase commit. The log is on a server, so a standby process on another
+// machine can take it over. A process becomes the only writer of a log by
+// *claiming* it with LogStore::Claim.
 //
 //   absl::StatusOr<std::unique_ptr<LogStore>> shared =
 //       OpenEtcdLog(EtcdOptions(), "bank");
@@ -38,8 +40,8 @@ TRIVET_EXPORT absl::StatusOr<std::unique_ptr<LogStore>> CreateEtcdLog(
 TRIVET_EXPORT absl::StatusOr<std::unique_ptr<LogStore>> OpenEtcdLog(
     const EtcdOptions& options, const std::string& name);
 
-// Calls `visit` for each record that the log still holds. It does not claim the
-// log, so the log's current writer can continue.
+// Calls `visit` for each record that the log still holds. This function does
+// not claim the log, so the log's current writer can continue.
 TRIVET_EXPORT absl::Status ReadEtcdLog(const EtcdOptions& options,
                                        const std::string& name,
                                        LogStore::Visitor visit);

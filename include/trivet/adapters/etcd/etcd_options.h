@@ -17,14 +17,14 @@
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 
-// How a lock's name becomes a key. Processes with different layouts do not
-// exclude each other.
+// How a lock's name becomes a key in etcd. All processes must use the same
+// layout, or two of them can hold the same lock at once.
 enum class EtcdLayout {
   // Accepts any name, and escapes '/' and '%'.
   kTrivet,
-  // Uses the name unchanged, to share locks with `etcdctl lock` and
-  // concurrency.Mutex. Requests for "/trivet", or for a name that starts with
-  // "/trivet/", fail with kInvalidArgument.
+  // Uses the name unchanged, to share locks with `etcdctl lock` and the Go
+  // client's concurrency.Mutex. Requests for the lock "/trivet", or for a name
+  // that starts with "/trivet/", fail with kInvalidArgument.
   kPlain,
 };
 
@@ -56,9 +56,9 @@ struct EtcdOptions {
   std::string prefix;
 
   // How long a request may take, from 1 ms to 1 min. After that it fails with
-  // kUnavailable and the client moves to the next endpoint. The time-out of a
-  // lease's renewal has a second cap, which is the longer of 250 ms and an
-  // eighth of the ttl.
+  // kUnavailable and the client moves to the next endpoint. A request that
+  // renews a lease also times out after max(250 ms, ttl / 8), so that it can be
+  // retried before the lease expires.
   absl::Duration answer_timeout = absl::Seconds(2);
 
   // Alternatives to `password`. For each new connection, trivet reads
@@ -69,11 +69,11 @@ struct EtcdOptions {
   std::string password_file = {};
   std::function<absl::StatusOr<std::string>()> password_function = nullptr;
 
-  // Optional. Receives an event when the client reconnects, follows a fail-over
-  // or skips a server.
+  // Optional. Receives an event when the client reconnects, switches servers
+  // after a fail-over, or skips a server that it cannot use.
   ConnectionLog log = nullptr;
 
-  // Affects only locks.
+  // How a lock's name becomes a key. Only EtcdLockBackend uses this option.
   EtcdLayout layout = EtcdLayout::kTrivet;
 };
 

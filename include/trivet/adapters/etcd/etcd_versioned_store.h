@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// EtcdVersionedStore: registers in etcd 3.4 or newer.
+// EtcdVersionedStore: a VersionedStore in etcd 3.4 or newer.
 //
 //   EtcdOptions options;
 //   options.endpoints = {"etcd-1.internal:2379"};
@@ -8,12 +8,14 @@
 //       EtcdVersionedStore::Open(options);
 //   CasLockBackend backend(&executor, store->get());
 //
-// A register's version is the etcd revision of its last write. Versions can
-// therefore skip numbers, and they keep increasing even if the key is deleted
-// and written again.
+// Each key has a value and a version, and changes only by compare-and-set. The
+// version is the etcd revision of the key's last write. Versions can therefore
+// skip numbers, and they keep increasing even if the key is deleted and written
+// again.
 //
-// If you need only locks, prefer EtcdLockBackend. It lets etcd expire the
-// leases, and it notifies waiters.
+// If you need only locks, prefer EtcdLockBackend to a CasLockBackend on this
+// store. EtcdLockBackend lets etcd expire the leases, and notifies waiters of a
+// release.
 //
 // See etcd_lock_backend.h for errors and thread safety.
 
