@@ -13,14 +13,16 @@
 // distinguishes a torn tail from corruption.
 //
 // A writer thread batches all queued appends into one write, followed by one
-// fdatasync if any of them is kForced. The thread then runs the appends'
-// callbacks with no mutex held. For throughput, keep many appends in flight
-// rather than blocking a thread on each append. A callback must not block or
-// destroy the log.
+// fdatasync if any of the appends has Durability::kForced. The thread then runs
+// the appends' callbacks with no mutex held. For throughput, keep many appends
+// in flight rather than blocking a thread on each append. A callback must not
+// block or destroy the log.
 //
-// Several owners in one process may share the object, each with its own Claim.
-// After a new Claim, the earlier owner's appends are refused. While the object
-// exists, no other object in any process can open the directory.
+// A writer must call Claim before it appends. Claim returns a number, the
+// *epoch*, which the writer passes to Append. Several writers in one process
+// may share the object, but only the writer with the latest Claim can append.
+// While the object exists, no other object in any process can open the
+// directory.
 //
 // Append fails with kAborted if a later Claim has replaced the caller's epoch.
 // Its other errors leave the log unusable until it is claimed again:
@@ -29,8 +31,8 @@
 //   kResourceExhausted  The disk is full.
 //   kUnavailable        The disk failed, or an earlier append failed.
 //
-// Thread safety: thread-safe. After fork() the child does not hold the lock on
-// the directory, and must not use the object.
+// Thread safety: thread-safe. After fork() the child does not hold the file
+// lock that reserves the directory, and must not use the object.
 
 #ifndef TRIVET_ADAPTERS_FILE_FILE_LOG_STORE_H_
 #define TRIVET_ADAPTERS_FILE_FILE_LOG_STORE_H_
@@ -55,14 +57,16 @@ class FileLogFactory;
 
 // The sizes of a log's files and records.
 struct FileLogOptions {
-  // The size of a segment file in bytes: a multiple of 4096, from 4 KiB to 1
-  // GiB. Each segment is filled with zeros before use. May differ from run to
-  // run.
+  // The log is a sequence of files, called segments. This is the size of a
+  // segment in bytes: a multiple of 4096, from 4 KiB to 1 GiB. Each segment is
+  // filled with zeros before use. You may change the size when you reopen a
+  // log.
   size_t segment_size = size_t{8} << 20;
 
   // The maximum size of a record in bytes, from 1 to segment_size - 256. A
-  // participant needs room for its ParticipantOptions::max_work_bytes, and a
-  // coordinator for its CoordinatorOptions::max_branches; see those options.
+  // Participant or Coordinator that uses the log fails to open if this limit is
+  // too small. See ParticipantOptions::max_work_bytes and
+  // CoordinatorOptions::max_branches for the sizes that they need.
   size_t record_size_max = size_t{2} << 20;
 };
 
@@ -78,7 +82,7 @@ class TRIVET_EXPORT FileLogStore : public LogStore {
  public:
   // Creates an empty log with a new id in `directory`. Creates the directory
   // with mode 0700 if needed, but not its parents. Fails with kAlreadyExists if
-  // it already holds a log, and otherwise like Open.
+  // the directory already holds a log, and otherwise like Open.
   static absl::StatusOr<std::unique_ptr<FileLogStore>> Create(
       std::string directory, FileLogOptions options = {});
 
@@ -111,8 +115,8 @@ class TRIVET_EXPORT FileLogStore : public LogStore {
               Durability durability, AppendDone done) override;
   void Trim(Epoch epoch, LogIndex first_needed) override;
   size_t RecordSizeMax() const override;
-  // Delays the records for up to 2 ms, so that they can share the sync of the
-  // next kForced append.
+  // Appends durably, but delays the records for up to 2 ms, so that they can
+  // share the fdatasync of the next kForced append.
   void AppendWithNextSync(Epoch epoch, std::vector<std::string> records,
                           AppendDone done) override;
 

@@ -6,15 +6,17 @@
 //       FileVersionedStore::Open("/var/lib/shop/locks");
 //   CasLockBackend backend(&executor, store->get());
 //
-// Use it for leases that are shared within one process and must survive its
-// restart, in single-machine deployments and in tests. Only one process can
-// have the store open, so it cannot arbitrate between processes.
+// The store holds *registers*: keys whose value has a version, and changes only
+// by compare-and-set. CasLockBackend builds leases on registers. Use this store
+// for leases that are shared within one process and must survive its restart.
+// Only one process can have the store open, so it cannot provide locks between
+// processes.
 //
-// The store keeps all registers in memory and appends every write to a file
-// log, and compacts that log when most of its records are obsolete. See
-// file_log_store.h for files, permissions and corruption. Operations take
-// effect in the order issued. An operation completes only when all writes that
-// its result depends on are durable.
+// The store keeps all registers in memory and appends every write to a
+// FileLogStore. It compacts that log when most of the log's records are
+// obsolete. See file_log_store.h for files, permissions and corruption.
+// Operations take effect in the order issued. An operation completes only when
+// all writes that its result depends on are durable.
 //
 // CompareAndSet fails with kAborted on a version mismatch. A key or value that
 // is too large fails with kInvalidArgument, and nothing is written. After a
@@ -49,21 +51,26 @@ class TRIVET_EXPORT FileVersionedStore : public VersionedStore {
   static constexpr size_t kValueSizeMax = size_t{256} << 10;
 
   // Creates an empty store in `directory`. Fails like FileLogStore::Create.
-  // Versions start again from the beginning, so never use Create to replace a
-  // lost store while one of its fencing tokens may still be in use.
+  // CasLockBackend derives fencing tokens from versions, and a new store
+  // repeats the versions of an old one. So never use Create to replace a lost
+  // store while one of the lost store's tokens may still be in use.
   static absl::StatusOr<std::unique_ptr<FileVersionedStore>> Create(
       std::string directory);
 
   // Opens the store in `directory`. Fails like FileLogStore::Open, with any
-  // error from reading the log, or with kDataLoss if its records are not
-  // registers. Open also returns kDataLoss if this is a shard node's
-  // ShardOptions::local store and a backup was unpacked over the store's
-  // existing files. The node's data may then be older than the store says.
+  // error from reading the log, or with kDataLoss if the log's records are not
+  // registers.
+  //
+  // A ShardNode can use this store as ShardOptions::local, to record how recent
+  // the data on its disk is. For such a store, Open also returns kDataLoss if a
+  // backup was unpacked over the existing files. The store's newest file
+  // survives the unpacking, so the node would mistake the restored data for
+  // current data.
   static absl::StatusOr<std::unique_ptr<FileVersionedStore>> Open(
       std::string directory);
 
-  // Calls Open, or Create if there is no store. That is safe for
-  // ShardOptions::local, because a shard node notices if its store was lost.
+  // Calls Open, or Create if there is no store. OpenOrCreate is safe for
+  // ShardOptions::local, because a ShardNode notices if that store was lost.
   // Never use OpenOrCreate for leases, because a new store would repeat old
   // fencing tokens.
   static absl::StatusOr<std::unique_ptr<FileVersionedStore>> OpenOrCreate(
@@ -78,7 +85,7 @@ class TRIVET_EXPORT FileVersionedStore : public VersionedStore {
                      std::string value, Done<uint64_t> done) override;
 
   // Fails with kDataLoss once the directory was deleted, moved or mounted over.
-  // It costs one call of stat(2).
+  // The check costs one call of stat(2).
   absl::Status CheckMedium() const override;
 
  private:
