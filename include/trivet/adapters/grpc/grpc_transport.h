@@ -2,6 +2,10 @@
 //
 // GrpcTransport: a Transport between processes, over gRPC with mutual TLS.
 //
+// A *role* is a named coordinator or participant of two-phase commit. An
+// *envelope* is a message from one role to another. A role can have *standbys*:
+// further processes that take the role over if its process fails.
+//
 //   GrpcTransportOptions options;
 //   options.listen = "0.0.0.0:7000";
 //   options.peers = {{"bank", "bank-1:7000,bank-2:7000"}};
@@ -45,8 +49,8 @@ class ServerBuilder;
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 
-// Paths of PEM files. The certificate lists the roles of its process as DNS
-// names.
+// Paths of PEM files. The certificate must have a DNS name for each role that
+// this process runs.
 struct TlsFiles {
   std::string ca;
   std::string certificate;
@@ -58,8 +62,8 @@ struct TlsFiles {
 // An address is "HOST:PORT", "[IPV6]:PORT" or "unix:PATH".
 struct GrpcTransportOptions {
   // The address of the transport's server. Port 0 picks a free port. If
-  // `listen` is empty, the transport starts no server; AddTo lets it use a
-  // server of yours.
+  // `listen` is empty, the transport starts no server; call AddTo to receive
+  // envelopes through a gRPC server of your own.
   std::string listen;
 
   // The address of each role. If a role has standbys, list all of its
@@ -68,9 +72,9 @@ struct GrpcTransportOptions {
   // of them, so each standby needs a host name of its own.
   std::map<std::string, std::string> peers;
 
-  // Without TLS, any process that can connect can pose as any role. Only
-  // loopback addresses and Unix sockets are then accepted, unless
-  // `allow_plaintext` is set.
+  // Without TLS, any process that can connect can pose as any role. So if `tls`
+  // is not set, the transport accepts only loopback addresses and Unix sockets,
+  // unless `allow_plaintext` is set.
   std::optional<TlsFiles> tls;
   bool allow_plaintext = false;
 
@@ -92,7 +96,8 @@ struct GrpcTransportOptions {
   absl::Duration retry_min = absl::Milliseconds(50);
   absl::Duration retry_max = absl::Seconds(1);
 
-  // A connection that is silent for this long is replaced. 200 ms to 1 h.
+  // If a connection is silent for this long, the transport closes it and
+  // reconnects. 200 ms to 1 h.
   absl::Duration dead_after = absl::Seconds(5);
 
   // An envelope that has waited this long for a connection is dropped. Keep it
@@ -116,14 +121,14 @@ struct GrpcPeerState {
 
 // Totals since the transport was created.
 //
-// All fields except `received` count dropped envelopes.
+// All fields except `received` count data that the transport has dropped.
 struct GrpcTransportCounters {
   uint64_t received = 0;
   uint64_t no_address = 0;  // Outgoing, for an unknown role.
   uint64_t too_large = 0;   // Outgoing or incoming.
   uint64_t unserved = 0;    // Incoming, for a role that is not registered.
-  uint64_t forged = 0;      // The sender's certificate does not name `from`.
-  uint64_t malformed = 0;   // One for each undecodable batch.
+  uint64_t forged = 0;      // The sender's certificate lacks Envelope::from.
+  uint64_t malformed = 0;   // Counts undecodable batches of envelopes.
 };
 
 class TRIVET_EXPORT GrpcTransport : public Transport {
@@ -141,18 +146,22 @@ class TRIVET_EXPORT GrpcTransport : public Transport {
   static absl::StatusOr<std::unique_ptr<GrpcTransport>> Create(
       Executor* executor, GrpcTransportOptions options);
 
-  // Calls Stop, and waits for running receivers.
+  // Calls Stop, and waits for the running calls of the receivers that were
+  // passed to Register.
   ~GrpcTransport() override;
 
-  // These methods work as in InProcessTransport. Receivers run on the executor.
+  // Register delivers the envelopes for `role` to `receiver`, and Unregister
+  // stops the delivery. Both work as in InProcessTransport. Receivers run on
+  // the executor.
   void Register(std::string role, Receiver receiver);
   void Unregister(std::string_view role);
 
-  // Passes each call of a CoordinatorClient for the coordinator `role` to
-  // `handler`, on one of gRPC's threads. With TLS, the transport has verified
-  // that the client's certificate has the name `caller`. A null `handler`
-  // removes the route, without waiting for a handler that is running.
-  // ElectedCoordinator calls this method for you.
+  // A CoordinatorClient sends calls to a coordinator in another process. This
+  // method makes the transport pass each incoming call for the coordinator
+  // `role` to `handler`, on one of gRPC's threads. With TLS, the transport has
+  // verified that the client's certificate has the name `caller`. A null
+  // `handler` removes the role's previous handler, without waiting for its
+  // running calls. ElectedCoordinator calls this method for you.
   using CallHandler =
       std::function<void(const std::string& caller, std::string call,
                          absl::AnyInvocable<void(std::string reply) &&> done)>;
@@ -178,18 +187,19 @@ class TRIVET_EXPORT GrpcTransport : public Transport {
   TransportStatus Diagnose() const override;
 
   // Returns kInvalidArgument if peers would reject envelopes from `role`,
-  // because the certificate lacks the role's name or the key usage clientAuth.
-  // Without TLS, returns OK.
+  // because the certificate lacks the role's name or the extended key usage
+  // clientAuth. Without TLS, returns OK.
   absl::Status CheckCertificate(const std::string& role) const;
 
   // Replaces the addresses of `role`; "" removes them. Envelopes queued for a
-  // removed address are lost. Peers() reports an invalid address.
+  // removed address are lost. If an address is invalid, Peers() shows the
+  // error.
   void SetPeer(const std::string& role, const std::string& address);
 
   // Makes the transport receive envelopes through the gRPC server that you
-  // build with `builder`, and sets that server's keep-alive arguments. With
-  // `tls`, your server must verify client certificates. Call Stop before the
-  // server's Shutdown, and destroy the server before the transport.
+  // build with `builder`, and sets that server's keep-alive arguments. If the
+  // option `tls` is set, your server must verify client certificates. Call Stop
+  // before the server's Shutdown, and destroy the server before the transport.
   void AddTo(grpc::ServerBuilder* builder);
 
   // Reads the PEM files again for new connections, and restarts the transport's
@@ -198,15 +208,16 @@ class TRIVET_EXPORT GrpcTransport : public Transport {
   // Returns kInvalidArgument in these cases:
   // * A file is damaged, or the key does not match the certificate.
   // * The certificate is not valid now, or lacks serverAuth or clientAuth.
-  // * The certificate lacks a registered role that the previous one had.
+  // * The certificate lacks the name of a registered role, although the
+  //   previous certificate had that name.
   // * The certificate is not signed by `ca`, although the previous one was.
   //
   // If trivet was built without OpenSSL, none of the transport's methods
   // inspects the certificate.
   absl::Status ReloadCertificates();
 
-  // Closes all streams, and stops the transport's own server. Later envelopes
-  // are dropped.
+  // Closes all gRPC streams, and stops the transport's own server. Later
+  // envelopes are dropped.
   void Stop();
 
   int port() const;  // The port of the transport's own server.
