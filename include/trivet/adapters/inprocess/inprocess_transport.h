@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// InProcessTransport: a Transport between roles in the same process.
+// InProcessTransport: a Transport between roles in the same process. A *role*
+// is a named coordinator or participant of two-phase commit. An *envelope* is a
+// message from one role to another.
 //
 //   InProcessTransport net(&executor);
 //   net.Register("shard-a",
@@ -31,8 +33,8 @@ TRIVET_NAMESPACE_BEGIN
 
 class TRIVET_EXPORT InProcessTransport : public Transport {
  public:
-  // Handles one envelope. It is const because several executor threads may call
-  // it concurrently.
+  // Handles one envelope. The signature is const because several executor
+  // threads may call one receiver concurrently.
   using Receiver = absl::AnyInvocable<void(Envelope envelope) const>;
 
   // Does not own `executor`, which must outlive it.
@@ -46,10 +48,11 @@ class TRIVET_EXPORT InProcessTransport : public Transport {
   // previous receiver, if any.
   void Register(std::string role, Receiver receiver);
 
-  // Stops delivery to `role` and waits for calls of its receiver on other
-  // threads, so do not hold a mutex that the receiver needs. The receiver
-  // itself may call Unregister. The receiver's captures may be destroyed
-  // slightly later, on the thread of the last delivery.
+  // Stops delivery to `role` and waits until calls of the role's receiver on
+  // other threads have returned. So do not hold a mutex that the receiver needs
+  // while you call Unregister. The receiver itself may call Unregister. The
+  // receiver's captures may be destroyed shortly after Unregister returns, on
+  // the thread of the last delivery.
   void Unregister(std::string_view role);
 
   void Send(Envelope envelope) override;
