@@ -8,13 +8,14 @@
 //   auto client = LockClient::Create(&executor, backend->get(), "pod-7", {});
 //
 // Each lock is stored in the Lease object of the same name, so trivet and
-// client-go's leader election exclude each other. The client's account needs
-// the verbs get, create and update on leases. The backend uses the protocol of
-// CasLockBackend. Waiters poll, and are served in no particular order. A ttl is
-// 1 s to 1 year.
+// client-go's leader election can compete for the same lock. The client's
+// account needs the verbs get, create and update on leases. As in
+// CasLockBackend, every change of a lock is a compare-and-set. Waiters poll,
+// and are served in no particular order. A ttl is 1 s to 1 year.
 //
-// Fence strength: kMonotonic, unless the cluster's etcd is restored. Never
-// delete a Lease that is held. See src/manual/stores/kubernetes.md.
+// Fencing tokens increase with each new holder (FenceStrength::kMonotonic),
+// unless the cluster's etcd is restored from a backup. Never delete a Lease
+// that is held. See src/manual/stores/kubernetes.md.
 //
 // Errors:
 //   kInvalidArgument     A name or ttl is out of range, or the server is not a
@@ -23,13 +24,15 @@
 //   kUnauthenticated     The server rejects the token or the certificate.
 //   kPermissionDenied    A verb is not granted; the message names it.
 //   kNotFound            The namespace does not exist.
-//   kDataLoss            trivet's annotation is damaged, or a reply has more
-//                        than 4 MiB.
-//   kUnimplemented       The Lease is used for coordinated leader election.
+//   kDataLoss            The annotation in which trivet stores the lock's state
+//                        is damaged, or a reply has more than 4 MiB.
+//   kUnimplemented       The Lease has a spec.strategy, so the API server
+//                        chooses its holder (coordinated leader election).
 //   kFailedPrecondition  The call was made in a forked child.
-// If the same request has succeeded before, kUnauthenticated, kPermissionDenied
-// and kNotFound are reported as kUnavailable for the first minute, so that
-// callers retry.
+// kUnauthenticated, kPermissionDenied and kNotFound can be temporary, as when
+// credentials are rotated. If a request that used to succeed starts to fail
+// with one of these codes, the backend reports kUnavailable for one minute, so
+// that callers retry.
 //
 // Thread safety: thread-safe. Callbacks run on one of the backend's threads or
 // inside the call. They must not block or destroy the backend.

@@ -1,10 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// KubernetesVersionedStore: registers in ConfigMaps, for shards.
+// KubernetesVersionedStore: a VersionedStore (a key-value store with
+// compare-and-set) that keeps each key in a ConfigMap. ShardNode keeps its
+// shared state in such a store.
 //
 // The client's account needs the verbs get, create and update on configmaps. A
-// register's version is its resourceVersion. A ConfigMap that trivet did not
-// create is never overwritten; requests for its key fail with kDataLoss.
+// key's version is derived from the resourceVersion of its ConfigMap. A
+// ConfigMap that trivet did not create is never overwritten; requests for its
+// key fail with kDataLoss.
 //
 // See kubernetes_lock_backend.h for the other errors and thread safety.
 
