@@ -8,16 +8,18 @@
 //     queue       lease B, until 14.5 s    notified next
 //                 lease C, until 13.1 s
 //
-// The backend is fair: a request that is refused joins a queue, and a free lock
-// is granted only to the head of the queue. A queue entry lasts for the
-// requested ttl, and each repeated Acquire extends it. The head is notified
-// when the lock is released or expires, or when it becomes the head while the
-// lock is free.
+// The backend is fair: an Acquire that cannot be granted joins the lock's
+// queue, and a free lock is granted only to the head of the queue. A queue
+// entry lasts for the requested ttl, and each repeated Acquire extends it. The
+// head is notified when the lock is released or expires. An entry is also
+// notified if it becomes the head while the lock is free. To be notified, a
+// waiter calls AwaitRelease.
 //
-// The backend uses the executor's clock, so it works in virtual time. Tokens
-// increase for the lifetime of the object, which keeps a small record for every
-// lock name it has seen. A new object starts at 1 again, so do not store tokens
-// beyond the object's lifetime.
+// The backend uses the executor's clock, so it also works with a simulated
+// clock. Fencing tokens increase for the lifetime of the object. To ensure
+// that, the object keeps a small record for every lock name it has seen. A new
+// object's tokens start at 1 again, so do not store tokens beyond the object's
+// lifetime.
 //
 // AwaitRelease callbacks run on the executor, and all other callbacks run
 // inside the call.
@@ -48,8 +50,8 @@ class TRIVET_EXPORT MemoryLockBackend : public LockBackend {
   // Does not own `executor`, which must outlive it.
   explicit MemoryLockBackend(Executor* executor);
 
-  // Destroys pending AwaitRelease callbacks without calling them. None starts
-  // after the destructor returns.
+  // Destroys pending AwaitRelease callbacks without calling them. No callback
+  // starts after the destructor returns.
   ~MemoryLockBackend() override;
 
   LockBackendTraits Traits() const override;
