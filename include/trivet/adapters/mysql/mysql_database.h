@@ -1,17 +1,24 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // MysqlDatabase: lets a database of MySQL 8.0.30 or MariaDB 10.5, or newer,
-// take part in a DatabaseTransaction, as a branch or as the commit point. See
-// trivet/adapters/databases/databases.h and src/manual/stores/mysql.md.
+// take part in a DatabaseTransaction. See trivet/adapters/databases/databases.h
+// and src/manual/stores/mysql.md.
+//
+// A DatabaseTransaction commits in several databases atomically. One database,
+// the *commit point*, stores the decision to commit. Each other database
+// prepares its part of the transaction, called a *branch*, and commits the
+// branch after the decision. A MySQL database can be the commit point or hold a
+// branch. *Recovery* is trivet's work to finish the branches that a crash or an
+// outage has left prepared.
 //
 // Check the result of each of your statements. A failed statement does not
 // abort the transaction, so Commit would still commit the other statements.
 // Only InnoDB tables roll back.
 //
 // trivet closes your connection if the server does not answer one of trivet's
-// statements within answer_timeout, or if trivet must leave a prepared branch
-// for recovery to finish. After an error, call mysql_ping before you reuse the
-// connection.
+// statements within MysqlOptions.answer_timeout. It also closes your connection
+// if it must leave the connection's prepared branch to recovery. After an
+// error, call mysql_ping before you reuse the connection.
 //
 // Thread safety: thread-safe.
 
@@ -35,7 +42,7 @@ TRIVET_NAMESPACE_BEGIN
 
 class TRIVET_EXPORT MysqlDatabase : public Database {
  public:
-  // Connects, creates trivet's tables if they are missing, and keeps that
+  // Connects, creates trivet's tables if they are missing, and keeps the
   // connection for recovery. Fails like the first request of a
   // MysqlLockBackend, and with:
   //   kFailedPrecondition  The server does not sync each commit.
@@ -46,8 +53,8 @@ class TRIVET_EXPORT MysqlDatabase : public Database {
       const MysqlOptions& options);
 
   // Like Open, but connects at the first use, so that a service can start while
-  // this database is down. Begin and Databases::Health then report the errors
-  // that Open would return.
+  // this database is down. With OpenLazily, Begin and Databases::Health report
+  // the errors that Open would return.
   static absl::StatusOr<std::unique_ptr<MysqlDatabase>> OpenLazily(
       const MysqlOptions& options);
 
@@ -56,8 +63,8 @@ class TRIVET_EXPORT MysqlDatabase : public Database {
   // to Open. If you set an isolation level, do so before this call.
   //
   // Until the transaction ends, a wait for a locked row or table lasts at most
-  // 4 to 6 s. This limit ends deadlocks that span several databases. The
-  // connection's wait_timeout is at most 60 s during that time.
+  // 4 to 6 s. This limit ends deadlocks that span several databases. Until the
+  // transaction ends, the connection's wait_timeout is also limited to 60 s.
   //
   // Fails like DatabaseTransaction::Join, and with:
   //   kFailedPrecondition  The connection has an open transaction or an unread

@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// AdmitInMysql: checks fencing tokens for data stored in MySQL or MariaDB. The
-// highest token is stored beside the data, and updated in the same transaction.
+// AdmitInMysql: checks fencing tokens for data stored in MySQL or MariaDB. It
+// admits a write unless an earlier write had a higher token, as FencingGate
+// does. The highest token so far is stored in the same database as the data,
+// and is updated in the same transaction.
 //
 //   START TRANSACTION;                           -- your connection
 //   AdmitInMysql(connection, "report", token)    -- refused: ROLLBACK
@@ -9,7 +11,9 @@
 //   COMMIT;
 //
 // Tokens from any lock backend work. Create this table once, in the
-// connection's database. Writers need SELECT, INSERT and UPDATE on it:
+// connection's database. The table has one row for each *resource*, which is
+// your name for the data that one lock protects. Writers need SELECT, INSERT
+// and UPDATE on the table:
 //
 //   CREATE TABLE trivet_fence (resource VARBINARY(2048) PRIMARY KEY,
 //     generation BIGINT UNSIGNED NOT NULL, token BIGINT UNSIGNED NOT NULL)
@@ -17,7 +21,8 @@
 //
 // The resource's row stays locked until the commit, so writes commit in token
 // order. A deadlock or a statement such as CREATE TABLE ends your transaction.
-// Call AdmitInMysql again in the next transaction.
+// The row is then unlocked, so call AdmitInMysql again before you write more
+// data.
 //
 // Thread safety: the same as for the connection.
 
@@ -36,10 +41,11 @@ struct st_mysql;  // NOLINT(readability-identifier-naming)
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 
-// Checks `token` against the highest token that `resource` has seen, and stores
-// it if it is admitted. `resource` is any name of at most 2,048 bytes. The
-// stored token takes effect when the open transaction on `connection` commits.
-// The connection must come from libmariadb. Blocks for two round trips.
+// Checks `token` against the highest token that is stored for `resource`. If
+// `token` is admitted, it becomes the stored token. `resource` is any name of
+// at most 2,048 bytes. The stored token takes effect when the open transaction
+// on `connection` commits. The connection must come from libmariadb. Blocks for
+// two round trips.
 //
 // Returns the errors of CheckFence, errors from the server, and:
 //   kInvalidArgument     The name is too long.

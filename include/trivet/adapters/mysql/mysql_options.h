@@ -50,18 +50,19 @@ struct MysqlOptions {
   std::string key_file;
 
   // How long a statement may take, from 1 ms to 1 min. After that it fails with
-  // kUnavailable and its connection is closed. The time-out of a lease's
-  // renewal has a second cap, which is the longer of 250 ms and an eighth of
-  // the ttl.
+  // kUnavailable and its connection is closed. A request that renews a lease
+  // also times out after max(250 ms, ttl / 8), so that it can be retried before
+  // the lease expires.
   absl::Duration answer_timeout = absl::Seconds(5);
 
-  // By default, a wait for a lock fails at once if the servers' ports are
-  // closed or their host names are unknown, unless the client has reached a
-  // server before. If this is true, the wait retries instead.
+  // Says what a call that waits for a lock does if the servers' ports are
+  // closed or their host names are unknown. If true, the call keeps retrying.
+  // If false, the call fails at once, unless the client has reached a server
+  // before.
   bool wait_for_server = false;
 
-  // Optional. Receives an event when the client reconnects, follows a fail-over
-  // or skips a server.
+  // Optional. Receives an event when the client reconnects, switches servers
+  // after a fail-over, or skips a server that it cannot use.
   ConnectionLog log = nullptr;
 
   // If false, the client accepts any certificate that the authority in
@@ -72,9 +73,9 @@ struct MysqlOptions {
   bool verify_host_name = true;
 
   // If false, the client does not create the table trivet_lease, and requests
-  // for locks fail with kNotFound while the table is missing. The client then
-  // also writes nothing to trivet_primary, the table in which trivet records
-  // fail-overs.
+  // for locks fail with kNotFound while the table is missing. If false, the
+  // client also writes nothing to the table trivet_primary, in which clients
+  // record which server is the primary.
   bool create_lease_table = true;
 };
 

@@ -1,14 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// MysqlVersionedStore: registers in the table trivet_register, for shards.
+// MysqlVersionedStore: a VersionedStore (a key-value store with
+// compare-and-set) that keeps each key in a row of the table trivet_register.
+// ShardNode keeps its shared state in such a store.
 //
-// Versions are derived from the server's clock in microseconds, so they keep
-// increasing even if a row is deleted and written again. A server that does not
-// sync each commit to disk is refused with kFailedPrecondition.
+// A key's versions are derived from the server's clock in microseconds, so they
+// keep increasing even if a row is deleted and written again. A server that
+// does not sync each commit to disk is refused with kFailedPrecondition.
 //
-// InnoDB makes a commit visible before it is on disk. When a client first reads
-// a value that another client has written, it therefore forces a disk sync, by
-// writing to the table trivet_sync. Even a client that only reads needs INSERT
+// InnoDB makes a commit visible before it is on disk. Get must not return a
+// value that a crash could still undo. So when a client first reads a value
+// that another client has written, the reader forces a disk sync by writing to
+// the table trivet_sync. Even a client that only reads therefore needs INSERT
 // and UPDATE on that table.
 //
 // See mysql_lock_backend.h for the other errors and thread safety.
