@@ -3,19 +3,25 @@
 // PostgresDatabase: lets a PostgreSQL database, version 13 or newer, take part
 // in a DatabaseTransaction. See trivet/adapters/databases/databases.h.
 //
+// A DatabaseTransaction commits in several databases atomically. One database,
+// the *commit point*, stores the decision to commit. Each other database
+// prepares its part of the transaction, and commits that part after the
+// decision. *Recovery* is trivet's work to finish the parts that a crash or an
+// outage has left prepared.
+//
 // The server needs max_prepared_transactions above 0, unless this database is
-// the commit point, which stores the transaction's decision. A commit point
-// needs the following table in PostgresOptions.schema, and its user needs
-// SELECT, INSERT, UPDATE and DELETE on the table:
+// the commit point. A commit point needs the following table in
+// PostgresOptions.schema, and its user needs SELECT, INSERT, UPDATE and DELETE
+// on the table:
 //
 //   CREATE TABLE trivet_decision (
 //     txn text PRIMARY KEY, parts text, finished timestamptz);
 //
 // If the server does not answer one of trivet's statements within
-// answer_timeout, trivet shuts that connection down. Check PQstatus before you
-// reuse the connection. Deferred constraints are checked during the commit,
-// within the same time-out. If those checks are slow, run SET CONSTRAINTS ALL
-// IMMEDIATE before Commit.
+// PostgresOptions.answer_timeout, trivet shuts that connection down. Check
+// PQstatus before you reuse the connection. Deferred constraints are checked
+// during the commit, within the same time-out. If those checks are slow, run
+// SET CONSTRAINTS ALL IMMEDIATE before Commit.
 //
 // Thread safety: thread-safe.
 
@@ -47,8 +53,8 @@ class TRIVET_EXPORT PostgresDatabase : public Database {
       const PostgresOptions& options);
 
   // Like Open, but connects at the first use, so that a service can start while
-  // this database is down. Begin and Databases::Health then report the errors
-  // that Open would return.
+  // this database is down. With OpenLazily, Begin and Databases::Health report
+  // the errors that Open would return.
   static absl::StatusOr<std::unique_ptr<PostgresDatabase>> OpenLazily(
       const PostgresOptions& options);
 

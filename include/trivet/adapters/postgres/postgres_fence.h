@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // AdmitInPostgres: checks fencing tokens for data stored in PostgreSQL. It
-// makes the same check as FencingGate, but in SQL. The highest token is stored
-// in the same database as the data it protects, and is updated in the same
-// transaction.
+// admits a write unless an earlier write had a higher token, as FencingGate
+// does. The highest token so far is stored in the same database as the data,
+// and is updated in the same transaction.
 //
 //   BEGIN;                                         -- your connection
 //   AdmitInPostgres(connection, "report", token)   -- refused: ROLLBACK
@@ -11,13 +11,15 @@
 //   COMMIT;
 //
 // Tokens from any lock backend work. Create this table once, next to your other
-// tables. Writers need SELECT, INSERT and UPDATE on it:
+// tables. The table has one row for each *resource*, which is your name for the
+// data that one lock protects. Writers need SELECT, INSERT and UPDATE on the
+// table:
 //
 //   CREATE TABLE trivet_fence (resource bytea PRIMARY KEY,
 //     generation bigint NOT NULL, token bigint NOT NULL);
 //
-// Programs in other languages can run this statement instead. The token is
-// admitted if the statement changes a row:
+// Programs in other languages can run the following statement in place of
+// AdmitInPostgres. The token is admitted if the statement changes a row:
 //
 //   INSERT INTO trivet_fence AS f (resource, generation, token)
 //     SELECT $1::bytea, $2::bigint, $3::bigint WHERE $3 > 0
@@ -49,10 +51,11 @@ struct pg_conn;  // libpq's own name for a PGconn.
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 
-// Checks `token` against the highest token that `resource` has seen, and stores
-// it if it is admitted. `resource` is any name of at most 2,048 bytes. The
-// stored token takes effect when the open transaction on `connection` commits.
-// Blocks for one round trip, or two if the token is rejected.
+// Checks `token` against the highest token that is stored for `resource`. If
+// `token` is admitted, it becomes the stored token. `resource` is any name of
+// at most 2,048 bytes. The stored token takes effect when the open transaction
+// on `connection` commits. Blocks for one round trip, or two if the token is
+// rejected.
 //
 // Returns the errors of CheckFence, errors from PostgreSQL, and:
 //   kInvalidArgument     The name is too long, or the token exceeds 2^63 - 1.

@@ -13,14 +13,15 @@
 // missing. If the user may not create tables, see src/manual/stores/postgres.md
 // for the definition. Each operation takes one transaction and one round trip.
 // Concurrent requests can share the same transaction and round trip. The
-// backend needs no session state, so it works behind a pooler, even in
-// transaction mode.
+// backend needs no session state, so it works behind a connection pooler such
+// as PgBouncer, even in transaction mode.
 //
-// Fence strength: kMonotonic. A grant is reported only after it is on disk, and
-// has reached the standbys that synchronous_standby_names requires. A fail-over
-// to a lagging standby can lose a grant, so that two clients hold the lock.
-// Tokens still increase, provided that the two servers' clocks differ by less
-// than the duration of the fail-over.
+// Fencing tokens increase with each new holder (FenceStrength::kMonotonic). A
+// grant is reported only after it is on disk, and has reached the standbys that
+// synchronous_standby_names requires. A fail-over to a lagging standby can lose
+// a grant, so that two clients hold the lock. Tokens are derived from the
+// server's clock. They still increase after such a fail-over, provided that the
+// two servers' clocks differ by less than the duration of the fail-over.
 //
 // Leases expire by the server's wall clock. Do not set that clock forward while
 // leases are held. Setting it back, or failing over to a server with another
@@ -28,13 +29,14 @@
 //
 // Waiters learn of a release through NOTIFY, on a second connection, and also
 // poll. Behind a pooler, trivet does not use LISTEN, and a waiter notices a
-// release within answer_timeout.
+// release within PostgresOptions.answer_timeout.
 //
-// Waiters that have waited for less than 250 ms are served in no particular
-// order. Beyond that time, the waiter that has waited longest reserves the next
-// grant, with a row in the table trivet_reservation. Locks also work if the
-// database user has no access to that table, but a waiter with a slow network
-// path to the server may then never get the lock.
+// Waiters are at first served in no particular order. Once a waiter has waited
+// for 250 ms, it can reserve the lock, so that it becomes the next holder. The
+// waiter that has waited longest gets the reservation, which is a row in the
+// table trivet_reservation. Locks also work if the database user has no access
+// to that table, but a waiter with a slow network path to the server may then
+// never get the lock.
 //
 // Errors:
 //   kInvalidArgument     A name or ttl is out of range.

@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A LogStore in PostgreSQL, which a coordinator or participant can share with
-// its standbys on other machines.
+// A LogStore in PostgreSQL, for the recovery log of a coordinator or
+// participant of two-phase commit. The log is on a server, so a standby process
+// on another machine can take it over. A process becomes the only writer of a
+// log by *claiming* it with LogStore::Claim.
 //
 //   absl::StatusOr<std::unique_ptr<LogStore>> shared =
 //       OpenPostgresLog(PostgresOptions(), "bank");
@@ -27,8 +29,9 @@
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 
-// Creates an empty log, and the tables if they are missing. `name` has 1 to 512
-// bytes. The call blocks. Returns kAlreadyExists if a log of that name exists.
+// Creates an empty log, and trivet's tables for logs if they are missing.
+// `name` has 1 to 512 bytes. The call blocks. Returns kAlreadyExists if a log
+// of that name exists.
 TRIVET_EXPORT absl::StatusOr<std::unique_ptr<LogStore>> CreatePostgresLog(
     const PostgresOptions& options, const std::string& name);
 
@@ -38,8 +41,8 @@ TRIVET_EXPORT absl::StatusOr<std::unique_ptr<LogStore>> CreatePostgresLog(
 TRIVET_EXPORT absl::StatusOr<std::unique_ptr<LogStore>> OpenPostgresLog(
     const PostgresOptions& options, const std::string& name);
 
-// Calls `visit` for each record that the log still holds. It does not claim the
-// log, so the log's current writer can continue.
+// Calls `visit` for each record that the log still holds. This function does
+// not claim the log, so the log's current writer can continue.
 TRIVET_EXPORT absl::Status ReadPostgresLog(const PostgresOptions& options,
                                            const std::string& name,
                                            LogStore::Visitor visit);

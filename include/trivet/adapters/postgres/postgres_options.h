@@ -29,15 +29,16 @@ struct PostgresOptions {
   // verification.
   std::string connection;
 
-  // The schema of trivet's tables. Clients exclude each other only if they use
-  // the same schema. 1 to 63 characters from a-z, 0-9 and '_', not starting
-  // with a digit.
+  // The schema of trivet's tables. All clients of a lock must use the same
+  // schema, or two of them can hold the lock at once. The name has 1 to 63
+  // characters from a-z, 0-9 and '_', not starting with a digit.
   std::string schema = "public";
 
   // If PostgreSQL is silent this long while a request is pending, the
   // connection is closed and the requests sent on it fail with kUnavailable.
-  // The value is 10 ms to 1 min. The time-out of a lease's renewal has a second
-  // cap, which is the longer of 250 ms and an eighth of the ttl.
+  // The value is 10 ms to 1 min. A request that renews a lease also times out
+  // after max(250 ms, ttl / 8), so that it can be retried before the lease
+  // expires.
   absl::Duration answer_timeout = absl::Seconds(5);
 
   // Alternatives to a password in `connection`. For each new connection, trivet
@@ -48,15 +49,15 @@ struct PostgresOptions {
   std::string password_file = {};
   std::function<absl::StatusOr<std::string>()> password_function = nullptr;
 
-  // Optional. Receives an event when the client reconnects, follows a fail-over
-  // or skips a server.
+  // Optional. Receives an event when the client reconnects, switches servers
+  // after a fail-over, or skips a server that it cannot use.
   ConnectionLog log = nullptr;
 
-  // These two options affect only locks. If `listen` is false, the backend
-  // opens no second connection for notifications, and waiters are notified over
-  // its main connection. If `create_lease_table` is false, the backend does not
-  // create the table trivet_lease, and requests fail with kNotFound while the
-  // table is missing.
+  // These two options affect only locks. By default, the lock backend opens a
+  // second connection, on which it learns that a lock was released. If `listen`
+  // is false, the backend uses its main connection for that purpose. If
+  // `create_lease_table` is false, the backend does not create the table
+  // trivet_lease, and requests fail with kNotFound while the table is missing.
   bool listen = true;
   bool create_lease_table = true;
 };

@@ -1,21 +1,33 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// PostgresResource: a Resource made of one function that runs ordinary SQL.
+// PostgresResource: a Resource in PostgreSQL, for which you supply one function
+// that runs ordinary SQL. A Resource is the data that a participant of
+// two-phase commit changes. A *branch* is the participant's part of one
+// transaction.
 //
-// Each branch is a prepared transaction at READ COMMITTED, which keeps its row
-// locks until the decision. The resource implements the optional parts of
-// Resource: the fence against former processes, the identity of its data, the
-// markers that reveal a lost commit, and request keys. See
-// src/manual/transactions/across-services.md.
+// For each branch, the resource runs your function in a transaction at READ
+// COMMITTED, and then prepares that transaction. The prepared transaction keeps
+// its row locks until the coordinator's decision arrives.
+//
+// The class implements these optional features of Resource (see
+// src/manual/transactions/across-services.md):
+// * Fencing: a process cannot change the data once a successor has replaced it
+//   as the participant.
+// * Identity: the participant notices if the data and its log do not belong
+//   together.
+// * Markers: each branch commits an extra row, its *marker*. The participant
+//   counts the markers to notice a lost commit.
+// * Request keys: all retries of a request have the same name, its *request
+//   key*, so that the request takes effect only once.
 //
 // The server needs max_prepared_transactions > 0. The connection must be
-// direct, not through a pooler, because the fence relies on the state of a
-// database session. All processes of one participant must log in as the same
-// database user.
+// direct, not through a pooler, because fencing relies on an advisory lock that
+// the database session holds. All processes of one participant must log in as
+// the same database user.
 //
-// Your function must not release advisory locks that it has not taken. A SET
-// statement in your function lasts only for that branch. Inside a stored
-// procedure, use SET LOCAL.
+// Your function must not release advisory locks that it has not taken, because
+// the resource holds such locks too. A SET statement in your function lasts
+// only for that branch. Inside a stored procedure, use SET LOCAL.
 //
 // Thread safety: thread-safe. Each connection has a thread, which also runs the
 // callbacks. In a forked child, every call fails.
@@ -38,11 +50,12 @@ TRIVET_NAMESPACE_BEGIN
 // The concurrency, time-outs and key retention of a PostgresResource.
 struct PostgresResourceOptions {
   // How many branches run your function at once, 1 to 256. With 1, all
-  // participants lock rows in the same order, which the coordinator sets. That
-  // avoids deadlocks between participants. Raise the value for a distant server
-  // or slow SQL. The resource opens up to 2 * `connections` + 2 connections in
-  // total. The connections beyond `connections` commit or roll back prepared
-  // branches, and monitor the branches' waits for locks.
+  // participants run their branches in the same order, which the coordinator
+  // sets. The branches then lock rows in that order, which avoids deadlocks
+  // between participants. Raise the value for a distant server or slow SQL. The
+  // resource opens up to 2 * `connections` + 2 connections in total. The
+  // connections beyond `connections` commit or roll back prepared branches, and
+  // monitor the branches' waits for locks.
   int connections = 1;
 
   // A wait for a locked row fails after a random time between half of
@@ -59,9 +72,9 @@ struct PostgresResourceOptions {
 
   // A request key is remembered for at least this long after its branch ran, by
   // the server's clock. If that clock jumps forward, keys expire early by at
-  // most a tenth of this time. Each restart of the resource can cost another
-  // tenth. The participant's periodic scans delete older keys and markers. 1 s
-  // to infinite.
+  // most a tenth of `key_retention`. After such a jump, each restart of the
+  // resource can make them expire earlier by another tenth. The participant
+  // periodically deletes older keys and markers. 1 s to infinite.
   absl::Duration key_retention = absl::Hours(24);
 };
 
@@ -70,7 +83,8 @@ class TRIVET_EXPORT PostgresResource : public Resource {
   // Connects, and creates trivet's tables in `server.schema` if they are
   // missing. Blocks. Returns the error of connecting, or:
   //   kInvalidArgument     `work` is empty, or an option is invalid.
-  //   kFailedPrecondition  The server cannot prepare, or is behind a pooler.
+  //   kFailedPrecondition  The server cannot prepare transactions, or is behind
+  //                        a pooler.
   // The resource's destructor waits for running calls and drops the queued
   // ones. Do not destroy the resource in one of its callbacks.
   static absl::StatusOr<std::unique_ptr<PostgresResource>> Open(

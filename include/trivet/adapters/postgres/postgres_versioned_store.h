@@ -8,13 +8,16 @@
 //       PostgresVersionedStore::Open(options);
 //   CasLockBackend backend(&executor, store->get());
 //
-// If you only need locks, prefer PostgresLockBackend. It uses the server's
-// clock, so it can take over an expired lease immediately.
+// If you only need locks, prefer PostgresLockBackend, which uses the server's
+// clock and takes over an expired lease immediately. A CasLockBackend on this
+// store takes a lease over only after the lease was seen unchanged for a whole
+// ttl.
 //
-// Each register is a row in the table trivet_register. A write is confirmed to
-// its writer, or returned by Get, only after it is on disk and on the
-// synchronous standbys. Get can therefore fail while a synchronous standby is
-// down. See postgres_lock_backend.h for options, errors and thread safety.
+// Each key is a row in the table trivet_register, with its value and version. A
+// write is confirmed to its writer, or returned by Get, only after it is on
+// disk and on the synchronous standbys. Get can therefore fail while a
+// synchronous standby is down. See postgres_lock_backend.h for options, errors
+// and thread safety.
 
 #ifndef TRIVET_ADAPTERS_POSTGRES_POSTGRES_VERSIONED_STORE_H_
 #define TRIVET_ADAPTERS_POSTGRES_POSTGRES_VERSIONED_STORE_H_
