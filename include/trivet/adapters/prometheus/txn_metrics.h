@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// NewTxnMetrics: exports the status and counters of transaction roles and their
-// transports to prometheus-cpp.
+// NewTxnMetrics: exports the status and counters of coordinators, participants,
+// Databases objects and transports to prometheus-cpp.
 //
 //   TxnMetricSources sources;
 //   sources.participants["shard-a"] = &shard_a;
@@ -36,9 +36,10 @@ TRIVET_NAMESPACE_BEGIN
 
 class ElectedCoordinator;
 
-// The metrics of one elected role. It is created implicitly from a pointer to
-// an ElectedCoordinator or ElectedParticipant. This indirection lets the
-// metrics library work without linking the library of those classes.
+// Reads the metrics of one ElectedCoordinator or ElectedParticipant. A pointer
+// to either class converts implicitly to this struct. The struct stores
+// functions in place of the pointer, so that the metrics library need not link
+// the library that defines those two classes.
 struct ElectedMetricSource {
   ElectedMetricSource() = default;
   template <typename Role>
@@ -59,7 +60,8 @@ struct ElectedMetricSource {
 
 // The objects whose metrics NewTxnMetrics exports.
 //
-// The keys become the values of the label "name".
+// The key of each map entry becomes the value of the label "name" in that
+// object's metrics.
 struct TxnMetricSources {
   std::map<std::string, const Coordinator*> coordinators;
   std::map<std::string, const Participant*> participants;
