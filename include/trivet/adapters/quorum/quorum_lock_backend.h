@@ -2,7 +2,7 @@
 //
 // QuorumLockBackend: leases on a majority of independent backends, so locks
 // stay available while a minority of the backends is down. Use it to avoid
-// duplicate work, not to protect data.
+// duplicate work, not to protect data: its tokens cannot fence writes.
 //
 //   auto backend = QuorumLockBackend::Create(&executor, {&one, &two, &three});
 //   if (!backend.ok()) return backend.status();
@@ -13,9 +13,9 @@
 //   Release            +--> member 3   silent
 //
 // The algorithm is Redlock (S. Sanfilippo, "Distributed Locks with Redis"). The
-// backends are called members. Every request goes to all N members at once. The
-// request completes as soon as the replies that are still missing cannot change
-// its result.
+// underlying backends are called *members*. Every request goes to all N members
+// at once. The request completes as soon as the replies that are still missing
+// cannot change its result.
 //
 // A majority is N / 2 + 1, so up to (N - 1) / 2 dead or slow members do not
 // delay a grant. The members' replies give these results:
@@ -26,12 +26,14 @@
 //   too many failed, or the deadline passed  kUnavailable, with the counts
 //
 // A grant's ttl counts from the time of the request, as it does on each member.
-// If the holder repeats its Acquire, the request goes to all members again, and
-// a failure leaves the earlier grant valid. After any other unsuccessful
-// Acquire, the backend sends a release to every member, including members that
-// reply later. Each attempt uses a new lease id on the members, so such a
-// release cannot end a later grant. A renewal needs a majority, and does not
-// reacquire the lock on members that have lost the lease.
+// If an Acquire is unsuccessful, the backend undoes it by sending a release to
+// every member, including members that reply later. Each attempt uses a new
+// lease id on the members, so a delayed release cannot end the grant of a later
+// attempt. An Acquire that the current holder repeats also goes to all members,
+// but is not undone if it fails: the holder's earlier grant stays valid.
+//
+// A renewal needs a majority, and does not reacquire the lock on members that
+// have lost the lease.
 //
 // Limits, compared with the LockBackend contract:
 //   Exclusive   Holds only while members keep their data. A member that loses
@@ -41,12 +43,12 @@
 //               backend with fencing.
 //
 // Competing callers can each get grants from some members, so that no caller
-// has a majority. The caller that has the grant of the first member in the list
-// then asks the other members again, while the other callers release their
-// grants. These repeats can delay a refusal by 150 ms plus the time of four
-// requests. List the members in the same order in every process. If the orders
-// differ, or if a caller stalls, every caller may be refused although the lock
-// has no holder.
+// has a majority. The first member in the list breaks the tie: the caller that
+// has its grant asks the other members again, while the other callers release
+// their grants. These repeated requests can delay the refusal of an Acquire by
+// 150 ms plus the time of four requests. List the members in the same order in
+// every process. If the orders differ, or if a caller stalls, every caller may
+// be refused although the lock has no holder.
 //
 // Waiters poll, and are served in no particular order. Traits() has the
 // strictest limits of all members. Requests also fail with kInvalidArgument if
@@ -84,9 +86,10 @@ class TRIVET_EXPORT QuorumLockBackend : public LockBackend {
   static absl::StatusOr<std::unique_ptr<QuorumLockBackend>> Create(
       Executor* executor, std::vector<LockBackend*> members);
 
-  // Completes pending requests with kUnavailable. A request made from one of
-  // those callbacks fails the same way, inside the call. No member is called
-  // afterwards, so a member's late grant is left to expire.
+  // Fails the pending requests with kUnavailable. If the callback of such a
+  // request makes a new request, the new request fails at once with
+  // kUnavailable. If a member grants a lease after the backend is destroyed,
+  // that lease is not released, and lasts until it expires.
   ~QuorumLockBackend() override;
 
   LockBackendTraits Traits() const override;
