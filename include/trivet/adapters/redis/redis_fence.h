@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// RedisFenceLua: checks fencing tokens for data stored in Redis. It makes the
-// same check as FencingGate, but in Lua. The highest token is stored at a key
-// that you choose, and is updated in the same script as the data it protects.
+// RedisFenceLua: checks fencing tokens for data stored in Redis. It admits a
+// write unless an earlier write had a higher token, as FencingGate does. The
+// highest token so far is stored at a key that you choose, called the *fence*.
+// The fence is updated in the same Lua script as the data.
 //
 //   const std::string script = std::string(RedisFenceLua()) + R"lua(
 //     local refused = trivet_admit(KEYS[1], ARGV[1], ARGV[2])
@@ -14,9 +15,10 @@
 //
 // Tokens from any lock backend work. GENERATION and TOKEN are the two fields of
 // FencingToken in decimal. All 64 bits are compared, although Lua's numbers
-// have only 53. The key holds a hash with the fields `generation` and `token`.
-// To make the fence accept tokens of a new generation, write those fields by
-// hand.
+// have only 53. The fence is a hash with the fields `generation` and `token`.
+// It refuses a token whose generation differs from the stored one, as can
+// happen after the lock store was rebuilt. To accept the new generation, write
+// both fields by hand.
 //
 // If Redis loses its most recent writes, it loses the tokens admitted for those
 // writes too.
@@ -32,14 +34,14 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 
 // Returns Lua code to prepend to your script. The text is valid for the life of
-// the program. It defines trivet_admit(key, generation, token), which either
-// records the token and returns nil, or writes nothing and returns an error
-// reply:
+// the program. The code defines trivet_admit(key, generation, token), which
+// either records the token and returns nil, or writes nothing and returns an
+// error reply:
 //   "STALE ..."       A later holder has written.
 //   "GENERATION ..."  The token belongs to another generation.
 //   "INVALID ..."     The arguments are not a valid token.
 //   "DAMAGED ..."     The hash at `key` does not hold a valid token.
-// It raises a Lua error if `key` holds a type other than a hash.
+// trivet_admit raises a Lua error if `key` holds a type other than a hash.
 TRIVET_EXPORT std::string_view RedisFenceLua();
 
 TRIVET_NAMESPACE_END

@@ -14,13 +14,14 @@
 // connection per master, which is replaced if it breaks. Waiting for replicas
 // adds a round trip to each write; see RedisOptions::min_replicas.
 //
-// Fence strength: kMonotonicUnlessDataLost. Tokens increase as long as Redis
-// keeps its data, including across restarts. If Redis loses all data, tokens
-// get a new FencingToken.generation, and a fence refuses tokens whose
-// generation differs from the one that it has stored. If Redis loses only
-// recent writes, as in a fail-over or a restart from a snapshot, it can grant a
-// lock that is still held. The new token is larger, so a fence that has seen it
-// rejects the earlier holder's writes.
+// Fencing tokens have the strength FenceStrength::kMonotonicUnlessDataLost.
+// They increase as long as Redis keeps its data, including across restarts. If
+// Redis loses all data, tokens get a new FencingToken.generation. A fence (the
+// check of tokens at your data) then refuses the new tokens, because it has
+// stored the old generation. If Redis loses only recent writes, as in a
+// fail-over or a restart from a snapshot, it can grant a lock that is still
+// held. The new token is larger, so a fence that has seen it rejects the
+// earlier holder's writes.
 //
 // Leases expire by the server's wall clock. Do not set that clock forward while
 // leases are held. Evicting a lease frees its lock, so maxmemory-policy must be
@@ -28,9 +29,10 @@
 // keys.
 //
 // Waiters are notified of a release through pub/sub, on a second connection.
-// They also retry when the holder's lease is due to expire. Waiters that have
-// waited for less than 250 ms are served in no particular order. Beyond that
-// time, the waiter that has waited longest reserves the next grant.
+// They also retry when the holder's lease is due to expire. Waiters are at
+// first served in no particular order. Once a waiter has waited for 250 ms, it
+// can reserve the lock, so that it becomes the next holder. The waiter that has
+// waited longest gets the reservation.
 //
 // Errors:
 //   kInvalidArgument     A name or ttl is out of range.

@@ -18,15 +18,16 @@
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 
-// The key under which a lease is stored. Clients exclude each other only if
-// they use the same layout.
+// The key under which a lease is stored. All clients must use the same layout,
+// or two of them can hold the same lock at once.
 enum class RedisLayout {
-  // "trivet:lease:" followed by the lock's name.
+  // The key is "trivet:lease:" followed by the lock's name.
   kTrivet,
 
-  // The lock's name itself, as with `SET name id PX ms NX`. This shares locks
-  // with redis-py's Lock, redsync, redis-plus-plus and node-redlock. Those
-  // clients get no tokens, so their writes are not fenced.
+  // The key is the lock's name itself, as with `SET name id PX ms NX`. This
+  // layout lets trivet share locks with redis-py's Lock, redsync,
+  // redis-plus-plus and node-redlock. Those clients get no fencing tokens, so
+  // their writes are not fenced.
   kPlain,
 };
 
@@ -36,7 +37,7 @@ struct RedisOptions {
   std::string host = "127.0.0.1";
   int port = 6379;          // 1 to 65535.
   std::string unix_socket;  // If set, replaces host and port.
-  std::string username;     // Empty: Redis's "default".
+  std::string username;     // If empty, the user is "default".
   std::string password;     // Empty: connects without AUTH.
   int database = 0;
   RedisLayout layout = RedisLayout::kTrivet;
@@ -46,19 +47,20 @@ struct RedisOptions {
 
   // If Redis is silent this long while a request is pending, the connection is
   // closed and its pending requests fail with kUnavailable. The value is 1 ms
-  // to 1 min. The time-out of a lease's renewal has a second cap, which is the
-  // longer of 250 ms and an eighth of the ttl.
+  // to 1 min. A request that renews a lease also times out after max(250 ms,
+  // ttl / 8), so that it can be retried before the lease expires.
   absl::Duration answer_timeout = absl::Seconds(5);
 
   // If true, requests fail with kInvalidArgument when Redis may evict keys, or
-  // is a writable replica. If false, SafetyWarnings() reports the risk. The
+  // is a writable replica. Either setting can give a lock two holders. If
+  // false, RedisLockBackend::SafetyWarnings() only reports the risk. The
   // server's settings are read at least every 5 s.
   bool strict = false;
 
-  // How long Redis keeps a lock's last token after its lease has ended: 1 s to
-  // 365 days, or infinite. Tokens keep increasing even after Redis has deleted
-  // the last token. The value must be infinite while clients older than trivet
-  // 0.2 use the same locks.
+  // How long Redis keeps a lock's last fencing token after the lock's lease has
+  // ended: 1 s to 365 days, or infinite. Tokens keep increasing even after
+  // Redis has deleted the last token. The value must be infinite while clients
+  // older than trivet 0.2 use the same locks.
   absl::Duration fence_retention = absl::Hours(1);
 
   // With `tls`, the server's certificate must be signed by an authority in
@@ -99,20 +101,25 @@ struct RedisOptions {
   // announces to the "HOST:PORT" that this client can reach.
   std::map<std::string, std::string> address_map = {};
 
-  // Under Sentinel and in a cluster, a write waits for all replicas that can be
-  // promoted. A silent replica is skipped after about 1 to 3 s.
-  // SafetyWarnings() reports a skipped replica, because a fail-over can then
-  // give a lock two holders. On a single server, a write waits for no replica.
+  // The number of replicas that must receive each grant or renewal of a lease.
+  //
+  // Even with the default of 0, under Sentinel and in a cluster, trivet waits
+  // until each write has reached all replicas that could become master. If a
+  // replica does not respond for about 1 to 3 s, trivet stops waiting for it. A
+  // fail-over to that replica could give a lock two holders, so
+  // SafetyWarnings() reports the replica. On a single server, trivet by default
+  // waits for no replica.
   //
   // If `min_replicas` is 1 to 64, a grant or renewal must also reach that many
-  // replicas (WAIT), or it fails with kUnavailable. So no lock is granted or
-  // renewed while fewer replicas are connected. To ensure that a fail-over
-  // cannot give a lock two holders, set `min_replicas` to the number of
-  // replicas of each master, including replicas that cannot be promoted.
+  // replicas, as counted by Redis's WAIT, or it fails with kUnavailable. So no
+  // lock is granted or renewed while fewer replicas are connected. To ensure
+  // that a fail-over cannot give a lock two holders, set `min_replicas` to the
+  // number of replicas of each master, including replicas that cannot become
+  // master.
   int min_replicas = 0;
 
-  // Optional. Receives an event when the client reconnects, follows a fail-over
-  // or skips a server.
+  // Optional. Receives an event when the client reconnects, switches servers
+  // after a fail-over, or skips a server that it cannot use.
   ConnectionLog log = nullptr;
 
   // A prefix that is put before "trivet:" in all keys and channels. For
