@@ -9,15 +9,15 @@
 //       S3LockBackend::Open(options, &executor);
 //   if (!backend.ok()) return backend.status();
 //
-// Each lock is one object. The backend uses the protocol of CasLockBackend.
-// Waiters poll, and are served in no particular order. A ttl is 1 s to 1 year.
-// Some servers ignore the conditions of a write, so before its first write the
-// backend probes whether the server enforces them. The probe takes 0.3 s. The
-// backend is tested on MinIO, but not on Amazon S3.
+// Each lock is one object. As in CasLockBackend, every change of a lock is a
+// compare-and-set. Waiters poll, and are served in no particular order. A ttl
+// is 1 s to 1 year. Some servers ignore the conditions of a write, so before
+// its first write the backend probes whether the server enforces them. The
+// probe takes 0.3 s. The backend is tested on MinIO, but not on Amazon S3.
 //
-// Fence strength: kMonotonic, even if an older version of an object is
-// restored. Never delete the object of a held lock. src/manual/stores/s3.md has
-// the limits.
+// Fencing tokens increase with each new holder (FenceStrength::kMonotonic),
+// even if an older version of an object is restored. Never delete the object of
+// a held lock. src/manual/stores/s3.md has the limits.
 //
 // Errors:
 //   kInvalidArgument     A name or ttl is out of range, the region is wrong, or
@@ -27,11 +27,13 @@
 //   kPermissionDenied    A right is missing; the message names it.
 //   kNotFound            The bucket does not exist.
 //   kDataLoss            The object is not trivet's, or has more than 4 MiB.
-//   kUnimplemented       The server failed the probe.
+//   kUnimplemented       The probe found that the server does not enforce the
+//                        conditions of a write.
 //   kFailedPrecondition  The call was made in a forked child.
-// If the same request has succeeded before, kUnauthenticated, kPermissionDenied
-// and kNotFound are reported as kUnavailable for the first minute, so that
-// callers retry.
+// kUnauthenticated, kPermissionDenied and kNotFound can be temporary, as when
+// credentials are rotated. If a request that used to succeed starts to fail
+// with one of these codes, the backend reports kUnavailable for one minute, so
+// that callers retry.
 //
 // Thread safety: thread-safe. Callbacks run on one of the backend's threads or
 // inside the call. They must not block or destroy the backend.

@@ -42,14 +42,15 @@ struct S3Options {
   // Amazon S3 in `region`.
   std::string endpoint;
 
-  // A PEM file with the trusted authorities, read again for each new
-  // connection. If empty, trivet uses AWS_CA_BUNDLE or the profile's ca_bundle.
-  // If neither is set, the system's authorities are trusted.
+  // A PEM file with the trusted certificate authorities, read again for each
+  // new connection. If empty, trivet uses AWS_CA_BUNDLE or the AWS profile's
+  // ca_bundle. If neither is set, the system's authorities are trusted.
   std::string ca_file;
 
-  // Set at most one of the next three fields. If those fields and `profile` are
-  // all unset, trivet uses the first of the following sources that is set.
-  // Sources 2 and 3 use the profile that AWS_PROFILE names, or else "default".
+  // Set at most one of `credentials`, `credentials_file` and
+  // `credentials_function`. If these three fields and `profile` are all unset,
+  // trivet takes the credentials from the first available source below. Sources
+  // 2 and 3 use the profile that AWS_PROFILE names, or else "default".
   // 1. AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and AWS_SESSION_TOKEN.
   // 2. The keys in the file AWS_SHARED_CREDENTIALS_FILE or ~/.aws/credentials.
   // 3. That profile's other settings, such as credential_process.
@@ -59,9 +60,9 @@ struct S3Options {
   // trivet does not ask the instance metadata service.
   //
   // Each request reads `credentials_file` or calls `credentials_function`, so
-  // the function should cache its result. The function runs on the store's
-  // threads, possibly on several at once, and may block briefly. If it fails,
-  // the request fails with its error.
+  // the function should cache its result. The function runs on trivet's
+  // background threads, possibly on several at once, and may block briefly. If
+  // it fails, the request fails with its error.
   S3Credentials credentials;
   std::string credentials_file;
   std::function<absl::StatusOr<S3Credentials>()> credentials_function = nullptr;
@@ -70,21 +71,22 @@ struct S3Options {
   // trivet uses AWS_PROFILE, or "default" if that is not set.
   std::string profile;
 
-  // How long a request may take, from 1 ms to 1 min. The time-out of a lease's
-  // renewal has a second cap, which is the longer of 250 ms and an eighth of
-  // the ttl.
+  // How long a request may take, from 1 ms to 1 min. A request that renews a
+  // lease also times out after max(250 ms, ttl / 8), so that it can be retried
+  // before the lease expires.
   absl::Duration answer_timeout = absl::Seconds(2);
 
-  // How far the servers' clocks may differ or jump. A client's first attempt
-  // takes a lease over if the last renewal is old enough by the server's clock.
-  // The required age is the lease's ttl, plus `clock_skew`, plus one second. If
-  // `clock_skew` is infinite, a client must first see the lease stay unchanged
-  // for a whole ttl.
+  // How far the servers' clocks may differ or jump. This margin applies when a
+  // client takes a lock over from a dead holder. Normally, the client must
+  // first see the lease stay unchanged for a whole ttl. The client's first
+  // attempt skips that wait if the lease's last renewal is old enough by the
+  // server's clock. The required age is ttl + `clock_skew` + 1 s. If
+  // `clock_skew` is infinite, the server's clock never shortens the wait.
   absl::Duration clock_skew = absl::Minutes(1);
 
-  // By default, a wait for a lock fails at once if the server's port is closed
-  // or its host name is unknown, unless the client has reached the server
-  // before. If this is true, the wait retries instead.
+  // Says what a call that waits for a lock does if the server's port is closed
+  // or its host name is unknown. If true, the call keeps retrying. If false,
+  // the call fails at once, unless the client has reached the server before.
   bool wait_for_server = false;
 
   // Optional. Receives an event when the client loses its connection or
@@ -97,8 +99,8 @@ struct S3Options {
   std::string server_side_encryption = {};
   std::string kms_key_id = {};
 
-  // If true, trivet uses the profile's endpoint_url, unless `endpoint` or an
-  // environment variable names an endpoint.
+  // If true, trivet uses the AWS profile's endpoint_url, unless `endpoint` or
+  // an environment variable names an endpoint.
   bool use_profile_endpoint = false;
 };
 

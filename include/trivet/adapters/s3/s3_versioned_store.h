@@ -1,14 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// S3VersionedStore: registers in an S3-compatible bucket, for shards.
+// S3VersionedStore: a VersionedStore (a key-value store with compare-and-set)
+// that keeps each key in an object of an S3-compatible bucket. ShardNode keeps
+// its shared state in such a store.
 //
-// A register's first version is the server's time in microseconds, so versions
-// keep increasing even if an object is deleted and written again. An object
-// that trivet did not write is never overwritten; requests for its key fail
-// with kDataLoss.
+// A key's first version is the server's time in microseconds, so versions keep
+// increasing even if an object is deleted and written again. An object that
+// trivet did not write is never overwritten; requests for its key fail with
+// kDataLoss.
 //
-// See s3_lock_backend.h for the test of conditional writes, the other errors
-// and thread safety.
+// See s3_lock_backend.h for the other errors, for thread safety, and for the
+// probe that checks whether the server supports conditional writes.
 
 #ifndef TRIVET_ADAPTERS_S3_S3_VERSIONED_STORE_H_
 #define TRIVET_ADAPTERS_S3_S3_VERSIONED_STORE_H_
