@@ -3,11 +3,15 @@
 // SqliteDatabase: lets a SQLite file take part in a DatabaseTransaction. See
 // trivet/adapters/databases/databases.h.
 //
-// SQLite cannot prepare a transaction, so the file is always the commit point,
-// which stores the decision. A transaction can therefore include only one
-// SQLite file. Changes to attached files are not covered by the atomic commit.
-// Give your connections a busy timeout, because recovery writes to the file
-// too.
+// A DatabaseTransaction commits in several databases atomically. One database,
+// the *commit point*, stores the decision to commit. Each other database must
+// prepare its part of the transaction. SQLite cannot prepare, so a SQLite file
+// is always the commit point, and a transaction can include only one such file.
+// Changes to attached files are not covered by the atomic commit.
+//
+// *Recovery* is trivet's work to finish the transactions that a crash or an
+// outage has interrupted. Recovery writes to the file through a connection of
+// its own, so give your connections a busy timeout.
 //
 // Thread safety: thread-safe.
 
@@ -37,16 +41,16 @@ class TRIVET_EXPORT SqliteDatabase : public Database {
   static absl::StatusOr<std::unique_ptr<SqliteDatabase>> Open(
       const std::string& path);
 
-  // Like Open, but adds nothing, and fails with kNotFound if the tables are
-  // missing.
+  // Like Open, but creates no tables, and fails with kNotFound if those two
+  // tables are missing.
   static absl::StatusOr<std::unique_ptr<SqliteDatabase>> OpenUnchanged(
       const std::string& path);
 
   // Runs BEGIN IMMEDIATE on your `connection` and adds it to `txn`. Do not
   // commit that transaction yourself. Sets PRAGMA synchronous = EXTRA on the
-  // connection, and does not reset it afterwards. If recovery needs the file's
-  // write lock, Begin first waits up to 12 s for recovery. Fails like
-  // DatabaseTransaction::Join, and with:
+  // connection, and does not reset the PRAGMA afterwards. If recovery needs the
+  // file's write lock, Begin first waits up to 12 s, so that recovery can get
+  // the lock. Fails like DatabaseTransaction::Join, and with:
   //   kFailedPrecondition  The connection already has an open transaction, is
   //                        connected to another file, or has the journal_mode
   //                        OFF or MEMORY.

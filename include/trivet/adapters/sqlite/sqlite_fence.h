@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// AdmitInSqlite: checks fencing tokens for data stored in SQLite. It makes the
-// same check as FencingGate, but in SQL. The highest token is stored in the
-// same database as the data it protects, and is updated in the same
-// transaction.
+// AdmitInSqlite: checks fencing tokens for data stored in SQLite. It admits a
+// write unless an earlier write had a higher token, as FencingGate does. The
+// highest token so far is stored in the same database as the data, and is
+// updated in the same transaction.
 //
 //   BEGIN IMMEDIATE;                         -- your connection
 //   AdmitInSqlite(db, "report", token)       -- refused: ROLLBACK
@@ -11,9 +11,9 @@
 //   COMMIT;
 //
 // Tokens from any lock backend work. Programs in other languages can run the
-// statements below instead. The token is admitted if the second one changes a
-// row. The CAST is needed because SQLite treats a text and a blob with the same
-// bytes as different keys.
+// two statements below in place of AdmitInSqlite. The token is admitted if the
+// INSERT changes a row. The CAST is needed because SQLite treats a text and a
+// blob with the same bytes as different keys.
 //
 //   CREATE TABLE IF NOT EXISTS trivet_fence (resource BLOB PRIMARY KEY,
 //     generation INTEGER NOT NULL, token INTEGER NOT NULL) WITHOUT ROWID;
@@ -38,10 +38,11 @@ struct sqlite3;  // SQLite's own name for a connection.
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 
-// Checks `token` against the highest token that `resource` has seen, and stores
-// it if it is admitted. `resource` may be any name. The stored token takes
-// effect when the open transaction on `db` commits. Creates the table if it is
-// missing.
+// Checks `token` against the highest token that is stored for `resource`. If
+// `token` is admitted, it becomes the stored token. `resource` is any name that
+// you choose for the data that one lock protects. The stored token takes effect
+// when the open transaction on `db` commits. Creates the table trivet_fence if
+// it is missing.
 //
 // Returns the errors of CheckFence, errors from SQLite, and:
 //   kInvalidArgument     The token exceeds 2^63 - 1.

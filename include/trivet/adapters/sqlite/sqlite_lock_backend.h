@@ -14,15 +14,16 @@
 //
 // Leases expire by a clock that counts the time since boot. That clock cannot
 // be set, and keeps counting while the machine is suspended. Each row records
-// the boot id and time namespace of the clock that wrote it. A process that
-// reads the row has a different clock after a reboot, or if it runs in a
-// container with another time namespace. Such a process ignores the row's
-// expiry time, and takes the lock only after it has seen the row unchanged for
-// the row's full ttl.
+// the boot id and time namespace of the clock that wrote it. After a reboot, or
+// in a container with another time namespace, a process has a different clock
+// than the row's writer. Such a process cannot interpret the row's expiry time.
+// It takes the lock only after it has seen the row unchanged for the row's full
+// ttl.
 //
-// Fence strength: kMonotonic. A grant is reported only after it is on disk, and
-// a lock's row is never deleted, so tokens keep increasing across crashes and
-// power losses. A new file restarts the tokens, so do not delete the file while
+// Fencing tokens increase with each new holder (FenceStrength::kMonotonic). A
+// grant is reported only after it is on disk, and a lock's row is never
+// deleted, so tokens keep increasing across crashes and power losses. In a new
+// file, tokens start again from the beginning, so do not delete the file while
 // one of its tokens may be in use.
 //
 // The file is a SQLite database in WAL mode and may contain other tables. It
@@ -32,8 +33,8 @@
 // write the file can take any lease in it.
 //
 // Waiters are served in order and notified of a release. If the next waiter
-// does not take the free lock within 500 ms, it is skipped until it asks again.
-// Concurrent requests share one transaction.
+// does not take the free lock within 500 ms, it is skipped until it repeats its
+// Acquire. Concurrent requests share one transaction.
 //
 // Errors:
 //   kInvalidArgument     A name or ttl is out of range.

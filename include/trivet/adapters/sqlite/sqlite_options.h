@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// SqliteOptions: how a database file is shared with other processes.
+// SqliteOptions: settings for a SQLite file that several processes share.
 
 #ifndef TRIVET_ADAPTERS_SQLITE_SQLITE_OPTIONS_H_
 #define TRIVET_ADAPTERS_SQLITE_SQLITE_OPTIONS_H_
@@ -12,13 +12,15 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 
 struct SqliteOptions {
-  // How long an operation waits for another process's write lock before it
-  // fails with kUnavailable. 1 ms to 1 min. Give your leases a ttl of several
-  // times this value.
+  // How long an operation waits for another process to release SQLite's write
+  // lock before it fails with kUnavailable. 1 ms to 1 min. The renewal of a
+  // lease can wait this long too, so give your leases a ttl of several times
+  // this value.
   absl::Duration busy_timeout = absl::Seconds(1);
 
   // If true, Open fails with kInvalidArgument when the file is on a network
-  // file system. If false, SafetyWarnings() reports the risk.
+  // file system, where SQLite's WAL mode is not safe. If false, Open succeeds,
+  // and SafetyWarnings() of the opened object reports the risk.
   bool strict = false;
 };
 

@@ -1,20 +1,31 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// SqliteResource: a Resource made of three functions that run SQL on a file.
+// SqliteResource: a Resource in a SQLite file, for which you supply three
+// functions that run SQL. A Resource is the data that a participant of
+// two-phase commit changes. A *branch* is the participant's part of one
+// transaction.
 //
 // SQLite cannot keep a transaction prepared, so a branch works in two steps.
-// Before the vote, your function `reserve` sets aside what the branch needs,
-// and that change is committed. After the decision, `confirm` or `cancel` runs.
-// Each successful `reserve` is followed by exactly one successful `confirm` or
-// `cancel`, even after a crash.
+// Before the participant votes, your function `reserve` sets aside what the
+// branch needs, and that change is committed. Then your function `confirm` runs
+// if the coordinator decides to commit, and `cancel` runs if it decides to
+// abort. Each successful `reserve` is followed by exactly one successful
+// `confirm` or `cancel`, even after a crash.
 //
-// The resource implements the optional parts of Resource: the fence against
-// former processes, the identity of its data, the markers that reveal a lost
-// commit, and request keys. See src/manual/transactions/across-services.md.
+// The class implements these optional features of Resource (see
+// src/manual/transactions/across-services.md):
+// * Fencing: a process cannot change the data once a successor has replaced it
+//   as the participant.
+// * Identity: the participant notices if the data and its log do not belong
+//   together.
+// * Markers: each branch commits an extra row, its *marker*. The participant
+//   counts the markers to notice a lost commit.
+// * Request keys: all retries of a request have the same name, its *request
+//   key*, so that the request takes effect only once.
 //
-// The functions and all callbacks run on one thread of the resource. Up to 256
-// waiting calls share one transaction and one disk sync. Each file can serve
-// only one participant, and must be on a local disk.
+// Your three functions and all callbacks run on one thread of the resource. Up
+// to 256 queued calls share one SQLite transaction and one disk sync. Each file
+// can serve only one participant, and must be on a local disk.
 //
 // Thread safety: thread-safe. In a forked child, every call fails.
 
@@ -40,29 +51,31 @@ TRIVET_NAMESPACE_BEGIN
 struct SqliteResourceOptions {
   using Finish = std::function<void(SqlSession& sql, const std::string& work)>;
 
-  // If true, Open creates the file if it is missing. This does not hide a loss
-  // of data: a participant notices that the new file does not match its log.
+  // If true, Open creates the file if it is missing. If the file was lost, the
+  // new file does not hide the loss: the participant notices that the file does
+  // not match the participant's log.
   bool create = false;
 
   // Statements that run at every Open, such as CREATE TABLE IF NOT EXISTS. Use
   // Transact for a migration that must run only once, such as ADD COLUMN.
   std::string schema;
 
-  // Checks the work and sets aside everything that it needs.
+  // Receives the branch's *work*, the bytes that say what the branch changes.
+  // Checks the work, and sets aside everything that `confirm` will need.
   SqlWork reserve;
 
   // `confirm` uses up the reservation after a commit, and `cancel` gives it
-  // back after an abort. Neither can refuse. If a statement fails, the
-  // function's changes are undone and the function is retried.
-  // Participant::Status shows the error.
+  // back after an abort. Neither function can reject the decision. If a
+  // statement fails, the function's changes are undone and the function is
+  // retried. Participant::Status shows the error.
   Finish confirm;
   Finish cancel;
 
   // A request key is remembered for at least this long, by this machine's wall
   // clock. If that clock jumps forward, keys expire early by at most a tenth of
-  // this time. Each restart of the resource can cost another tenth. The
-  // participant's periodic scans delete older keys and markers. 1 s to
-  // infinite.
+  // `key_retention`. After such a jump, each restart of the resource can make
+  // them expire earlier by another tenth. The participant periodically deletes
+  // older keys and markers. 1 s to infinite.
   absl::Duration key_retention = absl::Hours(24);
 
   SqliteOptions file = {};
@@ -70,8 +83,8 @@ struct SqliteResourceOptions {
   // If true, foreign keys are checked at the end of each `reserve`, `confirm`,
   // `cancel` and Transact. They are not checked for `schema`, so that the
   // statements in `schema` can rebuild a table. PRAGMA foreign_keys has no
-  // effect in your SQL. If the PRAGMA disagrees with this option,
-  // SafetyWarnings reports that.
+  // effect in your SQL. If your SQL sets the PRAGMA to a value other than this
+  // option, SafetyWarnings returns a warning.
   bool foreign_keys = false;
 };
 

@@ -7,8 +7,10 @@
 //       SqliteVersionedStore::Open("/var/lib/shop/registers.db");
 //   CasLockBackend backend(&executor, store->get());
 //
-// If you only need locks, prefer SqliteLockBackend. It uses the machine's
-// clock, so it can take over an expired lease immediately.
+// If you only need locks, prefer SqliteLockBackend, which uses the machine's
+// clock and takes over an expired lease immediately. A CasLockBackend on this
+// store takes a lease over only after the lease was seen unchanged for a whole
+// ttl.
 //
 // A write is reported only after it is on disk. See sqlite_lock_backend.h for
 // the file's requirements, errors and thread safety.
