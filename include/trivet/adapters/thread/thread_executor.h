@@ -46,8 +46,8 @@ class TRIVET_EXPORT ThreadExecutor : public Executor {
       ThreadExecutorOptions options = {});
 
   // Waits for running tasks, and destroys queued tasks without running them. A
-  // task posted meanwhile, by a running task or by a task's destructor, is
-  // destroyed at once.
+  // task that is posted during the destruction, by a running task or by a
+  // task's destructor, is destroyed at once.
   // REQUIRES: not called by one of its own tasks.
   ~ThreadExecutor() override;
 
@@ -55,7 +55,9 @@ class TRIVET_EXPORT ThreadExecutor : public Executor {
   void Post(Task task) override;
   void PostAt(MonotonicTime when, Task task) override;
   bool MayBlock() const override;
-  // On Linux, the name is read from /proc. Elsewhere it is "".
+  // Identifies the clock of Now(), so that two processes can tell whether they
+  // read the same clock. On Linux, the name is built from the boot id and other
+  // data in /proc. On other systems, it is "".
   std::string ClockName() const override;
 
  private:
