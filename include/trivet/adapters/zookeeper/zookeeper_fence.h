@@ -1,22 +1,26 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// ZooKeeperFence: fenced writes to data stored in ZooKeeper. The highest token
-// is stored at a path that you choose, and is checked and updated in the same
-// transaction as the data.
+// ZooKeeperFence: fenced writes to data stored in ZooKeeper. Each write carries
+// the fencing token of a lock's holder, and is refused if an earlier write had
+// a higher token. The highest token so far is stored at a path that you choose,
+// called the *fence*. The fence is checked and updated in the same transaction
+// as the data.
 //
 //   const auto store = ZooKeeperFence::Open(ZooKeeperOptions());
 //   if (!store.ok()) return store.status();
 //   return (*store)->Write("/report-fence", token, {{"/report", "done"}});
 //
-// Tokens from any lock backend work. The fence's value is ToString(token). To
-// make the fence accept tokens of a new generation, overwrite that value by
-// hand.
+// Tokens from any lock backend work. The fence's value is ToString(token). The
+// fence refuses a token whose FencingToken.generation differs from the stored
+// one, as can happen after the lock store was rebuilt. To accept the new
+// generation, overwrite the fence's value by hand.
 //
-// Paths are absolute printable ASCII, and ignore ZooKeeperOptions.base. New
-// nodes are persistent. A node's parent must exist or be part of the same
-// write. If the options have a login, a new node is accessible only to that
-// login and to the identities in the parent's ACL. A parent's ACL that names
-// only `world` is not inherited.
+// Paths must be absolute, and consist of printable ASCII. ZooKeeperOptions.base
+// is not prepended to them. New nodes are persistent. A node's parent must
+// exist or be created by the same call of Write. If the options have a login, a
+// new node is accessible only to that login and to the identities in the
+// parent's ACL. If the parent's ACL names only `world`, as ZooKeeper's default
+// ACL does, the new node is accessible only to the login.
 //
 // Thread safety: thread-safe. Read and Write block until ZooKeeper answers.
 
@@ -39,11 +43,12 @@ TRIVET_NAMESPACE_BEGIN
 
 class TRIVET_EXPORT ZooKeeperFence {
  public:
-  // New values by path. nullopt deletes the entry. Deleting a missing entry is
-  // not an error.
+  // Maps each node's path to its new value. nullopt deletes the node. Deleting
+  // a missing node is not an error.
   using Changes = std::map<std::string, std::optional<std::string>>;
 
-  // Does not connect. Fails like ZooKeeperLockBackend::Open.
+  // Creates the object without connecting. Fails like
+  // ZooKeeperLockBackend::Open.
   static absl::StatusOr<std::unique_ptr<ZooKeeperFence>> Open(
       const ZooKeeperOptions& options);
   ~ZooKeeperFence();
@@ -52,8 +57,8 @@ class TRIVET_EXPORT ZooKeeperFence {
   // admitted, stores it and applies all of `changes` atomically. Otherwise
   // changes nothing.
   //
-  // Before a new holder reads any data, it should call Write with empty
-  // `changes`. The fence then refuses the previous holder's writes.
+  // Before a new holder of the lock reads any data, it should call Write with
+  // empty `changes`. The fence then refuses the previous holder's writes.
   //
   // Returns the errors of CheckFence and of ZooKeeperLockBackend, and:
   //   kInvalidArgument  A path is invalid, a deleted node has children,
@@ -65,8 +70,8 @@ class TRIVET_EXPORT ZooKeeperFence {
   absl::Status Write(const std::string& fence, FencingToken token,
                      const Changes& changes);
 
-  // Returns the value, or nullopt if there is none. It sees every write that
-  // completed before the call.
+  // Returns the value, or nullopt if there is none. The read sees every write
+  // that completed before the call.
   absl::StatusOr<std::optional<std::string>> Read(const std::string& path);
 
  private:

@@ -10,9 +10,13 @@
 //   if (!backend.ok()) return backend.status();
 //   auto client = LockClient::Create(&executor, backend->get(), "host-7", {});
 //
-// Tokens are kMonotonic. A token is the id of the transaction that created the
-// holder's queue entry (its czxid). Tokens increase for as long as ZooKeeper
-// keeps its data, even if the lock's node is deleted.
+// Each lock is a node. Its children form a queue, with one entry for the holder
+// and one for each waiter.
+//
+// Fencing tokens have the strength FenceStrength::kMonotonic. A token is the id
+// of the transaction that created the holder's queue entry (its czxid). Tokens
+// increase for as long as ZooKeeper keeps its data, even if the lock's node is
+// deleted.
 //
 // All leases of a backend share one ZooKeeper session, which starts on demand.
 // If the process dies or is partitioned, its locks stay held until the session
@@ -73,7 +77,8 @@ class TRIVET_EXPORT ZooKeeperLockBackend : public LockBackend {
       const ZooKeeperOptions& options = {});
 
   // Fails pending requests with kUnavailable and closes the session, which ends
-  // all its leases. Waits up to 1 s for ZooKeeper to confirm that.
+  // all its leases. Waits up to 1 s for ZooKeeper to confirm that the session
+  // is closed.
   // REQUIRES: not called by one of its own callbacks.
   ~ZooKeeperLockBackend() override;
 
@@ -95,8 +100,9 @@ class TRIVET_EXPORT ZooKeeperLockBackend : public LockBackend {
   void ListHeld(const std::string& prefix, MonotonicTime deadline,
                 Done<std::vector<HeldLease>> done) override;
 
-  // Always fails with kUnimplemented, because a holder's queue entry does not
-  // expire while the holder's session is alive.
+  // Always fails with kUnimplemented. Breaking a lease means refusing its
+  // renewals until it expires, but in ZooKeeper a lease does not expire while
+  // the holder's session is alive.
   void BreakLease(const LeaseKey& key, FencingToken token,
                   MonotonicTime deadline, Done<bool> done) override;
 

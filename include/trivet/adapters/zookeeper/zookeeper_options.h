@@ -17,15 +17,16 @@
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 
-// How a lock's name becomes a path. Processes with different layouts do not
-// exclude each other.
+// How a lock's name becomes a path. All processes must use the same layout, or
+// two of them can hold the same lock at once.
 enum class ZooKeeperLayout {
   // Accepts any name, and escapes characters such as '/' and '%'.
   kTrivet,
   // Uses the name unchanged, to share locks with Curator and kazoo. With the
   // default `base`, their lock "/trivet/account/7" is trivet's lock
-  // "account/7". A name that is not a valid path, or that looks like an entry
-  // of a lock's queue, fails with kInvalidArgument.
+  // "account/7". A name that is not a valid path fails with kInvalidArgument.
+  // So does a name that looks like one of the child nodes with which clients
+  // queue for a lock.
   kPlain,
 };
 
@@ -39,19 +40,21 @@ struct ZooKeeperOptions {
 
   // Credentials for digest authentication. With credentials, a new lock's node
   // is accessible only to this login and to the identities in the ACL of
-  // `base`. An ACL that names only `world` is not inherited. Without
-  // credentials, the node is accessible to every client.
+  // `base`. If that ACL names only `world`, as ZooKeeper's default ACL does,
+  // the node is accessible only to this login. Without credentials, the node is
+  // accessible to every client.
   std::string username;
   std::string password;
 
-  // ZooKeeper ends all leases of this backend after this long without a
-  // heartbeat. A lease's ttl may be at most half of this time-out;
-  // src/adapters/zookeeper/DESIGN.md explains why. The time-out must be 100 ms
-  // to 1 h, and should be at least four server ticks. The server clamps it to
-  // its own range, which is 4 s to 40 s by default.
+  // If ZooKeeper gets no heartbeat for this long, it ends the client's session,
+  // and with it all of the client's leases. A lease's ttl may be at most half
+  // of this time-out, because the session must outlast the lease; see
+  // src/adapters/zookeeper/DESIGN.md. The time-out must be 100 ms to 1 h, and
+  // should be at least four times the server's tickTime. The server clamps the
+  // time-out to its own range, which is 4 s to 40 s by default.
   absl::Duration session_timeout = absl::Seconds(30);
 
-  bool tls = false;   // Never falls back to plain text.
+  bool tls = false;   // Enables TLS, with no fallback to plain text.
   bool sasl = false;  // Not supported: Open fails with kUnimplemented.
 
   // With `tls`, the server's certificate must be signed by an authority in
@@ -72,8 +75,8 @@ struct ZooKeeperOptions {
   std::string password_file = {};
   std::function<absl::StatusOr<std::string>()> password_function = nullptr;
 
-  // Optional. Receives an event when the client reconnects, follows a fail-over
-  // or skips a server.
+  // Optional. Receives an event when the client reconnects, switches servers
+  // after a fail-over, or skips a server that it cannot use.
   ConnectionLog log = nullptr;
 
   ZooKeeperLayout layout = ZooKeeperLayout::kTrivet;
