@@ -5,10 +5,14 @@
 // implement both classes for another kind of database. src/databases/DESIGN.md
 // explains the protocol.
 //
-// One database of a transaction is its *commit point*. It stores the decision
-// as a row in its *decision table*. The other databases prepare their branches.
-// Each prepared branch has a *receipt*: a string by which its database can tell
-// later whether the branch has committed.
+// Each database's part of a transaction is a *branch*. One database of a
+// transaction is its *commit point*. The commit point stores the decision,
+// commit or abort, as a row in its *decision table*. The other databases
+// prepare their branches. Each prepared branch has a *receipt*: a string by
+// which its database can tell later whether the branch has committed.
+//
+// A commit is *finished* once all of its branches have committed. *Recovery*
+// completes the transactions that a crash or an outage has interrupted.
 //
 // Database ids and receipts are stored in the decision table, and may contain
 // only letters, digits, '.', '_' and '-'. Every method may block, but only for
@@ -68,14 +72,15 @@ class TRIVET_EXPORT DatabaseBranch {
   virtual absl::Status RollBack() { return absl::OkStatus(); }
 
   // Called once, before the other methods. A branch may send its BEGIN when it
-  // is created, and read the reply only here. DatabaseTransaction::BeginAll
-  // then needs one round trip for all branches.
+  // is created, and read the reply only here. DatabaseTransaction::BeginAll can
+  // then send the BEGINs of all branches before it waits for the first reply.
   virtual absl::Status AwaitBegin() { return absl::OkStatus(); }
 
   // Like CommitWithDecision, but writes no row. It is called if the transaction
-  // has only this branch, and Database::CheckDecisionTable has failed with
-  // kFailedPrecondition. If you do not override it, DatabaseTransaction::Commit
-  // returns the error of CheckDecisionTable.
+  // has only this branch, and the decision table is unusable: that is,
+  // Database::CheckDecisionTable has failed with kFailedPrecondition. If you do
+  // not override this method, DatabaseTransaction::Commit returns the error of
+  // CheckDecisionTable.
   virtual absl::Status CommitWithoutDecision() {
     return absl::UnimplementedError("this database needs its decision table");
   }
@@ -91,7 +96,8 @@ class TRIVET_EXPORT Database {
     TxnId id;
     std::optional<absl::Duration> age;
   };
-  // A stored decision.
+  // A row of the decision table. In the row of a commit, `parts` is the text
+  // that was passed to DatabaseBranch::CommitWithDecision.
   struct DecisionRow {
     TxnId id;
     std::optional<std::string> parts;  // nullopt records an abort.
@@ -121,9 +127,10 @@ class TRIVET_EXPORT Database {
   // --- As the commit point ---------------------------------------------------
   virtual bool can_decide() const { return false; }
 
-  // Returns the text with which a transaction's id starts if this database is
-  // the transaction's commit point. If several decision tables can share one
-  // id(), return id(), then '-', then a word that identifies the table.
+  // Returns the id of this database's decision table. If this database is a
+  // transaction's commit point, the transaction's id starts with that text. If
+  // several decision tables can share one id(), return id(), then '-', then a
+  // word that identifies the table.
   virtual std::string decision_table_id() const { return id(); }
 
   // Returns kFailedPrecondition if the decision table is missing, or if
@@ -131,9 +138,10 @@ class TRIVET_EXPORT Database {
   virtual absl::Status CheckDecisionTable();
 
   // Returns the decision row of `txn`. If there is none, first inserts a row
-  // that records an abort. The row is durable on return. trivet also calls
-  // Settle with ids that belong to no transaction. Those rows record when a
-  // process has begun and finished a series of commits.
+  // that records an abort. The row is durable on return.
+  //
+  // trivet also calls Settle with ids that belong to no transaction, to store
+  // its own bookkeeping rows in the table. Treat these ids like any other.
   virtual absl::StatusOr<DecisionRow> Settle(const TxnId& txn);
 
   // Returns the rows of the commits that are not marked as finished. If `only`
@@ -148,8 +156,10 @@ class TRIVET_EXPORT Database {
   // MarkFinished records that every branch of `txn` has committed.
   //
   // Forget allows the rows of `txns` to be deleted, and may delete them at
-  // once. The built-in databases keep the rows for a minute, because a replica
-  // may lag, and delete them at the next Expire after that minute.
+  // once. The built-in databases keep the rows for another minute, and delete
+  // them at the next Expire. During that minute, recovery can still commit a
+  // branch that a fail-over to a lagging replica has returned to the prepared
+  // state.
   //
   // Expire deletes the rows of aborts and of finished commits after a day or
   // more, unless Forget or SetRowRetention has set another time. Expire must
@@ -160,14 +170,16 @@ class TRIVET_EXPORT Database {
   virtual absl::Status Expire();
 
   // Like MarkFinished, but the row never expires. It is called when an operator
-  // gives up on a branch. If the branch's database comes back later, the branch
-  // still commits.
+  // stops waiting for a branch whose database has not confirmed the commit. If
+  // that database comes back later, recovery finds the row and commits the
+  // branch.
   virtual absl::Status KeepDecision(const TxnId& txn);
 
-  // The generation is a number that rises with each fail-over, or 0 if it is
-  // unknown. Transaction ids record it, so that a former primary cannot abort
-  // the transactions of the new primary. generation() returns the latest known
-  // value without I/O. ReadGeneration() asks the server.
+  // The *generation* is a number that rises with each fail-over of this
+  // database, or 0 if it is unknown. Transaction ids record it, so that a
+  // former primary cannot abort the transactions of the new primary.
+  // generation() returns the latest known value without I/O. ReadGeneration()
+  // asks the server.
   virtual uint64_t generation() { return 0; }
   virtual absl::StatusOr<uint64_t> ReadGeneration() { return generation(); }
 
@@ -203,7 +215,8 @@ class TRIVET_EXPORT Database {
   // rows for 40 days, as kLong does.
   //
   // The default returns kUnimplemented. The transactions of a crashed process
-  // must then be recovered within a day.
+  // must then be recovered within a day, because the rows that recovery needs
+  // may expire after that time.
   enum class RowRetention {
     // kLong applies to the row of an unfinished commit. It marks that commit as
     // finished, and keeps the row for 40 days. The other values leave the rows
@@ -216,19 +229,24 @@ class TRIVET_EXPORT Database {
   virtual absl::Status SetRowRetention(const std::vector<TxnId>& txns,
                                        RowRetention retention);
 
-  // Returns whether the row of `txn` has had the retention kLong for over a
-  // day. Recovery needs to know this, because a process of release 0.8 deletes
-  // a commit's row a day after it has finished that commit.
+  // Returns whether the row of `txn` has been kept with the 40-day retention
+  // (kLong) for over a day. trivet asks this about a bookkeeping row, to learn
+  // the age of the transactions that began with that row. If they are over a
+  // day old, a missing decision row may not mean an abort: a process of release
+  // 0.8 deletes a commit's row a day after it has finished the commit.
   virtual absl::StatusOr<bool> HasRowOutlivedADay(const TxnId& txn);
 
   // --- Commits that a fail-over has lost -------------------------------------
-  // Unless you override these methods, recovery notices that a committed branch
-  // was lost only while the commit point's row is not yet marked as finished.
+  // A committed branch is *lost* if its database has neither the prepared
+  // branch nor its changes. The following methods let recovery notice a loss
+  // after the commit was marked as finished. If you do not override them,
+  // recovery notices a loss only before that.
 
-  // Called on a commit point, to page through its commit rows in a fixed order.
-  // Returns the next few thousand rows, finished or not, except the rows that
-  // KeepDecision has marked. `after` is the last id of the previous page, or
-  // null for the first page. Returns no rows after the last page.
+  // Called on a commit point, to page through the rows of its commits in a
+  // fixed order. Returns the next few thousand rows, finished or not, except
+  // the rows that KeepDecision has marked. `after` is the last id of the
+  // previous page, or null for the first page. Returns no rows after the last
+  // page.
   virtual absl::StatusOr<std::vector<DecisionRow>> ReadCommitsAfter(
       const TxnId* after);
 

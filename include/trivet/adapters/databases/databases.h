@@ -3,7 +3,8 @@
 // DatabaseTransaction: one atomic commit over several databases, on your own
 // connections and with ordinary statements. Each database's part of the
 // transaction is a *branch*. One of the databases, the *commit point*, stores
-// the decision to commit, so you run no coordinator and no log.
+// the decision to commit as a row in its *decision table*. So you run no
+// coordinator and no log.
 //
 //   Databases all({east_db.get(), west_db.get()});  // Once for the process.
 //
@@ -109,7 +110,7 @@ class TRIVET_EXPORT Databases {
 
   // Waits until the first run of recovery is complete. If a later run is in
   // progress, the destructor stops that run after its current step. The
-  // destructor then records in each commit point that this object's
+  // destructor then records in the decision tables that this object's
   // transactions have ended.
   // REQUIRES: no DatabaseTransaction uses this object.
   ~Databases();
@@ -141,9 +142,10 @@ class TRIVET_EXPORT Databases {
   // These methods return the findings of the latest run of recovery. Set up
   // alerts on all three methods. Each method waits up to 2 s for the first run.
   //
-  // Health returns the error of that run. It is kUnavailable until every
-  // database from OpenLazily has answered. If another service has an unfinished
-  // commit that locks no row in these databases, Health stays OK.
+  // Health returns the first error of that run, or OK. The error is
+  // kUnavailable until every database that was opened with OpenLazily has
+  // answered. An unfinished commit of another service is no error, as long as
+  // the commit locks no row in these databases.
   //
   // Lost lists the committed transactions that are missing in a database.
   //
@@ -199,8 +201,8 @@ class TRIVET_EXPORT DatabaseTransaction {
   //                        back. Run it again.
   //   kFailedPrecondition  The transaction was refused, for example by a
   //                        constraint, and was rolled back.
-  // It also returns the errors of Commit, after which the transaction has been
-  // rolled back.
+  // CommitOrError also returns the errors that are listed for Commit. Each of
+  // those errors means that the transaction has been rolled back.
   absl::Status CommitOrError();
 
   // Like CommitOrError, but returns the whole Outcome. The status is OK even

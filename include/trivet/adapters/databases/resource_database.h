@@ -3,8 +3,9 @@
 // ResourceDatabase: lets a Resource, such as a SqliteResource or a folder of
 // files, take part in a DatabaseTransaction. It needs no Participant and no
 // log. Do not also give the resource to a Participant, because the Participant
-// would abort the branches of DatabaseTransactions. PostgresResource and
-// SqliteResource refuse to be used in both ways; see Resource::JoinDatabases.
+// would abort the work that DatabaseTransactions have prepared in the resource.
+// PostgresResource and SqliteResource refuse to be used in both ways; see
+// Resource::JoinDatabases.
 //
 // Thread safety: thread-safe.
 
@@ -30,8 +31,8 @@ TRIVET_NAMESPACE_BEGIN
 
 class TRIVET_EXPORT ResourceDatabase : public Database {
  public:
-  // The limit in bytes for the `work` of Add. The work is stored in the row
-  // with the decision, so keep it short.
+  // The limit in bytes for the `work` of Add. Keep the work short, because it
+  // is also stored in the database row that records the transaction's commit.
   static constexpr size_t kWorkSizeMax = size_t{64} << 10;
 
   // `name` must be unique and the same after a restart: up to 90 letters,
@@ -40,9 +41,10 @@ class TRIVET_EXPORT ResourceDatabase : public Database {
   ResourceDatabase(const std::string& name, Resource* resource,
                    absl::Duration timeout = absl::Seconds(5));
 
-  // Adds a branch with `work` to `txn`. When `txn` commits, the resource
-  // prepares and applies the work. Fails like DatabaseTransaction::Join, and
-  // with kInvalidArgument if `work` is too long.
+  // Adds this resource to `txn`. `work` has the bytes that tell the resource
+  // what to change. When `txn` commits, the resource prepares and applies the
+  // work. Fails like DatabaseTransaction::Join, and with kInvalidArgument if
+  // `work` is too long.
   absl::Status Add(std::string work, DatabaseTransaction* txn);
 
   const std::string& id() const override { return id_; }

@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // SqlSession: the open transaction in which PostgresResource and SqliteResource
-// run your functions. See src/manual/transactions/across-services.md.
+// run your functions. These two classes are called *resources* below. Each runs
+// one participant's part of a distributed transaction, called a *branch*. See
+// src/manual/transactions/across-services.md.
 //
 //   const SqlWork withdraw = [](SqlSession& sql, const std::string& cents)
 //       -> absl::StatusOr<std::string> {
@@ -87,10 +89,10 @@ class TRIVET_EXPORT SqlSession {
   // Runs one statement with the parameters $1, $2 and so on, and returns all of
   // its rows. Statements that begin or end a transaction fail.
   //
-  // After an error, this and all later calls return no rows, and the resource
-  // reports that error in place of whatever your function returns. Check that a
-  // row exists before you index it. Because the resource reports the error,
-  // your function may treat an error like an empty result.
+  // After an error, this and all later calls return no rows, so check that a
+  // row exists before you index it. Your function may treat an error like an
+  // empty result, because the resource reports the error in place of whatever
+  // your function returns.
   std::vector<Row> Run(const std::string& sql, const Row& parameters = {});
 
   // Like Run, for a statement that returns exactly one row. Returns status()
@@ -108,10 +110,12 @@ class TRIVET_EXPORT SqlSession {
   //   kUnavailable         Any other failure.
   const absl::Status& status() const { return status_; }
 
-  // Returns the transaction id, request key and trace of the branch that your
-  // function runs for. All three are empty in SqliteResource::Transact. The
-  // trace is not stored, so it is empty in SqliteResource's `confirm` and
-  // `cancel` after the participant has restarted or been elected again.
+  // Returns the transaction id, RunOptions::key and RunOptions::trace of the
+  // branch that your function runs for. All three are empty in
+  // SqliteResource::Transact, which runs outside any branch. The trace is kept
+  // only in memory. So if the participant has restarted or been elected again
+  // since the branch began, the trace is empty in SqliteResource's functions
+  // `confirm` and `cancel`.
   const TxnContext& context() const { return context_; }
 
  protected:
@@ -127,11 +131,13 @@ class TRIVET_EXPORT SqlSession {
   TxnContext context_;
 };
 
-// Does the work of one branch, and returns its result. If the function returns
-// an error, its statements are undone and the participant votes no.
-// kUnavailable, kAborted, kDeadlineExceeded, kResourceExhausted and kInternal
-// mean that a retry may succeed. Any other error is a refusal, which the caller
-// gets from Outcome::RefusalStatus. An exception counts as kInternal.
+// Your function that runs one branch, and returns the branch's result. `work`
+// has the bytes that the transaction's caller has passed for this branch. If
+// the function returns an error, its statements are undone and the participant
+// votes no. kUnavailable, kAborted, kDeadlineExceeded, kResourceExhausted and
+// kInternal mean that a retry may succeed. Any other error is a refusal, which
+// the caller gets from Outcome::RefusalStatus. An exception counts as
+// kInternal.
 //
 // The function may block. It may run again for the same work, so it must change
 // nothing but the database.
