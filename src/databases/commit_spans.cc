@@ -34,9 +34,10 @@ constexpr std::chrono::seconds kSpanLength(45);
 
 TxnId CommitSpans::Enter(Database* commit_point, RecoveryTime now) {
   const std::string stem = Stem(commit_point);
-  // A commit point that cannot prepare, such as SQLite, may be write-locked by
-  // the caller's own branch. Writing a begin row here would then block, so only
-  // Tend begins spans on such a database.
+  // If the commit point cannot prepare, as with SQLite, the calling transaction
+  // may hold that database's write lock. Writing a begin row here would then
+  // wait for the caller's own lock. So only Tend begins spans on such a
+  // database.
   for (bool may_begin = commit_point->can_prepare();; may_begin = false) {
     {
       const MutexLock lock(&mu_);
@@ -57,8 +58,9 @@ TxnId CommitSpans::Enter(Database* commit_point, RecoveryTime now) {
     }
     if (Begin(commit_point, now).ok()) continue;
     const MutexLock lock(&mu_);
-    // The error is ignored here. Tend retries the begin row, and reports its
-    // error.
+    // The begin row could not be written, so this transaction gets no span. The
+    // error is ignored here, because Tend tries the write again and reports a
+    // failure.
     current_[commit_point].is_known = true;
   }
 }
@@ -119,9 +121,8 @@ void CommitSpans::ConfirmRollbacks(
 
 void CommitSpans::MarkCommits(Database* commit_point) {
   std::vector<TxnId> kept;
-  // The commits that belong to no span. Forget is called for them now, so their
-  // decision rows may be deleted. The rows of the other commits are kept until
-  // their span ends.
+  // The commits whose decision rows may be deleted soon, because they belong to
+  // no span. The rows of the commits in `kept` must stay until their span ends.
   std::vector<TxnId> forgotten;
   {
     const MutexLock lock(&mu_);
@@ -207,8 +208,9 @@ absl::Status CommitSpans::EndEarlier(Database* commit_point) {
   for (const auto& [name, span] : earlier) {
     absl::Status ended = End(name, span);
     if (absl::IsUnavailable(ended)) return ended;
-    // kFailedPrecondition means that an abort row cannot be written. The span
-    // then gets no end row, as after a crash, and no error is reported.
+    // kFailedPrecondition means that End could not write the abort row for one
+    // of the span's transactions. The span then gets no end row, as after a
+    // crash. Recovery handles such a span, so no error is reported.
     if (!absl::IsFailedPrecondition(ended)) status.Update(ended);
     const MutexLock lock(&mu_);
     spans_.erase(name);
@@ -216,12 +218,13 @@ absl::Status CommitSpans::EndEarlier(Database* commit_point) {
   return status;
 }
 
-// Returns the span's transactions whose rollbacks are durable. ConfirmRollbacks
-// alone does not prove that. If a database's restart undoes a rollback,
-// recovery writes an abort row and rolls the branch back again. That second
-// rollback may have come after the prepare that ConfirmRollbacks relied on. So
-// a confirmed rollback counts as durable only if its transaction has no abort
-// row.
+// Returns the span's transactions whose rollbacks are durable.
+//
+// ConfirmRollbacks assumes that a later prepare has forced a rollback to disk.
+// That can be wrong if a restart of the database has undone the rollback.
+// Recovery then writes an abort row and rolls the branch back again, possibly
+// after that prepare. So a confirmed rollback counts as durable only if its
+// transaction has no abort row.
 std::vector<TxnId> CommitSpans::DurableRollbacks(const Span& span) {
   std::vector<TxnId> confirmed;
   for (const Rollback& rollback : span.rollbacks) {
@@ -260,8 +263,10 @@ absl::Status CommitSpans::End(const std::string& name, const Span& span) {
     needless.push_back({name, number});
   const absl::Status released =
       RetainAll(span.commit_point, needless, Database::RowRetention::kMinute);
-  // Shorten the end row's retention only if the begin row's was shortened. A
-  // begin row without its end row would make deleted commits look like aborts.
+  // Shorten the end row's retention only if the begin row's retention was
+  // shortened. Otherwise the end row would expire first. Recovery would then
+  // see only the begin row, and treat each commit whose row was deleted as an
+  // abort.
   if (released.ok() && span.is_used) {
     RetainAll(span.commit_point, {EndRow(name)}, Database::RowRetention::kDay)
         .IgnoreError();

@@ -3,10 +3,13 @@
 // CommitSpans: writes the rows from which recovery learns whether a transaction
 // without a decision row has aborted.
 //
-// A span is a group of transactions that one process begins within less than a
-// minute. Each transaction's id names its span. The process writes a begin row
-// to the commit point's decision table when a span starts, and an end row when
-// the span has ended. Recovery reads them as follows:
+// A transaction's decision is a row in the decision table of one of its
+// databases, the *commit point*. That row is a *commit row* or an *abort row*.
+//
+// A *span* is a group of transactions that one process begins within less than
+// a minute. Each transaction's id names its span. The process writes a *begin
+// row* to the decision table when a span starts, and an *end row* when the span
+// has ended. Recovery reads these two rows as follows:
 //
 //   the span has       a transaction without a decision row
 //   only a begin row   has not committed
@@ -70,22 +73,28 @@ class TRIVET_EXPORT CommitSpans {
   // method first writes a begin row, or waits for the thread that is writing
   // one. If that write fails, the transaction belongs to no span.
   TxnId Enter(Database* commit_point, RecoveryTime now);
+  // Records how a transaction has ended. `id` is the result of Enter.
   void Leave(Database* commit_point, const TxnId& id, CommitEnding ending);
 
-  // ConfirmRollbacks notes which rollbacks are durable, because the abort rows
-  // of those transactions can be deleted early. A prepare forces the database's
-  // log to disk. So a rollback is durable if the database has since prepared
-  // another branch, and after that no longer lists the rolled-back branch.
-  // REQUIRES: the caller has called prepares() before it read the lists of
-  // branches that `is_gone` consults.
+  // ConfirmRollbacks notes which rollbacks are durable. A branch whose rollback
+  // is durable cannot become prepared again, so its transaction's abort row can
+  // be deleted early. A prepare forces the database's log to disk. So a
+  // rollback is durable if the database has since prepared another branch, and
+  // after that no longer lists the rolled-back branch.
+  //
+  // `is_gone` tells whether a transaction is missing from a database's list of
+  // prepared branches.
+  // REQUIRES: `prepares` is a result of prepares() from before those lists were
+  // read.
   Prepares prepares();
   void ConfirmRollbacks(
       const Prepares& prepares,
       absl::FunctionRef<bool(const Database*, const TxnId&)> is_gone);
 
-  // Marks the rows of committed transactions as finished. These are the
-  // transactions that were passed to Leave as kCommitted. If the write fails,
-  // recovery later finds the rows and marks them.
+  // Marks the commit rows of the transactions that were passed to Leave as
+  // kCommitted. The mark says that the commit is finished, so that recovery
+  // ignores the row. If the write fails, recovery later finds the rows and
+  // marks them.
   void MarkCommits(Database* commit_point);
   // Whether the transaction `id` is running, or has committed and waits for
   // MarkCommits.
@@ -102,24 +111,31 @@ class TRIVET_EXPORT CommitSpans {
   void Close(Database* commit_point);
 
  private:
+  // An aborted transaction whose prepared branches have been rolled back.
   struct Rollback {
     TxnId id;
+    // The databases in which the rollback is not yet known to be durable.
     std::vector<const Database*> unconfirmed;
-    // The last sequence number that was issued before the rollback ended. A
-    // transaction with a higher number began after the rollback.
+    // The last sequence number that Enter had given to a transaction when the
+    // rollback ended. A transaction with a higher number began after the
+    // rollback.
     uint64_t last_sequence;
   };
   struct Span {
     Database* commit_point;
-    std::string stem;  // The span's name without its number.
+    // The span's name without the span's number at its end; see SpanName.
+    std::string stem;
+    // The time from which Tend replaces this span with a new span.
     RecoveryTime due;
     bool is_used = false;
     // The number of the span's transactions for which IsInProgress is true.
     size_t running = 0;
+    // The span's transactions that have ended as CommitEnding::kOpen.
     std::vector<TxnId> open = {};
     std::vector<Rollback> rollbacks = {};
     std::vector<TxnNumber> commits = {};
   };
+  // The span that a commit point's new transactions join.
   struct Current {
     std::string name;  // Empty if there is no span.
     RecoveryTime next_try = RecoveryTime::min();
@@ -127,9 +143,10 @@ class TRIVET_EXPORT CommitSpans {
   };
 
   std::string Stem(Database* commit_point) const;
-  // Returns the current span. Returns null if there is no current span, if the
-  // span's stem differs from `stem`, or if the span was due for replacement
-  // before `due_min`.
+  // Returns the current span of `commit_point`. Returns null if there is no
+  // current span, or if the span was due for replacement before `due_min`. Also
+  // returns null if the span's stem differs from `stem`, as after a fail-over
+  // of the commit point.
   Span* Find(Database* commit_point, const std::string& stem,
              RecoveryTime due_min) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   absl::Status Begin(Database* commit_point, RecoveryTime now);
@@ -151,8 +168,9 @@ class TRIVET_EXPORT CommitSpans {
   std::map<std::string, Span> spans_ ABSL_GUARDED_BY(mu_);  // By name.
   std::map<Database*, Current> current_ ABSL_GUARDED_BY(mu_);
   // The commit points on which at least one transaction has ended. Tend skips
-  // all other commit points, so that it does not wait for a write lock that the
-  // first transaction still holds.
+  // all other commit points. On a skipped commit point, the process's first
+  // transaction may still hold the write lock, and writing a begin row would
+  // wait for that lock.
   std::set<Database*> tended_ ABSL_GUARDED_BY(mu_);
 };
 

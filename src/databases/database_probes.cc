@@ -17,8 +17,9 @@ TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 void DatabaseProbes::Start() {
-  // With only two databases, there is no need for probes. Recovery needs both
-  // databases to finish any branch, so it gains nothing by skipping one.
+  // With only two databases, there is no need for probes. To finish a branch,
+  // recovery needs the branch's database and the database that stores the
+  // decision. So if either of the two is down, recovery can finish no branch.
   if (databases_.all().size() <= 2) return;
   const MutexLock lock(&mu_);
   for (Database* const database : databases_.all()) {

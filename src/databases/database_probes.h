@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// DatabaseProbes: checks in parallel which databases answer. Recovery visits
-// the databases one after another. Without the probes, a database that does not
+// DatabaseProbes: checks in parallel which databases answer. A *probe* is one
+// request to one database, sent from a separate thread. Recovery visits the
+// databases one after another. Without the probes, a database that does not
 // answer would delay recovery until a time-out. Prepared branches in the other
 // databases would keep their row locks during that delay.
 //
@@ -28,9 +29,10 @@ namespace internal {
 class DatabaseProbes {
  public:
   struct Answers {
+    // The databases that do not answer, each with its error.
     Outages outages;
-    // False if `outages` includes a database whose probe is still running, and
-    // which may only be slow.
+    // False if a database is in `outages` only because its probe is still
+    // running. That database may be slow rather than down.
     bool is_complete = true;
   };
 
@@ -40,9 +42,10 @@ class DatabaseProbes {
   // Starts a probe of each database whose previous probe has ended.
   void Start();
 
-  // Waits up to `timeout` for the probes. If a database's probe is still
-  // running, the result has the error of that database's previous probe. If the
-  // previous probe did not fail, the error is "no answer yet".
+  // Waits up to `timeout` for the probes, and returns the databases that do not
+  // answer. A database whose probe is still running counts as not answering.
+  // Its error is the error of its previous probe, or "no answer yet" if the
+  // previous probe did not fail.
   Answers Await(absl::Duration timeout);
 
  private:

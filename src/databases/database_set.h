@@ -3,6 +3,10 @@
 // DatabaseSet: the databases of one Databases object. It finds them by the ids
 // that appear in transaction ids and decision rows.
 //
+// Each transaction's id names the *decision table* that stores the
+// transaction's commit or abort; see decision_format.h. One database can have
+// several decision tables, for example in different schemas.
+//
 // Thread safety: thread-safe.
 
 #ifndef TRIVET_SRC_DATABASES_DATABASE_SET_H_
@@ -24,10 +28,13 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
-// Whether the transaction id `id` names the decision table of `database`. A
-// missing row can mean an abort only in the table that the id names. An id of
-// version 1 names a database instead of a table. For such an id,
-// Database::Settle handles all decision tables in that database.
+// Whether the transaction id `id` names the decision table that `database`
+// uses. This matters because a missing row can mean an abort only in the table
+// that the id names.
+//
+// An id in the oldest format, version 1, names a database instead of a table.
+// The result is true if such an id names `database`, because Database::Settle
+// then covers all decision tables in that database.
 TRIVET_EXPORT bool Decides(const Database& database, const TxnId& id);
 
 // Like Decides, but also true if `id` names another decision table in
@@ -51,8 +58,9 @@ class DatabaseSet {
   // Calls Database::CheckDecisionTable. REQUIRES: `database` is in this set.
   absl::Status CheckDecisionTable(Database* database);
 
-  // These methods search the databases for which Admit has succeeded. They
-  // return null if no database matches.
+  // Find returns the database with `id`. FindCommitPoint returns a database for
+  // which MayHoldDecision is true. Both search only the databases for which
+  // Admit has succeeded, and return null if no database matches.
   Database* Find(const std::string& id);
   Database* FindCommitPoint(const TxnId& id);
 
@@ -63,7 +71,9 @@ class DatabaseSet {
   };
 
   const std::vector<Database*> all_;
-  // This map needs no lock, because its keys never change.
+  // For each database, the calls of EnsureId and CheckDecisionTable that
+  // concurrent threads share. This map needs no lock, because its keys never
+  // change.
   std::map<const Database*, Checks> checks_;
   absl::Mutex mu_;
   std::map<std::string, Database*> admitted_ ABSL_GUARDED_BY(mu_);  // By id.

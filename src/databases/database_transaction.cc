@@ -1,4 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
+//
+// DatabaseTransaction's two-phase commit. A *member* is a database that has
+// joined the transaction, with its *branch*: its part of the transaction. One
+// member is chosen as the *commit point*. The other members prepare, and each
+// returns a *receipt* that identifies its prepared branch. The commit point
+// then commits its branch together with a *decision row*, which it inserts into
+// its decision table. Finally, the prepared branches commit.
 
 #include <algorithm>
 #include <cstddef>
@@ -85,8 +92,9 @@ class DatabaseTransaction::Impl : public internal::ForkGuard {
     End(&*commit_point);
     const bool finished =
         outcome_.decision.has_value() && Finish(*outcome_.decision);
-    // While a branch may be prepared, the transaction stays kOpen, so that its
-    // decision row is kept. Without the row, recovery would abort that branch.
+    // `ending_.kind` stays kOpen while a branch may still be prepared. The
+    // decision row of a kOpen transaction is kept. Without that row, recovery
+    // would abort the prepared branch.
     if (finished && !may_be_prepared_) {
       ending_.kind = outcome_.decision == Decision::kCommit
                          ? internal::CommitEnding::kCommitted
@@ -148,9 +156,10 @@ class DatabaseTransaction::Impl : public internal::ForkGuard {
     for (Database* const candidate : Candidates()) {
       absl::Status fit = all_.CheckDecisionTable(candidate);
       // After a transient error, fail instead of choosing another database as
-      // the commit point. To make a consistent restore point, an operator locks
-      // only the usual commit point's decision table. A commit through another
-      // database would evade that lock.
+      // the commit point. To get a restore point that is consistent across
+      // databases, an operator pauses all commits by locking the usual commit
+      // point's decision table. A commit through another database's table would
+      // bypass that lock.
       if (absl::IsUnavailable(fit)) return fit;
       error.Update(fit);
       if (!fit.ok()) continue;
@@ -172,9 +181,10 @@ class DatabaseTransaction::Impl : public internal::ForkGuard {
   bool CommitAlone(Member* member) {
     const absl::Status status = member->branch->CommitWithoutDecision();
     if (absl::IsUnimplemented(status)) return false;
-    // The transaction's id must not name a decision table. If that table were
-    // created later, the transaction would have no row there, and would be
-    // reported as aborted.
+    // The id of a transaction normally names its decision table. This
+    // transaction stores no row, so its id must not name a table. Otherwise,
+    // once the missing table was created, OutcomeOf would find no row there and
+    // report an abort.
     outcome_.id = {"unrecorded", {0, 1}};
     if (!absl::IsUnavailable(status))
       outcome_.decision = status.ok() ? Decision::kCommit : Decision::kAbort;

@@ -65,8 +65,8 @@ Databases::Impl::Impl(const std::vector<Database*>& databases,
       invalid_.Update(absl::InvalidArgumentError(
           database->display_name() + " was passed to Databases twice"));
     }
-    // If a database's id is not known yet, Admit is called at the database's
-    // first use instead, because reading the id may block.
+    // Admit checks the database's id. If the id is not known yet, reading it
+    // may block, so Admit is called at the database's first use instead.
     if (!database->id().empty()) invalid_.Update(databases_.Admit(database));
   }
   if (invalid_.ok() && options.recovery_interval < absl::InfiniteDuration()) {
@@ -139,9 +139,10 @@ bool Databases::Impl::HasReported(const TxnId& id) {
 
 void Databases::Impl::Run(absl::Duration interval) {
   constexpr absl::Duration kMarkEvery = absl::Milliseconds(250);
-  // The shortest pause between two runs of recovery. Recovery treats an
-  // unfinished row as abandoned once two runs have seen it. The pause gives the
-  // process that wrote the row time to finish it.
+  // The shortest pause between two runs of recovery. After a commit, the
+  // committing process marks the decision row as finished. If two runs both see
+  // a row without that mark, recovery treats the commit as abandoned. The pause
+  // gives a live process time to set the mark.
   constexpr absl::Duration kPauseMin = absl::Seconds(1);
   const absl::Duration step = std::min(interval, kMarkEvery);
   internal::RecoveryTime ended = Now();
@@ -167,10 +168,10 @@ void Databases::Impl::Run(absl::Duration interval) {
   }
 }
 
-// Probes the databases, and returns those that are down. While a slow database
-// has not answered, this method finishes the prepared branches in the databases
-// that have answered. It reports no errors of that work, because a slow answer
-// is not yet a problem.
+// Sends a request to all databases at once, and returns the databases that are
+// down. While it waits for a slow database, this method finishes the prepared
+// branches in the databases that have answered. It reports no errors of that
+// work, because the slow database may cause them although it is not down.
 internal::Outages Databases::Impl::AwaitProbes(
     internal::DatabaseProbes* probes) {
   constexpr absl::Duration kPromptAnswer = absl::Milliseconds(500);
@@ -201,8 +202,9 @@ absl::Status Databases::Impl::Recover(const internal::Outages& outages) {
   auto findings = recovery_.Run(outages, [&](const TxnId& id) {
     if (spans_.IsInProgress(id)) return true;
     const internal::MutexLock lock(&mu_);
-    // The destructor interrupts a run of recovery, except for the first run. A
-    // short-lived process gets no second run.
+    // Once the destructor has begun, skip all remaining transactions, so that
+    // this run ends soon. The first run is never cut short, because it may be
+    // the only run of a short-lived process.
     is_cut_short = stopping_ && has_recovered_;
     return is_cut_short;
   });
@@ -247,7 +249,9 @@ void Databases::Impl::ForgetFinished(const internal::Survey& survey) {
   }
 }
 
-// A database that was opened lazily has no id until it has answered.
+// Returns kUnavailable if a database has not answered yet. A database from
+// OpenLazily has no id until its first answer, so it cannot have passed the
+// check of its id in DatabaseSet::Admit.
 absl::Status Databases::Impl::CheckAllHaveAnswered() {
   for (const Database* const database : databases_.all()) {
     if (!databases_.IsAdmitted(database))
@@ -304,8 +308,9 @@ absl::StatusOr<std::optional<Decision>> Databases::OutcomeOf(const TxnId& id) {
   }
   auto row = internal::SettleOne(commit_point, id);
   if (absl::IsFailedPrecondition(row.status())) {
-    // Run recovery, and try again. Recovery may find a prepared branch of the
-    // transaction, which can prove that the transaction has not committed.
+    // The rows of the decision table do not show the outcome. Run recovery, and
+    // try again. If recovery finds a prepared branch of the transaction, it may
+    // be able to abort the transaction, and then stores that decision.
     impl_->Recover().IgnoreError();
     row = internal::SettleOne(commit_point, id);
   }

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The state that a process's transactions share, and its recovery thread.
+// Databases::Impl: the state that a process's DatabaseTransactions share, and
+// the thread that runs recovery. A transaction's *commit point* is the database
+// whose *decision table* stores the transaction's commit or abort.
 //
 // Thread safety: thread-safe.
 
@@ -52,9 +54,10 @@ class Databases::Impl : public internal::ForkGuard {
   absl::Status CheckDecisionTable(Database* database);
   bool HasUnfitTable(const Database* database);
 
-  // Recovery skips a transaction between its StartCommit and its EndCommit. A
-  // transaction that stores no decision calls only EndCommit, with a null
-  // `commit_point`.
+  // A transaction calls StartCommit to get its id before it prepares, and
+  // EndCommit when its outcome is reported. Recovery skips the transaction
+  // between the two calls. A transaction that stores no decision calls only
+  // EndCommit, with a null `commit_point`.
   TxnId StartCommit(Database& commit_point);
   void EndCommit(Database* commit_point, const Outcome& outcome,
                  internal::CommitEnding ending);
@@ -78,8 +81,9 @@ class Databases::Impl : public internal::ForkGuard {
   internal::CommitSpans spans_{sources_.process};
   absl::Status invalid_;
 
-  // Held during each run of recovery. MarkCommits holds it too, so that it
-  // cannot mark a row as finished while a run that has seen the row is under
+  // Held during each run of recovery, and during MarkCommits. MarkCommits marks
+  // the decision rows of this process's commits as finished. It must not do so
+  // while a run of recovery that has seen those rows as unfinished is under
   // way.
   internal::PlainMutex recovery_mu_;
   internal::DatabaseRecovery recovery_ ABSL_GUARDED_BY(recovery_mu_);

@@ -23,9 +23,9 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
-// A transaction id that includes a generation omits this many digits of the
-// process's id, so that it is no longer than a transaction id without a
-// generation.
+// If a transaction id includes a Database::generation, it omits this many
+// leading digits of the process's random id. That makes room for the
+// generation, so that the transaction id does not become longer.
 constexpr size_t kDroppedDigits = 14;
 
 bool IsDatabaseWord(std::string_view text) {

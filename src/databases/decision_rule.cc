@@ -21,9 +21,10 @@ Ruling RuleOn(const Evidence& evidence) {
   if (evidence.span == Evidence::kEnded) return Ruling::kDecisionDeleted;
   if (evidence.may_have_expired) return Ruling::kRowsLost;
   if (evidence.span != Evidence::kNoRows) return Ruling::kAbort;
-  // The span has no rows. If the generation has changed, a fail-over has lost
-  // the begin row. It has then also lost any commit row, which was written
-  // later, so the transaction counts as aborted.
+  // The span has no rows, although its begin row was written. If the generation
+  // has changed, assume that a fail-over has lost the begin row. The fail-over
+  // has then also lost any commit row, which is written later. So the
+  // transaction counts as aborted.
   return evidence.generation_now == evidence.generation_then ? Ruling::kRowsLost
                                                              : Ruling::kAbort;
 }

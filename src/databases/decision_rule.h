@@ -1,7 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// RuleOn: derives a transaction's decision from the rows in its commit point.
+// RuleOn: derives a transaction's decision from the rows of a decision table.
 // All other code calls this function to interpret those rows.
+//
+// The table is in the transaction's *commit point*, the database that stores
+// its decision. A missing row usually means an abort, but the row may also have
+// been deleted or lost. To tell these cases apart, each process groups its
+// transactions into *spans*. It writes a *begin row* when a span starts, and an
+// *end row* when the span has ended; see commit_spans.h.
 
 #ifndef TRIVET_SRC_DATABASES_DECISION_RULE_H_
 #define TRIVET_SRC_DATABASES_DECISION_RULE_H_
@@ -18,34 +24,40 @@ namespace internal {
 
 // What a decision table shows about one transaction.
 struct Evidence {
+  // The decision in the transaction's own row, if the table has that row.
   std::optional<Decision> row;
   bool is_own_table = true;  // Whether the transaction's id names this table.
 
-  // Which rows the transaction's span has; see commit_spans.h.
+  // Which rows the transaction's span has: none (kNoRows), only the begin row
+  // (kBegun), or the end row (kEnded). kNoSpan means that the transaction
+  // belongs to no span.
   enum Span { kNoSpan, kNoRows, kBegun, kEnded };
   Span span = kNoSpan;
 
   // The commit point's Database::generation when the transaction began, and its
-  // present generation. 0 means unknown.
+  // present generation. The generation rises with each fail-over, and is 0 if
+  // it is unknown.
   uint64_t generation_then = 0;
   uint64_t generation_now = 0;
 
-  // Whether the transaction's span began over a day ago, and no branch is known
-  // to be prepared. A process of release 0.8 may then have finished the
-  // transaction as a commit, and deleted the commit row.
+  // Whether a commit row may have expired although the span has not ended. This
+  // is true if the span began over a day ago, and no branch of the transaction
+  // is known to be prepared. A process of release 0.8 may then have finished
+  // the commit, and that release deletes the commit row a day later.
   bool may_have_expired = false;
 };
 
 enum class Ruling {
   kCommit,
-  // The abort is final only after Database::Settle has returned an abort row.
+  // The transaction has aborted, or it is safe to abort it. The abort is final
+  // only after Database::Settle has returned an abort row.
   kAbort,
   // Each of the following values means that the decision is unknown, and says
   // why.
-  kFormerPrimary,
-  kOtherTable,
-  kDecisionDeleted,
-  kRowsLost,
+  kFormerPrimary,    // The transaction began on a newer primary server.
+  kOtherTable,       // The transaction's id names another decision table.
+  kDecisionDeleted,  // The span has ended, so the row may have been deleted.
+  kRowsLost,         // The table may have lost the row, or let it expire.
 };
 
 TRIVET_EXPORT Ruling RuleOn(const Evidence& evidence);

@@ -27,10 +27,13 @@ TRIVET_NAMESPACE_BEGIN
 namespace internal {
 namespace {
 
-// Returns the ids of the rows that can affect RuleOn's result for any of `ids`.
-// The begin and end rows of the spans come first, so that they are read first.
-// A process writes a span's abort rows before its end row, so a reader that has
-// seen the end row also sees the abort rows.
+// Returns the ids of the rows that can affect RuleOn's result for any of `ids`:
+// the transactions' own rows, and the begin and end rows of their spans. A span
+// is a group of one process's transactions; see commit_spans.h.
+//
+// The begin and end rows come first, so that they are read first. A process
+// writes the abort rows of a span's transactions before the span's end row. So
+// a reader that has seen the end row also sees those abort rows.
 std::vector<TxnId> RowsToRead(const std::vector<TxnId>& ids,
                               const std::vector<Evidence>& evidence) {
   std::vector<TxnId> wanted;
@@ -49,7 +52,7 @@ std::vector<TxnId> RowsToRead(const std::vector<TxnId>& ids,
 
 absl::Status AddAges(Database* database, const std::vector<TxnId>& ids,
                      std::vector<Evidence>* all) {
-  std::map<std::string, absl::StatusOr<bool>> is_old;  // By span.
+  std::map<std::string, absl::StatusOr<bool>> is_old;  // By span name.
   for (size_t i = 0; i < ids.size(); ++i) {
     Evidence& evidence = (*all)[i];
     if (evidence.row.has_value() || evidence.span != Evidence::kBegun) continue;
@@ -129,9 +132,9 @@ absl::Status ErrorOfRuling(Ruling ruling, const Database& database,
       ". Put the current data back, or wait if a server is replaying its log. "
       "Otherwise run `trivet txn resolve` without this database: commit if a "
       "database has the transaction's changes, and else abort");
-  // Refer to the runbook only for an unfinished transaction. If a caller merely
-  // asks about a transaction that ended long ago, an operator has nothing to
-  // repair.
+  // Add the link to the operator's repair instructions only for an unfinished
+  // transaction. If a caller merely asks about a transaction that ended long
+  // ago, an operator has nothing to repair.
   return absl::FailedPreconditionError(
       is_unfinished ? WithRunbook(runbook::kCommitPointLost, why) : why);
 }
@@ -141,7 +144,9 @@ absl::Status ErrorOfRuling(Ruling ruling, const Database& database,
 std::vector<absl::StatusOr<Database::DecisionRow>> SettleAll(
     Database* commit_point, const std::vector<TxnId>& ids,
     bool are_unfinished) {
-  constexpr ptrdiff_t kIdsPerRead = 160;  // Each id needs up to three rows.
+  // One read can ask for at most 500 rows. Each id needs up to three rows: its
+  // own row, and the begin and end rows of its span.
+  constexpr ptrdiff_t kIdsPerRead = 160;
   std::vector<absl::StatusOr<Database::DecisionRow>> results;
   absl::StatusOr<std::vector<Evidence>> evidence = std::vector<Evidence>();
   const auto settle = [&](const std::vector<TxnId>& batch) {
@@ -163,8 +168,9 @@ std::vector<absl::StatusOr<Database::DecisionRow>> SettleAll(
       results.emplace_back();
     }
     if (known.empty()) return;
-    // Settle even the transactions whose rows were just read, because those
-    // rows may not be durable yet.
+    // Settling a transaction returns its row only once the row is durable. So
+    // settle even the transactions whose rows were just read, because a row can
+    // be visible before it is durable.
     auto rows = commit_point->SettleDecisionBatch(known);
     for (size_t i = 0; i < known.size(); ++i)
       results[places[i]] = std::move(rows.at(i));

@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Reads and writes the decisions of any number of transactions, in batches.
+// Reads and writes the decisions of any number of transactions, in batches. A
+// decision is a row in the decision table of the transaction's *commit point*;
+// see database.h. If a transaction has no row, RuleOn in decision_rule.h says
+// whether it is safe to abort the transaction.
 
 #ifndef TRIVET_SRC_DATABASES_DECISIONS_H_
 #define TRIVET_SRC_DATABASES_DECISIONS_H_
@@ -35,8 +38,11 @@ void ForEachBatch(const std::vector<T>& items, Use use, ptrdiff_t size = 500) {
 // outcome.
 //
 // Set `are_unfinished` if each transaction has just been seen with a prepared
-// branch or an unfinished row. REQUIRES: for each id, either MayHoldDecision is
-// true, or the transaction's row has been seen in `commit_point`.
+// branch, or with a commit row that is not marked as finished. This function
+// then skips the check of whether a commit row may have expired.
+//
+// REQUIRES: for each id, either MayHoldDecision is true, or the transaction's
+// row has been seen in `commit_point`.
 TRIVET_EXPORT std::vector<absl::StatusOr<Database::DecisionRow>> SettleAll(
     Database* commit_point, const std::vector<TxnId>& ids,
     bool are_unfinished = false);

@@ -1,10 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// ExpiryClock: the clock that decides when request keys and markers expire. It
-// follows the database's clock, but at a limited rate, because a jump of the
-// database's clock would otherwise expire every key at once. ExpiryClock runs
-// at most a tenth faster than real time. At each start of a process, it can
-// also jump ahead by a tenth of the retention.
+// ExpiryClock: the clock that decides when a resource deletes the rows that
+// record its past commits: its request keys and its markers (see
+// sql_markers.h). Such a row expires once it is older than the *retention*.
+//
+// ExpiryClock follows the database's clock, but at a limited rate, because a
+// jump of the database's clock would otherwise expire every row at once.
+// ExpiryClock runs at most a tenth faster than real time. At each start of a
+// process, it can also jump ahead by a tenth of the retention.
 //
 // Thread safety: thread-safe.
 
@@ -35,9 +38,10 @@ class ExpiryClock {
   explicit ExpiryClock(absl::Duration retention)
       : retention_(std::min(retention, absl::Hours(24 * 365 * 1000))) {}
 
-  // Returns the time before which rows have expired. `in_database` is the
-  // database's current time. Unless `tables` is null, this clock's time is
-  // stored in `tables` for the next process.
+  // Returns this clock's time minus the retention. Rows that were written
+  // before the returned time have expired. `in_database` is the database's
+  // current time. Unless `tables` is null, this clock's time is stored in
+  // `tables` for the next process.
   absl::Time Cutoff(absl::Time in_database, Steady::time_point now,
                     SqlMarkers* tables) {
     const std::optional<absl::Time> stored =

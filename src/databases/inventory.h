@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Inventory: everything that transactions have stored in one database, for
-// `trivet txn`.
+// Inventory: the decision tables and logs that trivet's transactions have
+// stored in one database. The command `trivet txn` uses it to find the
+// transactions.
 
 #ifndef TRIVET_SRC_DATABASES_INVENTORY_H_
 #define TRIVET_SRC_DATABASES_INVENTORY_H_
@@ -18,19 +19,23 @@ TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 struct Inventory {
+  // The log of a coordinator or a participant.
   struct Log {
     std::string schema;
-    // Empty if the database user may not list the schema's logs.
+    // The log's name. Empty if the database user may not list the schema's
+    // logs.
     std::string name;
   };
 
-  // The first element uses the schema that the caller asked for. There is one
-  // more element for each other schema that has a decision table.
+  // Objects that access this database, each through one schema. The first
+  // object uses the schema that the caller asked for. There is one more object
+  // for each other schema that has a decision table.
   std::vector<std::unique_ptr<Database>> databases;
   std::vector<Log> logs;
   // The server's other databases in which trivet has prepared branches.
   std::vector<std::string> neighbors;
-  bool is_replica = false;  // If true, the primary may have newer data.
+  // Whether the server is a replica. If so, its primary may have newer data.
+  bool is_replica = false;
 };
 
 }  // namespace internal

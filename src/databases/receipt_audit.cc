@@ -27,7 +27,8 @@ absl::Status ReceiptAudit::Continue(const std::vector<Database*>& reached,
   if (is_complete_ && std::exchange(repeats_, false)) cursors_.clear();
   is_complete_ = true;
   for (Database* const table : tables) {
-    // Skip the table if no other database has receipts that can be checked.
+    // A table's rows hold only the receipts of other databases. So skip the
+    // table if no other database can check receipts.
     if (runs_.size() == runs_.count(table)) continue;
     const RecoveryTime end = now() + std::chrono::seconds(1);
     absl::Status page;
@@ -63,8 +64,8 @@ absl::Status ReceiptAudit::CheckPage(Database* table,
   if (!rows.ok()) return rows.status();
   std::map<std::string, std::multimap<std::string, TxnId>> by_database;
   for (const Database::DecisionRow& row : *rows) {
-    // A damaged row is skipped here. Recovery reports the damage if the row is
-    // unfinished.
+    // A row whose list of receipts is damaged is skipped here. Recovery reports
+    // the damage if the row's commit is not yet marked as finished.
     for (const auto& [name, receipt] :
          DecodeParts(row.parts.value_or("")).value_or(Receipts()))
       by_database[name].emplace(receipt, row.id);

@@ -1,9 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// ReceiptAudit: finds finished commits of which a database has lost a branch,
-// as in a fail-over to a lagging replica. Whenever this object sees a
-// database's server for the first time, or sees that the server has restarted,
-// it checks the receipts in all remaining commit rows.
+// ReceiptAudit: finds transactions that have committed everywhere, but whose
+// changes one database has since lost, as in a fail-over to a lagging replica.
+//
+// Each commit has a row in a decision table. That row has a *receipt* for each
+// prepared branch, by which the branch's database can tell whether the branch
+// has committed. A *pass* of the audit checks the receipts in all remaining
+// commit rows. A new pass starts whenever this object sees a database's server
+// for the first time, or sees that the server has restarted.
 //
 // Thread safety: thread-compatible.
 
@@ -36,7 +40,8 @@ class TRIVET_EXPORT ReceiptAudit {
 
   // Continues the audit for about a second per table. `reached` are the
   // databases that answer, and `tables` are the databases whose decision tables
-  // can be read. Returns the first error.
+  // can be read. Appends the lost branches to `losses`, and returns the first
+  // error.
   absl::Status Continue(const std::vector<Database*>& reached,
                         const std::vector<Database*>& tables,
                         const RecoveryClock& now, std::vector<Loss>* losses);
@@ -44,10 +49,12 @@ class TRIVET_EXPORT ReceiptAudit {
   // Makes the audit check all rows again, once the current pass is complete.
   void Repeat() { repeats_ = true; }
 
-  // Whether recovery must keep expired rows, because rows that the audit has
-  // not checked could still reveal a lost branch. The result is false if only
-  // the very first call of Continue has run out of time. Otherwise short-lived
-  // processes would never delete the rows of a large table.
+  // Whether recovery must keep expired commit rows, because rows that the audit
+  // has not checked could still reveal a lost branch.
+  //
+  // As an exception, the result is false if the first call of Continue has
+  // merely run out of time. A short-lived process makes only that one call, and
+  // would otherwise never delete the rows of a large table.
   bool NeedsRows() const { return needs_rows_ || repeats_; }
 
  private:
@@ -60,8 +67,9 @@ class TRIVET_EXPORT ReceiptAudit {
   absl::Status CheckPage(Database* table, const std::vector<Database*>& reached,
                          std::vector<Loss>* losses);
 
-  // The result of Database::ReadServerRun, for each database whose receipts can
-  // be checked.
+  // For each database whose receipts can be checked, the latest result of
+  // Database::ReadServerRun. A different result means that the server was
+  // restarted or replaced.
   std::map<const Database*, std::string> runs_;
   std::map<const Database*, Cursor> cursors_;
   bool repeats_ = false;

@@ -60,9 +60,11 @@ uint64_t DatabaseRecovery::FinishPrepared(const Outages& outages,
   return once.findings_.recovered;
 }
 
-// Transactions with prepared branches come first, because they keep rows
-// locked. The time for the other transactions is limited, because more prepared
-// branches may become due meanwhile.
+// Recovers the transactions that have waited long enough. Transactions with
+// prepared branches come first, because those branches keep rows locked. The
+// other transactions only have a commit row that is not marked as finished. The
+// time for them is limited, so that they do not delay the next run, which may
+// find more prepared branches.
 void DatabaseRecovery::RecoverDue(Skip skip) {
   constexpr std::chrono::seconds kTimeForOthers(5);
   constexpr ptrdiff_t kBatch = 160;
@@ -97,9 +99,10 @@ void DatabaseRecovery::Recover(const std::vector<TxnId>& ids, Skip skip) {
     if (skip(id)) continue;
     Job& job = jobs.emplace_back(
         Job{id, &survey_.sightings().at(id), databases_.FindCommitPoint(id)});
-    // A PostgreSQL database that was restored from a dump has a new id, so the
-    // transaction's id no longer names it. That database still has its decision
-    // rows, so use the database in which the transaction's row was found.
+    // A transaction's id normally names its commit point. But a PostgreSQL
+    // database that was restored from a dump has a new id, so the search above
+    // finds no database. The restored database still has its decision rows, so
+    // use the database in which the survey found the transaction's row.
     if (job.commit_point == nullptr)
       job.commit_point = databases_.Find(job.sighting->row_in);
     const absl::Status reached =
@@ -145,8 +148,9 @@ void DatabaseRecovery::Decide(Database* commit_point, std::vector<Job>* jobs) {
     Job& job = *own[i];
     const Receipts& prepared = job.sighting->prepared;
     if (!rows[i].ok()) {
-      // These errors mean that the row has expired since the survey, or belongs
-      // to another service. They matter only if the transaction has a prepared
+      // kFailedPrecondition means that the decision row has expired since the
+      // survey. kPermissionDenied means that the row belongs to another
+      // service. These two errors matter only if the transaction has a prepared
       // branch.
       const bool is_out_of_reach =
           absl::IsFailedPrecondition(rows[i].status()) ||
@@ -168,9 +172,11 @@ void DatabaseRecovery::Decide(Database* commit_point, std::vector<Job>* jobs) {
   }
 }
 
-// If this process was paused after its survey, a transaction may have ended
-// meanwhile, and its decision may have expired. So a branch counts as in doubt
-// only if its database still lists it now.
+// Lists the prepared branches again, and removes from `jobs` the branches that
+// have ended. Decide calls this method for the jobs whose decision it could not
+// determine. If this process was paused after its survey, such a transaction
+// may have ended meanwhile, and its decision may have expired. Its branches
+// must then not be reported as in doubt.
 void DatabaseRecovery::DropEndedBranches(const std::vector<Job*>& jobs) {
   if (jobs.empty()) return;
   for (Database* const database : survey_.reached()) {
@@ -264,16 +270,18 @@ void DatabaseRecovery::Finish(const std::string& name, std::vector<Job>* jobs) {
   }
 }
 
-// Marks the rows of the completed commits as finished, and keeps them for
-// kLongRetention. They must stay that long because their span may never get an
-// end row. Also, a caller that has lost the reply to its commit may still ask
-// for the outcome.
+// Marks the commit rows of the successful jobs as finished, and keeps those
+// rows for kLongRetention. The committing process may have crashed before it
+// recorded that these transactions have ended (see commit_spans.h). Recovery
+// would then treat a deleted commit row as an abort. Also, a caller that has
+// lost the reply to its commit may still ask for the outcome.
 void DatabaseRecovery::MarkFinished(Database* commit_point,
                                     std::vector<Job>* jobs) {
   std::vector<Job*> own;
   std::vector<TxnId> ids;
   // The commits that were already marked as finished, but have a prepared
-  // branch again, as after a restore. Their rows must not expire.
+  // branch again, as after a restore. This run could not complete them, so
+  // their rows are marked as unfinished and do not expire.
   std::vector<TxnId> returned;
   for (Job& job : *jobs) {
     if (job.commit_point != commit_point || job.decision != Decision::kCommit)
@@ -298,9 +306,10 @@ void DatabaseRecovery::MarkFinished(Database* commit_point,
   }
 }
 
-// If the audit finds a lost branch, the transaction's commit row is marked as
-// unfinished again. The row then does not expire, and other processes and
-// `trivet txn` report the loss too.
+// Continues the search for lost branches of finished commits. If a branch is
+// lost, the transaction's commit row is marked as unfinished again. The row
+// then does not expire, and other processes and `trivet txn` report the loss
+// too.
 void DatabaseRecovery::Audit() {
   std::vector<ReceiptAudit::Loss> losses;
   const absl::Status status =
@@ -318,9 +327,9 @@ void DatabaseRecovery::Audit() {
   for (const auto& [name, ids] : by_table) {
     findings_.status.health.Update(RetainAll(
         databases_.Find(name), ids, Database::RowRetention::kUnfinished));
-    // Audit again, because RetainAll may have failed, or the process that ran
-    // the transaction may still mark the row as finished and so undo this
-    // change.
+    // Repeat the audit, because the rows may not stay marked as unfinished.
+    // RetainAll may have failed, or the process that ran a transaction may
+    // still mark its row as finished.
     audit_.Repeat();
   }
 }
@@ -348,9 +357,10 @@ void DatabaseRecovery::Report(const TxnId& id, Unfinished::State state,
                               const std::string& database,
                               const absl::Status& error) {
   const Database* const known = databases_.Find(database);
-  // A commit of another service can involve a database that this process does
-  // not have. An error about such a database does not make this process
-  // unhealthy.
+  // A commit of another service can involve a database that was not passed to
+  // this process's Databases. An error about such a database does not count for
+  // Databases::Health, unless this process has seen a prepared branch of the
+  // transaction.
   const bool is_foreign =
       known == nullptr && survey_.sightings().at(id).prepared.empty();
   const absl::Status shown =

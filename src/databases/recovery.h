@@ -4,6 +4,13 @@
 // unfinished, and this process's own transactions in which a step has failed.
 // Any number of processes may run recovery at any time.
 //
+// One *run* of recovery first takes a Survey, which lists the unfinished
+// transactions. For each transaction that has waited long enough, the run reads
+// the decision from the transaction's commit point (see database.h). It then
+// commits or rolls back the prepared branches. Finally, a ReceiptAudit looks
+// for *lost* branches: branches of commits whose changes a database no longer
+// has.
+//
 // Thread safety: thread-compatible.
 
 #ifndef TRIVET_SRC_DATABASES_RECOVERY_H_
@@ -34,8 +41,8 @@ namespace internal {
 class DatabaseRecovery {
  public:
   struct Findings {
-    // `status.health` is the run's first error. The branches' ages in `status`
-    // are as of `time`.
+    // What the run could not finish. `status.health` is the run's first error.
+    // The branches' ages in `status` are as of `time`, when the run began.
     DatabasesStatus status;
     RecoveryTime time;
     std::vector<LostBranch> lost;
@@ -60,16 +67,18 @@ class DatabaseRecovery {
   // next Run uses. Returns the number of transactions that it has finished.
   uint64_t FinishPrepared(const Outages& outages, Skip skip) const;
 
-  // These methods describe the last run. may_delete_rows() is false while a
-  // database is down, for up to kExpiryPauseMax. A lagging replica may replace
-  // that database, and would need the latest decisions.
+  // survey() returns the survey of the last run. may_delete_rows() tells
+  // whether that run allows decision rows to be deleted. It is false while a
+  // database is down, because a lagging replica may replace that database and
+  // need the latest decisions. It is also false while the audit still needs the
+  // rows. In both cases it becomes true after kExpiryPauseMax.
   const Survey& survey() const { return survey_; }
   bool may_delete_rows() const { return may_delete_rows_; }
 
  private:
   using Unfinished = DatabasesStatus::UnfinishedBranch;
 
-  // One transaction of a batch.
+  // The state of one transaction while Recover works on it.
   struct Job {
     TxnId id;
     Sighting* sighting;

@@ -24,8 +24,9 @@ struct RecoverySources {
   std::string process = UniqueId();
 };
 
-// Lets a simulation replace the sources. If the pointer is set, each Databases
-// object that this thread constructs uses a copy of the sources that it points
+// Returns a thread-local pointer, which a simulation sets to supply its own
+// clock and process id. While the pointer is not null, each Databases object
+// that this thread constructs uses a copy of the RecoverySources that it points
 // to.
 TRIVET_EXPORT const RecoverySources*& RecoverySourcesOfThisThread();
 

@@ -56,7 +56,8 @@ std::vector<Problem> ProblemsOf(const DatabasesStatus& status,
          {},
          status.health.code()});
   }
-  // The log shows only the first branch for each event name and database.
+  // Add a Problem for each unfinished branch. If several Problems have the same
+  // name and database, ProblemLog logs only the first.
   for (const UnfinishedPart& branch : status.unfinished) {
     const bool is_mixed = branch.state == UnfinishedPart::kMixed;
     problems.push_back(

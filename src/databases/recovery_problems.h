@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Turns the findings of recovery into the problems to log.
+// Turns the result of a run of recovery into Problems, which ProblemLog writes
+// to the event log.
 
 #ifndef TRIVET_SRC_DATABASES_RECOVERY_PROBLEMS_H_
 #define TRIVET_SRC_DATABASES_RECOVERY_PROBLEMS_H_

@@ -32,8 +32,8 @@ TRIVET_NAMESPACE_BEGIN
 
 // Makes the calls to the resource. A Resource does not allow two calls for the
 // same transaction to overlap, so this class refuses a call while an earlier
-// call for that transaction is running. An earlier call can still be running
-// after its time-out.
+// call for that transaction is running. That can happen because a time-out ends
+// only the wait for a call, not the call itself.
 class ResourceDatabase::Calls : public std::enable_shared_from_this<Calls> {
  public:
   using Pending = internal::PendingResult<absl::StatusOr<Vote>>;
@@ -101,8 +101,9 @@ class ResourceDatabase::Calls : public std::enable_shared_from_this<Calls> {
   std::set<TxnId> running_ ABSL_GUARDED_BY(mu_);
 };
 
-// A resource's branch. Its receipt is "w" followed by the work in base64url, so
-// that recovery can pass the work to Resource::Apply.
+// The resource's part of one transaction. AwaitPrepare returns a receipt, which
+// is stored with the transaction's decision. The receipt is "w" followed by the
+// work in base64url, so that recovery can pass the work to Resource::Apply.
 class ResourceDatabase::Part final : public DatabaseBranch {
  public:
   Part(Calls* calls, std::string work)

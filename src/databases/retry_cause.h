@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Attaches a RetryCause to the error of a branch, as a payload of the
-// absl::Status.
+// Payloads for the absl::Status with which a branch fails. A branch is one
+// database's part of a transaction. The payloads tell whether a retry of the
+// transaction may succeed, and whether the branch may have been prepared.
 
 #ifndef TRIVET_SRC_DATABASES_RETRY_CAUSE_H_
 #define TRIVET_SRC_DATABASES_RETRY_CAUSE_H_
@@ -43,9 +44,9 @@ inline bool MaySucceedLater(const absl::Status& error) {
          error.GetPayload(kNoRefusalPayload).has_value();
 }
 
-// The payload of an error of AwaitPrepare if the branch is not prepared and
-// never will be. When the transaction aborts, it needs no abort row for that
-// branch.
+// This payload on an error of DatabaseBranch::AwaitPrepare says that the branch
+// is not prepared and never will be. Recovery will therefore never find the
+// branch, so the transaction's abort need not be stored for it.
 inline constexpr char kNotPreparedPayload[] = "trivet/not-prepared";
 
 inline absl::Status NeverPrepared(absl::Status error) {

@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// How the built-in stores express a Database::RowRetention in a row's
-// `finished` time.
+// How the built-in databases store a Database::RowRetention. They delete a row
+// of the decision table a day (kDecisionRetention) after the time in its column
+// `finished`. To keep a row for a shorter or longer time, they set that column
+// to a time in the past or the future.
 
 #ifndef TRIVET_SRC_DATABASES_ROW_RETENTION_H_
 #define TRIVET_SRC_DATABASES_ROW_RETENTION_H_
@@ -30,9 +32,9 @@ constexpr int64_t FinishedOffset(
   return (kLongRetention - kDecisionRetention).count();
 }
 
-// Shows the age of a row with the retention kLong. The row is over a day old if
-// its `finished` time is in the future by at most this many seconds. See
-// Database::HasRowOutlivedADay.
+// The threshold for Database::HasRowOutlivedADay. A row that gets the retention
+// kLong has its `finished` time set FinishedOffset() seconds into the future. A
+// day later, that time is only this many seconds in the future.
 inline constexpr int64_t kOffsetAfterADay =
     FinishedOffset() - kDecisionRetention.count();
 

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// SharedCall: lets many threads share the result of one blocking check. A
-// database has only one connection for such checks. Without sharing, each
-// thread would wait for the round trips of all threads ahead of it.
+// SharedCall: lets many threads share the result of one blocking call to a
+// database, such as a check that a table exists. trivet has only one connection
+// to each database for such calls. Without sharing, each thread would wait for
+// the round trips of all threads ahead of it.
 //
 // Thread safety: thread-safe.
 
@@ -24,10 +25,12 @@ namespace internal {
 
 class SharedCall {
  public:
-  // Runs `call`, or returns the result of another thread's call. Another
-  // thread's error is returned only if that thread's call began after this Run
-  // began. The caller may just have fixed the error's cause, so an earlier
-  // error may be outdated. A thread therefore waits for at most two calls.
+  // Runs `call`, or waits for another thread's call and returns its result. A
+  // thread waits for at most two calls.
+  //
+  // If the other thread's call began before this Run, only a success is shared.
+  // An error of that call may be outdated, because the caller may just have
+  // fixed its cause.
   absl::Status Run(absl::FunctionRef<absl::Status()> call) {
     return Share(call, /*takes_earlier_success=*/true);
   }

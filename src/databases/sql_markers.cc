@@ -64,8 +64,9 @@ bool SqlMarkers::CoverTerm(Epoch epoch) {
 
 absl::Status SqlMarkers::BeginTerm(Epoch previous, Epoch epoch,
                                    const std::vector<TxnId>& waivers) {
-  // Check for a recorded loss first, because applying `waivers` below would
-  // erase the evidence of the loss.
+  // First check whether an earlier audit has found a loss that still exists.
+  // The code below may reset the counts of commits, which are the evidence of
+  // that loss.
   for (const std::string& coordinator : Coordinators()) {
     absl::Status status = CheckNoStoredLoss(coordinator, Of(coordinator));
     if (absl::IsDataLoss(status)) return status;
@@ -200,9 +201,10 @@ void SqlMarkers::AddMarker(TxnNumber number) {
   InsertMarker(number, dialect_.now);
 }
 
-// A marker that records a loss is identified by its date, which is in the year
-// 9999. It never expires by itself. DeleteExpired deletes it when a marker with
-// a higher transaction number expires.
+// Adds a marker for a lost commit that an operator has accepted. Such a marker
+// is recognized by its date, which is in the year 9999, so it never expires by
+// itself. DeleteExpired deletes it when a marker with a higher transaction
+// number expires.
 void SqlMarkers::AddMarkerOfLoss(TxnNumber number) {
   InsertMarker(number, absl::StrCat(dialect_.from_unix, "(253370764800)"));
 }

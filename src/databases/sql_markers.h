@@ -1,8 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// SqlMarkers: reads and writes one participant's rows in the tables
-// trivet_marker, trivet_tally and trivet_term, in PostgreSQL or SQLite. The
-// manual describes the columns.
+// SqlMarkers: reads and writes the rows by which one participant notices a lost
+// commit, in PostgreSQL or SQLite. The rows are in three tables.
+//
+// trivet_marker has the *markers*. A marker is a row with a transaction's id,
+// which commits together with the participant's changes.
+//
+// trivet_tally has a row for each coordinator. That row has a transaction
+// number, the *horizon*, and the count of the commits below the horizon. Only
+// markers below the horizon may be deleted.
+//
+// trivet_term has the epoch of the last *term* in which markers were turned on.
+// A term is the time during which one process serves as the participant.
 //
 // Thread safety: thread-compatible.
 
@@ -29,12 +38,14 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
+// The parts of the SQL that differ between PostgreSQL and SQLite.
 struct SqlDialect {
   std::string prefix;  // Precedes each table's name.
   std::string (*literal)(std::string_view text);
   // The SQL for the current time, in the type of trivet_marker.committed.
   const char* now;
-  // The SQL function that converts Unix seconds to the type of that column.
+  // The SQL function that converts Unix seconds to the type of
+  // trivet_marker.committed.
   const char* from_unix;
   const char* age;  // The SQL for a marker's age in whole seconds.
   // Returns the participant's prepared branches.
@@ -52,12 +63,15 @@ class TRIVET_EXPORT SqlMarkers final : public MarkerTables,
         participant_(dialect->literal(participant)) {}
 
   // Records that the participant writes markers in the term with `epoch`.
-  // `previous` is the epoch of the participant's previous term. See
-  // Resource::FenceWithMarkers. Returns only OK or kDataLoss.
+  // `previous` is the epoch of the participant's previous term. If that term
+  // wrote no markers, `waivers` tells which transactions audits must skip; see
+  // Resource::FenceWithMarkers. Returns kDataLoss if an earlier audit has found
+  // a loss that still exists, and otherwise OK.
   absl::Status BeginTerm(Epoch previous, Epoch epoch,
                          const std::vector<TxnId>& waivers);
 
-  // These methods read and write the stored time of ExpiryClock.
+  // These methods read and write the time that ExpiryClock stores in
+  // trivet_term for the next process.
   std::optional<absl::Time> ReadClock();
   void WriteClock(absl::Time time);
 

@@ -1,6 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The votes and errors that PostgresResource and SqliteResource share.
+// The votes and errors that PostgresResource and SqliteResource share. A *vote*
+// is a resource's answer when it is asked to prepare its *branch*, which is its
+// part of a transaction. A no vote is a *refusal* if a retry would not help.
+// All retries of a request have the same *request key*, which the resource
+// stores so that the request commits only once.
 
 #ifndef TRIVET_SRC_DATABASES_SQL_VOTES_H_
 #define TRIVET_SRC_DATABASES_SQL_VOTES_H_
@@ -24,8 +28,8 @@ namespace internal {
 template <typename T>
 using ResourceDone = absl::AnyInvocable<void(T) &&>;
 
-// Expired keys are deleted in batches of this size, so that branches can run
-// between the batches.
+// Expired request keys and markers (see sql_markers.h) are deleted in batches
+// of this size, so that branches can run between the batches.
 inline constexpr int kKeysPerSweep = 1000;
 
 inline absl::Status CheckKeyRetention(absl::Duration retention) {
@@ -40,8 +44,9 @@ inline Vote VoteWith(Vote::Kind kind, std::string result) {
 }
 
 // The vote after one of trivet's own statements has failed. The vote allows a
-// retry. It must not be a refusal, because a request with the same key may
-// already have committed.
+// retry. It must not be a refusal: a refusal tells the caller that the request
+// has failed for good, but an earlier try with the same request key may have
+// committed.
 inline Vote VoteRetry(const absl::Status& why) {
   return {Vote::kNo, std::string(why.message())};
 }
@@ -62,9 +67,9 @@ inline Vote VoteAgainst(Vote::Obstacle obstacle, std::string reason) {
   return vote;
 }
 
-// The vote for a branch that has waited in the queue for `patience`. If the
-// branch began now, its transaction would probably time out, and the branch
-// would hold row locks until the time-out.
+// The vote for a branch that has waited in the resource's queue for longer than
+// `patience`. If the branch began now, its transaction would probably time out,
+// and the branch would hold row locks until the time-out.
 inline Vote VoteOverloaded(absl::Duration patience) {
   return VoteAgainst(
       Vote::kOverload,
@@ -76,8 +81,9 @@ inline absl::Status KeyInProgress() {
   return absl::UnavailableError(Resource::kKeyInProgress);
 }
 
-// The vote for a branch that already has a marker, or whose transaction number
-// is below the horizon in trivet_tally.
+// The vote for a branch that must not run, because it may already have
+// committed. Either the branch has a marker, or its transaction is so old that
+// its marker may have been deleted; see sql_markers.h.
 inline Vote VoteTooLate() {
   return {Vote::kNo, "the data is already past this transaction"};
 }
@@ -89,13 +95,15 @@ inline std::string SweepWarning(const absl::Status& why) {
          why.ToString();
 }
 
-// The vote for a branch whose transaction has aborted. This vote is never sent
-// to the coordinator.
+// The vote for a branch whose transaction has aborted before the branch was
+// prepared. This vote is never sent to the coordinator.
 inline Vote VoteAborted() {
   return VoteAgainst(Vote::kConflict, "the transaction has aborted");
 }
 
-// The vote for a request whose key has already committed.
+// The vote for a request whose request key has already committed. If the work
+// is the same as in that commit, the vote carries that commit's `result`.
+// Otherwise the vote is a refusal.
 inline Vote VoteRepeated(bool is_same_work, std::string result) {
   if (is_same_work) return VoteWith(Vote::kReadOnly, std::move(result));
   return VoteNo(absl::AlreadyExistsError(Resource::kOtherWork));
@@ -105,8 +113,8 @@ inline absl::Status Deposed() {
   return absl::AbortedError("the resource is fenced at another epoch");
 }
 
-// The error for a call that is made before either Fence or JoinDatabases has
-// been called.
+// The error for a call that is made before either Resource::Fence or
+// Resource::JoinDatabases has been called.
 inline absl::Status NotFenced() {
   return absl::AbortedError(
       "the resource has no epoch; a wrapper around it must forward Fence and "
@@ -118,12 +126,14 @@ inline absl::Status NotMarking() {
 }
 
 // A resource in a DatabaseTransaction has no participant, so the resource
-// stores this text in place of a participant's name. The resource's epoch is
-// always kDatabaseEpoch. The epoch need not rise to fence off earlier
-// processes, because the commit point decides each transaction.
+// stores this text in place of a participant's name.
 inline std::string ParticipantOf(const std::string& database) {
   return "the ResourceDatabase " + database;
 }
+// The fixed epoch of a resource in a DatabaseTransaction. A participant raises
+// its resource's epoch to lock out earlier processes. That is not needed here,
+// because all processes take each transaction's decision from the same database
+// row.
 inline constexpr Epoch kDatabaseEpoch = 1;
 
 }  // namespace internal

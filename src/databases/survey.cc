@@ -30,12 +30,14 @@ absl::Status Survey::Take(RecoveryTime now, const Outages& outages) {
       std::all_of(sightings_.begin(), sightings_.end(),
                   [](const auto& entry) { return entry.second.is_due; }))
     return status;
-  // A commit row is normally due for recovery once two surveys have seen it. A
-  // short-lived process gets no second run of recovery, so its first survey
-  // scans twice. The two scans follow each other at once, so the process that
-  // wrote a row may still be working on it. A row therefore becomes due here
-  // only if none of its branches is still prepared, because only such a row is
-  // safe to finish while that process runs.
+  // A commit row becomes due once two scans have seen it, normally in two runs
+  // of recovery. A short-lived process gets no second run, so its first survey
+  // scans twice.
+  //
+  // These two scans follow each other at once, so the process that wrote a row
+  // may still be committing the transaction's branches. It is safe to finish
+  // such a commit only if none of its branches is still prepared. The loop
+  // below keeps the second scan from making any other row due.
   status = Scan(now, outages);
   for (auto& [id, sighting] : sightings_) {
     if (sighting.prepared.empty() && !HasNoBranchLeft(id, sighting))
@@ -96,7 +98,9 @@ absl::Status Survey::ScanBranches(Database* database) {
     // Skip a branch that does not belong to a DatabaseTransaction.
     if (CommitPointOf(branch.id).empty()) continue;
     listed.insert(branch.id);
-    // A negative age means that the server's clock was set back.
+    // Skip a branch that is younger than `patience_`. A negative age means that
+    // the server's clock was set back. Its absolute value is compared, so that
+    // a large jump of that clock does not delay the branch's recovery.
     const absl::Duration age = branch.age.value_or(patience_);
     if (absl::AbsDuration(age) < patience_) {
       next_due_ = std::min(next_due_, patience_ - age);
@@ -112,9 +116,10 @@ absl::Status Survey::ScanBranches(Database* database) {
 
 absl::Status Survey::ScanRows(Database* database) {
   const auto rows = database->ReadDecisions(nullptr);
-  // If this process has never had the right to read the table, the table
-  // belongs to another service, and the denial is no error. If a commit or a
-  // branch does need the table, the error is reported then.
+  // If this process has never had the right to read the decision table, the
+  // table belongs to another service, and the denial is no error. If this
+  // process later needs the table to commit or to recover a branch, that step
+  // reports the error.
   if (absl::IsPermissionDenied(rows.status()) &&
       once_readable_.count(database) == 0)
     return absl::OkStatus();

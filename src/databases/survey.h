@@ -3,6 +3,11 @@
 // Survey: lists the unfinished transactions in all databases, for recovery. It
 // writes nothing.
 //
+// A *scan* reads each database's prepared branches, and the commit rows in its
+// decision table that are not marked as finished. A transaction is *due* once
+// recovery should finish it: one of its branches has been prepared for
+// `patience`, or two scans have seen its commit row.
+//
 // Thread safety: thread-compatible.
 
 #ifndef TRIVET_SRC_DATABASES_SURVEY_H_
@@ -32,19 +37,22 @@ using Outages = std::map<const Database*, absl::Status>;
 // What the survey has seen of one transaction.
 struct Sighting {
   absl::Duration age;
-  // The databases in which the transaction has a branch that has been prepared
-  // for long enough to be recovered.
+  // The ids of the databases in which the transaction has a prepared branch
+  // that is at least `patience` old, or of unknown age. The ids are the map's
+  // keys, and its values are empty.
   Receipts prepared;
   // The id of the database that has the transaction's unfinished commit row.
   std::string row_in;
-  std::string parts;  // The PARTS of that row; see decision_format.h.
+  // That commit row's list of branches and receipts; see decision_format.h.
+  std::string parts;
   bool is_due = false;
-  // The transaction's lost branches, by database id. They are carried over to
-  // the next survey, because the evidence of a loss may disappear from the
+  // The databases that have lost their branch of this commit, each by its id
+  // and with the error that shows the loss. The entries are carried over to the
+  // next survey, because the evidence of a loss may disappear from the
   // database.
   std::map<std::string, absl::Status> lost;
-  // The databases for which this run has found a stored row that records the
-  // loss; see LossRow.
+  // The ids of the databases in `lost` whose loss is already recorded in a row
+  // of the decision table; see LossRow. Recovery fills this set in each run.
   std::set<std::string> stored_losses;
 };
 
@@ -63,14 +71,16 @@ class Survey {
 
   std::map<TxnId, Sighting>& sightings() { return sightings_; }
   const std::map<TxnId, Sighting>& sightings() const { return sightings_; }
+  // The databases that have answered.
   const std::vector<Database*>& reached() const { return reached_; }
   // The databases whose decision tables could be read.
   const std::vector<Database*>& tables() const { return tables_; }
   // The time until the next prepared branch is old enough to be recovered.
   absl::Duration next_due() const { return next_due_; }
 
-  // Returns why the survey has not reached the database with `id`, or OK.
-  // `database` is null if this process has no database with that id.
+  // Returns OK if the survey has reached the database with `id`, and otherwise
+  // an error that says why not. Pass that database as `database`, or null if
+  // this process has no database with that id.
   absl::Status CheckReached(const Database* database,
                             const std::string& id) const;
 
