@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Locks: distributed locks in the store that a URL names. A Locks object owns
-// its threads and its connection to the store.
+// its threads and its connection to the store. A lock is held as a *lease*,
+// which expires after a time to live (ttl) unless trivet renews it.
 //
 //   const auto locks = Locks::Open("redis://redis.internal");
 //   if (!locks.ok()) return locks.status();
@@ -57,13 +58,15 @@ class TRIVET_EXPORT HeldLock {
   HeldLock(const HeldLock&) = delete;
   HeldLock& operator=(const HeldLock&) = delete;
 
-  // Returns the token to pass to every resource that you write to.
+  // Returns the lease's fencing token. Pass it with every write to a resource,
+  // so that the resource can refuse the writes of a former holder.
   FencingToken fencing_token() const { return lease_.fencing_token(); }
 
   // Returns OK while the lease is valid; see Lease::CheckHeld.
   absl::Status CheckHeld() const { return lease_.CheckHeld(); }
 
-  // Returns this holder's slot of a shared lock; see Lease::slot.
+  // For a shared lock, returns a number that none of the lock's other holders
+  // has. For an exclusive lock, returns -1. See Lease::slot.
   int slot() const { return lease_.slot(); }
 
   // Returns true if the work should return now. A stop is requested when the
@@ -188,9 +191,10 @@ class TRIVET_EXPORT Locks {
   absl::Status RunShared(std::string_view lock, absl::Duration timeout,
                          Work work, int limit = kSharedHoldersMax);
 
-  // Of all callers in one `period`, only one runs `work`. Returns true if this
-  // call ran the work. Fails like RunLocked and LockClient::LockOncePer. If
-  // `options.until_success` is set, it can also fail like Lease::MarkDone.
+  // Runs a periodic job: of all callers for `lock` in one `period`, only one
+  // runs `work`. Returns true if this call ran the work. Fails like RunLocked
+  // and LockClient::LockOncePer. If `options.until_success` is set, it can also
+  // fail like Lease::MarkDone.
   absl::StatusOr<bool> RunOncePer(std::string_view lock, absl::Duration period,
                                   absl::Duration timeout, Work work,
                                   const OnceOptions& options = {});
@@ -241,7 +245,9 @@ class TRIVET_EXPORT Locks {
                               absl::StatusOr<std::optional<Lease>> taken,
                               Work work, bool until_success);
 
-  // `until_success` has a value only for RunOncePer and RunAtMostEvery.
+  // RunWithLease runs `work` through RunWork, and then releases `lease`. In
+  // both methods, `until_success` is the field of OnceOptions if the caller is
+  // RunOncePer or RunAtMostEvery, and otherwise nullopt.
   absl::Status RunWithLease(Lease lease, internal::StopState& stop, Work work,
                             std::optional<bool> until_success = std::nullopt);
   absl::Status RunWork(const Lease& lease, internal::StopState& stop, Work work,

@@ -2,9 +2,10 @@
 //
 // Partitions: divides numbered pieces of work evenly among the live processes.
 //
-// Each partition is an ordinary lock, and has a lock's guarantees. Use
-// Partitions if no data has to move between processes along with the work. See
-// src/manual/locks/partitions.md.
+// Each piece is called a partition. A process owns a partition while it holds
+// an ordinary lock for that partition, so a partition has a lock's guarantees.
+// Use Partitions if no data has to move between processes along with the work.
+// See src/manual/locks/partitions.md.
 //
 // Thread safety: thread-safe. Start, AwaitStop and the destructor block, so do
 // not call them on a thread of Locks::executor(). A forked child owns no
@@ -27,7 +28,8 @@ TRIVET_NAMESPACE_BEGIN
 
 class TRIVET_EXPORT Partitions {
  public:
-  // Each partition needs a thread and a lease in the process that owns it.
+  // The maximum number of partitions. Each partition needs a thread and a lease
+  // in the process that owns it.
   static constexpr int kCountMax = 1024;
   // At most this many processes get partitions. Any further process waits until
   // one of them stops.
@@ -62,7 +64,8 @@ class TRIVET_EXPORT Partitions {
   // Waits until Locks::RequestStop is called.
   void AwaitStop() const;
 
-  // Does no I/O. Returns OK, or an error in these cases:
+  // Reports this process's health, without I/O. Returns an error in these
+  // cases:
   // * Requests to the store are failing.
   // * The work of a partition ignores a request to stop.
   // * The work of a partition has failed, and has not been called again yet.

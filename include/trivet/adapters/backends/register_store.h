@@ -2,7 +2,7 @@
 //
 // RegisterStore: gives a store of your own a URL scheme. Locks::Open,
 // OpenLockBackend and OpenVersionedStore then open it like trivet's stores.
-// src/manual/stores/own-store.md shows a whole store.
+// src/manual/stores/own-store.md has a complete example.
 
 #ifndef TRIVET_ADAPTERS_BACKENDS_REGISTER_STORE_H_
 #define TRIVET_ADAPTERS_BACKENDS_REGISTER_STORE_H_
@@ -58,8 +58,8 @@ struct StoreType {
   // A letter, then letters, digits, '+', '-' and '.'. Case is ignored.
   std::string scheme;
 
-  // Opens the store's registers, which are its keys with compare-and-set. This
-  // function may be empty if the store has only locks.
+  // Opens the store's registers. A register is a value that changes only by
+  // compare-and-set. This function may be empty if the store has only locks.
   std::function<absl::StatusOr<std::unique_ptr<VersionedStore>>(
       const StoreUrl& url)>
       open_registers;

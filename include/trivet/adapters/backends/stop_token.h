@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// StopTokenOf: connects work under a lock to code that takes a std::stop_token.
-// Declares nothing before C++20.
+// StopTokenOf: lets a function that runs under a lock (the work; see HeldLock)
+// call code that takes a std::stop_token. This header declares nothing before
+// C++20.
 
 #ifndef TRIVET_ADAPTERS_BACKENDS_STOP_TOKEN_H_
 #define TRIVET_ADAPTERS_BACKENDS_STOP_TOKEN_H_
