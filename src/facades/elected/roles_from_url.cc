@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The Start methods that take a store's URL. They are in a file of their own,
-// because a program that uses them links the adapters of all stores.
+// ElectedCoordinator::Start and ElectedParticipant::Start, which take a store's
+// URL. They are in a file of their own, because a program that uses them links
+// the adapters of all stores.
 
 #include <filesystem>
 #include <functional>

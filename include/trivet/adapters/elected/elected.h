@@ -1,18 +1,23 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// ElectedCoordinator and ElectedParticipant: a coordinator or participant,
-// called a *role*, that is elected among several processes and reopened after
-// failures.
+// ElectedCoordinator and ElectedParticipant: a coordinator or a participant of
+// two-phase commit that is elected among several processes, and is reopened
+// after failures. A coordinator or participant is called a *role*. Each role
+// has a name and a durable log. A participant also has a *resource*, which is
+// the data that it changes.
 //
 // Start the role in each process that may run it, with the same name and store.
 // Each of these processes is a *candidate*. The candidate that gets the role's
-// lease claims the role's log and serves. The time for which it serves is a
+// lease opens the role's log and serves. The time for which it serves is a
 // *term*. The other candidates are *standbys*.
 //
 // If the serving candidate loses the lease or a write fails, it closes the
 // role, releases the lease and tries to get the lease again. After kDataLoss it
-// stops for good. Safety does not depend on the lease: the log's epochs and the
-// resource's fence refuse the writes of an earlier term. See
+// stops for good.
+//
+// Safety does not depend on the lease. Each term has a higher number, its
+// *epoch*, than the terms before it. The log and the resource (see
+// Resource::Fence) refuse writes from an earlier epoch. See
 // src/manual/transactions/across-services.md.
 //
 // Thread safety: thread-safe. Each candidate opens its role on a thread of its
@@ -68,8 +73,10 @@ struct RoleStore;
 //
 // The transport is an InProcessTransport, a GrpcTransport, or your own class
 // with the methods Register(role, receiver) and Unregister(role). The role
-// calls these methods on its own thread. If the transport calls a receiver
-// after Unregister, the receiver drops the envelope.
+// calls these methods on its own thread. A receiver is the function to which
+// the transport passes a role's envelopes, which are batches of messages. If
+// the transport calls a receiver after Unregister, the receiver drops the
+// envelope.
 struct RoleNetwork {
   using Receiver = absl::AnyInvocable<void(Envelope) const>;
   using CallDone = absl::AnyInvocable<void(std::string reply) &&>;
@@ -97,7 +104,9 @@ struct RoleNetwork {
   // True if the transport reaches no other process. A participant on such a
   // transport serves only in the process in which its coordinator is elected.
   bool is_in_process;
-  // These two functions are set only for a transport that has RouteCalls and
+  // `route_calls` registers the handler for the calls that CoordinatorClients
+  // send to a role. `connect_all` makes the transport connect to all its peers.
+  // Both are set only if the transport has the methods RouteCalls and
   // ConnectToAllPeers, as GrpcTransport does.
   std::function<void(const std::string& role, CallHandler handler)> route_calls;
   std::function<void()> connect_all;
@@ -139,15 +148,15 @@ struct ElectedOptions {
   std::string store;
 
   // If true, Start creates a missing log. For a file: URL it also creates
-  // FOLDER, but not FOLDER's parents. You may leave this set in production.
-  // src/manual/transactions/across-services.md describes what then happens if
-  // the URL is wrong.
+  // FOLDER, but not FOLDER's parents. You may leave this option set in
+  // production. If the URL is wrong, Start then creates an empty log;
+  // src/manual/transactions/across-services.md describes the consequences.
   bool create = false;
 
-  // If set, the election uses these Locks in place of `store`, for example
-  // Locks on Redis. The role is safe with every lock backend. The Locks must
-  // outlive the role. Locks::RequestStop stops the role, and a signal handler
-  // may call it.
+  // If set, the role's lease is taken through these Locks, for example Locks on
+  // Redis, and `store` keeps only the log. The role is safe with every lock
+  // backend. The Locks must outlive the role. Locks::RequestStop stops the
+  // role, and a signal handler may call it.
   Locks* locks = nullptr;
 
   // How long a candidate waits after a term before it tries to get the lease
@@ -186,17 +195,19 @@ struct ElectedOptions {
   // It must return kNotFound if the log is missing and `create` is false.
   //
   // With `open_log`, the election uses `locks` if that is set, and otherwise
-  // `store`, which may be the URL of any lock store. If the log's
-  // LogStore::IsShared is false, you may leave both `locks` and `store` unset.
-  // In that case, the function must return kFailedPrecondition while another
-  // process has the log open.
+  // `store`, which may be the URL of any lock store. You may leave both `locks`
+  // and `store` unset if only one process at a time can open the log, so that
+  // its LogStore::IsShared is false. The candidate that opens the log is then
+  // elected. In that case, the function must return kFailedPrecondition while
+  // another process has the log open.
   //
   // Start calls the function once. The role's thread calls it again before each
   // term. After the term, the role drops its pointer to the log, possibly while
-  // appends are pending. You may keep the log and return it again. Return a
-  // separate log for each `name`, because a role may open two logs. If a
-  // participant's resource reports a Resource::Identity::place, the participant
-  // also opens a log named NAME.home.
+  // appends are pending. You may keep the log and return it again.
+  //
+  // Return a separate log for each `name`, because a role may open two logs. If
+  // a participant's resource reports its location in Resource::Identity::place,
+  // the participant records that location in a second log, NAME.home.
   using OpenLog = std::function<absl::StatusOr<std::shared_ptr<LogStore>>(
       const std::string& name, bool create)>;
   OpenLog open_log = nullptr;
@@ -232,8 +243,10 @@ class TRIVET_EXPORT ElectedRole {
   absl::Status Health() const;
 
   // Returns true if this candidate is waiting for another candidate to stop
-  // serving, and this candidate's data and certificate passed their last check.
-  // A process is healthy if IsStandby() is true or Health() is OK.
+  // serving, and could take over. Such a candidate regularly checks its TLS
+  // certificate and, for a participant, its data. IsStandby is false if the
+  // latest check has failed. A process is healthy if IsStandby() is true or
+  // Health() is OK.
   bool IsStandby() const;
 
   // Waits up to `timeout` until this candidate serves or has stopped for good.
@@ -288,19 +301,23 @@ class TRIVET_EXPORT ElectedCoordinator final : public ElectedRole {
       std::function<void(const TxnId&)> on_untold = nullptr);
 
   // Like Start, but `elected.open_log` must be set and `elected.store` must be
-  // empty. Use it to avoid loading the stores' client libraries: Start needs
-  // the CMake target trivet::elected, but the rest of this header needs only
-  // trivet::roles.
+  // empty. Use StartOnOwnLog to avoid loading the stores' client libraries:
+  // Start needs the CMake target trivet::elected, but the rest of this header
+  // needs only trivet::roles.
   static absl::StatusOr<std::unique_ptr<ElectedCoordinator>> StartOnOwnLog(
       RoleNetwork network, std::string name, ElectedOptions elected,
       CoordinatorOptions options = {},
       std::function<void(const TxnId&)> on_untold = nullptr);
 
-  // Runs `branches` with the request key `key` (see RunOptions) until they
-  // commit or are refused. It retries after time-outs and across terms. On a
-  // standby, it waits until this candidate is elected. The Outcome is either a
-  // commit with its results or a refusal, so an OK status does not mean that
-  // the request has committed.
+  // Runs `branches` as one transaction, until the transaction commits or a
+  // participant refuses it. A branch is one participant's part of the
+  // transaction. `key` is the request key: all attempts with the same key
+  // commit at most once; see RunOptions.
+  //
+  // RunOnce retries after time-outs and across terms. On a standby, it waits
+  // until this candidate is elected. The Outcome is either a commit with its
+  // results or a refusal, so an OK status does not mean that the request has
+  // committed.
   //
   // After these errors the request may have committed. Repeat it with the same
   // key, on any candidate:
@@ -332,8 +349,9 @@ class TRIVET_EXPORT ElectedCoordinator final : public ElectedRole {
       const std::string& key, const std::vector<Branch>& branches,
       absl::Duration timeout);
 
-  // Like RunOnce and RunOnceOrError, but take the request key and the trace
-  // from `options`. `options.prepare_timeout` limits each attempt.
+  // Like RunOnce and RunOnceOrError, but these methods take the request key and
+  // the tracing context from `options`. `options.prepare_timeout` limits each
+  // attempt.
   absl::StatusOr<Outcome> RunOnceWith(const RunOptions& options,
                                       const std::vector<Branch>& branches,
                                       absl::Duration timeout);
@@ -343,11 +361,11 @@ class TRIVET_EXPORT ElectedCoordinator final : public ElectedRole {
 
   // Asks `participant` whether `key` has committed, and runs no work. Returns
   // the result that the participant has stored for the key, or nullopt if the
-  // key has not committed. LookUp waits while a branch with the key is
-  // prepared. LookUp does not cancel a RunOnce whose branch has not reached the
-  // participant yet, so the key can still commit later. Fails like RunOnce, or
-  // with kUnimplemented if the participant's resource does not implement
-  // FindKey.
+  // key has not committed. If the participant has prepared a branch with the
+  // key, LookUp waits for that branch's outcome. LookUp does not cancel a
+  // RunOnce whose branch has not reached the participant yet, so the key can
+  // still commit later. Fails like RunOnce, or with kUnimplemented if the
+  // participant's resource does not implement FindKey.
   absl::StatusOr<std::optional<std::string>> LookUp(
       const std::string& key, const std::string& participant,
       absl::Duration timeout);
@@ -374,9 +392,9 @@ class TRIVET_EXPORT ElectedCoordinator final : public ElectedRole {
 
   // Handles one call of a CoordinatorClient that has arrived over your own
   // network. With a GrpcTransport, you need not call this. `call` has the bytes
-  // that the client passed to its Carrier. `caller` is the sender's name, which
-  // you must have authenticated. ServeCall checks the name against
-  // ElectedOptions::callers.
+  // that the client gave to its CoordinatorClient::Carrier to send. `caller` is
+  // the sender's name, which you must have authenticated. ServeCall checks the
+  // name against ElectedOptions::callers.
   //
   // ServeCall does not block. It passes the bytes of the reply to `done`, even
   // if the call has failed. `done` runs on any thread or inside ServeCall, and
