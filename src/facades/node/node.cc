@@ -66,8 +66,9 @@ class NodeRole : public std::enable_shared_from_this<NodeRole> {
     return health;
   }
 
-  // The first call starts the drain. Later calls do nothing, and their callers
-  // wait for the same drain.
+  // Starts the drain, in which the role refuses new work and finishes its
+  // transactions. Later calls do nothing, and their callers wait for the same
+  // drain in AwaitDrain.
   void StartDrain() {
     if (is_draining_.exchange(true)) return;
     Use([this](auto& role) {
@@ -132,8 +133,9 @@ class Node::Impl : public internal::ForkGuard {
         executor_(std::move(executor)),
         transport_(std::move(transport)) {}
 
-  // Calls `open` with `log`. If `log` is null, opens the role's file log and
-  // passes that instead.
+  // Adds the role `name`, which `open` creates from a log. `open` gets `log`,
+  // or the role's file log if `log` is null. `member` is the field of NodeRole
+  // that will own the role.
   template <typename Role, typename OpenRole>
   absl::StatusOr<Role*> Add(const std::string& name, LogStore* log,
                             std::unique_ptr<Role> NodeRole::*member,
@@ -166,8 +168,8 @@ class Node::Impl : public internal::ForkGuard {
 
   // The role stays in `roles_` until it is destroyed, so that Add and Remove on
   // other threads can wait for the destruction. The mutex is not held
-  // meanwhile, because the destructor waits for user code, and that code may
-  // call Health.
+  // meanwhile, because the role's destructor waits for user code. That code may
+  // call Node::Health, which needs the mutex.
   void Remove(const std::string& name) {
     std::shared_ptr<NodeRole> role;
     {

@@ -50,13 +50,14 @@ TRIVET_NAMESPACE_BEGIN
 
 // A node's logs, network and threads.
 struct NodeOptions {
-  // Each role's log is in DIRECTORY/ROLE. Not needed if you supply all logs.
+  // Each role's log is in DIRECTORY/ROLE. You may leave this field empty if you
+  // pass a log to each call of AddParticipant and AddCoordinator.
   std::string directory;
 
   // If true, missing logs are created. `directory` is created too, but its
-  // parents are not. Set this only for the node's first start. If it stays set
-  // and the disk is not mounted, the node starts with empty logs, without the
-  // votes and decisions that it has made.
+  // parents are not. Set this only for the node's first start. If the option
+  // stays set and the disk is not mounted, the node starts with empty logs. It
+  // has then forgotten its earlier votes and decisions.
   bool create_logs = false;
 
   GrpcTransportOptions net;
@@ -91,8 +92,8 @@ class TRIVET_EXPORT Node {
   // Like the methods above, but the role uses your `log`, which must outlive
   // the role. For example, pass a log in PostgreSQL or etcd that the role
   // shares with standby processes. If a participant has standbys, its
-  // `resource` must implement Resource::Fence. Otherwise Participant::Status
-  // shows a warning.
+  // `resource` must implement Resource::Fence. If the resource does not
+  // implement Fence, Participant::Status shows a warning.
   absl::StatusOr<Participant*> AddParticipant(const std::string& name,
                                               Resource* resource,
                                               const ParticipantOptions& options,
@@ -140,7 +141,8 @@ struct CoordinatorClientOptions {
 
   // The name under which this front end calls. It must be listed in the
   // coordinator's ElectedOptions::callers. Several front ends may use the same
-  // name. With `tls`, the front end's certificate must have it as a DNS name.
+  // name. If `tls` is set, the front end's certificate must list this name as a
+  // DNS name.
   std::string caller;
 
   // These fields have the same meaning as in GrpcTransportOptions. If the TLS
