@@ -3,13 +3,15 @@
 // DrainingBackend: owns a backend, and lets the last releases of locks finish
 // before it destroys the backend. Otherwise a process that exits right after
 // dropping a Lease, or after a failed wait, could leave locks held for their
-// ttl. The LockClient is already destroyed during that wait, so this class
-// itself retries a release that fails, for example during a fail-over.
+// ttl. The destructor waits for these releases. By then, the LockClient that
+// used the backend is destroyed. So this class itself retries a release that
+// fails, for example during a fail-over.
 //
 // Some stores keep a queue of waiters. A queue entry that this process leaves
-// behind would later get the lock, and could hold it until the process's
-// session expires. So this class waits longer for such a store, which gives the
-// backend time to switch to another server.
+// behind would later get the lock, and could hold it until the store ends the
+// process's session. So the destructor waits longer for such a store. If a
+// server has failed, the backend then has time to send the release to another
+// server.
 //
 // Thread safety: thread-safe.
 
@@ -68,10 +70,10 @@ class DrainingBackend final : public LockBackend {
                      problem});
   }
 
-  // Call it before destroying the LockClient. The client's last release may
-  // reach the store before the Acquire that it should undo, and the lock would
-  // then stay held. So after Close, this class sends another release after each
-  // successful reply to an Acquire.
+  // Call Close before destroying the LockClient. The client undoes an
+  // unanswered Acquire by sending a release. That release may reach the store
+  // before the Acquire does, and the lock would then stay held. So after Close,
+  // this class sends another release after each successful reply to an Acquire.
   void Close() { is_closed_ = true; }
 
   LockBackend* inner() const { return backend_.get(); }
@@ -137,9 +139,10 @@ class DrainingBackend final : public LockBackend {
 
   bool MayBeQueued() const { return has_queue_ && may_hold_; }
 
-  // Records a failed release, so that Drain can repeat it. Failures from
-  // shortly before Close are kept too. An exiting process cancels its waits for
-  // locks just before Close, and each cancelled wait sends a release.
+  // Records a failed release, so that Drain can repeat it. A failure from
+  // before Close is kept too, but only for kRepeatFor. The reason is that an
+  // exiting process cancels its waits for locks just before Close, and each
+  // cancelled wait sends a release that may fail.
   void AddFailure(const LeaseKey& key, const absl::Status& why) {
     constexpr size_t kEarlyFailuresMax = 1000;
     const MonotonicTime until = is_closed_ ? MonotonicTime::InfiniteFuture()
@@ -187,10 +190,10 @@ class DrainingBackend final : public LockBackend {
   }
 
   // Waits for the replies to all requests, and returns whether all have
-  // arrived. The wait ends early if the store is silent for a second, or for 3
-  // s if this process may be in the store's queue. It also ends after a total
-  // of 10 s in which the store makes progress but answers none of these
-  // requests.
+  // arrived. The wait ends early if the backend hears nothing from the store
+  // for 1 s. That limit is 3 s if this process may be in the store's queue of
+  // waiters. The wait also ends after a total of 10 s in which the backend
+  // hears from the store, but gets no reply to these requests.
   bool AwaitAnswers() {
     const MutexLock lock(&mu_);
     uint64_t seen = 0;

@@ -55,10 +55,10 @@ std::string ReadHolders(std::string_view lock, LockBackend* backend,
                                           .value_or(Answer())
                                           .value_or(std::vector<HeldLease>());
   std::string message;
-  // A shared lock consists of one lease for each slot, and a lease called the
-  // gate; see src/lock/DESIGN.md. The gate comes first in `held`. If slots are
-  // held too, the gate's holder does not have the lock yet, but waits for the
-  // slots to be released.
+  // Each holder of a shared lock has a numbered lease, called a slot. One more
+  // lease, the gate, has the lock's own name, and comes first in `held`; see
+  // src/lock/DESIGN.md. If the gate and some slots are both held, the gate's
+  // holder does not have the lock yet, but waits for the slots to be released.
   const bool has_waiter = held.size() > 1 && held[0].lock == lock;
   const size_t first = has_waiter ? 1 : 0;
   for (size_t i = first; i < held.size() && i < first + kNamedMax; ++i) {

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Names the holder of a lock, for Locks and for the command-line tool.
+// Produces the names of lock holders: this process's default name, and the
+// names of other holders for error messages. Locks and the command-line tool
+// use them.
 
 #ifndef TRIVET_SRC_FACADES_LOCKS_HOLDER_H_
 #define TRIVET_SRC_FACADES_LOCKS_HOLDER_H_
@@ -21,7 +23,7 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
-// Returns "HOST:PID".
+// Returns "HOST:PID", which is the default of LocksOptions::owner.
 TRIVET_EXPORT std::string DefaultOwner();
 
 // Adds the holders of a lock to the error of a failed wait for that lock.
@@ -29,9 +31,10 @@ TRIVET_EXPORT std::string DefaultOwner();
 class TRIVET_EXPORT HolderNames {
  public:
   // If `error` is a time-out, appends the lock's holders to its message.
-  // Reading the holders from the store blocks for up to a second, and would
-  // delay the grants of a contended lock. So if `others_wait` is true, the
-  // calls for one lock reuse the result of a single read for up to 5 s.
+  // Reading the holders from the store blocks for up to a second. Such reads
+  // would delay the grants to this process's other waiters. So if there are
+  // other waiters (`others_wait`), the calls for one lock reuse the result of a
+  // single read for up to 5 s.
   absl::Status AddTo(const absl::Status& error, std::string_view lock,
                      bool others_wait, LockBackend* backend,
                      const Executor& executor);

@@ -80,8 +80,8 @@ struct Locks::Impl : internal::ForkGuard {
   // Runs a blocking call. The destructor of Locks waits for the call to return.
   template <typename Call>
   auto Run(Call call) -> decltype(call()) {
-    // In a forked child, the call is made directly, and LockClient returns an
-    // error for it.
+    // In a forked child, skip the bookkeeping below and make the call directly.
+    // LockClient detects the fork, and fails the call.
     if (IsForked()) return call();
     if (shutdown.requested() || !calls.Enter())
       return absl::CancelledError("the Locks are shutting down");
@@ -290,8 +290,10 @@ absl::Status Locks::RunWork(const Lease& lease, internal::StopState& stop,
     return absl::AbortedError(
         absl::StrCat("the work lost its lease: ", held.message()));
   }
-  // RequestStop reaches `stop` through another thread, which may not have run
-  // yet. So this checks the shutdown flag as well as `stop`.
+  // Locks::RequestStop sets the shutdown flag at once, but reaches `stop`
+  // through another thread, which may not have run yet. So a job with
+  // OnceOptions::until_success checks the flag too. Otherwise work that has
+  // returned early for the shutdown could be recorded as done.
   if (stop.requested() ||
       (until_success == true && impl_->shutdown.requested()))
     return StoppedError(lease, stop);
@@ -301,9 +303,10 @@ absl::Status Locks::RunWork(const Lease& lease, internal::StopState& stop,
 absl::Status Locks::RunWithLease(Lease lease, internal::StopState& stop,
                                  Work work, std::optional<bool> until_success) {
   const LeaseOptions& timing = impl_->options.client.lease;
-  // The margin is how long before the lease's end the work is asked to stop. It
-  // is limited to half the lease's remaining time, because a store may grant
-  // less than the ttl.
+  // The second argument is the margin: how long before the lease's end the work
+  // is asked to stop. A store may grant a lease for less than the ttl, and the
+  // full margin could then stop the work at once. So the margin is limited to
+  // half the lease's remaining time.
   stop.Attach(&lease, std::min(internal::StopMarginFor(
                                    timing.ttl, impl_->options.stop_before),
                                lease.ValidFor() / 2));

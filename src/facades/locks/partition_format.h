@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The formats on which all processes of one Partitions must agree, in every
-// release: the names of the locks, the label that states the number of
-// partitions, and the assignment of partitions to processes.
+// The formats of Partitions: the names of its locks, the label in which each
+// process states its number of partitions, and the assignment of partitions to
+// processes. Processes that share partitions may run different releases of
+// trivet, so these formats must never change.
 
 #ifndef TRIVET_SRC_FACADES_LOCKS_PARTITION_FORMAT_H_
 #define TRIVET_SRC_FACADES_LOCKS_PARTITION_FORMAT_H_
@@ -38,14 +39,16 @@ inline std::string ProcessSlotPrefix(const std::string& name) {
 
 inline constexpr char kAfterPartitionCount[] = " partitions: ";
 
-// Returns the LeaseKey::owner of a process slot's lease.
+// Returns a process's label, such as "16 partitions: HOST:PID". The process
+// stores the label as the LeaseKey::owner of its slot's lease.
 inline std::string ProcessLabel(int count, const std::string& owner) {
   return absl::StrCat(count, kAfterPartitionCount, owner)
       .substr(0, kLeaseFieldMax);
 }
 
-// The count in the label of a process that takes a slot only to erase an
-// expired lease. Such a slot does not stand for a live process.
+// A process may take a slot for a moment, only to erase a dead process's
+// expired lease from the store. It then puts this number of partitions in its
+// label, so that other processes do not count the slot as a live process.
 inline constexpr int kCountOfEraser = 0;
 
 inline std::optional<int> CountOfProcessLabel(const std::string& label) {

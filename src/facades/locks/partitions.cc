@@ -1,4 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
+//
+// Each live process holds a numbered lock, called its slot; see ProcessSlots. A
+// thread polls the set of held slots, and computes from that set which
+// partitions this process should own. It runs one LockedWorker for each of
+// those partitions. The worker takes the partition's lock, and calls the user's
+// function, the work.
 
 #include "trivet/adapters/backends/partitions.h"
 
@@ -116,8 +122,8 @@ class Partitions::Impl : public internal::ForkGuard {
         problems.push_back({"partitions_stalled", internal::LogText(status), "",
                             kLogAfter, status.code()});
       log.Update(Now(), problems);
-      // Add the workers' errors to the health only after the log was updated,
-      // because the workers log their own errors.
+      // The workers log their own errors. So add those errors to `status` only
+      // after `log.Update`, or they would be logged twice.
       status.Update(ErrorOfWorkers());
       const internal::MutexLock lock(&mu_);
       health_ = status;
@@ -192,12 +198,16 @@ class Partitions::Impl : public internal::ForkGuard {
     }
   }
 
-  // Reads the partitions' leases regularly, for stores without a clock. On such
-  // a store, a lease expires only after this process has seen it unchanged for
-  // a ttl. Without these reads, this process would first see a killed owner's
-  // partition leases when the owner's slot has expired. The partitions would
-  // then have no owner for two ttls. A store without a clock sends no
-  // notifications, so stores that notify are skipped.
+  // Reads the partitions' leases regularly, which is needed on stores without a
+  // clock. On such a store, this process treats a lease as expired only after
+  // it has seen the lease unchanged for a ttl.
+  //
+  // Without these reads, a killed process's partitions would have no owner for
+  // two ttls. This process would first wait a ttl for the killed process's slot
+  // to expire, and only then begin to watch the partitions' leases.
+  //
+  // A store that sends notifications of releases always has a clock, so this
+  // method skips such a store.
   void WatchLeases() {
     LockBackend& backend = *locks_->backend();
     if (backend.Traits().notifies || Now() < watch_at_ ||

@@ -55,8 +55,10 @@ constexpr absl::Duration kSlotReleaseTimeout = absl::Seconds(2);
 // most of the slots.
 constexpr absl::Duration kProbation = absl::Milliseconds(1500);
 
-// Longer than a poll of the slots, so that every process sees that all slots
-// are free before one of them is taken again.
+// If no process has a slot, the pause that StayAway has begun is shortened to
+// this time. The time is longer than the interval between calls of Poll. Every
+// pausing process therefore sees that all slots are free before any slot is
+// taken again.
 constexpr absl::Duration kTimeToSeeNoProcess = absl::Seconds(1);
 
 template <typename T, typename Start>
@@ -68,16 +70,16 @@ absl::StatusOr<T> AskForSlots(const Locks& locks, Start start) {
                                        absl::FormatDuration(kSlotReadTimeout)));
 }
 
-// Whether this process has ever taken a slot. A slot's lease stores its
-// holder's label (see ProcessLabel) as the owner. Until this process has taken
-// a slot, a lease with this process's label must belong to an earlier process.
+// Whether this process has ever taken a slot. Until it has, a slot that is held
+// under this process's label must belong to an earlier process that had the
+// same label.
 std::atomic<bool> has_taken_a_slot{false};
 
 // Whether `label` belongs to a dead process which this process replaces. `own`
-// is this process's label. A supervisor restarts a process either with the same
-// owner, or with the default owner "HOST:PID" on the same host. A wrong result
-// is harmless, because it affects only how long this process waits before it
-// takes a slot.
+// is this process's label. A restarted process is recognized in two cases: it
+// has the same LocksOptions::owner as the dead process, or both have the
+// default owner "HOST:PID" with the same host. A wrong result is harmless,
+// because it affects only how long this process waits before it takes a slot.
 bool IsOfPredecessor(const std::string& label, const std::string& own) {
   if (label == own) return !has_taken_a_slot;
   const size_t at = own.rfind(':') + 1;
@@ -153,9 +155,10 @@ absl::Status ProcessSlots::Poll() {
   if (!lease_.has_value()) {
     view_ = {};
   } else if (live_.count(slot_) > 0) {
-    // Update the view only if it includes this process's own slot. If that slot
-    // is missing, the store has lost its leases, and the other processes only
-    // seem dead.
+    // Update the view only if the store shows this process's own slot as held.
+    // This process has a valid lease, so a missing slot means that the store
+    // has lost its leases. The other processes would then seem dead although
+    // they are alive.
     view_ = {live_, slot_};
   }
   return absl::OkStatus();
@@ -166,7 +169,8 @@ void ProcessSlots::Leave() {
   if (!lease_.has_value()) return;
   const PendingResult<absl::Status> released;
   lease_->ReleaseAsync(released.Callback());
-  released.Wait(kSlotReleaseTimeout);  // After an error, the lease expires.
+  // A failed release is ignored, because the lease then expires by itself.
+  released.Wait(kSlotReleaseTimeout);
   lease_.reset();
 }
 
@@ -194,8 +198,10 @@ absl::Status ProcessSlots::ReleaseLostSlot() {
 
 absl::Status ProcessSlots::Read() {
   const MonotonicTime now = locks_.executor()->Now();
-  // Make a read of all slots due now, in case this read fails. Any slot may be
-  // taken while the store is unreadable.
+  // If this read fails, the next read must cover all slots, because other
+  // processes may take any slot while this process cannot read the store. So
+  // make a read of all slots due now. After a successful read, the end of this
+  // method corrects `read_all_at_`.
   const MonotonicTime due = std::exchange(read_all_at_, now);
   const bool reads_all = due <= now;
   const absl::StatusOr<std::set<int>> held =
@@ -237,10 +243,13 @@ absl::Status ProcessSlots::Read() {
   return absl::OkStatus();
 }
 
-// The expired lease of a killed process may still be stored, and can then count
-// as held for another ttl. A store without a clock shows it to each new
-// process, and PostgreSQL revives it at each restart. A grant and its release
-// erase it.
+// Removes a dead process's expired lease from the store, by taking the slot and
+// releasing it at once. An expired lease that stays in the store can count as
+// held for another ttl.
+//
+// There are two such cases. On a store without a clock, each new process must
+// watch the lease for a ttl before it knows that the lease has expired. On
+// PostgreSQL, each restart of the server gives the lease a new ttl.
 void ProcessSlots::Erase(int slot) const {
   eraser_->TryLock(absl::StrCat(prefix_, slot)).IgnoreError();
 }
@@ -279,8 +288,10 @@ absl::StatusOr<std::map<int, std::string>> ProcessSlots::LabelsOf(
 }
 
 absl::Status ProcessSlots::Join() {
-  // If all processes have given way, their fault was probably a shared one, and
-  // may since have ended in some of them. So all try again.
+  // A process whose work keeps failing stays away from the slots for a while;
+  // see StayAway. If no process has a slot, the failures probably had a common
+  // cause, and some processes may have recovered. So each process ends its
+  // pause early.
   if (live_.empty()) {
     away_until_ =
         std::min(away_until_, locks_.executor()->Now() + kTimeToSeeNoProcess);

@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// ProcessSlots: finds the live processes of a Partitions, and makes this
-// process one of them. A slot is a numbered lock. Each process takes the lowest
-// slot that is free, and holds that slot's lease for as long as the process
-// runs.
+// ProcessSlots: finds the live processes that have called Partitions::Start
+// with the same name, and registers this process as one of them. A slot is a
+// numbered lock. Each process takes the lowest slot that is free, and holds
+// that slot's lease for as long as the process runs. The lease's owner field
+// holds the process's
+// *label*, which states the process's name and its number of partitions.
 //
 // The slots only determine which partitions' locks a process asks for. Mutual
 // exclusion does not depend on them.
@@ -35,24 +37,28 @@ namespace internal {
 class ProcessSlots {
  public:
   struct View {
+    // The slots that live processes hold.
     std::set<int> live;
-    // This process's slot, which is in `live`. Empty if it has no slot.
+    // This process's slot, which is also in `live`. Empty if this process has
+    // no slot.
     std::optional<int> own;
   };
 
   ProcessSlots(const Locks* locks, const std::string& name, int count);
   ~ProcessSlots();
 
-  // Call it before the other methods, with the options of `locks`.
+  // Creates the lock clients that take the slots. Call Open before the other
+  // methods, with the options of the constructor's `locks`.
   absl::Status Open(const LocksOptions& options);
 
-  // Updates view(). After an error, the view stays as it was.
+  // Reads the slots from the store, tries to take a slot if this process has
+  // none, and updates view(). After an error, the view stays as it was.
   absl::Status Poll();
   const View& view() const { return view_; }
 
   void Leave();
-  // Gives up this process's slot. Before `until`, Poll takes a slot again only
-  // if it has seen that no process has one.
+  // Gives up this process's slot, and keeps Poll from taking a slot before
+  // `until`. The pause ends early if Poll finds that no process has a slot.
   void StayAway(MonotonicTime until);
 
  private:
@@ -71,7 +77,10 @@ class ProcessSlots {
   const Locks& locks_;
   const std::unique_ptr<KeyKeeper> backend_;
   std::unique_ptr<LockClient> client_;
-  std::unique_ptr<LockClient> eraser_;  // See kCountOfEraser.
+  // The client with which Erase briefly takes a slot, to remove the slot's
+  // expired lease from the store. This client uses a special label (see
+  // kCountOfEraser), so that it is not mistaken for a live process.
+  std::unique_ptr<LockClient> eraser_;
   const std::string prefix_;
   const int count_;
   const MonotonicTime started_;
@@ -86,14 +95,17 @@ class ProcessSlots {
   // may still hold.
   std::optional<LeaseKey> lost_;
 
-  // The slots that the latest Read found held, and the slots that had been
-  // freed since the Read before it.
+  // `live_` has the slots of the processes that the latest Read found alive.
+  // `departed_` has the slots that were live at the Read before, but no longer
+  // are.
   std::set<int> live_;
   std::set<int> departed_;
-  // The slots in `live_` that are still held by a dead process which this
-  // process replaces.
+  // The slots in `live_` whose holder is a dead predecessor of this process,
+  // such as the same program before a restart. Their leases have not expired
+  // yet.
   std::set<int> predecessors_;
-  // The label of a process that uses another number of partitions.
+  // The label of a process that uses a different number of partitions, if the
+  // latest Read has found such a process.
   std::optional<std::string> stranger_;
 
   // Most reads cover only this many slots, starting at slot 0. Reading all

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Shutdown: cancels the waits and stops the work of one Locks.
+// Shutdown: carries out Locks::RequestStop for one Locks object. It cancels the
+// waits for locks, and asks the work to stop. The work is the user's functions
+// that run under locks.
 //
 // Request may be called from a signal handler, which must not take a mutex. So
 // Request only wakes a thread, and that thread cancels the waits and stops the
@@ -37,8 +39,9 @@ class Shutdown {
   Shutdown(const Shutdown&) = delete;
   Shutdown& operator=(const Shutdown&) = delete;
 
-  // Call it once. `client` must outlive this object. kResourceExhausted: the
-  // system has no thread left.
+  // Starts the thread that Request wakes. Call Start once. `client` must
+  // outlive this object. Fails with kResourceExhausted if the system cannot
+  // start a thread.
   absl::Status Start(LockClient* client);
 
   // Both methods are async-signal-safe.
@@ -50,7 +53,7 @@ class Shutdown {
   void Remove(const std::shared_ptr<StopState>& work);
 
   // From Listen until Unlisten, a call of Request also causes a call of
-  // `listener`. The listener runs under a mutex.
+  // `listener`. The listener runs while this object's mutex is held.
   void Listen(const std::function<void()>* listener);
   void Unlisten(const std::function<void()>* listener);
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // StopListener: calls a function once Locks::RequestStop has been called.
-// RequestStop itself only sets a flag.
+// RequestStop must be async-signal-safe, so it cannot call the function itself.
 
 #ifndef TRIVET_SRC_FACADES_LOCKS_STOP_LISTENER_H_
 #define TRIVET_SRC_FACADES_LOCKS_STOP_LISTENER_H_

@@ -74,8 +74,8 @@ bool StopState::ran_out() {
 
 // Returns the time until the work must stop, assuming that the lease is not
 // renewed. After the first result of zero, all later results are zero. This
-// method runs no callback, because the work may call Poll while it holds a
-// mutex of its own.
+// method runs no OnStop callback, because the work may call Poll while it holds
+// a mutex that such a callback needs.
 absl::Duration StopState::TimeLeft() {
   if (fork_.IsForked()) return absl::ZeroDuration();
   const MutexLock lock(&mu_);

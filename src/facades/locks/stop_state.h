@@ -3,8 +3,10 @@
 // StopState: decides when a function that runs under a lease, the work, must
 // stop.
 //
-// Poll reads the clock, so its answer is correct even right after the process
-// was paused. A timer is set only if the work sleeps or registers a callback.
+// The work must stop when its lease is lost or about to expire, or when Request
+// is called. Poll checks the lease against the clock at each call, so its
+// answer is correct even right after the process was paused. A timer for the
+// lease is set only if the work calls WaitFor or OnStop.
 //
 // Thread safety: thread-safe. Owned by a shared_ptr.
 
@@ -40,8 +42,9 @@ class TRIVET_EXPORT StopState : public std::enable_shared_from_this<StopState> {
   void Attach(Lease* lease, absl::Duration margin);
   void Detach();
 
-  // Use it instead of Attach for work that runs inside other work. This object
-  // then requests a stop when `outer` does.
+  // Replaces Attach for work that is nested in other work under the same lease.
+  // `outer` is the StopState of the enclosing work. This object requests a stop
+  // whenever `outer` requests one.
   void AttachInside(StopState* outer);
 
   // Requests a stop and runs the callbacks.
@@ -50,11 +53,12 @@ class TRIVET_EXPORT StopState : public std::enable_shared_from_this<StopState> {
   // Whether a stop has been requested, without checking the lease.
   bool requested();
 
-  // Whether the stop was requested because the lease had no more than the
-  // margin left.
+  // Whether the stop was requested because the lease was about to expire, as
+  // defined by Attach's `margin`.
   bool ran_out();
 
-  // These methods implement HeldLock's StopRequested, SleepFor and OnStop.
+  // These methods implement HeldLock's StopRequested, SleepFor and OnStop. Poll
+  // and WaitFor return true if the work must stop.
   bool Poll();
   bool WaitFor(absl::Duration duration);
   void OnStop(Callback callback);
