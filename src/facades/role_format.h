@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The lock name and the record format that an elected role uses in addition to
-// its log. `trivet txn` uses them too.
+// Two formats that an elected role (a coordinator or participant) shares with
+// the command `trivet txn`: the name of the lock for the role's election, and
+// the record that states where the role's log and data are.
 
 #ifndef TRIVET_SRC_FACADES_ROLE_FORMAT_H_
 #define TRIVET_SRC_FACADES_ROLE_FORMAT_H_
@@ -29,7 +30,8 @@ inline constexpr char kHomeSuffix[] = ".home";
 
 struct Home {
   std::string log;
-  // `data_id` and `data` are the fields `id` and `place` of Resource::Identity.
+  // The id and the location of a participant's data. They are the fields `id`
+  // and `place` of Resource::Identity.
   std::string data_id = {};
   std::string data = {};
 };

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Alarm: wakes the thread that runs a role's term, so that the thread checks
-// whether the term must end.
+// Alarm: wakes the thread that serves an elected role, so that the thread
+// checks whether it must stop serving.
 //
 // Thread safety: thread-safe.
 

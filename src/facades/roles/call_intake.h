@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// CallIntake: receives the calls that CoordinatorClients send to one candidate
-// for a coordinator's role. It checks that ElectedOptions::callers lists the
-// caller, and passes each call to the coordinator of the current term.
+// CallIntake: receives the calls that CoordinatorClients send to one candidate,
+// which is a process that competes to serve as the coordinator. CallIntake
+// checks that ElectedOptions::callers lists the caller. If the candidate is
+// serving, CallIntake then passes the call to the CallDesk, which runs the call
+// on the coordinator.
 //
 // Thread safety: thread-safe.
 
@@ -42,7 +44,8 @@ class CallIntake {
     desk_.swap(desk);
   }
 
-  // Calls `done` once, either on any thread or before Serve returns.
+  // Handles the encoded call `bytes`. Passes the reply to `done` exactly once,
+  // on any thread, and possibly before Serve returns.
   void Serve(const std::string& caller, std::string_view bytes,
              CallDesk::Done done) {
     const absl::Status health = election_.Health();

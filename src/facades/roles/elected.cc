@@ -183,12 +183,15 @@ class ElectedRole::Impl : public internal::ForkGuard {
     });
   }
 
-  // Only for a coordinator. Call it before Start.
+  // Creates `requests_`, which runs a coordinator's RunOnce and LookUp calls.
+  // Call this method only for a coordinator, and before Start.
   void TakeRequests(absl::Duration prepare_timeout);
   internal::Requests& requests() { return *requests_; }
 
-  // Only for a coordinator. Call RouteCalls after Start, OpenDesk before each
-  // term, and ServeCall for each call.
+  // These methods let a coordinator serve the calls of CoordinatorClients. Call
+  // RouteCalls after Start: it makes the transport deliver the calls to
+  // ServeCall. Call OpenDesk before each term: it creates the CallDesk that
+  // runs the calls on that term's coordinator.
   void RouteCalls();
   void OpenDesk(const Coordinator& role);
   void ServeCall(const std::string& caller, std::string_view call,
@@ -201,9 +204,9 @@ class ElectedRole::Impl : public internal::ForkGuard {
         [&] { return requests_->Await(options, branches, timeout); });
   }
 
-  // Stops the role. On a thread of the executor, it gives up after `patience`,
-  // because the term cannot end while that thread is inside one of the term's
-  // callbacks.
+  // Stops the role. On a thread of the executor, this method gives up after
+  // `patience`. The caller may be inside one of the term's callbacks, and the
+  // term cannot end until that callback returns.
   bool Stop(absl::Duration patience) {
     if (IsForked()) return false;
     if (!election_.HasStopped() && !network_.executor->MayBlock()) {
@@ -234,8 +237,9 @@ class ElectedRole::Impl : public internal::ForkGuard {
     Stop(absl::InfiniteDuration());
     if (requests_ != nullptr) requests_->Close();
     if (IsForked()) return;
-    // Only close the gate, and leave the transport's route for calls in place.
-    // A later candidate may have replaced that route with its own.
+    // Closing `routed_` makes the handler from RouteCalls refuse further calls.
+    // Do not unregister that handler from the transport: a later candidate may
+    // have registered its own handler under the same name, and would lose it.
     routed_->Close();
   }
 
@@ -259,8 +263,9 @@ class ElectedRole::Impl : public internal::ForkGuard {
   std::unique_ptr<internal::Terms> terms_;
   internal::Election election_;
   internal::CallIntake intake_{name_, &election_};
-  // The calls that the transport delivers must pass this gate, because they may
-  // arrive after this object is destroyed.
+  // The transport may deliver a CoordinatorClient's call after this object is
+  // destroyed. So the handler from RouteCalls uses this object only if it can
+  // enter this gate.
   const std::shared_ptr<internal::CallGate> routed_ =
       std::make_shared<internal::CallGate>();
   std::optional<internal::Sibling> sibling_;
@@ -268,7 +273,8 @@ class ElectedRole::Impl : public internal::ForkGuard {
   std::vector<internal::Problem> problems_of_term_;
 };
 
-// The problems of a term that has ended are still reported, until this
+// Returns the problems to log, or nullopt once this candidate has stopped for
+// good. The problems of a term that has ended are still reported, until this
 // candidate begins a new term or another process takes the role over.
 std::optional<std::vector<internal::Problem>>
 ElectedRole::Impl::FindProblems() {

@@ -39,8 +39,10 @@ absl::Status Opening() {
   return absl::UnavailableError("it is opening its log");
 }
 
-// The message is empty, because a request that times out gets its explanation
-// from Health instead.
+// Returns the status that Requests gets while this candidate has no term.
+// Requests would report the status's message as the cause of a time-out. The
+// message is empty, because such a time-out gets a more exact cause from
+// Health.
 absl::Status NoTerm() { return absl::UnavailableError(""); }
 
 absl::Status SendTo(const std::string& leader) {
@@ -74,9 +76,10 @@ absl::Status Election::CheckMayShare() {
   return fenced;
 }
 
-// CheckMayShare is called both before and after the log is opened. A store's
-// URL shows in advance whether the log is shared. For a log from
-// ElectedOptions::open_log, that is known only once the log is open.
+// CheckMayShare does nothing unless the log is known to be shared, so it is
+// called both before and after the log is opened. A store's URL shows in
+// advance whether the log is shared. A log from ElectedOptions::open_log shows
+// this only once it is open.
 absl::Status Election::SetUpLog(bool create) {
   if (absl::Status unfit = CheckMayShare(); !unfit.ok()) return unfit;
   const absl::Status status = log().Open(name_, create).status();
@@ -87,8 +90,8 @@ absl::Status Election::SetUpLog(bool create) {
 
 absl::Status Election::Start(Term term, Check check, Check check_fence) {
   check_fence_ = std::move(check_fence);
-  // The log is created only at the start. If the log is lost later, no attempt
-  // replaces it with an empty log.
+  // The log is created only at the start. Later calls of Attempt only open the
+  // log, so that a lost log is not replaced with an empty one.
   absl::Status found = SetUpLog(options_.create);
   const bool may_pass =
       !options_.create && absl::IsUnavailable(found) && !IsPermanent(found);
@@ -219,8 +222,9 @@ absl::Status Election::Attempt(const HeldLock* lease) {
   const auto log = store_.log->Open(name_, /*create=*/false);
   absl::Status status = log.ok() ? term_(*log, lease) : log.status();
   no_check.unlock();
-  // After kDataLoss, another attempt cannot succeed, and would only disturb the
-  // candidates that have the right data.
+  // kDataLoss means that this candidate's log or data is lost, outdated or a
+  // copy. Another attempt cannot succeed, and would only keep the lease from
+  // the candidates that have the right log and data.
   if (absl::IsDataLoss(status)) End(status);
   const MutexLock lock(&mu_);
   is_elected_ = is_attempting_ = false;
@@ -317,8 +321,9 @@ void Election::AddProblem(std::vector<Problem>* problems) const {
   const MutexLock lock(&mu_);
   const absl::Status obstacle = Obstacle();
   if (obstacle.ok()) return;
-  // A healthy role needs many round trips to open, so a role that is opening
-  // gets more time before the problem is logged.
+  // A problem is logged only after it has lasted for a grace period. Even a
+  // healthy role needs many round trips to open, so a role that is opening gets
+  // a longer grace period.
   const bool is_opening = is_attempting_ && !is_serving_;
   problems->push_back({"not_serving", "it cannot serve: " + TextOf(obstacle),
                        "", is_opening ? options_.lease_ttl : kProblemPoll,
@@ -331,8 +336,9 @@ bool Election::Sleep(absl::Duration duration) const {
                                duration);
 }
 
-// While an attempt runs under the lease, the LockedWorker's status is OK and
-// says nothing about the attempt. So `last_error_` is used during an attempt.
+// `worker_` waits for the lease, and its status reports the errors of that
+// wait. While `worker_` holds the lease and runs Attempt, its status is always
+// OK, so this method uses `last_error_` instead.
 absl::Status Election::Obstacle() const {
   if (is_serving_) return trouble_;
   absl::Status obstacle =

@@ -1,8 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Election: the thread that competes for a role, and runs a term whenever it
-// wins. A term is one period in which this candidate serves the role. Election
-// also tracks the candidate's health.
+// Election: the thread that competes for a role (a coordinator or participant)
+// on behalf of one candidate process. Whenever the candidate wins, Election
+// runs a *term*, which is one period of serving the role. A candidate that
+// waits for its turn is a *standby*. Election also tracks the candidate's
+// health.
+//
+// The candidates compete for a lease. If the store has no leases, they compete
+// for the file lock of the role's log. The election is *over* once this
+// candidate has stopped for good, after a request to stop or after kDataLoss.
 //
 // Thread safety: thread-safe, after Start.
 
@@ -41,14 +47,15 @@ namespace internal {
 
 class Election {
  public:
-  // Serves until the term ends, and returns the reason for the end. `lease` is
-  // null if the election uses the log's file lock instead of a lease.
+  // A function that runs one term. It serves until the term ends, and returns
+  // the reason for the end. `lease` is null if the election uses the log's file
+  // lock instead of a lease.
   using Term =
       std::function<absl::Status(const OpenedLog& log, const HeldLock* lease)>;
 
-  // Checks whether this candidate could serve, and returns its health as a
-  // standby. It runs while the candidate has no term: after each term, and then
-  // every third of `lease_ttl`. kDataLoss ends the election for good.
+  // A function that returns OK if this candidate could serve. It runs while the
+  // candidate has no term: after each term, and then three times per
+  // ElectedOptions::lease_ttl. If it returns kDataLoss, the election is over.
   using Check = std::function<absl::Status()>;
 
   Election(std::string name, ElectedOptions options, RoleStore store,
@@ -59,13 +66,16 @@ class Election {
         event_log_(event_log),
         events_(std::make_shared<RoleEvents>(event_log, executor, name_)) {}
 
-  // Makes the election tell `requests` when a term begins or ends, and when the
-  // election is over. Call it before Start.
+  // `requests` runs a coordinator's RunOnce and LookUp calls. This method makes
+  // the election tell `requests` when a term begins or ends, and when the
+  // election is over. Call Inform before Start.
   void Inform(Requests* requests);
 
   // Opens or creates the log, and starts the thread. Returns an error if the
-  // log is unusable, unless that error may be temporary. `check_fence` returns
-  // OK if the role may use a shared log.
+  // log is unusable, unless that error may be temporary. `check_fence` is
+  // called only if the log is shared, which means that several processes can
+  // have it open at once. It must return OK if the role can use such a log
+  // safely.
   absl::Status Start(Term term, Check check, Check check_fence);
 
   // Returns when the last term has ended and the lease is released.
@@ -75,17 +85,19 @@ class Election {
   void StopAsync(absl::AnyInvocable<void() &&> done);
   bool HasStopped() const;
 
-  // Returns the settings for AppendAndWait that cancel its wait once the
-  // election is over.
+  // Returns an argument for AppendAndWait, which blocks until a log record is
+  // written. The argument makes that function give up once the election is
+  // over.
   AppendWait append_wait() const;
 
   // The running term calls the following methods.
   void SetServing(bool is_serving);
   // Sets the result of Health while the term serves.
   void SetTrouble(absl::Status trouble);
-  // Records that the term ends because of `obstacle`, a RoleStatus::obstacle.
-  // The obstacle's text may quote a request, so the event log gets a fixed text
-  // instead.
+  // Records that the term ends because the resource keeps failing. `obstacle`
+  // is the RoleStatus::obstacle that describes the failure. Its message may
+  // quote a user's request, so the event log gets a fixed text in place of that
+  // message.
   void GiveWay(absl::Status obstacle);
   void LogEndOfTerm(const absl::Status& why);
 
@@ -103,13 +115,14 @@ class Election {
   void AddProblem(std::vector<Problem>* problems) const;
   RoleEvents& events() const { return *events_; }
 
-  // Calls `done` on any thread. If another candidate leads, `done` gets an
-  // error that names the leader, and otherwise `done` gets OK. After Stop,
-  // `done` may never be called.
+  // Implements ElectedOptions::standby_refuses. If another candidate serves the
+  // role, `done` gets an error that names that candidate. Otherwise `done` gets
+  // OK. `done` runs on any thread. After Stop, it may never be called.
   void RefuseAsStandby(absl::AnyInvocable<void(absl::Status) &&> done) const;
 
-  // The alarm rings when the election is over. The pointer is shared, so that
-  // callbacks can use the alarm after this object is destroyed.
+  // Returns the alarm on which a running term sleeps. Election rings it when
+  // the election is over. The pointer is shared, so that callbacks can use the
+  // alarm after this object is destroyed.
   const std::shared_ptr<Alarm>& alarm() const { return alarm_; }
 
   const RoleLog& log() const { return *store_.log; }
@@ -144,13 +157,15 @@ class Election {
   const EventLog* const event_log_;
   const std::shared_ptr<RoleEvents> events_;
   const std::shared_ptr<Alarm> alarm_ = std::make_shared<Alarm>();
-  // The store's callbacks must pass this gate, because they may run after this
-  // object is destroyed.
+  // A callback of the lock backend may run after this object is destroyed. So
+  // the callback uses this object only if it can enter this gate, which Stop
+  // closes.
   const std::shared_ptr<CallGate> alive_ = std::make_shared<CallGate>();
   Requests* requests_ = nullptr;
   Term term_;
   Check check_;
-  Check check_fence_;  // Set to null once the check has passed.
+  // Start's `check_fence`. It is set to null once it has returned OK.
+  Check check_fence_;
   std::unique_ptr<Locks> own_locks_;
   Locks* locks_ = nullptr;  // Null if the election uses the log's file lock.
 

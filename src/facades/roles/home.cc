@@ -27,8 +27,10 @@ TRIVET_NAMESPACE_BEGIN
 namespace internal {
 namespace {
 
-// Whether the file at `path` is gone, or is the same file as `now`. In both
-// cases the file was moved or mounted elsewhere, so `now` is not a copy.
+// `path` is the stored location of a log or of data, and `now` is the current
+// location. Returns true if `path` is a file path, and that file is gone or is
+// the same file as `now`. In both cases the file was moved or mounted
+// elsewhere, so `now` is not a copy.
 bool HasNoOriginal(const std::string& path, const std::string& now) {
   std::error_code error;
   return absl::StartsWith(path, "/") &&
@@ -71,8 +73,9 @@ absl::StatusOr<HomeLog> HomeLog::Check(
   const auto home = epoch.ok() ? DecodeHome(last) : epoch.status();
   if (!home.ok()) return home.status();
   absl::Status status = CheckPlace("log", home->log, here.log, moved_to);
-  // Data with another id is unrelated data, not a copy. Participant::Open
-  // checks that case, so only data with the same id is checked here.
+  // A copy of the data has the same id as the original, so the location is
+  // compared only if the ids match. Data with a different id is unrelated data,
+  // and Participant::Open refuses it.
   const absl::Status data =
       home->data_id == here.data_id
           ? CheckPlace("data", home->data, here.data, moved_to)

@@ -1,18 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// HomeLog: records the home of a role, which is the location of its log and of
+// HomeLog: records the *home* of an elected coordinator or participant (a
+// role). The home is the location of the role's log and, for a participant, of
 // its data.
 //
-// A copy of a log or of the data has the same ids and epochs as its original,
-// so only the location tells them apart. A candidate that runs on a copy of the
-// log wins the lease in the copied store, and then decides transactions
-// alongside the real leader. A candidate that runs on a copy of the data lacks
-// the latest commits.
+// The home lets a process notice that it was started on a copy, such as a
+// restored backup. A copy has the same contents as its original, so only the
+// location tells them apart. A process that ran on a copy of the log would win
+// the election in the copied store, and would decide transactions alongside the
+// real leader. A process that ran on a copy of the data would lack the latest
+// commits.
 //
-// The home is the last record of a second log, NAME.home, which gets copied
-// together with the role's log. A record starts with one byte for the format's
-// version, which is 1. The three fields of Home follow, each preceded by its
-// size as a varint.
+// The home is the last record of a second log, the home log. Its name is the
+// role's name followed by ".home". It gets copied together with the role's log.
+// A record starts with one byte for the format's version, which is 1. The three
+// fields of Home follow, each preceded by its size as a varint.
 //
 // Thread safety: thread-compatible.
 
@@ -39,14 +41,16 @@ namespace internal {
 
 class HomeLog {
  public:
-  // Compares `here` with the stored home. Returns kDataLoss if a location
-  // differs, unless `moved_to` lists the new location.
+  // Compares `here`, the locations that this process uses, with the stored
+  // home. Returns kDataLoss if a location differs, unless `moved_to` lists the
+  // new location.
   static absl::StatusOr<HomeLog> Check(
       const RoleLog& logs, const std::string& role, const Home& here,
       const std::vector<std::string>& moved_to);
 
-  // Checks a standby's data. Returns the error that Check or Participant::Open
-  // would give for `data`. Returns OK if the stored home cannot be read.
+  // Checks the data of a participant that is not elected, and only reads the
+  // home log. Returns the error that Check or Participant::Open would give for
+  // `data` after an election. Returns OK if the stored home cannot be read.
   static absl::Status CheckData(const RoleLog& logs, const std::string& role,
                                 const Resource::Identity& data,
                                 const std::vector<std::string>& moved_to);

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// HostRoleLog: the RoleLog for ElectedOptions::open_log.
+// HostRoleLog: the RoleLog that opens a role's log by calling the user's
+// function ElectedOptions::open_log.
 //
 // Thread safety: thread-safe.
 

@@ -40,8 +40,8 @@ class LogMemory::Search {
   // log's start counts as present.
   bool HasFailed() const { return differs_ || last_.index < wanted_.index; }
 
-  // Returns a number above every transaction number that was issued in the
-  // epoch of the wanted record.
+  // Returns the transaction number that is reported as missing from an outdated
+  // log. It is above every number that was issued in the wanted record's epoch.
   TxnNumber bound() const { return {wanted_.epoch + 1, 1}; }
   const Record& last() const { return last_; }
 
@@ -70,8 +70,9 @@ class LogMemory::WatchedLog final : public LogStoreWrapper {
       memory_->Remember({*epoch, search.last().index, search.last().bytes});
       return epoch;
     }
-    // An empty log need not be marked as outdated. It gets a new log id, so it
-    // cannot contradict the log that was lost.
+    // An empty log need not be marked as outdated. A coordinator that opens an
+    // empty log gives it a new log id. Participants can therefore tell its
+    // transactions from those of the lost log.
     if (search.last().index != 0) {
       absl::Status marked = MarkOutdated(*epoch, search.bound());
       if (!marked.ok()) return marked;

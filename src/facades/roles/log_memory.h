@@ -2,7 +2,11 @@
 //
 // LogMemory: remembers the last durable record that this process has seen in a
 // coordinator's log. If the log later lacks that record, the log has been
-// reverted to an earlier state.
+// reverted to an earlier state, for example from a backup. Such a log is called
+// *outdated*, and may lack commits.
+//
+// A process *claims* a log, with LogStore::Claim, to read it and become its
+// only writer.
 //
 // Thread safety: thread-safe.
 
@@ -27,9 +31,10 @@ namespace internal {
 class LogMemory : public std::enable_shared_from_this<LogMemory> {
  public:
   // Returns a wrapper of `log` that updates the remembered record. If `log`
-  // lacks that record, the wrapper's Claim marks the log as outdated (rule
-  // CO-28 in src/txn/DESIGN.md), and fails with kDataLoss. `log` must outlive
-  // the wrapper.
+  // lacks that record, the wrapper's Claim fails with kDataLoss. Before it
+  // fails, Claim appends a record that marks the log as outdated, so that other
+  // processes refuse the log too (rule CO-28 in src/txn/DESIGN.md). `log` must
+  // outlive the wrapper.
   std::unique_ptr<LogStore> Watch(LogStore* log, AppendWait wait);
 
   // Reads the log through `read`, without claiming the log. Returns kDataLoss

@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Patience: decides when a leader that has an obstacle, such as a failing
-// resource, ends its term so that a standby can try.
+// Patience: decides when the elected process (the leader) resigns, so that a
+// waiting process (a standby) can take over. The leader resigns if it has a
+// lasting *obstacle*, such as a failing database.
 //
 // The leader cannot know whether a standby exists, or whether the standby has
-// the same obstacle. So the wait before it ends a term doubles each time. The
-// wait is reset once the leader has served for a while without an obstacle.
+// the same obstacle. Resigning may therefore not help, so the leader waits
+// twice as long before each further resignation. The wait is reset once the
+// leader has served for a while without an obstacle.
 //
 // Thread safety: thread-compatible.
 
@@ -31,7 +33,9 @@ class Patience {
     has_obstacle_ = false;
   }
 
-  // Call it at intervals well below `least`. Returns whether to end the term.
+  // Returns true if the obstacle has lasted so long that the leader should
+  // resign. Call RunsOut at intervals well below the constructor's `least`,
+  // which is the shortest wait before a resignation.
   bool RunsOut(bool has_obstacle, MonotonicTime now) {
     if (has_obstacle != has_obstacle_) since_ = now;
     has_obstacle_ = has_obstacle;

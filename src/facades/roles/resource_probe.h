@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // ResourceProbe: notices when an elected participant cannot reach its resource,
-// so that the participant can report the failure and let a standby try.
+// such as its database. The participant can then report the failure, and let
+// another process take over. A *probe* is a request that only tests whether the
+// resource answers.
 //
 // Thread safety: thread-compatible.
 
@@ -41,7 +43,8 @@ class ResourceProbe {
         asked_(now),
         answered_(now) {}
 
-  // Call it after each call of `on_answer`, and at the time that NextPoll
+  // Sends a probe if one is due, or collects the answer to the pending probe.
+  // Call Poll after each call of `on_answer`, and at the time that NextPoll
   // returns. Returns the error of the latest failed probe, unless a probe has
   // succeeded since that error.
   absl::Status Poll(MonotonicTime now) {
@@ -71,15 +74,17 @@ class ResourceProbe {
   }
 
  private:
-  // ListPrepared serves as the probe, because it changes no branch, and uses
-  // the resource's own connections.
+  // ListPrepared serves as the probe for two reasons. It changes no
+  // transaction, and it uses the resource's own connections, which are the ones
+  // to be tested.
   void Ask(MonotonicTime now) {
     asked_ = now;
     resource_->ListPrepared(
         [done = answer_.emplace().Callback(),
          tell = on_answer_](const absl::StatusOr<std::vector<TxnId>>& ids) {
-          // Every error becomes kUnavailable. A code such as kDataLoss would
-          // wrongly suggest that the role had stopped for good.
+          // Every error becomes kUnavailable. The error is reported as the
+          // participant's health, where kDataLoss would wrongly mean that the
+          // participant has stopped for good.
           done(ids.ok() ? absl::OkStatus()
                         : absl::UnavailableError(ids.status().message()));
           tell();

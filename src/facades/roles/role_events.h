@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// RoleEvents: logs the events of one candidate. One object serves all of the
-// candidate's terms, so a problem that ends term after term is logged only
-// once.
+// RoleEvents: logs the events and problems of one candidate, which is a process
+// that competes for an elected role. A *term* is one period in which the
+// candidate serves the role. The same RoleEvents object is used for all terms,
+// so a problem that ends one term after another is logged only once.
 //
 // Thread safety: thread-safe.
 
@@ -37,7 +38,8 @@ class RoleEvents : public std::enable_shared_from_this<RoleEvents>,
 
   RoleEvents(const EventLog* log, Executor* executor, const std::string& role);
 
-  // Calls `find` on the executor regularly, until Close has returned.
+  // Calls `find` on the executor regularly, and logs the problems that it
+  // returns. The calls end when Close returns.
   void StartPolling(Finder find);
   void Close();
 
@@ -46,8 +48,9 @@ class RoleEvents : public std::enable_shared_from_this<RoleEvents>,
   void NoteStop(const absl::Status& why) const;
 
   // Returns the EventLog for each term's Coordinator or Participant. That log
-  // forwards only debug events, which are the steps of transactions. Returns
-  // null if debug events are not wanted.
+  // forwards only debug events, which are the steps of transactions. It drops
+  // the other events, because this class logs the role's problems itself.
+  // Returns null if the constructor's `log` does not accept debug events.
   const EventLog* log_for_terms() const {
     return log_.Accepts(LogEvent::Level::kDebug) ? &steps_ : nullptr;
   }

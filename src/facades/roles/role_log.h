@@ -28,21 +28,25 @@ struct OpenedLog {
   // Returns the log's location, or "" if that is unknown. A copy of the log has
   // another location.
   std::function<absl::StatusOr<std::string>()> place;
-  // Calls PlacedLog::Probe. Null unless the log is in PostgreSQL or etcd.
+  // Checks that no other process has taken over the log as its writer, and
+  // passes an error to the callback if one has; see PlacedLog::Probe. This
+  // function is null unless the log is in PostgreSQL or etcd.
   std::function<void(LogStore::AppendDone)> probe = nullptr;
 };
 
-// In each method, `name` is the name of the role, or of its home log.
+// In each method, `name` is the name of a log. A role's main log has the role's
+// name. Its second log, NAME.home, records the role's location; see home.h.
 class RoleLog {
  public:
   virtual ~RoleLog() = default;
 
-  // kNotFound: the log is missing, and `create` is not set.
+  // Opens the log. Fails with kNotFound if the log is missing and `create` is
+  // not set.
   virtual absl::StatusOr<OpenedLog> Open(const std::string& name,
                                          bool create) const = 0;
 
-  // Reads the log without disturbing its writer. kUnimplemented: this kind of
-  // log cannot be read that way.
+  // Reads the log without disturbing its writer. Fails with kUnimplemented if
+  // this kind of log can be read only by its writer.
   virtual absl::Status Read(const std::string& name,
                             LogStore::Visitor visit) const = 0;
 
@@ -50,8 +54,9 @@ class RoleLog {
   // not notice by itself.
   virtual absl::Status CheckFilesRemain(const std::string& name) const = 0;
 
-  // Like LogStore::IsShared. For a shared log, the result may still be false
-  // until Open has succeeded.
+  // Whether several processes can have the log open at once, as with a log on a
+  // server; see LogStore::IsShared. Even for such a log, the result may be
+  // false until Open has succeeded.
   virtual bool is_shared() const = 0;
 
   // Whether an error of Open means that another process has the log open.
@@ -63,7 +68,8 @@ class RoleLog {
 // The log and the locks of the store that ElectedOptions::store names.
 struct RoleStore {
   std::unique_ptr<RoleLog> log;  // Null if ElectedOptions::open_log is set.
-  // Null if the store has no leases.
+  // Opens the Locks through which the role's lease is taken. This function is
+  // null if the store has no leases.
   std::function<absl::StatusOr<std::unique_ptr<Locks>>(const LocksOptions&)>
       open_locks;
 };

@@ -1,11 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Sibling: lets the candidates that share an InProcessTransport see each other.
+// A *role* is a coordinator or a participant. A *candidate* is one process's
+// entry in the election for a role.
 //
-// That transport reaches no other process. If two processes each win some of
-// the roles, neither process can serve a request. So all roles follow the
-// coordinator whose name sorts first: they move to the process in which that
-// coordinator is elected.
+// An InProcessTransport reaches no other process. If two processes each won
+// some of the roles, neither process could serve a request. So all roles move
+// to one process. Of all coordinators, take the one whose name sorts first: the
+// roles move to the process in which it is elected. A candidate that is elected
+// in any other process resigns.
 //
 // Thread safety: thread-safe.
 
@@ -23,7 +26,8 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
-// Registers a candidate for as long as this object lives.
+// Adds a candidate to this process's list of candidates for as long as this
+// object lives.
 class Sibling {
  public:
   // `election` must outlive this object.

@@ -1,7 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Terms: opens a Coordinator or Participant whenever its candidate is elected,
-// and serves until something ends the term.
+// Terms: runs the terms of one candidate. A *role* is a Coordinator or a
+// Participant, and a *candidate* is a process that competes to serve it. A
+// *term* begins when the candidate is elected: Terms opens the role, and serves
+// until something ends the term. The elected candidate is the *leader*, and the
+// others are *standbys*.
+//
+// Opening the role *claims* its log: the process stores a higher number, its
+// *epoch*, in the log. The log then refuses writes from the earlier leaders,
+// which are called *deposed*.
 //
 // Thread safety: Run and Check must not overlap; the other methods are
 // thread-safe.
@@ -63,18 +70,19 @@ class Terms {
  public:
   virtual ~Terms() = default;
 
-  // Runs one term; see Election::Term.
+  // Runs one term, and returns the reason for its end; see Election::Term.
   virtual absl::Status Run(const OpenedLog& log, const HeldLock* lease) = 0;
 
-  // See Election::Check.
+  // Returns OK if this candidate could serve. It is called between terms; see
+  // Election::Check.
   virtual absl::Status Check() = 0;
 
   // Fails if the role's resource does not implement Resource::Fence.
   virtual absl::Status CheckFence() const = 0;
 
-  // Makes the term end without waiting for its transactions to finish. Stop
-  // calls this if Stop runs on a thread of the executor, because finishing the
-  // transactions would need that thread.
+  // Makes the term end without waiting for its transactions to finish. If
+  // ElectedRole::Stop runs on a thread of the executor, it calls this method,
+  // because finishing the transactions would need that thread.
   virtual void SkipDrain() = 0;
 
   // Returns the counters, summed over all terms.
@@ -83,10 +91,12 @@ class Terms {
   // Returns the role's status. Between terms, only `certificate_expiry` is set.
   virtual RoleStatus Status() const = 0;
 
-  // Returns nullopt between terms.
+  // Returns the serving role's current problems, for the event log. Returns
+  // nullopt between terms.
   virtual std::optional<std::vector<Problem>> Problems() const = 0;
 
-  // False if the last term before the stop ended with unfinished transactions.
+  // Returns false if the candidate has stopped for good, and its last term has
+  // left transactions unfinished.
   virtual bool is_drained() const = 0;
 };
 
@@ -136,8 +146,9 @@ class TermsOf final : public Terms {
   }
 
   absl::Status CheckFence() const override {
-    // A fence at epoch 0 changes nothing, so this call only shows whether the
-    // resource implements Fence.
+    // Resource::Fence makes the resource refuse writes from lower epochs. With
+    // epoch 0 it changes nothing, so this call only shows whether the resource
+    // implements Fence.
     if (resource_ == nullptr ||
         !absl::IsUnimplemented(resource_->Fence(name_, 0)))
       return absl::OkStatus();
@@ -182,7 +193,8 @@ class TermsOf final : public Terms {
   // Nothing notifies a role that its log's files were deleted, so the role
   // checks the files at this interval.
   static constexpr absl::Duration kFileCheckInterval = absl::Seconds(1);
-  // The polling interval of short waits that must end when the lease is lost.
+  // A wait that must end when the lease is lost sleeps in steps of this length,
+  // and checks the lease after each step.
   static constexpr absl::Duration kShortPause = absl::Milliseconds(50);
 
   static TxnCounters Sum(TxnCounters sum, const TxnCounters& more) {
@@ -197,8 +209,10 @@ class TermsOf final : public Terms {
   }
 
   // After its term, a coordinator checks that the log still has the last record
-  // that the coordinator wrote. Only this process can do that, because a
-  // successor does not know where the log should end.
+  // that the coordinator wrote. If the record is missing, the log has been
+  // reverted, and this method marks the log as outdated. Only this process can
+  // notice the loss, because the next leader does not know where the log should
+  // end.
   absl::Status CheckLog() {
     if (is_log_verified_) return absl::OkStatus();
     const RoleLog& role_log = election_.log();
@@ -219,10 +233,11 @@ class TermsOf final : public Terms {
     return status;
   }
 
-  // Checks a standby's data against the role's recorded home. kDataLoss becomes
-  // kFailedPrecondition, so that a mismatch does not end the election. The
-  // mismatch may be temporary, because the leader may be about to record a new
-  // home.
+  // Checks that a standby's resource has the data that the leader uses. The
+  // leader records the id and the location of that data; see home.h. A mismatch
+  // may be temporary, because the leader may be about to record a new location.
+  // So kDataLoss, which would stop this candidate for good, becomes
+  // kFailedPrecondition.
   absl::Status CheckData() const {
     const absl::StatusOr<Resource::Identity> data = resource_->Identify(name_);
     if (absl::IsUnimplemented(data.status())) return absl::OkStatus();
@@ -235,8 +250,9 @@ class TermsOf final : public Terms {
                : status;
   }
 
-  // An expired certificate is an error only once a peer is cut off, because
-  // open connections keep working.
+  // Fails if this process's TLS certificate has expired and the transport
+  // cannot connect to some peer. The expiry alone is not an error, because
+  // connections that are already open keep working.
   absl::Status CheckNetwork() const {
     const TransportStatus network = network_.transport->Diagnose();
     for (const TransportStatus::Link& link : network.links) {
@@ -251,8 +267,9 @@ class TermsOf final : public Terms {
     TransportStatus network = network_.transport->Diagnose();
     absl::Status status = CheckReachesAPeer(network, name_);
     if constexpr (std::is_same_v<Role, Participant>) {
-      // Check again with only the coordinators that this participant knows,
-      // because a link to another participant does not help this participant.
+      // A participant needs a connection to a coordinator, and a connection to
+      // another participant does not help it. So check again, with only the
+      // links to the coordinators that this participant has worked with.
       const auto is_unused =
           [known = RoleProblems::KnownTo(role)](const auto& link) {
             return known.count(link.role) == 0;
@@ -265,9 +282,11 @@ class TermsOf final : public Terms {
     return status;
   }
 
-  // Fails when this role should give way, because its coordinator is elected in
-  // another process; see Sibling. Giving way does not help if that process has
-  // no candidate for this role, so the role waits longer each time.
+  // On an InProcessTransport, a role is useless if its coordinator is elected
+  // in another process; see Sibling. This method then fails, which ends the
+  // term, so that the coordinator's process can take over this role too. That
+  // process may have no candidate for this role, so the method waits longer
+  // each time before it fails.
   absl::Status CheckNotApart() {
     const absl::Status apart =
         Sibling::CheckCoordinatorIsHere(network_.transport);
@@ -359,9 +378,11 @@ class TermsOf final : public Terms {
         }
         return obstacle;
       }
-      // `trivet txn` may claim the log in order to finish a stuck branch. A
-      // role that is only waiting for that branch writes nothing to the log, so
-      // it needs this probe to notice that it has lost the log.
+      // An operator's `trivet txn` command may claim the log, in order to
+      // finish a stuck transaction. A role that is only waiting for that
+      // transaction writes nothing to the log, and would not notice that it is
+      // deposed. So after a long wait, the role asks the log whether another
+      // process has claimed it.
       if (log.probe != nullptr && HasWaitedLong(status)) {
         log.probe([ring, fail = claim_error.Callback()](
                       const absl::StatusOr<LogIndex>& index) {
@@ -370,10 +391,11 @@ class TermsOf final : public Terms {
           ring();
         });
       }
-      // Another candidate on the same transport has replaced or removed this
-      // role's route. One of the two candidates must have been deposed. Pause
-      // before restoring the route, so that the deposed candidate has time to
-      // notice.
+      // If `route` has expired, the transport no longer delivers this role's
+      // messages here. Another candidate on the same transport has registered
+      // or unregistered under the role's name, so one of the two candidates
+      // must be deposed. Pause before registering again, so that the deposed
+      // candidate has time to end its term.
       if (route.expired()) {
         if (!goes_on_after(kShortPause)) break;
         route = Route(role);
@@ -386,8 +408,9 @@ class TermsOf final : public Terms {
     return absl::OkStatus();
   }
 
-  // Routes the role's messages to `role`. When the transport drops that route,
-  // the returned pointer expires, and the alarm rings.
+  // Gives the transport a receiver, which is a function that passes incoming
+  // messages to `role`. When the transport drops that receiver, the returned
+  // pointer expires, and the alarm rings.
   std::weak_ptr<const void> Route(Role* role) {
     const std::shared_ptr<Role> target(
         role,
@@ -405,8 +428,8 @@ class TermsOf final : public Terms {
     role->Drain([done = drained.Callback()] { done(true); });
     const MonotonicTime end = Now() + election_.options().drain_timeout;
     do {
-      // HasDrained is polled too, because the callback needs the executor,
-      // whose loop may have ended.
+      // Poll HasDrained as well as the callback's result. The callback runs on
+      // the executor, and never runs if the executor's event loop has ended.
       if (drained.Wait(std::min(kShortPause, end - Now())).has_value() ||
           RoleProblems::HasDrained(*role))
         return role->Health().ok();
@@ -432,12 +455,14 @@ class TermsOf final : public Terms {
   Patience patience_apart_{absl::Milliseconds(500)};
   std::atomic<bool> is_drained_{true};
   std::atomic<bool> skips_drain_{false};
-  // The gate that incoming messages must pass. Each term has its own.
+  // An incoming message reaches the role only while this gate is open. Each
+  // term has a new gate, and closes it before the role is destroyed.
   std::shared_ptr<CallGate> receiving_;
   // Only a coordinator uses `memory_` and `is_log_verified_`.
   const std::shared_ptr<LogMemory> memory_ = std::make_shared<LogMemory>();
-  // False from the start of a term on a shared log until CheckLog has verified
-  // the log after that term.
+  // Whether CheckLog has nothing left to check. It becomes false when a term
+  // starts on a shared log, which is a log that several processes can open at
+  // once. It becomes true when CheckLog has verified the log after that term.
   bool is_log_verified_ = true;
 
   mutable absl::Mutex role_mu_;
