@@ -45,8 +45,9 @@ absl::Status DecodeInto(std::string_view text, std::string* to) {
   return absl::OkStatus();
 }
 
-// The error does not quote the port. If the URL lacks its host, as in
-// "//USER:PASSWORD", the apparent port is the password.
+// Checks the port of each server in a comma-separated list. The error does not
+// quote an invalid port, because that text may be a password. If the URL lacks
+// its host, as in "//USER:PASSWORD", the password is parsed as the port.
 absl::Status CheckPorts(std::string_view servers) {
   const std::vector<std::string> all = absl::StrSplit(Sv(servers), ',');
   for (const std::string& server : all) {
@@ -157,8 +158,9 @@ absl::StatusOr<StoreUrl> ParseBackendUrl(std::string_view text) {
   text.remove_prefix(1);
   std::string joined;
   if (url.scheme == "http" || url.scheme == "https") {
-    // A list of endpoints in etcd's own syntax repeats the scheme for each
-    // endpoint. Remove the repetitions.
+    // An http or https URL is a list of etcd endpoints in etcd's own syntax,
+    // such as "https://a:2379,https://b:2379". Remove the scheme from all
+    // endpoints after the first.
     const std::string next = absl::StrCat(",", url.scheme, "://");
     joined = absl::StrReplaceAll(Sv(TakeUntil(&text, "?")),
                                  {{"/" + next, ","}, {next, ","}});

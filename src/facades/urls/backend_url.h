@@ -20,11 +20,13 @@ namespace internal {
 // Whether `text` can be a scheme, such as "redis+unix".
 bool IsScheme(std::string_view text);
 
-// kInvalidArgument: `text` is malformed.
+// Splits the URL `text` into its parts. Fails with kInvalidArgument if `text`
+// is malformed.
 TRIVET_EXPORT absl::StatusOr<StoreUrl> ParseBackendUrl(std::string_view text);
 
-// Returns the text "the option NAME" for an error message. If `name` may be a
-// part of a password, returns a text that does not show the name.
+// Returns the text "the option NAME" for an error message. If `url` has an
+// option with a password, `name` may be the rest of that password after an
+// unescaped '&'. The returned text then omits the name.
 std::string OptionForMessage(const StoreUrl& url, const std::string& name);
 
 // Returns kInvalidArgument with the message "the backend's URL " + `what`.

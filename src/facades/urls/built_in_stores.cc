@@ -77,8 +77,9 @@ Store SqliteRow() {
   return row;
 }
 
-// The file store has no locks to open. The candidates for a role compete for
-// the file lock of the role's log instead.
+// A file: URL names a folder for the logs of elected coordinators and
+// participants. This store has no locks to open. The processes that compete in
+// an election take the file lock of the log instead.
 Store FileRow() {
   Store row = {{{"file"}}, CheckIsFolder};
   row.txn_syntax = "file:///FOLDER[?log=NAME]";

@@ -40,8 +40,9 @@ absl::StatusOr<std::unique_ptr<Locks>> Locks::Open(std::string_view url,
   ConnectionLog log = std::exchange(options.log, nullptr);
   const EventLog* const events =
       internal::WithDefaultLog(options.client).event_log;
-  // A ConnectionLog needs a thread, so connection events are forwarded only if
-  // the event log accepts their level.
+  // Forward the store's connection events to the event log, but only if that
+  // log accepts their level. Forwarding needs a ConnectionLog, and a store
+  // starts an extra thread to call a ConnectionLog.
   if (events->Accepts(LogEvent::Level::kInfo)) {
     log = [events, own = std::move(log)](const ConnectionEvent& event) {
       events->Write({LogEvent::Level::kInfo, "store", EventNameOf(event.kind),

@@ -75,8 +75,9 @@ std::string SchemesWithRegisters() {
   return names.empty() ? "" : "; use one of " + absl::StrJoin(names, ", ");
 }
 
-// This is the first base class of OwningCasBackend, so that the registers
-// outlive the CasLockBackend.
+// Owns the VersionedStore on which a CasLockBackend builds its locks. This
+// struct is the first base class of OwningCasBackend, so that the
+// VersionedStore is destroyed after the CasLockBackend.
 struct OwnedRegisters {
   std::unique_ptr<VersionedStore> registers;
 };

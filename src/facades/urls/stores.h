@@ -1,7 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The table of stores. It maps a URL's scheme to the functions that open locks,
-// registers, logs and databases in that store.
+// The table of stores, with one row for each kind of store. It maps a URL's
+// scheme to the functions that open locks, registers, logs and databases in
+// that store.
+//
+// A *register* is a value that changes only by compare-and-set. A *log* belongs
+// to a *role*, which is a coordinator or a participant of two-phase commit.
+// `trivet txn` is the command with which operators inspect and repair
+// transactions.
 
 #ifndef TRIVET_SRC_FACADES_URLS_STORES_H_
 #define TRIVET_SRC_FACADES_URLS_STORES_H_
@@ -29,8 +35,8 @@ namespace internal {
 struct Store {
   struct Scheme {
     std::string name;
-    // The syntax after the scheme's colon, for --help. Null if the scheme is an
-    // alias.
+    // The syntax of the URL after the scheme's colon, for --help. It is null if
+    // --help gives the scheme no line of its own, as for an alias.
     const char* syntax = nullptr;
   };
 
@@ -47,12 +53,16 @@ struct Store {
   decltype(StoreType::open_locks) open_locks = {};
   decltype(StoreType::open_registers) open_registers = {};
 
-  // These two functions are for `trivet txn`. Neither writes to the store.
+  // `read_log` passes each record of the log `name` to the visitor.
+  // `open_databases` opens the store's databases for `trivet txn`. Neither
+  // function writes to the store.
   std::function<absl::Status(const StoreUrl&, const std::string& name,
                              LogStore::Visitor)>
       read_log = {};
   std::function<absl::StatusOr<Inventory>(const StoreUrl&)> open_databases = {};
-  // The URL's syntax for `trivet txn`. Set even if this build lacks the store.
+  // The form of URL that `trivet txn` accepts for this store, for error
+  // messages. It is null if the command does not support the store. It is set
+  // even if this build lacks the store.
   const char* txn_syntax = nullptr;
 
   // Opens the log of an elected role. With `create`, it fails if the log
@@ -63,16 +73,18 @@ struct Store {
 
   // Returns the folder with the logs of elected roles, if those logs are files.
   std::function<std::string(const StoreUrl&)> log_folder = {};
-  // The URL's syntax for elected roles. Set even if this build lacks the store.
+  // The form of URL that ElectedOptions::store accepts for this store, for
+  // error messages. It is null if the store cannot keep a role's log. It is set
+  // even if this build lacks the store.
   const char* role_syntax = nullptr;
 
-  // Lists the logs for `trivet txn`. Needed only if `open_databases` does not
-  // list them.
+  // Returns the names of the store's logs, for `trivet txn`. A store needs this
+  // function only if the result of `open_databases` does not list the logs.
   std::function<absl::StatusOr<std::vector<std::string>>(const StoreUrl&)>
       list_logs = {};
 
-  // For `trivet txn`: opens the data of the participants in this store.
-  // kNotFound: no participant has ever used the store.
+  // Opens the data that participants keep in this store, for `trivet txn`.
+  // Fails with kNotFound if no participant has ever used the store.
   std::function<absl::StatusOr<ResourceDataList>(const StoreUrl&)>
       open_resources = {};
 
@@ -80,14 +92,15 @@ struct Store {
   // opened.
   bool path_is_file = false;
 
-  // If this build lacks the store: how to build trivet with it.
+  // Instructions for building trivet with this store. The text is empty if this
+  // build has the store.
   std::string how_to_build = {};
 };
 
 // The rows of the built-in stores.
 TRIVET_EXPORT const std::vector<Store>& BuiltInStores();
 
-// Returns null for an unknown scheme.
+// Returns the row of the built-in store for `scheme`, or null if there is none.
 TRIVET_EXPORT const Store* FindBuiltInStore(const std::string& scheme);
 
 // Like FindBuiltInStore, but also finds the stores that RegisterStore has
@@ -99,9 +112,10 @@ TRIVET_EXPORT const Store* FindStore(const std::string& scheme);
 TRIVET_EXPORT std::string NotBuilt(const Store& store,
                                    const std::string& scheme);
 
-// Lets a command avoid creating a store. Returns kNotFound if opening the URL
-// `text` would create a file. Returns OK for any other problem with the URL,
-// because opening the store reports those.
+// Returns kNotFound if opening the URL `text` would create a file, as for a
+// missing SQLite database. A command calls this function to avoid creating a
+// store by accident. Returns OK for any other problem with the URL, because
+// opening the store reports that problem.
 TRIVET_EXPORT absl::Status CheckStoreExists(const std::string& text);
 
 // The syntax of every store's URL, for --help.

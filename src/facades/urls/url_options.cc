@@ -67,9 +67,10 @@ class UrlReader {
     return url_.Option(name);
   }
 
-  // Accepts an option that belongs to another client library, if its value is
-  // in `values`. Those values ask for what trivet does anyway. Any other value
-  // gives an error that ends with the text `fact`.
+  // Accepts and ignores the option `name`, which belongs to another client
+  // library. `values` lists the option's values that ask for what trivet does
+  // anyway. Any other value gives an error that ends with the explanation
+  // `fact`.
   void Tolerate(const std::string& name, const std::vector<std::string>& values,
                 const char* fact) {
     const std::string text = Take(name);
@@ -78,8 +79,9 @@ class UrlReader {
            "has ", name, "=", Quoted(text), ", but ", fact);
   }
 
-  // With one slash too many, "USER:PASSWORD@HOST" would be parsed as the path.
-  // Error messages show the path, and would then reveal the password.
+  // Refuses a URL with a third slash before "USER:PASSWORD@HOST", because that
+  // text is then parsed as the path. Error messages show the path, and would
+  // then reveal the password.
   void ForbidLoginInPath() {
     FailIf(url_.servers.empty() &&
                url_.path.find('@', url_.path.find(':')) != std::string::npos,
@@ -200,8 +202,9 @@ void TolerateOtherRedisOptions(bool tls, UrlReader& in) {
   in.Tolerate("protocol", {"2"}, "trivet uses protocol 2");
   in.Tolerate("abortConnect", {"false"}, "trivet always reconnects");
   in.Tolerate("socket_keepalive", {"true"}, "trivet always sends keep-alives");
-  // Without TLS, the options below stay errors, because they would promise a
-  // check of the certificate that is not made.
+  // The options below ask for a check of the server's certificate. Without TLS
+  // no certificate is checked, so leave these options unread. Finish then
+  // reports them as unsupported.
   if (!tls) return;
   in.Tolerate("ssl_cert_reqs", {"required", "cert_required"}, kVerifies);
   in.Tolerate("ssl_check_hostname", {"true"}, kVerifies);

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Converts a parsed URL to the options of its store. kInvalidArgument: the URL
-// has a part that the store does not support, or an invalid value.
+// Converts a parsed URL to the options of its store. Each function fails with
+// kInvalidArgument if the URL has a part that the store does not support, or an
+// invalid value.
 
 #ifndef TRIVET_SRC_FACADES_URLS_URL_OPTIONS_H_
 #define TRIVET_SRC_FACADES_URLS_URL_OPTIONS_H_
@@ -26,8 +27,8 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
-// For a store from RegisterStore. Checks that `url` has only the options that
-// `names` lists.
+// Checks that `url` has only the options that `names` lists. This is the URL
+// check for the stores that users add with RegisterStore.
 absl::Status CheckOptionNames(const StoreUrl& url,
                               const std::vector<std::string>& names);
 
@@ -37,7 +38,8 @@ absl::Status CheckIsBare(const StoreUrl& url);
 // Checks that `url` has only an absolute path.
 absl::Status CheckIsFolder(const StoreUrl& url);
 
-// The result does not include the database's file, which is `url.path`.
+// Returns the options for an SQLite URL. They do not include the database's
+// file, which is `url.path`.
 TRIVET_EXPORT absl::StatusOr<SqliteOptions> SqliteOptionsOf(
     const StoreUrl& url);
 
@@ -51,7 +53,9 @@ TRIVET_EXPORT absl::StatusOr<KubernetesOptions> KubernetesOptionsOf(
     const StoreUrl& url);
 TRIVET_EXPORT absl::StatusOr<S3Options> S3OptionsOf(const StoreUrl& url);
 
-// Passes every option for which `is_keyword` returns true on to libpq.
+// Returns the options for a PostgreSQL URL. `is_keyword` tells whether a name
+// is a connection parameter of libpq. URL options with such names are passed on
+// to libpq.
 TRIVET_EXPORT absl::StatusOr<PostgresOptions> PostgresOptionsOf(
     const StoreUrl& url, bool (*is_keyword)(const std::string&));
 
