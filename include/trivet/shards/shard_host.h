@@ -2,6 +2,11 @@
 //
 // ShardHost: the part of your service that stores and copies shards. A
 // ShardNode calls it. See src/manual/shards/build-a-service.md for a guide.
+//
+// Each shard is stored on one or more nodes, and one node's data of a shard is
+// called a *copy*. One of those nodes is the shard's *leader*, which serves the
+// shard's requests. A *move* transfers the shard from its leader to a node that
+// gets a new copy.
 
 #ifndef TRIVET_SHARDS_SHARD_HOST_H_
 #define TRIVET_SHARDS_SHARD_HOST_H_
@@ -25,17 +30,17 @@ using ShardId = uint32_t;
 // Accompanies all data that one node sends another, so that the receiver can
 // refuse late data. A shard's `epoch` rises whenever the list of the nodes that
 // hold its copies changes. Within an epoch, `order` rises with each stamp that
-// the shard's leader issues. The leader is the node that serves the shard's
-// requests.
+// the shard's leader issues.
 struct ShardStamp {
   ShardId shard = 0;
   uint64_t epoch = 0;
   uint64_t order = 0;
 };
 
-// The methods run on the executor and must not block. Calls for one shard never
-// overlap each other. While a ShardNode::Pass for a shard exists, the node does
-// not call Open, Send or Drop for that shard, but it may call SendAhead.
+// The methods run on the executor that was given to ShardNode::Join, and must
+// not block. Calls for one shard never overlap each other. While a
+// ShardNode::Pass for a shard exists, the node does not call Open, Send or Drop
+// for that shard, but it may call SendAhead.
 //
 // Call `done` exactly once, on any thread. Report OK only when the result is
 // durable. `done` never calls back into the host, and you may call it after the
@@ -50,15 +55,17 @@ class TRIVET_EXPORT ShardHost {
 
   // Prepares this node to hold the shard in a new epoch, and keeps the data
   // that the node already has. `copies` has the ids of the shard's nodes, with
-  // the leader first. With three replicas, a failed write may have reached only
-  // some copies. The leader must therefore make all copies equal before it
-  // calls `done`. It must send `stamp` with each message that it uses for that
-  // purpose.
+  // the leader first.
+  //
+  // If ShardOptions::replicas is 3, the leader must make all copies equal
+  // before it calls `done`, because a failed write may have reached only some
+  // copies. Send `stamp` with each message that you use for that purpose.
   //
   // If the leader's Open keeps failing, the node calls Open again in the same
   // epoch, but leaves one of the other nodes out of `copies`. If that call
-  // succeeds, the node that was left out is at fault. After such a call, the
-  // shard serves no request until the Open of a later epoch.
+  // succeeds, the leader concludes that the node that was left out has caused
+  // the failures. After an Open that leaves out a node, the shard serves no
+  // request until the Open of a later epoch.
   virtual void Open(const ShardStamp& stamp, std::vector<std::string> copies,
                     Done done) = 0;
 
@@ -79,12 +86,12 @@ class TRIVET_EXPORT ShardHost {
   // because nodes then notice a new table only when they poll.
   virtual void Tell(std::string to, uint64_t version);
 
-  // Optional: sends one piece of the shard before Send, while writes go on.
-  // Report true to be called again for the next piece. First send all keys in
-  // order, and then the keys that were written meanwhile. Report false once
-  // only one piece remains, or the remainder no longer shrinks. Even after you
-  // have reported false, SendAhead may be called again while Send waits for a
-  // ShardNode::Pass to end.
+  // Optional: sends one piece of the shard to the node `to` while writes go on,
+  // so that less data remains for Send. Pass true to `done` to be called again
+  // for the next piece. First send all keys in order, and then the keys that
+  // were written meanwhile. Report false once only one piece remains, or the
+  // remainder no longer shrinks. Even after you have reported false, SendAhead
+  // may be called again while Send waits for a ShardNode::Pass to end.
   //
   // If `first` is true, the sender and the receiver must both discard what
   // earlier pieces have transferred, and start again. `first` is true at the

@@ -1,6 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The state of a sharded service, for operators and monitoring.
+//
+// Each shard has one or more *copies*, each on a different node. A copy is
+// *live* if its node has not been declared dead. One node with a copy *leads*
+// the shard, which means that it serves the shard's requests. The *host* is a
+// node's ShardHost.
 
 #ifndef TRIVET_SHARDS_SHARD_REPORT_H_
 #define TRIVET_SHARDS_SHARD_REPORT_H_
@@ -21,8 +26,8 @@ TRIVET_NAMESPACE_BEGIN
 
 // A summary of the table, which lists the nodes and each shard's copies.
 struct ShardReport {
-  // A node. `copies` is the number of shards of which it has a copy, and
-  // `leads` is the number of shards that it leads.
+  // A node that the table lists. `copies` is the number of shards of which it
+  // has a copy, and `leads` is the number of shards that it leads.
   struct Member {
     std::string id;
     uint32_t weight = 0;
@@ -40,13 +45,15 @@ struct ShardReport {
   // A fact about a node that an operator should know. `kind` is one of the
   // following, in which "it" is the node. Later releases may add more kinds.
   //   no_local      It keeps data without ShardOptions::local.
-  //   no_rights     It may not read the registers that protect the table.
+  //   no_rights     The store does not let it read the key that is needed to
+  //                 notice a lost or restored table.
   //   other_locks   It and another node use different lock stores.
   //   one_copy      It acknowledges a write when only one of a shard's several
   //                 copies has the write.
   //   fewer_copies  The table specifies fewer copies of each shard than the
   //                 node's ShardOptions::replicas.
-  //   no_status     Its status is missing or unreadable.
+  //   no_status     The status that it should publish in the store is missing
+  //                 or unreadable.
   //   not_joined    It waits to join, or has stopped. Its process may be gone.
   //   duplicate_id  A second process has its id.
   //   host_error    A call of its host fails or hangs.
@@ -64,7 +71,8 @@ struct ShardReport {
   //                 which are shards without a live copy.
   //   absent        It is no longer in the table, and may have copies of lost
   //                 shards.
-  //   drain         Its weight is 0. The text gives the state of the drain.
+  //   drain         Its weight is 0, so that its shards move away. The text
+  //                 gives the progress of those moves.
   struct Note {
     std::string node;
     std::string kind;
@@ -86,8 +94,9 @@ struct ShardReport {
   // The shards with several copies in one zone, although another zone has room.
   // ShardRouter::Report leaves this list and the nodes' zones empty.
   std::vector<ShardId> crowded = {};
-  // Empty unless the cluster has raised an *alarm*: it has stopped, and waits
-  // for ShardRouter::Recover. During an alarm this text gives the cause, and
+  // The cause of the cluster's *alarm*, or empty if there is no alarm. A node
+  // raises an alarm if it finds that the table was lost or restored. The
+  // cluster then stops, and waits for ShardRouter::Recover. During an alarm,
   // the fields above may be wrong or empty.
   std::string alarm = {};
   // The nodes that have reacted to the alarm by reporting what their disks
@@ -103,9 +112,10 @@ struct ShardReport {
 // A call of the host that failed, or has taken longer than ShardOptions::ttl.
 struct ShardHostError {
   ShardId shard = 0;
-  // "Open", "SendAhead", "Send" or "Drop". It is "Pass" if a ShardNode::Pass is
-  // held for so long that it blocks those calls, and "Write" for failures that
-  // were reported with ShardNode::NoteWrite.
+  // The name of the method: "Open", "SendAhead", "Send" or "Drop". Two more
+  // values name no method of the host. "Pass" means that a ShardNode::Pass is
+  // held for so long that it blocks those methods. "Write" stands for failures
+  // that were reported with ShardNode::NoteWrite.
   std::string call;
   // The other nodes that the call involves: the receiver of the data, or the
   // nodes with the shard's other copies.
