@@ -32,17 +32,21 @@ namespace internal {
 namespace {
 
 constexpr int kSendAttempts = 5;
-// The limit of `failures_`. The retries of Open up to this limit take long
-// enough for each follower to read the table.
+// The limit of `failures_`, which counts a shard's failed calls in a row. A
+// leader's Open can fail merely because a follower has not yet read the new
+// table. This many retries take long enough for each follower to read it.
 constexpr int kFailuresMax = 7;
 constexpr absl::Duration kSendRetry = absl::Milliseconds(100);
 constexpr absl::Duration kCallRetry = absl::Milliseconds(10);
-// The time between the starts of two leaders' moves. It is long enough for a
-// receiver to read the plan, or for a move's two writes of the table.
+// The length of a *turn*, which is the time between the starts of two leaders'
+// moves. A turn is long enough for a receiver to read the table that announces
+// its move. It is also long enough for the two writes of the table that offer
+// and take a shard.
 constexpr absl::Duration kTurn = absl::Milliseconds(20);
 
-// Leaders start their moves one after another. Otherwise their writes of the
-// table would conflict, and be retried while their shards are paused.
+// Returns how long this leader waits before it starts its moves. Leaders start
+// one after another, because otherwise their writes of the table would
+// conflict. The shards would then stay paused while those writes are retried.
 absl::Duration TimeUntilTurn(const StepContext& context) {
   const ShardTable& table = context.table;
   const MemberIndex me = context.me;
@@ -53,8 +57,9 @@ absl::Duration TimeUntilTurn(const StepContext& context) {
     leaders.insert(row.leader());
   }
   if (!context.options.stateless) return kTurn * leaders.size();
-  // Stateless leaders have nothing to send, so all would write at once. A turn
-  // must last for a write that conflicts, a read, and the repeated write.
+  // A stateless leader has no data to send, so it writes the table as soon as
+  // its turn begins. Its turn must therefore be long enough for a write that
+  // conflicts, a read of the table, and the repeated write.
   return kTurn + std::max(kTurn, 2 * context.read_time) * (leaders.size() - 1);
 }
 
@@ -111,9 +116,10 @@ void CopyMachine::Advance(const StepContext& context) {
 void CopyMachine::StopLeading(const StepContext& context) {
   host_leads_ = kept_session_ = false;
   if (context.options.on_lost == nullptr) return;
-  // If the lease is renewed late, the node is a member again without a new
-  // epoch. The host has already been told that it has lost the shard, so the
-  // node must not serve the shard before a new epoch opens it again.
+  // The host is now told that it has lost the shard, so the node must not serve
+  // the shard again before another Open. Remember the epoch to ensure that.
+  // Otherwise a late renewal of the node's lease would let the node go on
+  // serving in the same epoch, without an Open.
   resigned_in_ = epoch_;
   context.effects->calls.push_back({ShardEffects::Call::kLose, shard_, {}});
 }
@@ -131,8 +137,9 @@ bool CopyMachine::IsSaved(const StepContext& context) const {
   return context.record == nullptr || context.record->Covers(shard_);  // S33
 }
 
-// Whether to move the shard although its Open has failed. A stateless shard
-// needs no Send, so a failing Open must not keep it on this node.
+// Whether to move the shard although its Open has failed. Normally only an open
+// shard can be sent. A stateless shard has no data to send, so it can move away
+// from a node that cannot open it.
 bool CopyMachine::MovesUnopened(const StepContext& context,
                                 const ShardRow& row) const {
   return context.options.stateless && row.is_moving() && row.epoch == epoch_ &&
@@ -300,9 +307,10 @@ ShardAccess CopyMachine::Access(const StepContext& context,
     if (phase_ >= Phase::kSealed && phase_ <= Phase::kSent)
       return ShardAccess::kRead;  // S8
   }
-  // A Send or SendAhead to a dead receiver can still be running after its move
-  // was cancelled. Reads are safe during that call: this node has kept its
-  // session, so no other node has led the shard.
+  // If the receiver dies, its move is cancelled, but the Send or SendAhead can
+  // still be running. The shard cannot be opened in the new epoch until that
+  // call ends. Reads are safe meanwhile: this node has stayed live since its
+  // last Open, so no other node has led the shard.
   if (leads && is_sending && kept_session_) return ShardAccess::kRead;
   if (context.table.IsLost(row)) return ShardAccess::kLost;
   const MemberIndex leader = context.table.NextLeader(row);
@@ -328,9 +336,9 @@ void CopyMachine::UpdateGate(const StepContext& context) {
       ShardEffects::Gate{shard_, access, drain, std::move(refusal)});
 }
 
-// S58. While fewer than min_copies nodes are live, the shard refuses writes
-// even if the dead nodes' copies are removed. Removing them would gain nothing,
-// and would leave this node with the only listed copy.
+// While fewer than min_copies nodes are live, the shard refuses writes even if
+// the dead nodes' copies are removed. Removing them would gain nothing, and
+// would leave this node with the only listed copy (S58).
 bool CopyMachine::DelaysStrike(const ShardOptions& options,
                                const ShardTable& table,
                                MonotonicTime now) const {
@@ -344,7 +352,9 @@ bool CopyMachine::MayStrike(const StepContext& context,
                             const ShardRow& row) const {
   if (DelaysStrike(context.options, context.table, context.now))
     return context.IsDue(strike_at_);
-  // A node that is cut off could rebuild no copy, and would keep the only one.
+  // Delay the strike if this node may be cut off from its peers. The strike
+  // could leave this node with the only listed copy, and the node would be
+  // unable to send the shard to any other node.
   if (context.doubts_network &&
       context.table.LiveCopies(row) < context.options.min_copies &&
       !context.IsDue(strike_at_))
@@ -394,8 +404,9 @@ CopyMachine::RowChange CopyMachine::NextRemedy(const StepContext& context,
       AvailableNodes(table, row) > context.options.min_copies;
   const bool has_failed = is_stranded || partial_.HaveAllFailed(row) ||
                           (partial_.is_partial() && HasFailedToSend(row));
-  // Passing the lead without a Send is safe only with three replicas. Only then
-  // is the next leader's Open required to make the copies equal.
+  // kPassLead makes a follower the leader without a Send, so the copies may
+  // differ. That is safe only with three replicas, because only then does
+  // ShardHost::Open require the new leader to make the copies equal.
   if (has_failed && table.replicas >= 3) return RowChange::kPassLead;  // S62
   if (is_stranded) return RowChange::kResign;
   if (!partial_.is_partial() || phase_ != Phase::kOpen) return RowChange::kNone;
@@ -424,8 +435,11 @@ bool CopyMachine::Change(const StepContext& context, ShardTable* next) {
     case RowChange::kOffer:
       if (row->instead == partial_.LeftOut(*row)) partial_.RestartTimer();
       next->Offer(row);
-      // The exception to S2. Without data, a dead receiver loses nothing, and
-      // many receivers would write in turn while their shards have no owner.
+      // Normally the receiver must take the shard itself, so that a dead
+      // receiver never gets the only copy (S2). A stateless shard has no data
+      // to lose, so the leader does that step in the same write. Otherwise many
+      // receivers would write the table one after another, and their shards
+      // would not be served meanwhile.
       if (context.options.stateless && row->is_offered()) next->Take(row);
       break;
     case RowChange::kCancel:

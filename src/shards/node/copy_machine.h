@@ -1,7 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// CopyMachine: the state of one shard on one node. When the shard gets a new
-// epoch, an open copy returns to kClosed and is opened again.
+// CopyMachine: the state of one shard on one node. The machine decides when the
+// node calls its host, which is the application's ShardHost, for the shard. It
+// also decides which requests the shard's ShardGate admits, and how the node
+// changes the shard's *row*, its entry in the table. Labels such as S1 name the
+// rules in src/shards/DESIGN.md.
+//
+// Each admitted write holds a *pass* (ShardNode::Pass) until it ends. In a
+// *move*, the shard's leader sends the shard to another node, the *receiver*.
+// The leader then *offers* the shard, by adding the receiver to the row. If the
+// receiver is to replace the leader, the receiver must then *take* the shard
+// with its own write of the table.
+//
+// A shard gets a new *epoch* whenever its list of copies changes. An open copy
+// then returns to kClosed and is opened again.
 //
 //                                             kSendingAhead
 //                                                  | ^
@@ -42,8 +54,9 @@ class TRIVET_EXPORT CopyMachine {
   // Reports the result of a call of the host. `more` is true if SendAhead has
   // asked to be called again.
   void OnCallDone(MonotonicTime now, bool ok, bool more = false);
-  // Reports that all of the shard's passes have ended. `drain` is the number
-  // from the ShardEffects::Gate that asked for this report.
+  // Reports that all of the shard's passes have ended. `drain` repeats
+  // ShardEffects::Gate::drain, the number of the request for this report. A
+  // report for an earlier request is ignored.
   void OnDrained(uint64_t drain) {
     drained_ = drained_ || (drain == drain_ && !GivesPasses(access_));
   }
@@ -54,16 +67,19 @@ class TRIVET_EXPORT CopyMachine {
   // If WantsChange is true, changes the shard's row in `next`, the table that
   // the node is about to write. Returns whether the change begins a move.
   bool Change(const StepContext& context, ShardTable* next);
-  // Call it before `next` is written. Stops serving if `next` takes the lead
-  // away from this node, because the write may take effect long before its
-  // reply arrives.
+  // Call it before the node writes the table `next`. Stops serving if `next`
+  // takes the lead away from this node, because the write may take effect long
+  // before its reply arrives.
   void BeforeWrite(const StepContext& context, const ShardTable& next);
 
-  // Whether this node leaves the dead nodes' copies in the shard's row for now,
-  // because too few nodes are live to replace those copies (S58).
+  // Whether this node delays the *strike*, which is the removal of the dead
+  // nodes' copies from the shard's row. It does so if too few nodes are live to
+  // replace those copies (S58).
   bool DelaysStrike(const ShardOptions& options, const ShardTable& table,
                     MonotonicTime now) const;
   bool is_opening() const { return phase_ == Phase::kOpening; }
+  // A *partial Open* is an Open that leaves out one follower, to test whether
+  // that follower makes Open fail. See PartialOpens.
   bool is_partial() const { return partial_.is_partial(); }
   bool is_sending() const { return phase_ == Phase::kSending; }
   bool HaveAllPartialOpensFailed(const ShardRow& row) const {
@@ -82,9 +98,10 @@ class TRIVET_EXPORT CopyMachine {
     kSendingAhead,  // ShardHost::SendAhead is running, and writes go on.
     // The leader gives out no new passes, and waits until all have ended.
     kSealed,
-    kSending,   // ShardHost::Send is running.
-    kSent,      // The receiver has all data, and can be added to the row.
-    kOffered,   // The write that adds the receiver is pending.
+    kSending,  // ShardHost::Send is running.
+    kSent,     // The receiver has all data, and can be added to the row.
+    // The write of the table that adds the receiver to the row is pending.
+    kOffered,
     kLeftover,  // The node may have data, but the row does not list it.
     kDropping   // ShardHost::Drop is running.
   };
@@ -99,9 +116,13 @@ class TRIVET_EXPORT CopyMachine {
     kOffer,
     kCancel,
     kPassLead,
-    kResign,   // The leader evicts its own copy.
-    kEvict,    // Removes the follower that a partial Open has left out.
-    kReplace,  // Begins a move that replaces that follower.
+    // The leader removes its own copy from the row.
+    kResign,
+    // Removes the follower that a partial Open has left out.
+    kEvict,
+    // Begins a move that replaces the follower that a partial Open has left
+    // out.
+    kReplace,
   };
 
   static bool GivesPasses(ShardAccess access) {
@@ -134,8 +155,8 @@ class TRIVET_EXPORT CopyMachine {
   bool drained_ = true;  // No pass exists, and the gate gives out none.
   bool move_seen_ = false;
   Progress progress_ = Progress::kNothing;
-  // Whether the node has been a member of the table without interruption since
-  // the latest Open began.
+  // Whether the node has held its lease, and has been live in the table,
+  // without interruption since the latest Open began.
   bool kept_session_ = false;
   // Whether the host acts as the shard's leader. It is set when the node calls
   // Open as the leader, and cleared by StopLeading.
@@ -143,8 +164,9 @@ class TRIVET_EXPORT CopyMachine {
   // The epoch in which the node has given up the lead. The node serves the
   // shard again only in a later epoch.
   std::optional<uint64_t> resigned_in_;
-  // The time from which the node removes the dead nodes' copies, even if too
-  // few nodes are live to replace them (S58).
+  // The time at which a delayed strike is due. From then on, the node removes
+  // the dead nodes' copies even if too few nodes are live to replace them
+  // (S58).
   MonotonicTime strike_at_ = MonotonicTime::InfiniteFuture();
   PartialOpens partial_;
   int failures_ = 0;

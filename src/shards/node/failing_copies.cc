@@ -109,8 +109,9 @@ bool FailingCopies::IsDue(const StepContext& context,
          context.now <= streak.last + context.options.ttl;
 }
 
-// If several nodes fail, none is returned. The cause may then be an overload,
-// which moving shards would make worse.
+// Returns kNoMember if writes fail on several nodes, so that Replace moves no
+// shards. The cause may then be an overload, which moving shards would make
+// worse.
 MemberIndex FailingCopies::SoleFailingNode(const StepContext& context) const {
   MemberIndex found = kNoMember;
   for (const auto& [id, streak] : streaks_) {
@@ -181,8 +182,8 @@ size_t FailingCopies::CountUnreached(const StepContext& context,
 std::vector<ShardHostError> FailingCopies::Errors(MonotonicTime now) const {
   std::vector<ShardHostError> errors;
   for (const auto& [id, streak] : streaks_) {
-    // Leave out brief failures, which are normal while a peer has an older
-    // table.
+    // Leave out brief failures. They are normal after a change of the table,
+    // until the peer has read the new table.
     if (streak.last - streak.first < evict_after_ / 4 ||
         now > streak.last + shown_for_)
       continue;

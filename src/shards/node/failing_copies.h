@@ -1,9 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// FailingCopies: tracks the nodes on which this leader's writes keep failing,
-// as the host reports through NoteWrite. A node counts as failing if more than
-// a quarter of its writes fail. Requiring all writes to fail would miss a slow
-// disk, on which some retries still succeed.
+// FailingCopies: tracks the nodes on which writes keep failing, for the shards
+// that this node leads. The application reports each write's result through
+// ShardNode::NoteWrite. A node counts as failing if more than a quarter of its
+// writes fail. Requiring all writes to fail would miss a slow disk, on which
+// some retries still succeed.
+//
+// The leader *evicts* a node that keeps failing: it removes that node's copies
+// from the table. A *peer* is any node other than this node.
 
 #ifndef TRIVET_SRC_SHARDS_NODE_FAILING_COPIES_H_
 #define TRIVET_SRC_SHARDS_NODE_FAILING_COPIES_H_
@@ -34,26 +38,28 @@ class TRIVET_EXPORT FailingCopies {
   void OnWrite(MonotonicTime now, ShardId shard, const std::string& node,
                const absl::Status& result);
   // Call it with each new table. Forgets the failures of a node that has died
-  // or has a new session.
+  // or has joined the table again.
   void Observe(const ShardTable& table);
 
   // Whether a write has failed on `node` recently. If so, the leader must watch
-  // that node's lease, to notice whether the node has died.
+  // that node's lease, to learn whether the node's death explains the failure.
   bool IsFailing(const StepContext& context, const std::string& node) const;
   void OnLeaseEnded(const std::string& node, uint64_t session);
 
   void Clear() { streaks_.clear(); }
   bool empty() const { return streaks_.empty(); }
 
-  // Removes each persistently failing node from the shards that `context.me`
-  // leads. If a shard has only min_copies copies, begins a move that replaces
-  // the failing follower instead. Returns whether any shard needs one of these
-  // changes. If `next` is null, only computes that result.
+  // In the table `next`, removes each persistently failing node from the shards
+  // that this node leads. If a shard has only min_copies copies, begins a move
+  // that replaces the failing follower instead. Returns whether any shard needs
+  // one of these changes. If `next` is null, changes nothing, and only returns
+  // whether a change is needed.
   bool Evict(const StepContext& context, ShardTable* next) const;
 
   // Whether this node's own network is the likely cause of the failures. That
-  // is the case if its writes have long been failing on several peers that hold
-  // their leases, and have succeeded on no peer.
+  // is the case if its writes succeed on no peer, and have been failing on
+  // several peers for EvictionDelay. Only peers that hold their leases count,
+  // because a peer without a lease has probably died.
   bool IsCutOff(const StepContext& context) const;
 
   // Counts the peers that hold their leases, and on which writes have been
@@ -61,8 +67,9 @@ class TRIVET_EXPORT FailingCopies {
   // after the last successful write on any peer.
   size_t CountUnreached(const StepContext& context, absl::Duration span) const;
 
-  // Whether writes fail only on this node's own copies, and this node leads a
-  // shard that has too few copies for one to be evicted.
+  // Whether writes fail only on this node's own copies, and evicting those
+  // copies cannot solve the problem. That is so if this node leads a shard that
+  // has no more than min_copies copies.
   bool IsStuckWithOwnDisk(const StepContext& context) const;
 
   // Returns the node on which writes have long been failing, if there is

@@ -1,9 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// FalseDeaths: notices that the keeper repeatedly declares this node dead
-// although the node holds its lease. The keeper must then be using a different
-// lock store. A single false death does not prove that, because a shared lock
-// store may have lost the lease.
+// FalseDeaths: notices that the nodes of a cluster use different lock stores by
+// mistake.
+//
+// One node, the *keeper*, declares a node dead once it has found that the node
+// has no lease. In a *false death*, this node is declared dead although it
+// holds its lease. Repeated false deaths show that the keeper looks for the
+// lease in a different lock store. A single false death does not prove that,
+// because the right lock store may have lost the lease.
 //
 // Thread safety: thread-compatible.
 
@@ -30,7 +34,8 @@ class FalseDeaths {
   }
 
   // Whether the node keeps being declared dead. That requires two false deaths
-  // more than `ttl` apart under the same lease, and a recent latest one.
+  // more than `ttl` apart under the same lease. The latest false death must
+  // also be recent.
   bool GoOn(MonotonicTime now, absl::Duration ttl) const {
     constexpr int kRecentTtls = 6;
     return last_ > first_ + ttl && now < last_ + kRecentTtls * ttl;
@@ -38,7 +43,8 @@ class FalseDeaths {
 
  private:
   uint64_t grant_ = 0;
-  MonotonicTime first_;  // The first death under the lease `grant_`.
+  // The times of the first and the latest false death under the lease `grant_`.
+  MonotonicTime first_;
   MonotonicTime last_;
 };
 

@@ -48,7 +48,8 @@ void HostCalls::OnCallDone(MonotonicTime now, ShardId shard,
                            const absl::Status& status) {
   std::optional<Attempt> attempt = Take(shard);
   if (!attempt.has_value()) return;
-  // Passes that were given out during a SendAhead may still exist after it.
+  // The node has begun to wait for the shard's passes while this call, a
+  // SendAhead, was running. That wait goes on, so track it on its own.
   if (attempt->drain != 0)
     running_.emplace(shard, Attempt{Kind::kPass, now, {}, attempt->drain});
   const auto kind = static_cast<size_t>(attempt->kind);
@@ -85,9 +86,9 @@ void HostCalls::OnGate(MonotonicTime now, const ShardEffects::Gate& gate) {
 }
 
 void HostCalls::OnDrained(ShardId shard, uint64_t drain) {
-  // If this wait for passes was recorded as a failure, erase the failure. The
-  // passes may have ended in time, and a busy executor may have delayed the
-  // report.
+  // The passes have ended. If the wait for them was already recorded as a
+  // failure, erase that failure. The passes may have ended in time, and a busy
+  // executor may only have delayed this call of OnDrained.
   const auto late = failed_.find({shard, true});
   if (late != failed_.end() && late->second.kind == Kind::kPass &&
       late->second.drain == drain)
@@ -139,7 +140,8 @@ std::vector<ShardHostError> HostCalls::Errors(MonotonicTime now,
     const char* const call =
         std::array{"Open", "Send", "Drop", "SendAhead",
                    "Pass"}[static_cast<size_t>(attempt->kind)];
-    // TopicOf in node_format.cc parses the first word, so it must not change.
+    // The text must begin with the name of the call, because TopicOf in
+    // node_format.cc parses its first word.
     std::string text = absl::StrCat(call, " of shard ", shard);
     if (!attempt->peers.empty()) {
       absl::StrAppend(&text, attempt->kind == Kind::kOpen ? " with " : " to ",

@@ -1,8 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // HostCalls: counts a node's calls of its ShardHost, and remembers the calls
-// that fail or hang. A wait for a shard's passes to end is tracked like a call,
-// because the host's code holds the passes.
+// that fail or hang.
+//
+// Before a shard can move, the node must wait until the application has
+// destroyed the shard's *passes* (ShardNode::Pass). That wait can hang in the
+// application's code just as a call can, so it is tracked like a call.
 
 #ifndef TRIVET_SRC_SHARDS_NODE_HOST_CALLS_H_
 #define TRIVET_SRC_SHARDS_NODE_HOST_CALLS_H_
@@ -50,6 +53,8 @@ class TRIVET_EXPORT HostCalls {
     // is when the first attempt began.
     MonotonicTime began;
     std::vector<std::string> peers = {};
+    // The number of the wait for passes (ShardEffects::Gate::drain), or 0 if
+    // the node is not waiting for the shard's passes.
     uint64_t drain = 0;
     MonotonicTime ended = MonotonicTime::InfiniteFuture();
     absl::Status status = {};
@@ -61,13 +66,13 @@ class TRIVET_EXPORT HostCalls {
 
   const std::string self_;
   const absl::Duration slow_after_;
-  // A failure is forgotten after this time. A call that has not been retried by
-  // then is no longer needed.
+  // A failure is forgotten after this time. The node retries every failed call
+  // that it still needs, so a failure of this age no longer matters.
   const absl::Duration forget_after_;
   std::map<ShardId, Attempt> running_;
-  // The latest failures. The key is the shard, and whether the call was part of
-  // a move. Calls of a move have their own entry, so that a successful Open
-  // does not erase a failed move.
+  // The latest failed calls. The key is a pair: the shard, and whether the call
+  // was part of moving the shard to another node. Calls of a move have their
+  // own entry, so that a successful Open does not erase a failed move.
   std::map<std::pair<ShardId, bool>, Attempt> failed_;
   ShardCounters counters_;
 };

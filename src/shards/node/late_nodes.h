@@ -1,10 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// LateNodes: the nodes that were dead when this process restarted, or were
-// declared dead soon after. If the cause was a power failure, those nodes are
-// probably still booting. If a shard needs a late node to reach `min_copies`,
-// that node's copy stays in the table for `rebuild_after`. The shard then
-// accepts writes as soon as the late node is back, and no data has to be sent.
+// LateNodes: tracks the *late* nodes, which were dead when this node restarted,
+// or were declared dead soon after. If a power failure has caused the restart,
+// the late nodes are probably still booting.
+//
+// A dead node's copies are normally removed from the table at once. But a shard
+// may reach ShardOptions::min_copies copies only with a late node. In that
+// case, the late node's copy stays in the table for
+// ShardOptions::rebuild_after. The shard then accepts writes as soon as the
+// late node is back, and no data has to be sent.
 //
 // Thread safety: thread-compatible.
 
@@ -53,8 +57,9 @@ class LateNodes {
                                      const ShardRow& row) const {
     const size_t live = table.LiveCopies(row);
     if (live >= options.min_copies) return {};
-    // A shard whose row lists too few copies needs a move in any case, so
-    // waiting for a late node would save no transfer.
+    // If the row lists too few copies even with the late nodes, the shard must
+    // be sent to another node in any case. Waiting for a late node would then
+    // save no transfer.
     if (row.copies.size() < table.replicas &&
         AvailableNodes(table, row) >= options.min_copies)
       return {};

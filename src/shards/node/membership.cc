@@ -16,7 +16,7 @@ void Membership::On(Event event) {
     Event event;
     State to;
   };
-  // Any other event leaves the state as it is.
+  // If a pair of state and event is not listed here, the state stays as it is.
   static constexpr Transition kTransitions[] = {
       {State::kNew, Event::kProposed, State::kFirstEntry},
       {State::kNew, Event::kShown, State::kOutside},

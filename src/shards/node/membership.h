@@ -1,6 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Membership: tracks whether this process is a member of the table.
+// Membership: tracks whether this process is a member of the cluster.
+//
+// The cluster's *table* has an entry for each node. To join, a process takes
+// its node's lease, and writes a new *session* into that entry. A session is a
+// number that identifies one period of membership. The process is a member
+// while the table shows the session that it wrote under its current lease.
 //
 //   kNew -> kFirstEntry -> kMember -> kGivingWay
 //                           ^   |        |
@@ -39,8 +44,11 @@ class TRIVET_EXPORT Membership {
     kShownEarlier,  // A table shows an earlier session of this process.
     kNotShown,      // A table shows no session of this process.
     kLeaseEnded,
+    // The process finds that it cannot serve; see Sickness.
     kFellSick,
     kResumed,  // The process stops leaving its shards to other nodes.
+    // The process stops trusting the table, which may have been lost or
+    // restored.
     kTableForgotten,
   };
 

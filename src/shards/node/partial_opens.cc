@@ -14,9 +14,10 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
-// A new epoch alone does not restart the timer `failing_since_`. Each cancelled
-// move starts a new epoch, so the keeper could otherwise postpone the partial
-// Opens for ever by planning moves that the leader must cancel.
+// A new epoch of the shard does not by itself restart the timer
+// `failing_since_`. The leader cancels each planned move of a shard that does
+// not open, and each cancellation starts a new epoch. If that restarted the
+// timer, repeated moves could postpone the partial Opens for ever.
 void PartialOpens::Observe(const StepContext& context, const ShardRow& row) {
   const bool leads = row.IsLedBy(context.me);
   const size_t copies = row.Has(context.me) ? row.copies.size() : 0;
@@ -29,10 +30,11 @@ void PartialOpens::Observe(const StepContext& context, const ShardRow& row) {
     RestartTimer();
   } else if (was_passed &&
              context.now > passed_at_ + context.options.avoid_for) {
-    // The former leader has already waited for EvictionDelay, so this node need
-    // not wait. The exception is a node that has recently passed the lead on
-    // itself. The lead is then going round, as when the whole network is down,
-    // and each node waits for the full delay.
+    // The former leader has handed the lead to this node. It has already waited
+    // for EvictionDelay, so this node may begin its partial Opens without that
+    // wait. The condition above excludes a node that has itself handed the lead
+    // on recently. The lead is then going round, as when the whole network is
+    // down, and each node waits for the full delay.
     failing_since_ = context.now - EvictionDelay(context.options);
   }
 }
@@ -49,9 +51,10 @@ bool PartialOpens::IsDue(const StepContext& context,
   if (context.now - EvictionDelay(context.options) < failing_since_ ||
       tried_ + 1 >= row.copies.size())
     return false;
-  // Just after this node's start, a follower may be down although the table
-  // shows it as live. That follower may be booting too. So if the shard has all
-  // its copies, do not open it without a follower yet.
+  // `keeps_leftovers` is true just after this node has joined. A follower that
+  // the table shows as live may then still be booting, and should not lose its
+  // copy for that. So if the shard has all its copies, begin no partial Open
+  // yet.
   if (context.keeps_leftovers && row.copies.size() >= context.table.replicas)
     return false;
   return MayEvict(context, row) ||

@@ -1,12 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// PartialOpens: finds the follower that makes a leader's Open fail.
+// PartialOpens: finds the follower that makes ShardHost::Open fail on a shard's
+// leader. The *followers* are the other nodes with a copy of the shard. The
+// leader's Open may contact them, so a faulty follower can make it fail.
 //
 // An error of Open does not say which node has caused it. So once Open has been
 // failing for long enough, the leader calls it again without one follower, for
 // each follower in turn. Such a call is a partial Open. If a partial Open
-// succeeds, the leader evicts or replaces the follower that it has left out. If
-// none succeeds, the leader itself is the likely cause.
+// succeeds, the follower that was left out is at fault. The leader then removes
+// that follower's copy, or moves the copy to another node. If no partial Open
+// succeeds, the leader itself is the likely cause.
 
 #ifndef TRIVET_SRC_SHARDS_NODE_PARTIAL_OPENS_H_
 #define TRIVET_SRC_SHARDS_NODE_PARTIAL_OPENS_H_
@@ -22,7 +25,8 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
-// Each object serves one shard, and `row` is always that shard's row.
+// Each object serves one shard, and `row` is always that shard's entry in the
+// table.
 class TRIVET_EXPORT PartialOpens {
  public:
   // Call it in each step of the ShardMachine.
@@ -48,12 +52,17 @@ class TRIVET_EXPORT PartialOpens {
   }
 
   // Whether the leader may remove a follower at once, instead of first moving
-  // the follower's copy to a spare node. A partial Open without the only
-  // follower succeeds even if the leader's own network is down. So the leader
-  // removes its only follower at once only if there is no spare node.
+  // the follower's copy to a spare node, which has no copy of the shard yet.
+  //
+  // If the shard has a single follower, the partial Open contacts no other
+  // node. Its success then proves little, because the leader's own network may
+  // be down. So a single follower is removed at once only if there is no spare
+  // node.
   static bool MayEvict(const StepContext& context, const ShardRow& row);
 
  private:
+  // Since when the leader's Open has been failing. Partial Opens begin once
+  // EvictionDelay has passed since this time.
   MonotonicTime failing_since_ = MonotonicTime::InfiniteFuture();
   // When this node last handed the shard's lead to a follower.
   MonotonicTime passed_at_ = MonotonicTime::InfinitePast();

@@ -1,7 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // ShardEffects: the actions that a ShardMachine asks its driver to perform. The
-// driver performs them in the order of the fields.
+// driver is the code in shard_node.cc that does the machine's I/O. It performs
+// the actions in the order of the fields.
+//
+// Each shard has a *gate* (ShardGate), which admits or refuses the shard's
+// requests. An admitted write holds a *pass* (ShardNode::Pass) until it ends. A
+// *register* is a key of a VersionedStore. The *table* is the register that
+// lists the nodes and each shard's copies.
 
 #ifndef TRIVET_SRC_SHARDS_NODE_SHARD_EFFECTS_H_
 #define TRIVET_SRC_SHARDS_NODE_SHARD_EFFECTS_H_
@@ -48,16 +54,20 @@ enum class Register {
 };
 
 struct ShardEffects {
+  // Sets which requests the shard's gate admits.
   struct Gate {
     ShardId shard;
     ShardAccess access;
-    // If not 0, the driver reports a Drained event with this number once the
-    // shard has no pass left.
+    // If not 0, the machine waits for the shard's passes to end. Once no pass
+    // is left, the driver reports a ShardMachine::Drained event with this
+    // number.
     uint64_t drain;
-    std::string refusal = {};  // The message for kLost and kTooFewCopies.
+    // The error message for refused requests, if `access` is kLost or
+    // kTooFewCopies.
+    std::string refusal = {};
   };
-  // Starts an epoch in the shard's gate. The machine issues this effect only
-  // when the shard has no pass.
+  // Tells the shard's gate that the shard has a new epoch (see ShardStamp). The
+  // machine issues this effect only when the shard has no pass.
   struct NewEpoch {
     ShardId shard;
     uint64_t epoch;
@@ -82,7 +92,9 @@ struct ShardEffects {
     std::optional<Write> write = std::nullopt;  // Empty for a read.
     bool is_local = false;  // The key is in ShardOptions::local.
   };
-  using Sessions = std::map<uint64_t, std::string>;  // Session to node id.
+  // Maps sessions to node ids. A session is a number that identifies one period
+  // in which a node is a member of the cluster.
+  using Sessions = std::map<uint64_t, std::string>;
 
   void Clear() { *this = {}; }
 
@@ -91,11 +103,12 @@ struct ShardEffects {
   MonotonicTime serve_until = MonotonicTime::InfinitePast();
   std::vector<RegisterCall> registers;
   bool stopped = false;
-  // If set, these sessions replace the ones whose leases are being watched.
+  // If set, the driver watches the leases of exactly these nodes from now on,
+  // and reports when one of the leases ends.
   std::optional<Sessions> watch;
   size_t members = 0;  // The number of members in the table.
-  // Whether the machine needs a Written event for each successful write, in
-  // addition to the events for failed writes.
+  // Whether the driver must forward every result of ShardNode::NoteWrite to the
+  // machine. If false, it forwards only failures.
   bool any_failing = false;
   bool read = false;
   std::optional<Write> write;

@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// ShardGate: admits or refuses the requests for one shard, and counts their
-// passes. Requests use only the gate, so they never wait for the ShardMachine.
+// ShardGate: admits or refuses the requests for one shard, and counts the
+// passes. A *pass* (ShardNode::Pass) stands for an admitted write that has not
+// ended yet. The node's ShardMachine sets which requests the gate admits.
+// Requests use only the gate, so they never wait for the machine.
 //
 // Thread safety: thread-safe.
 
@@ -35,8 +37,8 @@ class ShardGate {
 
   explicit ShardGate(ShardId shard) : stamp_{shard} {}
 
-  // Calls `on_drained`, if set, once no pass is left. The next SetAccess
-  // discards a callback that has not run yet.
+  // Sets which requests the gate admits. Calls `on_drained`, if set, once no
+  // pass is left. The next SetAccess discards a callback that has not run yet.
   void SetAccess(ShardAccess access, std::string refusal,
                  OnDrained on_drained) {
     {
@@ -59,9 +61,9 @@ class ShardGate {
     first_has_failed_ = false;
   }
 
-  // Makes later passes list `node` as the last follower. A host that stops at
-  // the first error then still tries the other follower. REQUIRES: a pass
-  // exists.
+  // Reports that a write has failed on `node`, so that others() lists `node`
+  // last from now on. An application that stops at the first failed node then
+  // still tries to write to the remaining node. REQUIRES: a pass exists.
   void NoteFailure(std::string_view node) {
     if (!others_.empty()) first_has_failed_ = node == others_.front();
   }
@@ -74,8 +76,8 @@ class ShardGate {
   }
 
   // Write and Admit begin a pass if they succeed. Write needs no lock, because
-  // it counts its pass and then checks the access again: either a concurrent
-  // SetAccess sees the pass, or Write sees the new access.
+  // it counts its pass and then checks `access_` again. So either a concurrent
+  // SetAccess sees the pass, or Write sees the new `access_`.
   absl::Status Write() {
     if (const ShardAccess access = access_; access != ShardAccess::kWrite)
       return Refusal(access);
@@ -108,8 +110,8 @@ class ShardGate {
     std::move(on_drained)();
   }
 
-  // Returns the current stamp, after raising its order if `advance`. Only a
-  // leader may set `advance`.
+  // Returns the shard's current stamp. If `advance` is true, first increments
+  // ShardStamp::order, which only the shard's leader may do.
   ShardStamp Stamp(bool advance) {
     const PlainLock lock(&mu_);
     if (advance) ++stamp_.order;
@@ -117,8 +119,9 @@ class ShardGate {
   }
 
   ShardId shard() const { return stamp_.shard; }
-  // The returned vector stays unchanged while a pass exists, because StartEpoch
-  // runs only when there is no pass.
+  // Returns the other nodes that have a copy of the shard. The returned vector
+  // stays unchanged while a pass exists, because StartEpoch runs only when
+  // there is no pass.
   const std::vector<std::string>& others() const {
     return first_has_failed_ ? reversed_ : others_;
   }

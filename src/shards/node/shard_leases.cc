@@ -52,7 +52,8 @@ void ShardLeases::Stop() {
   client.swap(client_);
 }
 
-// Reports the renewals of the leases, and repeats lock requests that failed.
+// Runs six times in each ttl. Reports the renewals of the leases to the
+// ShardMachine, and repeats lock requests that failed.
 void ShardLeases::Tick() {
   const PlainLock lock(&mu_);
   if (client_ == nullptr) return;
@@ -62,9 +63,10 @@ void ShardLeases::Tick() {
     StartWatches({}, absl::InfiniteDuration());
   } else if (!watches_.empty() && !is_listing_ &&
              now > granted_at_ + 2 * ttl_) {
-    // The listing waits for two ttls after this node's own lease was granted.
-    // After an outage of the store, the other nodes need that time to regain
-    // their leases.
+    // List the held leases only once two ttls have passed since this node's own
+    // lease was granted. After an outage of the store, the other nodes need
+    // that time to regain their leases, and would be missing from an earlier
+    // list.
     is_listing_ = true;
     backend_->ListHeld(table_ + "/node/", now + ttl_,
                        [weak = weak_from_this(), executor = executor_](
@@ -103,8 +105,8 @@ void ShardLeases::Update() {
     const MonotonicTime now = executor_->Now();
     state_.until = now + node_.lease->ValidFor();
     // In a large cluster, each node requests the keeper's lock only in randomly
-    // chosen ticks, and gives up after twelve ticks. The probability is chosen
-    // so that about four nodes wait at a time.
+    // chosen calls of Tick, and gives up after two ttls. The probability is
+    // chosen so that about four nodes wait at a time.
     if (!IsCrowd()) {
       Hold(table_ + "/keeper", absl::InfiniteDuration(), &keeper_);
     } else if (keeper_.lease.has_value() ||
@@ -119,8 +121,9 @@ void ShardLeases::Update() {
     keeper_.lease.reset();
   }
   state_.is_keeper = keeper_.lease.has_value();
-  // The store has answered the request for the keeper's lock, so an earlier
-  // error no longer applies.
+  // Here kDeadlineExceeded only means that another node holds the keeper's
+  // lock. The lock store is thus answering, so an earlier error no longer
+  // applies.
   if (node_.lease.has_value() && keeper_.waiting.has_value() &&
       absl::IsDeadlineExceeded(keeper_.waiting->status()))
     state_.error = absl::OkStatus();
@@ -179,8 +182,8 @@ void ShardLeases::StartWatches(const std::set<std::string>& held,
     const std::string name = table_ + "/node/" + request.id;
     if (request.waiting.has_value() || held.count(name) > 0) continue;
     request.is_bounded = wait != absl::InfiniteDuration();
-    // The callback releases a granted lease at once, so that the watched node
-    // can restart.
+    // The callback does not keep a granted lease, so the lock is released at
+    // once. The watched node needs that lock when it restarts.
     request.waiting = client_->LockAsync(
         name, wait, [this, session = key](const absl::StatusOr<Lease>& lease) {
           const PlainLock lock(&mu_);

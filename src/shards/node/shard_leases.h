@@ -1,12 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // ShardLeases: acquires and watches the leases that a node needs, and reports
-// their changes as events of the ShardMachine. Nodes use two kinds of locks:
+// their changes as events of the ShardMachine. Nodes use two kinds of locks,
+// in whose names TABLE is ShardOptions::table:
 //
-//   TABLE/node/ID   Held by the node with that id. The keeper also requests
-//                   this lock. A grant proves that the node's session, as the
-//                   keeper saw it before the request, has ended.
-//   TABLE/keeper    Held by the node that is the keeper.
+//   TABLE/node/ID   Held by the node with that id while it runs.
+//   TABLE/keeper    Held by the *keeper*, the one node that plans the moves of
+//                   shards and declares other nodes dead.
+//
+// The keeper *watches* another node's lease by requesting that node's lock. If
+// the lock is granted, the watched node has lost its lease. A *session* is one
+// period of a node's membership in the cluster. The grant proves that the
+// session that the keeper saw before its request has ended.
 //
 // In a large cluster, only a few nodes wait for the keeper's lock at a time. In
 // such a cluster the keeper also does not request every node's lock. It lists
@@ -50,8 +55,8 @@ namespace internal {
 
 class ShardLeases : public std::enable_shared_from_this<ShardLeases> {
  public:
-  // The callback runs under this object's mutex, so it must not call this
-  // object.
+  // Receives the events. The callback runs under this object's mutex, so it
+  // must not call this object.
   using Report = std::function<void(ShardMachine::Event)>;
 
   ShardLeases(Executor* executor, std::string id, const ShardOptions& options)
@@ -69,7 +74,8 @@ class ShardLeases : public std::enable_shared_from_this<ShardLeases> {
 
  private:
   struct Request {
-    // The id of the node whose lease this request watches, if any.
+    // The id of the watched node. Empty if this node requests the lock to hold
+    // it.
     std::string id;
     std::optional<LockClient::Waiting> waiting;
     std::optional<Lease> lease;

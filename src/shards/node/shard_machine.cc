@@ -131,8 +131,8 @@ StepContext ShardMachine::Context() {
           exchange_.read_time()};
 }
 
-// Advances the copies that `event` affects. Returns whether any of them needs a
-// change of the table.
+// Advances the CopyMachines that `event` affects. Returns whether any of them
+// needs a change of the table.
 bool ShardMachine::AdvanceCopies(const StepContext& context,
                                  const Event& event) {
   absl::Span<CopyMachine> affected(copies_.data(), table_.rows.size());
@@ -220,9 +220,10 @@ void ShardMachine::OnCheckDone(const RegisterDone& event) {
     status_.Hurry();
   if (event.which == Register::kRecord && has_table_)
     restore_.Observe(Context());
-  // The table is read again after each write of the head, and after each round
-  // of reads of the floors. If that write or one of those reads has failed,
-  // delay the read of the table.
+  // RestoreChecks asks for a new read of the table after it has written the
+  // register TABLE/head, and after it has read the other nodes' floor registers
+  // (see NodeFloor). If such a call has failed, delay that read of the table,
+  // so that the node does not retry without a pause.
   if (event.which != Register::kHead && event.which != Register::kFloors)
     return;
   if (absl::IsAborted(event.stored.status())) {
@@ -240,9 +241,9 @@ void ShardMachine::OnHeadRead(const absl::StatusOr<VersionedValue>& stored) {
 }
 
 void ShardMachine::On(const ReadDone& event) {
-  // An idle node pauses between reads, for longer in a larger cluster.
-  // Otherwise every hint of a newer table would cause a read, and the nodes
-  // would overload the store.
+  // While no shard moves, a member pauses between its reads of the table, for
+  // longer in a larger cluster. Otherwise every Hinted event would cause a
+  // read, and the nodes would overload the store.
   const bool is_idle =
       IsMember() && moves_ == MovePart::kNoMoves && !exchange_.is_writing();
   const TableExchange::Read& read =
@@ -289,8 +290,9 @@ void ShardMachine::Obey(const absl::StatusOr<Clearance>& clearance) {
   if (clearance.ok() && *clearance == Clearance::kHalt) ForgetTable();
 }
 
-// Stops trusting the table. The table's rows are kept, because the CopyMachines
-// need them to close their shards.
+// Stops trusting the table, because the store may have been lost or restored.
+// The table's rows are kept, because the CopyMachines need them to close their
+// shards.
 void ShardMachine::ForgetTable() {
   keeper_ = ShardKeeper(/*is_after_recovery=*/true);
   if (!std::exchange(has_table_, false)) return;
@@ -332,8 +334,9 @@ void ShardMachine::Adopt(ShardTable table) {
   }
   const bool was_member = IsMember();
   table_ = std::move(table);
-  // Restart the timer. Join allows only a limited time for writing the node's
-  // session, and the wait for the recovery must not count against that time.
+  // Join marks this node as dead if the node has not joined within `ttl` after
+  // `waiting_since_`. The node may just have waited for an operator to recover
+  // the table. That wait must not count, so restart the timer.
   if (!has_table_ && restore_.guard().has_recovered()) waiting_since_ = now_;
   has_table_ = true;
   exchange_.EndWrite();
@@ -356,7 +359,7 @@ void ShardMachine::Adopt(ShardTable table) {
   restore_.Observe(Context());
 }
 
-// Starts the read and the write that are due.
+// Starts a read or a write of the table, if one is due.
 void ShardMachine::Exchange(const StepContext& context) {
   exchange_.AdvanceWrite(context);
   absl::Duration poll = options_.poll;
@@ -403,8 +406,9 @@ void ShardMachine::On(const Drained& event) {
 
 void ShardMachine::On(const WeightSet& event) {
   using Drain = NodeStatus::Drain;
-  // A drain outlasts a restart only on a node with ShardOptions::local.
-  // Programs without that option may rely on a restart to end their drain.
+  // The weight 0 drains the node. The drain outlasts a restart only if the node
+  // has ShardOptions::local, because programs without that option may rely on a
+  // restart to end the drain.
   const Drain drain =
       options_.local != nullptr ? Drain::kLasting : Drain::kUntilRestart;
   status_.SetDrain(event.weight == 0 ? drain : Drain::kNone);
@@ -413,8 +417,8 @@ void ShardMachine::On(const WeightSet& event) {
 
 // The keeper watches the leases of all other nodes. A leader also watches the
 // leases of peers on which its writes fail, to tell a dead peer from a fault of
-// its own. The table is not enough for that, because it shows a death too late
-// if the keeper has died as well.
+// its own. The leader cannot rely on the table to show the peer's death. If the
+// keeper has died as well, the table shows that death too late.
 void ShardMachine::UpdateWatches(const StepContext& context) {
   ShardEffects::Sessions sessions;
   for (const ShardMember& member : table_.members) {
@@ -451,8 +455,8 @@ bool ShardMachine::MustYield(const StepContext& context) const {
                            OthersCanTakeWrites(options_, table_, me_)) ||
                           GivesWay();
   if (!is_looping && !restore_.counter().must_yield()) return false;  // S18
-  // With `begin_anew`, give the keeper time to restart this node's lost shards
-  // on other nodes.
+  // With `begin_anew`, the keeper restarts a shard without a live copy on other
+  // nodes. Give the keeper time to do so for this node's shards.
   const bool awaits_keeper =
       is_looping && table_.begin_anew &&
       !context.IsDue(waiting_since_ + options_.ttl + options_.poll);
@@ -518,7 +522,8 @@ void ShardMachine::ProposeChanges(const StepContext& context,
                                   bool copies_want_change) {
   if (sickness_.Diagnose(context, failing_, restore_.DiskSilence(now_)))
     return GiveWay();  // S55
-  // Unlike `context`, this context reflects the diagnosis that was just made.
+  // Build a new context, because Diagnose may have changed `is_stranded` or
+  // `doubts_network` since `context` was built.
   StepContext changing = Context();
   if (changing.is_stranded != context.is_stranded ||
       changing.doubts_network != context.doubts_network) {

@@ -1,11 +1,23 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// ShardMachine: one node's protocol, as a state machine without I/O, clock or
-// thread. Its CopyMachines and its ShardKeeper decide how to change the table,
-// and its TableExchange schedules the reads and writes. The node uses a table,
-// and writes its own session to that table, only if RestoreChecks allows it.
+// ShardMachine: one node's protocol, as a state machine that does no I/O, reads
+// no clock and has no thread.
 //
-// shard_machine_report.cc has the methods that describe the state.
+// The nodes share a *table*, which lists the nodes and each shard's copies. To
+// join, a node takes its lease, and writes a new *session* into the table. A
+// session is a number that identifies one period of membership. One node at a
+// time is the *keeper*, which plans the moves of shards and declares nodes
+// dead. A node is *drained* if it has the weight 0, so that its shards move
+// away. A *register* is a key of a VersionedStore, and the *host* is the
+// application's ShardHost.
+//
+// The machine's CopyMachines and its ShardKeeper decide how to change the
+// table, and its TableExchange schedules the table's reads and writes. Its
+// RestoreChecks look for signs that the store or the node's disk was lost or
+// restored. The node uses a table, and joins it, only if those checks allow it.
+//
+// shard_machine_report.cc has the methods that describe the state. Labels such
+// as S1 name the rules in src/shards/DESIGN.md.
 
 #ifndef TRIVET_SRC_SHARDS_NODE_SHARD_MACHINE_H_
 #define TRIVET_SRC_SHARDS_NODE_SHARD_MACHINE_H_
@@ -60,7 +72,8 @@ class TRIVET_EXPORT ShardMachine {
     bool is_keeper = false;
     absl::Status error = {};
   };
-  struct LeaseEnded {  // The lease of a watched session has ended.
+  // Another node, whose lease this node watches, has lost that lease.
+  struct LeaseEnded {
     std::string id;
     uint64_t session;
   };
@@ -81,6 +94,7 @@ class TRIVET_EXPORT ShardMachine {
     absl::Status status;
     bool more = false;  // SendAhead has asked to be called again.
   };
+  // The shard's last ShardNode::Pass has ended; see ShardEffects::Gate::drain.
   struct Drained {
     ShardId shard;
     uint64_t drain;
@@ -103,8 +117,8 @@ class TRIVET_EXPORT ShardMachine {
                              Written, DiskGone, Hinted, Ticked>;
   using Effects = ShardEffects;
 
-  // The sessions of this process are derived from `random`. `zone` must be
-  // empty unless ShardOptions::spread_over_zones is set.
+  // `random` is a random number, from which the process derives its sessions.
+  // `zone` must be empty unless ShardOptions::spread_over_zones is set.
   ShardMachine(std::string id, uint32_t weight, ShardOptions options,
                uint64_t random, std::string zone = "");
 
@@ -116,7 +130,8 @@ class TRIVET_EXPORT ShardMachine {
   bool HasStopped() const { return !stopped_.ok(); }
   std::vector<ShardId> LedShards() const;
   std::vector<std::string> SafetyWarnings() const;
-  std::vector<Problem> Problems() const;  // For the log.
+  // Returns the problems that the node writes to ShardOptions::event_log.
+  std::vector<Problem> Problems() const;
   std::vector<ShardHostError> HostErrors() const;
   ShardCounters Counters() const;
   ShardReport Report() const;
@@ -166,8 +181,8 @@ class TRIVET_EXPORT ShardMachine {
   void Exchange(const StepContext& context);
   void TrackHost(size_t first_gate, size_t first_call);
 
-  // Returns the status notes about unsafe options. SafetyWarnings reports these
-  // notes too.
+  // Returns a note for operators about each unsafe option. The node publishes
+  // these notes in its status register, and SafetyWarnings reports them too.
   std::vector<NodeStatus::Note> UnsafeOptions() const;
   std::string ZonesErrorText() const;
   std::string WhyNoMember() const;
@@ -180,8 +195,9 @@ class TRIVET_EXPORT ShardMachine {
   const std::string id_;
   uint32_t weight_;  // The weight that applies unless the node is drained.
   Membership membership_;
-  // S50: the time until which the node keeps the copies that the table does not
-  // list. Empty once that time has passed.
+  // The time until which the node keeps the copies on its disk that the table
+  // does not list (S50). Just after the node has joined, such a copy may be the
+  // last of its shard. Empty once that time has passed.
   std::optional<MonotonicTime> keeps_leftovers_until_;
   Leases leases_;
   absl::Status stopped_;
@@ -198,16 +214,21 @@ class TRIVET_EXPORT ShardMachine {
   // When the process started, or when its lease was last granted.
   MonotonicTime waiting_since_ = MonotonicTime::InfiniteFuture();
 
-  ShardTable table_;        // Has no rows until the first read.
-  bool has_table_ = false;  // `table_` has been read, and is still trusted.
-  // Whether the node may write its status register. It may do so once the store
-  // is known to hold the node's own cluster.
+  // The table as last read from the store or written to it. It has no rows
+  // until the first read.
+  ShardTable table_;
+  // Whether `table_` has been read, and is still trusted.
+  bool has_table_ = false;
+  // Whether the node may write its status register. It may do so only once the
+  // store is known to hold the node's own cluster, and not some other cluster.
   bool may_report_ = false;
-  // The highest clock of the tables that ForgetTable has discarded.
+  // The highest shard epoch (ShardTable::clock) in the tables that ForgetTable
+  // has discarded.
   uint64_t forgotten_clock_ = 0;
   MemberIndex me_ = kNoMember;
   MovePart moves_ = MovePart::kNoMoves;
-  size_t sends_ = 0;  // See StepContext.
+  // The number of moving shards that the node leads.
+  size_t sends_ = 0;
   std::vector<CopyMachine> copies_;
   ShardKeeper keeper_;
   ShardEffects::Sessions watched_;

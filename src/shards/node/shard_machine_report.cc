@@ -44,7 +44,8 @@ constexpr char kOtherLocksText[] =
     "is declared dead again and again while it holds its lease, so the nodes "
     "use different lock stores; stop the node whose URL differs";
 
-// These limits bound the size of the status register.
+// The node publishes notes for operators in its status register. These limits
+// bound the size of that register.
 constexpr size_t kHostErrorNotesMax = 5;
 constexpr size_t kWaitNotesMax = 10;
 constexpr size_t kNoteSizeMax = 1000;
@@ -127,7 +128,8 @@ std::string ShardMachine::WhatTheDiskWaitsFor() const {
 }
 
 bool ShardMachine::HasLeft() const {
-  // A stateless node that is no member serves nothing and has nothing to save.
+  // A stateless node that is not a member serves no shard, and has no data to
+  // hand over. So it has left as soon as its weight is 0.
   if (options_.stateless && !IsMember()) return Weight() == 0;
   if (!IsMember() || Weight() > 0 || table_.members[me_].weight > 0)
     return false;
@@ -195,7 +197,9 @@ std::vector<std::string> ShardMachine::SafetyWarnings() const {
 }
 
 std::vector<Problem> ShardMachine::Problems() const {
-  // A normal start or take-over ends within this time.
+  // Within this time, a node normally joins, or takes over a dead node's
+  // shards. Problems that are normal meanwhile are logged only if they last
+  // longer.
   const absl::Duration settled = 2 * (options_.ttl + options_.give_up_after);
   std::vector<Problem> problems;
   if (const absl::Status health = Health(); !health.ok()) {
@@ -214,7 +218,8 @@ std::vector<Problem> ShardMachine::Problems() const {
          WithRunbook(runbook::kShardNodeDown,
                      "it " + ReadOnlyText(shards, options_.min_copies)),
          "", settled});
-  // Leave out brief failures, which are normal while a peer has an older table.
+  // Leave out brief failures. They are normal after a change of the table,
+  // until the other nodes have read the new table.
   std::vector<ShardHostError> errors =
       host_.Errors(now_, options_.poll + 2 * options_.patience);
   if (errors.empty()) errors = failing_.Errors(now_);
@@ -319,8 +324,8 @@ std::vector<NodeStatus::Note> ShardMachine::Notes() const {
   }
   size_t errors = 0;
   for (const ShardHostError& error : HostErrors()) {
-    // Leave out brief failures, which are normal while a peer has an older
-    // table.
+    // Leave out brief failures. They are normal after a change of the table,
+    // until the other nodes have read the new table.
     if (error.age < options_.patience || ++errors > kHostErrorNotesMax)
       continue;
     notes.push_back(

@@ -37,7 +37,8 @@ void Sickness::OnDelivered(MonotonicTime now) {
   delivered_at_ = now;
 }
 
-// The node has not been replaced, so giving way again is no relapse.
+// The node returns before its time away is over. If it gives way again, that is
+// no new occurrence of its fault, so the time away must not double.
 void Sickness::OnEarlyReturn() {
   has_returned_early_ =
       symptom_ == Symptom::kCutOff || symptom_ == Symptom::kCannotOpen;
@@ -58,8 +59,9 @@ void Sickness::OnOpenDone(MonotonicTime now, ShardId shard, bool leads,
   }
 }
 
-// Makes the next diagnosis due at once. The diagnosis looks at the shards that
-// the node leads, so it must run before the node passes their lead on.
+// Makes the next diagnosis due at once. The node may be about to hand the lead
+// of the failing shard to a follower. The diagnosis must run before that,
+// because it looks only at the shards that the node leads.
 void Sickness::OnPartialOpensFailed() {
   if (!std::exchange(fails_with_each_, true))
     next_diagnosis_ = MonotonicTime::InfinitePast();
@@ -70,7 +72,8 @@ bool Sickness::Diagnose(const StepContext& context, const FailingCopies& writes,
   const ShardOptions& options = context.options;
   doubts_network_ = DoubtsNetwork(context, writes);
   // With min_copies=1, a leader that reaches no follower can serve alone. It
-  // therefore evicts its followers instead of giving way.
+  // therefore does not give way, but removes its followers' copies from the
+  // table.
   if (options.min_copies > 1 && writes.IsCutOff(context)) {
     symptom_ = Symptom::kCutOff;
   } else {
@@ -86,9 +89,10 @@ bool Sickness::Diagnose(const StepContext& context, const FailingCopies& writes,
   }
   const bool stays =
       symptom_ == Symptom::kNone || IsNeeded(context, context.me);
-  // With two replicas, the node loses its copy of each shard whose lead it
-  // leaves. So it does that only if it can never give way, because it has the
-  // only copy of some shard.
+  // A stranded node hands the lead of its shards to followers. With two
+  // replicas, it thereby loses its copies of those shards. So with two
+  // replicas, a node counts as stranded only if it can never give way, because
+  // it has the only copy of some shard.
   const std::vector<ShardRow>& rows = context.table.rows;
   is_stranded_ =
       stays && symptom_ == Symptom::kCutOff &&
@@ -118,8 +122,9 @@ Sickness::Symptom Sickness::JudgeOpens(const StepContext& context) {
   if (unopened_.empty()) return Symptom::kNone;
   const ShardTable& table = context.table;
   // Open must have been failing since `long_ago`, which leaves time for a dead
-  // peer to be declared dead. A node that has led a shard waits twice as long.
-  // So if Open fails on two nodes, a node that has never led gives way first.
+  // peer to be declared dead. A node that has opened a shard as its leader in
+  // this session waits twice as long. So if Open fails on two nodes, a node
+  // without such a success gives way first.
   const MonotonicTime long_ago =
       context.now - LeftoverRetention(context.options) * (has_led_ ? 2 : 1);
   // For each node, counts its copies of the shards that this node leads.
@@ -168,9 +173,10 @@ bool Sickness::ReachesNoSpare(const StepContext& context,
   return peers.size() >= 2;
 }
 
-// A stateless node may still serve its earlier shards although it can open no
-// new one. If a shard itself is the cause, other Opens succeed at about the
-// time of its first failure, or it is the only shard that fails.
+// Whether a stateless node can open no more shards, although it may still serve
+// the shards that it opened earlier. A fault of one shard must not count as a
+// fault of the node. So at least two shards must be failing, and no Open may
+// have succeeded since shortly before their first failures.
 bool Sickness::OpensNoNewShard(const StepContext& context) const {
   const ShardOptions& options = context.options;
   return options.stateless &&
@@ -186,7 +192,8 @@ bool Sickness::DoubtsNetwork(const StepContext& context,
   if (has_returned_early_) return true;
   if (context.now - EvictionDelay(context.options) / 2 < delivered_at_)
     return false;
-  // Calls fail for a moment whenever a peer has an older table.
+  // Count only failures that last this long. Brief failures are normal after a
+  // change of the table, until the peer has read the new table.
   const absl::Duration lasting = 2 * context.options.patience;
   const ShardTable& table = context.table;
   return writes.CountUnreached(context, lasting) > 0 ||
@@ -200,15 +207,18 @@ bool Sickness::DoubtsNetwork(const StepContext& context,
 
 bool Sickness::IsStillListed(const StepContext& context, MemberIndex me) const {
   const std::vector<ShardRow>& rows = context.table.rows;
-  // A peer that has its network strikes the copies as soon as it reads the
-  // table.
+  // A peer with a working network removes this node's copies from the table as
+  // soon as it reads that this node is dead. Allow the peers `poll` + `ttl` for
+  // that.
   return !context.options.begin_anew &&
          context.IsDue(left_at_ + context.options.poll + context.options.ttl) &&
          std::any_of(rows.begin(), rows.end(),
                      [&](const ShardRow& row) { return row.Has(me); });
 }
 
-// The delay lets every node that is away see the table without nodes.
+// The node returns only after more than one `poll`. Every other node that is
+// away thus has time to read the table, to see that all are away, and to return
+// too.
 void Sickness::ReturnSoonIfAllAreAway(const StepContext& context) {
   if (context.options.stateless && AvailableNodes(context.table, {}) == 0)
     away_until_ =
@@ -217,7 +227,8 @@ void Sickness::ReturnSoonIfAllAreAway(const StepContext& context) {
 
 bool Sickness::IsNeeded(const StepContext& context, MemberIndex me) const {
   const ShardTable& table = context.table;
-  // Even the last stateless node gives way, so that the others try again.
+  // Even the last stateless node may give way. All nodes are then away, so
+  // ReturnSoonIfAllAreAway makes them all try again.
   if (context.options.stateless) return false;
   const size_t min_copies = context.options.min_copies;
   return std::any_of(
@@ -236,7 +247,8 @@ bool Sickness::MayLeave(const StepContext& context, const ShardRow& row) const {
     return false;
   // If the whole network fails, every node shows the symptoms kCutOff or
   // kCannotOpen. Such a fault must cost a shard at most one copy. So a node
-  // with those symptoms leaves only a shard that still has all its copies.
+  // with those symptoms gives up its copy only if the shard still has all its
+  // copies.
   const bool is_own_fault =
       symptom_ == Symptom::kSilentDisk || symptom_ == Symptom::kSlowDisk;
   return is_own_fault || live >= context.table.replicas;

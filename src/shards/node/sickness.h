@@ -1,10 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Sickness: decides when a node cannot serve although it holds its lease (S55).
-// It also decides whether the node may give way, and for how long. To give way,
-// a node ends its own session, so that the other nodes treat it as dead and
-// take over its shards. A wrong diagnosis therefore causes needless moves, but
-// loses no acknowledged write.
+// Sickness: diagnoses whether this node cannot serve although it holds its
+// lease, as when its disk hangs or its network is down (S55). It also decides
+// whether the node may *give way*, and for how long the node then stays *away*.
+// To give way, a node marks itself as dead in the cluster's table, so that the
+// other nodes take over its shards. A wrong diagnosis therefore causes needless
+// moves of shards, but loses no acknowledged write.
+//
+// A *peer* is any other node. Open is ShardHost::Open. A *partial Open* is a
+// leader's Open that leaves out one follower, to test whether that follower
+// makes Open fail. A node's *session* is one period of its membership in the
+// cluster. Labels such as S1 name the rules in src/shards/DESIGN.md.
 
 #ifndef TRIVET_SRC_SHARDS_NODE_SICKNESS_H_
 #define TRIVET_SRC_SHARDS_NODE_SICKNESS_H_
@@ -35,7 +41,8 @@ class TRIVET_EXPORT Sickness {
   // Reports that a write or a shard's data from this node has reached another
   // node.
   void OnDelivered(MonotonicTime now);
-  // Whether OnDelivered would change anything.
+  // Whether the diagnosis depends on a call of OnDelivered. If not, the caller
+  // need not report successful writes.
   bool awaits_delivery() const {
     return !unsent_.empty() || !unopened_.empty() || has_returned_early_;
   }
@@ -48,8 +55,8 @@ class TRIVET_EXPORT Sickness {
   bool Diagnose(const StepContext& context, const FailingCopies& writes,
                 absl::Duration disk_silence);
   // Whether the latest diagnosis found that the node reaches no peer, but must
-  // not give way (S60). Such a node only leaves the lead of its shards to their
-  // followers (S62).
+  // not give way (S60). Such a node stays in the cluster, and only hands the
+  // lead of each of its shards to a follower (S62).
   bool is_stranded() const { return is_stranded_; }
   // Whether the latest diagnosis found that the node may be cut off: its calls
   // fail on a live peer, and no peer has received its data lately (S63).
@@ -61,14 +68,16 @@ class TRIVET_EXPORT Sickness {
   // cannot meet min_copies without it. `me` is this node's index in the table,
   // or kNoMember.
   bool IsNeeded(const StepContext& context, MemberIndex me) const;
-  // Whether the node must return because its peers keep its copies in the
-  // table. They then reach no other node either (S63). REQUIRES: the table
-  // shows the node, which has the index `me`, as dead.
+  // Whether the node must return because its peers have not removed its copies
+  // from the table. Peers delay that removal if they too reach no other node
+  // (S63), so the fault is probably not this node's. REQUIRES: the table shows
+  // the node, which has the index `me`, as dead.
   bool IsStillListed(const StepContext& context, MemberIndex me) const;
   // Reports that the node returns before away_until.
   void OnEarlyReturn();
-  // If no stateless node is left to serve, all nodes return. Their fault was
-  // probably a shared one, and may since have ended on some of them.
+  // With ShardOptions::stateless, shortens this node's time away if all nodes
+  // have given way. The nodes then probably had a common fault, which may since
+  // have ended on some of them.
   void ReturnSoonIfAllAreAway(const StepContext& context);
   MonotonicTime away_until() const { return away_until_; }
   std::string Describe() const;
@@ -87,7 +96,8 @@ class TRIVET_EXPORT Sickness {
   Symptom symptom_ = Symptom::kNone;
   bool is_stranded_ = false;
   bool doubts_network_ = false;
-  // The node has returned before away_until_, and has delivered nothing since.
+  // Whether the node has returned before `away_until_`, and none of its data
+  // has reached a peer since.
   bool has_returned_early_ = false;
   MonotonicTime delivered_at_ = MonotonicTime::InfinitePast();
   MonotonicTime left_at_ = MonotonicTime::InfinitePast();
@@ -104,8 +114,9 @@ class TRIVET_EXPORT Sickness {
   // Whether OnPartialOpensFailed was called since the node last opened a shard
   // as its leader.
   bool fails_with_each_ = false;
-  // Maps the session of each receiver to the time at which a move to that
-  // receiver first failed. OnDelivered clears the map.
+  // The nodes to which this node has failed to move a shard. The key is such a
+  // node's session, and the value is the time of the first failure. OnDelivered
+  // clears the map.
   std::map<uint64_t, MonotonicTime> unsent_;
 };
 

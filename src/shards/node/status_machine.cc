@@ -74,9 +74,10 @@ NodeStatus StatusMachine::Update(const StepContext& context, Notes notes) {
   saves_wanted_ = role_ != Role::kTwin;
   counts_ = role_ >= Role::kReady;
   if (role_ == Role::kTwin) {
-    // Remember the count that this process writes. If this process later gets
-    // the lease, it recognizes the count as its own and clears it at once,
-    // instead of reporting a second process.
+    // This process is the twin, so it raises the heartbeat count. It also
+    // remembers the new count. If it later gets the lease, it then recognizes
+    // the count as its own and clears it at once, instead of reporting a second
+    // process.
     twin_beats_ = ++next.twin_beats;
     return next;
   }

@@ -1,11 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// StatusMachine: maintains the register TABLE/status/ID. The register has the
-// node's notes for operators, and two facts that must outlast a process:
-// whether the node is drained, and how many of its latest processes ran only
-// briefly. Every `poll`, the machine runs a round: it reads the register, and
-// writes the register if the value has to change. No data depends on the
-// register, so its errors do not stop the node.
+// StatusMachine: maintains this node's status *register*, the key
+// TABLE/status/ID in the shared store. The register has the node's notes for
+// operators, and two facts that must outlast a restart. The first is whether
+// the node is *drained*, which means that its shards must move away. The second
+// is the count of *short runs*: how many of the node's latest processes in a
+// row ran only briefly. That count reveals a crash loop.
+//
+// Every ShardOptions::poll, the machine runs a *round*: it reads the register,
+// and writes the register if the value has to change. The safety of the shards'
+// data does not depend on the register, so its errors do not stop the node.
 //
 //   step      the call             then
 //   kIdle     none                 kReading, when a round is due
@@ -15,7 +19,7 @@
 //
 // An error leads to kIdle, and a new round starts within a second. After a
 // conflicting write, the new round starts at once. No round starts while the
-// role is kNone.
+// process has Role::kNone.
 
 #ifndef TRIVET_SRC_SHARDS_NODE_STATUS_MACHINE_H_
 #define TRIVET_SRC_SHARDS_NODE_STATUS_MACHINE_H_
@@ -41,13 +45,15 @@ namespace internal {
 
 class TRIVET_EXPORT StatusMachine {
  public:
+  // How far the process has got in joining the cluster's table of nodes.
   enum class Role {
     kNone,  // The process has no lease.
     // The process has waited for its lease for so long that another process
-    // must have the same id.
+    // with the same id must be holding the lease.
     kTwin,
-    // The process cannot join the table. Either its disk is not yet known to be
-    // current, or the process has stopped, or the lock store refuses its lease.
+    // The process cannot join the table. Either it has yet to prove that its
+    // disk is not outdated, or its node has stopped, or the lock store refuses
+    // its lease.
     kWaiting,
     kReady,  // The process may join the table.
     kMember
@@ -94,24 +100,26 @@ class TRIVET_EXPORT StatusMachine {
   uint64_t version_ = 0;  // The version of `stored_`.
   absl::Status error_;    // The latest error, until a round succeeds.
 
-  // The node's drain, as of the latest round.
+  // Whether and how the node is drained, as of the latest round.
   NodeStatus::Drain drain_ = NodeStatus::Drain::kNone;
-  // The argument of SetDrain, until it is stored.
+  // The argument of the latest SetDrain. Empty once a round has stored it in
+  // the register.
   std::optional<NodeStatus::Drain> wanted_;
   bool saves_wanted_ = false;  // The current round stores `wanted_`.
 
   // How many processes in a row ran only briefly before this process.
   uint64_t earlier_runs_ = 0;
-  // The current round adds this process to the count of short runs.
+  // Whether the current round adds this process to the count of short runs.
   bool counts_ = false;
   bool has_counted_ = false;  // See has_counted().
   // The time at which this process has run long enough not to count as a short
   // run.
   MonotonicTime long_run_at_ = MonotonicTime::InfiniteFuture();
 
-  // A twin is another process with this node's id. In each of its rounds it
-  // raises the count NodeStatus::twin_beats.
-  uint64_t twin_beats_ = 0;  // The count as last seen.
+  // A twin is another process with this node's id. A twin that waits for the
+  // lease raises the count NodeStatus::twin_beats in each of its rounds, as a
+  // heartbeat. This field holds that count as last seen.
+  uint64_t twin_beats_ = 0;
   // The twin counts as gone at this time, unless `twin_beats` changes again.
   MonotonicTime twin_gone_at_ = MonotonicTime::InfinitePast();
 };

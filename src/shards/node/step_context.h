@@ -2,6 +2,9 @@
 //
 // StepContext: the inputs and outputs of one step of a ShardMachine. The
 // machine passes it to each of its parts.
+//
+// The *table* lists the nodes and each shard's copies. A *leftover* is a copy
+// that a node has on its disk, but that the table no longer lists.
 
 #ifndef TRIVET_SRC_SHARDS_NODE_STEP_CONTEXT_H_
 #define TRIVET_SRC_SHARDS_NODE_STEP_CONTEXT_H_
@@ -23,15 +26,17 @@ namespace internal {
 inline constexpr absl::Duration kStoreRetry = absl::Milliseconds(200);
 inline constexpr absl::Duration kFastPoll = absl::Milliseconds(50);
 
-// Whether the receiver of a move keeps its outdated copy until Send replaces
-// it, instead of dropping that copy first.
+// Whether a node that is to receive a shard keeps its leftover of that shard
+// until ShardHost::Send replaces the data. If not, the node drops the leftover
+// first.
 inline bool ReusesLeftovers(const ShardOptions& options,
                             const ShardTable& table) {
   return !table.begin_anew && options.rebuild_after > absl::ZeroDuration();
 }
 
-// How long a follower must keep failing before its leader evicts or replaces
-// it. The delay is longer than the keeper needs to declare a dead node dead.
+// How long a node must keep failing before a shard's leader removes or replaces
+// that node's copy. The delay is longer than the cluster needs to notice a
+// death, so a crashed node is declared dead first.
 inline absl::Duration EvictionDelay(const ShardOptions& options) {
   return options.ttl + options.give_up_after + 2 * options.patience;
 }
@@ -48,25 +53,33 @@ struct StepContext {
 
   const ShardOptions& options;
   const ShardTable& table;
-  // This node's index in `table`. kNoMember unless the process holds its lease
-  // and the table lists its session.
+  // This node's index in `table`. It is kNoMember unless this process holds its
+  // lease and has joined the table under that lease.
   MemberIndex me;
-  bool is_writing;  // A write of the table may still take effect.
+  // Whether the node has begun a write of the table that may still take effect.
+  bool is_writing;
   MonotonicTime now;
   MonotonicTime* wakeup;
   ShardEffects* effects;
-  const RecordMachine* record = nullptr;  // Null without ShardOptions::local.
-  // S50: whether the node must keep the copies that the table does not list.
-  // This is the case just after the node has joined, when the table may still
-  // show dead nodes as live.
+  // Saves the table and the list of the node's copies on the node's disk. Null
+  // if the node saves neither, as without ShardOptions::local.
+  const RecordMachine* record = nullptr;
+  // Whether the node must keep its leftovers (S50). This is the case just after
+  // the node has joined, when the table may still show dead nodes as live. A
+  // leftover could then be the last copy of its shard.
   bool keeps_leftovers = false;
-  bool had_counter = false;  // The node's id is in ClusterHead::marked.
+  // Whether the store says that this node has written a disk mark before. See
+  // ClusterHead::marked, and ShardOptions::local for the mark.
+  bool had_counter = false;
   const LateNodes* late = nullptr;
   size_t sends = 0;  // The number of moving shards that the node leads.
-  // Whether the node reaches no peer, but must keep its copies. See Sickness.
+  // Whether the node reaches no other node, but must stay in the cluster
+  // because its copies are needed. See Sickness::is_stranded.
   bool is_stranded = false;
-  bool doubts_network = false;    // See Sickness::doubts_network.
-  absl::Duration read_time = {};  // See TableExchange::read_time.
+  // Whether the node may be cut off. See Sickness::doubts_network.
+  bool doubts_network = false;
+  // How long the latest successful read of the table took.
+  absl::Duration read_time = {};
 };
 
 }  // namespace internal

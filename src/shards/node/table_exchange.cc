@@ -44,7 +44,8 @@ const TableExchange::Read& TableExchange::OnRead(
     const StepContext& context, const absl::StatusOr<VersionedValue>& stored,
     absl::Duration pause) {
   is_reading_ = false;
-  // The node may have discarded its table while the read was pending.
+  // The node may have discarded its table while the read was pending, which
+  // resets the table's version to 0. `known` must then be 0 too.
   read_.known = std::min(read_.known, context.table.version);
   read_error_ = stored.status();
   if (!stored.ok()) {
@@ -55,8 +56,8 @@ const TableExchange::Read& TableExchange::OnRead(
   read_at_ = context.now;
   read_pause_ = pause;
   read_time_ = context.now - read_.began;
-  // The read found nothing new. Pause, so that false hints of a newer table
-  // cannot overload the store with reads.
+  // The read found nothing new. Lengthen the pause before the next read, so
+  // that needless calls of WantRead cannot overload the store.
   if (stored->version <= read_.known) read_pause_ += absl::Milliseconds(5);
   return read_;
 }
@@ -66,8 +67,9 @@ void TableExchange::PauseAfterError(MonotonicTime now) {
   read_pause_ = kStoreRetry;
 }
 
-// `rivals` is the number of nodes that may write at the same time. Without a
-// random pause, the number of conflicts grows with the square of `rivals`.
+// Pauses for a random time after a write has conflicted. `rivals` is the number
+// of nodes that may write at the same time. Without the pause, the number of
+// conflicts would grow with the square of `rivals`.
 void TableExchange::PauseAfterConflict(MonotonicTime now, size_t rivals,
                                        uint64_t random) {
   constexpr size_t kMillisecondsForEach = 8;

@@ -3,6 +3,10 @@
 // TableExchange: schedules a node's reads and writes of the table, so that at
 // most one read and one write are pending. It decides when a request is sent
 // and repeated. The ShardMachine interprets the results.
+//
+// The *table* is the value in the shared store that lists the nodes and each
+// shard's copies. Each read of the table first fetches the *head*, a second
+// value that identifies the cluster (see ClusterHead).
 
 #ifndef TRIVET_SRC_SHARDS_NODE_TABLE_EXCHANGE_H_
 #define TRIVET_SRC_SHARDS_NODE_TABLE_EXCHANGE_H_
@@ -27,10 +31,13 @@ namespace internal {
 class TRIVET_EXPORT TableExchange {
  public:
   struct Read {
-    uint64_t known = 0;  // The version that the node had when the read began.
-    uint64_t grant = 0;  // The lease that the node held when the read began.
+    // The version of the table that the node had when the read began.
+    uint64_t known = 0;
+    // The number of the lease that the node held when the read began.
+    uint64_t grant = 0;
     MonotonicTime began;
-    VersionedValue head;  // TABLE/head, which is read before the table.
+    // The head, as read just before the table.
+    VersionedValue head;
   };
 
   // Starts a read if WantRead has asked for one, or if the last read is `poll`
@@ -38,7 +45,8 @@ class TRIVET_EXPORT TableExchange {
   void AdvanceRead(const StepContext& context, absl::Duration poll,
                    uint64_t grant);
   void OnHead(const StepContext& context, VersionedValue head);
-  // Ends the read. After a success, the next read waits for at least `pause`.
+  // Reports the result of the pending read. After a success, the next read
+  // waits for at least `pause`.
   const Read& OnRead(const StepContext& context,
                      const absl::StatusOr<VersionedValue>& stored,
                      absl::Duration pause);
@@ -53,9 +61,10 @@ class TRIVET_EXPORT TableExchange {
   // REQUIRES: no write is pending.
   void Propose(const StepContext& context, ShardTable table);
   void AdvanceWrite(const StepContext& context);
-  // Whether a reply belongs to the pending write. `expected` is the version
-  // that the answered compare-and-set expected. That version identifies the
-  // write, because a node proposes only one table for each version.
+  // Whether a reply of the store belongs to the pending write. `expected` is
+  // the version on which the reply's compare-and-set was conditional. That
+  // version identifies the write, because a node proposes only one table for
+  // each version.
   bool Awaits(uint64_t expected) const;
   // Ends the pending write after its success, and returns the written table.
   ShardTable OnWritten(uint64_t version);

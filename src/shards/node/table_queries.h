@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Pure functions that compute what a node needs to know about a table.
+// Pure functions that compute what a node needs to know about a ShardTable,
+// which lists the nodes and each shard's copies. In a *move*, a shard's leader
+// sends the shard to another node.
 
 #ifndef TRIVET_SRC_SHARDS_NODE_TABLE_QUERIES_H_
 #define TRIVET_SRC_SHARDS_NODE_TABLE_QUERIES_H_
@@ -23,8 +25,8 @@ enum class MovePart {
   kNoMoves,
   kBystander,
   kActs,  // The node sends or receives a shard.
-  // Like kActs, and the next write of the table must come from the other node
-  // of a move.
+  // The node sends or receives a shard, and waits for the node at the other end
+  // of that move to write the table.
   kAwaitsPeer
 };
 MovePart PartInMoves(const ShardTable& table, MemberIndex me);
@@ -32,8 +34,9 @@ MovePart PartInMoves(const ShardTable& table, MemberIndex me);
 // Fails if a node with these options cannot use the table.
 absl::Status CheckLayout(const ShardOptions& options, const ShardTable& table);
 
-// Adds to `ids` the live nodes that must react to the change from `before` to
-// `after`.
+// Adds to `ids` the live nodes that hold or receive a shard that has changed
+// between the tables `before` and `after`. Also adds a live node whose copy of
+// such a shard was to be replaced. These nodes should read the new table soon.
 void AddAffected(const ShardTable& before, const ShardTable& after,
                  std::set<std::string>* ids);
 
@@ -43,16 +46,16 @@ size_t AvailableNodes(const ShardTable& table, const ShardRow& row);
 // Counts the moving shards that `leader` leads.
 size_t CountSends(const ShardTable& table, MemberIndex leader);
 
-// Returns a live node that could get a copy of the shard, or kNoMember. The
-// choice depends on the epoch, so the move after a failed one may go elsewhere.
-// The choice ignores balance and zones, because the keeper corrects those
-// later.
+// Returns a live node that has no copy of the shard and could get one, or
+// kNoMember. The choice depends on the shard's epoch, which a failed move
+// raises, so the next attempt may choose another node. The choice ignores
+// balance and zones, because the planner corrects both with later moves.
 MemberIndex ChooseSpare(const ShardTable& table, size_t shard);
 
 // Whether at least `min_copies` live nodes besides `me` have shards. Always
-// true if `min_copies` is 1. A node in a crash loop gives up its shards only if
-// this is true, so that some nodes keep their shards when all nodes crash
-// repeatedly (S28).
+// true if `min_copies` is 1. A node that keeps crashing gives up its shards
+// only if this function returns true. So if all nodes keep crashing, some of
+// them still keep their shards (S28).
 bool OthersCanTakeWrites(const ShardOptions& options, const ShardTable& table,
                          MemberIndex me);
 

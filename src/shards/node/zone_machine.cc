@@ -24,9 +24,10 @@ TRIVET_NAMESPACE_BEGIN
 namespace internal {
 namespace {
 
-// The register may have this many more entries than the table has members. If
-// it has more, the entries of all non-members are removed. A node that loses
-// its entry while it is joining writes the entry again.
+// Limits the entries of former nodes in the register. If the register's entries
+// outnumber the table's nodes by more than this limit, the next write removes
+// the entries of all nodes that are not in the table. That can remove the entry
+// of a node that is just joining, which then writes its entry again.
 constexpr size_t kSpareZonesMax = 128;
 
 }  // namespace
@@ -76,8 +77,8 @@ void ZoneMachine::OnDone(const StepContext& context,
     next_read_ = MonotonicTime::InfinitePast();
     return;
   }
-  // Observe resets `next_read_` if a new session appears during the read. The
-  // result may then lack that node's zone.
+  // If a node has joined during the read, the result may lack that node's zone.
+  // Observe has then reset `next_read_`, which the next line detects.
   const bool is_fresh = next_read_ != MonotonicTime::InfinitePast();
   absl::StatusOr<NodeZones> read =
       result.ok() ? DecodeZones(*result) : result.status();

@@ -1,10 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// ZoneMachine: maintains this node's entry in the register TABLE/zones, and
-// reads the other nodes' zones for the planner. A node publishes its zone
-// before it writes its session to the table. So when a new session appears, a
-// read of the register finds the zone of the new node. No data depends on the
-// register, so its errors do not stop the node.
+// ZoneMachine: publishes this node's zone, and reads the other nodes' zones for
+// the planner of moves. A *zone* is a group of nodes that can fail together.
+// The zones are kept in one *register*, the key TABLE/zones in the shared
+// store. The safety of the shards' data does not depend on the register, so its
+// errors do not stop the node.
+//
+// A node joins the cluster by writing a new number, its *session*, into the
+// cluster's table. It publishes its zone before that write. So once a new
+// session appears in the table, a read of the register finds the zone of the
+// new node.
 
 #ifndef TRIVET_SRC_SHARDS_NODE_ZONE_MACHINE_H_
 #define TRIVET_SRC_SHARDS_NODE_ZONE_MACHINE_H_
@@ -29,7 +34,7 @@ namespace internal {
 
 class TRIVET_EXPORT ZoneMachine {
  public:
-  // With an empty zone, the machine does nothing.
+  // If `zone` is empty, the machine does nothing.
   ZoneMachine(std::string id, std::string zone)
       : id_(std::move(id)), zone_(std::move(zone)) {}
 
@@ -40,9 +45,9 @@ class TRIVET_EXPORT ZoneMachine {
   void OnDone(const StepContext& context,
               const absl::StatusOr<VersionedValue>& result);
 
-  // Whether zones() is as new as the table and includes this node's zone. Also
-  // true after an error of the register, so that a failing register does not
-  // block the node.
+  // Whether zones() includes this node's zone, and was read after the latest
+  // new session appeared in the table. Also true after an error of the
+  // register, so that a failing register does not block the node.
   bool is_current() const { return zone_.empty() || is_current_; }
   const NodeZones& zones() const { return zones_; }
   const absl::Status& error() const { return error_; }
