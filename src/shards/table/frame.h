@@ -28,9 +28,9 @@ inline std::string WithChecksum(std::string bytes) {
   return bytes;
 }
 
-// Returns a reader of the body. If `value` is damaged, that reader is already
-// in the failed state.
-//   kUnimplemented  The value is intact, but has another magic.
+// Returns a reader of the body of `value`. If `value` is damaged, that reader
+// is already in the failed state. Fails with kUnimplemented if the checksum is
+// right, but the value does not start with `magic`.
 inline absl::StatusOr<ByteReader> ReadFrame(std::string_view magic,
                                             std::string_view value) {
   ByteReader whole(value);

@@ -20,7 +20,8 @@ namespace internal {
 
 class LeadShares {
  public:
-  // A move that is under way counts as if it were complete.
+  // Counts the shards that each node leads in `table`. A move that is under way
+  // counts as if it were complete.
   explicit LeadShares(const ShardTable& table) {
     int64_t weights = 0;
     for (const ShardMember& member : table.members) {
@@ -50,8 +51,8 @@ class LeadShares {
     return leads_[member] - shares_[member];
   }
 
-  // Whether leaders would be spread more evenly if `to` led one of the shards
-  // that `from` leads.
+  // Whether `from` and `to` would be closer to their shares if `to` led one of
+  // the shards that `from` leads.
   bool ShouldPass(MemberIndex from, MemberIndex to) const {
     return Excess(from) > 0 && Excess(to) < 0 &&
            Excess(from) - Excess(to) > kShard;

@@ -30,8 +30,8 @@ constexpr std::string_view kStatusMagic = "TVN1";
 constexpr std::string_view kZonesMagic = "TVZ1";
 
 // Derives a note's topic from its text, because the stored note has no field
-// for the topic. Existing releases write and look for exactly these words, so
-// the words are part of the format.
+// for the topic. Earlier releases write and look for the same phrases as the
+// code below, so those phrases must not change.
 NodeStatus::Topic TopicOf(const NodeStatus::Note& note) {
   if (note.kind == kHostErrorNote && absl::StartsWith(note.text, "Open "))
     return NodeStatus::Topic::kOpenFails;

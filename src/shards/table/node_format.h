@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The formats of each node's mark and status (tests/golden/shard_node_v1.txt),
-// and of the register with all nodes' zones (tests/golden/shard_zones_v1.txt).
-// All are version 1.
+// The stored formats of three values: a node's mark, which reveals an outdated
+// disk; a node's status, which operators read; and the zones of all nodes. All
+// are version 1 (shard_node_v1.txt and shard_zones_v1.txt in tests/golden).
 //
 //   mark    "TVM1" | table | id | u64 series | count | table_version
 //                  | is_accepted | must_yield | crc
@@ -11,8 +11,8 @@
 //   note    kind | shard + 1, or 0 | text
 //   zones   "TVZ1" | count, pairs of id and zone in the order of the ids | crc
 //
-// Numbers are varints unless marked, and each string is preceded by its size.
-// See frame.h for `crc`.
+// Numbers are varints, except those preceded by `u64`. Each string is preceded
+// by its size. See frame.h for `crc`.
 
 #ifndef TRIVET_SRC_SHARDS_TABLE_NODE_FORMAT_H_
 #define TRIVET_SRC_SHARDS_TABLE_NODE_FORMAT_H_
@@ -34,8 +34,9 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
-// A counter that a node keeps both on its disk and in TABLE/disk/ID, to notice
-// an outdated disk. Messages and the manual call it the node's mark. See
+// A node's mark: a counter that the node keeps both on its disk and in the
+// shared register TABLE/disk/ID. The node regularly increments both. A disk
+// with a lower count than the register is therefore outdated. See
 // counter_machine.h.
 struct DiskCounter {
   std::string table;
@@ -43,25 +44,28 @@ struct DiskCounter {
   // A random id that tells this mark from those of other clusters.
   uint64_t series = 0;
   uint64_t count = 0;
-  // 0 if the node keeps a NodeRecord. Otherwise the latest version of the shard
-  // table that the node has seen. A node keeps no record if it runs release 0.7
-  // or older, or if the store forbids it to read TABLE/head.
+  // The latest version of the shard table that the node has seen, or 0 if the
+  // node saves the whole table on its disk, in a NodeRecord. A node saves no
+  // NodeRecord if it runs release 0.7 or older, or if the store forbids it to
+  // read TABLE/head.
   uint64_t table_version = 0;
-  // An operator has allowed the node to join with its outdated disk.
+  // Whether an operator has allowed the node to join with its outdated disk.
   bool is_accepted = false;
-  // Before the node joins, it must leave each shard that has a live copy
-  // elsewhere to that copy (S18). Set when the node goes on with an outdated
-  // disk, after `trivet shards accept` or with ShardOptions::begin_anew.
+  // Whether the node must give up its copy of each shard that has a live copy
+  // on another node, before it joins (S18). Set when the node is allowed to use
+  // an outdated disk, by `trivet shards accept` or by ShardOptions::begin_anew.
   bool must_yield = false;
 };
 
-// Whether `session` belongs to `process`. A process is identified by its first
+// Whether `session` belongs to `process`. A session is a number that changes
+// each time a node joins the table. A process is identified by its first
 // session, and its later sessions count up from that number.
 inline bool IsSessionOf(uint64_t process, uint64_t session) {
   return process != 0 && session - process <= UINT32_MAX;
 }
 
-// Stored in TABLE/status/ID. See status_machine.h.
+// A node's warnings for operators, and whether the node is to be drained of its
+// shards. Stored in TABLE/status/ID. See status_machine.h.
 struct NodeStatus {
   enum class Drain { kNone, kUntilRestart, kLasting };
   // The subject of a note. Only the notes that affect an operator's command
@@ -82,7 +86,8 @@ struct NodeStatus {
   bool IsOf(uint64_t session) const { return IsSessionOf(process, session); }
 
   Drain drain = Drain::kNone;
-  // A second process with the node's id increments this count.
+  // A heartbeat count. It is incremented by a second process that was started
+  // with this node's id, and that waits for the node's lease.
   uint64_t twin_beats = 0;
   // The first session of the process that wrote this status.
   uint64_t process = 0;

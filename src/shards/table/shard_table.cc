@@ -137,8 +137,9 @@ void ShardTable::Offer(ShardRow* row) const {
   row->copies.push_back(row->to);
   if (row->instead == row->leader()) return;  // S2
   RemoveCopy(row->instead, row);
-  // The leader may swap roles with the receiver only at this point, because
-  // only now are their copies known to be equal.
+  // The leader has just sent the shard to the receiver, so their copies are
+  // equal, and the two may swap roles. At any other time, a follower may have
+  // stored a failed write that the leader lacks.
   if (LeadShares(*this).ShouldPass(row->leader(), row->to))
     std::swap(row->copies.front(), row->copies.back());  // S26
   ClearMove(row);

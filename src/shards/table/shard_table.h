@@ -4,6 +4,14 @@
 // change that nodes may make to the table. Each change depends only on the
 // table and on facts that stay true, so the change is still correct if its
 // compare-and-set arrives late. The rules S1, S2 and so on are in DESIGN.md.
+//
+// The table has a member for each node, and a row for each shard. A row's epoch
+// is a number that rises whenever the shard's copies change. The keeper is the
+// one node that declares other nodes dead and plans moves.
+//
+// In a move, a shard's leader sends the shard to another node, the receiver. If
+// the receiver is to replace the leader, the leader then stops serving and
+// offers the shard. The receiver takes the offer by making itself the leader.
 
 #ifndef TRIVET_SRC_SHARDS_TABLE_SHARD_TABLE_H_
 #define TRIVET_SRC_SHARDS_TABLE_SHARD_TABLE_H_
@@ -46,15 +54,18 @@ struct ShardRow {
   }
   MemberIndex leader() const { return copies.empty() ? kNoMember : copies[0]; }
   bool is_moving() const { return to != kNoMember; }
-  // Whether the leader has stopped serving, so that `to` may take its place.
+  // Whether the leader has offered the shard to the receiver `to`, which has
+  // not yet taken it.
   bool is_offered() const { return Has(to); }
 
   bool IsLedBy(MemberIndex member) const {
     return member != kNoMember && leader() == member && !is_offered();
   }
 
-  // Returns a value that is greater for each later state of the row. A move can
-  // begin without a new epoch, but the end of a move always starts one.
+  // Returns a value with which to compare two states of the same row. The later
+  // state has the greater value. The epoch alone would not be enough, because a
+  // move can begin without a new epoch. The end of a move always starts a new
+  // epoch.
   std::pair<uint64_t, bool> age() const { return {epoch, is_moving()}; }
 
   uint64_t epoch = 0;
@@ -89,18 +100,20 @@ struct TRIVET_EXPORT ShardTable {
   // kNoMember.
   MemberIndex NextLeader(const ShardRow& row) const;
 
-  // Gives a node its new session. Called by the process that holds the node's
-  // lease.
+  // Adds the node `self` to the members, or gives its existing member the new
+  // session. Called by the process that holds the node's lease. If `kept_data`
+  // is false, removes the node's copy of each shard that has another copy.
   void Enter(const ShardMember& self, bool kept_data);
-  // Removes the dead nodes' copies from the shards of `member`. A node whose
-  // outdated disk an operator has accepted calls this after Enter, in the same
-  // write. A dead node then cannot return with a copy that differs from the
-  // accepted copy (S18). REQUIRES: no other live node shares a shard with
-  // `member`.
+  // Removes the dead nodes' copies from the shards of `member`. A node calls
+  // this after Enter, in the same write, if an operator has allowed it to join
+  // with an outdated disk. Otherwise a dead node could return with a copy that
+  // differs from the outdated copy (S18). REQUIRES: no other live node shares a
+  // shard with `member`.
   void TakeOver(MemberIndex member);
   // Gives a new epoch to each shard whose epoch is not above `seen`. A
-  // stateless node calls this together with Enter if its previous table, whose
-  // epochs went up to `seen`, was lost.
+  // stateless node calls this together with Enter after the table was lost or
+  // restored. `seen` is the highest epoch that the node saw in the old table,
+  // so none of the old epochs is used again.
   void RaiseEpochsAbove(uint64_t seen);
   // Declares the member dead. Called after the member's lease has ended, by the
   // keeper or by the node's next process.
@@ -109,13 +122,13 @@ struct TRIVET_EXPORT ShardTable {
   // were any. Called by the keeper.
   bool RemoveUnused();
 
-  // Removes the dead nodes' copies from the row. Called by the row's
-  // NextLeader.
+  // Removes the dead nodes' copies from the row. Called by the node that
+  // NextLeader returns for the row.
   void Strike(ShardRow* row) const;
   // Adds the receiver of the move to the copies. Called by the leader, once
-  // writes have stopped and the receiver has all data. If the leader leads more
-  // than its share of the shards, the receiver may become the leader and the
-  // old leader a follower (S26).
+  // writes have stopped and the receiver has all data. This completes the move,
+  // unless the receiver is to replace the leader. A leader that leads too many
+  // shards for its weight may also swap roles with its new follower (S26).
   void Offer(ShardRow* row) const;
   // Makes the receiver of an offered shard its leader. Called by that receiver.
   void Take(ShardRow* row) const;
@@ -131,13 +144,15 @@ struct TRIVET_EXPORT ShardTable {
     row->epoch = std::max(version, clock) + 1;  // S37
   }
 
-  // Updates `version` and `clock`. Call it once the table is known to be
-  // stored.
+  // Sets `version`, and recomputes `clock`. Call it once the store is known to
+  // have this table, as version `stored_version`.
   void SetStored(uint64_t stored_version);
   // Returns a hash of the lost shards and their epochs, or 0 if none is lost.
   uint64_t LossDigest() const;
 
-  uint64_t version = 0;  // The register's version. It is not encoded.
+  // The version that the store has given to this table. It is not part of the
+  // encoded table.
+  uint64_t version = 0;
   uint32_t replicas = 1;
   bool begin_anew = false;
   std::vector<ShardMember> members;

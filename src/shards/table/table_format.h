@@ -6,8 +6,8 @@
 //   member  size, id | weight | u64 session
 //   row     epoch | 2 * copies + is_moving | copies | if moving: to, instead
 //
-// Numbers are varints unless marked. `instead` is 65535 for none. See frame.h
-// for `crc`.
+// Numbers are varints, except those preceded by `u64`. `instead` is 65535 if
+// the move replaces no copy. See frame.h for `crc`.
 
 #ifndef TRIVET_SRC_SHARDS_TABLE_TABLE_FORMAT_H_
 #define TRIVET_SRC_SHARDS_TABLE_TABLE_FORMAT_H_
@@ -37,16 +37,19 @@ TRIVET_EXPORT std::string EncodeShardTable(const ShardTable& table);
 TRIVET_EXPORT absl::StatusOr<ShardTable> DecodeShardTable(
     const VersionedValue& stored);
 
-// Returns an upper bound on the encoded size of a table with these members. The
-// size depends on `version`, because epochs exceed the table's version, and
-// some stores start their versions at the current time. The bound holds until
-// the table's version reaches twice `version` or 2^35, whichever is larger.
+// Returns an upper bound on the encoded size of a table with these members.
+// `version` is the table's version in the store. It affects the size because
+// each new epoch exceeds the version, and some stores use timestamps as
+// versions. The bound holds until the table's version reaches twice `version`
+// or 2^35, whichever is larger.
 TRIVET_EXPORT size_t ShardTableSizeMax(const ShardOptions& options,
                                        const std::vector<ShardMember>& members,
                                        uint64_t version);
 
-// Fails if a node's record of the table could outgrow `table_size_max`, on a
-// store whose versions are as large as `version`.
+// Fails if a NodeRecord could outgrow `table_size_max`, on a store whose
+// versions are as large as `version`. A NodeRecord is a node's saved table,
+// plus about one byte for each shard. It must fit because a recovery needs each
+// node to write its NodeRecord to the store.
 absl::Status CheckRecordFits(const ShardOptions& options,
                              const std::vector<ShardMember>& members,
                              uint64_t version);
@@ -54,7 +57,8 @@ absl::Status CheckRecordFits(const ShardOptions& options,
 // Returns a table without members.
 TRIVET_EXPORT ShardTable NewShardTable(const ShardOptions& options);
 
-// The error for a table that is missing although TABLE/head exists.
+// Returns the error for a table that is missing, although the register
+// TABLE/head shows that its cluster was created.
 absl::Status MissingTableError();
 
 // Returns "it went back from WHAT FROM to TO".
