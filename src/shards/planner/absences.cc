@@ -43,8 +43,9 @@ void Absences::Await(const ShardTable& table, MonotonicTime now,
     if (!table.IsLive(node)) {
       if (now < absence.until) input->awaited[shard] = kNoMember;
     } else if (table.members[node].weight > 0) {
-      // Once the wait is over, the copy goes to its former node only if that
-      // node can take it now. Otherwise the planner chooses another node.
+      // The copy's former holder is live again. Once the wait is over, the copy
+      // is reserved for that node only if the node is steady or trusted, and so
+      // can receive the copy now. Otherwise the planner chooses another node.
       const bool is_overdue = now >= absence.until;
       if (is_overdue && input->trusted.count(node) > 0)
         input->steady[node] = true;

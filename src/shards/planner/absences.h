@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Absences: remembers, for each shard that has just lost a copy, the dead node
-// that had the copy. The shard can then wait for that node for
-// ShardOptions::rebuild_after. The table does not store the former holder, so
-// each node finds it by comparing successive tables. A keeper that started
-// after the loss does not know the former holder, and rebuilds the copy at once
-// on any node.
+// that had the copy. For the time ShardOptions::rebuild_after, the planner then
+// waits for that node to return, instead of rebuilding the copy elsewhere.
+//
+// The table does not store the copy's former holder, so each node finds it by
+// comparing successive tables. If the node that plans the moves started after
+// the loss, it does not know the former holder, and rebuilds the copy at once.
 
 #ifndef TRIVET_SRC_SHARDS_PLANNER_ABSENCES_H_
 #define TRIVET_SRC_SHARDS_PLANNER_ABSENCES_H_
@@ -30,9 +31,10 @@ class Absences {
   // table, the shard waits for that copy's node until the time `until`.
   void Observe(const ShardTable& table, MonotonicTime until);
 
-  // Fills in PlanInput::awaited. PlanInput::steady and `trusted` must already
-  // be set. If an awaited node has returned and is in `trusted`, and the
-  // shard's time to wait is over, this method also marks the node as steady.
+  // Fills in `input->awaited`. `input->steady` and `input->trusted` must
+  // already be set. If a shard's wait is over, and its awaited node is live
+  // again and trusted, also sets `input->steady` for that node. The node can
+  // then get its copy back at once.
   void Await(const ShardTable& table, MonotonicTime now,
              PlanInput* input) const;
 

@@ -23,11 +23,13 @@ TRIVET_NAMESPACE_BEGIN
 namespace internal {
 namespace {
 
-// Each restart doubles the time that a node must stay up to count as steady, up
-// to this many times.
+// Each restart doubles the time that a node must stay up to count as steady.
+// Each eviction doubles the time for which a node gets no new copy. This is the
+// maximum number of doublings of either time.
 constexpr int kDoublingsMax = 4;
 
-// Restarts are forgotten after this multiple of ShardOptions::steady.
+// A node's restarts are forgotten once its latest start is older than this
+// multiple of ShardOptions::steady.
 constexpr int kForgetAfterSteadyTimes = 64;
 
 }  // namespace
@@ -43,7 +45,9 @@ void ShardKeeper::Observe(const ShardOptions& options, MonotonicTime now,
   for (const ShardMember& member : table.members) {
     if (member.session != 0) ++live_nodes_;
     History& node = known[member.id] = nodes_[member.id];
-    // A restart after a drain is no sign of a fault.
+    // A stateless node with the weight 0 is being drained, so its next restart
+    // is no sign of a fault. Reset its count of starts, so that this restart
+    // does not double its time to become steady.
     if (options.stateless && member.weight == 0) node.starts = 0;
     if (member.session == 0 || member.session == node.session) continue;
     if (std::exchange(node.may_enter_again, false) &&
@@ -73,8 +77,8 @@ void ShardKeeper::Observe(const ShardOptions& options, MonotonicTime now,
   for (auto at = avoided_.begin(); at != avoided_.end();)
     at = at->second.until <= now ? avoided_.erase(at) : std::next(at);
   ObserveMoves(now + options.avoid_for, table);
-  // A node has died or given way. That node may have made the recent moves
-  // fail, so stop avoiding those moves.
+  // The table has fewer live nodes than before. The node that is gone may have
+  // caused the recent failures of moves, so allow those moves again.
   if (live_nodes_ < live_before) avoided_.clear();
   if (options.rebuild_after > absl::ZeroDuration())
     absences_.Observe(table, now + options.rebuild_after);
@@ -94,16 +98,16 @@ void ShardKeeper::ObserveMoves(MonotonicTime avoid_until,
   }
   for (size_t shard = 0; shard < table.rows.size(); ++shard) {
     const ShardRow& row = table.rows[shard];
-    // Do not track a move while one of the shard's copies is on a dead node. A
-    // failure of that move would not be the fault of its sender or receiver.
+    // Remember each move that is under way, so that the next call can tell
+    // whether it has failed. Skip shards with a copy on a dead node, because a
+    // failure of their moves would not be the fault of the sender or the
+    // receiver.
     if (row.is_moving() && table.LiveCopies(row) == row.copies.size())
       moves_[shard] = {table.members[row.leader()].session,
                        table.members[row.to].session};
   }
 }
 
-// A node that was evicted because its writes failed gets no new copy for a
-// while.
 void ShardKeeper::ObserveEvictions(const ShardOptions& options,
                                    MonotonicTime now, const ShardTable* table) {
   const ShardTable before =
@@ -112,8 +116,9 @@ void ShardKeeper::ObserveEvictions(const ShardOptions& options,
        ++shard) {
     const ShardRow& old = before.rows[shard];
     const ShardRow& row = table->rows[shard];
-    // A move that the keeper did not plan comes from the shard's leader, which
-    // starts one only to replace a failing copy.
+    // A new move that the keeper did not plan was started by the shard's
+    // leader. A leader starts a move only to replace a failing copy, so treat
+    // the replaced copy as evicted.
     if (!old.is_moving() && row.instead != kNoMember &&
         row.instead != row.leader() && planned_.count(shard) == 0)
       Distrust(options, now, table->members[row.instead].id);
@@ -157,17 +162,22 @@ bool ShardKeeper::Act(const ShardOptions& options, MonotonicTime now,
     const History& node = nodes_[table->members[i].id];
     if (table->IsLive(i) && now >= node.ended + options.give_up_after) {
       table->End(i);
-      avoided_.clear();  // The dead node may have made those moves fail.
+      // The dead node may have caused the recent failures of moves, so allow
+      // those moves again.
+      avoided_.clear();
       changed = true;
     }
     input.steady.push_back(now >= node.steady_at && now < node.ended);
     if (now >= node.trusted_at && now < node.ended) input.trusted.insert(i);
     any_steady = any_steady || input.steady.back();
   }
-  // Treat all running nodes as steady in two cases. The first case is the very
-  // first assignment: nodes that start together then share the shards at once,
-  // which saves moves. The second case is a lost shard with `begin_anew`, which
-  // then restarts without a wait.
+  // Treat all running nodes as steady in two cases:
+  //
+  //   * No shard is assigned yet, and one node has become steady. Nodes that
+  //     started at about the same time then share the shards from the start,
+  //     which saves later moves.
+  //   * A shard has lost all its copies, and `begin_anew` is set. The shard
+  //     can then restart without waiting for a node to become steady.
   if ((any_steady && table->rows[0].copies.empty()) ||
       (table->begin_anew && table->LossDigest() != 0)) {
     for (size_t i = 0; i < input.steady.size(); ++i)

@@ -1,8 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// ShardKeeper: declares nodes dead and plans moves. Every node observes the
-// table, but only the node with the keeper's lease acts. Two keepers at once do
-// no harm, because each change is a compare-and-set.
+// ShardKeeper: declares nodes dead, and plans the moves of shards. Every node
+// has a ShardKeeper that observes the table. Only the node that holds a special
+// lease, called the keeper, also changes the table through it. Two keepers at
+// once do no harm, because each change is a compare-and-set.
+//
+// A node gets a new session number each time it joins the table. The node is
+// steady once it has been up for long enough, and only steady nodes get copies
+// for the sake of balance. A copy is evicted if the shard's leader removes it
+// because writes to it keep failing.
 
 #ifndef TRIVET_SRC_SHARDS_PLANNER_KEEPER_H_
 #define TRIVET_SRC_SHARDS_PLANNER_KEEPER_H_
@@ -27,8 +33,9 @@ namespace internal {
 
 class TRIVET_EXPORT ShardKeeper {
  public:
-  // After a recovery every node joins the table again with a new session. If
-  // `is_after_recovery` is true, those sessions do not count as restarts.
+  // A recovery rebuilds a lost table, and every node then joins again with a
+  // new session. If `is_after_recovery` is true, those sessions do not count as
+  // restarts.
   explicit ShardKeeper(bool is_after_recovery = false)
       : is_after_recovery_(is_after_recovery) {}
 
@@ -36,16 +43,17 @@ class TRIVET_EXPORT ShardKeeper {
   void Observe(const ShardOptions& options, MonotonicTime now,
                const ShardTable& table);
 
-  // Call it for each new table. Pass the table if this node is the keeper, and
-  // null otherwise. Only the keeper knows every planned move, so only the
-  // keeper can tell whether a copy was evicted or moved.
+  // Finds the nodes whose copies were evicted, so that they get no new copy for
+  // a while. Call it for each new table. Pass the table if this node is the
+  // keeper, and null otherwise. Only the keeper knows every planned move, so
+  // only the keeper can tell whether a copy was evicted or moved.
   void ObserveEvictions(const ShardOptions& options, MonotonicTime now,
                         const ShardTable* table);
 
   void OnLeaseEnded(MonotonicTime now, const std::string& id, uint64_t session);
 
-  // Ends the sessions of dead nodes and plans moves. Returns whether the table
-  // changed.
+  // Declares nodes dead whose leases have been over for `give_up_after`, and
+  // plans moves. Returns whether the table changed.
   bool Act(const ShardOptions& options, MonotonicTime now, ShardTable* table,
            const NodeZones& zones = {});
 
@@ -61,11 +69,12 @@ class TRIVET_EXPORT ShardKeeper {
     MonotonicTime steady_at = MonotonicTime::InfinitePast();
     MonotonicTime ended = MonotonicTime::InfiniteFuture();
     int evictions = 0;
-    // Whether the node's next session may be the result of a recovery. After
-    // such a session, the node counts as steady without a wait.
+    // Whether the node is expected to join again because of a recovery. If it
+    // does so soon, it counts as steady at once.
     bool may_enter_again = false;
-    // How many of `starts` were new processes, as opposed to new leases of a
-    // running process.
+    // How many of the node's recent sessions, which `starts` counts, began with
+    // a new process. The other sessions began when a running process got a new
+    // lease.
     int processes = 1;
     // Until this time the node is not given a missing copy, because it has
     // recently crashed repeatedly or lost a copy to failed writes.
@@ -88,12 +97,15 @@ class TRIVET_EXPORT ShardKeeper {
   std::map<size_t, Link> moves_;  // By shard.
   std::map<Link, Failure> avoided_;
   size_t live_nodes_ = 0;
-  // The search for moves resumes at this shard, which follows the shard whose
-  // move failed last.
+  // The shard at which the planner starts to search for moves. It is the shard
+  // after the one whose move failed last, so that a shard whose moves keep
+  // failing does not block the other shards.
   size_t after_failure_ = 0;
   Absences absences_;
   std::set<size_t> planned_;  // The shards that move in the latest plan.
-  ShardTable previous_;       // Has rows only while this node is the keeper.
+  // The table from the latest call of ObserveEvictions. It is empty unless this
+  // node is the keeper.
+  ShardTable previous_;
 };
 
 }  // namespace internal

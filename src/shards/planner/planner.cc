@@ -1,4 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
+//
+// In this file, a node's excess is its number of copies minus its quota. A
+// taker is a node that may receive copies: it is live and steady, and has a
+// weight above 0. A move puts a copy on the node `to`, and removes the copy on
+// the node `instead`. A move that rebuilds a missing copy has no `instead`.
 
 #include "src/shards/planner/planner.h"
 
@@ -62,8 +67,9 @@ class Planner {
     if (zones_.matter()) PlanMoves(&Planner::Spread);
     PlanMoves(&Planner::Balance<Goal::kWithLeads>);
     PlanMoves(&Planner::Balance<Goal::kDirect>);
-    // Skip the fine balancing while shards wait for a node. Copies and leaders
-    // are uneven anyway until the awaited node has its shards back.
+    // Skip the remaining kinds of balancing while missing copies are reserved
+    // for their former nodes. Copies and leaders are spread unevenly anyway
+    // until those nodes have their copies back.
     if (!input_.awaited.empty()) return changed_;
     if (moves_ == 0) PlanMoves(&Planner::Balance<Goal::kDetour>);
     if (moves_ == 0) PlanRelay();
@@ -77,7 +83,8 @@ class Planner {
     // of shards that the nodes lead.
     kWithLeads,
     kDirect,  // Moves a copy from a node above its quota to one below.
-    // Moves a copy by way of a third node, if no direct move is possible.
+    // Moves a copy to a node whose excess is lower by at least 2, even if that
+    // node is not below its quota. Used if no kDirect move is possible.
     kDetour
   };
   struct Load {
@@ -121,8 +128,8 @@ class Planner {
     const std::vector<int64_t> quotas = Quotas(table_, zones_, takers_, copies);
     for (MemberIndex i = 0; i < static_cast<MemberIndex>(loads_.size()); ++i) {
       loads_[i].excess -= quotas[i];
-      // A node that is being drained counts as further above its quota than any
-      // other node.
+      // Give a node that is being drained a higher excess than any other node
+      // can have, so that its copies are the first to be replaced.
       if (table_.IsLive(i) && Weight(i) == 0)
         loads_[i].excess += 4 * static_cast<int64_t>(table_.rows.size());
     }
@@ -173,9 +180,10 @@ class Planner {
     return row.copies.size() >= table_.replicas;
   }
 
-  // Returns the copies that a move may replace, sorted so that the node
-  // furthest above its quota comes first. Without zones, only that first copy
-  // is returned, because every possible receiver can replace it.
+  // Returns the nodes whose copy of the shard a move may replace, with the
+  // highest excess first. If no two nodes share a zone, returns only the first
+  // of these nodes. Any receiver can then replace that node, so the other nodes
+  // need not be tried.
   ShardRow::Copies Sources(const ShardRow& row) const {
     ShardRow::Copies sources = row.copies;
     for (auto at = sources.begin(); at != sources.end(); ++at) {
@@ -188,9 +196,9 @@ class Planner {
     return sources;
   }
 
-  // Looks at each node in `takers_` that passes `accept` and could replace
-  // `instead`, and counts the shard's other copies in that node's zone. Returns
-  // the lowest count.
+  // Returns the fewest neighbors that a new copy of the shard could have on any
+  // taker that passes `accept`. A copy's neighbors are the shard's other copies
+  // in the same zone, not counting the copy on `instead`.
   template <typename Accept>
   size_t FewestNeighbors(const ShardRow& row, MemberIndex instead,
                          Accept accept) const {
@@ -236,8 +244,8 @@ class Planner {
   void Rebuild(ShardRow* row) {
     if (IsComplete(*row)) return;
     const size_t copies = row->copies.size();
-    // A shard below `min_copies` refuses writes, so it does not wait for a
-    // steady node.
+    // A shard with fewer than `min_copies` copies refuses writes. So its
+    // missing copy may go to a node that is not yet steady.
     const bool is_urgent = copies < options_.min_copies;
     const auto awaited = input_.awaited.find(ShardOf(*row));
     if (awaited != input_.awaited.end()) {  // S31
@@ -266,14 +274,18 @@ class Planner {
     if (is_urgent) RetryAvoided(row);
   }
 
-  // After an outage of the network, moves to all nodes may have failed. A shard
-  // that refuses writes must not wait for `avoid_for` then.
+  // Retries a recently failed move, for a shard that refuses writes because it
+  // has too few copies. After an outage of the network, the moves to all nodes
+  // may have failed. The shard would otherwise refuse writes for the whole time
+  // `avoid_for`.
   void RetryAvoided(ShardRow* row) {
     MemberIndex best = kNoMember;
     for (MemberIndex to = 0; to < static_cast<MemberIndex>(loads_.size());
          ++to) {
       if (!table_.IsLive(to) || Weight(to) == 0 || row->Has(to)) continue;
-      if (!IsAvoided(*row, to)) return;  // That node is only busy.
+      // No move to this node has failed, so the node is only busy with other
+      // moves. A later plan can use it, and no retry is needed.
+      if (!IsAvoided(*row, to)) return;
       if (loads_[to].receives < options_.moves_per_node &&
           input_.retriable.count({table_.members[row->leader()].session,
                                   table_.members[to].session}) > 0 &&
@@ -330,10 +342,10 @@ class Planner {
     }
   }
 
-  // A node above its quota cannot move a copy directly if the nodes below their
-  // quota already have all of its shards. This method then moves one copy to a
-  // third node, the relay. The next plan moves a different shard from the relay
-  // to a node below its quota.
+  // Moves a copy by way of a third node, the relay. This is needed if the nodes
+  // below their quota already have every shard of a node that is above its
+  // quota. This method moves one copy from the latter node to the relay. The
+  // next plan moves a different shard from the relay to a node below its quota.
   void PlanRelay() {
     std::set<MemberIndex> relays;
     for (const MemberIndex to : takers_) {
@@ -359,8 +371,9 @@ class Planner {
   }
 
   // Evens out the number of shards that the nodes lead, without changing any
-  // node's number of copies. Node A gives node B a copy that is a leader, and B
-  // gives A a copy that is a follower.
+  // node's number of copies. The node `from` gives the node `to` its copy of a
+  // shard that `from` leads. In return, `to` gives `from` its copy of a shard
+  // in which `to` is a follower.
   void PlanExchanges() {
     for (const MemberIndex from : takers_) {
       for (const MemberIndex to : takers_) {
@@ -388,10 +401,11 @@ class Planner {
     return nullptr;
   }
 
-  // Chooses a receiver whose Excess is less than `below`, or returns kNoMember.
-  // It prefers a node that is below its quota, and is among the first nodes
-  // that follow the shard's position on the hash ring. Otherwise it chooses the
-  // node with the lowest Excess.
+  // Chooses a receiver for the shard among the takers that pass `accept`, and
+  // whose excess is less than `below`. Returns kNoMember if there is no such
+  // taker. Prefers a taker that is below its quota, and is among the first 8
+  // nodes after the shard's position on the hash ring. Otherwise chooses the
+  // taker with the lowest excess.
   template <typename Accept>
   MemberIndex Pick(const ShardRow& row, int64_t below, Accept accept) {
     const auto fits = [&](MemberIndex member, int64_t limit) {

@@ -1,9 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Chooses the next moves: first to rebuild missing copies, then to spread
-// copies over zones, and then to balance the nodes. A node's quota says how
-// many copies the node should have. A hash ring chooses the receiver of a move
-// among the nodes that are below their quota.
+// Chooses which copies of shards move next. Moves that rebuild missing copies
+// come first, then moves that spread copies over zones, and then moves that
+// balance the nodes.
+//
+// A node's quota is the number of copies that it should have for its weight. A
+// hash ring chooses the receiver of a move among the nodes that are below their
+// quota. A node with the weight 0 is being drained: all its copies move away.
 
 #ifndef TRIVET_SRC_SHARDS_PLANNER_PLANNER_H_
 #define TRIVET_SRC_SHARDS_PLANNER_PLANNER_H_
@@ -28,27 +31,31 @@ inline constexpr size_t kEveryShard = SIZE_MAX;
 
 struct PlanInput {
   // For each member, whether it is steady, which means that it has been up for
-  // long enough. Balancing gives no copies to an unsteady member. It takes
-  // copies from such a member only if the member is drained.
+  // long enough. Balancing gives no copies to an unsteady member. Balancing
+  // takes copies from an unsteady member only if that member is being drained.
   std::vector<bool> steady;
-  // Moves that have recently failed. The key has the sessions of the sender and
-  // the receiver. The value is the shard that must not move, or kEveryShard.
+  // The moves that have recently failed, and that the planner avoids. The key
+  // identifies the sender and the receiver by their ShardMember::session. The
+  // value is the shard that must not move between these two nodes, or
+  // kEveryShard.
   std::map<std::pair<uint64_t, uint64_t>, size_t> avoided = {};
-  // The keys of `avoided` that a shard below min_copies may use, if it has no
-  // other receiver.
+  // The keys of `avoided` whose moves may be retried in an emergency: for a
+  // shard that has fewer than `min_copies` copies, and no other possible
+  // receiver.
   std::set<std::pair<uint64_t, uint64_t>> retriable = {};
   size_t first = 0;  // The search for moves starts at this shard.
-  // Maps each shard that waits for a node to that node. The node had the
-  // missing copy, and should get it back. The value is kNoMember while the node
-  // is dead.
+  // For each shard whose missing copy is reserved for the node that had it
+  // before, that node. The value is kNoMember while the node is dead.
   std::map<size_t, MemberIndex> awaited = {};
   Zones zones = {};
-  // The members that may take a missing copy if no steady member can.
+  // The members that have not recently crashed repeatedly or lost a copy to
+  // failed writes. Such a member may receive a missing copy if no steady member
+  // can.
   std::set<MemberIndex> trusted = {};
 };
 
-// Assigns shards that have no data, and starts moves. Returns whether the table
-// changed.
+// Assigns nodes to the shards that must start empty, and writes new moves into
+// `table`. Returns whether the table changed.
 TRIVET_EXPORT bool PlanShards(const ShardOptions& options,
                               const PlanInput& input, ShardTable* table);
 

@@ -89,8 +89,9 @@ class QuotaDivider {
     return sum;
   }
 
-  // Divides `copies` among `takers` by weight, and sets their quotas. Returns
-  // the number of copies that do not fit.
+  // Divides `copies` among `takers` by weight, and sets their quotas. A taker
+  // gets at most one copy of each shard. Returns the number of copies that are
+  // left over because of that limit.
   int64_t Divide(int64_t copies, std::vector<MemberIndex> takers) {
     int64_t weights = 0;
     for (const MemberIndex taker : takers) weights += Weight(taker);
@@ -105,10 +106,10 @@ class QuotaDivider {
       weights -= Weight(takers.back());
     }
     if (weights == 0) return copies;
-    // Each quota is rounded down, and then some are rounded up to use the
-    // remaining copies. Prefer the nodes that already have the extra copy,
-    // which saves a move. After those, prefer the nodes with the largest
-    // remainder.
+    // Round each quota down, and then round some quotas up to use the remaining
+    // copies. First round up for the nodes that already have more copies than
+    // their rounded-down quota, which saves a move. Then round up for the nodes
+    // whose quotas had the largest fractions.
     std::set<std::tuple<bool, int64_t, MemberIndex>, std::greater<>> rounded;
     int64_t left = copies;
     for (const MemberIndex taker : takers) {

@@ -18,10 +18,12 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
-// Returns the quota of each member. `loads` has each member's present number of
-// copies. A live member of weight 0 gets the quota 0. Any other member that is
-// not in `takers` gets its present number of copies as its quota. The remaining
-// copies are divided among `takers`.
+// Returns the quota of each member of the table. `loads` has each member's
+// present number of copies. `takers` are the members that may receive copies.
+//
+// A live member of weight 0 gets the quota 0. Any other member that is not in
+// `takers` gets its present number of copies as its quota. The remaining copies
+// are divided among `takers`.
 std::vector<int64_t> Quotas(const ShardTable& table, const Zones& zones,
                             const std::vector<MemberIndex>& takers,
                             const std::vector<int64_t>& loads);

@@ -37,7 +37,8 @@ size_t Zones::Neighbors(const ShardRow& row, MemberIndex member,
 }
 
 bool Zones::IsCrowded(const ShardTable& table, const ShardRow& row) const {
-  // An offered shard still lists its old leader, so ignore that copy.
+  // In the last step of a leader's move, the row lists both the old leader and
+  // its successor. Ignore the old leader's copy, which is about to be removed.
   const MemberIndex left = row.is_offered() ? row.instead : kNoMember;
   for (const MemberIndex copy : row.copies) {
     const size_t neighbors = copy == left ? 0 : Neighbors(row, copy, left);

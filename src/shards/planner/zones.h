@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Zones: which members of one table share a zone. A member without a zone
+// Zones: tells which members of one shard table share a zone. A zone is a group
+// of nodes that can fail together, such as a rack. A member without a zone
 // counts as a zone of its own.
 
 #ifndef TRIVET_SRC_SHARDS_PLANNER_ZONES_H_
@@ -31,8 +32,9 @@ class TRIVET_EXPORT Zones {
     return matter() ? first_in_zone_[member] : member;
   }
 
-  // Counts the shard's other copies in the zone of `member`. The copy
-  // `instead`, which `member` would replace, is not counted.
+  // Counts the shard's copies on the other nodes in the zone of `member`.
+  // `instead` is a node whose copy `member` would replace, and that copy is not
+  // counted.
   size_t Neighbors(const ShardRow& row, MemberIndex member,
                    MemberIndex instead = kNoMember) const;
 
