@@ -23,8 +23,8 @@ void AnswerMachine::Advance(const StepContext& context,
                             const Question& question, const NodeRecord& record,
                             bool kept_data) {
   if (is_calling_) return;
-  // If the loss of the lease has interrupted a round, the new round replaces
-  // the interrupted round.
+  // A round may be unfinished here, because Advance is not called while the
+  // node has no lease. Begin then discards the unfinished round.
   if (is_stale_ || !(question == question_)) {
     if (!context.IsDue(retry_at_)) return;
     question_ = question;
@@ -78,8 +78,9 @@ void AnswerMachine::OnDone(const StepContext& context,
   } else if (step_ == Step::kReadCounter) {
     step_ = Step::kReadDate;
   } else if (step_ == Step::kReadDate) {
-    // A damaged date is reported as 1, which makes the disk look old. An
-    // operator must then decide whether to use the disk.
+    // A damaged date is reported as 1, a time in 1970, which makes the disk
+    // look like an old backup. An operator must then decide whether to use the
+    // disk.
     answer_.date = DecodeDate(*result).value_or(1);
     step_ = Step::kRead;
   } else if (step_ == Step::kRead && result->value != EncodeAnswer(answer_)) {

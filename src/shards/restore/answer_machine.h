@@ -1,14 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// AnswerMachine: maintains the register TABLE/answer/ID, which gives the
-// operator's commands the facts that only this node knows. The machine writes
-// the register whenever the Question passed to Advance changes. The register's
-// content depends on the node's state:
+// AnswerMachine: maintains the node's answer, which is the register
+// TABLE/answer/ID. The answer gives the operator's commands the facts that only
+// this node knows. The machine writes the answer whenever the Question passed
+// to Advance changes.
 //
-//   always                   the node's options, for `set-copies`
-//   while shards are lost,   the copies on the node's disk, for `accept`
-//   or the disk is behind
-//   during an alarm          the node's mark, date and record, for `recover`
+// An alarm stops all nodes when the shard table is lost or outdated. The node's
+// disk has three values that an answer may include. The mark is a counter that
+// reveals an outdated disk. The date says when the disk was last used. The
+// record has the node's latest table, and lists the copies on the disk.
+//
+//   when                       the answer has             for the command
+//   always                     the node's options         `set-copies`
+//   shards have no live copy,  the list of the copies     `accept`
+//   or the disk is outdated    on the disk
+//   during an alarm            the mark, date and record  `recover`
 //
 // In one round, the machine reads the disk's mark and date if the answer needs
 // them. It then reads the register and writes it. After an error the round
@@ -51,13 +57,14 @@ class TRIVET_EXPORT AnswerMachine {
   AnswerMachine(std::string key, uint64_t process)
       : key_(std::move(key)), process_(process) {}
 
-  // Forces a new round. Call it if another process may have changed the
-  // register.
+  // Makes the next Advance start a new round, even if the Question is
+  // unchanged. Call it if another process may have changed the register.
   void Forget() { is_stale_ = true; }
 
-  // `kept_data` says whether the data on the disk is as new as the disk's mark
-  // and record claim. REQUIRES: the process has its lease. During an alarm, the
-  // process must no longer write to its disk.
+  // Starts or continues a round. `kept_data` says whether the shards' data on
+  // the disk is as new as the disk's mark and record claim. REQUIRES: the
+  // process has its lease. During an alarm, the process must no longer write to
+  // its disk.
   void Advance(const StepContext& context, const Question& question,
                const NodeRecord& record, bool kept_data);
   void OnDone(const StepContext& context,
@@ -80,7 +87,8 @@ class TRIVET_EXPORT AnswerMachine {
   bool is_calling_ = false;
   bool is_stale_ = true;
   Question question_;  // The question of the latest round.
-  NodeAnswer answer_;  // Valid only during a round.
+  // The answer that the present round writes. It is valid only during a round.
+  NodeAnswer answer_;
   uint64_t version_ = 0;
   MonotonicTime retry_at_ = MonotonicTime::InfinitePast();
   absl::Status error_;

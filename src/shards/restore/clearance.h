@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Clearance: the result of the restore checks for a table or a disk.
+// Clearance: the result of checking whether the shard table or a node's disk
+// has gone back in time, for example because it was restored from a backup.
 
 #ifndef TRIVET_SRC_SHARDS_RESTORE_CLEARANCE_H_
 #define TRIVET_SRC_SHARDS_RESTORE_CLEARANCE_H_

@@ -87,7 +87,8 @@ void CounterMachine::OnNewLease() {
 
 void CounterMachine::OnEntered() {
   if (std::exchange(has_entered_, true)) return;
-  // Start a round at once, to clear `must_yield` in the stored mark too.
+  // The node has joined the table, so it need not give up any more shards.
+  // Start a round at once, to clear `must_yield` in the stored marks too.
   if (std::exchange(must_yield_, false))
     next_round_ = MonotonicTime::InfinitePast();
 }
@@ -125,9 +126,10 @@ absl::Status CounterMachine::OnDone(
   if (!result.ok()) {
     if (!absl::IsAborted(result.status())) {
       shared_error_ = result.status();
-      // A permanent error of the write counts as a refusal at once (see
-      // ServesUntil). Any other error may be an outage of the store, and counts
-      // as a refusal only after two ttls.
+      // The node stops serving soon after the time `refused_since_` (see
+      // ServesUntil). For a permanent error of the write, that time is now. Any
+      // other error may be a brief outage of the store, so the node allows two
+      // more `ttl`s.
       const bool is_refusal =
           step_ == Step::kWriteShared && IsPermanent(result.status());
       refused_since_ = std::min(
@@ -163,11 +165,13 @@ absl::Status CounterMachine::OnDone(
 }
 
 absl::Status CounterMachine::Judge(const StepContext& context) {
-  // A disk with the count 1 has never served, so it counts as empty.
+  // A node increments its mark twice before it serves. So a disk with a count
+  // of at most 1 has never served, and can be treated as empty.
   if (local_.series != shared_.series && local_.count <= 1)
     local_ = {next_.table, next_.id, shared_.series};
-  // This disk counts as replaced if a recovery has treated it as lost, and the
-  // node has since run on another disk.
+  // When an operator rebuilds a lost table, the operator can declare this disk
+  // lost. The register then gets a mark with a new series. If the node has
+  // since run on another disk, this disk counts as replaced.
   is_replaced_ = local_.series != shared_.series && shared_.count > 2 &&
                  context.record != nullptr && context.record->has_served() &&
                  context.record->saved().cluster != 0 && !has_risen_;
@@ -182,9 +186,9 @@ absl::Status CounterMachine::Judge(const StepContext& context) {
   }
   if (context.record != nullptr && context.record->is_forked())  // S52
     return ForkedDiskError(next_.id);
-  // A disk without a mark is normal at the node's first start. But if the
-  // node's floor or the cluster's head shows that the node has run before, both
-  // the disk and the mark's register have been lost.
+  // A disk without a mark is normal at the node's first start. But other
+  // registers in the store may show that the node has run before. The disk is
+  // then behind, even if the register with the node's mark was lost too.
   const bool has_lost_both =  // S53
       local_.count == 0 && context.record != nullptr &&
       (context.record->has_served() || context.had_counter);
@@ -195,12 +199,13 @@ absl::Status CounterMachine::Judge(const StepContext& context) {
         "the disk was replaced while the node ran, or another process has its "
         "id; start the node again");
   }
-  // A node with an outdated disk does not write the register. A successful
-  // write would otherwise clear an old error, so clear the error here.
+  // Normally the next successful write of the register clears the error. A node
+  // whose disk is behind may never make that write, so clear the error here.
   if (is_behind_) shared_error_ = absl::OkStatus();
   must_yield_ = local_.must_yield && !is_behind_ && !has_entered_;
-  // Ignore an acceptance that was stored before this process started, because
-  // it may have been meant for another disk.
+  // An operator accepts a disk by setting `is_accepted` in the register. Ignore
+  // that flag if it was stored before this process first read the register,
+  // because it may have been meant for another disk.
   if (!first_version_.has_value()) first_version_ = shared_version_;
   const bool is_accepted =
       shared_.is_accepted && shared_version_ != first_version_;
@@ -220,9 +225,10 @@ absl::Status CounterMachine::Conclude(const StepContext& context,
   const uint64_t seen = std::max(local_.table_version, shared_.table_version);
   if (knows_table && compares_versions_ && table.version < seen)
     return TableWentBackError(WentBackText("version", seen, table.version));
-  // A node with a replaced disk always waits, and keeps its data. The store
-  // that calls the disk replaced may be only a copy that was made to rehearse a
-  // recovery.
+  // A node whose disk is behind must wait while the table lists copies on the
+  // node. A node with a replaced disk always waits, and so keeps its data. The
+  // operator may have replaced the disk only in a rehearsal, on a copy of the
+  // store, and the disk may then still have the current data.
   const bool waits = is_replaced_ || table.Listings(next_.id) > 0;  // S15
   if (!knows_table || (is_behind_ && waits)) {
     if (context.IsDue(next_round_)) step_ = Step::kReadLocal;

@@ -2,23 +2,26 @@
 //
 // CounterMachine: proves that a node's disk is the one that the node used last.
 // The node keeps a counter, its mark, both on that disk and in the register
-// TABLE/disk/ID. While the node holds its lease, it raises both counters in
+// TABLE/disk/ID in the shared store. A disk is behind if its mark is lower than
+// the register's mark, as on an empty disk, a backup or a clone. An operator
+// can accept such a disk, which allows the node to use it anyway.
+//
+// While the node holds its lease, it compares and increments both marks in
 // rounds:
 //
-//   step          the call             then
-//   kReadLocal    read the disk        kReadShared
-//   kReadShared   read the register    kJudged, or stop for a foreign disk
-//   kJudged       none                 kWriteLocal; but kReadLocal after `poll`
-//                                      while the table is unknown, or lists
-//                                      copies on a disk that is behind
-//   kWriteLocal   write the disk       kWriteShared
-//   kWriteShared  write the register   kReadLocal, and the round counts
+//   step          action              next step
+//   kReadLocal    read the disk       kReadShared
+//   kReadShared   read the register   kJudged
+//   kJudged       none                kWriteLocal
+//   kWriteLocal   write the disk      kWriteShared
+//   kWriteShared  write the register  kReadLocal, in the next round
 //
-// An error of the disk stops the node. An error of the register, or a new
-// lease, leads to kReadLocal.
+// While the node must wait, kJudged instead returns to kReadLocal after the
+// time `poll`. The node waits until it has read the shard table. With a disk
+// that is behind, it also waits while the table lists copies on this node.
 //
-// The comparison detects an empty disk, a backup and a clone, because the mark
-// on each of them falls behind the mark in the register.
+// The node stops if its disk fails, or belongs to another node or cluster.
+// After an error of the register, or with a new lease, the round starts again.
 
 #ifndef TRIVET_SRC_SHARDS_RESTORE_COUNTER_MACHINE_H_
 #define TRIVET_SRC_SHARDS_RESTORE_COUNTER_MACHINE_H_
@@ -56,12 +59,13 @@ class TRIVET_EXPORT CounterMachine {
   // process may have used this node's id since the previous lease.
   void OnNewLease();
   void OnEntered();
-  // Whether the mark also stores the table's version. A node that keeps no
-  // NodeRecord needs that version to notice that the table has reverted to an
-  // earlier state.
+  // Sets whether the mark also stores the shard table's version. A node that
+  // does not save the whole table on its disk needs that version, to notice
+  // that the table has reverted to an earlier state.
   void SetSavesVersions(bool saves) { saves_versions_ = saves; }
-  // Stops comparing the table's version with the one in the mark. A recovery
-  // may have moved the cluster to a store with unrelated versions.
+  // Stops comparing the table's version with the version stored in the mark.
+  // Call it if an operator has rebuilt the table, because the new table may be
+  // in another store, with unrelated versions.
   void OnRecovered() { compares_versions_ = false; }
 
   // An error from OnDone or Advance stops the node.
@@ -71,8 +75,9 @@ class TRIVET_EXPORT CounterMachine {
   // REQUIRES: the node has its lease.
   absl::Status Advance(const StepContext& context, bool knows_table);
 
-  // Whether the mark has risen twice under this lease. No other disk can then
-  // match the register.
+  // Whether two rounds were completed under this lease. A crash can leave a
+  // disk's mark one ahead of the register, so after only one round another disk
+  // of this node could still match the register.
   bool is_proven() const { return rounds_ >= 2; }  // S16
   // Whether this process has ever written its mark to the register.
   bool has_risen() const { return has_risen_; }
@@ -84,7 +89,8 @@ class TRIVET_EXPORT CounterMachine {
     return refused_since_ + options.poll;
   }
   bool is_behind() const { return is_behind_; }
-  // Whether OnDone has failed because the register is older than the disk.
+  // Whether OnDone has failed because the register's mark is older than the
+  // disk's mark, or is missing.
   bool is_ahead() const { return is_ahead_; }
   std::string AheadText() const;
   bool is_idle() const { return !calling_since_.has_value(); }
@@ -98,7 +104,7 @@ class TRIVET_EXPORT CounterMachine {
   // Says why the disk is behind, for example that it is empty or a backup.
   std::string DescribeDisk() const;
 
-  // How long the pending call of the local store has been running, or zero.
+  // How long the pending read or write of the disk has been running, or zero.
   absl::Duration DiskSilence(MonotonicTime now) const {
     return IsLocalStep() ? now - calling_since_.value_or(now)
                          : absl::ZeroDuration();
@@ -130,22 +136,26 @@ class TRIVET_EXPORT CounterMachine {
   uint64_t shared_version_ = 0;
   // The version of the shared register when this process first read it.
   std::optional<uint64_t> first_version_;
-  // The series for the mark, if the register has none yet.
+  // A random value for DiskCounter::series, the id that tells this mark from
+  // those of other clusters. It is used only if the register has no mark yet.
   const uint64_t new_series_;
-  // Starts as ShardOptions::kept_data, and becomes true once this process has
-  // written its mark to the disk.
+  // Whether the data on the disk is as new as its mark says. It starts as
+  // ShardOptions::kept_data, and becomes true once this process has written its
+  // mark to the disk.
   bool kept_data_;
 
   Step step_ = Step::kReadLocal;
   // When the pending read or write began. Empty if none is pending.
   std::optional<MonotonicTime> calling_since_;
-  // The pending read or write began under an earlier lease.
+  // Whether the pending read or write began under an earlier lease. Its result
+  // is then ignored.
   bool is_outdated_ = false;
   MonotonicTime next_round_ = MonotonicTime::InfinitePast();
   uint64_t rounds_ = 0;     // Rounds completed under this lease.
   bool is_behind_ = false;  // The disk is older than the register.
   bool is_ahead_ = false;
-  // The register's mark belongs to a disk that has replaced this disk.
+  // Whether the register's mark belongs to another disk, which has replaced
+  // this disk.
   bool is_replaced_ = false;
   bool saves_versions_ = false;
   bool compares_versions_ = true;

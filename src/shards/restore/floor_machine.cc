@@ -40,7 +40,8 @@ void FloorMachine::OnDone(const absl::StatusOr<VersionedValue>& result) {
   const absl::StatusOr<NodeFloor> floor =
       result.ok() ? DecodeFloor(*result) : result.status();
   highest_ = std::max(highest_, floor.ok() ? floor->clock : 0);
-  // Skip a damaged floor. The node that owns it will raise the alarm.
+  // Ignore a damaged floor. The node that it belongs to will notice the damage,
+  // and stop the cluster.
   if (floor.ok() || (result.ok() && absl::IsDataLoss(floor.status()))) return;
   error_ = WithContext("the floor of a node", floor.status());
   keys_.clear();

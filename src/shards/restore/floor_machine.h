@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// FloorMachine: reads the floors of a table's members, a few at a time, and
-// keeps the highest. A table's clock is its highest epoch, and a node's floor
-// is the highest clock that the node has saved. A table whose clock is below
-// any floor is therefore outdated.
+// FloorMachine: reads the floors of several nodes from the store, a few at a
+// time, and keeps the highest floor. A node's floor is the highest shard epoch
+// in the table that the node has saved on its disk. A table whose epochs are
+// all below some node's floor is therefore outdated.
 
 #ifndef TRIVET_SRC_SHARDS_RESTORE_FLOOR_MACHINE_H_
 #define TRIVET_SRC_SHARDS_RESTORE_FLOOR_MACHINE_H_
@@ -25,7 +25,8 @@ namespace internal {
 
 class TRIVET_EXPORT FloorMachine {
  public:
-  // REQUIRES: !is_reading().
+  // Starts to read the floors that are stored under `keys`. REQUIRES:
+  // !is_reading().
   void Begin(std::vector<std::string> keys);
   void Advance(const StepContext& context);
   void OnDone(const absl::StatusOr<VersionedValue>& result);

@@ -67,8 +67,8 @@ bool LacksCopies(const ShardTable& table) {
 
 // Returns the members whose floors the node `id` reads. Their number is
 // limited, because the total number of reads would otherwise grow with the
-// square of the cluster's size. Members that share a shard with the node come
-// first, because the node acts only on those shards.
+// square of the cluster's size. Members that share a shard with the node are
+// preferred, because the node acts only on its own shards.
 std::set<std::string> Witnesses(const ShardTable& table,
                                 const std::string& id) {
   const MemberIndex me = table.Find(id);
@@ -109,8 +109,9 @@ absl::StatusOr<Clearance> GuardMachine::Judge(const StepContext& context,
   }
   if (const std::string fault = FindFault(context, read); !fault.empty()) {
     if (context.options.stateless && cluster_ == 0) {
-      // Pause for `ttl`. By then every other node has either noticed the fault
-      // too, or lost its lease.
+      // Pause for `ttl` before using the stored table. By then every other node
+      // has either noticed the fault too, or lost its lease. So no node still
+      // serves under the old table.
       paused_until_ = context.now + context.options.ttl;
       return Forget();
     }
@@ -133,9 +134,10 @@ absl::StatusOr<Clearance> GuardMachine::JudgeHead(const Read& read) {
   if (record_.saved().cluster != 0) cluster_ = record_.saved().cluster;
   if (cluster_ == 0) cluster_ = head_.cluster;
   if (head_.cluster == 0) {
-    // If the stored table has no node in common with the table on this disk, it
-    // belongs to another cluster, which has no head. Stop only this node,
-    // because an alarm would stop that other cluster.
+    // The store has no head, so there is no cluster id to compare. If the
+    // stored table has no node in common with the table in the record, the
+    // stored table belongs to another cluster. Stop only this node, because an
+    // alarm would stop that other cluster.
     if (read.table != nullptr &&
         HaveNoCommonNode(*read.table, record_.saved().table))
       return OtherClusterError("another cluster");
@@ -153,9 +155,10 @@ absl::StatusOr<Clearance> GuardMachine::JudgeHead(const Read& read) {
   return finding_.empty() ? Clearance::kServe : Clearance::kHalt;
 }
 
-// Whether this disk has missed a recovery, but holds no shard and no table that
-// is later than the stored table. The node then stops, but raises no alarm, so
-// the cluster keeps running (S41).
+// Whether this node has missed a recovery, but has nothing on its disk that the
+// recovery needed. That is the case if the disk has no shard, and no table that
+// is later than the stored table. Such a node stops without raising the alarm,
+// so the cluster keeps running (S41).
 bool GuardMachine::IsSpareFromEarlierEra(const Read& read) const {
   if (read.table == nullptr || !has_recovered() ||
       !record_.is_ahead_of_floor() || record_.has_served())
@@ -249,9 +252,9 @@ void GuardMachine::Advance(const StepContext& context, bool has_answered) {
 std::optional<ClusterHead> GuardMachine::NextHead(const StepContext& context,
                                                   bool has_answered) {
   if (head_.alarm != 0) {
-    // A restarted process writes the head even if its id is already in
-    // `answered`. The head's new version tells a running recovery that the
-    // node's answer has changed.
+    // Once the node's answer is stored, add its id to `answered`. A restarted
+    // process writes the head even if the id is already listed. The head's new
+    // version tells a running recovery that the node's answer has changed.
     if (!has_answered || IsListed()) return std::nullopt;
     ClusterHead next = head_;
     next.answered.insert(id_);
@@ -269,8 +272,9 @@ std::optional<ClusterHead> GuardMachine::NextHead(const StepContext& context,
     if (member.id == id_ || head_.marked.count(member.id) > 0)
       next.marked.insert(member.id);
   }
-  // While shards lack copies, keep the ids of nodes that have left the table.
-  // One of those nodes may have the best remaining copy.
+  // The loop above has dropped the nodes that have left the table from
+  // `marked`. Keep them while shards lack copies, because one of those nodes
+  // may have the best remaining copy.
   if (LacksCopies(context.table) &&
       head_.marked.size() <= next.marked.size() + kAbsentNodesMax)
     next.marked.insert(head_.marked.begin(), head_.marked.end());
@@ -321,8 +325,9 @@ absl::Status GuardMachine::Health(const ShardOptions& options,
   if (is_halted() || !had_counter()) status.Update(write_error_);
   if (!is_halted()) return status;
   const std::string text = AlarmText(head_.alarm != 0 ? head_.cause : finding_);
-  // A program may exit on kDataLoss, and a recovery needs this node's answer to
-  // the alarm. So report kDataLoss only once that answer is stored.
+  // The application may exit when it sees kDataLoss, but a recovery needs this
+  // node's answer to the alarm. So report kDataLoss only once that answer is
+  // stored.
   if (head_.alarm != 0 && (IsListed() || !has_local_))
     return absl::DataLossError(text);
   return absl::UnavailableError(

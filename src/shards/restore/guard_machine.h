@@ -1,10 +1,23 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// GuardMachine: decides whether a node may trust the table that it has read,
-// and maintains the register TABLE/head. It creates that register, the head,
-// and raises the alarm in it, which stops all nodes. It also adds the node's id
-// to two lists in the head: the nodes that have a disk mark, and the nodes that
-// have answered the alarm. See the rules S32 to S36 in DESIGN.md.
+// GuardMachine: decides whether a node may trust the shard table that it has
+// read, or whether the table was lost or restored from a backup. See the rules
+// S32 to S36 in DESIGN.md. The comments use these terms:
+//
+//   head      The register TABLE/head, which has the cluster's id and state.
+//   alarm     An entry in the head that stops all nodes. A node raises the
+//             alarm if it cannot trust the table.
+//   record    The latest table that a node has saved on its disk, and the list
+//             of the copies on that disk.
+//   floor     The highest epoch in a node's saved table. The node publishes it
+//             in the store, so that other nodes can recognize an older table.
+//   answer    A node answers an alarm by publishing its record.
+//   recovery  An operator's command that builds a new table from the answers,
+//             and ends the alarm.
+//
+// GuardMachine creates the head, and raises the alarm. It also adds the node's
+// id to two lists in the head: the nodes that have stored a disk mark (see
+// DiskCounter), and the nodes that have answered the alarm.
 //
 // The node reads the head before each read of the table. GuardMachine writes
 // the head with a compare-and-set on the version that was read last, and then
@@ -60,9 +73,9 @@ class TRIVET_EXPORT GuardMachine {
   // stored.
   void Advance(const StepContext& context, bool has_answered);
 
-  // Stops the cluster. The caller must then forget its table, as it does for
+  // Raises the alarm. The caller must then forget its table, as it does for
   // Clearance::kHalt. Returns false, and does nothing, if this node has no
-  // local store or knows no cluster.
+  // local store or does not know its cluster's id.
   bool RaiseAlarm(const std::string& cause);
 
   // A node is headless if the store denies it the right to read the head. Such
@@ -75,26 +88,29 @@ class TRIVET_EXPORT GuardMachine {
   }
 
   bool may_read() const { return !floors_.is_reading() && !is_writing_; }
-  // Returns whether the head and the table must be read again, and clears that
-  // request. The machine asks for a read when it has new facts to check the
-  // table against, or must repeat a failed write.
+  // Returns whether the machine wants the node to read the head and the table
+  // again, and clears that request. The machine asks for a read after it has
+  // read floors or the record, and after each write of the head.
   bool TakeWishToRead() { return std::exchange(wants_read_, false); }
 
-  // Whether the table has passed all checks, including those against the disk.
+  // Whether the table has passed all checks, including the comparison with the
+  // node's record.
   bool is_convinced() const { return is_convinced_; }
   bool is_halted() const { return head_.alarm != 0 || !finding_.empty(); }
-  // Whether this stateless node has found that the table has reverted to an
-  // earlier state, and is waiting before it starts over.
+  // Whether the node is pausing. A stateless node that finds an outdated table
+  // raises no alarm. It pauses for `ttl`, and then joins the table that is in
+  // the store.
   bool IsPaused(MonotonicTime now) const { return now < paused_until_; }
   bool may_create_table() const { return cluster_ == 0; }
-  // Returns the id of the current alarm if the node may now publish its disk's
-  // record in response. Otherwise returns 0.
+  // Returns the id of the current alarm if the node may answer it now.
+  // Otherwise returns 0.
   uint64_t AlarmToAnswer() const;
   bool has_recovered() const { return head_.era != head_.cluster; }
   // Whether the head says that a process with this node's id has stored a disk
   // mark.
   bool had_counter() const { return head_.marked.count(id_) > 0; }
-  // Estimates how many nodes write the head at the same time.
+  // Estimates how many nodes may write the head at the same time. The node uses
+  // the estimate to choose its pause after a conflicting write.
   size_t rivals() const {
     return head_.answered.size() + record_.saved().table.members.size();
   }
@@ -145,7 +161,7 @@ class TRIVET_EXPORT GuardMachine {
   MonotonicTime watched_at_ = MonotonicTime::InfinitePast();
   // The highest floor that the node has read since the last recovery.
   uint64_t floor_ = 0;
-  // The node's own floor was compared with its record.
+  // Whether the node's own floor has been read, and compared with its record.
   bool has_own_floor_ = false;
   bool is_convinced_ = false;
   bool wants_read_ = false;

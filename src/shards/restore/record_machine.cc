@@ -31,8 +31,10 @@ namespace internal {
 
 namespace {
 
-// Returns the entry that NodeRecord::held must have for the shard once the
-// CopyMachine has acted on `row`. `held` is the present entry.
+// Returns the entry that NodeRecord::held must have for the shard, once the
+// node `me` has opened, received or dropped its copy as `row` requires. The
+// entry is the epoch in which the copy was last opened, 0 if it was never
+// opened, or empty if there is no copy. `held` is the present entry.
 std::optional<uint64_t> HeldAfter(const ShardOptions& options,
                                   const ShardTable& table, const ShardRow& row,
                                   MemberIndex me,
@@ -44,9 +46,11 @@ std::optional<uint64_t> HeldAfter(const ShardOptions& options,
 }
 
 // Whether the record was saved while the node used another copy of the store.
-// The floor lists which process ran at each clock, and an ordinary backup was
-// saved by the process listed for the backup's clock. At the clock at which one
-// process replaced another, either process may have saved the record.
+// The floor lists the node's processes, each with the first clock that it
+// saved. So the list shows which process was running at the clock of the
+// record's table. With only one store, that process has saved the record, even
+// if the disk is a backup. If one process replaced another at that very clock,
+// either may have saved the record.
 bool IsOfOtherHistory(const NodeRecord& record, const NodeFloor& floor) {
   if (!record.HoldsAny()) return false;
   for (auto run = floor.runs.rbegin(); run != floor.runs.rend(); ++run) {
@@ -87,9 +91,10 @@ void RecordMachine::Observe(const ShardOptions& options,
     const std::optional<uint64_t> held = saved_.HeldEpoch(shard);
     wanted_[shard] = HeldAfter(options, table, row, me, held);
     if (keeps_leftovers && !wanted_[shard].has_value()) wanted_[shard] = held;
-    // A shard that is offered to this node does not by itself require saving
-    // the record. Taking the offer needs no record, and a save would prolong
-    // the pause of the shard's writes.
+    // A change of the row requires a save only if this node has a copy of the
+    // shard. The exception is a row that offers the shard to this node, as its
+    // next leader. The node can take the offer without a new record, and a save
+    // would prolong the pause of the shard's writes.
     const bool matters =
         held.has_value() && (row.to != me || !row.is_offered());
     is_unsaved_[shard] =

@@ -1,21 +1,29 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // RecordMachine: maintains the node's record on its disk, and the node's floor
-// in the shared store. The record has the latest table that the node has acted
-// on, and lists the copies on the disk. The floor has that table's clock, which
-// is its highest epoch, and lists the processes that have saved records.
+// in the shared store. Both serve to detect and rebuild a shard table that was
+// lost or restored from a backup.
 //
-//   step          the call               then
-//   kReadCounter  read the disk's mark   kReadRecord
-//   kReadRecord   read the record        kForget if release 0.7 ran last,
-//                                        else kIdle
-//   kForget       write it without rows  kIdle
-//   kIdle         none                   kReadFloor if the floor is unknown;
-//                                        kWriteFloor or kWriteRecord if the
-//                                        record must be saved
-//   kReadFloor    read the floor         kIdle
-//   kWriteFloor   raise the floor        kWriteRecord
-//   kWriteRecord  write the record       kIdle
+// The record has the latest table that the node has acted on, and lists the
+// copies on the disk. A table's clock is its highest epoch. The floor has the
+// clock of the record's table, and lists the processes that have saved records.
+//
+//   step          action                    next step
+//   kReadCounter  read the DiskCounter,     kReadRecord
+//                 which names the disk's
+//                 node
+//   kReadRecord   read the record           kForget if the record is outdated,
+//                                           else kIdle
+//   kForget       write an empty record     kIdle
+//   kIdle         none                      kReadFloor if the floor is unknown;
+//                                           kWriteFloor or kWriteRecord if the
+//                                           record must be saved
+//   kReadFloor    read the floor            kIdle
+//   kWriteFloor   raise the floor           kWriteRecord
+//   kWriteRecord  write the record          kIdle
+//
+// The record is outdated if the node's previous process did not maintain it, as
+// in release 0.7.
 //
 // An error of the disk stops the node. An error in reading or writing the floor
 // leads to kIdle.
@@ -49,11 +57,13 @@ class TRIVET_EXPORT RecordMachine {
  public:
   RecordMachine(const ShardOptions& options, std::string id, uint64_t run);
 
-  // From now on, uses the floor register that belongs to the cluster and era of
-  // `head`. If `head` has no cluster, the machine stops accessing the shared
-  // store.
+  // Selects the register for the node's floor. The register's key includes
+  // `head.era`, an id that changes whenever the table is rebuilt. If
+  // `head.cluster` is 0, the machine stops accessing the shared store.
   void Follow(const ClusterHead& head);
-  // Call it with each new table. See StepContext::keeps_leftovers.
+  // Works out whether the record must be saved again. Call it with each new
+  // table. If `keeps_leftovers` is true, the record keeps listing the copies
+  // that the table no longer lists on this node.
   void Observe(const ShardOptions& options, const ShardTable& table,
                bool keeps_leftovers);
   void Advance(const StepContext& context);
@@ -62,7 +72,7 @@ class TRIVET_EXPORT RecordMachine {
                       const absl::StatusOr<VersionedValue>& result);
 
   // Whether the saved record is up to date for the shard. Only then may the
-  // node open, drop, send or receive it (S33).
+  // node open, drop, send or receive the shard (S33).
   bool Covers(ShardId shard) const { return !is_unsaved_[shard]; }
 
   bool is_loaded() const { return step_ >= Step::kIdle; }
@@ -77,12 +87,13 @@ class TRIVET_EXPORT RecordMachine {
   bool is_ahead_of_floor() const {
     return floor_.has_value() && floor_->clock < saved_.table.clock;
   }
-  // Whether the disk was last used with another copy of the store (S52). That
-  // is the case if the floor does not list the process that saved the record,
-  // for the clock of the record's table.
+  // Whether the disk was last used with another copy of the store (S52). The
+  // floor shows which process was running when the table had a given clock. If
+  // a different process has saved the record, that process must have written
+  // its floor to another store.
   bool is_forked() const { return is_forked_; }
 
-  // How long the pending call of the local store has been running, or zero.
+  // How long the pending read or write of the disk has been running, or zero.
   absl::Duration DiskSilence(MonotonicTime now) const {
     return IsLocalStep() ? now - calling_since_.value_or(now)
                          : absl::ZeroDuration();
@@ -113,7 +124,8 @@ class TRIVET_EXPORT RecordMachine {
   const std::string id_;
   const uint64_t run_;  // Identifies this process.
   Step step_ = Step::kReadCounter;
-  std::optional<MonotonicTime> calling_since_;  // While a call is outstanding.
+  // When the pending read or write began. Empty if none is pending.
+  std::optional<MonotonicTime> calling_since_;
   absl::Status owner_;
   bool is_of_old_release_ = false;
 
@@ -128,7 +140,8 @@ class TRIVET_EXPORT RecordMachine {
 
   uint64_t cluster_ = 0;
   uint64_t era_ = 0;
-  // The pending read or write of the floor began before the latest Follow.
+  // Whether Follow has selected another floor register since the pending read
+  // or write of the floor began. The result is then ignored.
   bool is_outdated_ = false;
   std::optional<NodeFloor> floor_;
   NodeFloor next_floor_;  // The floor that is being written.

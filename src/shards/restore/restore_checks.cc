@@ -74,8 +74,10 @@ absl::StatusOr<Clearance> RestoreChecks::OnDone(
 absl::StatusOr<Clearance> RestoreChecks::OnCounterDone(
     const StepContext& context, const absl::StatusOr<VersionedValue>& result) {
   absl::Status status = counter_.OnDone(context, result);
-  // Only a disk of this cluster may raise the alarm. Otherwise a node with a
-  // wrong URL could stop another cluster.
+  // A disk whose mark is ahead of the stored mark suggests that the store has
+  // gone back in time. But raise the alarm only if the disk is known to belong
+  // to this cluster. Otherwise a node that was given the wrong store's URL
+  // could stop another cluster.
   const bool is_of_cluster =
       guard_.record().saved().cluster != 0 || counter_.has_risen();
   if (counter_.is_ahead() && is_of_cluster &&  // S35
@@ -113,8 +115,9 @@ void RestoreChecks::Advance(const StepContext& context, bool has_table,
   if (has_lease && alarm != 0) {
     answer_.Advance(context, {alarm}, record, counter_.has_kept_data());
   } else if (has_lease && has_table && (is_member || counter_.is_behind())) {
-    // Only members and nodes with an outdated disk write an answer here. A node
-    // with a wrong URL therefore leaves no answer in another cluster's store.
+    // Without an alarm, a node publishes its state for operators only if it has
+    // joined the table, or its disk is outdated. A node that was given the
+    // wrong store's URL therefore publishes nothing in another cluster's store.
     answer_.Advance(context, {0, is_member ? loss_ : 0, counter_.is_behind()},
                     record, counter_.has_kept_data());
   }

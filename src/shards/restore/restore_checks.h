@@ -1,9 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // RestoreChecks: decides whether the store or this node's disk has gone back in
-// time. It runs the other state machines of this folder, and combines their
-// results into a Clearance. If a method returns an error instead of a
-// Clearance, the node stops permanently.
+// time, for example to a backup. It runs the other state machines of this
+// folder, and combines their results into a Clearance. If a method returns an
+// error instead of a Clearance, the node stops permanently.
+//
+// The head is the register TABLE/head. It has the cluster's id, and may have an
+// alarm, which stops all nodes. The node's mark is a counter that it keeps both
+// on its disk and in the store. The node's record is the latest shard table
+// that it has saved on its disk. A `grant` is a number that identifies one
+// lease of the node.
 
 #ifndef TRIVET_SRC_SHARDS_RESTORE_RESTORE_CHECKS_H_
 #define TRIVET_SRC_SHARDS_RESTORE_RESTORE_CHECKS_H_
@@ -33,29 +39,33 @@ namespace internal {
 
 class TRIVET_EXPORT RestoreChecks {
  public:
-  // `process` is the first session of this process. `run` and `series` are
-  // random.
+  // `process` identifies this process to the operator's commands; it is the
+  // process's first ShardMember::session. `run` and `series` are random
+  // numbers, from which the ids in the node's record and mark are taken.
   RestoreChecks(const ShardOptions& options, const std::string& id,
                 uint64_t process, uint64_t run, uint64_t series);
 
-  // Takes the result of reading the head, and returns the head with which to
-  // judge the next table. An error fails only this read, and does not stop the
-  // node.
+  // Takes the result of reading the head, and returns the value to pass to
+  // JudgeTable with the next table. That value is empty if the node may not
+  // read the head and can run without it. An error fails only this read, and
+  // does not stop the node.
   absl::StatusOr<VersionedValue> OnHead(
       const ShardOptions& options, const absl::StatusOr<VersionedValue>& head);
   // If JudgeTable or OnDone returns kHalt, the node must forget its table.
-  // `grant` identifies the lease under which the read began.
+  // `grant` identifies the lease under which the node began to read the table.
   absl::StatusOr<Clearance> JudgeTable(const StepContext& context,
                                        const GuardMachine::Read& read,
                                        uint64_t grant);
   absl::StatusOr<Clearance> OnDone(
       const StepContext& context, Register which,
       const absl::StatusOr<VersionedValue>& result);
-  // The node may write its session to the table only if this returns kServe.
+  // Says whether the node's disk is current. The node may join the table only
+  // if the result is kServe.
   Clearance JudgeDisk() const;
 
-  // Call it if another process may have changed this node's registers, for
-  // example after a lost lease.
+  // Restarts the check of the disk, and publishes the node's state for
+  // operators again. Call it if another process may have changed this node's
+  // registers, for example after a lost lease.
   void StartOver();
   void OnEntered() { counter_.OnEntered(); }
   // Call it with each new table, and when StepContext::keeps_leftovers changes.
@@ -78,7 +88,8 @@ class TRIVET_EXPORT RestoreChecks {
                     guard_.record().DiskSilence(now));
   }
 
-  // Null if the node keeps no record.
+  // Returns the machine that saves the node's record, or null if the node keeps
+  // no record.
   const RecordMachine* record() const {
     return has_local_ && !guard_.is_headless() ? &guard_.record() : nullptr;
   }
@@ -95,7 +106,9 @@ class TRIVET_EXPORT RestoreChecks {
   CounterMachine counter_;  // Idle without ShardOptions::local.
   // The lease under which the table last passed all checks.
   uint64_t table_grant_ = 0;
-  uint64_t loss_ = 0;  // The table's LossDigest.
+  // ShardTable::LossDigest of the latest table: a hash of the shards that have
+  // no live copy.
+  uint64_t loss_ = 0;
 };
 
 }  // namespace internal
