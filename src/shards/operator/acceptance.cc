@@ -30,8 +30,9 @@ namespace internal {
 
 namespace {
 
-// A node of release 0.7 does not write TABLE/answer/ID. Only its status shows
-// that it cannot join because its disk is a backup.
+// Whether the node's status says that it cannot join because its disk is a
+// backup. A node of release 0.7 writes no answer, so only its status shows
+// this.
 bool WaitsWithBackup(const NodeStatus& status) {
   return std::any_of(status.notes.begin(), status.notes.end(),
                      [](const NodeStatus::Note& note) {
@@ -52,8 +53,9 @@ class Remains {
           (node.answer.is_behind || node.answer.alarm != 0))
         answer = &node.answer;
       // A live node is late if it has not yet reported its copies for the
-      // current lost shards. Only nodes that keep a record will report them,
-      // and a floor above 0 identifies those nodes.
+      // present set of lost shards. Only a node that saves the table on its
+      // disk ever makes that report. Such a node has a `floor` above 0, and no
+      // `table_version`.
       const bool is_late = member.session != 0 && node.floor > 0 &&
                            node.mark.table_version == 0 &&
                            (answer == nullptr || answer->loss != loss);
@@ -72,8 +74,9 @@ class Remains {
   std::optional<uint64_t> Held(MemberIndex node, size_t shard) const {
     const NodeAnswer* const answer = answers_[node];
     if (answer == nullptr) return std::nullopt;
-    // A backup without a record does not list its shards. Assume that the
-    // backup has every shard that the table lists on the backup's node.
+    // The disk has been in use, but its answer has no list of copies, as with a
+    // backup from an older release. Assume that the disk has every shard that
+    // the table lists on its node.
     if (answer->record.held.empty() && answer->mark.count > 1 &&
         table_.rows[shard].Has(node))
       return 0;
@@ -114,7 +117,8 @@ class Remains {
   }
 
   const ShardTable& table_;
-  // A substitute answer for the nodes for which WaitsWithBackup is true.
+  // The answer that is assumed for a node that has written no answer, but whose
+  // status says that its disk is a backup.
   NodeAnswer old_backup_;
   std::vector<const NodeAnswer*> answers_;  // By member.
   std::vector<std::string> late_;
@@ -180,9 +184,9 @@ absl::StatusOr<Acceptance> PlanAcceptance(const ClusterView& view,
                      " and may have the latest disk, so nothing was changed; "
                      "stop the process with the outdated one"));
   }
-  // Skip each shard that also has a copy on a node that has not reported its
-  // disk, because that copy may be better. But if all of this node's lost
-  // shards would be skipped, skip none of them.
+  // Skip each lost shard that is also listed on another node that has not
+  // reported what its disk holds, because that node's copy may be better. But
+  // if all lost shards of the node `id` would be skipped, skip none of them.
   const bool spares_silent = std::any_of(
       table.rows.begin(), table.rows.end(), [&](const ShardRow& row) {
         return table.IsLost(row) && row.Has(node) &&
@@ -203,8 +207,9 @@ absl::StatusOr<Acceptance> PlanAcceptance(const ClusterView& view,
       ++(best == node ? own : better[table.members[best].id]);
       oldest = std::min(oldest, remains.Held(best, shard).value_or(0));
     }
-    // The row needs no change. When the node joins, it takes the shard over,
-    // unless another of the shard's copies is live again by then.
+    // The row already lists the accepted node, so it needs no change. When that
+    // node joins, it takes the shard over, unless another of the shard's copies
+    // is live again by then.
     if (best == node && row.Has(node)) continue;
     is_changed = true;
     next.NewEpoch(&row);

@@ -1,8 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Plans `trivet shards accept`: chooses the best remaining copy of each lost
-// shard, based on the copies that the nodes report in TABLE/answer/ID. See the
-// rules S18, S48 and S56 in DESIGN.md.
+// Plans `trivet shards accept`. A shard is lost if all its listed copies are on
+// dead nodes. With this command, an operator lets lost shards restart from what
+// remains on one node's disk, even if that disk is outdated.
+//
+// The plan chooses the best remaining copy of each lost shard. It learns of the
+// copies from each node's answer, which is the register TABLE/answer/ID. See
+// the rules S18, S48 and S56 in DESIGN.md.
 
 #ifndef TRIVET_SRC_SHARDS_OPERATOR_ACCEPTANCE_H_
 #define TRIVET_SRC_SHARDS_OPERATOR_ACCEPTANCE_H_
@@ -23,7 +27,9 @@ namespace internal {
 
 struct Acceptance {
   std::optional<ShardTable> table;  // Set if the table must change.
-  bool needs_mark = false;  // The node's stored mark must get `is_accepted`.
+  // Whether to set DiskCounter::is_accepted in the node's register
+  // TABLE/disk/ID, which allows the node to join with an outdated disk.
+  bool needs_mark = false;
 };
 
 // Returns the nodes whose registers PlanAcceptance needs. REQUIRES: the view

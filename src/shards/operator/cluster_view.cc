@@ -31,7 +31,9 @@ namespace internal {
 
 namespace {
 
-// Collects results from any thread. The last call of End calls `done`.
+// Collects the results of `count` concurrent requests, from any thread. Each
+// request calls End once, and so does the code that starts the requests. The
+// last call of End calls `done`.
 struct Gathering {
   Gathering(size_t count,
             absl::AnyInvocable<void(ClusterStore::Values) &&> then)
@@ -130,6 +132,7 @@ void ClusterStore::ReadTable(ViewDone done) const {
             if (!values[0].ok())
               return std::move(done)(OfTable(table, values[0].status()));
             // A client may have the right to read the table, but not the head.
+            // Treat the head as missing then.
             if (absl::IsPermissionDenied(values[1].status()))
               values[1] = VersionedValue();
             absl::StatusOr<ClusterHead> head =

@@ -1,6 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// ClusterView: the registers of a cluster, as an operator's command reads them.
+// ClusterView: a snapshot of a cluster's registers, as an operator's command
+// has read them from the store. The registers are the shard table, the head,
+// and four registers for each node.
+//
+// The head has the cluster's id. It also has the alarm, if a node has stopped
+// the cluster because the table was lost or outdated. A node's floor is the
+// highest epoch in the table that the node has saved on its disk. A node's
+// answer has the facts that the node publishes for operators.
 //
 // Thread safety: a view is never shared. Each call passes it from one callback
 // to the next.
@@ -40,7 +47,8 @@ struct NodeView {
 };
 
 struct TRIVET_EXPORT ClusterView {
-  // Returns an empty view if the node's registers were not read.
+  // Returns the registers of the node `id`. The result is empty if those
+  // registers were not read.
   const NodeView& Node(const std::string& id) const;
   // Returns the answer that the member's current process has written. Returns
   // null if there is no such answer, or the member is dead.
@@ -68,8 +76,8 @@ struct ClusterStore {
   using Values = std::vector<absl::StatusOr<VersionedValue>>;
   using ViewDone = VersionedStore::Done<ClusterView>;
 
-  // ReadAll and WriteAll send their requests concurrently. A write that
-  // conflicts gives kAborted.
+  // ReadAll and WriteAll send their requests concurrently. WriteAll fails with
+  // kAborted if a register does not have the expected version.
   void ReadAll(const std::vector<std::string>& keys,
                absl::AnyInvocable<void(Values) &&> done) const;
   void WriteAll(std::vector<RegisterWrite> writes, Done done) const;

@@ -36,8 +36,9 @@ namespace internal {
 
 namespace {
 
-// SetDrained can conflict with a node's own writes of its status. A node makes
-// only a few such writes in a row, so this many attempts are enough.
+// SetDrained writes a node's status register, and can conflict with the node's
+// own writes of that register. A node makes only a few such writes in a row, so
+// this many attempts are enough.
 constexpr int kDrainAttempts = 16;
 
 template <typename Value>
@@ -133,8 +134,10 @@ void OperatorCalls::AcceptDisk(const std::string& id, Done done) const {
         if (plan->table.has_value())
           table.push_back(
               {calls.name, view->version, EncodeShardTable(*plan->table)});
-        // If the write of the mark conflicts, the node has raised its mark
-        // meanwhile, which means that it has returned with its latest disk.
+        // The disk is accepted by setting a flag in the node's mark. The mark
+        // is a counter that the node does not increment while it waits with an
+        // outdated disk. So if this write conflicts, the node has meanwhile
+        // returned with its latest disk, and the command must fail.
         std::vector<RegisterWrite> mark;
         if (plan->needs_mark) {
           DiskCounter accepted = view->Node(id).mark;
@@ -164,7 +167,9 @@ void OperatorCalls::SetDrained(const std::string& id, bool is_drained,
             const VersionedValue& stored) -> absl::StatusOr<std::string> {
       absl::StatusOr<NodeStatus> status = DecodeStatus(stored);
       if (!status.ok()) return OfRegister(key, status.status());
-      // A node that was drained and stopped is no longer in the table.
+      // A node that was drained and stopped is no longer in the table, but it
+      // still has a status register. So an id is unknown only if it has
+      // neither.
       const MemberIndex node = table.Find(id);
       if (node == kNoMember && stored.version == 0)
         return UnknownNodeError(table, id);
@@ -218,8 +223,10 @@ void OperatorCalls::WriteCopies(uint32_t copies, Done done) const {
     ShardTable next = *view->table;
     next.replicas = copies;
     for (ShardRow& row : next.rows) {
-      // The first row always gets a new epoch, because a recovery takes the
-      // number of copies from the table with the highest epoch.
+      // Give the first row a new epoch even if its copies do not change, so
+      // that this table has a higher epoch than the previous table. If the
+      // table is ever lost, `recover` takes the number of copies from the saved
+      // table with the highest epoch.
       if (row.copies.size() > copies || &row == next.rows.data())
         next.NewEpoch(&row);
       row.copies.resize(std::min<size_t>(row.copies.size(), copies));
@@ -232,8 +239,9 @@ void OperatorCalls::WriteCopies(uint32_t copies, Done done) const {
 void OperatorCalls::Create(const ShardOptions& options, Done done) const {
   if (absl::Status valid = options.Validate(); !valid.ok())
     return std::move(done)(std::move(valid));
-  // The table must also fit if it later moves to a store that counts its
-  // versions in microseconds.
+  // The encoded table grows with the store's version numbers. Check its size
+  // for a very large version, because the table may later move to a store whose
+  // versions are timestamps in microseconds.
   constexpr uint64_t kLargeVersion = uint64_t{1} << 52;
   if (const absl::Status fits = CheckRecordFits(options, {}, kLargeVersion);
       !fits.ok()) {
@@ -262,8 +270,8 @@ void OperatorCalls::Create(const ShardOptions& options, Done done) const {
           calls.WriteAll(
               {{HeadKey(calls.name), 0, EncodeHead({cluster, cluster})}},
               [done = std::move(done)](absl::Status head) mutable {
-                // A conflict is harmless: a node that was waiting for the table
-                // has written the head first.
+                // A conflict is harmless. It means that a node has seen the new
+                // table, and has created TABLE/head first.
                 std::move(done)(absl::IsAborted(head) ? absl::OkStatus()
                                                       : std::move(head));
               });

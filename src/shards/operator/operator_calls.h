@@ -39,7 +39,8 @@ struct OperatorCalls : ClusterStore {
                absl::Duration timeout,
                VersionedStore::Done<ShardReport> done) const;
 
-  // The last step of SetCopies, which checks and writes the table.
+  // The last step of SetCopies. Checks that the cluster can change to this
+  // number of copies, and writes the number to the table.
   void WriteCopies(uint32_t copies, Done done) const;
   // Reads, changes and writes a register. Starts over after a conflict, for at
   // most `attempts` attempts in all.

@@ -1,7 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Performs the reads and writes of a recovery. recovery.h decides what to
-// write.
+// Performs the reads and writes of a recovery, which rebuilds a lost or
+// outdated shard table. recovery.h decides what to write.
+//
+// A node that has noticed the fault has raised an alarm in the register
+// TABLE/head, the head. The alarm stops all nodes. Each node answers the alarm
+// by publishing what its disk holds, and by adding its id to the head. A
+// recovery raises a new alarm, and waits for the answers. It then writes the
+// new table, repairs the nodes' registers, and ends the alarm.
 
 #include <algorithm>
 #include <cstdint>
@@ -40,7 +46,8 @@ namespace {
 
 constexpr absl::Duration kAnswerPoll = absl::Milliseconds(250);
 
-// One recovery. Its methods run in the order in which they are defined.
+// One recovery. The methods for its steps are defined in the order in which
+// they run.
 class RecoverCall : public std::enable_shared_from_this<RecoverCall> {
  public:
   RecoverCall(ClusterStore store, ShardRouter::RecoverOptions options,
@@ -129,9 +136,10 @@ class RecoverCall : public std::enable_shared_from_this<RecoverCall> {
         AfterWrite(&RecoverCall::ReadAgain));
   }
 
-  // Fails if the store's present cluster has shards on nodes that the operator
-  // has not named as gone. A recovery with a wrong URL must not stop a cluster
-  // that has data.
+  // Called before a recovery takes the store over from another cluster. Fails
+  // if that cluster has shards on nodes that the operator has not named with
+  // --gone. A recovery that was given the wrong store's URL must not stop a
+  // cluster that has data.
   absl::Status CheckOthersAreGone(const ClusterView& view) const {
     if (!view.table.ok()) return absl::OkStatus();
     std::vector<std::string> holders;
@@ -167,8 +175,10 @@ class RecoverCall : public std::enable_shared_from_this<RecoverCall> {
     store_.ReadTable(Then(&RecoverCall::OnHeadAgain));
   }
 
-  // Checks that the head is unchanged, and then replaces the table. The table
-  // to be replaced must have been read during this alarm.
+  // Checks that the head is unchanged, and then replaces the table. An
+  // unchanged head proves that the alarm was still in force when the old table
+  // was read. Otherwise the write could replace a table that another recovery
+  // has just put into service.
   void OnHeadAgain(ClusterView&& view) {
     if (view.head_version != plan_.head.expected) {
       return RetryOrFail(OfTable(

@@ -58,9 +58,9 @@ struct NamedRow {
   std::string to;
 };
 
-// Whether the answer comes from the disk that the node used last, according to
-// the mark in the store. The result can be wrong if the store was restored from
-// a backup.
+// Whether the node has answered with the disk that it used last, judging by the
+// disk's mark and the stored mark. The result can be wrong if the store was
+// restored from a backup, because the stored mark is then too low.
 bool HasLatestCounter(const NodeView& node) {
   const DiskCounter& own = node.answer.mark;
   return own.count > 1 &&
@@ -82,17 +82,18 @@ bool IsAheadOfStore(const NodeView& node) {
 }
 
 // Whether the disk's mark agrees with the stored mark. If the store was
-// restored from a backup, such a disk may have been restored from the same
-// time. The epochs that the disk has saved since then belong to a second
-// history, which diverges from the other nodes' history.
+// restored from a backup, such a disk is suspect: it may be a backup from the
+// same time. Its node may then have served from the restored table. The epochs
+// that this node has saved since then do not continue the other nodes' history,
+// even if they are higher.
 bool IsLevelWithStore(const NodeView& node) {
   return node.answer.mark.series == node.mark.series &&
          HasLatestCounter(node) && !IsAheadOfStore(node);
 }
 
 // Whether the table on the disk is later than the node's floor in the store. A
-// node raises its floor before it saves a table (S33), so the store then knows
-// less than the disk.
+// node raises its floor before it saves a table (S33). So a true result means
+// that the store lacks a floor that the node has written.
 bool IsAboveFloor(const NodeView& node) {
   return node.answer.record.table.clock > node.floor;
 }
@@ -157,9 +158,9 @@ class RecoveryPlanner {
           (newest_ == nullptr || record->table.clock > newest_->clock))
         newest_ = &record->table;
     }
-    // If no node has saved a table, use the stored table. That requires a head
-    // with an era, because otherwise the stored table may belong to another
-    // cluster.
+    // If no node has saved a table, use the stored table. But do not use it if
+    // the head's `era` is 0. The head was then created only to raise the alarm,
+    // and the stored table may belong to another cluster.
     if (newest_ == nullptr && view_.table.ok() && view_.head.era != 0 &&
         !answered_.empty())
       newest_ = &*view_.table;
@@ -170,10 +171,11 @@ class RecoveryPlanner {
         "earlier release has none; first run it once on its old store");
   }
 
-  // Epochs exceed the store's versions, so the encoded table can grow on a
-  // store with larger versions. Fails if the table would then exceed the
-  // default size limit. A table that exceeded the default limit before passes,
-  // because its nodes must have a higher limit.
+  // Fails if the recovered table would exceed the default size limit. The table
+  // can grow if it is recovered on a store with larger version numbers, because
+  // each new epoch exceeds the table's version. The check passes if the table
+  // exceeded the default limit before, because its nodes must then be
+  // configured with a higher limit.
   absl::Status CheckStoreFits() const {
     ShardOptions layout;
     layout.shards = static_cast<uint32_t>(newest_->rows.size());
@@ -195,8 +197,9 @@ class RecoveryPlanner {
                                     : record->second->HeldEpoch(shard);
   }
 
-  // Returns the shard's final rows, the newest last. A saved row is final
-  // unless one of the nodes that it lists has saved a later epoch.
+  // Returns the shard's final rows, the newest last. The nodes may have saved
+  // different rows for the shard. A saved row is final unless one of the nodes
+  // that it lists has saved a later epoch for the shard.
   std::set<NamedRow> FinalRows(size_t shard) const {
     std::set<NamedRow> rows;
     bool knows_better = false;
@@ -214,8 +217,9 @@ class RecoveryPlanner {
           std::none_of(row.copies.begin(), row.copies.end(), has_gone_on))
         rows.emplace(record->table, shard);
     }
-    // The data on a backup is never used. But the backup's record proves that
-    // the row in it existed.
+    // The data on an outdated disk is never used. But the row in that disk's
+    // record was once in the table, so count the row as final if it is newer
+    // than all rows found so far.
     for (const auto& [id, record] : backups_) {
       if (knows_better && IsLevelWithStore(view_.Node(id))) continue;
       const std::vector<ShardRow>& saved = record->table.rows;
@@ -232,7 +236,9 @@ class RecoveryPlanner {
 
   std::vector<std::string> ChooseCopies(size_t shard) {
     const std::set<NamedRow> rows = FinalRows(shard);
-    // The saved tables may all be from before the shard got its first copy.
+    // No known table lists a copy of the shard. But those tables may all be
+    // from before the shard got its first copy. So require an answer from every
+    // member of the saved tables.
     if (rows.empty()) {
       for (const auto& [id, record] : records_)
         witnesses_.merge(MembersOf(record->table));
@@ -270,10 +276,11 @@ class RecoveryPlanner {
     return best;
   }
 
-  // Notes each disk that was last used over a minute before the disks with the
-  // shard's other copies. Such a disk is probably a backup, because a node that
-  // is down for so long is removed from its shards. If the store has lost the
-  // marks, only the disk's date reveals the backup.
+  // Adds to `early_` each node in `copies` whose disk was last used over a
+  // minute before the disk of another node in `copies`. Such a disk is probably
+  // a backup, because a node that is down for so long is removed from its
+  // shards. If the store has lost the marks, only the time of last use reveals
+  // the backup.
   void NoteEarlyDisks(const std::vector<std::string>& copies) {
     uint64_t latest = 0;
     for (const std::string& id : copies)
@@ -299,10 +306,11 @@ class RecoveryPlanner {
                      "with a wrong clock, pass --keep for it"));
   }
 
-  // Returns the holders whose copies belong to one history. Nodes that hold the
-  // shard under different final rows may each have accepted writes, so the
-  // operator must choose between them. Without such a choice, records the
-  // conflict for CheckComplete.
+  // Returns those of `holders` whose copies of the shard may be kept. If the
+  // holders form several sides, each side may have accepted different writes.
+  // The operator must then choose a side, with --keep or --keep-newest. Without
+  // such a choice, this method notes the conflict, and CheckComplete later
+  // fails.
   std::vector<std::string> OfOneHistory(size_t shard,
                                         const std::set<NamedRow>& rows,
                                         std::vector<std::string> holders) {
@@ -330,10 +338,10 @@ class RecoveryPlanner {
     return holders;
   }
 
-  // Returns the side with the highest epoch, with one exception. That side may
-  // have got its epoch from a store that was restored from a backup. If another
-  // side's disks are newer than the restored store, that other side is
-  // returned.
+  // Returns the side that has the newest data. Normally that is the side with
+  // the highest epoch. But nodes can also get a high epoch by serving from a
+  // store that was restored from a backup. So a side whose disks are newer than
+  // the store's contents is preferred to a side whose disks are not.
   std::vector<std::string> NewestSide(const Sides& sides) const {
     const auto any = [&](const std::vector<std::string>& ids, auto test) {
       return std::any_of(ids.begin(), ids.end(), [&](const std::string& id) {
@@ -342,10 +350,11 @@ class RecoveryPlanner {
     };
     const std::vector<std::string>& highest = sides.rbegin()->second;
     if (any(highest, IsAboveFloor)) return highest;
-    // Check the floor as well as the mark, because an interrupted recovery may
-    // have repaired the mark, but leaves the old floor unchanged. A missing
-    // floor proves nothing, because the node may only have missed an earlier
-    // recovery.
+    // Whether the node's disk is newer than the store's contents. The mark
+    // alone is not enough, because an interrupted recovery may already have
+    // overwritten the stored mark. A recovery leaves the old floor unchanged,
+    // so check the floor too. A missing floor proves nothing, because the node
+    // may only have missed an earlier recovery.
     const auto is_later = [](const NodeView& node) {
       return IsAheadOfStore(node) || (node.floor > 0 && IsAboveFloor(node));
     };
@@ -405,9 +414,9 @@ class RecoveryPlanner {
         "be deleted, so back up those disks"));
   }
 
-  // Whether the node may join only after an operator's `accept`. This is
-  // required because the new table may list the node for a shard that its disk
-  // lacks.
+  // Whether the node may join only after an operator has run `trivet shards
+  // accept` for it. The new table may list such a node for a shard whose data
+  // the node's disk lacks.
   bool IsDemoted(const std::string& id) const {
     return gone_.count(id) > 0 || doubted_.count(id) > 0;
   }
@@ -425,9 +434,9 @@ class RecoveryPlanner {
           indexes.emplace(id, static_cast<MemberIndex>(table.members.size()));
       if (!is_new) return at->second;
       const MemberIndex before = newest_->Find(id);
-      // Give a node with a current disk a placeholder session. Otherwise its
-      // peers would treat it as dead, and remove its copies before it has
-      // joined.
+      // A member whose session number is 0 counts as dead. So give a node with
+      // a current disk a random session, which lasts until the node joins.
+      // Otherwise its peers would remove its copies before it has joined.
       const bool is_live = records_.count(id) > 0 && !IsDemoted(id);
       table.members.push_back(
           {id, before != kNoMember ? newest_->members[before].weight : 1,
@@ -443,10 +452,11 @@ class RecoveryPlanner {
     return table;
   }
 
-  // Once a stored mark is repaired, it no longer shows that the node's disk was
-  // ahead of the store. So the marks are written last, starting with the node
-  // that has saved the oldest table. If the recovery is interrupted and
-  // repeated, the repeat then never mistakes an older disk for the newest one.
+  // Returns the batches for Recovery::repairs. Once a stored mark is
+  // overwritten, it no longer shows that the node's disk was ahead of the
+  // store. So the marks are written last, starting with the node that has saved
+  // the oldest table. If the recovery is interrupted and repeated, the second
+  // run then never mistakes an older disk for the newest disk.
   std::vector<std::vector<RegisterWrite>> Repairs(const std::string& name,
                                                   const ShardTable& table,
                                                   uint64_t era) {
@@ -465,9 +475,10 @@ class RecoveryPlanner {
       const MemberIndex member = table.Find(id);
       const bool has_left =
           member != kNoMember && table.members[member].weight == 0;
-      // Make the stored drain agree with the recovered table. A restore of the
-      // store can lose an order to drain, or bring back an order that was
-      // withdrawn.
+      // A node's status register holds the operator's order to drain the node.
+      // A restore of the store can lose that order, or bring back an order that
+      // was withdrawn. So make the register agree with the recovered table, in
+      // which a drained node has the weight 0.
       if (has_left ? node.status.drain == NodeStatus::Drain::kNone
                    : has_answered && IsAheadOfStore(node) &&
                          node.status.drain == NodeStatus::Drain::kLasting) {
@@ -503,14 +514,16 @@ class RecoveryPlanner {
   Ids answered_;
   // The records from current disks, by node id.
   std::map<std::string, const NodeRecord*> records_;
-  // The records from all other disks, by node id.
+  // The records from disks that are outdated, or that the operator has declared
+  // lost, by node id.
   std::map<std::string, const NodeRecord*> backups_;
   const ShardTable* newest_ = nullptr;
   Ids needed_;  // The nodes that the final rows list as copies or as receivers.
-  // The nodes that may know of copies that no available record lists.
+  // The nodes that must answer because a shard has no copy in any known table.
+  // One of these nodes may have saved a later table that lists a copy.
   Ids witnesses_;
-  // The nodes in the newest row of a shard for which none of those nodes has
-  // the data.
+  // The nodes that a shard's newest final row lists, if none of them has the
+  // shard on a current disk. See IsDemoted.
   Ids doubted_;
   // For each node that NoteEarlyDisks has found, by how many seconds its disk
   // is older than the other copies.

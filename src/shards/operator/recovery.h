@@ -1,7 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Rebuilds a table from the records that the nodes have published in answer to
-// an alarm. DESIGN.md explains the rules, under "Recovery".
+// Plans a recovery, which rebuilds a shard table that was lost or restored from
+// a backup. DESIGN.md explains the rules, under "Recovery". The comments use
+// these terms:
+//
+//   alarm   An entry in the register TABLE/head, the head. It stops all nodes.
+//   record  The latest table that a node has saved on its disk, and the list
+//           of the copies on that disk.
+//   mark    A counter that a node regularly increments, first on its disk and
+//           then in the store. A disk with a lower mark is outdated.
+//   answer  The record and the disk's mark, which a node publishes in the
+//           store during an alarm.
+//   clock   The highest epoch in a table.
+//   floor   The clock of a node's saved table, as noted in the store.
 
 #ifndef TRIVET_SRC_SHARDS_OPERATOR_RECOVERY_H_
 #define TRIVET_SRC_SHARDS_OPERATOR_RECOVERY_H_
@@ -22,10 +33,12 @@ namespace internal {
 
 // The writes of a recovery, which must be made in the order of the fields.
 struct Recovery {
-  // The new table. Its version is that of the table that it replaces.
+  // The new table. Its `version` is the version of the stored table that it
+  // replaces.
   ShardTable table;
-  // The writes of the nodes' floors, drains and marks. Each batch may be
-  // written only after the previous batch has succeeded.
+  // The writes that make the nodes' floors, orders to drain and marks agree
+  // with the new table. Each batch may be written only after the previous batch
+  // has succeeded.
   std::vector<std::vector<RegisterWrite>> repairs;
   RegisterWrite head;
 };

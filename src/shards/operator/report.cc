@@ -43,8 +43,9 @@ class Diagnosis {
     if (!status.ok()) {
       add("no_status", std::string(status.status().message()));
     } else {
-      // If a new process cannot join, the table still has the session of the
-      // previous process. Show the new process's `not_joined` note anyway.
+      // Show only the notes of the process that the table lists, with one
+      // exception. A new process that cannot join is not in the table, but its
+      // `not_joined` note must be shown.
       bool is_outside = false;
       for (const NodeStatus::Note& note : status->notes) {
         is_outside = is_outside || note.kind == kNotJoinedNote;

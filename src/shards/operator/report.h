@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Builds a ShardReport from the table and the registers of status and zones.
+// Builds a ShardReport from the shard table, each node's status register, and
+// the register that has the nodes' zones.
 
 #ifndef TRIVET_SRC_SHARDS_OPERATOR_REPORT_H_
 #define TRIVET_SRC_SHARDS_OPERATOR_REPORT_H_
@@ -37,7 +38,8 @@ TRIVET_EXPORT ShardReport Summarize(const ShardTable& table,
 
 void AddHead(const ClusterHead& head, ShardReport* report);
 
-// `statuses` has one entry for each member.
+// Returns the report's notes, sorted by node. `statuses` has one entry for each
+// member of `table`.
 std::vector<ShardReport::Note> NotesOf(
     const ShardTable& table,
     const std::vector<absl::StatusOr<NodeStatus>>& statuses,

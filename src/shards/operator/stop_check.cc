@@ -50,7 +50,8 @@ std::map<std::string, uint64_t> PeersOf(const ShardTable& table,
       peers[peer] = std::max(peers[peer], row.epoch);
   }
   // If the table lists no copy on the node, check all other nodes that have
-  // copies. Their marks and floors show that the table itself is current.
+  // copies. The table could be outdated, and their registers prove that it is
+  // current.
   if (peers.empty() && !id.empty()) peers = PeersOf(table, "");
   peers.erase(id);
   return peers;
@@ -60,7 +61,8 @@ absl::Status CheckCopies(const ClusterView& view, const std::string& id) {
   const ShardTable& table = *view.table;
   if (id.empty()) return absl::OkStatus();
   const MemberIndex node = table.Find(id);
-  // A dead node without shards is no longer in the table.
+  // A dead node without shards is no longer in the table. So an id is unknown
+  // only if no process has ever published its state under that id.
   if (node == kNoMember && view.Node(id).answer.process == 0)
     return UnknownNodeError(table, id);
   if (table.LossDigest() != 0) {
@@ -91,9 +93,9 @@ absl::Status CheckCopies(const ClusterView& view, const std::string& id) {
                    "are rebuilt"));
 }
 
-// Fails if a peer has no mark, or reports errors of its host. The errors matter
-// because a rising mark shows only that the peer's disk is there, not that the
-// copies on it can be read.
+// Fails if a peer has no mark, or reports errors of its ShardHost. The errors
+// matter because a rising mark shows only that the peer's disk is there, not
+// that the copies on the disk can be read.
 absl::Status CheckPeers(const ClusterView& view, const std::string& id) {
   const ShardTable& table = *view.table;
   for (const auto& [peer, epoch] : PeersOf(table, id)) {

@@ -1,9 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Proves that other nodes have all the data of one node. The table alone is no
-// proof, because a node that was killed and wiped a moment ago is still live in
-// the table. Such a node no longer raises its disk mark, so the check waits
-// until the other nodes' marks have risen.
+// Checks that a node can be stopped, by proving that other nodes have all its
+// data. The shard table alone is no proof, because a node that was killed and
+// wiped a moment ago is still live in the table.
+//
+// A running node with a current disk regularly increments a counter in the
+// store, its mark. So the check waits until the marks of the other nodes, the
+// peers, have risen.
 
 #ifndef TRIVET_SRC_SHARDS_OPERATOR_STOP_CHECK_H_
 #define TRIVET_SRC_SHARDS_OPERATOR_STOP_CHECK_H_
