@@ -4,6 +4,11 @@
 // can go wrong if the limit is exceeded. The limits matter only after a node, a
 // disk or the table was lost or restored. DESIGN.md explains the terms and the
 // rules S1, S2 and so on.
+//
+// The table is the value in the shared store that assigns shards to nodes. Each
+// node saves the table on its own disk, in the node's record. A node that finds
+// the stored table lost or outdated raises an alarm, which stops all nodes. In
+// a recovery, an operator's command then rebuilds the table from the records.
 
 #ifndef TRIVET_SRC_SHARDS_ASSUMPTIONS_H_
 #define TRIVET_SRC_SHARDS_ASSUMPTIONS_H_
@@ -31,37 +36,43 @@ inline constexpr uint64_t kDateToleranceSeconds = 60;
 inline constexpr absl::Duration kDiskDateInterval = absl::Seconds(15);
 static_assert(kDiskDateInterval < absl::Seconds(kDateToleranceSeconds));
 
-// S50: how long a node keeps the copies that the table does not list, counted
-// from when it writes its session to the table. Within this time some node
-// should have become the keeper, and have marked the dead nodes in the table.
-// If the keeper takes longer, the node may delete the last copy of a shard.
+// How long a node that has just joined keeps the copies on its disk that the
+// table no longer lists (S50). The table may still show the listed holders of
+// such a shard as live, although they are dead. This time should be enough for
+// the keeper, the node that watches all leases, to declare those holders dead.
+// If the keeper takes longer, the joining node may delete the last copy of a
+// shard.
 inline absl::Duration LeftoverRetention(const ShardOptions& options) {
   return 3 * options.ttl + options.give_up_after + options.poll;
 }
 
-// S34: a node that has not been reading the table regularly checks the table
-// against the floors of at most this many members. A member's floor shows how
-// recent a table that member has saved. If none of the checked members has
-// saved a later table, the node can act on an outdated table.
+// Each node publishes its floor, which is the highest epoch in the table that
+// the node has saved. A node that has not been reading the table regularly
+// compares the stored table with the floors of at most this many other nodes
+// (S34). If only unchecked nodes have saved a later table, the node can act on
+// an outdated table.
 inline constexpr size_t kWitnessesMax = 32;
 
-// While shards lack copies, the register TABLE/head remembers up to this many
-// nodes that have left the table. If more nodes have left, the register drops
-// them all, although one of them may have the best copy of a shard.
+// A node that has left the table may still have the best copy of a shard. So
+// while shards lack copies, the register TABLE/head lists up to this many such
+// nodes. If more nodes have left, all of them are dropped from the list, and
+// their copies may be overlooked.
 inline constexpr size_t kAbsentNodesMax = 64;
 
-// A node's floor register lists this many of the node's latest processes. The
-// list reveals a disk that was used with another copy of the store. A disk that
-// is older than all listed processes cannot be checked, and counts as an
-// ordinary backup. This number is part of the stored format.
+// A node lists this many of its latest processes in the store, beside its
+// floor. A record that an unlisted process has saved reveals that the disk was
+// used with another copy of the store. A record that is older than all listed
+// processes cannot be checked, and its disk counts as an ordinary backup. This
+// number is part of the stored format.
 inline constexpr size_t kFloorRunsMax = 32;
 
 // A node that an alarm has halted reads the store at least this often.
 inline constexpr absl::Duration kHaltedPollMax = absl::Seconds(1);
 
-// How long a recovery waits for the nodes to publish their records again, after
-// it has renewed the alarm. The recovery then continues without the missing
-// records, if rule S45 allows that.
+// A recovery begins by raising a new alarm, which makes each node publish its
+// record again. This is how long the recovery waits for the nodes that had
+// published a record before. After this time, it continues if it does not need
+// the missing records (S45).
 inline constexpr absl::Duration kTimeToAnswerAgain = absl::Seconds(5);
 static_assert(kHaltedPollMax < kTimeToAnswerAgain);
 

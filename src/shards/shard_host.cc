@@ -1,4 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
+//
+// The default implementations of ShardHost's optional methods. They send
+// nothing.
 
 #include "trivet/shards/shard_host.h"
 
@@ -11,7 +14,7 @@
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 
-// NOLINTBEGIN(performance-unnecessary-value-param): overrides keep the name.
+// NOLINTBEGIN(performance-unnecessary-value-param): overrides may store the id.
 void ShardHost::Send(const ShardStamp&, std::string, Done done) {
   std::move(done)(absl::OkStatus());
 }

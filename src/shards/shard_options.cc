@@ -35,9 +35,6 @@ ShardOptions ShardOptions::Stateless() {
   // Moving a stateless shard sends no data, so there is little reason to limit
   // the number of moves.
   options.moves = options.moves_per_node = 4096;
-  // Many receivers write the table one after another. A leader must wait long
-  // enough that it does not cancel a move whose receiver is still in that
-  // queue.
   options.patience = absl::Seconds(4);
   options.steady = options.poll = options.give_up_after = absl::Seconds(1);
   return options;
