@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// MysqlDatabase: lets a database of MySQL 8.0.30 or MariaDB 10.5, or newer,
+// MysqlDatabase: lets a database of MySQL 8.0.30 or MariaDB 10.5.2, or newer,
 // take part in a DatabaseTransaction. See trivet/adapters/databases/databases.h
 // and src/manual/stores/mysql.md.
 //

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// MysqlLockBackend: leases in MySQL 8 or MariaDB 10.5, or newer.
+// MysqlLockBackend: leases in MySQL 8 or MariaDB 10.5.2, or newer.
 //
 //   MysqlOptions options;
 //   options.endpoints = {"db.internal:3306"};
