@@ -1,10 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
+# These programs take minutes under sanitizers, so CI runs them without.
 trivet_test(NAME shards_operations_test
             SOURCES checks_test.cc cluster.cc copies_test.cc disks_test.cc drain_test.cc
                     events_test.cc mistakes_test.cc pods_test.cc sick_nodes_test.cc
                     stalls_test.cc tables_test.cc
-            DEPS trivet::shards trivet::testkit)
-# Like the simulator's histories, these cases take minutes under sanitizers.
+            DEPS trivet::shards trivet::testkit LABELS long)
 trivet_test(NAME sim_shards_cut_off_test SOURCES cluster.cc cut_off_test.cc
             DEPS trivet::shards trivet::testkit LABELS sim-long)
 
