@@ -151,6 +151,7 @@ TEST_F(SqliteDatabaseTest, LogsAnUnappliedCommitOnceAndWithoutItsWork) {
       ElementsAre("databases.unhealthy", "databases.unapplied",
                   "databases.unapplied_ended", "databases.unhealthy_ended"));
   EXPECT_THAT(events.Text(), ::testing::Not(HasSubstr("secret")));
+  EXPECT_THAT(events.Text(), HasSubstr(" (runbook: database-branch-stuck)\n"));
 }
 
 TEST_F(SqliteDatabaseTest, AShortJobSaysWhatItLeavesPrepared) {

@@ -64,6 +64,15 @@ TEST_F(ShardEventsTest, LogsAFailingHostUntilItWorks) {
   EXPECT_THAT(events.Text(), HasSubstr("bad sector"));
 }
 
+TEST_F(ShardEventsTest, RefusedWritesNameTheRunbookOfADeadNode) {
+  options.min_copies = 2;
+  Begin("ab", 2);
+  Kill("b");
+  Wait(absl::Minutes(5));
+  EXPECT_THAT(events.Names(), Contains("shards.read_only").Times(1));
+  EXPECT_THAT(events.Text(), HasSubstr(" (runbook: shard-node-down)\n"));
+}
+
 TEST_F(ShardEventsTest, LogsASafetyWarningAndAStop) {
   Begin("ab", 2);
   EXPECT_THAT(events.Names(),
