@@ -46,20 +46,26 @@ run_tidy() {
     $(printf -- '--extra-arg=%s ' -fno-caret-diagnostics "$@")
 }
 
+# tidy_with_header NAME FILES: precompiles cmake/ci/NAME.h, and runs all checks
+# except $slow. Leaving out the header's function bodies halves the time.
+tidy_with_header() {
+  flags="-std=c++17 -O0 -fPIC -pthread -fvisibility-inlines-hidden"
+  clang++-22 $flags -DNDEBUG -Xclang -skip-function-bodies -x c++-header \
+    "cmake/ci/$1.h" -o "build/tidy/$1.pch" &&
+    run_tidy clang-tidy-22 "$slow" "$2" $flags -include-pch "$PWD/build/tidy/$1.pch"
+}
+
 # For CI: all checks but the two slowest, the static analyzer and the search for
 # reserved names, which walks the precompiled headers.
 # Version 22 skips system headers and is several times faster than 19.
-# Precompiling those headers without their function bodies halves the time again.
 lint() {
   configure_tidy
   files=${*:-$(tidy_files)}
-  flags="-std=c++17 -O0 -fPIC -pthread -fvisibility-inlines-hidden"
-  clang++-22 $flags -DNDEBUG -Xclang -skip-function-bodies -x c++-header \
-    cmake/ci/precompiled.h -o build/tidy/headers.pch
   failed=0
   slow='-clang-analyzer-*,-bugprone-reserved-identifier'
-  run_tidy clang-tidy-22 "$slow" "$(grep -L co_await $files)" \
-    $flags -include-pch "$PWD/build/tidy/headers.pch" || failed=1
+  cxx17=$(grep -L co_await $files || :)
+  tidy_with_header precompiled_library "$(echo "$cxx17" | grep -v ^tests/)" || failed=1
+  tidy_with_header precompiled "$(echo "$cxx17" | grep ^tests/)" || failed=1
   # Files with coroutines are C++20, which the precompiled headers are not.
   run_tidy clang-tidy-22 "$slow" "$(grep -l co_await $files)" || failed=1
   style

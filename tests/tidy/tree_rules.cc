@@ -167,8 +167,9 @@ Violations CheckSnippets(const Tree& tree) {
 // Every private header is included. The stage `lint` checks that every source
 // file is compiled.
 Violations CheckHeadersUsed(const Tree& tree) {
-  // Generated sources include these.
+  // Generated sources or command lines include these.
   std::set<std::string> included = {"cmake/ci/precompiled.h",
+                                    "cmake/ci/precompiled_library.h",
                                     "tests/header/snippet_context.h"};
   for (const auto& entry : tree) {
     for (const Include& include : entry.second.includes) {
