@@ -5,11 +5,13 @@
 // wrong clocks. Their calls block, so other events run nested inside each
 // request. A history ends with one disaster.
 //
-//   Split   A transaction has committed in part, or its caller was misinformed.
-//   Doubt   Without a disaster, a decision is unknown or a branch stays
-//   prepared. Alarm   Without a disaster, a loss is reported. Silent  A lost
-//   branch is not reported, although its receipt is still there. Growth  Rows
-//   remain after the longest retention.
+// The checked properties have these names:
+// * Split: a transaction has committed in part, or its caller was misinformed.
+// * Doubt: without a disaster, a decision is unknown or a branch stays
+//   prepared.
+// * Alarm: without a disaster, a loss is reported.
+// * Silent: a lost branch is not reported, although its receipt is still there.
+// * Growth: rows remain after the longest retention.
 
 #include <array>
 #include <cstddef>

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The transfer of src/manual/stores/mysql.md.
+// The transfer of src/manual/stores/mysql-transactions.md.
 
 #include <mysql.h>
 

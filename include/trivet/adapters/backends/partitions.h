@@ -69,6 +69,9 @@ class TRIVET_EXPORT Partitions {
   // * Requests to the store are failing.
   // * The work of a partition ignores a request to stop.
   // * The work of a partition has failed, and has not been called again yet.
+  // * The work of all of this process's partitions keeps failing, so the
+  //   process leaves them to the other processes for a while.
+  // * Another process uses the same name with a different count.
   // * Locks::RequestStop has been called.
   absl::Status Health() const;
 
