@@ -1,4 +1,21 @@
 // SPDX-License-Identifier: Apache-2.0
+//
+// Checks that a node runs on the disk that it used last, and not on an empty
+// disk or a backup. The comments use these terms:
+//
+//   mark      A counter that the node regularly increments, first on its disk
+//             (`local_`) and then in the shared store (`shared_`).
+//   register  The key in the shared store that holds this node's mark.
+//   series    A random id within a mark. Two marks can be compared only if they
+//             have the same series.
+//   round     One cycle of reading, comparing and incrementing both marks.
+//   behind    A disk is behind if its data is outdated, as a lower mark shows.
+//             An operator can *accept* such a disk, which lets the node use it
+//             anyway.
+//   table     The value in the shared store that lists the nodes and each
+//             shard's copies.
+//
+// Labels such as S1 name the rules in src/shards/DESIGN.md.
 
 #include "src/shards/restore/counter_machine.h"
 
@@ -87,8 +104,10 @@ void CounterMachine::OnNewLease() {
 
 void CounterMachine::OnEntered() {
   if (std::exchange(has_entered_, true)) return;
-  // The node has joined the table, so it need not give up any more shards.
-  // Start a round at once, to clear `must_yield` in the stored marks too.
+  // `must_yield` makes a node with an accepted disk give up its shards to their
+  // other live copies before it joins the table. The node has now joined, so
+  // clear the flag. Start a round at once, which clears the flag in both marks
+  // too.
   if (std::exchange(must_yield_, false))
     next_round_ = MonotonicTime::InfinitePast();
 }
@@ -126,7 +145,8 @@ absl::Status CounterMachine::OnDone(
   if (!result.ok()) {
     if (!absl::IsAborted(result.status())) {
       shared_error_ = result.status();
-      // The node stops serving soon after the time `refused_since_` (see
+      // While the mark cannot rise, a backup of the disk would look current. So
+      // the node stops serving soon after the time `refused_since_` (see
       // ServesUntil). For a permanent error of the write, that time is now. Any
       // other error may be a brief outage of the store, so the node allows two
       // more `ttl`s.
@@ -169,14 +189,21 @@ absl::Status CounterMachine::Judge(const StepContext& context) {
   // of at most 1 has never served, and can be treated as empty.
   if (local_.series != shared_.series && local_.count <= 1)
     local_ = {next_.table, next_.id, shared_.series};
-  // When an operator rebuilds a lost table, the operator can declare this disk
-  // lost. The register then gets a mark with a new series. If the node has
-  // since run on another disk, this disk counts as replaced.
+  // Detect that another disk has replaced this disk. While rebuilding a lost
+  // table, an operator can declare a node's disk lost. The operator's command
+  // can then write a mark with a new series and the count 2 into the register.
+  // Only a running node raises that count. So a different series with a count
+  // above 2 shows that the node has since run on another disk.
+  //
+  // The last three conditions rule out other causes of a different series. The
+  // store must know that the node has served, this disk must have belonged to a
+  // cluster, and this process must not have written the register itself.
   is_replaced_ = local_.series != shared_.series && shared_.count > 2 &&
                  context.record != nullptr && context.record->has_served() &&
                  context.record->saved().cluster != 0 && !has_risen_;
-  // The mark is written to the disk first, and then to the register. So after a
-  // crash between the two writes, a good disk is ahead by one.
+  // Unless the disk was replaced, fail if its mark has another series than the
+  // register, or is too far ahead. Being ahead by one is normal, because the
+  // node can crash between its write to the disk and its write to the register.
   if (!is_replaced_ &&
       (local_.series != shared_.series || local_.count > shared_.count + 1)) {
     absl::Status foreign = CheckOwner(local_, next_.table, next_.id);  // S17
@@ -186,9 +213,9 @@ absl::Status CounterMachine::Judge(const StepContext& context) {
   }
   if (context.record != nullptr && context.record->is_forked())  // S52
     return ForkedDiskError(next_.id);
-  // A disk without a mark is normal at the node's first start. But other
-  // registers in the store may show that the node has run before. The disk is
-  // then behind, even if the register with the node's mark was lost too.
+  // A disk without a mark is normal at the node's first start. But other keys
+  // in the store may show that the node has run before. The disk is then
+  // behind, even if the mark in the register was lost too.
   const bool has_lost_both =  // S53
       local_.count == 0 && context.record != nullptr &&
       (context.record->has_served() || context.had_counter);
@@ -199,8 +226,9 @@ absl::Status CounterMachine::Judge(const StepContext& context) {
         "the disk was replaced while the node ran, or another process has its "
         "id; start the node again");
   }
-  // Normally the next successful write of the register clears the error. A node
-  // whose disk is behind may never make that write, so clear the error here.
+  // Normally the next successful write of the register clears `shared_error_`.
+  // A node whose disk is behind may never make that write, so clear the error
+  // here.
   if (is_behind_) shared_error_ = absl::OkStatus();
   must_yield_ = local_.must_yield && !is_behind_ && !has_entered_;
   // An operator accepts a disk by setting `is_accepted` in the register. Ignore
@@ -226,9 +254,12 @@ absl::Status CounterMachine::Conclude(const StepContext& context,
   if (knows_table && compares_versions_ && table.version < seen)
     return TableWentBackError(WentBackText("version", seen, table.version));
   // A node whose disk is behind must wait while the table lists copies on the
-  // node. A node with a replaced disk always waits, and so keeps its data. The
+  // node. Otherwise the disk's outdated data would count as those copies.
+  //
+  // If another disk has replaced this disk, the node waits even without listed
+  // copies, and so deletes no data. The data may still be current, because the
   // operator may have replaced the disk only in a rehearsal, on a copy of the
-  // store, and the disk may then still have the current data.
+  // store.
   const bool waits = is_replaced_ || table.Listings(next_.id) > 0;  // S15
   if (!knows_table || (is_behind_ && waits)) {
     if (context.IsDue(next_round_)) step_ = Step::kReadLocal;

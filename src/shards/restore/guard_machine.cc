@@ -1,4 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
+//
+// Decides whether a node may trust the shard table that it has read, or whether
+// the table was lost or restored from a backup. The comments use these terms:
+//
+//   head      The value TABLE/head in the store, which has the cluster's id.
+//   alarm     An entry in the head that stops all nodes. A node raises the
+//             alarm if it cannot trust the table.
+//   record    The latest table that a node has saved on its disk, with a list
+//             of the copies on that disk.
+//   floor     A number in the store that says how recent a node's saved table
+//             is. A stored table that is older than a floor is outdated.
+//   answer    The record that a node publishes in the store during an alarm.
+//   recovery  An operator's command that builds a new table from the answers,
+//             and ends the alarm.
+//
+// Labels such as S1 name the rules in src/shards/DESIGN.md.
 
 #include "src/shards/restore/guard_machine.h"
 
@@ -109,9 +125,10 @@ absl::StatusOr<Clearance> GuardMachine::Judge(const StepContext& context,
   }
   if (const std::string fault = FindFault(context, read); !fault.empty()) {
     if (context.options.stateless && cluster_ == 0) {
-      // Pause for `ttl` before using the stored table. By then every other node
-      // has either noticed the fault too, or lost its lease. So no node still
-      // serves under the old table.
+      // A stateless node has no data to protect, so it raises no alarm. It only
+      // pauses for `ttl`, the duration of a lease, before it uses the stored
+      // table. By then every other node has either noticed the fault too, or
+      // lost its lease. So no node still serves under the old table.
       paused_until_ = context.now + context.options.ttl;
       return Forget();
     }
@@ -168,9 +185,10 @@ bool GuardMachine::IsSpareFromEarlierEra(const Read& read) const {
          FindStepBack(record_.saved().table, *read.table).empty();
 }
 
-// Returns why the table cannot be trusted, or "" (S35). The table was read
-// after every value that it is compared with, so a correct table cannot be
-// older than any of them.
+// Returns why the table in `read` cannot be trusted, or "" (S35). Compares that
+// table with the floors, the record and the tables that the node has seen
+// before. The table was read after all those values, so a correct table cannot
+// be older than any of them.
 std::string GuardMachine::FindFault(const StepContext& context,
                                     const Read& read) const {
   if (read.version < read.known)
@@ -272,9 +290,10 @@ std::optional<ClusterHead> GuardMachine::NextHead(const StepContext& context,
     if (member.id == id_ || head_.marked.count(member.id) > 0)
       next.marked.insert(member.id);
   }
-  // The loop above has dropped the nodes that have left the table from
-  // `marked`. Keep them while shards lack copies, because one of those nodes
-  // may have the best remaining copy.
+  // `marked` lists the nodes that have used a disk in this cluster. The loop
+  // above has copied only those that are still in the table. While shards lack
+  // copies, also keep the nodes that have left, because one of their disks may
+  // have the best remaining copy.
   if (LacksCopies(context.table) &&
       head_.marked.size() <= next.marked.size() + kAbsentNodesMax)
     next.marked.insert(head_.marked.begin(), head_.marked.end());

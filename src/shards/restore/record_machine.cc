@@ -1,4 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
+//
+// Saves the shard table on a node's disk, so that a lost or outdated table in
+// the shared store can be detected and rebuilt. The comments use these terms:
+//
+//   row     One shard's entry in the table.
+//   epoch   A number that rises whenever a shard's list of copies changes.
+//   clock   The highest epoch in a table.
+//   record  The value on the disk. It has the latest table, the list of the
+//           disk's copies, and the id of the process that saved it.
+//   floor   The node's value in the shared store. It has the clock of the saved
+//           table, and lists the processes that have saved records.
 
 #include "src/shards/restore/record_machine.h"
 
@@ -46,11 +57,12 @@ std::optional<uint64_t> HeldAfter(const ShardOptions& options,
 }
 
 // Whether the record was saved while the node used another copy of the store.
-// The floor lists the node's processes, each with the first clock that it
-// saved. So the list shows which process was running at the clock of the
-// record's table. With only one store, that process has saved the record, even
-// if the disk is a backup. If one process replaced another at that very clock,
-// either may have saved the record.
+//
+// The floor lists each process with the clock of the first table that the
+// process saved. So the list shows which process was running when the table had
+// the record's clock. If the node has only ever used this store, the record
+// names that process, even if the disk is a backup. If one process replaced
+// another at exactly that clock, the record may name either process.
 bool IsOfOtherHistory(const NodeRecord& record, const NodeFloor& floor) {
   if (!record.HoldsAny()) return false;
   for (auto run = floor.runs.rbegin(); run != floor.runs.rend(); ++run) {
@@ -92,9 +104,10 @@ void RecordMachine::Observe(const ShardOptions& options,
     wanted_[shard] = HeldAfter(options, table, row, me, held);
     if (keeps_leftovers && !wanted_[shard].has_value()) wanted_[shard] = held;
     // A change of the row requires a save only if this node has a copy of the
-    // shard. The exception is a row that offers the shard to this node, as its
-    // next leader. The node can take the offer without a new record, and a save
-    // would prolong the pause of the shard's writes.
+    // shard. The exception is the last step of a move, in which the old leader
+    // has stopped the shard's writes and offers the lead to this node. The node
+    // can take the lead without a new record, and a save would prolong the
+    // pause of the writes.
     const bool matters =
         held.has_value() && (row.to != me || !row.is_offered());
     is_unsaved_[shard] =

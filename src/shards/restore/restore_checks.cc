@@ -1,4 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
+//
+// Runs the checks that detect whether the shared store or a node's disk has
+// gone back in time, for example to a backup. The comments use these terms:
+//
+//   table  The value in the shared store that lists the nodes and each shard's
+//          copies.
+//   head   The value TABLE/head in the store, which has the cluster's id.
+//   alarm  An entry in the head that stops all nodes until an operator has
+//          rebuilt the table.
+//   mark   A counter that a running node regularly increments, first on its
+//          disk and then in the store. A disk with a lower mark than the store
+//          is outdated.
+//
+// Labels such as S1 name the rules in src/shards/DESIGN.md.
 
 #include "src/shards/restore/restore_checks.h"
 
@@ -31,8 +45,9 @@ RestoreChecks::RestoreChecks(const ShardOptions& options, const std::string& id,
 
 absl::StatusOr<VersionedValue> RestoreChecks::OnHead(
     const ShardOptions& options, const absl::StatusOr<VersionedValue>& head) {
-  // A node may be denied the read of TABLE/head, because access rights that
-  // were set up for an earlier release may not cover that register.
+  // The store may deny this node the read of the head, because access rights
+  // that were set up for an earlier release may not cover that key. The node
+  // then runs without the head, unless it already knows its cluster's id.
   const bool is_denied = absl::IsPermissionDenied(head.status());
   if (is_denied && has_local_ && !guard_.record().is_loaded()) return head;
   if (!head.ok() && (!is_denied || guard_.knows_cluster()))
