@@ -1,4 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
+//
+// Plans `trivet shards accept`, with which an operator lets lost shards restart
+// from what remains on one node's disk. The comments use these terms:
+//
+//   table    The value in the shared store that lists the nodes and each
+//            shard's copies. A shard's entry is its *row*.
+//   lost     A shard is lost if all its listed copies are on dead nodes.
+//   epoch    A number that rises whenever a shard's list of copies changes.
+//   answer   The value in the store in which a node reports the copies on its
+//            disk.
+//   status   The value in the store that has a node's warnings for operators.
+//   drained  A node is drained if it was told to hand over all its shards.
+//
+// Labels such as S1 name the rules in src/shards/DESIGN.md.
 
 #include "src/shards/operator/acceptance.h"
 
@@ -30,9 +44,9 @@ namespace internal {
 
 namespace {
 
-// Whether the node's status says that it cannot join because its disk is a
-// backup. A node of release 0.7 writes no answer, so only its status shows
-// this.
+// Whether the node's status says that the node cannot join because its disk is
+// a backup. Newer nodes also report this in their answer. A node of release 0.7
+// does not report on its disk in that way, so its status is the only evidence.
 bool WaitsWithBackup(const NodeStatus& status) {
   return std::any_of(status.notes.begin(), status.notes.end(),
                      [](const NodeStatus::Note& note) {
@@ -52,10 +66,10 @@ class Remains {
       if (member.session == 0 &&
           (node.answer.is_behind || node.answer.alarm != 0))
         answer = &node.answer;
-      // A live node is late if it has not yet reported its copies for the
+      // A live node is *late* if it has not yet reported its copies for the
       // present set of lost shards. Only a node that saves the table on its
-      // disk ever makes that report. Such a node has a `floor` above 0, and no
-      // `table_version`.
+      // disk ever makes that report, so no other node counts as late. The tests
+      // of `floor` and `table_version` identify the nodes that save the table.
       const bool is_late = member.session != 0 && node.floor > 0 &&
                            node.mark.table_version == 0 &&
                            (answer == nullptr || answer->loss != loss);
@@ -184,9 +198,10 @@ absl::StatusOr<Acceptance> PlanAcceptance(const ClusterView& view,
                      " and may have the latest disk, so nothing was changed; "
                      "stop the process with the outdated one"));
   }
-  // Skip each lost shard that is also listed on another node that has not
-  // reported what its disk holds, because that node's copy may be better. But
-  // if all lost shards of the node `id` would be skipped, skip none of them.
+  // A node is *silent* if it has not reported what its disk holds. The loop
+  // below skips each lost shard that is also listed on another, silent node,
+  // because that node's copy may be better. But if that would skip all lost
+  // shards of the node `id`, the loop skips none.
   const bool spares_silent = std::any_of(
       table.rows.begin(), table.rows.end(), [&](const ShardRow& row) {
         return table.IsLost(row) && row.Has(node) &&
@@ -207,9 +222,9 @@ absl::StatusOr<Acceptance> PlanAcceptance(const ClusterView& view,
       ++(best == node ? own : better[table.members[best].id]);
       oldest = std::min(oldest, remains.Held(best, shard).value_or(0));
     }
-    // The row already lists the accepted node, so it needs no change. When that
-    // node joins, it takes the shard over, unless another of the shard's copies
-    // is live again by then.
+    // The node `id` has the best copy and the row already lists it, so the row
+    // needs no change. When that node joins, it takes the shard over, unless
+    // another of the shard's copies is live again by then.
     if (best == node && row.Has(node)) continue;
     is_changed = true;
     next.NewEpoch(&row);

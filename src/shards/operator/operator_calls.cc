@@ -1,4 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
+//
+// Implements the operator's commands of ShardRouter, by reading and writing
+// registers. A *register* is a key in the shared store, written by
+// compare-and-set. The *table* is the register that lists the nodes, and has a
+// *row* with the copies of each shard. A row's *epoch* is a number that rises
+// whenever those copies change. Each node also has a *status register*, in
+// which an operator can order the node to be *drained* of all its shards.
 
 #include "src/shards/operator/operator_calls.h"
 
@@ -134,10 +141,10 @@ void OperatorCalls::AcceptDisk(const std::string& id, Done done) const {
         if (plan->table.has_value())
           table.push_back(
               {calls.name, view->version, EncodeShardTable(*plan->table)});
-        // The disk is accepted by setting a flag in the node's mark. The mark
-        // is a counter that the node does not increment while it waits with an
-        // outdated disk. So if this write conflicts, the node has meanwhile
-        // returned with its latest disk, and the command must fail.
+        // Accept the disk by setting a flag in the node's *mark*, a counter in
+        // the store. A node increments its mark regularly, but not while it
+        // waits with an outdated disk. So if this write conflicts, the node has
+        // meanwhile returned with its latest disk, and the command must fail.
         std::vector<RegisterWrite> mark;
         if (plan->needs_mark) {
           DiskCounter accepted = view->Node(id).mark;
@@ -223,10 +230,11 @@ void OperatorCalls::WriteCopies(uint32_t copies, Done done) const {
     ShardTable next = *view->table;
     next.replicas = copies;
     for (ShardRow& row : next.rows) {
-      // Give the first row a new epoch even if its copies do not change, so
-      // that this table has a higher epoch than the previous table. If the
-      // table is ever lost, `recover` takes the number of copies from the saved
-      // table with the highest epoch.
+      // Give the first row a new epoch even if its copies do not change. If the
+      // table is ever lost, `trivet shards recover` rebuilds it from the tables
+      // on the nodes' disks. That command takes the number of copies from the
+      // table with the highest epoch, so this table must have a higher epoch
+      // than the previous table.
       if (row.copies.size() > copies || &row == next.rows.data())
         next.NewEpoch(&row);
       row.copies.resize(std::min<size_t>(row.copies.size(), copies));
@@ -270,8 +278,9 @@ void OperatorCalls::Create(const ShardOptions& options, Done done) const {
           calls.WriteAll(
               {{HeadKey(calls.name), 0, EncodeHead({cluster, cluster})}},
               [done = std::move(done)](absl::Status head) mutable {
+                // This write creates TABLE/head, which holds the cluster's id.
                 // A conflict is harmless. It means that a node has seen the new
-                // table, and has created TABLE/head first.
+                // table, and has created that register first.
                 std::move(done)(absl::IsAborted(head) ? absl::OkStatus()
                                                       : std::move(head));
               });

@@ -175,10 +175,10 @@ class RecoverCall : public std::enable_shared_from_this<RecoverCall> {
     store_.ReadTable(Then(&RecoverCall::OnHeadAgain));
   }
 
-  // Checks that the head is unchanged, and then replaces the table. An
-  // unchanged head proves that the alarm was still in force when the old table
-  // was read. Otherwise the write could replace a table that another recovery
-  // has just put into service.
+  // Checks that the head has not changed since the recovery was planned, and
+  // then replaces the table. An unchanged head proves that the alarm was still
+  // in force when the old table was read. Without this check, the write could
+  // replace a table that another recovery has just put into service.
   void OnHeadAgain(ClusterView&& view) {
     if (view.head_version != plan_.head.expected) {
       return RetryOrFail(OfTable(

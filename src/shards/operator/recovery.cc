@@ -1,4 +1,23 @@
 // SPDX-License-Identifier: Apache-2.0
+//
+// Plans a recovery, which rebuilds a shard table that was lost or restored from
+// a backup. The comments use these terms:
+//
+//   row     One shard's entry in a table. It lists the nodes with a copy.
+//   epoch   A number that rises whenever a shard's list of copies changes.
+//   clock   The highest epoch in a table.
+//   record  The latest table that a node has saved on its disk, with a list of
+//           the copies on that disk.
+//   floor   The clock of a node's saved table, as noted in the store.
+//   mark    A counter that a running node regularly increments, first on its
+//           disk and then in the store. A disk with a lower mark than the store
+//           is outdated.
+//   head    The value in the store that has the cluster's id and the alarm.
+//   alarm   The signal that stops all nodes until the recovery has ended.
+//   answer  The record and the disk's mark, which a node publishes in the store
+//           during an alarm.
+//
+// Labels such as S1 name the rules in src/shards/DESIGN.md.
 
 #include "src/shards/operator/recovery.h"
 
@@ -82,10 +101,10 @@ bool IsAheadOfStore(const NodeView& node) {
 }
 
 // Whether the disk's mark agrees with the stored mark. If the store was
-// restored from a backup, such a disk is suspect: it may be a backup from the
-// same time. Its node may then have served from the restored table. The epochs
-// that this node has saved since then do not continue the other nodes' history,
-// even if they are higher.
+// restored from a backup, such a disk is suspect, because the disk may be a
+// backup from the same time. Its node may then have served from the restored
+// table, and may have saved higher epochs than the other nodes. Those epochs do
+// not show that the node has the other nodes' writes.
 bool IsLevelWithStore(const NodeView& node) {
   return node.answer.mark.series == node.mark.series &&
          HasLatestCounter(node) && !IsAheadOfStore(node);
@@ -158,9 +177,9 @@ class RecoveryPlanner {
           (newest_ == nullptr || record->table.clock > newest_->clock))
         newest_ = &record->table;
     }
-    // If no node has saved a table, use the stored table. But do not use it if
-    // the head's `era` is 0. The head was then created only to raise the alarm,
-    // and the stored table may belong to another cluster.
+    // If no node has saved a table, use the stored table. The exception is a
+    // head whose `era` is 0. Such a head was created only to raise the alarm,
+    // so the stored table beside it may belong to another cluster.
     if (newest_ == nullptr && view_.table.ok() && view_.head.era != 0 &&
         !answered_.empty())
       newest_ = &*view_.table;
@@ -198,8 +217,9 @@ class RecoveryPlanner {
   }
 
   // Returns the shard's final rows, the newest last. The nodes may have saved
-  // different rows for the shard. A saved row is final unless one of the nodes
-  // that it lists has saved a later epoch for the shard.
+  // different rows for the shard. A saved row is *final*, which means not
+  // superseded, unless one of the nodes that it lists has saved a later epoch
+  // for the shard.
   std::set<NamedRow> FinalRows(size_t shard) const {
     std::set<NamedRow> rows;
     bool knows_better = false;
@@ -278,9 +298,9 @@ class RecoveryPlanner {
 
   // Adds to `early_` each node in `copies` whose disk was last used over a
   // minute before the disk of another node in `copies`. Such a disk is probably
-  // a backup, because a node that is down for so long is removed from its
-  // shards. If the store has lost the marks, only the time of last use reveals
-  // the backup.
+  // a backup: if its node had really been down for so long, the table would no
+  // longer list the node's copies. If the store has lost the marks, only the
+  // time of last use reveals the backup.
   void NoteEarlyDisks(const std::vector<std::string>& copies) {
     uint64_t latest = 0;
     for (const std::string& id : copies)
@@ -306,11 +326,11 @@ class RecoveryPlanner {
                      "with a wrong clock, pass --keep for it"));
   }
 
-  // Returns those of `holders` whose copies of the shard may be kept. If the
-  // holders form several sides, each side may have accepted different writes.
-  // The operator must then choose a side, with --keep or --keep-newest. Without
-  // such a choice, this method notes the conflict, and CheckComplete later
-  // fails.
+  // Returns those of `holders` whose copies of the shard may be kept. Holders
+  // that have saved different final rows form different *sides*, and each side
+  // may have accepted different writes. The operator must then choose a side,
+  // with --keep or --keep-newest. Without such a choice, this method notes the
+  // conflict, and CheckComplete later fails.
   std::vector<std::string> OfOneHistory(size_t shard,
                                         const std::set<NamedRow>& rows,
                                         std::vector<std::string> holders) {
@@ -338,10 +358,11 @@ class RecoveryPlanner {
     return holders;
   }
 
-  // Returns the side that has the newest data. Normally that is the side with
-  // the highest epoch. But nodes can also get a high epoch by serving from a
-  // store that was restored from a backup. So a side whose disks are newer than
-  // the store's contents is preferred to a side whose disks are not.
+  // Returns the nodes of the side (see Sides) that has the newest data.
+  // Normally that is the side with the highest epoch. But nodes can also get a
+  // high epoch by serving old data from a store that was restored from a
+  // backup. So this method prefers a side whose disks are newer than the
+  // store's contents.
   std::vector<std::string> NewestSide(const Sides& sides) const {
     const auto any = [&](const std::vector<std::string>& ids, auto test) {
       return std::any_of(ids.begin(), ids.end(), [&](const std::string& id) {
@@ -350,11 +371,12 @@ class RecoveryPlanner {
     };
     const std::vector<std::string>& highest = sides.rbegin()->second;
     if (any(highest, IsAboveFloor)) return highest;
-    // Whether the node's disk is newer than the store's contents. The mark
-    // alone is not enough, because an interrupted recovery may already have
-    // overwritten the stored mark. A recovery leaves the old floor unchanged,
-    // so check the floor too. A missing floor proves nothing, because the node
-    // may only have missed an earlier recovery.
+    // Whether the node's disk is newer than the store's contents. Comparing the
+    // marks is not enough, because an interrupted recovery may already have
+    // overwritten the stored mark. A recovery never overwrites a floor, so also
+    // compare the disk's table with the node's floor. Skip that comparison if
+    // the floor is missing, because the node may merely have missed an earlier
+    // recovery.
     const auto is_later = [](const NodeView& node) {
       return IsAheadOfStore(node) || (node.floor > 0 && IsAboveFloor(node));
     };
@@ -452,11 +474,14 @@ class RecoveryPlanner {
     return table;
   }
 
-  // Returns the batches for Recovery::repairs. Once a stored mark is
-  // overwritten, it no longer shows that the node's disk was ahead of the
-  // store. So the marks are written last, starting with the node that has saved
-  // the oldest table. If the recovery is interrupted and repeated, the second
-  // run then never mistakes an older disk for the newest disk.
+  // Returns the writes that make the nodes' floors, statuses and stored marks
+  // agree with the new table. The caller performs the batches in order.
+  //
+  // Once a stored mark is overwritten, it no longer shows that the node's disk
+  // was ahead of the store. So the marks are written last, starting with the
+  // node that has saved the oldest table. If the recovery is interrupted and
+  // repeated, the second run then never mistakes an older disk for the newest
+  // disk.
   std::vector<std::vector<RegisterWrite>> Repairs(const std::string& name,
                                                   const ShardTable& table,
                                                   uint64_t era) {
@@ -475,10 +500,10 @@ class RecoveryPlanner {
       const MemberIndex member = table.Find(id);
       const bool has_left =
           member != kNoMember && table.members[member].weight == 0;
-      // A node's status register holds the operator's order to drain the node.
-      // A restore of the store can lose that order, or bring back an order that
-      // was withdrawn. So make the register agree with the recovered table, in
-      // which a drained node has the weight 0.
+      // An operator's order to drain a node of its shards is stored in the
+      // node's status. A restore of the store can lose that order, or bring
+      // back an order that was withdrawn. So make the status agree with the
+      // recovered table, in which a drained node has the weight 0.
       if (has_left ? node.status.drain == NodeStatus::Drain::kNone
                    : has_answered && IsAheadOfStore(node) &&
                          node.status.drain == NodeStatus::Drain::kLasting) {
@@ -522,8 +547,9 @@ class RecoveryPlanner {
   // The nodes that must answer because a shard has no copy in any known table.
   // One of these nodes may have saved a later table that lists a copy.
   Ids witnesses_;
-  // The nodes that a shard's newest final row lists, if none of them has the
-  // shard on a current disk. See IsDemoted.
+  // The nodes that a shard's newest final row lists (see FinalRows), if none of
+  // them has the shard on a current disk. These nodes may join only with an
+  // operator's consent (see IsDemoted).
   Ids doubted_;
   // For each node that NoteEarlyDisks has found, by how many seconds its disk
   // is older than the other copies.

@@ -1,4 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
+//
+// Builds the report that `trivet shards status` shows. Its main sources are the
+// *table*, which lists the nodes and each shard's copies, and each node's
+// *status*. A status is a value in the store, into which the node's process
+// writes warnings for operators, called *notes*.
 
 #include "src/shards/operator/report.h"
 
@@ -43,9 +48,9 @@ class Diagnosis {
     if (!status.ok()) {
       add("no_status", std::string(status.status().message()));
     } else {
-      // Show only the notes of the process that the table lists, with one
-      // exception. A new process that cannot join is not in the table, but its
-      // `not_joined` note must be shown.
+      // The status may be from another process of this node than the process
+      // that has joined the table. Hide the notes of such a process, except for
+      // `not_joined`. That note explains why a new process cannot join.
       bool is_outside = false;
       for (const NodeStatus::Note& note : status->notes) {
         is_outside = is_outside || note.kind == kNotJoinedNote;

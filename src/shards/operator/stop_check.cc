@@ -1,4 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
+//
+// Checks that a node can be stopped, by proving that its *peers*, the other
+// nodes with copies of its shards, still have those copies. The shard table
+// alone is no proof, because a peer that has just died is still listed as live.
+//
+// A running node with a current disk regularly increments a counter in the
+// store, its *mark*. So the check reads the store until each peer's mark has
+// risen. The result of one such read is a *view*. A shard's *epoch* is a number
+// that rises whenever its list of copies changes.
 
 #include "src/shards/operator/stop_check.h"
 
@@ -49,9 +58,9 @@ std::map<std::string, uint64_t> PeersOf(const ShardTable& table,
     for (const std::string& peer : table.IdsOf(row))
       peers[peer] = std::max(peers[peer], row.epoch);
   }
-  // If the table lists no copy on the node, check all other nodes that have
-  // copies. The table could be outdated, and their registers prove that it is
-  // current.
+  // If the table lists no copy on the node `id`, the table could be outdated.
+  // So treat all nodes with copies as peers. Each of them publishes how recent
+  // a table it has seen, which lets the check detect an outdated table.
   if (peers.empty() && !id.empty()) peers = PeersOf(table, "");
   peers.erase(id);
   return peers;
