@@ -1,4 +1,22 @@
 // SPDX-License-Identifier: Apache-2.0
+//
+// The state machine of one shard on one node. The comments use these terms:
+//
+//   table   The value in the shared store that lists the nodes and each shard's
+//           copies. A shard's entry is its *row*.
+//   epoch   A number in the row. It rises whenever the shard's copies change or
+//           a move is cancelled, and the node then opens the shard again.
+//   host    The application's ShardHost. Open, Send and SendAhead are its
+//           methods. A *partial Open* leaves out one follower, to test whether
+//           that follower makes Open fail.
+//   gate    The ShardGate, which admits or refuses the shard's requests.
+//   move    The shard's leader sends the shard to another node, the *receiver*.
+//           The leader then *offers* the shard by adding the receiver to the
+//           row. A receiver that replaces the leader *takes* the shard with a
+//           second write of the table.
+//   strike  The removal of dead nodes' copies from the row.
+//
+// Labels such as S1 name the rules in src/shards/DESIGN.md.
 
 #include "src/shards/node/copy_machine.h"
 
@@ -32,9 +50,10 @@ namespace internal {
 namespace {
 
 constexpr int kSendAttempts = 5;
-// The limit of `failures_`, which counts a shard's failed calls in a row. A
-// leader's Open can fail merely because a follower has not yet read the new
-// table. This many retries take long enough for each follower to read it.
+// `failures_` counts a shard's consecutive failed calls of the host, up to this
+// limit. At the limit, a leader treats the failure of Open as lasting. An Open
+// can also fail merely because a follower has not yet read the new table. This
+// many retries take long enough for each follower to read it.
 constexpr int kFailuresMax = 7;
 constexpr absl::Duration kSendRetry = absl::Milliseconds(100);
 constexpr absl::Duration kCallRetry = absl::Milliseconds(10);
@@ -116,10 +135,11 @@ void CopyMachine::Advance(const StepContext& context) {
 void CopyMachine::StopLeading(const StepContext& context) {
   host_leads_ = kept_session_ = false;
   if (context.options.on_lost == nullptr) return;
-  // The host is now told that it has lost the shard, so the node must not serve
-  // the shard again before another Open. Remember the epoch to ensure that.
-  // Otherwise a late renewal of the node's lease would let the node go on
-  // serving in the same epoch, without an Open.
+  // The kLose call below tells the application that this node has lost the
+  // shard. The node must then not serve the shard again before another Open.
+  // `resigned_in_` ensures that, by blocking the shard for the rest of this
+  // epoch. Otherwise a late renewal of the node's lease would let the node go
+  // on serving without an Open.
   resigned_in_ = epoch_;
   context.effects->calls.push_back({ShardEffects::Call::kLose, shard_, {}});
 }
@@ -336,9 +356,10 @@ void CopyMachine::UpdateGate(const StepContext& context) {
       ShardEffects::Gate{shard_, access, drain, std::move(refusal)});
 }
 
-// While fewer than min_copies nodes are live, the shard refuses writes even if
-// the dead nodes' copies are removed. Removing them would gain nothing, and
-// would leave this node with the only listed copy (S58).
+// Whether to postpone the strike because fewer than `min_copies` nodes are
+// live. The shard then refuses writes with or without the dead nodes' copies.
+// So the strike would gain nothing, and would leave this node with the only
+// listed copy (S58).
 bool CopyMachine::DelaysStrike(const ShardOptions& options,
                                const ShardTable& table,
                                MonotonicTime now) const {
@@ -392,8 +413,8 @@ CopyMachine::RowChange CopyMachine::NextChange(
   return gives_up ? RowChange::kCancel : RowChange::kNone;
 }
 
-// Returns the change by which a leader makes a blocked shard work again. The
-// shard is blocked because the leader cannot reach one follower, or cannot
+// Returns the change of the row with which a leader unblocks its shard, or
+// kNone. A shard is blocked if its leader cannot reach one follower, or cannot
 // reach any node.
 CopyMachine::RowChange CopyMachine::NextRemedy(const StepContext& context,
                                                const ShardRow& row) const {
@@ -415,8 +436,9 @@ CopyMachine::RowChange CopyMachine::NextRemedy(const StepContext& context,
   if (context.sends < context.options.moves_per_node &&
       ChooseSpare(table, shard_) != kNoMember)
     return RowChange::kReplace;
-  // The follower that was left out may be reachable again by now. kCancel
-  // starts a new epoch, in which the shard is opened with all its followers.
+  // The follower that the partial Open has left out may be reachable again by
+  // now. kCancel starts a new epoch, in which the shard is opened with all its
+  // followers.
   return context.IsDue(give_up_at_) ? RowChange::kCancel : RowChange::kNone;
 }
 
@@ -437,9 +459,9 @@ bool CopyMachine::Change(const StepContext& context, ShardTable* next) {
       next->Offer(row);
       // Normally the receiver must take the shard itself, so that a dead
       // receiver never gets the only copy (S2). A stateless shard has no data
-      // to lose, so the leader does that step in the same write. Otherwise many
-      // receivers would write the table one after another, and their shards
-      // would not be served meanwhile.
+      // to lose, so the leader offers the shard and takes it for the receiver
+      // in one write. Otherwise many receivers would write the table one after
+      // another, and their shards would not be served meanwhile.
       if (context.options.stateless && row->is_offered()) next->Take(row);
       break;
     case RowChange::kCancel:

@@ -1,4 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
+//
+// Tracks the nodes on which writes keep failing, for the shards that this node
+// leads. This node *evicts* such a node: it removes that node's copies from the
+// *table*, the shared list of each shard's copies. If too few copies would
+// remain, Replace moves the failing copies to other nodes instead. A *peer* is
+// any node other than this node.
 
 #include "src/shards/node/failing_copies.h"
 
@@ -109,9 +115,10 @@ bool FailingCopies::IsDue(const StepContext& context,
          context.now <= streak.last + context.options.ttl;
 }
 
-// Returns kNoMember if writes fail on several nodes, so that Replace moves no
-// shards. The cause may then be an overload, which moving shards would make
-// worse.
+// Returns the node on which writes have kept failing, if there is exactly one
+// such node. Returns kNoMember if writes fail on several nodes, so that Replace
+// moves no shards. The cause may then be an overload, which moving shards would
+// make worse.
 MemberIndex FailingCopies::SoleFailingNode(const StepContext& context) const {
   MemberIndex found = kNoMember;
   for (const auto& [id, streak] : streaks_) {

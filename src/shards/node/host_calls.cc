@@ -1,4 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
+//
+// Tracks a node's calls of the application's ShardHost, such as Open and
+// SendAhead, and remembers the calls that fail or hang.
+//
+// The application holds a *pass* (ShardNode::Pass) during each write to a
+// shard. Before the node can move the shard to another node, it must wait until
+// all those passes have ended. That wait can hang just as a call can, so it is
+// tracked like a call.
 
 #include "src/shards/node/host_calls.h"
 
@@ -62,8 +70,9 @@ void HostCalls::OnCallDone(MonotonicTime now, ShardId shard,
   }
   if (attempt->kind == Kind::kSendAhead) return;  // The move may yet fail.
   failed_.erase({shard, false});
-  // Every cancelled move is followed by an Open. A successful Open therefore
-  // does not show that the move would work now, and the move's failure is kept.
+  // A successful Send or Drop also erases the recorded failure of the shard's
+  // move. A successful Open does not, because a shard is opened again after
+  // each cancelled move. That Open does not show that the move would work now.
   if (attempt->kind != Kind::kOpen) failed_.erase({shard, true});
 }
 

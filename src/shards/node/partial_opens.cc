@@ -1,4 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
+//
+// Finds the follower that makes ShardHost::Open fail on a shard's leader. Once
+// Open has been failing for the time EvictionDelay, the leader calls it without
+// one follower, for each follower in turn. Such a call is a *partial Open*. If
+// a partial Open succeeds, the follower that was left out loses its copy. If
+// all fail, the leader may hand the lead to a follower.
 
 #include "src/shards/node/partial_opens.h"
 
@@ -14,10 +20,11 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
-// A new epoch of the shard does not by itself restart the timer
-// `failing_since_`. The leader cancels each planned move of a shard that does
-// not open, and each cancellation starts a new epoch. If that restarted the
-// timer, repeated moves could postpone the partial Opens for ever.
+// Updates the timer `failing_since_`, which measures how long Open has been
+// failing. The timer does not restart merely because the shard has a new epoch.
+// The leader cancels each planned move of a shard that does not open, and each
+// cancellation starts a new epoch. If that restarted the timer, repeated moves
+// could postpone the partial Opens for ever.
 void PartialOpens::Observe(const StepContext& context, const ShardRow& row) {
   const bool leads = row.IsLedBy(context.me);
   const size_t copies = row.Has(context.me) ? row.copies.size() : 0;
@@ -30,11 +37,13 @@ void PartialOpens::Observe(const StepContext& context, const ShardRow& row) {
     RestartTimer();
   } else if (was_passed &&
              context.now > passed_at_ + context.options.avoid_for) {
-    // The former leader has handed the lead to this node. It has already waited
-    // for EvictionDelay, so this node may begin its partial Opens without that
-    // wait. The condition above excludes a node that has itself handed the lead
-    // on recently. The lead is then going round, as when the whole network is
-    // down, and each node waits for the full delay.
+    // The former leader has handed the lead to this node, after waiting for
+    // EvictionDelay. So backdate the timer, which spares this node a second
+    // such wait.
+    //
+    // The test of `passed_at_` excludes a node that has itself handed the lead
+    // on recently. The lead is then circling among the nodes, as when the whole
+    // network is down, and each node waits for the full delay.
     failing_since_ = context.now - EvictionDelay(context.options);
   }
 }
@@ -51,10 +60,10 @@ bool PartialOpens::IsDue(const StepContext& context,
   if (context.now - EvictionDelay(context.options) < failing_since_ ||
       tried_ + 1 >= row.copies.size())
     return false;
-  // `keeps_leftovers` is true just after this node has joined. A follower that
-  // the table shows as live may then still be booting, and should not lose its
-  // copy for that. So if the shard has all its copies, begin no partial Open
-  // yet.
+  // Just after this node has joined the cluster, `keeps_leftovers` is true. A
+  // follower that counts as live may then still be booting, and a partial Open
+  // would cost that follower its copy. So if the shard has all its copies,
+  // begin no partial Open yet.
   if (context.keeps_leftovers && row.copies.size() >= context.table.replicas)
     return false;
   return MayEvict(context, row) ||

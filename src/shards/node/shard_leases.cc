@@ -1,4 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
+//
+// Acquires and watches the leases that a node needs. Each node holds the lock
+// TABLE/node/ID while it runs. One node, the *keeper*, also holds the lock
+// TABLE/keeper, and declares other nodes dead. `ttl` is the time after which a
+// lease expires unless it is renewed.
+//
+// A node *watches* another node by requesting that node's lock. If the lock is
+// granted, the watched node has lost its lease. In a large cluster, the watcher
+// first lists the held leases, and requests only the locks that are missing
+// from that list.
 
 #include "src/shards/node/shard_leases.h"
 
@@ -101,7 +111,8 @@ void ShardLeases::OnListed(
 void ShardLeases::Update() {
   Hold(table_ + "/node/" + id_, absl::InfiniteDuration(), &node_);
   if (node_.lease.has_value()) {
-    // Read the clock before ValidFor does, so that `until` is never too late.
+    // Read the clock before calling ValidFor. In the opposite order, `until`
+    // could be later than the lease's real end.
     const MonotonicTime now = executor_->Now();
     state_.until = now + node_.lease->ValidFor();
     // In a large cluster, each node requests the keeper's lock only in randomly

@@ -1,4 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
+//
+// One node's protocol, as a state machine that does no I/O. The comments use
+// these terms:
+//
+//   register  A key in a store, written by compare-and-set.
+//   table     The register that lists the nodes, and has a *row* with the
+//             copies of each shard.
+//   session   A number that a node writes into the table to *join* it, after
+//             taking its lease. The node is then a *member*. Ending the session
+//             marks the node as dead.
+//   keeper    The one node that plans the moves of shards and declares other
+//             nodes dead. It holds a second lease for that role.
+//   status    The register in which a node publishes warnings for operators.
+//   drain     To move all shards off a node, by giving it the weight 0.
+//
+// Labels such as S1 name the rules in src/shards/DESIGN.md.
 
 #include "src/shards/node/shard_machine.h"
 
@@ -220,10 +236,9 @@ void ShardMachine::OnCheckDone(const RegisterDone& event) {
     status_.Hurry();
   if (event.which == Register::kRecord && has_table_)
     restore_.Observe(Context());
-  // RestoreChecks asks for a new read of the table after it has written the
-  // register TABLE/head, and after it has read the other nodes' floor registers
-  // (see NodeFloor). If such a call has failed, delay that read of the table,
-  // so that the node does not retry without a pause.
+  // After a call of the kind kHead or kFloors, `restore_` asks for a new read
+  // of the table, and that read can make it repeat the call. So if the call has
+  // failed, delay the read. Otherwise the node would retry without a pause.
   if (event.which != Register::kHead && event.which != Register::kFloors)
     return;
   if (absl::IsAborted(event.stored.status())) {
@@ -242,8 +257,9 @@ void ShardMachine::OnHeadRead(const absl::StatusOr<VersionedValue>& stored) {
 
 void ShardMachine::On(const ReadDone& event) {
   // While no shard moves, a member pauses between its reads of the table, for
-  // longer in a larger cluster. Otherwise every Hinted event would cause a
-  // read, and the nodes would overload the store.
+  // longer in a larger cluster. Otherwise every hint that the table may have
+  // changed (the event Hinted) would cause a read, and the nodes would overload
+  // the store.
   const bool is_idle =
       IsMember() && moves_ == MovePart::kNoMoves && !exchange_.is_writing();
   const TableExchange::Read& read =
@@ -335,8 +351,8 @@ void ShardMachine::Adopt(ShardTable table) {
   const bool was_member = IsMember();
   table_ = std::move(table);
   // Join marks this node as dead if the node has not joined within `ttl` after
-  // `waiting_since_`. The node may just have waited for an operator to recover
-  // the table. That wait must not count, so restart the timer.
+  // `waiting_since_`. The node may just have waited for an operator to rebuild
+  // a lost table. That wait must not count, so reset `waiting_since_`.
   if (!has_table_ && restore_.guard().has_recovered()) waiting_since_ = now_;
   has_table_ = true;
   exchange_.EndWrite();
@@ -455,8 +471,9 @@ bool ShardMachine::MustYield(const StepContext& context) const {
                            OthersCanTakeWrites(options_, table_, me_)) ||
                           GivesWay();
   if (!is_looping && !restore_.counter().must_yield()) return false;  // S18
-  // With `begin_anew`, the keeper restarts a shard without a live copy on other
-  // nodes. Give the keeper time to do so for this node's shards.
+  // With the option `begin_anew`, a shard that has no live copy restarts empty
+  // on other nodes. Give the keeper time to restart this node's shards in that
+  // way.
   const bool awaits_keeper =
       is_looping && table_.begin_anew &&
       !context.IsDue(waiting_since_ + options_.ttl + options_.poll);
@@ -484,8 +501,10 @@ bool ShardMachine::StaysAway(const StepContext& context) {
     membership_.On(Membership::Event::kResumed);
     return false;
   }
-  // A drained node need not stay away, because it gets no shards. It must join
-  // the table again to finish its drain.
+  // A node that has ended its session because of a fault normally waits until
+  // `away_until` before it joins again, so that it gets no shards meanwhile. A
+  // node with the weight 0 gets no shards anyway, so it need not wait. It must
+  // join again to finish its drain.
   return table_.IsLive(me_) ||
          (Weight() > 0 && !context.IsDue(sickness_.away_until()));
 }

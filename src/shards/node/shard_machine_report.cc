@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The methods of ShardMachine that describe its state.
+// The methods of ShardMachine that describe a node's state to the application
+// and to operators. The *table* is the value in the shared store that lists the
+// nodes and each shard's copies. A node is a *member* while it holds its lease
+// and has joined the table.
 
 #include <algorithm>
 #include <cstddef>
@@ -44,8 +47,8 @@ constexpr char kOtherLocksText[] =
     "is declared dead again and again while it holds its lease, so the nodes "
     "use different lock stores; stop the node whose URL differs";
 
-// The node publishes notes for operators in its status register. These limits
-// bound the size of that register.
+// The node publishes warnings for operators, called notes, as one value in the
+// store. These limits bound the size of that value.
 constexpr size_t kHostErrorNotesMax = 5;
 constexpr size_t kWaitNotesMax = 10;
 constexpr size_t kNoteSizeMax = 1000;
@@ -128,8 +131,9 @@ std::string ShardMachine::WhatTheDiskWaitsFor() const {
 }
 
 bool ShardMachine::HasLeft() const {
-  // A stateless node that is not a member serves no shard, and has no data to
-  // hand over. So it has left as soon as its weight is 0.
+  // A node is asked to leave by setting its weight to 0. A stateless node that
+  // is not a member serves no shard, and has no data to hand over. So such a
+  // node has left as soon as it is asked to.
   if (options_.stateless && !IsMember()) return Weight() == 0;
   if (!IsMember() || Weight() > 0 || table_.members[me_].weight > 0)
     return false;
@@ -197,9 +201,9 @@ std::vector<std::string> ShardMachine::SafetyWarnings() const {
 }
 
 std::vector<Problem> ShardMachine::Problems() const {
-  // Within this time, a node normally joins, or takes over a dead node's
-  // shards. Problems that are normal meanwhile are logged only if they last
-  // longer.
+  // `settled` is the time within which a node normally joins, or takes over a
+  // dead node's shards. Some problems are expected during those steps, so they
+  // are logged only if they last longer than `settled`.
   const absl::Duration settled = 2 * (options_.ttl + options_.give_up_after);
   std::vector<Problem> problems;
   if (const absl::Status health = Health(); !health.ok()) {

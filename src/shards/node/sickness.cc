@@ -1,4 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
+//
+// Diagnoses whether this node cannot serve although it holds its lease, as when
+// its disk hangs or its network is down. The comments use these terms:
+//
+//   table      The value in the shared store that lists the nodes and each
+//              shard's copies.
+//   give way   A node gives way by marking itself as dead in the table, so that
+//              other nodes take over its shards. The node is then *away* until
+//              it *returns* by joining the table again.
+//   peer       Any other node.
+//   Open       ShardHost::Open, which prepares a shard for service. A leader's
+//              Open may contact the shard's followers.
+//   stateless  A stateless node's shards have no data.
+//
+// Labels such as S1 name the rules in src/shards/DESIGN.md.
 
 #include "src/shards/node/sickness.h"
 
@@ -37,8 +52,9 @@ void Sickness::OnDelivered(MonotonicTime now) {
   delivered_at_ = now;
 }
 
-// The node returns before its time away is over. If it gives way again, that is
-// no new occurrence of its fault, so the time away must not double.
+// Called when the node returns before its time away is over. If the node gives
+// way again, that is no new occurrence of the fault, so the time away must not
+// double.
 void Sickness::OnEarlyReturn() {
   has_returned_early_ =
       symptom_ == Symptom::kCutOff || symptom_ == Symptom::kCannotOpen;
@@ -59,9 +75,10 @@ void Sickness::OnOpenDone(MonotonicTime now, ShardId shard, bool leads,
   }
 }
 
-// Makes the next diagnosis due at once. The node may be about to hand the lead
-// of the failing shard to a follower. The diagnosis must run before that,
-// because it looks only at the shards that the node leads.
+// Called when a shard's Open has failed whichever follower was left out. The
+// node may now hand the lead of that shard to a follower. Diagnose must run
+// before that, because it looks only at the shards that the node leads. So make
+// the next diagnosis due at once.
 void Sickness::OnPartialOpensFailed() {
   if (!std::exchange(fails_with_each_, true))
     next_diagnosis_ = MonotonicTime::InfinitePast();
@@ -89,10 +106,11 @@ bool Sickness::Diagnose(const StepContext& context, const FailingCopies& writes,
   }
   const bool stays =
       symptom_ == Symptom::kNone || IsNeeded(context, context.me);
-  // A stranded node hands the lead of its shards to followers. With two
-  // replicas, it thereby loses its copies of those shards. So with two
-  // replicas, a node counts as stranded only if it can never give way, because
-  // it has the only copy of some shard.
+  // A node is *stranded* if it reaches no peer, but must not give way because
+  // its copies are needed. A stranded node hands the lead of its shards to
+  // followers. With two replicas, it thereby loses its copies of those shards.
+  // So with two replicas, a node counts as stranded only if it has the only
+  // copy of some shard, and therefore can never give way.
   const std::vector<ShardRow>& rows = context.table.rows;
   is_stranded_ =
       stays && symptom_ == Symptom::kCutOff &&
@@ -122,9 +140,9 @@ Sickness::Symptom Sickness::JudgeOpens(const StepContext& context) {
   if (unopened_.empty()) return Symptom::kNone;
   const ShardTable& table = context.table;
   // Open must have been failing since `long_ago`, which leaves time for a dead
-  // peer to be declared dead. A node that has opened a shard as its leader in
-  // this session waits twice as long. So if Open fails on two nodes, a node
-  // without such a success gives way first.
+  // peer to be declared dead. A node waits twice as long if it has opened a
+  // shard as its leader since it last joined. So if Open fails on two nodes, a
+  // node without such a success gives way first.
   const MonotonicTime long_ago =
       context.now - LeftoverRetention(context.options) * (has_led_ ? 2 : 1);
   // For each node, counts its copies of the shards that this node leads.
@@ -148,9 +166,10 @@ Sickness::Symptom Sickness::JudgeOpens(const StepContext& context) {
                                                 : Symptom::kNone;
 }
 
-// If writes or an Open fail between a leader and a single follower, either node
-// may be the cause. The leader is the likely cause if its move of a shard to a
-// third node has failed too.
+// Whether this node has failed to reach two different peers. If writes or an
+// Open fail between a leader and a single follower, either node may be the
+// cause. The leader is the likely cause if it has also failed to move a shard
+// to a third node.
 bool Sickness::ReachesNoSpare(const StepContext& context,
                               const FailingCopies& writes) const {
   if (unsent_.empty()) return false;
@@ -216,9 +235,10 @@ bool Sickness::IsStillListed(const StepContext& context, MemberIndex me) const {
                      [&](const ShardRow& row) { return row.Has(me); });
 }
 
-// The node returns only after more than one `poll`. Every other node that is
-// away thus has time to read the table, to see that all are away, and to return
-// too.
+// If all nodes of a stateless cluster are away, shortens this node's time away
+// to 1.5 times `poll`. Each node reads the table once per `poll`. So before
+// this node returns, every other node has time to see that all are away, and to
+// shorten its own time away too.
 void Sickness::ReturnSoonIfAllAreAway(const StepContext& context) {
   if (context.options.stateless && AvailableNodes(context.table, {}) == 0)
     away_until_ =

@@ -1,4 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
+//
+// Maintains this node's *status*, a value in the shared store that has the
+// node's warnings for operators. The machine reads and updates the status once
+// per ShardOptions::poll.
+//
+// A *twin* is a second process that was started with this node's id, and that
+// waits for the node's lease. A twin makes itself known by regularly raising a
+// heartbeat count in the status, NodeStatus::twin_beats.
 
 #include "src/shards/node/status_machine.h"
 
@@ -24,8 +32,8 @@ namespace {
 using Drain = NodeStatus::Drain;
 
 constexpr uint64_t kShortRunsMax = 3;
-// A twin is another process with this node's id. It counts as gone once it has
-// not raised NodeStatus::twin_beats for this many polls.
+// A twin counts as gone once it has not raised the heartbeat count for this
+// many times ShardOptions::poll.
 constexpr int kTwinPolls = 3;
 
 }  // namespace

@@ -1,4 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
+//
+// Schedules a node's reads and writes of the *table*, the value in the shared
+// store that lists the nodes and each shard's copies.
 
 #include "src/shards/node/table_exchange.h"
 
@@ -44,8 +47,9 @@ const TableExchange::Read& TableExchange::OnRead(
     const StepContext& context, const absl::StatusOr<VersionedValue>& stored,
     absl::Duration pause) {
   is_reading_ = false;
-  // The node may have discarded its table while the read was pending, which
-  // resets the table's version to 0. `known` must then be 0 too.
+  // `known` is the version of the table that the node had when the read began.
+  // The node may have discarded its table since then, which resets that table's
+  // version to 0. `known` must then be 0 too.
   read_.known = std::min(read_.known, context.table.version);
   read_error_ = stored.status();
   if (!stored.ok()) {
