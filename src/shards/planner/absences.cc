@@ -1,4 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
+//
+// Remembers which node held each shard's missing copy. For the time
+// ShardOptions::rebuild_after, the planner of moves waits for that former
+// holder to return, instead of rebuilding the copy on another node.
 
 #include "src/shards/planner/absences.h"
 
@@ -43,9 +47,11 @@ void Absences::Await(const ShardTable& table, MonotonicTime now,
     if (!table.IsLive(node)) {
       if (now < absence.until) input->awaited[shard] = kNoMember;
     } else if (table.members[node].weight > 0) {
-      // The copy's former holder is live again. Once the wait is over, the copy
-      // is reserved for that node only if the node is steady or trusted, and so
-      // can receive the copy now. Otherwise the planner chooses another node.
+      // The copy's former holder is live again. Until `absence.until`, the copy
+      // is reserved for that node. After that time, the copy stays reserved
+      // only if the node may receive it now. That is the case if the node has
+      // been up for long enough (`steady`), or has had no recent faults
+      // (`trusted`). Otherwise the planner chooses another node.
       const bool is_overdue = now >= absence.until;
       if (is_overdue && input->trusted.count(node) > 0)
         input->steady[node] = true;

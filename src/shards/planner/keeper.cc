@@ -1,4 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
+//
+// Declares nodes dead, and plans the moves of shards. Every node observes the
+// shard table through a ShardKeeper, but only one node, the *keeper*, also acts
+// on it. The comments use these terms:
+//
+//   steady  A node is steady once it has been up for long enough. Normally only
+//           steady nodes get copies of shards.
+//   evict   A shard's leader evicts a copy, by removing it from the table, if
+//           writes to that copy keep failing.
+//   move    A shard's leader, the *sender*, copies the shard to another node,
+//           the *receiver*. A move that has failed is avoided for some time.
 
 #include "src/shards/planner/keeper.h"
 
@@ -45,9 +56,9 @@ void ShardKeeper::Observe(const ShardOptions& options, MonotonicTime now,
   for (const ShardMember& member : table.members) {
     if (member.session != 0) ++live_nodes_;
     History& node = known[member.id] = nodes_[member.id];
-    // A stateless node with the weight 0 is being drained, so its next restart
-    // is no sign of a fault. Reset its count of starts, so that this restart
-    // does not double its time to become steady.
+    // A stateless node with the weight 0 was asked to give up its shards, so
+    // its next restart is no sign of a fault. Reset its count of starts, so
+    // that this restart does not double its time to become steady.
     if (options.stateless && member.weight == 0) node.starts = 0;
     if (member.session == 0 || member.session == node.session) continue;
     if (std::exchange(node.may_enter_again, false) &&

@@ -1,9 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// In this file, a node's excess is its number of copies minus its quota. A
-// taker is a node that may receive copies: it is live and steady, and has a
-// weight above 0. A move puts a copy on the node `to`, and removes the copy on
-// the node `instead`. A move that rebuilds a missing copy has no `instead`.
+// Chooses which copies of shards move next. The comments use these terms:
+//
+//   row     One shard's entry in the shard table. It lists the shard's copies.
+//   quota   The number of copies that a node should have for its weight. A node
+//           with the weight 0 is being *drained* of all its copies.
+//   excess  A node's number of copies minus its quota.
+//   steady  A node is steady once it has been up for long enough.
+//   taker   A node that may receive copies: it is live and steady, and has a
+//           weight above 0.
+//   move    Puts a copy on the node `to`, the *receiver*, and removes the copy
+//           on the node `instead`. A move that *rebuilds* a missing copy has no
+//           `instead`.
+//   zone    A group of nodes that can fail together.
+//   plan    One run of the planner. The caller runs it again and again.
 
 #include "src/shards/planner/planner.h"
 
@@ -67,9 +77,10 @@ class Planner {
     if (zones_.matter()) PlanMoves(&Planner::Spread);
     PlanMoves(&Planner::Balance<Goal::kWithLeads>);
     PlanMoves(&Planner::Balance<Goal::kDirect>);
-    // Skip the remaining kinds of balancing while missing copies are reserved
-    // for their former nodes. Copies and leaders are spread unevenly anyway
-    // until those nodes have their copies back.
+    // `awaited` lists the missing copies that are reserved for the nodes that
+    // held them before. Copies and leaders are spread unevenly anyway until
+    // those nodes have their copies back. So skip the remaining kinds of
+    // balancing meanwhile.
     if (!input_.awaited.empty()) return changed_;
     if (moves_ == 0) PlanMoves(&Planner::Balance<Goal::kDetour>);
     if (moves_ == 0) PlanRelay();
@@ -299,9 +310,9 @@ class Planner {
     if (!IsComplete(*row)) return;
     for (const MemberIndex instead : Sources(*row)) {
       const size_t neighbors = zones_.Neighbors(*row, instead);
-      // Replacing the leader would make the receiver the leader. Unless the
-      // leader leads more than its share of the shards, leave its copy, and
-      // move another copy out of its zone.
+      // Moving the leader's copy would make the receiver the leader. So move
+      // that copy only if the leader leads more than its share of the shards.
+      // Otherwise try the shard's other copies.
       if (instead == row->leader() && leads_.Excess(instead) <= 0) continue;
       // A node that is being drained gives up its copy even if the receiver's
       // zone has more copies of the shard.
@@ -342,10 +353,11 @@ class Planner {
     }
   }
 
-  // Moves a copy by way of a third node, the relay. This is needed if the nodes
-  // below their quota already have every shard of a node that is above its
-  // quota. This method moves one copy from the latter node to the relay. The
-  // next plan moves a different shard from the relay to a node below its quota.
+  // Balances two nodes by way of a third node, the *relay*. A node above its
+  // quota cannot give a copy directly to a node below its quota if the second
+  // node already has all shards of the first. This method then moves one copy
+  // from the first node to the relay. The next plan moves a different shard
+  // from the relay to the second node.
   void PlanRelay() {
     std::set<MemberIndex> relays;
     for (const MemberIndex to : takers_) {

@@ -37,8 +37,9 @@ size_t Zones::Neighbors(const ShardRow& row, MemberIndex member,
 }
 
 bool Zones::IsCrowded(const ShardTable& table, const ShardRow& row) const {
-  // In the last step of a leader's move, the row lists both the old leader and
-  // its successor. Ignore the old leader's copy, which is about to be removed.
+  // While a shard is being handed to a new leader, `row` lists the copies of
+  // both the old and the new leader. Ignore the old leader's copy, which is
+  // about to be removed.
   const MemberIndex left = row.is_offered() ? row.instead : kNoMember;
   for (const MemberIndex copy : row.copies) {
     const size_t neighbors = copy == left ? 0 : Neighbors(row, copy, left);
