@@ -32,9 +32,11 @@ constexpr std::string_view kRecordMagic = "TVR1";
 constexpr std::string_view kDateMagic = "TVT1";
 constexpr std::string_view kAnswerMagic = "TVA1";
 
-// Returns the epoch of the shard's row in the record's table. A record stores
-// each copy's epoch XOR the row's epoch. The two are equal for most copies, so
-// the result takes one byte.
+// Returns the shard's epoch according to the shard table in `record`, or 0 if
+// the record has no table. The record also has an epoch for each copy on the
+// node's disk, which is encoded as its XOR with this function's result. The two
+// epochs are equal for most copies, so the encoded value usually takes one
+// byte.
 uint64_t RowEpoch(const NodeRecord& record, size_t shard) {
   return record.has_table() ? record.table.rows[shard].epoch : 0;
 }

@@ -29,9 +29,10 @@ constexpr std::string_view kCounterMagic = "TVM1";
 constexpr std::string_view kStatusMagic = "TVN1";
 constexpr std::string_view kZonesMagic = "TVZ1";
 
-// Derives a note's topic from its text, because the stored note has no field
-// for the topic. Earlier releases write and look for the same phrases as the
-// code below, so those phrases must not change.
+// A note is a warning that a node publishes for operators. This function
+// derives the note's topic from its text, because the stored format has no
+// field for the topic. Earlier releases write and look for the same phrases as
+// the code below, so those phrases must not change.
 NodeStatus::Topic TopicOf(const NodeStatus::Note& note) {
   if (note.kind == kHostErrorNote && absl::StartsWith(note.text, "Open "))
     return NodeStatus::Topic::kOpenFails;

@@ -137,9 +137,10 @@ void ShardTable::Offer(ShardRow* row) const {
   row->copies.push_back(row->to);
   if (row->instead == row->leader()) return;  // S2
   RemoveCopy(row->instead, row);
-  // The leader has just sent the shard to the receiver, so their copies are
-  // equal, and the two may swap roles. At any other time, a follower may have
-  // stored a failed write that the leader lacks.
+  // If the leader leads too many shards, let it swap roles with its new
+  // follower `row->to`. The swap is safe only now, because the leader has just
+  // sent the shard to that node, so their copies are equal. At any other time,
+  // a follower may have stored a failed write that the leader lacks.
   if (LeadShares(*this).ShouldPass(row->leader(), row->to))
     std::swap(row->copies.front(), row->copies.back());  // S26
   ClearMove(row);

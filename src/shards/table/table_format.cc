@@ -116,8 +116,9 @@ size_t ShardTableSizeMax(const ShardOptions& options,
   const size_t index = members.size() <= 128     ? 1
                        : members.size() <= 16384 ? 2
                                                  : 3;
-  // The size in bytes of a row's epoch, which is stored as a varint. Five bytes
-  // hold numbers below 2^35. The loop adds bytes until twice `version` fits.
+  // `epoch` is the size in bytes of a shard's epoch number, which is stored as
+  // a varint. Five bytes hold numbers below 2^35. A new epoch is higher than
+  // the table's version, so the loop adds bytes until twice `version` fits.
   size_t epoch = 5;
   for (uint64_t high = version >> 34; high > 0; high >>= 7) ++epoch;
   size_t size = 16 + size_t{9} * options.moves +
