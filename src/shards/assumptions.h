@@ -46,24 +46,32 @@ inline absl::Duration LeftoverRetention(const ShardOptions& options) {
   return 3 * options.ttl + options.give_up_after + options.poll;
 }
 
+// A shard's epoch is a number that rises whenever its list of copies changes.
 // Each node publishes its floor, which is the highest epoch in the table that
-// the node has saved. A node that has not been reading the table regularly
-// compares the stored table with the floors of at most this many other nodes
-// (S34). If only unchecked nodes have saved a later table, the node can act on
-// an outdated table.
+// the node has saved. A stored table whose epochs are all below a node's floor
+// is outdated.
+//
+// A node that has not been reading the table regularly checks the stored table
+// against the floors of at most this many other nodes (S34). If only unchecked
+// nodes have saved a later table, the node can act on an outdated table.
 inline constexpr size_t kWitnessesMax = 32;
 
-// A node that has left the table may still have the best copy of a shard. So
-// while shards lack copies, the register TABLE/head lists up to this many such
-// nodes. If more nodes have left, all of them are dropped from the list, and
-// their copies may be overlooked.
+// A node that has left the table may still have the best copy of a shard on its
+// disk. So while shards lack copies, the store keeps a list of such nodes,
+// under the key TABLE/head. If more than this many nodes have left, all of them
+// are dropped from the list, and their copies may be overlooked.
 inline constexpr size_t kAbsentNodesMax = 64;
 
-// A node lists this many of its latest processes in the store, beside its
-// floor. A record that an unlisted process has saved reveals that the disk was
-// used with another copy of the store. A record that is older than all listed
-// processes cannot be checked, and its disk counts as an ordinary backup. This
-// number is part of the stored format.
+// Each record carries the id of the process that saved it. Before a process
+// saves its first record, it adds its id to the node's list of processes in the
+// store. If that list shows that a different process was running when the
+// record was saved, the record's process must have used another copy of the
+// store.
+//
+// The list keeps only this many of the latest processes. So the check is
+// impossible for a record that is older than the whole list, and the record's
+// disk then counts as an ordinary backup. This number is part of the stored
+// format.
 inline constexpr size_t kFloorRunsMax = 32;
 
 // A node that an alarm has halted reads the store at least this often.

@@ -22,8 +22,8 @@ ShardOptions ShardOptions::Durable(VersionedStore* local, uint32_t replicas) {
   options.replicas = replicas;
   options.min_copies = replicas / 2 + 1;
   options.rebuild_after = absl::Minutes(1);
-  // Concurrent moves share their round trips to the store and their writes of
-  // the table.
+  // Let each node move several shards at once. Concurrent moves share their
+  // round trips to the store, and their writes of the shard table.
   options.moves_per_node = 8;
   return options;
 }
