@@ -9,7 +9,9 @@
 // transaction, its *commit point*, stores the commit or abort. A *span* is a
 // group of one process's transactions. The process writes a *begin row* when a
 // span starts, and an *end row* when it has ended; see commit_spans.h. A
-// *branch* is one database's part of a transaction.
+// *branch* is one database's part of a transaction. In a *fail-over*, a replica
+// replaces a database's server. If the replica was lagging, the database loses
+// its latest writes.
 
 #ifndef TRIVET_SRC_DATABASES_ASSUMPTIONS_H_
 #define TRIVET_SRC_DATABASES_ASSUMPTIONS_H_
@@ -28,54 +30,65 @@ namespace internal {
 // the row's column `finished`. To keep a row for a shorter or longer time,
 // trivet sets `finished` to a time in the past or the future.
 //
-// The end row of a span stays this long. After that, the span has no begin row
-// and no end row, and the rows of its commits are gone too. If the commit point
-// has also failed over, recovery assumes that the fail-over has lost those
-// rows. It then wrongly treats the span's commits as aborts.
+// The end row of a span stays this long. After that, the decision table has no
+// row of the span and no row of the span's commits. That matters if a restore
+// brings back a prepared branch of such a commit, and the commit point has also
+// had a fail-over since the commit. Recovery then assumes that the fail-over
+// has lost the missing rows, and wrongly rolls the branch back.
 inline constexpr std::chrono::seconds kDecisionRetention =
     std::chrono::hours(24);
 
 // If a span never ends, as after a crash, its rows stay this long. The row of
-// an abort also stays this long if the transaction's rollback may not be
-// durable. If no process recovers a prepared branch within this time, an
-// operator must decide whether the branch commits.
+// an abort also stays this long if the rollback of the transaction's branches
+// may not have reached the disk. If no process recovers a prepared branch
+// within this time, an operator must decide whether the branch commits.
 inline constexpr std::chrono::seconds kLongRetention =
     std::chrono::hours(40 * 24);
 static_assert(kLongRetention > std::chrono::hours(31 * 24),
               "a monthly job must find the rows of its last run");
 
-// The row of a finished commit stays this long after its span has ended. A
-// lagging replica may replace a branch's database after the row is gone. If
-// that replica still has the branch prepared, an operator must decide the
-// branch. If the replica lacks the branch, the loss goes unnoticed.
+// A commit is *finished* once all of its branches have committed. Its row then
+// stays this long after its span has ended.
+//
+// The row is kept because a fail-over of a branch's database can undo the
+// branch's commit. If that happens after the row is deleted, recovery cannot
+// help. If the branch is prepared again on the new server, an operator must
+// decide whether it commits. If the new server never received the branch, the
+// branch's changes are lost, and trivet does not notice.
 inline constexpr std::chrono::seconds kForgottenRetention(60);
 static_assert(kForgottenRetention < kDecisionRetention);
 
-// In the built-in stores, Database::Forget sets a row's `finished` time this
-// far into the past.
+// Database::Forget allows the rows of finished commits to be deleted. The
+// built-in databases then set a row's `finished` time this far into the past,
+// so that the row expires after kForgottenRetention.
 inline constexpr int64_t kForgottenAgeSeconds =
     (kDecisionRetention - kForgottenRetention).count();
 
 // While a database is unreachable, a process stops deleting decision rows for
-// up to this long. If a lagging replica replaces the database after this time,
-// the decisions that the replica needs may have been deleted.
+// up to this long. The outage may end in a fail-over, after which finished
+// branches can be prepared again. Recovery needs the decision rows to finish
+// those branches. After a longer outage, the rows may have been deleted.
 inline constexpr std::chrono::hours kExpiryPauseMax(1);
 static_assert(kExpiryPauseMax > kForgottenRetention);
 
-// A process replaces a span that has no transactions after this long. If the
-// replacement is late, the span accepts new transactions for at most this long
-// again. Without these two limits, the span's begin row could expire while the
-// span is in use. Recovery needs that row to abort the span's transactions.
+// A process replaces an unused span with a new span after this long. If the
+// replacement is delayed, the old span accepts new transactions until its age
+// is twice this limit. Without these limits, a transaction could join a span
+// whose begin row has expired. Recovery needs that row to abort the
+// transaction.
 inline constexpr std::chrono::hours kIdleSpanLength(1);
 static_assert(2 * kIdleSpanLength < kDecisionRetention,
               "a span's begin row must outlast the span");
 
-// ExpiryClock decides when a resource deletes its request keys, by which it
-// recognizes a repeated request. That clock runs faster than real time by at
-// most this fraction. At each start of a process, it can also jump ahead by
-// this fraction of the time for which keys are kept. So if the database's clock
-// jumps ahead, a request key can expire too early by those amounts. A repeated
-// request then commits again.
+// A resource, such as PostgresResource, stores a *request key* for each request
+// that commits, so that it can recognize a retry. ExpiryClock decides when
+// those keys expire. It follows the database's clock, but at a limited rate,
+// because the database's clock may jump ahead.
+//
+// ExpiryClock runs faster than real time by at most this fraction. At each
+// start of a process, it can also jump ahead by this fraction of the time for
+// which keys are kept. A key can expire too early by those two amounts. A retry
+// of the key's request then commits a second time.
 inline constexpr double kExpiryClockGain = 0.1;
 static_assert(kExpiryClockGain < 1, "one start must not expire every key");
 

@@ -1,4 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
+//
+// A *branch* is one database's part of a transaction. One of the databases, the
+// *commit point*, stores the transaction's *decision row*: a *commit row* or an
+// *abort row*. *Recovery* reads these rows to finish interrupted transactions.
+// A row's *retention* is the time until the row is deleted.
+//
+// A *span* is a group of one process's transactions. The process writes a
+// *begin row* to the commit point when a span starts, and an *end row* when the
+// span has ended. If a transaction has no decision row, recovery treats it as
+// aborted if its span has a begin row but no end row. Tend is called
+// periodically, and replaces the current span with a new span.
 
 #include "src/databases/commit_spans.h"
 
@@ -26,8 +37,9 @@ TRIVET_NAMESPACE_BEGIN
 namespace internal {
 namespace {
 
-// A span lasts this long from its first transaction. If the process crashes,
-// the rows of its last span stay for kLongRetention.
+// A span is due for replacement this long after its first transaction. Spans
+// are short, because a crash leaves the current span without an end row, and
+// all of that span's rows then stay for kLongRetention.
 constexpr std::chrono::seconds kSpanLength(45);
 
 }  // namespace
@@ -121,8 +133,9 @@ void CommitSpans::ConfirmRollbacks(
 
 void CommitSpans::MarkCommits(Database* commit_point) {
   std::vector<TxnId> kept;
-  // The commits whose decision rows may be deleted soon, because they belong to
-  // no span. The rows of the commits in `kept` must stay until their span ends.
+  // `forgotten` gets the commits that belong to no span, whose rows may be
+  // deleted soon. `kept` gets the other commits, whose rows must stay until
+  // their span ends.
   std::vector<TxnId> forgotten;
   {
     const MutexLock lock(&mu_);
@@ -218,13 +231,19 @@ absl::Status CommitSpans::EndEarlier(Database* commit_point) {
   return status;
 }
 
-// Returns the span's transactions whose rollbacks are durable.
+// Returns the span's aborted transactions whose rollbacks are *durable*, that
+// is, on disk.
 //
-// ConfirmRollbacks assumes that a later prepare has forced a rollback to disk.
-// That can be wrong if a restart of the database has undone the rollback.
-// Recovery then writes an abort row and rolls the branch back again, possibly
-// after that prepare. So a confirmed rollback counts as durable only if its
-// transaction has no abort row.
+// ConfirmRollbacks confirms a rollback once the same database has prepared a
+// later branch, because a prepare flushes the database's log to disk. That
+// proof fails in this sequence of events:
+//
+//   1. The database crashes, which undoes the rollback.
+//   2. The database restarts, and prepares another branch.
+//   3. Recovery writes an abort row, and repeats the rollback.
+//
+// The repeated rollback may not be on disk. So this method leaves out each
+// transaction that already has an abort row.
 std::vector<TxnId> CommitSpans::DurableRollbacks(const Span& span) {
   std::vector<TxnId> confirmed;
   for (const Rollback& rollback : span.rollbacks) {

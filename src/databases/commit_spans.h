@@ -3,8 +3,10 @@
 // CommitSpans: writes the rows from which recovery learns whether a transaction
 // without a decision row has aborted.
 //
-// A transaction's decision is a row in the decision table of one of its
-// databases, the *commit point*. That row is a *commit row* or an *abort row*.
+// A *branch* is one database's part of a transaction. A transaction's decision
+// is a row in the decision table of one of its databases, the *commit point*.
+// That row is a *commit row* or an *abort row*. *Recovery* finishes the
+// transactions that a crash or an outage has interrupted.
 //
 // A *span* is a group of transactions that one process begins within less than
 // a minute. Each transaction's id names its span. The process writes a *begin
@@ -56,17 +58,18 @@ struct CommitEnding {
     kOpen,       // A branch is prepared, or may still become prepared.
   };
   Kind kind = kOpen;
-  // The databases that have prepared a branch and returned a receipt.
+  // The databases that have confirmed that they have prepared a branch.
   std::vector<const Database*> prepared = {};
 };
 
 class TRIVET_EXPORT CommitSpans {
  public:
   // For each database, the sequence number of the latest transaction that has
-  // prepared a branch there.
+  // prepared a branch there. Enter gives each transaction the next number.
   using Prepares = std::map<const Database*, uint64_t>;
 
-  // `process` is this process's random id; see CoordinatorName.
+  // `process` is this process's random id, which goes into the id of each
+  // transaction; see decision_format.h.
   explicit CommitSpans(std::string process) : process_(std::move(process)) {}
 
   // Returns the id of a new transaction. If there is no current span, this
@@ -76,33 +79,41 @@ class TRIVET_EXPORT CommitSpans {
   // Records how a transaction has ended. `id` is the result of Enter.
   void Leave(Database* commit_point, const TxnId& id, CommitEnding ending);
 
-  // ConfirmRollbacks notes which rollbacks are durable. A branch whose rollback
-  // is durable cannot become prepared again, so its transaction's abort row can
-  // be deleted early. A prepare forces the database's log to disk. So a
-  // rollback is durable if the database has since prepared another branch, and
-  // after that no longer lists the rolled-back branch.
+  // ConfirmRollbacks records which rollbacks are *durable*, that is, on disk.
+  // If a database crashes before a rollback is durable, the branch comes back
+  // as prepared. Recovery then needs the transaction's abort row. So an abort
+  // row is deleted early only if the transaction's rollbacks are durable.
   //
-  // `is_gone` tells whether a transaction is missing from a database's list of
-  // prepared branches.
-  // REQUIRES: `prepares` is a result of prepares() from before those lists were
-  // read.
+  // To tell that a rollback is durable, this class relies on a later prepare,
+  // because each prepare flushes the database's log to disk. A rollback counts
+  // as durable after these three steps, in this order:
+  //
+  //   1. The database rolls the branch back.
+  //   2. A later transaction prepares a branch in the same database.
+  //   3. The database's list of prepared branches is read, and does not have
+  //      the rolled-back branch.
+  //
+  // So first call prepares(), whose result shows where step 2 has happened.
+  // Then read each database's list of prepared branches. Finally, call
+  // ConfirmRollbacks with the result of prepares(). `is_gone` must tell whether
+  // a transaction is missing from a database's list.
   Prepares prepares();
   void ConfirmRollbacks(
       const Prepares& prepares,
       absl::FunctionRef<bool(const Database*, const TxnId&)> is_gone);
 
-  // Marks the commit rows of the transactions that were passed to Leave as
-  // kCommitted. The mark says that the commit is finished, so that recovery
-  // ignores the row. If the write fails, recovery later finds the rows and
-  // marks them.
+  // Marks as finished the commit rows of the transactions that were passed to
+  // Leave as kCommitted. Recovery ignores a row that is marked as finished. If
+  // the write fails, recovery later finds the unmarked rows and marks them.
   void MarkCommits(Database* commit_point);
   // Whether the transaction `id` is running, or has committed and waits for
   // MarkCommits.
   bool IsInProgress(const TxnId& id);
 
-  // Begins a new span if the current one is due for replacement. If `may_end`
-  // is true, also ends the earlier spans. After an error, the next call tries
-  // again.
+  // Does the periodic work on the spans of `commit_point`. Begins a new span if
+  // the current span is due for replacement. If `may_end` is true, also ends
+  // each replaced span that has no transaction in progress. After an error, the
+  // next call tries again.
   absl::Status Tend(Database* commit_point, RecoveryTime now,
                     bool may_end = true);
 
@@ -116,14 +127,15 @@ class TRIVET_EXPORT CommitSpans {
     TxnId id;
     // The databases in which the rollback is not yet known to be durable.
     std::vector<const Database*> unconfirmed;
-    // The last sequence number that Enter had given to a transaction when the
-    // rollback ended. A transaction with a higher number began after the
+    // The sequence number of the newest transaction at the time when the
+    // rollback ended. So a transaction with a higher number began after the
     // rollback.
     uint64_t last_sequence;
   };
   struct Span {
     Database* commit_point;
-    // The span's name without the span's number at its end; see SpanName.
+    // A span's name is this stem followed by the span's number. The stem names
+    // the decision table and the process; see decision_format.h.
     std::string stem;
     // The time from which Tend replaces this span with a new span.
     RecoveryTime due;
@@ -168,9 +180,9 @@ class TRIVET_EXPORT CommitSpans {
   std::map<std::string, Span> spans_ ABSL_GUARDED_BY(mu_);  // By name.
   std::map<Database*, Current> current_ ABSL_GUARDED_BY(mu_);
   // The commit points on which at least one transaction has ended. Tend skips
-  // all other commit points. On a skipped commit point, the process's first
-  // transaction may still hold the write lock, and writing a begin row would
-  // wait for that lock.
+  // all other commit points, because this process's first transaction may still
+  // be running there. In SQLite, that transaction holds the database's only
+  // write lock, so Tend would block when it writes a begin row.
   std::set<Database*> tended_ ABSL_GUARDED_BY(mu_);
 };
 

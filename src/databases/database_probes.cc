@@ -1,4 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
+//
+// A *probe* is a request, sent from a separate thread, that tests whether one
+// database answers. The probes serve *recovery*, which finishes interrupted
+// transactions. Recovery skips the databases that are down, so that they do not
+// delay its work on the other databases.
 
 #include "src/databases/database_probes.h"
 
@@ -17,9 +22,10 @@ TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 void DatabaseProbes::Start() {
-  // With only two databases, there is no need for probes. To finish a branch,
-  // recovery needs the branch's database and the database that stores the
-  // decision. So if either of the two is down, recovery can finish no branch.
+  // With only two databases, probes would not help. To finish a prepared
+  // transaction, recovery needs two databases: the one in which it is prepared,
+  // and the one that stores its decision. So if one database is down, recovery
+  // has no work that the outage could delay.
   if (databases_.all().size() <= 2) return;
   const MutexLock lock(&mu_);
   for (Database* const database : databases_.all()) {

@@ -29,12 +29,13 @@ TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 // Whether the transaction id `id` names the decision table that `database`
-// uses. This matters because a missing row can mean an abort only in the table
-// that the id names.
+// uses. Only in that table can a missing decision row mean that the transaction
+// has aborted.
 //
 // An id in the oldest format, version 1, names a database instead of a table.
-// The result is true if such an id names `database`, because Database::Settle
-// then covers all decision tables in that database.
+// The result is true if such an id names `database`. For such an id,
+// Database::Settle reads and writes the decision in all decision tables of that
+// database.
 TRIVET_EXPORT bool Decides(const Database& database, const TxnId& id);
 
 // Like Decides, but also true if `id` names another decision table in
@@ -71,9 +72,9 @@ class DatabaseSet {
   };
 
   const std::vector<Database*> all_;
-  // For each database, the calls of EnsureId and CheckDecisionTable that
-  // concurrent threads share. This map needs no lock, because its keys never
-  // change.
+  // For each database, the objects through which concurrent threads share one
+  // call of Database::EnsureId or Database::CheckDecisionTable. This map needs
+  // no lock, because its keys never change.
   std::map<const Database*, Checks> checks_;
   absl::Mutex mu_;
   std::map<std::string, Database*> admitted_ ABSL_GUARDED_BY(mu_);  // By id.

@@ -5,7 +5,9 @@
 // member is chosen as the *commit point*. The other members prepare, and each
 // returns a *receipt* that identifies its prepared branch. The commit point
 // then commits its branch together with a *decision row*, which it inserts into
-// its decision table. Finally, the prepared branches commit.
+// its decision table. Finally, the prepared branches commit. If a step is
+// interrupted, *recovery* later finishes the prepared branches as the decision
+// row says.
 
 #include <algorithm>
 #include <cstddef>
@@ -43,8 +45,8 @@ class DatabaseTransaction::Impl : public internal::ForkGuard {
       Database* database,
       absl::FunctionRef<absl::StatusOr<std::unique_ptr<DatabaseBranch>>()>
           begin) {
-    // The error is kept for Commit, so that a caller that ignores a failed
-    // Begin cannot commit the other branches alone.
+    // Keep any error in `error_`, so that Commit fails too. Otherwise a caller
+    // that ignores the error could commit without this database's branch.
     error_.Update(CheckNewMember(database));
     if (!error_.ok()) return error_;
     auto branch = begin();
@@ -92,9 +94,9 @@ class DatabaseTransaction::Impl : public internal::ForkGuard {
     End(&*commit_point);
     const bool finished =
         outcome_.decision.has_value() && Finish(*outcome_.decision);
-    // `ending_.kind` stays kOpen while a branch may still be prepared. The
-    // decision row of a kOpen transaction is kept. Without that row, recovery
-    // would abort the prepared branch.
+    // `ending_` tells EndCommit whether the decision row may be deleted. While
+    // a branch may still be prepared, `ending_.kind` stays kOpen, which keeps
+    // the row. Recovery needs the row to finish that branch.
     if (finished && !may_be_prepared_) {
       ending_.kind = outcome_.decision == Decision::kCommit
                          ? internal::CommitEnding::kCommitted
@@ -155,11 +157,10 @@ class DatabaseTransaction::Impl : public internal::ForkGuard {
     absl::Status error;
     for (Database* const candidate : Candidates()) {
       absl::Status fit = all_.CheckDecisionTable(candidate);
-      // After a transient error, fail instead of choosing another database as
-      // the commit point. To get a restore point that is consistent across
-      // databases, an operator pauses all commits by locking the usual commit
-      // point's decision table. A commit through another database's table would
-      // bypass that lock.
+      // After a transient error, fail instead of trying the next candidate. The
+      // error may come from an operator who has locked this decision table to
+      // pause all commits, so that the databases can be backed up consistently.
+      // A commit through another database's table would bypass that pause.
       if (absl::IsUnavailable(fit)) return fit;
       error.Update(fit);
       if (!fit.ok()) continue;
@@ -181,10 +182,10 @@ class DatabaseTransaction::Impl : public internal::ForkGuard {
   bool CommitAlone(Member* member) {
     const absl::Status status = member->branch->CommitWithoutDecision();
     if (absl::IsUnimplemented(status)) return false;
-    // The id of a transaction normally names its decision table. This
-    // transaction stores no row, so its id must not name a table. Otherwise,
-    // once the missing table was created, OutcomeOf would find no row there and
-    // report an abort.
+    // The id of a transaction normally names its decision table. Here the table
+    // is missing or unusable, and no row is stored, so the id must name no
+    // table. Otherwise, once the table became usable, Databases::OutcomeOf
+    // would find no row there and report an abort.
     outcome_.id = {"unrecorded", {0, 1}};
     if (!absl::IsUnavailable(status))
       outcome_.decision = status.ok() ? Decision::kCommit : Decision::kAbort;
@@ -322,9 +323,9 @@ absl::Status DatabaseTransaction::CommitOrError() {
                                            impl_->loss().message())));
   }
   if (outcome.ok()) return outcome->ToStatus();
-  // A user's Database may fail Begin with kUnknown. The caller would read that
-  // code as an unknown outcome, although nothing has committed, so return
-  // kInternal instead.
+  // A user-defined Database may fail with kUnknown when it begins a branch. To
+  // the caller of this method, kUnknown means that the transaction may have
+  // committed. Nothing has committed here, so return kInternal instead.
   if (absl::IsUnknown(outcome.status()))
     return absl::InternalError(outcome.status().message());
   return outcome.status();

@@ -1,4 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
+//
+// Databases, and its thread that runs *recovery*. Recovery periodically
+// finishes the transactions that a crash or an outage has interrupted.
+//
+// A *branch* is one database's part of a transaction. One of the databases, the
+// *commit point*, stores the commit or abort as a *decision row* in its
+// decision table.
 
 #include "trivet/adapters/databases/databases.h"
 
@@ -139,10 +146,11 @@ bool Databases::Impl::HasReported(const TxnId& id) {
 
 void Databases::Impl::Run(absl::Duration interval) {
   constexpr absl::Duration kMarkEvery = absl::Milliseconds(250);
-  // The shortest pause between two runs of recovery. After a commit, the
-  // committing process marks the decision row as finished. If two runs both see
-  // a row without that mark, recovery treats the commit as abandoned. The pause
-  // gives a live process time to set the mark.
+  // The shortest pause between two runs of recovery. Once all branches have
+  // committed, the committing process marks the decision row as finished. If
+  // two runs both see a row without that mark, recovery assumes that the
+  // process has died, and finishes the commit itself. The pause gives a live
+  // process time to set the mark.
   constexpr absl::Duration kPauseMin = absl::Seconds(1);
   const absl::Duration step = std::min(interval, kMarkEvery);
   internal::RecoveryTime ended = Now();
@@ -170,8 +178,9 @@ void Databases::Impl::Run(absl::Duration interval) {
 
 // Sends a request to all databases at once, and returns the databases that are
 // down. While it waits for a slow database, this method finishes the prepared
-// branches in the databases that have answered. It reports no errors of that
-// work, because the slow database may cause them although it is not down.
+// branches in the databases that have answered. It does not report the errors
+// of that work. The work treats the slow database as down, so those errors
+// could be false alarms.
 internal::Outages Databases::Impl::AwaitProbes(
     internal::DatabaseProbes* probes) {
   constexpr absl::Duration kPromptAnswer = absl::Milliseconds(500);
@@ -249,9 +258,9 @@ void Databases::Impl::ForgetFinished(const internal::Survey& survey) {
   }
 }
 
-// Returns kUnavailable if a database has not answered yet. A database from
-// OpenLazily has no id until its first answer, so it cannot have passed the
-// check of its id in DatabaseSet::Admit.
+// Returns kUnavailable if a database has not answered yet. IsAdmitted shows
+// this: a database is admitted once its id has been checked, and a database
+// that was opened lazily has no id until its first answer.
 absl::Status Databases::Impl::CheckAllHaveAnswered() {
   for (const Database* const database : databases_.all()) {
     if (!databases_.IsAdmitted(database))

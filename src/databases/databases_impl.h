@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Databases::Impl: the state that a process's DatabaseTransactions share, and
-// the thread that runs recovery. A transaction's *commit point* is the database
-// whose *decision table* stores the transaction's commit or abort.
+// the thread that runs *recovery*, which finishes interrupted transactions. A
+// *branch* is one database's part of a transaction. A transaction's *commit
+// point* is the database whose *decision table* stores the transaction's commit
+// or abort.
 //
 // Thread safety: thread-safe.
 
@@ -81,10 +83,9 @@ class Databases::Impl : public internal::ForkGuard {
   internal::CommitSpans spans_{sources_.process};
   absl::Status invalid_;
 
-  // Held during each run of recovery, and during MarkCommits. MarkCommits marks
-  // the decision rows of this process's commits as finished. It must not do so
-  // while a run of recovery that has seen those rows as unfinished is under
-  // way.
+  // Keeps MarkCommits from overlapping with a run of recovery. MarkCommits
+  // marks the decision rows of this process's commits as finished. A run that
+  // had already read those rows would still treat the commits as unfinished.
   internal::PlainMutex recovery_mu_;
   internal::DatabaseRecovery recovery_ ABSL_GUARDED_BY(recovery_mu_);
   internal::ProblemLog log_ ABSL_GUARDED_BY(recovery_mu_);

@@ -23,9 +23,10 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
-// If a transaction id includes a Database::generation, it omits this many
-// leading digits of the process's random id. That makes room for the
-// generation, so that the transaction id does not become longer.
+// A transaction id includes the random id of its process. It may also include a
+// Database::generation, which rises with each fail-over. In that case it omits
+// this many leading digits of the random id, so that the transaction id does
+// not become longer.
 constexpr size_t kDroppedDigits = 14;
 
 bool IsDatabaseWord(std::string_view text) {

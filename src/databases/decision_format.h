@@ -1,9 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The formats of the two strings that a DatabaseTransaction stores: its id, and
-// its *parts*, which list its prepared branches. Both are stored in a row of
-// the decision table of one database, the *commit point*. A row without parts
-// is an *abort row*. database.h explains receipts.
+// The formats of the two strings that a DatabaseTransaction stores: its id and
+// its *parts*. Both are stored in a row of the decision table of one database,
+// the *commit point*. A row without parts is an *abort row*.
+//
+// The parts list the transaction's prepared branches. A *branch* is one
+// database's part of the transaction. Its *receipt* is a string by which that
+// database can tell later whether the branch has committed.
 //
 //   id     TABLE#PROCESS/0.SEQUENCE
 //   parts  1 DATABASE=RECEIPT DATABASE=RECEIPT ...
@@ -17,8 +20,9 @@
 // does not touch the transaction.
 //
 // In versions 1 and 2, PROCESS is a random id of 32 hexadecimal digits. In
-// version 3, PROCESS consists of the commit point's Database::generation in
-// hexadecimal, a dot, and the last 18 digits of the random id.
+// version 3, PROCESS consists of the commit point's generation in hexadecimal,
+// a dot, and the last 18 digits of the random id. The *generation* is a number
+// that rises with each fail-over.
 //
 // In version 4, either form of PROCESS is followed by a hyphen and the number
 // of the transaction's *span*. A span is a group of one process's transactions;
@@ -28,8 +32,9 @@
 // If recovery finds that DATABASE has lost its branch of a commit, it records
 // the loss as an abort row with the id TABLE#PROCESS-lost.DATABASE/0.SEQUENCE.
 //
-// The number after the slash is the TxnId's epoch. It is always 0, which
-// distinguishes these ids from the ids of a Coordinator.
+// The number after the slash is the field TxnId::number.epoch. It is always 0
+// here, which distinguishes these ids from the transaction ids that the class
+// Coordinator issues.
 
 #ifndef TRIVET_SRC_DATABASES_DECISION_FORMAT_H_
 #define TRIVET_SRC_DATABASES_DECISION_FORMAT_H_

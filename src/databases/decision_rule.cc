@@ -1,4 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
+//
+// A transaction's decision is a row in the decision table that its id names. If
+// that row is missing, RuleOn uses two more facts.
+//
+// The first is the state of the transaction's *span*, a group of one process's
+// transactions. The process writes a *begin row* to the table before the span's
+// first transaction, and an *end row* after its last. The second is the
+// *generation* of the table's database, which rises with each fail-over.
 
 #include "src/databases/decision_rule.h"
 
@@ -21,10 +29,10 @@ Ruling RuleOn(const Evidence& evidence) {
   if (evidence.span == Evidence::kEnded) return Ruling::kDecisionDeleted;
   if (evidence.may_have_expired) return Ruling::kRowsLost;
   if (evidence.span != Evidence::kNoRows) return Ruling::kAbort;
-  // The span has no rows, although its begin row was written. If the generation
-  // has changed, assume that a fail-over has lost the begin row. The fail-over
-  // has then also lost any commit row, which is written later. So the
-  // transaction counts as aborted.
+  // The span's begin row was written, but is missing now. If the generation has
+  // changed, assume that a fail-over has lost the begin row. A commit would
+  // have been written after the begin row, so the fail-over has lost any commit
+  // too. The transaction therefore counts as aborted.
   return evidence.generation_now == evidence.generation_then ? Ruling::kRowsLost
                                                              : Ruling::kAbort;
 }

@@ -40,17 +40,18 @@ struct Evidence {
   uint64_t generation_then = 0;
   uint64_t generation_now = 0;
 
-  // Whether a commit row may have expired although the span has not ended. This
-  // is true if the span began over a day ago, and no branch of the transaction
-  // is known to be prepared. A process of release 0.8 may then have finished
-  // the commit, and that release deletes the commit row a day later.
+  // Whether the transaction may have committed and its row expired, although
+  // the span has not ended. That can happen if a process of release 0.8 has
+  // finished the commit, because that release deletes the row a day later. The
+  // value is true if the span began over a day ago, and the transaction is not
+  // known to be prepared in any database.
   bool may_have_expired = false;
 };
 
 enum class Ruling {
   kCommit,
   // The transaction has aborted, or it is safe to abort it. The abort is final
-  // only after Database::Settle has returned an abort row.
+  // only once it is stored in the decision table; see Database::Settle.
   kAbort,
   // Each of the following values means that the decision is unknown, and says
   // why.

@@ -1,4 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
+//
+// One of a transaction's databases, its *commit point*, stores the decision as
+// a *commit row* or an *abort row*. To *settle* a transaction is to read its
+// row, after inserting an abort row if it has none.
+//
+// A missing row may also have been deleted or lost, so RuleOn first checks
+// whether an abort is safe. It uses the rows of the transaction's *span*, which
+// is a group of one process's transactions. The process writes a *begin row*
+// when a span starts, and an *end row* when the span has ended.
 
 #include "src/databases/decisions.h"
 
@@ -28,8 +37,7 @@ namespace internal {
 namespace {
 
 // Returns the ids of the rows that can affect RuleOn's result for any of `ids`:
-// the transactions' own rows, and the begin and end rows of their spans. A span
-// is a group of one process's transactions; see commit_spans.h.
+// the transactions' own rows, and the begin and end rows of their spans.
 //
 // The begin and end rows come first, so that they are read first. A process
 // writes the abort rows of a span's transactions before the span's end row. So
@@ -101,8 +109,8 @@ absl::StatusOr<std::vector<Evidence>> ReadEvidence(
   return all;
 }
 
-// Returns the error for a ruling that leaves the decision unknown. Returns OK
-// for a commit or an abort.
+// Converts a result of RuleOn to a status: OK for a commit or an abort, and
+// otherwise an error that says why the decision is unknown.
 absl::Status ErrorOfRuling(Ruling ruling, const Database& database,
                            const TxnId& id, bool is_unfinished) {
   if (ruling == Ruling::kCommit || ruling == Ruling::kAbort)
@@ -168,9 +176,9 @@ std::vector<absl::StatusOr<Database::DecisionRow>> SettleAll(
       results.emplace_back();
     }
     if (known.empty()) return;
-    // Settling a transaction returns its row only once the row is durable. So
-    // settle even the transactions whose rows were just read, because a row can
-    // be visible before it is durable.
+    // Settle even the transactions whose rows were just read. A read can return
+    // a row that is not durable yet, whereas SettleDecisionBatch returns only
+    // durable rows.
     auto rows = commit_point->SettleDecisionBatch(known);
     for (size_t i = 0; i < known.size(); ++i)
       results[places[i]] = std::move(rows.at(i));

@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Reads and writes the decisions of any number of transactions, in batches. A
-// decision is a row in the decision table of the transaction's *commit point*;
-// see database.h. If a transaction has no row, RuleOn in decision_rule.h says
-// whether it is safe to abort the transaction.
+// Reads and writes the decisions of any number of transactions, in batches. One
+// of a transaction's databases, its *commit point*, stores the decision as a
+// *commit row* or an *abort row* in its decision table. To *settle* a
+// transaction is to read its row, after inserting an abort row if it has none.
+// If a transaction has no row, RuleOn in decision_rule.h says whether it is
+// safe to abort the transaction.
 
 #ifndef TRIVET_SRC_DATABASES_DECISIONS_H_
 #define TRIVET_SRC_DATABASES_DECISIONS_H_
@@ -32,17 +34,18 @@ void ForEachBatch(const std::vector<T>& items, Use use, ptrdiff_t size = 500) {
   }
 }
 
-// Returns the durable decision of each transaction. If a transaction has no row
-// and RuleOn returns kAbort, this function inserts an abort row. An element of
-// the result is kFailedPrecondition if the table's rows do not show the
-// outcome.
+// Settles the transactions, and returns the durable decision of each. If a
+// transaction has no row and RuleOn returns kAbort, this function inserts an
+// abort row. An element of the result is kFailedPrecondition if the table's
+// rows do not show the outcome.
 //
-// Set `are_unfinished` if each transaction has just been seen with a prepared
-// branch, or with a commit row that is not marked as finished. This function
-// then skips the check of whether a commit row may have expired.
+// Set `are_unfinished` if the caller has just seen that each transaction is
+// unfinished: it is still prepared in a database, or its commit row is not
+// marked as finished. This function then skips the check of whether a missing
+// commit row may have expired.
 //
-// REQUIRES: for each id, either MayHoldDecision is true, or the transaction's
-// row has been seen in `commit_point`.
+// REQUIRES: each id names a decision table in `commit_point` (see
+// MayHoldDecision), or the caller has seen the transaction's row there.
 TRIVET_EXPORT std::vector<absl::StatusOr<Database::DecisionRow>> SettleAll(
     Database* commit_point, const std::vector<TxnId>& ids,
     bool are_unfinished = false);

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Inventory: the decision tables and logs that trivet's transactions have
-// stored in one database. The command `trivet txn` uses it to find the
-// transactions.
+// Inventory: lists where trivet has stored the state of transactions in one
+// database. That state is in *decision tables*, which have the commits and
+// aborts of DatabaseTransactions, and in the logs of coordinators and
+// participants. The command `trivet txn` uses the list to find transactions.
 
 #ifndef TRIVET_SRC_DATABASES_INVENTORY_H_
 #define TRIVET_SRC_DATABASES_INVENTORY_H_
@@ -32,7 +33,7 @@ struct Inventory {
   // for each other schema that has a decision table.
   std::vector<std::unique_ptr<Database>> databases;
   std::vector<Log> logs;
-  // The server's other databases in which trivet has prepared branches.
+  // The server's other databases in which trivet has prepared transactions.
   std::vector<std::string> neighbors;
   // Whether the server is a replica. If so, its primary may have newer data.
   bool is_replica = false;

@@ -1,4 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
+//
+// Each commit has a row in the decision table of one of its databases. The row
+// has a *receipt* for each database that had prepared the transaction. With its
+// receipt, a database can check whether it still has the transaction's changes.
+// ReceiptAudit has the databases check the receipts in all rows.
 
 #include "src/databases/receipt_audit.h"
 
@@ -27,8 +32,9 @@ absl::Status ReceiptAudit::Continue(const std::vector<Database*>& reached,
   if (is_complete_ && std::exchange(repeats_, false)) cursors_.clear();
   is_complete_ = true;
   for (Database* const table : tables) {
-    // A table's rows hold only the receipts of other databases. So skip the
-    // table if no other database can check receipts.
+    // `runs_` has the databases that can check receipts. A decision table never
+    // has receipts of its own database. So skip `table` if `runs_` has no other
+    // database.
     if (runs_.size() == runs_.count(table)) continue;
     const RecoveryTime end = now() + std::chrono::seconds(1);
     absl::Status page;
@@ -64,8 +70,8 @@ absl::Status ReceiptAudit::CheckPage(Database* table,
   if (!rows.ok()) return rows.status();
   std::map<std::string, std::multimap<std::string, TxnId>> by_database;
   for (const Database::DecisionRow& row : *rows) {
-    // A row whose list of receipts is damaged is skipped here. Recovery reports
-    // the damage if the row's commit is not yet marked as finished.
+    // A row whose list of receipts is damaged is skipped here. If the row's
+    // commit is unfinished, DatabaseRecovery reports the damage.
     for (const auto& [name, receipt] :
          DecodeParts(row.parts.value_or("")).value_or(Receipts()))
       by_database[name].emplace(receipt, row.id);

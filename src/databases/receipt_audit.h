@@ -3,11 +3,14 @@
 // ReceiptAudit: finds transactions that have committed everywhere, but whose
 // changes one database has since lost, as in a fail-over to a lagging replica.
 //
-// Each commit has a row in a decision table. That row has a *receipt* for each
-// prepared branch, by which the branch's database can tell whether the branch
-// has committed. A *pass* of the audit checks the receipts in all remaining
-// commit rows. A new pass starts whenever this object sees a database's server
-// for the first time, or sees that the server has restarted.
+// A *branch* is one database's part of a transaction. Each commit has a *commit
+// row* in the decision table of one of its databases. That row has a *receipt*
+// for each prepared branch. A receipt is a string by which the branch's
+// database can tell whether the branch has committed.
+//
+// A *pass* of the audit checks the receipts in all commit rows that have not
+// been deleted yet. A new pass starts whenever this object sees a database's
+// server for the first time, or sees that the server has restarted.
 //
 // Thread safety: thread-compatible.
 
@@ -49,8 +52,9 @@ class TRIVET_EXPORT ReceiptAudit {
   // Makes the audit check all rows again, once the current pass is complete.
   void Repeat() { repeats_ = true; }
 
-  // Whether recovery must keep expired commit rows, because rows that the audit
-  // has not checked could still reveal a lost branch.
+  // Whether the caller must postpone the deletion of expired commit rows,
+  // because rows that the audit has not checked could still reveal a lost
+  // branch.
   //
   // As an exception, the result is false if the first call of Continue has
   // merely run out of time. A short-lived process makes only that one call, and

@@ -1,4 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
+//
+// Recovery finishes interrupted transactions. A *branch* is one database's part
+// of a transaction. One of the databases, the *commit point*, stores the
+// transaction's *decision row* in its decision table. The decision row of a
+// commit, its *commit row*, is marked as finished once all branches have
+// committed. Only then can the row expire.
+//
+// Each *run* of recovery begins with a *survey*, which lists the prepared
+// branches and the unfinished commit rows. A *job* is the run's work on one
+// transaction. The run ends with the *audit*, which looks for *lost* branches.
+// A branch is lost if its transaction has committed, but its database no longer
+// has its changes.
 
 #include "src/databases/recovery.h"
 
@@ -62,9 +74,9 @@ uint64_t DatabaseRecovery::FinishPrepared(const Outages& outages,
 
 // Recovers the transactions that have waited long enough. Transactions with
 // prepared branches come first, because those branches keep rows locked. The
-// other transactions only have a commit row that is not marked as finished. The
-// time for them is limited, so that they do not delay the next run, which may
-// find more prepared branches.
+// other transactions only have a commit row that is not marked as finished.
+// This method stops recovering them after kTimeForOthers, so that they do not
+// delay the next run, which may find more prepared branches.
 void DatabaseRecovery::RecoverDue(Skip skip) {
   constexpr std::chrono::seconds kTimeForOthers(5);
   constexpr ptrdiff_t kBatch = 160;
@@ -173,10 +185,11 @@ void DatabaseRecovery::Decide(Database* commit_point, std::vector<Job>* jobs) {
 }
 
 // Lists the prepared branches again, and removes from `jobs` the branches that
-// have ended. Decide calls this method for the jobs whose decision it could not
-// determine. If this process was paused after its survey, such a transaction
-// may have ended meanwhile, and its decision may have expired. Its branches
-// must then not be reported as in doubt.
+// are no longer prepared. Decide calls this method for the jobs whose decision
+// it could not determine. This process may have been paused since its survey.
+// During the pause, such a transaction may have ended, and its decision row may
+// have expired. Without the new list, recovery would wrongly report that the
+// transaction's branches still wait for a decision.
 void DatabaseRecovery::DropEndedBranches(const std::vector<Job*>& jobs) {
   if (jobs.empty()) return;
   for (Database* const database : survey_.reached()) {
@@ -270,11 +283,12 @@ void DatabaseRecovery::Finish(const std::string& name, std::vector<Job>* jobs) {
   }
 }
 
-// Marks the commit rows of the successful jobs as finished, and keeps those
-// rows for kLongRetention. The committing process may have crashed before it
-// recorded that these transactions have ended (see commit_spans.h). Recovery
-// would then treat a deleted commit row as an abort. Also, a caller that has
-// lost the reply to its commit may still ask for the outcome.
+// Marks the commit rows of the successful jobs as finished. The rows are kept
+// for kLongRetention, for two reasons. First, the committing process may have
+// crashed before it recorded that these transactions have ended (see
+// commit_spans.h). Without that record, recovery takes a missing commit row for
+// an abort. Second, a caller that has lost the reply to its commit may still
+// ask for the outcome.
 void DatabaseRecovery::MarkFinished(Database* commit_point,
                                     std::vector<Job>* jobs) {
   std::vector<Job*> own;

@@ -4,12 +4,15 @@
 // unfinished, and this process's own transactions in which a step has failed.
 // Any number of processes may run recovery at any time.
 //
+// A *branch* is one database's part of a transaction. One of the databases, the
+// *commit point*, stores the transaction's commit or abort as a *decision row*.
+//
 // One *run* of recovery first takes a Survey, which lists the unfinished
 // transactions. For each transaction that has waited long enough, the run reads
-// the decision from the transaction's commit point (see database.h). It then
-// commits or rolls back the prepared branches. Finally, a ReceiptAudit looks
-// for *lost* branches: branches of commits whose changes a database no longer
-// has.
+// the decision from the commit point. It then commits or rolls back the
+// prepared branches. Finally, the *audit* (see ReceiptAudit) looks for *lost*
+// branches. A branch is lost if its transaction has committed, but its database
+// no longer has its changes.
 //
 // Thread safety: thread-compatible.
 
@@ -67,11 +70,13 @@ class DatabaseRecovery {
   // next Run uses. Returns the number of transactions that it has finished.
   uint64_t FinishPrepared(const Outages& outages, Skip skip) const;
 
-  // survey() returns the survey of the last run. may_delete_rows() tells
-  // whether that run allows decision rows to be deleted. It is false while a
-  // database is down, because a lagging replica may replace that database and
-  // need the latest decisions. It is also false while the audit still needs the
-  // rows. In both cases it becomes true after kExpiryPauseMax.
+  // survey() returns the survey of the last run.
+  //
+  // may_delete_rows() tells whether the last run allows decision rows to be
+  // deleted. It is false while a database is down. A lagging replica may
+  // replace that database, and recovery then needs the rows to finish the
+  // replica's prepared branches. It is also false while the audit has rows left
+  // to check. In both cases it becomes true after kExpiryPauseMax.
   const Survey& survey() const { return survey_; }
   bool may_delete_rows() const { return may_delete_rows_; }
 

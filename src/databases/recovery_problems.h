@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Turns the result of a run of recovery into Problems, which ProblemLog writes
-// to the event log.
+// Turns the status that Databases reports after it has tried to finish
+// interrupted transactions into a list of Problems. ProblemLog writes those
+// Problems to the event log.
 
 #ifndef TRIVET_SRC_DATABASES_RECOVERY_PROBLEMS_H_
 #define TRIVET_SRC_DATABASES_RECOVERY_PROBLEMS_H_

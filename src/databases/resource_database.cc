@@ -1,4 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
+//
+// ResourceDatabase lets a Resource take part in a DatabaseTransaction. The
+// *work* is the string that tells the resource what to change. If a crash
+// interrupts a transaction, *recovery* later finishes it through Finish.
 
 #include "trivet/adapters/databases/resource_database.h"
 
@@ -30,10 +34,10 @@
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 
-// Makes the calls to the resource. A Resource does not allow two calls for the
-// same transaction to overlap, so this class refuses a call while an earlier
-// call for that transaction is running. That can happen because a time-out ends
-// only the wait for a call, not the call itself.
+// Makes the calls to the resource, and waits for their results. A wait can time
+// out while its call goes on. A Resource does not allow two calls for the same
+// transaction to overlap, so this class refuses a call while an earlier call
+// for that transaction is running.
 class ResourceDatabase::Calls : public std::enable_shared_from_this<Calls> {
  public:
   using Pending = internal::PendingResult<absl::StatusOr<Vote>>;

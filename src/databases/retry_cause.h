@@ -35,8 +35,8 @@ inline RetryCause RetryCauseOf(const absl::Status& error) {
                                     : RetryCause::kNone;
 }
 
-// The payload of an error after which a retry may succeed, although the error
-// has no RetryCause.
+// This payload on an error says that a retry may succeed, although no value of
+// RetryCause describes the error.
 inline constexpr char kNoRefusalPayload[] = "trivet/no-refusal";
 
 inline bool MaySucceedLater(const absl::Status& error) {
@@ -45,8 +45,8 @@ inline bool MaySucceedLater(const absl::Status& error) {
 }
 
 // This payload on an error of DatabaseBranch::AwaitPrepare says that the branch
-// is not prepared and never will be. Recovery will therefore never find the
-// branch, so the transaction's abort need not be stored for it.
+// is not prepared and never will be. So the branch leaves nothing that crash
+// recovery would have to roll back.
 inline constexpr char kNotPreparedPayload[] = "trivet/not-prepared";
 
 inline absl::Status NeverPrepared(absl::Status error) {

@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// How the built-in databases store a Database::RowRetention. They delete a row
-// of the decision table a day (kDecisionRetention) after the time in its column
-// `finished`. To keep a row for a shorter or longer time, they set that column
-// to a time in the past or the future.
+// How the built-in databases store a Database::RowRetention, which says how
+// long a transaction's decision row is kept. They delete such a row a day
+// (kDecisionRetention) after the time in its column `finished`. To keep a row
+// for a shorter or longer time, they set that column to a time in the past or
+// the future.
 
 #ifndef TRIVET_SRC_DATABASES_ROW_RETENTION_H_
 #define TRIVET_SRC_DATABASES_ROW_RETENTION_H_
@@ -32,9 +33,10 @@ constexpr int64_t FinishedOffset(
   return (kLongRetention - kDecisionRetention).count();
 }
 
-// The threshold for Database::HasRowOutlivedADay. A row that gets the retention
-// kLong has its `finished` time set FinishedOffset() seconds into the future. A
-// day later, that time is only this many seconds in the future.
+// Database::HasRowOutlivedADay uses this value to tell whether a row has had
+// the retention kLong for over a day. Such a row starts with its `finished`
+// time FinishedOffset() seconds in the future. After a day, that time is only
+// this many seconds in the future.
 inline constexpr int64_t kOffsetAfterADay =
     FinishedOffset() - kDecisionRetention.count();
 

@@ -1,4 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
+//
+// A *marker* is a row of trivet_marker that records one commit of a
+// participant. trivet_tally has a count of the participant's older commits, for
+// each coordinator. In an *audit*, the participant compares both with the
+// coordinator's count of commits, to notice that its database has lost a
+// commit.
 
 #include "src/databases/sql_markers.h"
 
@@ -96,8 +102,8 @@ void SqlMarkers::WriteClock(absl::Time time) {
       {absl::ToUnixSeconds(time)});
 }
 
-// Transaction numbers rise with time, so the primary key finds the oldest
-// markers without an index on their time.
+// The table needs no index on the markers' time. Transaction numbers rise with
+// time, so the primary key already has the oldest markers first.
 bool SqlMarkers::DeleteExpired(absl::Time cutoff) {
   bool has_more = false;
   for (const std::string& coordinator : Coordinators()) {
@@ -201,10 +207,11 @@ void SqlMarkers::AddMarker(TxnNumber number) {
   InsertMarker(number, dialect_.now);
 }
 
-// Adds a marker for a lost commit that an operator has accepted. Such a marker
-// is recognized by its date, which is in the year 9999, so it never expires by
-// itself. DeleteExpired deletes it when a marker with a higher transaction
-// number expires.
+// Adds a marker in place of a lost commit, after an operator has accepted the
+// loss. The marker is dated in the year 9999, by which FindMarker tells it from
+// the markers of real commits. With that date, it never expires by itself.
+// DeleteExpired deletes it when a marker with a higher transaction number
+// expires.
 void SqlMarkers::AddMarkerOfLoss(TxnNumber number) {
   InsertMarker(number, absl::StrCat(dialect_.from_unix, "(253370764800)"));
 }

@@ -1,17 +1,24 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// SqlMarkers: reads and writes the rows by which one participant notices a lost
-// commit, in PostgreSQL or SQLite. The rows are in three tables.
+// SqlMarkers: reads and writes the rows by which a participant of two-phase
+// commit notices that its database has lost a commit, as after a restore. In an
+// *audit*, the participant compares these rows with a coordinator's count of
+// commits. The rows are in three tables, in PostgreSQL or SQLite.
 //
 // trivet_marker has the *markers*. A marker is a row with a transaction's id,
 // which commits together with the participant's changes.
 //
 // trivet_tally has a row for each coordinator. That row has a transaction
-// number, the *horizon*, and the count of the commits below the horizon. Only
-// markers below the horizon may be deleted.
+// number, the *horizon*, and the count of the commits below the horizon. That
+// count replaces the markers below the horizon, so only those markers may be
+// deleted.
 //
-// trivet_term has the epoch of the last *term* in which markers were turned on.
-// A term is the time during which one process serves as the participant.
+// trivet_term shows whether markers were written. A *term* is the time during
+// which one process serves as the participant. Each term has a number, its
+// *epoch*, which is higher than the epoch of the term before. A term writes
+// markers only if it begins with Resource::FenceWithMarkers, rather than
+// Resource::Fence. trivet_term has the epoch of the last term that began with
+// FenceWithMarkers.
 //
 // Thread safety: thread-compatible.
 
@@ -48,7 +55,7 @@ struct SqlDialect {
   // trivet_marker.committed.
   const char* from_unix;
   const char* age;  // The SQL for a marker's age in whole seconds.
-  // Returns the participant's prepared branches.
+  // Returns the transactions that the participant has prepared.
   std::function<std::vector<TxnId>(SqlSession&)> list_branches;
 };
 
@@ -63,15 +70,20 @@ class TRIVET_EXPORT SqlMarkers final : public MarkerTables,
         participant_(dialect->literal(participant)) {}
 
   // Records that the participant writes markers in the term with `epoch`.
-  // `previous` is the epoch of the participant's previous term. If that term
-  // wrote no markers, `waivers` tells which transactions audits must skip; see
-  // Resource::FenceWithMarkers. Returns kDataLoss if an earlier audit has found
-  // a loss that still exists, and otherwise OK.
+  // `previous` is the epoch of the participant's previous term.
+  //
+  // If the previous term wrote no markers, its commits would look lost, so
+  // audits must skip them. For each id in `waivers`, audits then skip the
+  // transactions that have the same coordinator and a lower number.
+  //
+  // Returns kDataLoss if an earlier audit has found a lost commit that is still
+  // missing, and otherwise OK.
   absl::Status BeginTerm(Epoch previous, Epoch epoch,
                          const std::vector<TxnId>& waivers);
 
-  // These methods read and write the time that ExpiryClock stores in
-  // trivet_term for the next process.
+  // ExpiryClock is the clock by which markers expire. It uses these methods to
+  // store its time in trivet_term, so that the next process can continue from
+  // that time.
   std::optional<absl::Time> ReadClock();
   void WriteClock(absl::Time time);
 

@@ -28,8 +28,9 @@ namespace internal {
 template <typename T>
 using ResourceDone = absl::AnyInvocable<void(T) &&>;
 
-// Expired request keys and markers (see sql_markers.h) are deleted in batches
-// of this size, so that branches can run between the batches.
+// A resource deletes its expired request keys and markers in batches of this
+// size, so that branches can run between the batches. A *marker* is a row that
+// records a branch's commit; see sql_markers.h.
 inline constexpr int kKeysPerSweep = 1000;
 
 inline absl::Status CheckKeyRetention(absl::Duration retention) {
@@ -51,7 +52,8 @@ inline Vote VoteRetry(const absl::Status& why) {
   return {Vote::kNo, std::string(why.message())};
 }
 
-// The vote after the user's function has failed; see SqlWork.
+// The vote after the user's function that runs the branch's SQL has failed; see
+// SqlWork. The vote is a refusal unless the error may be temporary.
 inline Vote VoteNo(const absl::Status& why) {
   Vote vote = VoteRetry(why);
   vote.is_refusal = !absl::IsUnavailable(why) && !absl::IsAborted(why) &&
@@ -101,9 +103,9 @@ inline Vote VoteAborted() {
   return VoteAgainst(Vote::kConflict, "the transaction has aborted");
 }
 
-// The vote for a request whose request key has already committed. If the work
-// is the same as in that commit, the vote carries that commit's `result`.
-// Otherwise the vote is a refusal.
+// The vote for a request whose request key has already committed. If the
+// request asks for the same changes as the committed request (`is_same_work`),
+// the vote repeats that request's `result`. Otherwise the vote is a refusal.
 inline Vote VoteRepeated(bool is_same_work, std::string result) {
   if (is_same_work) return VoteWith(Vote::kReadOnly, std::move(result));
   return VoteNo(absl::AlreadyExistsError(Resource::kOtherWork));
@@ -125,15 +127,16 @@ inline absl::Status NotMarking() {
   return absl::FailedPreconditionError("Audit needs FenceWithMarkers first");
 }
 
-// A resource in a DatabaseTransaction has no participant, so the resource
-// stores this text in place of a participant's name.
+// A resource stores the name of the Participant that uses it. In a
+// DatabaseTransaction, a ResourceDatabase uses the resource instead of a
+// Participant. The resource then stores this text as the name.
 inline std::string ParticipantOf(const std::string& database) {
   return "the ResourceDatabase " + database;
 }
-// The fixed epoch of a resource in a DatabaseTransaction. A participant raises
-// its resource's epoch to lock out earlier processes. That is not needed here,
-// because all processes take each transaction's decision from the same database
-// row.
+// A resource stores a number, its *epoch*. A Participant raises the epoch when
+// it starts, to lock out earlier processes. In a DatabaseTransaction, the epoch
+// always has this value. No process needs to be locked out there, because all
+// processes read a transaction's decision from the same database row.
 inline constexpr Epoch kDatabaseEpoch = 1;
 
 }  // namespace internal

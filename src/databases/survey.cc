@@ -1,4 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
+//
+// A survey lists the transactions that *recovery* must finish, because a crash
+// or an outage has interrupted them. A *branch* is one database's part of a
+// transaction. A committed transaction has a *commit row* in the *decision
+// table* of one of its databases. The row is marked as finished once all
+// branches have committed.
+//
+// A *scan* reads each database's prepared branches and unfinished commit rows.
+// A *sighting* is what a scan has seen of one transaction. A transaction is
+// *due* once it has waited so long that recovery should finish it.
 
 #include "src/databases/survey.h"
 
@@ -30,14 +40,14 @@ absl::Status Survey::Take(RecoveryTime now, const Outages& outages) {
       std::all_of(sightings_.begin(), sightings_.end(),
                   [](const auto& entry) { return entry.second.is_due; }))
     return status;
-  // A commit row becomes due once two scans have seen it, normally in two runs
-  // of recovery. A short-lived process gets no second run, so its first survey
-  // scans twice.
+  // A transaction becomes due once two scans have seen its commit row.
+  // Normally, each call of Take scans once. But a short-lived process calls
+  // Take only once, so the first call scans twice.
   //
-  // These two scans follow each other at once, so the process that wrote a row
-  // may still be committing the transaction's branches. It is safe to finish
-  // such a commit only if none of its branches is still prepared. The loop
-  // below keeps the second scan from making any other row due.
+  // The second scan follows at once, so a live process may still be committing
+  // the branches of a row that both scans see. Recovery must leave such a
+  // commit alone. So the loop below lets a row make its transaction due only if
+  // none of the row's branches is still prepared.
   status = Scan(now, outages);
   for (auto& [id, sighting] : sightings_) {
     if (sighting.prepared.empty() && !HasNoBranchLeft(id, sighting))
@@ -70,8 +80,8 @@ absl::Status Survey::Scan(RecoveryTime now, const Outages& outages) {
                                     ? outages.at(database)
                                     : ScanBranches(database);
     // If listing the branches has only timed out on a lock, the database still
-    // counts as reached. Recovery can finish its branches with the receipts in
-    // the commit rows.
+    // counts as reached. Recovery can still commit that database's branches,
+    // because the commit rows name them too.
     if (listed.ok() || RetryCauseOf(listed) == RetryCause::kLockTimeout) {
       reached_.push_back(database);
       status.Update(ScanRows(database));
@@ -98,9 +108,10 @@ absl::Status Survey::ScanBranches(Database* database) {
     // Skip a branch that does not belong to a DatabaseTransaction.
     if (CommitPointOf(branch.id).empty()) continue;
     listed.insert(branch.id);
-    // Skip a branch that is younger than `patience_`. A negative age means that
-    // the server's clock was set back. Its absolute value is compared, so that
-    // a large jump of that clock does not delay the branch's recovery.
+    // Skip a branch that was prepared less than `patience_` ago, because its
+    // own process may still finish it. The age is negative if the server's
+    // clock was set back. Use the age's absolute value, so that a large jump of
+    // that clock does not delay the branch's recovery.
     const absl::Duration age = branch.age.value_or(patience_);
     if (absl::AbsDuration(age) < patience_) {
       next_due_ = std::min(next_due_, patience_ - age);

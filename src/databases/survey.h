@@ -3,10 +3,14 @@
 // Survey: lists the unfinished transactions in all databases, for recovery. It
 // writes nothing.
 //
-// A *scan* reads each database's prepared branches, and the commit rows in its
-// decision table that are not marked as finished. A transaction is *due* once
-// recovery should finish it: one of its branches has been prepared for
-// `patience`, or two scans have seen its commit row.
+// A *branch* is one database's part of a transaction. A committed transaction
+// has a *commit row* in the *decision table* of one of its databases. That row
+// is marked as finished once all branches have committed.
+//
+// A *scan* reads each database's prepared branches and unfinished commit rows.
+// A transaction is *due* once recovery should finish it. That is the case if
+// one of its branches has been prepared for the duration `patience`, or if two
+// scans have seen its unfinished commit row.
 //
 // Thread safety: thread-compatible.
 
@@ -43,16 +47,17 @@ struct Sighting {
   Receipts prepared;
   // The id of the database that has the transaction's unfinished commit row.
   std::string row_in;
-  // That commit row's list of branches and receipts; see decision_format.h.
+  // The list of the transaction's branches, as stored in its commit row; see
+  // decision_format.h.
   std::string parts;
   bool is_due = false;
-  // The databases that have lost their branch of this commit, each by its id
-  // and with the error that shows the loss. The entries are carried over to the
-  // next survey, because the evidence of a loss may disappear from the
-  // database.
+  // The databases that have lost their branch of this commit, as in a fail-over
+  // to a lagging replica. Maps each database's id to the error that shows the
+  // loss. The next scan keeps these entries, because the database may later be
+  // unable to show the loss.
   std::map<std::string, absl::Status> lost;
   // The ids of the databases in `lost` whose loss is already recorded in a row
-  // of the decision table; see LossRow. Recovery fills this set in each run.
+  // of the decision table; see LossRow. Recovery fills this set, not Survey.
   std::set<std::string> stored_losses;
 };
 
@@ -99,7 +104,8 @@ class Survey {
   const absl::Duration patience_;
   bool is_first_ = true;
   RecoveryTime time_;
-  // The sightings of earlier scans, with their ages as of `time_`.
+  // The sightings of earlier scans. Their ages are as of `time_`, which is the
+  // time of the latest scan.
   std::map<TxnId, Sighting> previous_;
   std::set<const Database*> once_readable_;
 
