@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // ElectedCoordinator::Start and ElectedParticipant::Start, which take a store's
-// URL. They are in a file of their own, because a program that uses them links
-// the adapters of all stores.
+// URL. A program that uses them links the adapters of all stores. They are in a
+// file of their own, so that other programs need not link those adapters.
 
 #include <filesystem>
 #include <functional>

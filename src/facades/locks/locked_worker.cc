@@ -1,4 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
+//
+// LockedWorker's thread waits for a lock, and runs the user's function while it
+// holds the lock. When the function returns, the thread releases the lock,
+// pauses, and starts over.
 
 #include <atomic>
 #include <functional>
@@ -75,7 +79,8 @@ class LockedWorker::Impl : public internal::ForkGuard {
   // How often a waiting worker updates status() with the reason for the wait.
   static constexpr absl::Duration kStatusInterval = absl::Seconds(5);
 
-  // Returns null if the worker is stopping.
+  // Returns a new StopState, through which the next run of the user's function
+  // can be asked to stop. Returns null if the worker is stopping.
   std::shared_ptr<internal::StopState> NextAttempt() {
     const internal::MutexLock guard(&mu_);
     if (stopping_) return nullptr;

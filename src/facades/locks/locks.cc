@@ -1,4 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
+//
+// Locks and HeldLock. The *work* is the user's function that runs under a
+// lock's lease. A StopState tells the work when to stop: when the lease is lost
+// or about to expire, or when the Locks shut down. A *job* is work that
+// RunOncePer or RunAtMostEvery runs. Its success or failure is recorded in the
+// store.
 
 #include "trivet/adapters/backends/locks.h"
 
@@ -80,8 +86,8 @@ struct Locks::Impl : internal::ForkGuard {
   // Runs a blocking call. The destructor of Locks waits for the call to return.
   template <typename Call>
   auto Run(Call call) -> decltype(call()) {
-    // In a forked child, skip the bookkeeping below and make the call directly.
-    // LockClient detects the fork, and fails the call.
+    // In a forked child, do not use `shutdown` and `calls`, but make the call
+    // directly. The call then fails, because LockClient detects the fork.
     if (IsForked()) return call();
     if (shutdown.requested() || !calls.Enter())
       return absl::CancelledError("the Locks are shutting down");
@@ -262,8 +268,9 @@ std::optional<absl::Status> Locks::RunNested(std::string_view lock,
   if (outer == nullptr ||
       (!is_shared && outer->mode() == RunningWork::Mode::kShared))
     return std::nullopt;
-  // The nested work gets its own StopState, so that its OnStop callbacks cannot
-  // run after it has returned.
+  // This work is nested in other work that already holds the lock. It gets its
+  // own StopState, so that its OnStop callbacks cannot run after it has
+  // returned.
   const auto stop = std::make_shared<internal::StopState>(executor());
   stop->AttachInside(&outer->stop());
   const absl::Cleanup detach = [&] { stop->Detach(); };
@@ -290,10 +297,11 @@ absl::Status Locks::RunWork(const Lease& lease, internal::StopState& stop,
     return absl::AbortedError(
         absl::StrCat("the work lost its lease: ", held.message()));
   }
-  // Locks::RequestStop sets the shutdown flag at once, but reaches `stop`
-  // through another thread, which may not have run yet. So a job with
-  // OnceOptions::until_success checks the flag too. Otherwise work that has
-  // returned early for the shutdown could be recorded as done.
+  // Work that was asked to stop may have returned early, so it fails here.
+  // Locks::RequestStop sets `impl_->shutdown` at once, but another thread
+  // passes the request on to `stop`, and may not have run yet. So a job with
+  // OnceOptions::until_success checks both. Otherwise a job that has returned
+  // early for the shutdown could be recorded as done.
   if (stop.requested() ||
       (until_success == true && impl_->shutdown.requested()))
     return StoppedError(lease, stop);
@@ -304,9 +312,9 @@ absl::Status Locks::RunWithLease(Lease lease, internal::StopState& stop,
                                  Work work, std::optional<bool> until_success) {
   const LeaseOptions& timing = impl_->options.client.lease;
   // The second argument is the margin: how long before the lease's end the work
-  // is asked to stop. A store may grant a lease for less than the ttl, and the
-  // full margin could then stop the work at once. So the margin is limited to
-  // half the lease's remaining time.
+  // is asked to stop. A store may grant a shorter lease than was asked for, and
+  // the configured margin could then stop the work at once. So the margin is
+  // limited to half the lease's remaining time.
   stop.Attach(&lease, std::min(internal::StopMarginFor(
                                    timing.ttl, impl_->options.stop_before),
                                lease.ValidFor() / 2));

@@ -1,10 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Each live process holds a numbered lock, called its slot; see ProcessSlots. A
-// thread polls the set of held slots, and computes from that set which
-// partitions this process should own. It runs one LockedWorker for each of
-// those partitions. The worker takes the partition's lock, and calls the user's
-// function, the work.
+// Partitions divides numbered pieces of work, the *partitions*, among the live
+// processes. Each partition has a lock, whose lease expires after the *ttl*
+// unless it is renewed.
+//
+// Each live process also holds a numbered lock, called its slot; see
+// ProcessSlots. A thread polls the set of held slots, and computes from that
+// set which partitions this process should own. It runs one LockedWorker for
+// each of those partitions. The worker takes the partition's lock, and calls
+// the user's function, the work.
 
 #include "trivet/adapters/backends/partitions.h"
 
@@ -198,9 +202,9 @@ class Partitions::Impl : public internal::ForkGuard {
     }
   }
 
-  // Reads the partitions' leases regularly, which is needed on stores without a
-  // clock. On such a store, this process treats a lease as expired only after
-  // it has seen the lease unchanged for a ttl.
+  // Reads the partitions' leases regularly. That is needed if the store has no
+  // clock by which it expires leases. This process then treats a lease as
+  // expired only after it has seen the lease unchanged for a ttl.
   //
   // Without these reads, a killed process's partitions would have no owner for
   // two ttls. This process would first wait a ttl for the killed process's slot

@@ -1,4 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
+//
+// The class Partitions divides a number of *partitions* of work among the live
+// processes. ProcessSlots finds those processes.
+//
+// Each process holds a lease on a numbered lock, its *slot*. The lease expires
+// after the *ttl* unless it is renewed. The lease's owner field has the
+// process's *label*, which states the process's name and its number of
+// partitions. Poll is called regularly. It reads which slots are held, and
+// takes a slot if this process has none.
 
 #include "src/facades/locks/process_slots.h"
 
@@ -55,10 +64,10 @@ constexpr absl::Duration kSlotReleaseTimeout = absl::Seconds(2);
 // most of the slots.
 constexpr absl::Duration kProbation = absl::Milliseconds(1500);
 
-// If no process has a slot, the pause that StayAway has begun is shortened to
-// this time. The time is longer than the interval between calls of Poll. Every
-// pausing process therefore sees that all slots are free before any slot is
-// taken again.
+// StayAway makes a process pause, during which it takes no slot. If no process
+// has a slot, the pause is shortened to this time. This time is longer than the
+// interval between calls of Poll. So every pausing process sees that all slots
+// are free before any process takes a slot again.
 constexpr absl::Duration kTimeToSeeNoProcess = absl::Seconds(1);
 
 template <typename T, typename Start>
@@ -155,10 +164,10 @@ absl::Status ProcessSlots::Poll() {
   if (!lease_.has_value()) {
     view_ = {};
   } else if (live_.count(slot_) > 0) {
-    // Update the view only if the store shows this process's own slot as held.
-    // This process has a valid lease, so a missing slot means that the store
-    // has lost its leases. The other processes would then seem dead although
-    // they are alive.
+    // Update `view_`, the published set of live processes, only if the store
+    // shows this process's own slot as held. This process has a valid lease, so
+    // a missing slot means that the store has lost its leases. The other
+    // processes would then seem dead although they are alive.
     view_ = {live_, slot_};
   }
   return absl::OkStatus();
@@ -198,10 +207,11 @@ absl::Status ProcessSlots::ReleaseLostSlot() {
 
 absl::Status ProcessSlots::Read() {
   const MonotonicTime now = locks_.executor()->Now();
-  // If this read fails, the next read must cover all slots, because other
-  // processes may take any slot while this process cannot read the store. So
-  // make a read of all slots due now. After a successful read, the end of this
-  // method corrects `read_all_at_`.
+  // Most reads cover only the first `window_` slots. The next read of all slots
+  // is due at `read_all_at_`. If this read fails, the next read must cover all
+  // slots, because other processes may take any slot in the meantime. So set
+  // `read_all_at_` to now. If this read succeeds, the end of this method
+  // corrects that time.
   const MonotonicTime due = std::exchange(read_all_at_, now);
   const bool reads_all = due <= now;
   const absl::StatusOr<std::set<int>> held =
@@ -247,9 +257,10 @@ absl::Status ProcessSlots::Read() {
 // releasing it at once. An expired lease that stays in the store can count as
 // held for another ttl.
 //
-// There are two such cases. On a store without a clock, each new process must
-// watch the lease for a ttl before it knows that the lease has expired. On
-// PostgreSQL, each restart of the server gives the lease a new ttl.
+// That happens in two cases. If the store has no clock to expire leases, each
+// new process must see the lease unchanged for a ttl before it treats the lease
+// as expired. On PostgreSQL, each restart of the server gives the lease a new
+// ttl.
 void ProcessSlots::Erase(int slot) const {
   eraser_->TryLock(absl::StrCat(prefix_, slot)).IgnoreError();
 }
@@ -288,9 +299,9 @@ absl::StatusOr<std::map<int, std::string>> ProcessSlots::LabelsOf(
 }
 
 absl::Status ProcessSlots::Join() {
-  // A process whose work keeps failing stays away from the slots for a while;
-  // see StayAway. If no process has a slot, the failures probably had a common
-  // cause, and some processes may have recovered. So each process ends its
+  // A process whose work keeps failing gives up its slot and pauses; see
+  // StayAway. If no process has a slot, all processes have probably failed for
+  // a common cause, which may have passed by now. So each process then ends its
   // pause early.
   if (live_.empty()) {
     away_until_ =
@@ -323,9 +334,9 @@ bool ProcessSlots::MustWaitToJoin() const {
   const MonotonicTime now = locks_.executor()->Now();
   if (now < away_until_) return true;
   if (live_.empty()) return false;
-  // Wait until the slot of the dead process that this process replaces has
-  // expired. A program in a crash loop then holds one slot, instead of one for
-  // each start.
+  // If this process is the restart of a dead process, wait until the dead
+  // process's slot has expired. A program in a crash loop then holds one slot,
+  // instead of one for each start.
   if (!predecessors_.empty() && now < started_ + ttl_) return true;
   // A new process waits for kProbation, unless another process has just left.
   // The partitions of the departed process need an owner at once.

@@ -1,4 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
+//
+// StopState decides when the *work*, a user's function that runs under a lease,
+// must stop. The work learns of that by calling Poll or WaitFor, or through a
+// callback that it passes to OnStop.
 
 #include "src/facades/locks/stop_state.h"
 

@@ -1,4 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
+//
+// A Node runs *roles* on one executor and one gRPC transport. A role is a
+// coordinator or a participant of two-phase commit, and has a name and a log.
 
 #include "trivet/adapters/node/node.h"
 
@@ -54,9 +57,9 @@ absl::StatusOr<std::unique_ptr<FileLogStore>> OpenRoleLog(
                                    "create_logs", options.logs);
 }
 
-// A coordinator or a participant. Other threads may keep this object after
-// Node::Remove, so they may use the role only between `gate_.Enter()` and
-// `gate_.Leave()`.
+// Owns one role. Other threads may still hold this object after Node::Remove
+// has destroyed the role. So they may use the role only between `gate_.Enter()`
+// and `gate_.Leave()`. Enter fails once the destruction has begun.
 class NodeRole : public std::enable_shared_from_this<NodeRole> {
  public:
   // Returns the role's health, or OK once the role's removal has begun.
@@ -133,9 +136,9 @@ class Node::Impl : public internal::ForkGuard {
         executor_(std::move(executor)),
         transport_(std::move(transport)) {}
 
-  // Adds the role `name`, which `open` creates from a log. `open` gets `log`,
-  // or the role's file log if `log` is null. `member` is the field of NodeRole
-  // that will own the role.
+  // Adds the role `name`. The function `open` creates the role from a log. It
+  // gets `log`, or a log in NodeOptions::directory if `log` is null. `member`
+  // is the field of NodeRole that will own the role.
   template <typename Role, typename OpenRole>
   absl::StatusOr<Role*> Add(const std::string& name, LogStore* log,
                             std::unique_ptr<Role> NodeRole::*member,
@@ -167,9 +170,9 @@ class Node::Impl : public internal::ForkGuard {
   }
 
   // The role stays in `roles_` until it is destroyed, so that Add and Remove on
-  // other threads can wait for the destruction. The mutex is not held
-  // meanwhile, because the role's destructor waits for user code. That code may
-  // call Node::Health, which needs the mutex.
+  // other threads can wait for the destruction. `mu_` is not held during the
+  // destruction, because the role's destructor waits for user code. That code
+  // may call Node::Health, which needs `mu_`.
   void Remove(const std::string& name) {
     std::shared_ptr<NodeRole> role;
     {

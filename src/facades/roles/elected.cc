@@ -1,4 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
+//
+// ElectedCoordinator and ElectedParticipant. A *role* is a coordinator or a
+// participant of two-phase commit. Each process that starts a role is a
+// *candidate*, and one candidate at a time is elected to *serve* the role.
+//
+// A *term* is one period in which a candidate serves. Each term opens a new
+// Coordinator or Participant on the role's log.
 
 #include "trivet/adapters/elected/elected.h"
 
@@ -67,8 +74,9 @@ absl::StatusOr<internal::RoleStore> FindNoStore(const ElectedOptions& options) {
       "ElectedOptions.store; elect with ElectedOptions.locks, or call Start");
 }
 
-// Returns a text that says, for each participant of `branches` that does not
-// serve, why it does not. Only participants in this process are covered.
+// Returns a text for an error message. The text names each participant of
+// `branches` that does not serve, with the reason. It covers only the
+// participants that have a candidate in this process.
 std::string SiblingsThatDoNotServe(const Transport* transport,
                                    const std::vector<Branch>& branches) {
   std::string causes;
@@ -129,7 +137,8 @@ class ElectedRole::Impl : public internal::ForkGuard {
         election_(name_, std::move(options), std::move(store), events,
                   network_.executor) {}
 
-  // `open` creates the role on its log. For a coordinator, `resource` is null.
+  // Starts to compete for the role. At the start of each term, `open` creates
+  // the Coordinator or Participant. For a coordinator, `resource` is null.
   template <typename Role>
   absl::Status Start(Resource* resource,
                      typename internal::TermsOf<Role>::Open open) {
@@ -188,10 +197,11 @@ class ElectedRole::Impl : public internal::ForkGuard {
   void TakeRequests(absl::Duration prepare_timeout);
   internal::Requests& requests() { return *requests_; }
 
-  // These methods let a coordinator serve the calls of CoordinatorClients. Call
-  // RouteCalls after Start: it makes the transport deliver the calls to
-  // ServeCall. Call OpenDesk before each term: it creates the CallDesk that
-  // runs the calls on that term's coordinator.
+  // These methods let a coordinator answer the calls of CoordinatorClients.
+  // RouteCalls makes the transport deliver those calls to ServeCall, and must
+  // be called after Start. OpenDesk must be called at the start of each term.
+  // It creates a CallDesk, which passes the clients' calls to that term's
+  // Coordinator.
   void RouteCalls();
   void OpenDesk(const Coordinator& role);
   void ServeCall(const std::string& caller, std::string_view call,
@@ -205,8 +215,8 @@ class ElectedRole::Impl : public internal::ForkGuard {
   }
 
   // Stops the role. On a thread of the executor, this method gives up after
-  // `patience`. The caller may be inside one of the term's callbacks, and the
-  // term cannot end until that callback returns.
+  // `patience`. Waiting longer could deadlock: the caller may be inside one of
+  // the term's callbacks, and the term cannot end until that callback returns.
   bool Stop(absl::Duration patience) {
     if (IsForked()) return false;
     if (!election_.HasStopped() && !network_.executor->MayBlock()) {
@@ -264,8 +274,9 @@ class ElectedRole::Impl : public internal::ForkGuard {
   internal::Election election_;
   internal::CallIntake intake_{name_, &election_};
   // The transport may deliver a CoordinatorClient's call after this object is
-  // destroyed. So the handler from RouteCalls uses this object only if it can
-  // enter this gate.
+  // destroyed. So the handler that RouteCalls registers uses this object only
+  // while `routed_` is open. Close closes `routed_`, and waits for the running
+  // handlers.
   const std::shared_ptr<internal::CallGate> routed_ =
       std::make_shared<internal::CallGate>();
   std::optional<internal::Sibling> sibling_;

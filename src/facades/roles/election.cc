@@ -1,4 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
+//
+// A *role* is a coordinator or a participant of two-phase commit, and has a log
+// in a store. Election competes for a role on behalf of one process, the
+// *candidate*. The candidates compete for a lease, or else for the file lock of
+// the log.
+//
+// The winner calls Attempt, which opens the log and runs a *term*: one period
+// of serving the role. A candidate that waits for its turn is a *standby*.
 
 #include "src/facades/roles/election.h"
 
@@ -39,10 +47,10 @@ absl::Status Opening() {
   return absl::UnavailableError("it is opening its log");
 }
 
-// Returns the status that Requests gets while this candidate has no term.
-// Requests would report the status's message as the cause of a time-out. The
-// message is empty, because such a time-out gets a more exact cause from
-// Health.
+// Returns the status that `requests_` gets while this candidate has no term.
+// `requests_` runs the callers' transactions. If one of them times out,
+// `requests_` reports this status's message as the cause. The message is empty,
+// because Election::Health supplies a more exact cause.
 absl::Status NoTerm() { return absl::UnavailableError(""); }
 
 absl::Status SendTo(const std::string& leader) {
@@ -76,10 +84,14 @@ absl::Status Election::CheckMayShare() {
   return fenced;
 }
 
-// CheckMayShare does nothing unless the log is known to be shared, so it is
-// called both before and after the log is opened. A store's URL shows in
-// advance whether the log is shared. A log from ElectedOptions::open_log shows
-// this only once it is open.
+// Checks that the log exists and is safe to use. Creates the log if `create` is
+// true.
+//
+// A log is *shared* if several processes can have it open at once.
+// CheckMayShare checks that the role can use a shared log safely, and does
+// nothing until the log is known to be shared. A store's URL shows that before
+// the log is opened, but a log from ElectedOptions::open_log shows it only
+// afterwards. So CheckMayShare is called at both times.
 absl::Status Election::SetUpLog(bool create) {
   if (absl::Status unfit = CheckMayShare(); !unfit.ok()) return unfit;
   const absl::Status status = log().Open(name_, create).status();
@@ -90,8 +102,8 @@ absl::Status Election::SetUpLog(bool create) {
 
 absl::Status Election::Start(Term term, Check check, Check check_fence) {
   check_fence_ = std::move(check_fence);
-  // The log is created only at the start. Later calls of Attempt only open the
-  // log, so that a lost log is not replaced with an empty one.
+  // Only this call may create the log. Attempt only opens the log, so that a
+  // lost log is not replaced with an empty one.
   absl::Status found = SetUpLog(options_.create);
   const bool may_pass =
       !options_.create && absl::IsUnavailable(found) && !IsPermanent(found);
@@ -223,8 +235,8 @@ absl::Status Election::Attempt(const HeldLock* lease) {
   absl::Status status = log.ok() ? term_(*log, lease) : log.status();
   no_check.unlock();
   // kDataLoss means that this candidate's log or data is lost, outdated or a
-  // copy. Another attempt cannot succeed, and would only keep the lease from
-  // the candidates that have the right log and data.
+  // copy. So stop competing for good. Another attempt cannot succeed, and would
+  // only keep the lease from the candidates that have the right log and data.
   if (absl::IsDataLoss(status)) End(status);
   const MutexLock lock(&mu_);
   is_elected_ = is_attempting_ = false;
@@ -236,8 +248,8 @@ absl::Status Election::Attempt(const HeldLock* lease) {
 }
 
 void Election::End(const absl::Status& why) {
-  // Log the stop before setting `end_`, because the application may exit as
-  // soon as Health returns `why`.
+  // Write the event that reports the data loss before setting `end_`. Once
+  // `end_` is set, Health returns `why`, and the application may exit at once.
   if (absl::IsDataLoss(why) && !absl::IsDataLoss(Health()))
     events_->NoteStop(why);
   {
@@ -321,9 +333,9 @@ void Election::AddProblem(std::vector<Problem>* problems) const {
   const MutexLock lock(&mu_);
   const absl::Status obstacle = Obstacle();
   if (obstacle.ok()) return;
-  // A problem is logged only after it has lasted for a grace period. Even a
-  // healthy role needs many round trips to open, so a role that is opening gets
-  // a longer grace period.
+  // The event log reports a problem only after it has lasted for a grace
+  // period. Even a healthy role needs many round trips to open its log, so a
+  // role that is opening gets a longer grace period, `lease_ttl`.
   const bool is_opening = is_attempting_ && !is_serving_;
   problems->push_back({"not_serving", "it cannot serve: " + TextOf(obstacle),
                        "", is_opening ? options_.lease_ttl : kProblemPoll,
@@ -336,9 +348,10 @@ bool Election::Sleep(absl::Duration duration) const {
                                duration);
 }
 
-// `worker_` waits for the lease, and its status reports the errors of that
-// wait. While `worker_` holds the lease and runs Attempt, its status is always
-// OK, so this method uses `last_error_` instead.
+// Returns why this candidate cannot serve, or OK if it serves or is a healthy
+// standby. While `worker_` waits for the lease, its status has the errors of
+// that wait. While `worker_` holds the lease, its status is always OK, so this
+// method then uses `last_error_`.
 absl::Status Election::Obstacle() const {
   if (is_serving_) return trouble_;
   absl::Status obstacle =

@@ -1,4 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
+//
+// The *home* of a coordinator or participant is the stored location of its log
+// and, for a participant, of its data. A process compares the home with the
+// locations that it uses, to notice that it was started on a copy, such as a
+// restored backup.
 
 #include "src/facades/roles/home.h"
 
@@ -28,9 +33,9 @@ namespace internal {
 namespace {
 
 // `path` is the stored location of a log or of data, and `now` is the current
-// location. Returns true if `path` is a file path, and that file is gone or is
-// the same file as `now`. In both cases the file was moved or mounted
-// elsewhere, so `now` is not a copy.
+// location. Returns true if `path` is a file path, and the file was only moved
+// or mounted elsewhere, so that `now` is not a copy. That is the case if `path`
+// no longer exists, or names the same file as `now`.
 bool HasNoOriginal(const std::string& path, const std::string& now) {
   std::error_code error;
   return absl::StartsWith(path, "/") &&
@@ -73,9 +78,9 @@ absl::StatusOr<HomeLog> HomeLog::Check(
   const auto home = epoch.ok() ? DecodeHome(last) : epoch.status();
   if (!home.ok()) return home.status();
   absl::Status status = CheckPlace("log", home->log, here.log, moved_to);
-  // A copy of the data has the same id as the original, so the location is
-  // compared only if the ids match. Data with a different id is unrelated data,
-  // and Participant::Open refuses it.
+  // A participant's data stores an id, which a copy shares with the original.
+  // So look for a copy only if the ids match. Data with a different id is
+  // unrelated data, which Participant::Open refuses later.
   const absl::Status data =
       home->data_id == here.data_id
           ? CheckPlace("data", home->data, here.data, moved_to)

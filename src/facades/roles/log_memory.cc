@@ -1,4 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
+//
+// LogMemory remembers the last durable record that this process has seen in a
+// coordinator's log. If the log later lacks that record, the log is *outdated*:
+// it was reverted to an earlier state, for example from a backup.
+//
+// Each process that becomes the log's writer gets a higher *epoch*. A
+// transaction number consists of that epoch and a sequence number.
 
 #include "src/facades/roles/log_memory.h"
 
@@ -25,7 +32,7 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
-// Looks for one record while a log is read.
+// Looks for one record, the *wanted* record, while a log is read.
 class LogMemory::Search {
  public:
   explicit Search(Record wanted) : wanted_(std::move(wanted)) {}
@@ -40,8 +47,9 @@ class LogMemory::Search {
   // log's start counts as present.
   bool HasFailed() const { return differs_ || last_.index < wanted_.index; }
 
-  // Returns the transaction number that is reported as missing from an outdated
-  // log. It is above every number that was issued in the wanted record's epoch.
+  // Returns the transaction number for the error about an outdated log, which
+  // says that the log ends before this number. The number is above every number
+  // that was issued in the wanted record's epoch.
   TxnNumber bound() const { return {wanted_.epoch + 1, 1}; }
   const Record& last() const { return last_; }
 
@@ -70,8 +78,9 @@ class LogMemory::WatchedLog final : public LogStoreWrapper {
       memory_->Remember({*epoch, search.last().index, search.last().bytes});
       return epoch;
     }
-    // An empty log need not be marked as outdated. A coordinator that opens an
-    // empty log gives it a new log id. Participants can therefore tell its
+    // Mark the log as outdated, so that other processes refuse it too. An empty
+    // log needs no mark, because a coordinator that opens an empty log gives it
+    // a new log id. By that id, participants can tell the new log's
     // transactions from those of the lost log.
     if (search.last().index != 0) {
       absl::Status marked = MarkOutdated(*epoch, search.bound());

@@ -40,7 +40,8 @@ void RoleEvents::PollAfter(absl::Duration delay) {
     if (const auto problems = self->find_()) {
       const PlainLock lock(&self->mu_);
       self->log_.Update(self->executor_->Now(), *problems);
-      // A healthy role polls less often, so that it rarely wakes its process.
+      // Poll less often while there are no problems, so that the timer rarely
+      // wakes an idle process.
       self->PollAfter(problems->empty() ? 3 * kProblemPoll : kProblemPoll);
     }
     self->gate_.Leave();

@@ -1,4 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
+//
+// A *candidate* competes with other processes to serve as a named coordinator
+// or participant. It is a *standby* while another candidate is elected. Each
+// candidate that uses an InProcessTransport has a Sibling in a process-wide
+// list, so that these candidates can see each other's state.
 
 #include "src/facades/roles/siblings.h"
 
@@ -61,7 +66,9 @@ absl::Status Sibling::CheckCoordinatorIsHere(const Transport* transport) {
   SiblingList& list = ThisProcessesSiblings();
   const std::lock_guard lock(list.mu);
   const Sibling* first = nullptr;
-  // Whether all candidates with the name of `first` are standbys.
+  // The loop sets `first` to the coordinator whose name sorts first.
+  // `stands_by` tells whether all of this process's candidates for that
+  // coordinator are standbys.
   bool stands_by = false;
   for (const Sibling* one : list.all) {
     if (one->transport_ != transport || !one->is_coordinator_ ||

@@ -175,7 +175,7 @@ absl::StatusOr<StoreUrl> ParseBackendUrl(std::string_view text) {
     const std::string_view authority = TakeUntil(&text, "/?");
     // An '@' after the apparent host suggests a password with an unescaped '/'
     // or '?'. Parts of that password would be parsed as the host or as options,
-    // and later errors would show them.
+    // and later errors would show those parts. So refuse such a URL here.
     if (!authority.empty() && text.find('@') != text.npos) {
       return UrlError(
           "has an '@' after its server; write it as %40, or in a password "

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The table of built-in stores, with one row for each. No other file knows
-// which stores this build has.
+// The table of built-in stores, with one row for each. A row has the store's
+// URL schemes, and the functions that open the store from a URL. No other file
+// knows which stores this build has.
 
 #include <memory>
 #include <string>
@@ -78,8 +79,8 @@ Store SqliteRow() {
 }
 
 // A file: URL names a folder for the logs of elected coordinators and
-// participants. This store has no locks to open. The processes that compete in
-// an election take the file lock of the log instead.
+// participants. This store offers no locks, so the row has no `open_locks`. The
+// processes that compete in an election take the file lock of the log instead.
 Store FileRow() {
   Store row = {{{"file"}}, CheckIsFolder};
   row.txn_syntax = "file:///FOLDER[?log=NAME]";

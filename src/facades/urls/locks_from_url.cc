@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Locks::Open for a URL. It is in a file of its own, because a program that
-// uses it links the adapters of all stores.
+// Locks::Open for a URL. A program that uses it links the adapters of all
+// stores. It is in a file of its own, so that other programs need not link
+// those adapters.
 
 #include <memory>
 #include <string_view>
@@ -40,9 +41,9 @@ absl::StatusOr<std::unique_ptr<Locks>> Locks::Open(std::string_view url,
   ConnectionLog log = std::exchange(options.log, nullptr);
   const EventLog* const events =
       internal::WithDefaultLog(options.client).event_log;
-  // Forward the store's connection events to the event log, but only if that
-  // log accepts their level. Forwarding needs a ConnectionLog, and a store
-  // starts an extra thread to call a ConnectionLog.
+  // Forward the store's connection events to the event log, through a
+  // ConnectionLog callback. A store starts an extra thread for that callback,
+  // so skip the forwarding if the event log would drop the events anyway.
   if (events->Accepts(LogEvent::Level::kInfo)) {
     log = [events, own = std::move(log)](const ConnectionEvent& event) {
       events->Write({LogEvent::Level::kInfo, "store", EventNameOf(event.kind),

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Looks up URLs in the table of stores, and adds the stores from RegisterStore
-// to that table.
+// Finds and opens the store that a URL's scheme names. The store is either
+// built in, or a user has added it with RegisterStore.
 
 #include "src/facades/urls/stores.h"
 

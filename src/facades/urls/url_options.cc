@@ -68,8 +68,8 @@ class UrlReader {
   }
 
   // Accepts and ignores the option `name`, which belongs to another client
-  // library. `values` lists the option's values that ask for what trivet does
-  // anyway. Any other value gives an error that ends with the explanation
+  // library. `values` lists the values that describe what trivet does anyway.
+  // Any other value is an error, whose message ends with the explanation
   // `fact`.
   void Tolerate(const std::string& name, const std::vector<std::string>& values,
                 const char* fact) {
@@ -79,9 +79,9 @@ class UrlReader {
            "has ", name, "=", Quoted(text), ", but ", fact);
   }
 
-  // Refuses a URL with a third slash before "USER:PASSWORD@HOST", because that
-  // text is then parsed as the path. Error messages show the path, and would
-  // then reveal the password.
+  // Refuses a URL such as "redis:///USER:PASSWORD@HOST", which has one slash
+  // too many. The password is then parsed as part of the path, and error
+  // messages that show the path would reveal it.
   void ForbidLoginInPath() {
     FailIf(url_.servers.empty() &&
                url_.path.find('@', url_.path.find(':')) != std::string::npos,
@@ -398,7 +398,7 @@ absl::StatusOr<PostgresOptions> PostgresOptionsOf(
   add("dbname", std::string(absl::StripPrefix(url.path, "/")));
   // ssl=true is JDBC's option, with which JDBC verifies the server's
   // certificate. libpq would read it as sslmode=require, which does not verify
-  // the certificate.
+  // the certificate. So pass sslmode=verify-full instead.
   if (url.Option("ssl") == "true") {
     in.Take("ssl");
     add("sslmode", "verify-full");
