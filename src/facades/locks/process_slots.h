@@ -4,8 +4,8 @@
 // with the same name, and registers this process as one of them. A slot is a
 // numbered lock. Each process takes the lowest slot that is free, and holds
 // that slot's lease for as long as the process runs. The lease's owner field
-// holds the process's
-// *label*, which states the process's name and its number of partitions.
+// holds the process's *label*, which states the process's name and its number
+// of partitions.
 //
 // The slots only determine which partitions' locks a process asks for. Mutual
 // exclusion does not depend on them.
