@@ -15,14 +15,16 @@
 //                                outcome was reported to the caller
 //                 Forgotten      lazy, after Coordinator::Forget
 //                 HorizonPassed  forced, when a participant reveals that this
-//                                log has lost records
+//                                log has lost records. Here the record is only
+//                                a flag that makes Coordinator::Open fail
 //   participant   LogOwner       lazy, first in a new log, always retained
 //                 Prepared       forced, before VoteReply(kYes)
-//                 Resolved       after the resource has applied the decision.
-//                                For a commit: forced, before DecisionAck.
-//                                For an abort: lazy
-//                 Applied        lazy, after the resource has applied a commit
-//                                or an operator's decision
+//                 Resolved       has the coordinator's decision, and is written
+//                                after the resource has applied it. For a
+//                                commit: forced, before DecisionAck. For an
+//                                abort: lazy
+//                 Applied        lazy, right after Resolved for a commit; also
+//                                once an operator's decision has been applied
 //                 HorizonPassed  forced, before the records of transactions
 //                                below the horizon are deleted. It waits to
 //                                share the sync of the next forced record

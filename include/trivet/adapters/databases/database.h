@@ -230,10 +230,11 @@ class TRIVET_EXPORT Database {
                                        RowRetention retention);
 
   // Returns whether the row of `txn` has been kept with the 40-day retention
-  // (kLong) for over a day. trivet asks this about a bookkeeping row, to learn
-  // the age of the transactions that began with that row. If they are over a
-  // day old, a missing decision row may not mean an abort: a process of release
-  // 0.8 deletes a commit's row a day after it has finished the commit.
+  // (kLong) for over a day. Recovery asks this about a bookkeeping row that a
+  // process wrote before a series of commits, to learn how old those commits
+  // are. A missing decision row normally means an abort. After a day it no
+  // longer does, because a process of release 0.8 deletes the row of a finished
+  // commit at that age.
   virtual absl::StatusOr<bool> HasRowOutlivedADay(const TxnId& txn);
 
   // --- Commits that a fail-over has lost -------------------------------------
