@@ -8,7 +8,7 @@
 // ExpiryClock follows the database's clock, but at a limited rate, because a
 // jump of the database's clock would otherwise expire every row at once.
 // ExpiryClock runs at most a tenth faster than real time. At each start of a
-// process, it can also jump ahead by a tenth of the retention.
+// process, it can also jump ahead by about a tenth of the retention.
 //
 // Thread safety: thread-safe.
 

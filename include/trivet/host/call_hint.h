@@ -7,9 +7,10 @@
 //
 // For example, LockBackendWrapper::AcquireWithIntent calls the user's override
 // of Acquire, which lacks the parameter `intent`. When the override calls the
-// base class's Acquire, that method takes `intent` from a CallHint. The value
-// is lost if the override makes this call only later, after it has returned.
-// Safety must therefore not depend on the value.
+// base class's Acquire, that method takes `intent` from a CallHint. The hint
+// exists only until the override returns. If the override defers its call of
+// the base class's Acquire, for example to an executor, `intent` is lost.
+// Safety must therefore not depend on a hint.
 //
 // Thread safety: each thread has its own hint.
 

@@ -306,8 +306,10 @@ void ZooKeeperLeases::Join(Lease* lease) {
   Call& call = lease->calls.front();
   if (!sweeper_.IsRecent(lease->queue))
     call.missing = std::max(call.missing, Missing::kQueue);
-  // The entries of refused tries would refuse the next tries, without end. Only
-  // a lock's sole user skips the read; among rivals, it would always win.
+  // A TryLock reads the queue first, and joins only an empty queue. Otherwise
+  // the entries of refused calls could keep the queue occupied for ever. The
+  // read is skipped only for an uncontended lock, because a client that skips
+  // it is always faster than the clients that do not.
   const bool needs_queue = call.is_try && !sweeper_.IsUncontended(lease->queue);
   // No watch reports a changed ACL, so it is read for each new container.
   const bool needs_acl = has_login_ && call.missing != Missing::kNothing;

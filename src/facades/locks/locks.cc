@@ -268,9 +268,9 @@ std::optional<absl::Status> Locks::RunNested(std::string_view lock,
   if (outer == nullptr ||
       (!is_shared && outer->mode() == RunningWork::Mode::kShared))
     return std::nullopt;
-  // This work is nested in other work that already holds the lock. It gets its
-  // own StopState, so that its OnStop callbacks cannot run after it has
-  // returned.
+  // This work is nested in other work that already holds the lock. The inner
+  // work gets its own StopState, so that its OnStop callbacks cannot run after
+  // it has returned.
   const auto stop = std::make_shared<internal::StopState>(executor());
   stop->AttachInside(&outer->stop());
   const absl::Cleanup detach = [&] { stop->Detach(); };

@@ -179,7 +179,8 @@ class Election {
   bool is_elected_ ABSL_GUARDED_BY(mu_) = false;
   // The error of the latest Attempt.
   absl::Status last_error_ ABSL_GUARDED_BY(mu_);
-  // Whether an Attempt has opened the log since the last RunCheck.
+  // Set when a term has ended, so that `check_` runs again at once instead of
+  // at its next interval.
   bool has_served_ ABSL_GUARDED_BY(mu_) = false;
   // The result of the latest RunCheck.
   absl::Status unfit_ ABSL_GUARDED_BY(mu_);

@@ -139,9 +139,9 @@ class TRIVET_EXPORT CounterMachine {
   // A random value for DiskCounter::series, the id that tells this mark from
   // those of other clusters. It is used only if the register has no mark yet.
   const uint64_t new_series_;
-  // Whether the data on the disk is as new as its mark says. It starts as
-  // ShardOptions::kept_data, and becomes true once this process has written its
-  // mark to the disk.
+  // While this flag is false, the disk counts as behind, whatever mark it has.
+  // The flag starts as ShardOptions::kept_data, and becomes true once this
+  // process has written a new mark to the disk.
   bool kept_data_;
 
   Step step_ = Step::kReadLocal;

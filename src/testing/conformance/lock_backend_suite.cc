@@ -260,7 +260,8 @@ Finding EndsForAProcessThatTriesOnce(LockTrial& trial) {
   trial.Pass(trial.ttl() * 1.25);
   if (trial.TryAcquire("lock", "first")) return Finding::Kept();
   trial.Release("lock", "first").IgnoreError();
-  // A rival is the better process: a store may extend its leases in a restart.
+  // Use the rival backend as the second process if there is one, because a
+  // store may extend its leases in Restart.
   LockBackend* const second = trial.subject().rival();
   if (second == nullptr) trial.Restart();
   trial.Pass(trial.ExpiryTimeout() + absl::Seconds(1));

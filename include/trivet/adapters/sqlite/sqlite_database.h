@@ -46,8 +46,8 @@ class TRIVET_EXPORT SqliteDatabase : public Database {
   static absl::StatusOr<std::unique_ptr<SqliteDatabase>> OpenUnchanged(
       const std::string& path);
 
-  // Runs BEGIN IMMEDIATE on your `connection` and adds it to `txn`. Do not
-  // commit that transaction yourself. Sets PRAGMA synchronous = EXTRA on the
+  // Runs BEGIN IMMEDIATE on your `connection` and adds it to `txn`. Do not run
+  // COMMIT on the connection yourself. Sets PRAGMA synchronous = EXTRA on the
   // connection, and does not reset the PRAGMA afterwards. If recovery needs the
   // file's write lock, Begin first waits up to 12 s, so that recovery can get
   // the lock. Fails like DatabaseTransaction::Join, and with:
