@@ -29,6 +29,9 @@ TEST(PartitionFormatTest, TheGoldenNamesAndOwners) {
        {std::set{0, 1}, {0, 1, 2, 3, 4}, {2, 17, 63}})
     absl::StrAppend(&text, absl::StrJoin(AssignPartitions(slots, 24), " "),
                     "\n");
+  absl::StrAppend(&text,
+                  internal::ProcessLabel(internal::kCountOfEraser, "web-1:77"),
+                  "\n");
   std::ifstream golden("tests/golden/partitions_v1.txt");
   EXPECT_EQ(text, std::string(std::istreambuf_iterator<char>(golden), {}));
   EXPECT_EQ(internal::CountOfProcessLabel("24 partitions: 7 partitions: "), 24);
