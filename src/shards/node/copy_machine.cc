@@ -369,6 +369,15 @@ bool CopyMachine::DelaysStrike(const ShardOptions& options,
          AvailableNodes(table, row) < options.min_copies;
 }
 
+bool CopyMachine::DelaysStrikeIfCutOff(const ShardOptions& options,
+                                       const ShardTable& table,
+                                       MonotonicTime now) const {
+  const ShardRow& row = table.rows[shard_];
+  const size_t live = table.LiveCopies(row);
+  return now < strike_at_ && live < row.copies.size() &&
+         live < options.min_copies;
+}
+
 bool CopyMachine::MayStrike(const StepContext& context,
                             const ShardRow& row) const {
   if (DelaysStrike(context.options, context.table, context.now))
@@ -377,9 +386,8 @@ bool CopyMachine::MayStrike(const StepContext& context,
   // could leave this node with the only listed copy, and the node would be
   // unable to send the shard to any other node.
   if (context.doubts_network &&
-      context.table.LiveCopies(row) < context.options.min_copies &&
-      !context.IsDue(strike_at_))
-    return false;  // S63
+      DelaysStrikeIfCutOff(context.options, context.table, context.now))
+    return context.IsDue(strike_at_);  // S63
   return !AwaitsLateNodes(context, row);
 }
 

@@ -77,6 +77,10 @@ class TRIVET_EXPORT CopyMachine {
   // replace those copies (S58).
   bool DelaysStrike(const ShardOptions& options, const ShardTable& table,
                     MonotonicTime now) const;
+  // Whether this node delays the strike for as long as it doubts its network,
+  // because fewer than `min_copies` copies would remain (S63).
+  bool DelaysStrikeIfCutOff(const ShardOptions& options,
+                            const ShardTable& table, MonotonicTime now) const;
   bool is_opening() const { return phase_ == Phase::kOpening; }
   // A *partial Open* is an Open that leaves out one follower, to test whether
   // that follower makes Open fail. See PartialOpens.

@@ -258,19 +258,27 @@ ShardReport ShardMachine::Report() const {
 void ShardMachine::AddDelayedStrikesNote(
     std::vector<NodeStatus::Note>* notes) const {
   if (!IsMember()) return;
-  size_t shards = 0;
+  size_t for_nodes = 0;
+  size_t for_network = 0;
   for (ShardId shard = 0; shard < table_.rows.size(); ++shard) {
-    if (table_.NextLeader(table_.rows[shard]) == me_ &&
-        copies_[shard].DelaysStrike(options_, table_, now_))
-      ++shards;
+    if (table_.NextLeader(table_.rows[shard]) != me_) continue;
+    if (copies_[shard].DelaysStrike(options_, table_, now_)) {
+      ++for_nodes;
+    } else if (sickness_.doubts_network() &&
+               copies_[shard].DelaysStrikeIfCutOff(options_, table_, now_)) {
+      ++for_network;
+    }
   }
-  if (shards == 0) return;
-  notes->push_back(
-      {kAwaitsNote,
-       absl::StrCat(
-           "lets ", CountText(shards, "shard"),
-           " wait for dead nodes for up to rebuild_after, because fewer than "
-           "min_copies nodes are live; start or add a node")});
+  const auto add = [&](size_t shards, const char* cause) {
+    if (shards == 0) return;
+    notes->push_back(
+        {kAwaitsNote,
+         absl::StrCat("lets ", CountText(shards, "shard"),
+                      " wait for dead nodes for up to rebuild_after, because ",
+                      cause)});
+  };
+  add(for_nodes, "fewer than min_copies nodes are live; start or add a node");
+  add(for_network, "it seems to reach no other node; check its network");
 }
 
 void ShardMachine::AddLateNodesNote(

@@ -311,6 +311,7 @@ TEST_F(ShardSickNodeTest, S63_ANodeWithoutPeersKeepsARebootingCopyListed) {
   ExpectCopiesFor(2, 1);
   Kill("b");
   ExpectCopiesFor(20, 1);
+  EXPECT_THAT(Notes(), HasSubstr("because it seems to reach no other node"));
   Start("b");
   EXPECT_TRUE(WritesReturnWithin(80)) << Notes();
 }
