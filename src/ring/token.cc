@@ -7,17 +7,11 @@
 #include <cstdint>
 #include <string_view>
 
+#include "src/internal/bytes.h"
+
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
-namespace {
-
-void StoreLittleEndian(uint64_t word, char* at) {
-  for (int shift = 0; shift < 64; shift += 8)
-    *at++ = static_cast<char>(word >> shift);
-}
-
-}  // namespace
 
 // XXH3 takes a key of at least 136 bytes that look random, so a secret of any
 // length is stretched first: each word of the key is the hash of the secret
