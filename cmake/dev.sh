@@ -121,30 +121,12 @@ build_release() {
 
 # --- Commands -----------------------------------------------------------------
 
-# with_progress LABEL COMMAND...: shows a build as one line that counts its steps.
-with_progress() {
-  label=$1
-  shift
-  printf '%s ' "$label"
-  rm -f build/progress.failed
-  { with_huge_pages "$@" 2>&1 || touch build/progress.failed; } |
-    tee build/progress.log | while read -r step _; do
-    case $step in
-      \[*/*\]) if [ -t 1 ]; then printf '\r%s %s ' "$label" "$step"; else printf .; fi ;;
-    esac
-  done
-  [ ! -e build/progress.failed ] || { cat build/progress.log >&2; fail "failed: $*"; }
-  echo ' done'
-}
-
 demo() {
   deps $core_packages
-  # g++ compiles faster with -Og than with -O0, which emits every inline function.
-  quietly build/demo.log cmake -S cmake/demo -B build/shop -G Ninja \
-    -DCMAKE_UNITY_BUILD=ON -DCMAKE_UNITY_BUILD_BATCH_SIZE=0 -DCMAKE_BUILD_TYPE=Release \
-    -DCMAKE_CXX_FLAGS_RELEASE='-Og -DNDEBUG -pipe' $(network_stores OFF)
-  with_progress 'Building the shop' cmake --build build/shop -j "$jobs"
-  sh examples/06_shop/demo.sh build/shop/shop
+  quietly build/demo.log cmake -S cmake/demo -B build/demo-shop -G Ninja $(network_stores OFF)
+  echo 'Building the shop, which takes about a minute.'
+  quietly build/demo.log with_huge_pages cmake --build build/demo-shop -j "$jobs"
+  sh examples/06_shop/demo.sh build/demo-shop
   printf '\n%s\n%s\n' \
     'Next: copy examples/06_shop to start a service of your own, or read the guide in' \
     'src/manual/transactions/across-services.md. src/manual/index.md has all pages.'

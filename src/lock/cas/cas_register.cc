@@ -20,9 +20,9 @@ TRIVET_NAMESPACE_BEGIN
 namespace internal {
 namespace {
 
-constexpr std::string_view kMagic = "TRVL";
+constexpr std::string_view kRegisterMagic = "TRVL";
 constexpr uint8_t kFormat = 1;
-constexpr size_t kChecksumSize = 4;
+constexpr size_t kRegisterChecksumSize = 4;
 
 bool IsUnescaped(char c) {
   return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') ||
@@ -39,7 +39,7 @@ absl::Status InvalidRegisterError(const char* what) {
 std::string EncodeCasRegister(const CasRegister& lease) {
   std::string bytes;
   ByteWriter writer(&bytes);
-  writer.Raw(kMagic);
+  writer.Raw(kRegisterMagic);
   writer.U8(kFormat);
   writer.Bytes(lease.lease_id);
   writer.Bytes(lease.owner);
@@ -54,7 +54,7 @@ absl::StatusOr<CasRegister> DecodeCasRegister(const VersionedValue& content) {
   if (content.version == 0) return CasRegister();
   const std::string_view bytes = content.value;
   ByteReader head(bytes);
-  if (head.Raw(kMagic.size()) != kMagic)
+  if (head.Raw(kRegisterMagic.size()) != kRegisterMagic)
     return InvalidRegisterError("no trivet lease");
   const uint8_t format = head.U8();
   if (head.ok() && format > kFormat) {
@@ -63,16 +63,16 @@ absl::StatusOr<CasRegister> DecodeCasRegister(const VersionedValue& content) {
         ", written by a newer trivet; this one reads up to " +
         std::to_string(kFormat));
   }
-  if (format != kFormat || head.remaining() < kChecksumSize) {
+  if (format != kFormat || head.remaining() < kRegisterChecksumSize) {
     return InvalidRegisterError("a damaged lease");
   }
-  const size_t body_size = bytes.size() - kChecksumSize;
+  const size_t body_size = bytes.size() - kRegisterChecksumSize;
   ByteReader tail(bytes.substr(body_size));
   if (tail.U32() != Crc32c(bytes.substr(0, body_size))) {
     return InvalidRegisterError("a damaged lease");
   }
-  ByteReader body(
-      bytes.substr(kMagic.size() + 1, body_size - kMagic.size() - 1));
+  ByteReader body(bytes.substr(kRegisterMagic.size() + 1,
+                               body_size - kRegisterMagic.size() - 1));
   CasRegister lease;
   lease.lease_id = std::string(body.Bytes(kLeaseIdMax));
   lease.owner = std::string(body.Bytes(kOwnerMax));
