@@ -21,7 +21,7 @@ repetitive='^sim_|^quorum_history|EveryFaultTest|EverySingleBitFlip|ShopKillTest
 # What CI leaves out of its build with ASan and UBSan.
 asan() {
   target=$(amount "sanitized file_test ring_test testing_test trivet_sim
-                   txn_out_of_memory_test" all)
+                   shards_operations_test txn_out_of_memory_test" all)
   build_asan
   run_tests asan asan -LE "long|$not_sanitized" -R "$slow_when_sanitized" -j $((jobs + 1))
   TRIVET_ALLOCATION_STRIDE=$(amount 1000 25)

@@ -171,7 +171,7 @@ TEST_F(ShardStallTest, TheErrorAndTheReportNameTheDeadNodes) {
   Wait(absl::Seconds(30));
   EXPECT_THAT(node('a').Read(key, 0).ToString(),
               ::testing::ContainsRegex(R"(^UNAVAILABLE.* waits for "c")"));
-  EXPECT_THAT(node('a').Read(key, 0).message(),
+  EXPECT_THAT(std::string(node('a').Read(key, 0).message()),
               ::testing::EndsWith(" (runbook: shard-last-copy-lost)"));
   EXPECT_EQ(Report().waiting_for,
             (decltype(ShardReport::waiting_for){{{"c"}, 6}, {{"d"}, 6}}));
