@@ -238,9 +238,13 @@ TEST_F(DatabaseOperationsTest, RetriesDoNotStarveRecoveryOfSqlitesLock) {
     }
     return false;
   };
-  CrashBefore("COMMIT PREPARED", [&] { serve(kOnRequest, 1); });
-  EXPECT_TRUE(serve({absl::Milliseconds(200), absl::Seconds(1)}, 8));
-  EXPECT_EQ(MoneyIn(west), 2);
+  // Even without priority, recovery sometimes gets the lock between two
+  // attempts, so a single success proves little.
+  for (int round = 1; round <= 4; ++round) {
+    CrashBefore("COMMIT PREPARED", [&] { serve(kOnRequest, 1); });
+    ASSERT_TRUE(serve({absl::Milliseconds(200), absl::Seconds(1)}, 8));
+    EXPECT_EQ(MoneyIn(west), 2 * round);
+  }
 }
 
 // --- The decision table ------------------------------------------------------
