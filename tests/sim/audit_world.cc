@@ -236,10 +236,13 @@ class World {
       violations_.Add("False alarm", health.ToString());
   }
 
-  // `trivet txn accept` asks for this first.
+  // `trivet txn accept` asks for this first. It reads the coordinator's log, so
+  // it also knows the commits that a crash has kept from their callers.
   void ResolveRestoredCommits() {
+    const std::set<TxnNumber> logged = CommitsIn(logs_["bank"].current());
     for (const auto& [number, branch] : data_backup_.prepared) {
-      if (east_.data.prepared.count(number) > 0 && told_.count(branch.work) > 0)
+      if (east_.data.prepared.count(number) > 0 &&
+          (told_.count(branch.work) > 0 || logged.count(number) > 0))
         east_.data.Finish(number, Decision::kCommit);
     }
   }
