@@ -6,6 +6,7 @@
 
 #include <atomic>
 #include <future>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -83,6 +84,54 @@ class PartitionsTest : public ::testing::Test {
       Locks::Open("memory:", {"web-1", {}}).value();
   PartitionOwners owners_;
 };
+
+TEST_F(PartitionsTest, PodsScaleOutAndAreReplacedWithoutNewLockNames) {
+  // At most five pods run at once, so they need only the first five slots.
+  struct Checked : Link {
+    using Link::Link;
+    void Acquire(const LeaseKey& key, absl::Duration ttl,
+                 MonotonicTime deadline,
+                 Done<std::optional<LeaseGrant>> done) override {
+      EXPECT_THAT(key.lock, ::testing::MatchesRegex(
+                                "mail.(partition.[0-9]+|process.[0-4])"));
+      Link::Acquire(key, ttl, deadline, std::move(done));
+    }
+  };
+  struct Pod {
+    std::unique_ptr<Locks> locks;
+    std::unique_ptr<Partitions> partitions;
+  };
+  std::map<char, Pod> pods;
+  const auto start = [&](char name) {
+    Pod& pod = pods[name];
+    pod.locks = Locks::Open(std::make_unique<Checked>(locks_->backend()),
+                            {std::string("pod-") + name, {}})
+                    .value();
+    pod.partitions =
+        Partitions::Start(pod.locks.get(), "mail", 64, owners_.WorkOf(name))
+            .value();
+  };
+  const auto become_even = [&] {
+    std::map<char, int> shares;
+    for (const auto& [name, pod] : pods)
+      shares[name] = 64 / static_cast<int>(pods.size());
+    return owners_.Await(shares);
+  };
+  start('a');
+  start('b');
+  ASSERT_TRUE(become_even());
+  start('c');
+  start('d');
+  ASSERT_TRUE(become_even());
+  for (const auto& [old, next] :
+       {std::pair{'a', 'e'}, {'b', 'f'}, {'c', 'g'}}) {
+    start(next);
+    pods.erase(old);
+    ASSERT_TRUE(become_even());
+  }
+  pods.clear();
+  EXPECT_TRUE(owners_.Await({}));
+}
 
 TEST_F(PartitionsTest, ACutOffProcessLosesItsShareAndGetsItBack) {
   auto owned = std::make_unique<Link>(locks_->backend());
