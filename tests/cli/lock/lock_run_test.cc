@@ -438,10 +438,12 @@ TEST_F(LockRunTest, WhatTheReadmeSaysWorks) {
 
 TEST_F(LockRunTest, WithoutABackendItIsAFileOfTheUsers) {
   const std::string home = folder_.Sub("home");
+  // An empty environment would lack the sanitizers' options.
   const auto run = [&](const std::string& variable) {
     return std::make_unique<Process>(
-        Words{"/usr/bin/env", "-i", variable, TRIVET_TOOL, "lock", "run", "job",
-              "--", "/bin/sh", "-c", "echo $TRIVET_FENCING_TOKEN"});
+        Words{"/usr/bin/env", "-uHOME", "-uXDG_STATE_HOME",
+              "-uTRIVET_LOCK_BACKEND", variable, TRIVET_TOOL, "lock", "run",
+              "job", "--", "/bin/sh", "-c", "echo $TRIVET_FENCING_TOKEN"});
   };
   EXPECT_EQ(run("HOME=" + home)->Status(), 0);
   EXPECT_TRUE(std::filesystem::exists(home + "/.local/state/trivet/locks.db"));
