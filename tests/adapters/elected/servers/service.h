@@ -46,9 +46,9 @@ using Words = std::vector<std::string>;
 struct Service : ::testing::Test {
   explicit Service(bool sqlite = false) : is_sqlite(sqlite) {
     for (const char* const database : {"east", "west"}) {
-      EXPECT_EQ(
-          Session(postgres).Run(absl::StrCat("CREATE DATABASE ", database)),
-          "");
+      EXPECT_EQ(Session(postgres).Run(absl::StrCat("CREATE DATABASE ", database,
+                                                   " STRATEGY file_copy")),
+                "");
       EXPECT_EQ(Session(Url(database)).Run(kAccountSchema), "");
     }
     where = {Url("postgres"), /*create=*/true};
