@@ -9,8 +9,14 @@ set(CMAKE_CXX_COMPILER clang++ CACHE STRING "")
 set(CMAKE_CXX_FLAGS
     "-fsanitize=address,undefined -fno-sanitize-recover=all -fno-omit-frame-pointer -gline-tables-only -Wthread-safety"
     CACHE STRING "")
-set(CMAKE_CXX_FLAGS_DEBUG "-O1" CACHE STRING "")
+# The most frequent checks trap, because every process would otherwise relocate
+# their million messages. ASAN_OPTIONS=handle_sigill=1 prints the stack of a trap.
+# The options of LLVM choose its quick code generator.
+set(CMAKE_CXX_FLAGS_DEBUG
+    "-O1 -fsanitize-trap=alignment,nonnull-attribute,null,object-size,pointer-overflow -Xclang -mllvm -Xclang -fast-isel -Xclang -mllvm -Xclang -optimize-regalloc=0"
+    CACHE STRING "")
 set(CMAKE_EXE_LINKER_FLAGS -fuse-ld=lld CACHE STRING "")
+set(CMAKE_SHARED_LINKER_FLAGS -fuse-ld=lld CACHE STRING "")
 # Optimizing these takes longer than it saves.
 set(TRIVET_UNOPTIMIZED trivet_backends trivet_cli trivet_cli_lock
     trivet_cli_ring trivet_cli_shards trivet_cli_txn trivet_databases trivet_elected

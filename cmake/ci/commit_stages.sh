@@ -57,5 +57,5 @@ build_asan() {
     $(network_stores ON)
   # Longer stacks cost up to 10 %. The default quarantine of 256 MB makes each of
   # the tests' many processes fault in that much memory.
-  export ASAN_OPTIONS=malloc_context_size=8:quarantine_size_mb=32
+  export ASAN_OPTIONS=malloc_context_size=8:quarantine_size_mb=32:handle_sigill=1
 }
