@@ -4,6 +4,7 @@ include(GoogleTest)
 
 # Each of these targets builds the programs that one command runs.
 add_custom_target(quick)    # For `dev.sh test`.
+add_custom_target(tools)    # For `dev.sh test --tools`.
 add_custom_target(mutants)  # For `dev.sh check mutants`.
 add_custom_target(threads)  # For `dev.sh check tsan`.
 add_custom_target(sanitized)  # For the sanitizer stage of CI.
@@ -71,6 +72,12 @@ function(trivet_quick_test test program)
   add_dependencies(quick ${program})
 endfunction()
 
+# The same for `dev.sh test --tools`.
+function(trivet_tool_test test program)
+  set_property(TEST ${test} APPEND PROPERTY LABELS tools)
+  add_dependencies(tools ${program})
+endfunction()
+
 # Registers the cases of `program` that match `filter` as one ctest test. A
 # filter that matches no case fails the test.
 function(trivet_add_batch test program filter labels)
@@ -95,7 +102,7 @@ function(trivet_add_cases program filter label timeout)
 endfunction()
 
 # trivet_test(NAME lock_test SOURCES ... [DEPS ...] [LABELS unit]
-#             [TIMEOUT seconds] [QUICK] [LONG pattern ...]
+#             [TIMEOUT seconds] [QUICK|TOOL] [LONG pattern ...]
 #             [TOGETHER pattern ...])
 # Defines a GoogleTest program. Each case is a ctest test with the given label
 # and TIMEOUT. A program with the label "mutant" needs TRIVET_BUILD_MUTANTS.
@@ -110,9 +117,9 @@ endfunction()
 #
 # With TRIVET_BATCH_TESTS, the cases of each LONG pattern run in one process, and
 # so do all others, except in programs with the label "servers". QUICK then adds
-# the program to `dev.sh test`.
+# the program to `dev.sh test`, and TOOL to `dev.sh test --tools`.
 function(trivet_test)
-  cmake_parse_arguments(arg "QUICK" "NAME;TIMEOUT"
+  cmake_parse_arguments(arg "QUICK;TOOL" "NAME;TIMEOUT"
                         "SOURCES;DEPS;LABELS;LONG;TOGETHER" ${ARGN})
   if(arg_LABELS MATCHES "mutant" AND NOT TARGET trivet_mutants)
     return()
@@ -156,6 +163,8 @@ function(trivet_test)
     trivet_add_batch(${arg_NAME} ${arg_NAME} "*-${long}" ${arg_LABELS})
     if(arg_QUICK)
       trivet_quick_test(${arg_NAME} ${arg_NAME})
+    elseif(arg_TOOL)
+      trivet_tool_test(${arg_NAME} ${arg_NAME})
     elseif(is_sanitized)
       trivet_leave_to_sanitizers(${arg_NAME} ${arg_NAME})
     endif()

@@ -4,7 +4,8 @@
 # Builds, tests and installs trivet, starting from a bare Debian.
 #
 #   sh cmake/dev.sh demo      run a small shop that survives crashes
-#   sh cmake/dev.sh test      run the quick tests
+#   sh cmake/dev.sh test      run the library's quick tests
+#       --tools               instead, test the tool, the test kit and the source tree's rules
 #   sh cmake/dev.sh install [PREFIX]   install libraries and tool (/usr/local)
 #       --small               only the stores that need no server; comes first
 #   sh cmake/dev.sh uninstall [PREFIX] remove what install has put there
@@ -133,10 +134,14 @@ demo() {
 }
 
 test_() {
+  case $* in
+    '') target=quick ;;
+    --tools) target=tools ;;
+    *) fail "test: unknown option '$*'; use --tools or none" ;;
+  esac
   deps $test_packages
-  target=quick
   build_test OFF
-  run_tests test test -L quick
+  run_tests "$target" test -L "$target" -j $((jobs + 1))
 }
 
 # set_prefix COMMAND [PREFIX]: also names the list of the files installed there.
@@ -267,7 +272,7 @@ command=${1:-help}
 [ "$command" = help ] || mkdir -p build
 case $command in
   demo) demo ;;
-  test) test_ ;;
+  test) test_ "$@" ;;
   install) install_ "$@" ;;
   uninstall) uninstall "$@" ;;
   package) package ;;

@@ -12,9 +12,10 @@ if [ "$(id -u)" = 0 ]; then
   exec su --login newcomer --command "sh $0"
 fi
 
-for command in demo test install package; do
+for command in demo test 'test --tools' install package; do
   start=$(date +%s)
-  sh cmake/dev.sh "$command"
+  # shellcheck disable=SC2086  # They are words.
+  sh cmake/dev.sh $command
   echo "elapsed: $command $(($(date +%s) - start)) s"
 done
 

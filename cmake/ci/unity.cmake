@@ -2,4 +2,4 @@
 # Included by the presets that build quickly. Parsing abseil and GoogleTest takes
 # most of a file's compile time, so several files are compiled as one.
 set(CMAKE_UNITY_BUILD ON CACHE BOOL "")
-set(CMAKE_UNITY_BUILD_BATCH_SIZE 16 CACHE STRING "")
+set(CMAKE_UNITY_BUILD_BATCH_SIZE 64 CACHE STRING "")

@@ -12,6 +12,6 @@ if(TARGET trivet_txn)
   list(APPEND subjects txn_checkers faulty_resource)
 endif()
 list(TRANSFORM subjects APPEND _test.cc)
-trivet_test(NAME testing_test QUICK SOURCES ${subjects} DEPS trivet::testkit
+trivet_test(NAME testing_test TOOL SOURCES ${subjects} DEPS trivet::testkit
             LONG SimDeath.AHistoryThatNeverEnds* SimDeath.TheLimitIs*
                  SimMain.TheNumberOfJobs*)

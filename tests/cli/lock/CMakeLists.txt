@@ -9,19 +9,19 @@ target_compile_definitions(cli_lock_run_test
                                    $<$<TARGET_EXISTS:trivet_redis>:TRIVET_CLI_REDIS>)
 add_dependencies(cli_lock_run_test trivet_cli)
 
-# The smoke run of `dev.sh test`: the manual's commands.
+# The smoke run of `dev.sh test --tools`: the manual's commands.
 trivet_add_batch(cli.LockSmoke cli_lock_run_test *.WhatTheReadmeSaysWorks unit)
-trivet_quick_test(cli.LockSmoke cli_lock_run_test)
+trivet_tool_test(cli.LockSmoke cli_lock_run_test)
 
 # A sanitizer's runtime must be the first library to replace the clocks, so CI
-# runs these tests in `dev.sh test`. There they fail without libfaketime.
+# runs these tests in build/test. There they fail without libfaketime.
 find_file(TRIVET_LIBFAKETIME libfaketime.so.1 PATH_SUFFIXES
           lib/${CMAKE_LIBRARY_ARCHITECTURE}/faketime lib/faketime)
 if(CMAKE_CXX_FLAGS MATCHES "-fsanitize" OR NOT (TRIVET_LIBFAKETIME OR TRIVET_BATCH_TESTS))
   message(STATUS "trivet's test cli_fake_time_test needs libfaketime and no sanitizer")
   return()
 endif()
-trivet_test(NAME cli_fake_time_test QUICK SOURCES fake_time_test.cc
+trivet_test(NAME cli_fake_time_test TOOL SOURCES fake_time_test.cc
             DEPS trivet::lock absl::strings)
 target_compile_definitions(cli_fake_time_test
                            PRIVATE TRIVET_TOOL="$<TARGET_FILE:trivet_cli>"
