@@ -9,6 +9,9 @@ function(trivet_compile_options target)
   if(WIN32)
     target_compile_definitions(${target} PRIVATE NOMINMAX)
   endif()
+  if(MINGW AND CMAKE_UNITY_BUILD)  # Such a file can have over 32,767 sections.
+    target_compile_options(${target} PRIVATE -Wa,-mbig-obj)
+  endif()
   if(PROJECT_IS_TOP_LEVEL OR TRIVET_WERROR)  # A parent's own abseil would warn.
     target_compile_options(
       ${target} PRIVATE -Wall -Wextra -Wconversion -Wshadow
