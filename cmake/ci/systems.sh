@@ -69,6 +69,9 @@ windows() {
   # Without these, Wine writes menus into the home folder and offers downloads.
   export WINEDLLOVERRIDES='winemenubuilder.exe,mscoree,mshtml='
   trap 'wineserver -k || :' EXIT  # It ends only the processes of that prefix.
+  # By default the server ends when it is idle, and fails a test that just starts.
+  mkdir -p "$WINEPREFIX"
+  quietly build/wine.log wineserver --persistent
   quietly build/wine.log wineboot --init
   cross_build windows -DTRIVET_BATCH_TESTS=ON
   run_tests windows windows $(amount "-E _test/" "")  # Those are the LONG cases.
