@@ -8,6 +8,7 @@
 # `sanitizers` runs. `check packaging` installs and links the network stores.
 remaining_tests() {
   deps $ci_packages
+  target="all tools"
   build_test ON
   # The names with a '/' are the LONG cases. `check` runs all left out here.
   run_tests remaining test -LE "quick|sanitized|slow" -j $((jobs + 1)) \
