@@ -459,7 +459,8 @@ TEST_P(MysqlDatabaseTest, OldRowsExpireWhileABranchIsPrepared) {
       Root("INSERT INTO trivet_decision (txn, finished) VALUES ('old', 1)"),
       "");
   BeforeMysql("XA COMMIT", [&](auto...) {
-    for (int batch = 0; batch < 3; ++batch)
+    // A call deletes at least 500 of the 2,047 rows, and more if it has time.
+    for (int batch = 0; batch < 5; ++batch)
       EXPECT_EQ(bank.my_db->Expire(), absl::OkStatus());
   });
   const TxnId id = bank.Move().value().id;
