@@ -292,13 +292,23 @@ absl::StatusOr<std::optional<std::string>> PostgresResourceStatements::FindKey(
 absl::StatusOr<AuditResult> PostgresResourceStatements::Audit(
     const PostgresTerm& term, const std::string& coordinator,
     const AuditRequest& request) {
+  // An audit must not overwrite a tally that was restored since it was read.
+  // The lock costs a sync, so audits that only compare do without it.
+  if (request.advance_to == TxnNumber()) {
+    auto result = AuditOnce(term, coordinator, request, /*locks_tally=*/false);
+    if (!result.ok() || result->finding.empty()) return result;
+  }
+  return AuditOnce(term, coordinator, request, /*locks_tally=*/true);
+}
+
+absl::StatusOr<AuditResult> PostgresResourceStatements::AuditOnce(
+    const PostgresTerm& term, const std::string& coordinator,
+    const AuditRequest& request, bool locks_tally) {
   const absl::Cleanup end = [this] { connection_.End(); };
   absl::Status status =
       connection_.Begin(term, connection_.BeginOwnSql() + "SELECT").status;
   if (status.ok() && !term.has_markers) status = NotMarking();
-  // An advance must not overwrite a tally that was restored since it was read.
-  // The lock costs a sync, so audits that only compare do without it.
-  if (status.ok() && request.advance_to != TxnNumber())
+  if (status.ok() && locks_tally)
     status = connection_
                  .Continue(connection_.Sql(kLockTally, term.participant,
                                            SqlLiteral(coordinator)))
@@ -310,7 +320,8 @@ absl::StatusOr<AuditResult> PostgresResourceStatements::Audit(
       return result.status();
     });
   }
-  if (status.ok()) status = connection_.Continue("COMMIT").status;
+  if (status.ok() && (locks_tally || result->finding.empty()))
+    status = connection_.Continue("COMMIT").status;
   if (!status.ok()) return connection_.BreakDeadlock(term.participant, status);
   return result;
 }

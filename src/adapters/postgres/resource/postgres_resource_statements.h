@@ -67,6 +67,11 @@ class PostgresResourceStatements {
 
  private:
   std::string Prefix(const PostgresTerm& term) const;
+  // Stores a finding only if it locks the tally.
+  absl::StatusOr<AuditResult> AuditOnce(const PostgresTerm& term,
+                                        const std::string& coordinator,
+                                        const AuditRequest& request,
+                                        bool locks_tally);
   // REQUIRES: the call has begun.
   absl::Status WithMarkers(const PostgresTerm& term,
                            absl::FunctionRef<absl::Status(SqlMarkers&)> use);

@@ -90,9 +90,7 @@ TEST_P(ServiceLossTest, DataThatGoesBackDuringATermStopsItsParticipant) {
     ASSERT_EQ(Pay(key), absl::OkStatus());
   AwaitQuiet();
   ASSERT_EQ(InEast(Restore(data_tables)), "");
-  // An audit may count before the restore, and look for a marker after it.
-  EXPECT_THAT(LossOf(*roles["east"]),
-              ContainsRegex("lacks (3 of the commits|bank#[^ ]*/1.4,)"));
+  EXPECT_THAT(LossOf(*roles["east"]), HasSubstr("lacks 3 of the commits"));
   bank.reset();
   EXPECT_THAT(LossOf(Start("east")), HasSubstr("lacks 3 of the commits"));
   // It does not serve for a moment, even after a term without markers.

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "absl/status/status.h"
+#include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "gmock/gmock.h"
@@ -21,6 +22,7 @@
 #include "tests/support/sqlite_file.h"
 #include "trivet/adapters/elected/elected.h"
 #include "trivet/adapters/postgres/postgres_resource.h"
+#include "trivet/txn/audit.h"
 #include "trivet/txn/coordinator.h"
 #include "trivet/txn/role_status.h"
 #include "trivet/txn/transaction.h"
@@ -378,6 +380,31 @@ TEST_F(Service, AnAuditDoesNotOverwriteATallyThatIsBeingRestored) {
   });
   ASSERT_EQ(dba.Run(Restore(data_tables).substr(sizeof("BEGIN"))), "");
   EXPECT_THAT(LossOf(*roles["east"]), HasSubstr("lacks 1 of the commits"));
+}
+
+TEST_F(Service, AFindingDoesNotOverwriteATallyThatIsBeingRestored) {
+  StartAll();
+  Eventually([&] { return InEast("SELECT commits FROM trivet_tally") == "1"; });
+  roles.erase("east");
+  auto& east = *data["east"];
+  ASSERT_EQ(east.FenceWithMarkers("east", 100, {}), absl::OkStatus());
+  Session dba(Url("east"));
+  ASSERT_EQ(dba.Run("BEGIN; LOCK trivet_marker"), "");
+  AuditRequest request;
+  request.last_commit = TxnNumber{1, 9};
+  std::promise<absl::StatusOr<AuditResult>> audited;
+  auto result = audited.get_future();
+  east.Audit(InEast("SELECT coordinator FROM trivet_tally"), request,
+             [&](const auto& found) { audited.set_value(found); });
+  // The audit has read the tally when it waits for the markers.
+  Eventually([&] {
+    return InEast(
+               "SELECT count(*) FROM pg_stat_activity WHERE wait_event_type = "
+               "'Lock' AND query NOT LIKE '%DELETE%'") != "0";
+  });
+  EXPECT_EQ(dba.Run("UPDATE trivet_tally SET commits = 0; COMMIT"), "");
+  EXPECT_THAT(result.get().value().finding, HasSubstr("/1.9"));
+  EXPECT_EQ(InEast("SELECT commits FROM trivet_tally"), "0");
 }
 
 TEST_F(Service, OneAcceptancePassesAllTermsThatALogHasLost) {
