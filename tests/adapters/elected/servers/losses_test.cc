@@ -88,7 +88,8 @@ TEST_P(ServiceLossTest, DataThatGoesBackDuringATermStopsItsParticipant) {
   ASSERT_EQ(InEast(Save(data_tables)), "");
   for (const char* const key : {"a", "b", "c"})
     ASSERT_EQ(Pay(key), absl::OkStatus());
-  AwaitQuiet();
+  // An audit from before the last acknowledgement lists that commit by its id.
+  Eventually([&] { return InEast("SELECT commits FROM trivet_tally") == "4"; });
   ASSERT_EQ(InEast(Restore(data_tables)), "");
   EXPECT_THAT(LossOf(*roles["east"]), HasSubstr("lacks 3 of the commits"));
   bank.reset();
