@@ -194,7 +194,7 @@ uninstall() {
   (cd "$prefix/" && tr '\n' '\0' <"$installed" | in_prefix xargs -0 rm -f --)
   in_prefix rm "$installed"
   for folder in "$prefix"/include/trivet "$prefix"/share/doc/trivet \
-    "$prefix"/lib*/cmake/trivet "$prefix"/lib/*/cmake/trivet; do
+    "$prefix"/share/trivet "$prefix"/lib*/cmake/trivet "$prefix"/lib/*/cmake/trivet; do
     [ ! -d "$folder" ] || in_prefix find "$folder" -type d -empty -delete
   done
 }
