@@ -42,9 +42,7 @@ std::vector<std::string> MysqlCommand(Product product, const TempDir& folder) {
                                      "--innodb-redo-log-capacity=16M"};
   words.insert(words.end(),
                {"--datadir=" + folder.Sub("data"), "--tmpdir=" + folder.path(),
-                "--innodb-doublewrite=0", "--innodb-use-native-aio=0",
-                "--innodb-buffer-pool-size=32M", "--innodb-log-buffer-size=2M",
-                "--innodb-read-io-threads=1", "--innodb-write-io-threads=2"});
+                "--innodb-doublewrite=0", "--innodb-use-native-aio=0"});
   if (getuid() == 0) words.emplace_back("--user=root");
   return words;
 }

@@ -108,8 +108,6 @@ void PostgresServer::Start() {
         "unix_socket_directories=" + folder_.path(),
         // A killed server would leave a megabyte in /dev/shm.
         "-c", "dynamic_shared_memory_type=mmap",
-        // The default makes each start touch much more memory.
-        "-c", "shared_buffers=16MB",
         // No test takes the power from the machine.
         "-c", "fsync=off"};
     for (const std::string& setting : settings_) {
