@@ -9,7 +9,7 @@ target_compile_definitions(
   PRIVATE $<TARGET_PROPERTY:trivet_backends,COMPILE_DEFINITIONS>
           $<TARGET_PROPERTY:trivet_stream,INTERFACE_COMPILE_DEFINITIONS>)
 
-trivet_test(NAME plain_errors_test SOURCES plain_errors_test.cc
+trivet_test(NAME plain_errors_test TOOL SOURCES plain_errors_test.cc
             DEPS trivet::backends absl::strings)
 target_compile_definitions(
   plain_errors_test PRIVATE $<TARGET_PROPERTY:trivet_backends,COMPILE_DEFINITIONS>)
