@@ -148,6 +148,7 @@ std::optional<Tally> SqlMarkers::ReadTally() {
 }
 
 void SqlMarkers::WriteTally(const Tally& tally) {
+  has_written_tally_ = true;
   Run("INSERT INTO {schema}trivet_tally VALUES ({participant}, {coordinator}, "
       "$1, $2, $3, $4, $5, $6) "
       "ON CONFLICT (participant, coordinator) DO UPDATE SET horizon_epoch = "

@@ -92,6 +92,8 @@ class TRIVET_EXPORT SqlMarkers final : public MarkerTables,
   // horizon in trivet_tally. Returns whether more expired markers may remain.
   bool DeleteExpired(absl::Time cutoff);
 
+  bool has_written_tally() const { return has_written_tally_; }
+
   std::vector<std::string> Coordinators() override;
   bool CoverTerm(Epoch epoch) override;
   std::optional<Marker> FindMarker(const TxnId& id) override;
@@ -124,6 +126,7 @@ class TRIVET_EXPORT SqlMarkers final : public MarkerTables,
   const SqlDialect& dialect_;
   const std::string participant_;  // The participant's name, as an SQL literal.
   std::string coordinator_;
+  bool has_written_tally_ = false;
 };
 
 }  // namespace internal

@@ -294,16 +294,19 @@ absl::StatusOr<AuditResult> PostgresResourceStatements::Audit(
     const AuditRequest& request) {
   // An audit must not overwrite a tally that was restored since it was read.
   // The lock costs a sync, so audits that only compare do without it.
-  if (request.advance_to == TxnNumber()) {
-    auto result = AuditOnce(term, coordinator, request, /*locks_tally=*/false);
-    if (!result.ok() || result->finding.empty()) return result;
+  for (bool locks_tally = request.advance_to != TxnNumber();;
+       locks_tally = true) {
+    const auto audited = AuditOnce(term, coordinator, request, locks_tally);
+    if (!audited.ok()) return audited.status();
+    if (const std::optional<AuditResult>& result = *audited) return *result;
   }
-  return AuditOnce(term, coordinator, request, /*locks_tally=*/true);
 }
 
-absl::StatusOr<AuditResult> PostgresResourceStatements::AuditOnce(
-    const PostgresTerm& term, const std::string& coordinator,
-    const AuditRequest& request, bool locks_tally) {
+absl::StatusOr<std::optional<AuditResult>>
+PostgresResourceStatements::AuditOnce(const PostgresTerm& term,
+                                      const std::string& coordinator,
+                                      const AuditRequest& request,
+                                      bool locks_tally) {
   const absl::Cleanup end = [this] { connection_.End(); };
   absl::Status status =
       connection_.Begin(term, connection_.BeginOwnSql() + "SELECT").status;
@@ -314,16 +317,19 @@ absl::StatusOr<AuditResult> PostgresResourceStatements::AuditOnce(
                                            SqlLiteral(coordinator)))
                  .status;
   absl::StatusOr<AuditResult> result;
+  bool has_written = false;
   if (status.ok()) {
     status = WithMarkers(term, [&](SqlMarkers& markers) {
       result = RunAudit(coordinator, request, markers.Of(coordinator));
+      has_written = markers.has_written_tally();
       return result.status();
     });
   }
-  if (status.ok() && (locks_tally || result->finding.empty()))
-    status = connection_.Continue("COMMIT").status;
+  if (status.ok() && !locks_tally && (has_written || !result->finding.empty()))
+    return std::nullopt;
+  if (status.ok()) status = connection_.Continue("COMMIT").status;
   if (!status.ok()) return connection_.BreakDeadlock(term.participant, status);
-  return result;
+  return *std::move(result);
 }
 
 absl::StatusOr<bool> PostgresResourceStatements::DeleteExpired(

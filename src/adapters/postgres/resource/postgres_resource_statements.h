@@ -67,11 +67,11 @@ class PostgresResourceStatements {
 
  private:
   std::string Prefix(const PostgresTerm& term) const;
-  // Stores a finding only if it locks the tally.
-  absl::StatusOr<AuditResult> AuditOnce(const PostgresTerm& term,
-                                        const std::string& coordinator,
-                                        const AuditRequest& request,
-                                        bool locks_tally);
+  // A finding or a write needs `locks_tally`. Without it, such an audit is
+  // rolled back, and returns nullopt.
+  absl::StatusOr<std::optional<AuditResult>> AuditOnce(
+      const PostgresTerm& term, const std::string& coordinator,
+      const AuditRequest& request, bool locks_tally);
   // REQUIRES: the call has begun.
   absl::Status WithMarkers(const PostgresTerm& term,
                            absl::FunctionRef<absl::Status(SqlMarkers&)> use);

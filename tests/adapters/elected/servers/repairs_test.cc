@@ -407,6 +407,29 @@ TEST_F(Service, AFindingDoesNotOverwriteATallyThatIsBeingRestored) {
   EXPECT_EQ(InEast("SELECT commits FROM trivet_tally"), "0");
 }
 
+TEST_F(Service, AWaiverDoesNotOverwriteATallyThatIsBeingRestored) {
+  StartAll();
+  Eventually([&] { return InEast("SELECT commits FROM trivet_tally") == "1"; });
+  roles.erase("east");
+  auto& east = *data["east"];
+  ASSERT_EQ(east.FenceWithMarkers("east", 100, {}), absl::OkStatus());
+  Session dba(Url("east"));
+  ASSERT_EQ(dba.Run("BEGIN; UPDATE trivet_tally SET origin_epoch = 77"), "");
+  AuditRequest request;
+  request.waive_below = TxnNumber{1, 9};
+  Awaiter<absl::StatusOr<AuditResult>> audited;
+  east.Audit(InEast("SELECT coordinator FROM trivet_tally"), request,
+             audited.Done());
+  Eventually([&] {
+    return InEast("SELECT count(*) FROM pg_locks WHERE NOT granted") != "0";
+  });
+  EXPECT_EQ(dba.Run("COMMIT"), "");
+  EXPECT_EQ(audited.Wait().status(), absl::OkStatus());
+  EXPECT_EQ(
+      InEast("SELECT origin_epoch FROM trivet_tally WHERE commits IS NULL"),
+      "77");
+}
+
 TEST_F(Service, OneAcceptancePassesAllTermsThatALogHasLost) {
   StartAll();
   ASSERT_EQ(InLogs(Save(log_tables, "name = 'bank'")), "");
