@@ -52,6 +52,9 @@ class StoreClient {
   Granted Keep(const std::string& lock, absl::Duration ttl = absl::Minutes(5)) {
     return Renew(locks(), {lock, lease_id_, "host"}, ttl);
   }
+  Granted KeepWhenUp(const std::string& lock, absl::Duration ttl) {
+    return WhenUp([&] { return Keep(lock, ttl); });
+  }
   absl::Status Free(const std::string& lock) {
     return Release(locks(), {lock, lease_id_, "host"}).status();
   }

@@ -9,7 +9,9 @@
 #include <optional>
 #include <string>
 
+#include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "absl/time/clock.h"
 #include "absl/time/time.h"
 #include "gtest/gtest.h"
 #include "tests/support/real_time.h"
@@ -46,6 +48,28 @@ inline absl::StatusOr<std::optional<LeaseHolder>> HolderOf(
   const LeaseKey key = {lock, "", ""};
   backend->Inspect(key, MonotonicTime::InfiniteFuture(), answer.Done());
   return answer.Wait();
+}
+
+// Repeats `ask` while the store is unavailable. A call that must succeed needs
+// this after a fault, and also if its time-out is short.
+template <typename Ask>
+auto WhenUp(Ask ask) {
+  auto answer = ask();
+  const absl::Time end = absl::Now() + kPatience;
+  while (absl::IsUnavailable(answer.status()) && absl::Now() < end)
+    answer = ask();
+  return answer;
+}
+
+inline Granted AcquireWhenUp(LockBackend* backend, const LeaseKey& key,
+                             absl::Duration ttl) {
+  return WhenUp([&] { return Acquire(backend, key, ttl); });
+}
+
+// Use it for a short ttl, because a renewal times out after an eighth of it.
+inline Granted RenewWhenUp(LockBackend* backend, const LeaseKey& key,
+                           absl::Duration ttl) {
+  return WhenUp([&] { return Renew(backend, key, ttl); });
 }
 
 // The token of a grant; 0: it was refused, or failed.

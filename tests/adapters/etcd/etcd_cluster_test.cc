@@ -50,7 +50,7 @@ class EtcdClusterTest : public ::testing::Test {
 // Whichever it was connected to.
 TEST_F(EtcdClusterTest, AnEndpointThatEndsIsReplacedWithinAQuestion) {
   const uint64_t token =
-      TokenOf(Acquire(backend_.get(), key_, absl::Minutes(1)));
+      TokenOf(AcquireWhenUp(backend_.get(), key_, absl::Minutes(1)));
   EXPECT_NE(token, 0U);
   const int leader = server_.Leader();
   for (int member = 0; member < 3; ++member) {

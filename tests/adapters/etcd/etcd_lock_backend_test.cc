@@ -376,7 +376,7 @@ TEST_F(EtcdLockBackendTest, AShorterTtlShortensNothing) {
   const uint64_t token = TokenOf(Acquire(backend_.get(), a_, 2 * kTtl));
   const std::string lease = LeaseOf("job/lease a");
   for (const absl::Duration ttl : {kTtl, absl::Seconds(1)}) {
-    EXPECT_EQ(TokenOf(Renew(backend_.get(), a_, ttl)), token);
+    EXPECT_EQ(TokenOf(RenewWhenUp(backend_.get(), a_, ttl)), token);
     EXPECT_EQ(TokenOf(Acquire(backend_.get(), a_, ttl)), token);
     EXPECT_EQ(LeaseOf("job/lease a"), lease);
   }
@@ -416,7 +416,7 @@ TEST_F(EtcdLockBackendTest, AServerThatSaysNothingIsGivenUp) {
   EtcdOptions options = At(server_);
   options.answer_timeout = absl::Milliseconds(200);
   const auto backend = Open(options);
-  const uint64_t token = TokenOf(Acquire(backend.get(), a_, kTtl));
+  const uint64_t token = TokenOf(AcquireWhenUp(backend.get(), a_, kTtl));
   server_.Pause();
   const absl::Status status = Renew(backend.get(), a_, kTtl).status();
   EXPECT_TRUE(absl::IsUnavailable(status)) << status;

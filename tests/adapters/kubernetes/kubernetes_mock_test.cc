@@ -107,7 +107,7 @@ TEST(KubernetesFormatTest, WritesAndReadsTheGoldenObjects) {
   for (const int format : {1, 2}) {
     mock.Serve(200, Golden("lease", format));
     EXPECT_EQ(TokenOf(client.Take("Job 1")), 0U);
-    EXPECT_EQ(TokenOf(Renew(client.locks(), key, absl::Seconds(1))), 42U);
+    EXPECT_EQ(TokenOf(RenewWhenUp(client.locks(), key, absl::Seconds(1))), 42U);
   }
 
   // The server would have raised the version of 7 that the write replaced.
@@ -153,7 +153,7 @@ TEST(KubernetesReplyTest, OnlyTheApiServersOwn404MeansAbsent) {
   const StoreClient client(mock.url);
   const LeaseKey key = {"Job 1", "lease-1", "pod"};
   mock.Serve(200, Golden("lease"));
-  ASSERT_EQ(TokenOf(Renew(client.locks(), key, absl::Seconds(1))), 42U);
+  ASSERT_EQ(TokenOf(RenewWhenUp(client.locks(), key, absl::Seconds(1))), 42U);
   mock.Serve(404, "<html>no such route</html>");
   EXPECT_TRUE(absl::IsUnavailable(
       Renew(client.locks(), key, absl::Seconds(1)).status()));

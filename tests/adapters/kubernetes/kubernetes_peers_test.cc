@@ -97,7 +97,7 @@ TEST_F(ClientGoTest, WaitsUntilTrivetsLeaseHasEnded) {
     do {
       LetTimePass(absl::Milliseconds(100));
       sent = absl::Now();
-      EXPECT_GT(TokenOf(client.Keep("job", kTtl)), 0U);
+      EXPECT_GT(TokenOf(client.KeepWhenUp("job", kTtl)), 0U);
     } while (sent < end || absl::ToUnixMillis(sent) % 1000 < 750);
     return sent;
   });
@@ -105,7 +105,7 @@ TEST_F(ClientGoTest, WaitsUntilTrivetsLeaseHasEnded) {
   const absl::Time last_renewal = renewals.get();
   ASSERT_TRUE(next->Await(kLeads));
   EXPECT_GE(LeaseTime("acquireTime"), last_renewal + kTtl);
-  EXPECT_EQ(TokenOf(client.Keep("job", kTtl)), 0U);
+  EXPECT_EQ(TokenOf(client.KeepWhenUp("job", kTtl)), 0U);
 }
 
 TEST_F(ClientGoTest, TrivetWaitsUntilItsLeaseHasEnded) {

@@ -127,7 +127,7 @@ TEST_F(KubernetesTest, AToolThatUndoesRenewalsDoesNotEndTheLease) {
   exported["metadata"] = {{"annotations", exported["metadata"]["annotations"]}};
   for (int round = 0; round < 4; ++round) {
     LetTimePass(ttl / 2);
-    ASSERT_GT(TokenOf(holder.Keep("job", ttl)), 0U);
+    ASSERT_GT(TokenOf(holder.KeepWhenUp("job", ttl)), 0U);
     ASSERT_EQ(server.Call("PATCH", job, exported.dump()).status, 200);
     ASSERT_EQ(TokenOf(waiter.Take("job", ttl)), 0U);
   }

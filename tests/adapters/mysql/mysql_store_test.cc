@@ -62,8 +62,8 @@ TEST_P(MysqlStoreTest, OpensTheGoldenTables) {
   EXPECT_EQ(Root("REVOKE CREATE ON shop.* FROM app"), "");
   StoreClient client(url);
   EXPECT_EQ(TokenOf(client.Take("job")), 0U);
-  EXPECT_EQ(TokenOf(Renew(client.locks(), {"job", "lease-1", "host"},
-                          absl::Seconds(1))),
+  EXPECT_EQ(TokenOf(RenewWhenUp(client.locks(), {"job", "lease-1", "host"},
+                                absl::Seconds(1))),
             42U);
   EXPECT_EQ(client.Get("key").value().value, "value");
   const auto database = MysqlDatabase::Open(OptionsFor(server)).value();
@@ -98,7 +98,8 @@ TEST_P(MysqlStoreTest, TheServersDefaultsDoNotMatter) {
     EXPECT_EQ(other.Get(names[i] + std::string(1000, 'k')).value().value,
               names[i]);
     // A shorter renewal does not move the lease's end, and still counts.
-    EXPECT_EQ(TokenOf(holder.Keep(names[i], absl::Seconds(10))), tokens[i]);
+    EXPECT_EQ(TokenOf(holder.KeepWhenUp(names[i], absl::Seconds(10))),
+              tokens[i]);
   }
   EXPECT_FALSE(holder.locks()->Traits().notifies);
 }

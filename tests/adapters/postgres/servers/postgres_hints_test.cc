@@ -158,12 +158,12 @@ TEST_F(PostgresHintsTest, AnEndThatNobodyTellsIsWaitedFor) {
 // Messages may be lost for any reason: here nobody has sent one.
 TEST_F(PostgresHintsTest, AReleaseWithoutAMessageIsSeenAllTheSame) {
   PostgresOptions options = At(server_);
-  options.answer_timeout = absl::Milliseconds(500);
+  options.answer_timeout = absl::Seconds(2);
   waiting_ = Open(options);
   EXPECT_NE(TokenOf(Acquire(holding_.get(), a_, kTtl)), 0U);
   Event hint;
   waiting_->AwaitRelease(b_, [&] { hint.Notify(); });
-  EXPECT_EQ(other_.Run("SELECT 1 FROM pg_sleep(1)"), "1");
+  EXPECT_EQ(other_.Run("SELECT 1 FROM pg_sleep(4)"), "1");
   EXPECT_FALSE(hint.HasHappened());
   EXPECT_EQ(other_.Run("UPDATE trivet_lease SET lease_id = '', until = 0"), "");
   EXPECT_TRUE(hint.Wait());

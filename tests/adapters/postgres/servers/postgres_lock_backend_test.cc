@@ -92,7 +92,7 @@ TEST_F(PostgresLockBackendTest, AServerThatSaysNothingIsGivenUp) {
   PostgresOptions options = At(server_);
   options.answer_timeout = absl::Milliseconds(500);
   const auto backend = Open(options);
-  EXPECT_NE(TokenOf(Acquire(backend.get(), a_, kTtl)), 0U);
+  EXPECT_NE(TokenOf(AcquireWhenUp(backend.get(), a_, kTtl)), 0U);
   server_.Pause();
   const absl::Status status = Renew(backend.get(), a_, kTtl).status();
   EXPECT_TRUE(absl::IsUnavailable(status));

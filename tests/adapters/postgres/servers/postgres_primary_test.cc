@@ -85,8 +85,7 @@ TEST(PostgresPrimaryTest, ALeaseSurvivesASynchronousFailOver) {
   ASSERT_EQ(Session(next).Run("SELECT pg_promote()"), "t");
   const auto rival = Open(AtBoth(old, next));
   EXPECT_EQ(TokenOf(AcquireWhenUp(rival.get(), second, kTtl)), 0U);
-  EXPECT_EQ(TokenOf(WhenUp([&] { return Renew(holder.get(), first, kTtl); })),
-            token);
+  EXPECT_EQ(TokenOf(RenewWhenUp(holder.get(), first, kTtl)), token);
   EXPECT_TRUE(Release(holder.get(), first).value());
   EXPECT_GT(TokenOf(AcquireWhenUp(rival.get(), second, kTtl)), token);
 }

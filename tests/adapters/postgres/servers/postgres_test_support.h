@@ -15,13 +15,10 @@
 #include "absl/status/status.h"
 #include "absl/time/time.h"
 #include "gtest/gtest.h"
-#include "src/io/poll_loop.h"
 #include "tests/servers/postgres_server.h"
 #include "tests/support/lease_calls.h"
-#include "tests/support/real_time.h"
 #include "trivet/adapters/postgres/postgres_lock_backend.h"
 #include "trivet/adapters/postgres/postgres_options.h"
-#include "trivet/host/monotonic_time.h"
 #include "trivet/lock/lock_backend.h"
 
 namespace trivet {
@@ -63,24 +60,6 @@ class Session {
   const std::unique_ptr<PGconn, void (*)(PGconn*)> connection_;
 };
 
-// What `ask` answers when the server does: until a connection is mended, or a
-// row that somebody else has locked is free.
-template <typename Ask>
-auto WhenUp(Ask ask) {
-  auto answer = ask();
-  const MonotonicTime end = internal::PollLoop::Now() + kPatience;
-  while (absl::IsUnavailable(answer.status()) &&
-         internal::PollLoop::Now() < end) {
-    answer = ask();
-  }
-  return answer;
-}
-
-inline Granted AcquireWhenUp(LockBackend* backend, const LeaseKey& key,
-                             absl::Duration ttl) {
-  return WhenUp([&] { return Acquire(backend, key, ttl); });
-}
-
 inline std::unique_ptr<PostgresLockBackend> Open(
     const PostgresOptions& options) {
   auto backend = PostgresLockBackend::Open(options);
@@ -108,9 +87,7 @@ inline void ContendFor(const std::string& lock,
           EXPECT_GT(token, last);
           last = token;
         });
-        EXPECT_EQ(
-            TokenOf(WhenUp([&] { return Renew(backend.get(), key, kLong); })),
-            token);
+        EXPECT_EQ(TokenOf(RenewWhenUp(backend.get(), key, kLong)), token);
         EXPECT_TRUE(*WhenUp([&] { return Release(backend.get(), key); }));
       }
     });

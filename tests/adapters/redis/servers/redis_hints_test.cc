@@ -172,14 +172,18 @@ TEST_F(RedisHintsTest, WhoMayNotPublishReleasesAllTheSame) {
 
 TEST_F(RedisHintsTest, AListenerThatHearsNothingAsksWhetherAnybodyIsThere) {
   RedisOptions options = At(server_);
-  options.answer_timeout = absl::Milliseconds(50);
+  options.answer_timeout = absl::Seconds(2);
   waiting_ = Open(options);
   EXPECT_NE(TokenOf(Acquire(holding_.get(), a_, kTtl)), 0U);
   const auto hint = Listen(b_);
-  // For several of its questions.
-  EXPECT_EQ(other_.Run({"BLPOP", "nobody", "0.4"}), "nil");
+  for (int ping = 0; ping < 2; ++ping) {
+    EXPECT_EQ(other_.Run({"CONFIG", "RESETSTAT"}), "OK");
+    Eventually([&] {
+      return ::testing::Value(other_.Run({"INFO", "commandstats"}),
+                              HasSubstr("cmdstat_ping"));
+    });
+  }
   EXPECT_FALSE(hint->HasHappened());
-  EXPECT_THAT(other_.Run({"INFO", "commandstats"}), HasSubstr("cmdstat_ping"));
   server_.Pause();
   server_.Continue();
   EXPECT_TRUE(*Release(holding_.get(), a_));

@@ -17,8 +17,6 @@
 #include "tests/support/lease_calls.h"
 #include "tests/support/real_time.h"
 #include "trivet/adapters/redis/redis_options.h"
-#include "trivet/adapters/thread/thread_executor.h"
-#include "trivet/host/monotonic_time.h"
 #include "trivet/lock/fencing_token.h"
 
 namespace trivet {
@@ -34,7 +32,6 @@ class RedisLockBackendTest : public ::testing::Test {
  protected:
   RedisServer server_;
   const std::unique_ptr<RedisLockBackend> backend_ = Open(At(server_));
-  const std::unique_ptr<ThreadExecutor> executor_ = *ThreadExecutor::Create();
   const LeaseKey a_ = {"job", "lease a", "host a"};
   const LeaseKey b_ = {"job", "lease b", "host b"};
 
@@ -43,16 +40,6 @@ class RedisLockBackendTest : public ::testing::Test {
     do {
       info = replica->Run({"INFO", "replication"});
     } while (!absl::StrContains(info, "master_link_status:up"));
-  }
-
-  // Until the connection has been mended.
-  Granted AcquireWhenUp(const LeaseKey& key) {
-    Granted granted = Acquire(backend_.get(), key, kTtl);
-    const MonotonicTime end = executor_->Now() + kPatience;
-    while (executor_->Now() < end && absl::IsUnavailable(granted.status())) {
-      granted = Acquire(backend_.get(), key, kTtl);
-    }
-    return granted;
   }
 };
 
@@ -85,7 +72,7 @@ TEST_F(RedisLockBackendTest, LosingAllDataShowsAsANewGeneration) {
   server_.Kill();
   server_.LoseData();
   server_.Start();
-  const Granted after = AcquireWhenUp(b_);
+  const Granted after = AcquireWhenUp(backend_.get(), b_, kTtl);
   ASSERT_NE(TokenOf(after), 0U);
   EXPECT_NE((*after)->token.generation, (*before)->token.generation);
   EXPECT_TRUE(absl::IsAborted(CheckFence((*before)->token, (*after)->token)));
@@ -127,7 +114,7 @@ TEST_F(RedisLockBackendTest, TokensRiseThoughRestartsForgetTheLast) {
     server_.Kill();
     server_.Start();
     // The snapshot has a's lease.
-    const Granted again = AcquireWhenUp(a_);
+    const Granted again = AcquireWhenUp(backend_.get(), a_, kTtl);
     ASSERT_NE(TokenOf(again), 0U);
     EXPECT_TRUE(*Release(backend_.get(), a_));
     const uint64_t token = TokenOf(Acquire(backend_.get(), b_, kTtl));
@@ -155,7 +142,7 @@ TEST_F(RedisLockBackendTest, TokensRiseThoughAMasterComesBack) {
   // Whatever is asked of it now is not answered by what it has.
   EXPECT_TRUE(absl::IsUnavailable(Release(backend_.get(), a_).status()));
   EXPECT_EQ(first.Run({"REPLICAOF", "NO", "ONE"}), "OK");
-  EXPECT_GT(TokenOf(AcquireWhenUp(b_)), lost);
+  EXPECT_GT(TokenOf(AcquireWhenUp(backend_.get(), b_, kTtl)), lost);
 }
 
 TEST_F(RedisLockBackendTest, ALostConnectionIsMended) {
@@ -163,7 +150,7 @@ TEST_F(RedisLockBackendTest, ALostConnectionIsMended) {
   Connection other(server_.port());
   for (int i = 0; i < 3; ++i) {
     other.Run({"CLIENT", "KILL", "TYPE", "normal", "SKIPME", "yes"});
-    EXPECT_EQ(TokenOf(AcquireWhenUp(a_)), token);
+    EXPECT_EQ(TokenOf(AcquireWhenUp(backend_.get(), a_, kTtl)), token);
   }
 }
 
@@ -179,7 +166,7 @@ TEST_F(RedisLockBackendTest, AServerThatSaysNothingIsGivenUp) {
   RedisOptions options = At(server_);
   options.answer_timeout = absl::Milliseconds(50);
   const auto backend = Open(options);
-  EXPECT_NE(TokenOf(Acquire(backend.get(), a_, kTtl)), 0U);
+  EXPECT_NE(TokenOf(AcquireWhenUp(backend.get(), a_, kTtl)), 0U);
   server_.Pause();
   const absl::Status status = Renew(backend.get(), a_, kTtl).status();
   EXPECT_TRUE(absl::IsUnavailable(status));
@@ -274,7 +261,8 @@ TEST_F(RedisLockBackendTest, WhatIsHeldInRedisExpiresByItself) {
   EXPECT_GT(left, 0);
   EXPECT_LE(left, 30'000);
   // And a renewal never shortens it.
-  EXPECT_NE(TokenOf(Renew(backend_.get(), a_, absl::Milliseconds(1))), 0U);
+  EXPECT_NE(TokenOf(RenewWhenUp(backend_.get(), a_, absl::Milliseconds(1))),
+            0U);
   EXPECT_GT(std::stoll(other.Run({"PTTL", "trivet:lease:job"})), 1000);
 }
 

@@ -160,7 +160,7 @@ TEST_F(ZooKeeperLockBackendTest, WhoIsCutOffLosesItsLeaseAndNotBefore) {
   const auto other = Open(At(servers_.ports()));
   EXPECT_NE(TokenOf(Acquire(cut_off.get(), a_, absl::Seconds(1))), 0U);
   const MonotonicTime renewed_at = PollLoop::Now();
-  const Granted granted = Renew(cut_off.get(), a_, absl::Seconds(1));
+  const Granted granted = RenewWhenUp(cut_off.get(), a_, absl::Seconds(1));
   proxy.Hold(true, true);
   ASSERT_NE(TokenOf(granted), 0U);
   EXPECT_EQ((*granted)->granted_ttl, absl::Seconds(1));
@@ -168,11 +168,7 @@ TEST_F(ZooKeeperLockBackendTest, WhoIsCutOffLosesItsLeaseAndNotBefore) {
   EXPECT_GE(PollLoop::Now(), renewed_at + (*granted)->granted_ttl);
   proxy.Cut();
   proxy.Hold(false, false);
-  Granted again = Renew(cut_off.get(), a_, absl::Seconds(1));
-  while (absl::IsUnavailable(again.status())) {
-    again = Renew(cut_off.get(), a_, absl::Seconds(1));
-  }
-  EXPECT_EQ(TokenOf(again), 0U);
+  EXPECT_EQ(TokenOf(RenewWhenUp(cut_off.get(), a_, absl::Seconds(1))), 0U);
   EXPECT_EQ(TokenOf(Acquire(cut_off.get(), a_, absl::Seconds(1))), 0U);
   EXPECT_TRUE(*Release(other.get(), b_));
   EXPECT_NE(TokenOf(AcquireAtLast(cut_off.get(), a_, absl::Seconds(1))), 0U);
@@ -399,7 +395,7 @@ TEST(ZooKeeperEnsembleTest, ALeaseOutlivesTheServerThatRenewedIt) {
   // At any time between two of its questions.
   for (int i = 0; i < 37; ++i) {
     renewed_at = PollLoop::Now();
-    const Granted renewed = Renew(backend.get(), a, ttl);
+    const Granted renewed = RenewWhenUp(backend.get(), a, ttl);
     ASSERT_EQ(TokenOf(renewed), token);
     EXPECT_EQ((*renewed)->granted_ttl, ttl);
   }
