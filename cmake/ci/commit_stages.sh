@@ -28,7 +28,7 @@ sanitizers() {
 short_on_servers() {
   target=short_servers
   build_asan
-  run_tests servers asan -L servers -LE long -j "$server_jobs" "$@"
+  run_tests_in_memory servers asan -L servers -LE long -j "$server_jobs" "$@"
 }
 
 # Only the stores' conformance suites.

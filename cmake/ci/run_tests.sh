@@ -24,6 +24,21 @@ run_tests() {
   settle_late_tests "$name"
 }
 
+# run_tests_in_memory STAGE NAME [CTEST-ARGUMENT...]: like run_tests, but keeps
+# the tests' files in /dev/shm if that has room. On a disk, one starting server
+# delays the syncs of the others for longer than a renewal may take.
+run_tests_in_memory() (
+  if [ "$(df -Pm /dev/shm | awk 'NR == 2 { print $4 }')" -ge 3000 ] &&
+    ! grep -q ' /dev/shm .*noexec' /proc/mounts; then
+    TEST_TMPDIR=$(mktemp -d /dev/shm/trivet-XXX)/
+    export TEST_TMPDIR
+    trap 'rm -rf "$TEST_TMPDIR"' EXIT
+    trap 'exit 1' HUP INT TERM
+    chmod 755 "$TEST_TMPDIR"  # PostgreSQL runs as another user.
+  fi
+  run_tests "$@"
+)
+
 # late_tests NAME: prints the number and name of each test of the last run that
 # skipped a case because the machine stalled.
 late_tests() {

@@ -124,7 +124,7 @@ log_path='$reports/race' atexit_sleep_ms=0 die_after_fork=0"
   repeated="$repeated|^RedisLockBackend(Plain)?_|^QuorumOfRedis_|^CasLockBackendOver"
   # These cases of each lock store make the calls of the others, but one at a time.
   repeated="$repeated|_LockBackendSuite\.(Exclusive|Fenced|Idempotent|Owned|NotBefore|Ends)"
-  run_tests tsan-servers tsan -L servers-threads -LE long -j "$server_jobs" \
+  run_tests_in_memory tsan-servers tsan -L servers-threads -LE long -j "$server_jobs" \
     -E "$(amount "$repeated" '^$')"
   [ -z "$(ls "$reports")" ] || fail "ThreadSanitizer has written reports to $reports"
 }
