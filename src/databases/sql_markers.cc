@@ -19,6 +19,7 @@
 #include "absl/strings/str_replace.h"
 #include "absl/time/time.h"
 #include "src/databases/sql_votes.h"
+#include "src/internal/quoted.h"
 #include "src/txn/tally.h"
 #include "trivet/adapters/databases/sql_session.h"
 #include "trivet/host/log_store.h"
@@ -49,6 +50,7 @@ std::string RowsOf(const std::vector<TxnNumber>& numbers) {
 
 std::vector<SqlSession::Row> SqlMarkers::Run(const std::string& text,
                                              const SqlSession::Row& values) {
+  if (!conflict_.ok()) return {};
   const std::string coordinator = dialect_.literal(coordinator_);
   return sql_.Run(
       absl::StrReplaceAll(
@@ -85,7 +87,7 @@ absl::Status SqlMarkers::BeginTerm(Epoch previous, Epoch epoch,
   Run("INSERT INTO {schema}trivet_term VALUES ({participant}, $1, NULL) "
       "ON CONFLICT (participant) DO UPDATE SET epoch = excluded.epoch",
       {epoch});
-  return absl::OkStatus();
+  return conflict_;
 }
 
 std::optional<absl::Time> SqlMarkers::ReadClock() {
@@ -140,23 +142,39 @@ std::optional<Tally> SqlMarkers::ReadTally() {
       Run("SELECT horizon_epoch, horizon_sequence, commits, origin_epoch, "
           "origin_sequence, finding "
           "FROM {schema}trivet_tally WHERE {own}");
-  if (rows.empty()) return std::nullopt;
+  if (rows.empty()) {
+    without_tally_.insert(coordinator_);
+    return std::nullopt;
+  }
   const SqlSession::Row& row = rows[0];
   return Tally{NumberOf(row[0], row[1]),
                row[2].is_null() ? std::nullopt : std::optional(row[2].number),
                NumberOf(row[3], row[4]), row[5].text};
 }
 
+// The caller can lock only a row that exists. So if the tally was missing when
+// it was read, a restore may have inserted it since, and that row must stay.
 void SqlMarkers::WriteTally(const Tally& tally) {
   has_written_tally_ = true;
-  Run("INSERT INTO {schema}trivet_tally VALUES ({participant}, {coordinator}, "
-      "$1, $2, $3, $4, $5, $6) "
-      "ON CONFLICT (participant, coordinator) DO UPDATE SET horizon_epoch = "
-      "$1, horizon_sequence = $2, "
-      "commits = $3, origin_epoch = $4, origin_sequence = $5, finding = $6",
+  const bool was_missing = without_tally_.erase(coordinator_) > 0;
+  const char* const on_conflict =
+      was_missing ? "NOTHING"
+                  : "UPDATE SET horizon_epoch = $1, horizon_sequence = $2, "
+                    "commits = $3, origin_epoch = $4, origin_sequence = $5, "
+                    "finding = $6";
+  const auto written = Run(
+      absl::StrCat("INSERT INTO {schema}trivet_tally VALUES ({participant}, "
+                   "{coordinator}, $1, $2, $3, $4, $5, $6) "
+                   "ON CONFLICT (participant, coordinator) DO ",
+                   on_conflict, " RETURNING 1"),
       {tally.horizon.epoch, tally.horizon.sequence, tally.count,
        tally.origin.epoch, tally.origin.sequence,
        SqlValue::Blob(tally.finding)});
+  if (!written.empty() || !status().ok()) return;
+  conflict_ = absl::UnavailableError(
+      absl::StrCat("another session has just inserted the row of coordinator ",
+                   Quoted(coordinator_, coordinator_.size()),
+                   " into trivet_tally; try again"));
 }
 
 std::vector<TxnNumber> SqlMarkers::ListBranches() {

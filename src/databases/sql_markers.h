@@ -28,6 +28,7 @@
 #include <cstdint>
 #include <functional>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -62,7 +63,7 @@ struct SqlDialect {
 class TRIVET_EXPORT SqlMarkers final : public MarkerTables,
                                        public ParticipantMarkers {
  public:
-  // Does not own `sql` and `dialect`. Errors are reported by `sql->status()`.
+  // Does not own `sql` and `dialect`. `sql->status()` reports SQL errors.
   SqlMarkers(SqlSession* sql, const SqlDialect* dialect,
              const std::string& participant)
       : sql_(*sql),
@@ -77,7 +78,8 @@ class TRIVET_EXPORT SqlMarkers final : public MarkerTables,
   // transactions that have the same coordinator and a lower number.
   //
   // Returns kDataLoss if an earlier audit has found a lost commit that is still
-  // missing, and otherwise OK.
+  // missing. Returns kUnavailable if another session inserts a tally that this
+  // call was about to create. Roll the transaction back after either error.
   absl::Status BeginTerm(Epoch previous, Epoch epoch,
                          const std::vector<TxnId>& waivers);
 
@@ -103,7 +105,9 @@ class TRIVET_EXPORT SqlMarkers final : public MarkerTables,
   }
 
  private:
-  absl::Status status() const override { return sql_.status(); }
+  absl::Status status() const override {
+    return conflict_.ok() ? sql_.status() : conflict_;
+  }
   std::optional<Tally> ReadTally() override;
   void WriteTally(const Tally& tally) override;
   std::vector<TxnNumber> ListBranches() override;
@@ -127,6 +131,9 @@ class TRIVET_EXPORT SqlMarkers final : public MarkerTables,
   const std::string participant_;  // The participant's name, as an SQL literal.
   std::string coordinator_;
   bool has_written_tally_ = false;
+  // The coordinators for which ReadTally has found no row.
+  std::set<std::string> without_tally_;
+  absl::Status conflict_;  // Set if WriteTally has then found such a row.
 };
 
 }  // namespace internal

@@ -156,8 +156,14 @@ class PostgresResourceData final : public ResourceData {
     return connection_->Transact(may_write, [&](SqlSession& sql) {
       const SqlDialect dialect = PostgresDialect(schema_, participant_);
       SqlMarkers markers(&sql, &dialect, participant_);
-      return MayRead(sql, schema_, "trivet_tally") ? use(markers)
-                                                   : absl::OkStatus();
+      if (!MayRead(sql, schema_, "trivet_tally")) return absl::OkStatus();
+      // A repair must not overwrite a tally that was restored since it was
+      // read.
+      if (may_write)
+        sql.Run(absl::StrCat("SELECT 1 FROM ", TablePrefix(schema_),
+                             "trivet_tally WHERE participant = ",
+                             SqlLiteral(participant_), " FOR UPDATE"));
+      return use(markers);
     });
   }
 

@@ -15,7 +15,7 @@ add_dependencies(elected_servers_test candidate trivet_cli)
 
 trivet_test(NAME parts_test
             SOURCES evidence_test.cc losses_test.cc pace_test.cc parts_test.cc
-                    repairs_test.cc
+                    repairs_test.cc tally_restore_test.cc
             DEPS ${deps} trivet::node trivet_cli_txn trivet_test_servers
                  PostgreSQL::PostgreSQL SQLite3::SQLite3
             LABELS servers TIMEOUT 300)

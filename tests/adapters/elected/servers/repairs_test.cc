@@ -7,7 +7,6 @@
 #include <vector>
 
 #include "absl/status/status.h"
-#include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "gmock/gmock.h"
@@ -22,7 +21,6 @@
 #include "tests/support/sqlite_file.h"
 #include "trivet/adapters/elected/elected.h"
 #include "trivet/adapters/postgres/postgres_resource.h"
-#include "trivet/txn/audit.h"
 #include "trivet/txn/coordinator.h"
 #include "trivet/txn/role_status.h"
 #include "trivet/txn/transaction.h"
@@ -352,82 +350,6 @@ TEST_P(ServiceLossTest, AnOlderMarkerAtWestProvesNoCommitAtEast) {
                     ", committed = committed - interval '60 s'")),
             "");
   ExpectThatOnlyAnAbortIsAllowed(id);
-}
-
-TEST_F(Service, AnAuditDoesNotOverwriteATallyThatIsBeingRestored) {
-  StartAll();
-  Eventually([&] { return InEast("SELECT commits FROM trivet_tally") == "1"; });
-  ASSERT_EQ(InEast(Save(data_tables)), "");
-  Session dba(Url("east"));
-  ASSERT_EQ(dba.Run("BEGIN; SELECT commits FROM trivet_tally FOR UPDATE"), "1");
-  ASSERT_EQ(Pay("a"), absl::OkStatus());
-  AwaitQuiet();
-  // The first audit that waits for the row may have a statement from before the
-  // acknowledgement. The one after it has not.
-  const std::string waiting =
-      "FROM pg_stat_activity WHERE datname = 'east' AND wait_event_type = "
-      "'Lock' AND xact_start IS NOT NULL";
-  std::string first;
-  Eventually([&] {
-    first =
-        InEast("SELECT CASE WHEN pg_cancel_backend(pid) THEN xact_start END " +
-               waiting);
-    return !first.empty();
-  });
-  Eventually([&] {
-    return InEast(absl::StrCat("SELECT count(*) ", waiting,
-                               " AND xact_start > '", first, "'")) == "1";
-  });
-  ASSERT_EQ(dba.Run(Restore(data_tables).substr(sizeof("BEGIN"))), "");
-  EXPECT_THAT(LossOf(*roles["east"]), HasSubstr("lacks 1 of the commits"));
-}
-
-TEST_F(Service, AFindingDoesNotOverwriteATallyThatIsBeingRestored) {
-  StartAll();
-  Eventually([&] { return InEast("SELECT commits FROM trivet_tally") == "1"; });
-  roles.erase("east");
-  auto& east = *data["east"];
-  ASSERT_EQ(east.FenceWithMarkers("east", 100, {}), absl::OkStatus());
-  Session dba(Url("east"));
-  ASSERT_EQ(dba.Run("BEGIN; LOCK trivet_marker"), "");
-  AuditRequest request;
-  request.last_commit = TxnNumber{1, 9};
-  std::promise<absl::StatusOr<AuditResult>> audited;
-  auto result = audited.get_future();
-  east.Audit(InEast("SELECT coordinator FROM trivet_tally"), request,
-             [&](const auto& found) { audited.set_value(found); });
-  // The audit has read the tally when it waits for the markers.
-  Eventually([&] {
-    return InEast(
-               "SELECT count(*) FROM pg_stat_activity WHERE wait_event_type = "
-               "'Lock' AND query NOT LIKE '%DELETE%'") != "0";
-  });
-  EXPECT_EQ(dba.Run("UPDATE trivet_tally SET commits = 0; COMMIT"), "");
-  EXPECT_THAT(result.get().value().finding, HasSubstr("/1.9"));
-  EXPECT_EQ(InEast("SELECT commits FROM trivet_tally"), "0");
-}
-
-TEST_F(Service, AWaiverDoesNotOverwriteATallyThatIsBeingRestored) {
-  StartAll();
-  Eventually([&] { return InEast("SELECT commits FROM trivet_tally") == "1"; });
-  roles.erase("east");
-  auto& east = *data["east"];
-  ASSERT_EQ(east.FenceWithMarkers("east", 100, {}), absl::OkStatus());
-  Session dba(Url("east"));
-  ASSERT_EQ(dba.Run("BEGIN; UPDATE trivet_tally SET origin_epoch = 77"), "");
-  AuditRequest request;
-  request.waive_below = TxnNumber{1, 9};
-  Awaiter<absl::StatusOr<AuditResult>> audited;
-  east.Audit(InEast("SELECT coordinator FROM trivet_tally"), request,
-             audited.Done());
-  Eventually([&] {
-    return InEast("SELECT count(*) FROM pg_locks WHERE NOT granted") != "0";
-  });
-  EXPECT_EQ(dba.Run("COMMIT"), "");
-  EXPECT_EQ(audited.Wait().status(), absl::OkStatus());
-  EXPECT_EQ(
-      InEast("SELECT origin_epoch FROM trivet_tally WHERE commits IS NULL"),
-      "77");
 }
 
 TEST_F(Service, OneAcceptancePassesAllTermsThatALogHasLost) {
