@@ -20,7 +20,7 @@
 #include "absl/time/time.h"
 #include "src/databases/sql_votes.h"
 #include "src/internal/quoted.h"
-#include "src/txn/tally.h"
+#include "src/txn/audit/tally.h"
 #include "trivet/adapters/databases/sql_session.h"
 #include "trivet/host/log_store.h"
 #include "trivet/txn/transaction.h"

@@ -35,8 +35,8 @@
 
 #include "absl/status/status.h"
 #include "absl/time/time.h"
-#include "src/txn/resource_data.h"
-#include "src/txn/tally.h"
+#include "src/txn/audit/tally.h"
+#include "src/txn/repair/resource_data.h"
 #include "trivet/adapters/databases/sql_session.h"
 #include "trivet/config.h"
 #include "trivet/host/log_store.h"

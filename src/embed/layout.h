@@ -163,7 +163,7 @@ struct MarkersEntry {
   }
 };
 
-// See Tally in src/txn/tally.h.
+// See Tally in src/txn/audit/tally.h.
 struct TallyEntry {
   std::string coordinator;
   TxnNumber horizon;

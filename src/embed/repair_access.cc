@@ -16,7 +16,7 @@
 #include "src/embed/layout.h"
 #include "src/embed/stored_markers.h"
 #include "src/internal/quoted.h"
-#include "src/txn/resource_data.h"
+#include "src/txn/repair/resource_data.h"
 #include "trivet/txn/resource.h"
 
 namespace trivet {

@@ -14,7 +14,7 @@
 
 #include "absl/status/status.h"
 #include "src/embed/layout.h"
-#include "src/txn/tally.h"
+#include "src/txn/audit/tally.h"
 #include "trivet/host/log_store.h"
 #include "trivet/txn/transaction.h"
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // StoredMarkers: the markers and tallies of one resource, within one Edit. The
-// rules that use them are in src/txn/tally.h.
+// rules that use them are in src/txn/audit/tally.h.
 //
 // Thread safety: for the journal's thread.
 
@@ -17,8 +17,8 @@
 #include "src/embed/branches.h"
 #include "src/embed/edit.h"
 #include "src/embed/layout.h"
-#include "src/txn/resource_data.h"
-#include "src/txn/tally.h"
+#include "src/txn/audit/tally.h"
+#include "src/txn/repair/resource_data.h"
 #include "trivet/config.h"
 #include "trivet/host/log_store.h"
 #include "trivet/txn/transaction.h"

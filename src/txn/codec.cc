@@ -22,7 +22,7 @@
 #include "absl/strings/str_cat.h"
 #include "src/internal/bytes.h"
 #include "src/internal/crc32c.h"
-#include "src/txn/commit_counts.h"
+#include "src/txn/audit/commit_counts.h"
 #include "src/txn/peer_table.h"
 #include "src/txn/vote_reason.h"
 #include "trivet/txn/audit.h"

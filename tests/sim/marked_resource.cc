@@ -12,7 +12,7 @@
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "src/txn/tally.h"
+#include "src/txn/audit/tally.h"
 #include "tests/mutants/mutant.h"
 #include "trivet/host/log_store.h"
 #include "trivet/txn/audit.h"

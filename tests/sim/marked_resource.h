@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // MarkedResource: a resource with markers, whose data is a value that a test
-// can copy and put back. It runs the audits of src/txn/tally.h, for one
+// can copy and put back. It runs the audits of src/txn/audit/tally.h, for one
 // coordinator.
 
 #ifndef TRIVET_TESTS_SIM_MARKED_RESOURCE_H_
@@ -17,7 +17,7 @@
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "src/txn/tally.h"
+#include "src/txn/audit/tally.h"
 #include "trivet/host/log_store.h"
 #include "trivet/testing/violations.h"
 #include "trivet/txn/audit.h"

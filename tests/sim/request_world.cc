@@ -22,7 +22,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
-#include "src/txn/requests.h"
+#include "src/txn/requests/requests.h"
 #include "tests/sim/history.h"
 #include "tests/sim/sim_accounts.h"
 #include "trivet/host/executor.h"

@@ -73,10 +73,10 @@ const Planted kPlanted[] = {
      "#include \"xxhash.h\"\n", ""},
 
     // Machines.
-    {"MachinesArePure", "src/txn/coordinator_machine.cc",
+    {"MachinesArePure", "src/txn/coordinator/coordinator_machine.cc",
      "#include \"trivet/host/executor.h\"\n", "a machine is pure"},
-    {"MachinesArePure", "src/txn/coordinator_machine.cc", "#include <mutex>\n",
-     "a machine is pure"},
+    {"MachinesArePure", "src/txn/coordinator/coordinator_machine.cc",
+     "#include <mutex>\n", "a machine is pure"},
     {"MachinesArePure", "include/trivet/lock/lease_machine.h",
      "virtual void F();\n", "'virtual'"},
     {"MachinesArePure", "src/lock/lease_machine.cc",

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-#include "src/txn/admission.h"
+#include "src/txn/requests/admission.h"
 
 #include <deque>
 

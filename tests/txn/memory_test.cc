@@ -13,10 +13,10 @@
 #include "absl/time/time.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "src/txn/coordinator/txn_table.h"
 #include "src/txn/live_records.h"
 #include "src/txn/log_lag.h"
 #include "src/txn/timer_queue.h"
-#include "src/txn/txn_table.h"
 #include "trivet/host/monotonic_time.h"
 #include "trivet/txn/transaction.h"
 

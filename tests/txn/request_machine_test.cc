@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-#include "src/txn/request_machine.h"
+#include "src/txn/requests/request_machine.h"
 
 #include <cstddef>
 #include <cstdint>

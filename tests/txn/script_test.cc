@@ -163,8 +163,10 @@ TEST(ScriptsTest, ShowEveryRowAndInvariantOfTheDesign) {
   std::vector<std::string> scripts;
   for (const auto& path : Scripts()) scripts.push_back(ReadFile(path));
   std::string code;
-  for (const auto& entry : std::filesystem::directory_iterator("src/txn")) {
-    if (entry.path().extension() != ".md") code += ReadFile(entry.path());
+  for (const auto& entry :
+       std::filesystem::recursive_directory_iterator("src/txn")) {
+    if (entry.is_regular_file() && entry.path().extension() != ".md")
+      code += ReadFile(entry.path());
   }
   EXPECT_THAT(Mismatches(design, scripts, code), IsEmpty());
 }

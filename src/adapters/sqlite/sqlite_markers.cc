@@ -23,7 +23,7 @@
 #include "src/internal/quoted.h"
 #include "src/internal/status.h"
 #include "src/internal/strings.h"
-#include "src/txn/resource_data.h"
+#include "src/txn/repair/resource_data.h"
 #include "trivet/adapters/databases/sql_session.h"
 #include "trivet/host/log_store.h"
 #include "trivet/txn/resource.h"

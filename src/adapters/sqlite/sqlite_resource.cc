@@ -45,7 +45,7 @@
 #include "src/internal/random.h"
 #include "src/internal/status.h"
 #include "src/internal/wait.h"
-#include "src/txn/tally.h"
+#include "src/txn/audit/tally.h"
 #include "trivet/adapters/databases/sql_session.h"
 #include "trivet/host/log_store.h"
 #include "trivet/txn/audit.h"

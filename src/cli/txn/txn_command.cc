@@ -16,9 +16,9 @@
 #include "src/cli/txn/txn_output.h"
 #include "src/cli/txn/txn_source.h"
 #include "src/txn/repair/losses.h"
+#include "src/txn/repair/resource_data.h"
 #include "src/txn/repair/source.h"
 #include "src/txn/repair/transactions.h"
-#include "src/txn/resource_data.h"
 #include "trivet/txn/transaction.h"
 
 namespace trivet {

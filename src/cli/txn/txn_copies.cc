@@ -13,7 +13,7 @@
 #include "src/cli/text.h"
 #include "src/cli/txn/txn_source.h"
 #include "src/facades/role_format.h"
-#include "src/txn/resource_data.h"
+#include "src/txn/repair/resource_data.h"
 #include "trivet/txn/resource.h"
 
 namespace trivet {

@@ -10,7 +10,7 @@
 #include <string>
 
 #include "src/cli/txn/txn_source.h"
-#include "src/txn/resource_data.h"
+#include "src/txn/repair/resource_data.h"
 #include "trivet/config.h"
 
 namespace trivet {

@@ -11,9 +11,9 @@
 #include "src/cli/text.h"
 #include "src/facades/role_format.h"
 #include "src/txn/repair/losses.h"
+#include "src/txn/repair/resource_data.h"
 #include "src/txn/repair/source.h"
 #include "src/txn/repair/stored_log.h"
-#include "src/txn/resource_data.h"
 #include "trivet/txn/resource.h"
 
 namespace trivet {

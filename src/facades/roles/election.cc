@@ -29,7 +29,7 @@
 #include "src/internal/quoted.h"
 #include "src/internal/status.h"
 #include "src/txn/log_writer.h"
-#include "src/txn/requests.h"
+#include "src/txn/requests/requests.h"
 #include "trivet/adapters/backends/locks.h"
 #include "trivet/host/event_log.h"
 #include "trivet/host/executor.h"

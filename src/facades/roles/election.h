@@ -34,7 +34,7 @@
 #include "src/internal/problem_log.h"
 #include "src/io/background_thread.h"
 #include "src/txn/log_writer.h"
-#include "src/txn/requests.h"
+#include "src/txn/requests/requests.h"
 #include "trivet/adapters/backends/locks.h"
 #include "trivet/adapters/elected/elected.h"
 #include "trivet/config.h"

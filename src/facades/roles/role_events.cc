@@ -10,7 +10,7 @@
 #include "src/internal/plain_mutex.h"
 #include "src/internal/problem_log.h"
 #include "src/internal/quoted.h"
-#include "src/txn/role_problems.h"
+#include "src/txn/status/role_problems.h"
 #include "trivet/host/event_log.h"
 #include "trivet/host/executor.h"
 

@@ -21,7 +21,7 @@
 #include "absl/status/statusor.h"
 #include "src/databases/inventory.h"
 #include "src/store/remote_log.h"
-#include "src/txn/resource_data.h"
+#include "src/txn/repair/resource_data.h"
 #include "trivet/adapters/backends/register_store.h"
 #include "trivet/config.h"
 #include "trivet/host/log_store.h"

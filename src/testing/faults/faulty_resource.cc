@@ -13,7 +13,7 @@
 #include "absl/time/time.h"
 #include "src/internal/invariant.h"
 #include "src/testing/faults/own_faults.h"
-#include "src/txn/branch_trace.h"
+#include "src/txn/participant/branch_trace.h"
 #include "trivet/host/executor.h"
 #include "trivet/testing/fault_options.h"
 #include "trivet/testing/sim_host.h"

@@ -13,7 +13,7 @@
 #include "absl/time/time.h"
 #include "src/internal/plain_mutex.h"
 #include "src/txn/calls/call_format.h"
-#include "src/txn/role_problems.h"
+#include "src/txn/status/role_problems.h"
 #include "src/txn/vote_cause.h"
 #include "trivet/host/executor.h"
 #include "trivet/txn/coordinator.h"

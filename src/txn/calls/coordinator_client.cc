@@ -21,7 +21,7 @@
 #include "src/internal/random.h"
 #include "src/txn/calls/call_format.h"
 #include "src/txn/calls/call_machine.h"
-#include "src/txn/results.h"
+#include "src/txn/requests/results.h"
 #include "trivet/host/monotonic_time.h"
 #include "trivet/txn/transaction.h"
 

@@ -10,10 +10,10 @@
 #include <string>
 
 #include "absl/status/statusor.h"
+#include "src/txn/audit/tally.h"
+#include "src/txn/repair/resource_data.h"
 #include "src/txn/repair/source.h"
 #include "src/txn/repair/stored_log.h"
-#include "src/txn/resource_data.h"
-#include "src/txn/tally.h"
 #include "trivet/config.h"
 
 namespace trivet {

@@ -19,7 +19,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "src/txn/repair/host_log.h"
-#include "src/txn/resource_data.h"
+#include "src/txn/repair/resource_data.h"
 #include "trivet/config.h"
 #include "trivet/txn/repair.h"
 #include "trivet/txn/resource.h"

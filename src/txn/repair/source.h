@@ -16,8 +16,8 @@
 
 #include "absl/status/status.h"
 #include "absl/time/time.h"
+#include "src/txn/repair/resource_data.h"
 #include "src/txn/repair/stored_log.h"
-#include "src/txn/resource_data.h"
 #include "trivet/config.h"
 #include "trivet/txn/transaction.h"
 

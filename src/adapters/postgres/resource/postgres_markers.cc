@@ -24,7 +24,7 @@
 #include "src/adapters/postgres/resource/postgres_session.h"
 #include "src/databases/sql_markers.h"
 #include "src/internal/status.h"
-#include "src/txn/resource_data.h"
+#include "src/txn/repair/resource_data.h"
 #include "trivet/adapters/databases/sql_session.h"
 #include "trivet/adapters/postgres/postgres_options.h"
 #include "trivet/host/log_store.h"

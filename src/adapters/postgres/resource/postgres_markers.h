@@ -11,7 +11,7 @@
 
 #include "absl/status/statusor.h"
 #include "src/databases/sql_markers.h"
-#include "src/txn/resource_data.h"
+#include "src/txn/repair/resource_data.h"
 #include "trivet/adapters/postgres/postgres_options.h"
 #include "trivet/config.h"
 #include "trivet/txn/resource.h"

@@ -36,7 +36,7 @@
 #include "src/internal/quoted.h"
 #include "src/internal/random.h"
 #include "src/internal/runbooks.h"
-#include "src/txn/tally.h"
+#include "src/txn/audit/tally.h"
 #include "trivet/adapters/databases/sql_session.h"
 #include "trivet/txn/audit.h"
 #include "trivet/txn/transaction.h"

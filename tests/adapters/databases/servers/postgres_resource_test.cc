@@ -14,7 +14,7 @@
 #include "absl/time/time.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
-#include "src/txn/branch_trace.h"
+#include "src/txn/participant/branch_trace.h"
 #include "tests/adapters/postgres/servers/postgres_test_support.h"
 #include "tests/servers/pgbouncer.h"
 #include "tests/servers/postgres_server.h"

@@ -1,0 +1,654 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "trivet/txn/coordinator.h"
+
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <variant>
+#include <vector>
+
+#include "absl/base/thread_annotations.h"
+#include "absl/container/btree_map.h"
+#include "absl/container/flat_hash_set.h"
+#include "absl/functional/any_invocable.h"
+#include "absl/functional/function_ref.h"
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/str_cat.h"
+#include "absl/time/time.h"
+#include "src/internal/argument_checks.h"
+#include "src/internal/fork_generation.h"
+#include "src/internal/invariant.h"
+#include "src/internal/plain_mutex.h"
+#include "src/internal/pump.h"
+#include "src/internal/quoted.h"
+#include "src/internal/status.h"
+#include "src/internal/wait.h"
+#include "src/txn/below_horizon.h"
+#include "src/txn/codec.h"
+#include "src/txn/coordinator/log_id.h"
+#include "src/txn/log_writer.h"
+#include "src/txn/mailer.h"
+#include "src/txn/peer_table.h"
+#include "src/txn/requests/requests.h"
+#include "src/txn/requests/results.h"
+#include "src/txn/status/role_problems.h"
+#include "src/txn/status/txn_tracker.h"
+#include "src/txn/step_hook.h"
+#include "src/txn/txn_driver.h"
+#include "trivet/host/executor.h"
+#include "trivet/host/log_store.h"
+#include "trivet/host/transport.h"
+#include "trivet/txn/coordinator_machine.h"
+#include "trivet/txn/role_status.h"
+#include "trivet/txn/transaction.h"
+#include "trivet/txn/txn_counters.h"
+#include "trivet/txn/txn_effects.h"
+#include "trivet/txn/txn_message.h"
+#include "trivet/txn/txn_record.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace {
+
+using ::trivet::internal::PeerTable;
+
+constexpr size_t kNameBytesMax = PeerTable::kNameBytesMax - 33;  // '#' and id.
+
+bool BelongsToCoordinator(const TxnRecord& record) {
+  return std::holds_alternative<LogIdentity>(record) ||
+         std::holds_alternative<CommitDecided>(record) ||
+         std::holds_alternative<Ended>(record) ||
+         std::holds_alternative<Forgotten>(record) ||
+         std::holds_alternative<HorizonPassed>(record);
+}
+
+// Returns nullptr if the record is not about a transaction.
+const TxnKey* TxnOf(const TxnRecord& record) {
+  if (const auto* r = std::get_if<CommitDecided>(&record)) return &r->txn;
+  if (const auto* r = std::get_if<Ended>(&record)) return &r->txn;
+  if (const auto* r = std::get_if<Forgotten>(&record)) return &r->txn;
+  return nullptr;
+}
+
+// Checks that `self` could have written all of `records`. Resending another
+// coordinator's commits would stop the participants (PA-21). A record from the
+// epoch just claimed means that ids would be reused. A record from a later
+// epoch is not damage: a store that scans after claiming may show a successor's
+// writes.
+absl::Status CheckLogOwner(const std::vector<LoggedRecord>& records,
+                           const RoleIdentity& self, const PeerTable& peers) {
+  for (const LoggedRecord& logged : records) {
+    const TxnKey* const txn = TxnOf(logged.record);
+    if (txn == nullptr) continue;
+    if (txn->coordinator != self.self) {
+      return absl::DataLossError(
+          absl::StrCat("record ", logged.index, " belongs to ",
+                       internal::Quoted(peers.Name(txn->coordinator)),
+                       ", not to ", internal::Quoted(self.name),
+                       "; check the name and the log's location"));
+    }
+    const Epoch epoch = txn->number.epoch;
+    if (epoch < self.epoch) continue;
+    const std::string text =
+        absl::StrCat("record ", logged.index, " has epoch ", epoch,
+                     ", but the epoch just claimed is ", self.epoch);
+    return epoch > self.epoch ? absl::AbortedError(text)
+                              : absl::DataLossError(text);
+  }
+  return absl::OkStatus();
+}
+
+// CO-28. Each Open raises the epoch, so without this record a few restarts
+// would pass the participants' horizons, and then presume abort for lost
+// commits.
+absl::Status CheckNotOutdated(const std::vector<LoggedRecord>& records) {
+  const std::optional<TxnNumber> missing = internal::OutdatedAt(records);
+  return missing ? internal::OutdatedLogError(*missing) : absl::OkStatus();
+}
+
+// Returns the log id in `records`, or a new id if the log is empty.
+absl::StatusOr<std::string> IdentityOf(const std::vector<LoggedRecord>& records,
+                                       const std::string& owner) {
+  std::optional<std::string> id;
+  for (const LoggedRecord& logged : records) {
+    const auto* identity = std::get_if<LogIdentity>(&logged.record);
+    if (identity == nullptr) continue;
+    if (id.has_value() && *id != identity->id) {
+      return absl::DataLossError(
+          absl::StrCat("record ", logged.index, " has log id ", identity->id,
+                       ", but an earlier record has ", *id));
+    }
+    id = identity->id;
+  }
+  if (id.has_value()) return *std::move(id);
+  if (records.empty()) return internal::NewLogId(owner);
+  return absl::DataLossError(absl::StrCat(
+      "no identity record among its ", records.size(), " records from index ",
+      records.front().index, "; the log is damaged"));
+}
+
+}  // namespace
+
+class Coordinator::Impl final : public internal::TxnDriver<CoordinatorMachine> {
+ public:
+  using TxnDriver::executor;
+  Epoch term() const { return self_.epoch; }
+
+  Impl(const internal::TxnPorts& ports, RoleIdentity self, PeerTable table,
+       const CoordinatorOptions& options, CoordinatorMachine machine,
+       internal::StepHook<CoordinatorMachine> hook)
+      : TxnDriver(ports, self.epoch, internal::Mailer::Peers::kParticipants,
+                  std::move(table), std::move(machine), std::move(hook)),
+        self_(std::move(self)),
+        options_(options) {}
+
+  void RunAsync(std::vector<Branch> branches, RunOptions options, RunDone done);
+  void RunOnceAsync(Coordinator* owner, RunOptions options,
+                    std::vector<Branch> branches, absl::Duration timeout,
+                    RunDone done);
+  absl::StatusOr<std::optional<Decision>> OutcomeOf(const TxnId& id) const;
+  std::vector<TxnId> Untold() const;
+  void Forget(const TxnId& id);
+  void Receive(Envelope&& envelope);
+  void Drain(Callback done);
+  bool HasDrained() {
+    const internal::PlainLock lock(&calls_mu_);
+    return drains_.empty();
+  }
+  void Shutdown();
+
+ private:
+  using Calls = absl::btree_map<uint64_t, RunDone>;
+
+  void Perform(Effects& effects) override;
+  void Report(Effects& effects);
+  void OnMessageForOtherLog(const Envelope& envelope);
+  void AddSilent(PeerId participant, Outcome* outcome);
+  void CheckDrained();
+  internal::Requests* EndRequests(const absl::Status& why);
+  static absl::Status CheckArguments(const std::vector<Branch>& branches,
+                                     const RunOptions& options);
+  absl::Status CheckRoutes(const std::vector<Branch>& branches,
+                           const RunOptions& options) const;
+  void Complete(RunDone done, absl::StatusOr<Outcome> outcome);
+
+  const RoleIdentity self_;
+  const CoordinatorOptions options_;
+
+  internal::PlainMutex calls_mu_;
+  Calls calls_ ABSL_GUARDED_BY(calls_mu_);  // Awaiting their outcome.
+  uint64_t next_call_ ABSL_GUARDED_BY(calls_mu_) = 1;
+  bool draining_ ABSL_GUARDED_BY(calls_mu_) = false;
+  std::vector<Callback> drains_ ABSL_GUARDED_BY(calls_mu_);
+  // Made by the first RunOnceAsync.
+  std::unique_ptr<internal::Requests> requests_ ABSL_GUARDED_BY(calls_mu_);
+  absl::Status end_of_requests_ ABSL_GUARDED_BY(calls_mu_);
+};
+
+// --- Calls ------------------------------------------------------------------
+
+// Checks what the machine does not: names, the key and the timeout.
+absl::Status Coordinator::Impl::CheckArguments(
+    const std::vector<Branch>& branches, const RunOptions& options) {
+  absl::flat_hash_set<std::string_view> participants(branches.size());
+  for (size_t i = 0; i < branches.size(); ++i) {
+    const Branch& branch = branches[i];
+    if (const absl::Status status = internal::CheckSize(
+            "participant", branch.participant, 1, PeerTable::kNameBytesMax);
+        !status.ok()) {
+      return absl::InvalidArgumentError(
+          absl::StrCat("branches[", i, "].", status.message()));
+    }
+    if (!participants.insert(branch.participant).second) {
+      return absl::InvalidArgumentError(
+          absl::StrCat("branches[", i, "].participant: duplicate participant ",
+                       internal::Quoted(branch.participant),
+                       "; merge its work into one branch"));
+    }
+  }
+  absl::Status key = internal::CheckSize(
+      "key", options.key, options.is_look_up ? 1 : 0, RunOptions::kKeyBytesMax);
+  if (!options.trace.empty())
+    key.Update(internal::CheckSize("trace", options.trace, 0,
+                                   RunOptions::kTraceBytesMax));
+  if (!key.ok() || !options.prepare_timeout.has_value()) return key;
+  return internal::CheckPositive("prepare_timeout", *options.prepare_timeout);
+}
+
+absl::Status Coordinator::Impl::CheckRoutes(const std::vector<Branch>& branches,
+                                            const RunOptions& options) const {
+  for (size_t i = 0; i < branches.size() && IsOpen(); ++i) {
+    const Branch& branch = branches[i];
+    if (branch.work.size() > options_.max_work_bytes) continue;  // See CO-25.
+    const absl::Status route =
+        transport().CheckRoute(address(), branch.participant,
+                               internal::PrepareFrameSizeMax(
+                                   self_.name.size(), branch.work.size(),
+                                   options.key.size(), options.trace.size()));
+    if (route.ok()) continue;
+    return internal::WithContext(
+        absl::StrCat("branches[", i, "] cannot be delivered"), route);
+  }
+  return absl::OkStatus();
+}
+
+void Coordinator::Impl::Complete(RunDone done,
+                                 absl::StatusOr<Outcome> outcome) {
+  CallBack([done = std::move(done), outcome = std::move(outcome)]() mutable {
+    std::move(done)(std::move(outcome));
+  });
+}
+
+void Coordinator::Impl::RunAsync(std::vector<Branch> branches,
+                                 RunOptions options, RunDone done) {
+  if (IsForked()) return std::move(done)(Health());
+  if (absl::Status status = CheckArguments(branches, options); !status.ok()) {
+    return Complete(std::move(done), std::move(status));
+  }
+  if (absl::Status status = CheckRoutes(branches, options); !status.ok()) {
+    return Complete(std::move(done), std::move(status));
+  }
+  CoordinatorMachine::Begun begun;
+  begun.deadline = executor()->Now() +
+                   options.prepare_timeout.value_or(options_.prepare_timeout);
+  begun.key = std::move(options.key);
+  begun.is_look_up = options.is_look_up;
+  begun.trace = std::move(options.trace);
+  begun.is_observed = is_observed() && !options.is_look_up;
+  begun.shares.reserve(branches.size());
+  for (Branch& branch : branches) {
+    begun.shares.push_back(
+        {peers().Intern(branch.participant), std::move(branch.work)});
+  }
+  absl::Status refused;
+  {
+    const internal::PlainLock lock(&calls_mu_);
+    if (!IsOpen()) {
+      refused = absl::CancelledError("the coordinator is being destroyed");
+    } else if (draining_) {
+      refused = absl::FailedPreconditionError("the coordinator is draining");
+    } else {
+      begun.call = next_call_++;
+      calls_.emplace(begun.call, std::exchange(done, nullptr));
+    }
+  }
+  if (!refused.ok()) return Complete(std::move(done), std::move(refused));
+  Enqueue(std::move(begun));
+}
+
+void Coordinator::Impl::RunOnceAsync(Coordinator* owner, RunOptions options,
+                                     std::vector<Branch> branches,
+                                     absl::Duration timeout, RunDone done) {
+  if (IsForked()) return std::move(done)(Health());
+  internal::Requests* requests = nullptr;
+  absl::Status end;
+  {
+    const internal::PlainLock lock(&calls_mu_);
+    if (requests_ == nullptr) {
+      requests_ =
+          std::make_unique<internal::Requests>(internal::Requests::Ports{
+              executor(), &transport(), address(), options_.prepare_timeout,
+              [owner](absl::FunctionRef<void(Coordinator&)> use) {
+                use(*owner);
+                return true;
+              }});
+    }
+    requests = requests_.get();
+    end = end_of_requests_;
+  }
+  if (!end.ok()) return Complete(std::move(done), end);
+  requests->RunDirectly(
+      std::move(options), std::move(branches), timeout,
+      [this, reply = std::move(done)](absl::StatusOr<Outcome> outcome) mutable {
+        Complete(std::move(reply), std::move(outcome));
+      });
+}
+
+// Returns null if there never was a request.
+internal::Requests* Coordinator::Impl::EndRequests(const absl::Status& why) {
+  internal::Requests* requests = nullptr;
+  {
+    const internal::PlainLock lock(&calls_mu_);
+    end_of_requests_.Update(why);
+    requests = requests_.get();
+  }
+  if (requests != nullptr) requests->End(why);
+  return requests;
+}
+
+absl::StatusOr<std::optional<Decision>> Coordinator::Impl::OutcomeOf(
+    const TxnId& id) const {
+  if (IsForked()) return Health();
+  if (id.coordinator != self_.name) {
+    return absl::InvalidArgumentError(
+        absl::StrCat("the transaction belongs to coordinator ",
+                     internal::Quoted(id.coordinator), ", not to ",
+                     internal::Quoted(self_.name)));
+  }
+  return Inspect([&](const CoordinatorMachine& machine) {
+    return machine.OutcomeOf(id.number);
+  });
+}
+
+std::vector<TxnId> Coordinator::Impl::Untold() const {
+  if (IsForked()) return {};
+  const std::vector<TxnNumber> numbers = Inspect(
+      [](const CoordinatorMachine& machine) { return machine.Untold(); });
+  std::vector<TxnId> ids;
+  ids.reserve(numbers.size());
+  for (const TxnNumber number : numbers) ids.push_back({self_.name, number});
+  return ids;
+}
+
+void Coordinator::Impl::Forget(const TxnId& id) {
+  if (id.coordinator != self_.name) return;
+  Enqueue(CoordinatorMachine::ForgetRequested{id.number});
+}
+
+void Coordinator::Impl::Receive(Envelope&& envelope) {
+  std::optional<PeerId> from;  // Interned at the first frame that names us.
+  bool names_other_log = false;
+  HandleEnvelope(
+      envelope,
+      [&](std::string_view coordinator) -> std::optional<PeerId> {
+        if (coordinator != self_.name) {
+          Count(&TxnCounters::misaddressed);
+          names_other_log |= internal::AddressOf(coordinator) == address();
+          return std::nullopt;
+        }
+        if (!from.has_value()) from = peers().InternBounded(envelope.from);
+        if (from.has_value()) return self_.self;
+        Count(&TxnCounters::bad_names);
+        return std::nullopt;
+      },
+      [&](TxnMessage&& message) {
+        if (std::holds_alternative<VoteReply>(message))
+          symptoms().NoteVoteOf(envelope.from);
+        return Received{*from, std::move(message)};
+      });
+  if (names_other_log) OnMessageForOtherLog(envelope);
+}
+
+// The sender gets a notice under this log's id, so that it can warn too.
+void Coordinator::Impl::OnMessageForOtherLog(const Envelope& envelope) {
+  const std::optional<PeerId> from = peers().InternBounded(envelope.from);
+  if (!from.has_value()) return;
+  std::string_view other;
+  const internal::DecodedPayload decoded = internal::DecodePayload(
+      envelope.payload, [&](std::string_view name) -> std::optional<PeerId> {
+        if (name == self_.name) return std::nullopt;
+        other = name;
+        return PeerId();
+      });
+  for (const TxnMessage& message : decoded.messages) {
+    if (std::holds_alternative<DecisionInquiry>(message))
+      symptoms().NoteInquiryForOtherLog(envelope.from, other, self_.name,
+                                        executor()->Now());
+  }
+  Enqueue(Received{*from, HorizonRequest{self_.self, TxnNumber()}});
+}
+
+void Coordinator::Impl::Drain(Callback done) {
+  if (IsForked()) return std::move(done)();
+  EndRequests(absl::CancelledError("the coordinator is draining"));
+  {
+    const internal::PlainLock lock(&calls_mu_);
+    draining_ = true;
+    if (IsOpen()) drains_.push_back(std::exchange(done, nullptr));
+  }
+  if (done != nullptr) return CallBack(std::move(done));
+  Enqueue(Ticked{});  // Triggers CheckDrained.
+}
+
+// --- Effects ----------------------------------------------------------------
+
+void Coordinator::Impl::Perform(Effects& effects) {
+  // Stop first, so that Health() explains an unknown outcome by the time its
+  // callback runs. Report only queues callbacks, so they survive if a host call
+  // destroys the coordinator. Writes in the same batch as a stop still go to
+  // the log: their failure is the event that completes their callers.
+  if (effects.stopped.has_value()) {
+    Stop(*effects.stopped);
+    EndRequests(absl::UnavailableError("the coordinator has stopped: " +
+                                       effects.stopped->ToString()));
+  }
+  Report(effects);
+  WriteAndSend(effects);
+  CheckDrained();
+}
+
+void Coordinator::Impl::Report(Effects& effects) {
+  const auto take = [this](uint64_t call) {
+    const internal::PlainLock lock(&calls_mu_);
+    auto taken = calls_.extract(call);
+    TRIVET_INVARIANT(!taken.empty(), "a call is answered once");
+    return std::move(taken.mapped());
+  };
+  for (internal::TxnStep& step : effects.observed) {
+    TxnId id = {self_.name, step.number};
+    std::string participant = peers().Read(
+        [&](const PeerTable& table) { return table.Name(step.participant); });
+    Observe(std::move(id), std::move(participant), std::move(step));
+  }
+  for (CoordinatorMachine::Refused& refused : effects.refused) {
+    Complete(take(refused.call), std::move(refused.status));
+  }
+  for (CoordinatorMachine::Finished& finished : effects.finished) {
+    if (!finished.decision.has_value()) {
+      Count(&TxnCounters::unknown_outcomes);
+    } else {
+      Count(finished.decision == Decision::kCommit ? &TxnCounters::commits
+                                                   : &TxnCounters::aborts);
+    }
+    RunDone done = take(finished.call);
+    Outcome outcome = {{self_.name, finished.number}, finished.decision,
+                       std::move(finished.reason),    RetryCause::kNone,
+                       std::move(finished.results),   finished.is_refusal};
+    outcome.key_has_committed = finished.key_has_committed;
+    outcome.obstacle = finished.obstacle;
+    outcome.refusal_code = finished.refusal_code;
+    for (const PeerId silent : finished.silent) AddSilent(silent, &outcome);
+    if (const std::optional<PeerId> voter = finished.no_voter) {
+      outcome.no_voter = peers().Read(
+          [&voter](const PeerTable& table) { return table.Name(*voter); });
+    }
+    Complete(std::move(done), std::move(outcome));
+  }
+}
+
+// The reason then ends like `: "a", "b"`.
+void Coordinator::Impl::AddSilent(PeerId participant, Outcome* outcome) {
+  std::string name = peers().Read([participant](const PeerTable& table) {
+    return table.Name(participant);
+  });
+  absl::StrAppend(&outcome->reason, outcome->silent.empty() ? ": " : ", ",
+                  internal::Quoted(name));
+  symptoms().NoteSilence(name, executor()->Now());
+  outcome->silent.push_back(std::move(name));
+}
+
+void Coordinator::Impl::CheckDrained() {
+  {
+    const internal::PlainLock lock(&calls_mu_);
+    if (drains_.empty() || !calls_.empty()) return;
+  }
+  // While draining, this count can only decrease.
+  const size_t in_flight = Inspect(
+      [](const CoordinatorMachine& machine) { return machine.in_flight(); });
+  if (in_flight > 0 && Health().ok()) return;
+  std::vector<Callback> drains;
+  {
+    const internal::PlainLock lock(&calls_mu_);
+    drains.swap(drains_);
+  }
+  for (Callback& done : drains) CallBack(std::move(done));
+}
+
+// After the first Close only callbacks can queue more callbacks, and Close runs
+// those too.
+void Coordinator::Impl::Shutdown() {
+  Close();
+  if (auto* const requests =
+          EndRequests(absl::CancelledError("the coordinator was destroyed")))
+    requests->Close();
+  EndObservations();
+  Calls calls;
+  std::vector<Callback> drains;
+  {
+    const internal::PlainLock lock(&calls_mu_);
+    calls.swap(calls_);
+    drains.swap(drains_);
+  }
+  for (auto& [call, done] : calls) {
+    Complete(std::move(done),
+             absl::CancelledError("the coordinator was destroyed; the "
+                                  "transaction may still commit"));
+  }
+  for (Callback& done : drains) CallBack(std::move(done));
+  Close();
+}
+
+// --- Coordinator ------------------------------------------------------------
+
+absl::StatusOr<std::unique_ptr<Coordinator>> Coordinator::Open(
+    Executor* executor, Transport* transport, LogStore* log, std::string name,
+    CoordinatorOptions options) {
+  if (absl::Status status = options.Validate(); !status.ok()) return status;
+  if (options.epoch == Epoch{0}) {
+    return absl::InvalidArgumentError(
+        "CoordinatorOptions.epoch is 0; pass a fencing token, or leave it "
+        "unset to claim the next epoch");
+  }
+  if (absl::Status status = internal::CheckSize("name", name, 1, kNameBytesMax);
+      !status.ok()) {
+    return status;
+  }
+  if (absl::Status status = internal::CheckRecordSize(
+          *log, "CoordinatorOptions.max_branches", options.max_branches,
+          options.max_branches * 514 + 1024);
+      !status.ok()) {
+    return status;
+  }
+  const std::string owner =
+      absl::StrCat("coordinator ", internal::Quoted(name));
+  PeerTable table;
+  absl::StatusOr<internal::ClaimedLog> claimed = internal::ClaimLog(
+      log, options.epoch.value_or(0), owner, BelongsToCoordinator, &table);
+  if (!claimed.ok()) return claimed.status();
+  absl::StatusOr<std::string> id = IdentityOf(claimed->records, name);
+  if (!id.ok()) return internal::LogReplayError(owner, id.status());
+
+  RoleIdentity self;
+  self.name = absl::StrCat(name, "#", *id);
+  self.self = table.Intern(self.name);
+  self.epoch = claimed->epoch;
+  if (const absl::Status own = CheckLogOwner(claimed->records, self, table);
+      !own.ok()) {
+    return internal::LogReplayError(owner, own);
+  }
+  if (const absl::Status current = CheckNotOutdated(claimed->records);
+      !current.ok()) {
+    return internal::LogReplayError(owner, current);
+  }
+  if (internal::NamesAnotherOwner(*id, name)) {
+    return internal::LogReplayError(
+        owner, absl::DataLossError(absl::StrCat(
+                   "it belongs to a coordinator with another name; open it "
+                   "under that name, which precedes \"#",
+                   *id, "\" in its transaction ids")));
+  }
+  const uint64_t seed = internal::JitterSeed(name, self.epoch);
+  CoordinatorMachine machine(self, options, seed, claimed->records);
+  internal::StepHook<CoordinatorMachine> hook;
+  if (const auto make = internal::StepHooksOfThisThread().coordinator) {
+    hook = make(self, options, seed, claimed->records, table);
+  }
+  auto impl = internal::MakeForkSafe<Impl>(
+      internal::TxnPorts{executor, transport, log, std::move(name),
+                         options.event_log, options.observer},
+      std::move(self), std::move(table), options, std::move(machine),
+      std::move(hook));
+  impl->Start();
+  return std::unique_ptr<Coordinator>(new Coordinator(std::move(impl)));
+}
+
+Coordinator::Coordinator(std::shared_ptr<Impl> impl) : impl_(std::move(impl)) {}
+
+Coordinator::~Coordinator() {
+  if (!impl_->IsForked()) impl_->Shutdown();
+}
+
+void Coordinator::RunAsync(std::vector<Branch> branches, RunDone done) {
+  impl_->RunAsync(std::move(branches), {}, std::move(done));
+}
+
+void Coordinator::RunAsync(std::vector<Branch> branches, RunOptions options,
+                           RunDone done) {
+  impl_->RunAsync(std::move(branches), std::move(options), std::move(done));
+}
+
+void Coordinator::RunOnceAsync(RunOptions options, std::vector<Branch> branches,
+                               absl::Duration timeout, RunDone done) {
+  impl_->RunOnceAsync(this, std::move(options), std::move(branches), timeout,
+                      std::move(done));
+}
+
+absl::StatusOr<Outcome> Coordinator::Run(std::vector<Branch> branches) {
+  return internal::BlockOn<absl::StatusOr<Outcome>>(
+      impl_->executor(), [&](RunDone done) {
+        impl_->RunAsync(std::move(branches), {}, std::move(done));
+      });
+}
+
+absl::StatusOr<std::vector<std::string>> Coordinator::RunOrError(
+    std::vector<Branch> branches) {
+  return internal::ResultsOf(Run(std::move(branches)));
+}
+
+absl::StatusOr<std::optional<Decision>> Coordinator::OutcomeOf(
+    const TxnId& id) const {
+  return impl_->OutcomeOf(id);
+}
+
+std::vector<TxnId> Coordinator::Untold() const { return impl_->Untold(); }
+
+void Coordinator::Forget(const TxnId& id) { impl_->Forget(id); }
+
+void Coordinator::Receive(Envelope envelope) {
+  impl_->Receive(std::move(envelope));
+}
+
+void Coordinator::Drain(absl::AnyInvocable<void() &&> done) {
+  impl_->Drain(std::move(done));
+}
+
+absl::Status Coordinator::Health() const { return impl_->Health(); }
+
+void Coordinator::OnStop(absl::AnyInvocable<void() &&> callback) {
+  impl_->OnStop(std::move(callback));
+}
+
+RoleStatus Coordinator::Status() const { return impl_->Describe().status; }
+
+internal::RoleReport internal::RoleProblems::Of(const Coordinator& role) {
+  return role.impl_->Describe();
+}
+
+bool internal::RoleProblems::HasDrained(const Coordinator& role) {
+  return role.impl_->HasDrained();
+}
+
+Epoch internal::RoleProblems::EpochOf(const Coordinator& role) {
+  return role.impl_->term();
+}
+
+TxnCounters Coordinator::Counters() const { return impl_->Counters(); }
+
+TRIVET_NAMESPACE_END
+}  // namespace trivet

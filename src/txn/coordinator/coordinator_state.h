@@ -1,0 +1,167 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The in-memory state of a CoordinatorMachine.
+//
+//   table_   number -> transaction: state, members, their votes and acks
+//   pins_    participant -> the numbers that hold its horizon back
+//   unacked_ participant -> those of them that are reported commits
+//   timers_  resend times and vote deadlines
+//   counts_  participant -> the number of its commits
+//   log_     which records are live
+//
+// Thread safety: thread-compatible.
+
+#ifndef TRIVET_SRC_TXN_COORDINATOR_COORDINATOR_STATE_H_
+#define TRIVET_SRC_TXN_COORDINATOR_COORDINATOR_STATE_H_
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "absl/container/btree_set.h"
+#include "absl/container/flat_hash_map.h"
+#include "absl/container/inlined_vector.h"
+#include "absl/status/status.h"
+#include "absl/types/span.h"
+#include "src/txn/assumptions.h"
+#include "src/txn/audit/commit_counts.h"
+#include "src/txn/coordinator/txn_table.h"
+#include "src/txn/live_records.h"
+#include "src/txn/timer_queue.h"
+#include "trivet/config.h"
+#include "trivet/host/monotonic_time.h"
+#include "trivet/txn/audit.h"
+#include "trivet/txn/transaction.h"
+#include "trivet/txn/txn_effects.h"
+#include "trivet/txn/txn_message.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+
+// A participant's part in one transaction.
+struct Member {
+  PeerId participant{};
+  // The work until the member votes. Then its result, or the reason of its
+  // refusal, until that is reported.
+  std::string bytes;
+  std::optional<Vote::Kind> vote;  // The first one.
+  bool acked = false;
+  absl::StatusCode refusal_code = absl::StatusCode::kFailedPrecondition;
+};
+
+struct CoordinatorTxn {
+  enum class State { kPreparing, kDeciding, kCommitting };
+
+  State state = State::kPreparing;
+  bool decided_durable = false;
+  bool reported = false;   // This machine has reported the outcome.
+  bool forgotten = false;  // The host has called Forget.
+  uint32_t attempt = 0;    // Sends so far, for the backoff.
+  uint64_t call = 0;
+  std::string key;
+  std::string trace;
+  bool is_look_up = false;
+  bool is_observed = false;
+  MonotonicTime deadline;
+  MonotonicTime committing_since;
+  MonotonicTime due = MonotonicTime::InfiniteFuture();
+  absl::InlinedVector<Member, 2> members;
+  size_t missing_votes = 0;
+  size_t unacked = 0;  // Yes-voters without an ack.
+
+  uint64_t decided_ticket = 0;  // Tickets of live records, or 0.
+  uint64_t forgotten_ticket = 0;
+
+  bool ReportedOrForgotten() const { return reported || forgotten; }
+
+  // Returns nullptr for a non-member. Members are few, so a scan is fastest.
+  Member* Find(PeerId participant) {
+    for (Member& member : members) {
+      if (member.participant == participant) return &member;
+    }
+    return nullptr;
+  }
+};
+
+// Identifies the state that waits for a write to complete.
+struct CoordinatorWriteTag {
+  enum Kind { kNone, kLogIdentity, kCommitDecided, kOutdated };
+  Kind kind = kNone;
+  TxnNumber number;
+};
+
+class CoordinatorState {
+ protected:
+  CoordinatorState(RoleIdentity self, size_t max_in_flight,
+                   absl::Span<const LoggedRecord> recovered);
+
+  TxnKey Key(TxnNumber number) const { return {self_.self, number}; }
+
+  std::string LogId() const {
+    return self_.name.substr(self_.name.rfind('#') + 1);
+  }
+
+  // Returns the smallest number with a branch at `participant` that is
+  // undecided or awaits its ack. Returns the next number if there is none.
+  TxnNumber Horizon(PeerId participant) const {
+    const auto it = pins_.find(participant);
+    if (it == pins_.end() || it->second.empty()) return table_.Next();
+    return *it->second.begin();
+  }
+  // `number` is nearly always the largest, and the hint then saves the search.
+  static void AddLatest(TxnNumber number, absl::btree_set<TxnNumber>* numbers) {
+    numbers->insert(numbers->end(), number);
+  }
+  void Pin(PeerId participant, TxnNumber number) {
+    AddLatest(number, &pins_[participant]);
+  }
+  void Unpin(PeerId participant, TxnNumber number) {
+    pins_[participant].erase(number);
+  }
+
+  // The limit keeps a deep pipeline of requests linear in time and size.
+  std::vector<TxnNumber> UnackedAt(PeerId participant) {
+    const absl::btree_set<TxnNumber>& all = unacked_[participant];
+    std::vector<TxnNumber> oldest(std::min(all.size(), kNamedCommitsMax));
+    std::copy_n(all.begin(), oldest.size(), oldest.begin());
+    return oldest;
+  }
+
+  // REQUIRES: counts_.origin() is set.
+  CommitStatement StatementFor(PeerId participant);
+
+  void Disarm(CoordinatorTxn* txn) {
+    txn->due = MonotonicTime::InfiniteFuture();
+  }
+  auto IsCurrent() const {
+    return [this](const TimerQueue<TxnNumber>::Timer& timer) {
+      const CoordinatorTxn* const txn = table_.Find(timer.key);
+      return txn != nullptr && txn->due == timer.when;
+    };
+  }
+
+  const RoleIdentity self_;
+  TxnTable<CoordinatorTxn> table_;
+  absl::flat_hash_map<PeerId, absl::btree_set<TxnNumber>> pins_;
+  absl::flat_hash_map<PeerId, absl::btree_set<TxnNumber>> unacked_;
+  TimerQueue<TxnNumber> timers_;
+  CommitCounts counts_;  // Includes the commits whose record is in flight.
+  LiveRecords<CoordinatorWriteTag> log_;
+  size_t in_flight_ = 0;
+  uint64_t identity_ticket_ = 0;
+  bool identity_durable_ = false;
+
+ private:
+  void Replay(absl::Span<const LoggedRecord> recovered);
+};
+
+}  // namespace internal
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_TXN_COORDINATOR_COORDINATOR_STATE_H_

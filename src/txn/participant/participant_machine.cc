@@ -1,0 +1,804 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Labels such as PA-1 refer to rows of the state table in src/txn/DESIGN.md.
+
+#include "trivet/txn/participant_machine.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <variant>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/strings/str_cat.h"
+#include "absl/time/time.h"
+#include "absl/types/span.h"
+#include "src/internal/invariant.h"
+#include "src/internal/runbooks.h"
+#include "src/txn/audit/tally.h"
+#include "src/txn/below_horizon.h"
+#include "src/txn/participant/participant_state.h"
+#include "src/txn/vote_cause.h"
+#include "src/txn/vote_reason.h"
+#include "trivet/host/log_store.h"
+#include "trivet/host/monotonic_time.h"
+#include "trivet/txn/audit.h"
+#include "trivet/txn/role_status.h"
+#include "trivet/txn/transaction.h"
+#include "trivet/txn/txn_effects.h"
+#include "trivet/txn/txn_message.h"
+#include "trivet/txn/txn_record.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+
+using internal::LocalBranch;
+using internal::ParticipantWriteTag;
+using internal::Peer;
+
+class ParticipantMachine::Impl : private internal::ParticipantState {
+ public:
+  Impl(const RoleIdentity& self, ParticipantOptions options,
+       uint64_t jitter_seed, absl::Span<const LoggedRecord> recovered)
+      : ParticipantState(self, options, jitter_seed, recovered),
+        has_fence_(self.has_fence || self.has_markers) {
+    TRIVET_INVARIANT(options.Validate().ok(), "REQUIRES of the constructor");
+  }
+
+  void Step(MonotonicTime now, Event&& event, Effects* effects) {
+    if (stopped_) return;  // PA-32
+    BeginStep(now, effects);
+    out_ = effects;
+    if (!data_loss_.ok()) return AwaitProbe(event);
+    if (!std::exchange(started_, true)) Start();
+    std::visit(
+        [this](auto&& alternative) {
+          On(std::forward<decltype(alternative)>(alternative));
+        },
+        std::move(event));
+    if (stopped_ || !data_loss_.ok()) return;
+    RunQueue(&out_->prepares);
+    for (const PeerId coordinator : audits_.RunDue(now_, &out_->audits))
+      SendHorizonRequest(coordinator);
+    EndStep();
+  }
+
+  MonotonicTime NextWakeup() {
+    if (!started_) return MonotonicTime::InfinitePast();
+    if (stopped_ || !data_loss_.ok()) return MonotonicTime::InfiniteFuture();
+    return std::min({timers_.Earliest(IsCurrent()), NextHorizonWakeup(),
+                     scan_at_, audits_.next_wakeup(), queue_at_});
+  }
+
+  std::vector<Doubt> InDoubt() const {
+    std::vector<Doubt> doubts;
+    for (const TxnKey& key : SortedKeys()) {
+      if (IsInDoubt(key))
+        doubts.push_back({key, Find(key)->since, CanCommit(*Find(key))});
+    }
+    return doubts;
+  }
+
+  bool IsInDoubt(const TxnKey& txn) const {
+    const LocalBranch* const branch = Find(txn);
+    return branch != nullptr && branch->state == State::kInDoubt;
+  }
+
+  std::vector<Verdict> Verdicts() const {
+    std::vector<Verdict> verdicts;
+    for (const TxnKey& key : SortedKeys()) {
+      const LocalBranch& branch = *Find(key);
+      if (!branch.verdict || !branch.verdict_durable || branch.forgotten) {
+        continue;
+      }
+      verdicts.push_back({key, *branch.verdict, branch.answer});
+    }
+    return verdicts;
+  }
+
+  std::vector<PendingBranch> Unfinished() const {
+    std::vector<PendingBranch> pending;
+    for (const TxnKey& key : SortedKeys()) {
+      const LocalBranch& branch = *Find(key);
+      const auto add = [&](UnfinishedBranch::State state, absl::Status error) {
+        pending.push_back(
+            {key, state, key.coordinator, branch.since, std::move(error)});
+      };
+      if (branch.state == State::kInDoubt) add(UnfinishedBranch::kInDoubt, {});
+      if (branch.state == State::kOverriding ||
+          branch.state == State::kApplying) {
+        add(UnfinishedBranch::kUnapplied, branch.apply_error);
+      }
+      if (branch.state == State::kVoting) {
+        if (now_ - branch.since >= options_.inquire_max) {
+          add(UnfinishedBranch::kUnapplied,
+              absl::DeadlineExceededError("Resource::Prepare has not voted"));
+        } else if (branch.answer) {
+          // An abort overtakes Prepare whenever another participant votes no.
+          add(UnfinishedBranch::kUnapplied, {});
+        }
+      }
+      if (branch.Mixed()) add(UnfinishedBranch::kMixed, {});
+    }
+    return pending;
+  }
+
+  const absl::Status& scan_error() const { return scan_error_; }
+  bool awaits_host() const {
+    return listing_ || log_.has_writes_in_flight() || audits_.IsAnyInResource();
+  }
+
+  std::vector<Audited> FailedAudits() const { return audits_.Failed(); }
+  size_t in_flight() const { return in_flight_; }
+  size_t remembered() const { return branches_.size() - in_flight_; }
+
+ private:
+  using State = LocalBranch::State;
+
+  // PA-25
+  void Start() {
+    if (owner_ticket_ == 0) {  // PA-33
+      Write(Durability::kLazy, owner_, {}, &owner_ticket_);
+    }
+    Scan();
+    for (const TxnKey& key : SortedKeys()) {
+      LocalBranch* const branch = Find(key);
+      branch->since = now_;
+      if (!branch->answer) Inquire(key, branch);  // It has voted yes.
+      if (branch->state == State::kApplying) Apply(key, branch);
+    }
+    for (auto& [coordinator, peer] : peers_)
+      ArmHorizonRequest(coordinator, &peer);
+  }
+
+  // --- Requests and votes --------------------------------------------------
+
+  void On(Received received) {
+    std::visit([&](auto& m) { OnMessage(received.from, m); }, received.message);
+  }
+
+  void OnMessage(PeerId from, PrepareRequest& request) {
+    const TxnKey& txn = request.txn;
+    if (from != txn.coordinator) return;
+    Peer* const peer = ObserveHorizon(from, request.horizon);
+    if (const LocalBranch* const branch = Find(txn); branch != nullptr) {
+      return OnDuplicatePrepare(request, *branch);
+    }
+    if (txn.number < peer->durable) {  // PA-18
+      return SendVote(txn, {Vote::kNo, internal::kBelowHorizon});
+    }
+    if (txn.number < peer->received) {  // PA-19
+      peer->refused = true;
+      return ArmHorizonWrite(*peer);
+    }
+    if (in_flight_ >= options_.max_in_flight) {  // PA-2
+      Vote no(Vote::kNo,
+              absl::StrCat("max_in_flight is ", options_.max_in_flight));
+      no.obstacle = Vote::kOverload;
+      return SendVote(txn, std::move(no));
+    }
+    if (request.work.size() > options_.max_work_bytes) {
+      return SendVote(txn,
+                      {Vote::kNo, absl::StrCat("work has ", request.work.size(),
+                                               " bytes; max_work_bytes is ",
+                                               options_.max_work_bytes)});
+    }
+    if (!audits_.IsOpenTo(from)) return Hold(std::move(request), *peer);
+    // P4: no Prepare reaches the host below the horizon or for a resolved id.
+    TRIVET_INVARIANT(txn.number >= peer->received, "P4");
+    LocalBranch* const branch = Add(txn);  // PA-1
+    branch->work = request.work;
+    branch->since = now_;
+    if (request.key.empty() || request.is_look_up) {
+      out_->prepares.push_back({txn, std::move(request.work),
+                                std::move(request.key), request.is_look_up,
+                                std::move(request.trace)});
+      return;
+    }
+    for (const TxnNumber number : request.after) {  // PA-49
+      const LocalBranch* const earlier = Find({from, number});
+      if (earlier != nullptr && earlier->answer != Decision::kCommit &&
+          data_loss_.ok())
+        OnMessage(from, DecisionNotice{{from, number}, Decision::kCommit});
+    }
+    Queue(std::move(request));  // PA-37
+  }
+
+  void OnDuplicatePrepare(const PrepareRequest& request,
+                          const LocalBranch& branch) {
+    const TxnKey& txn = request.txn;
+    if (branch.state == State::kInDoubt) {
+      if (branch.is_recorded && request.work != branch.work) {
+        return SendVote(txn, {Vote::kNo, internal::kBelowHorizon});  // PA-47
+      }
+      if (branch.may_vote_yes) return SendYes(txn, branch);  // PA-8
+      // The coordinator does not send its abort to a no-voter.
+      SendVote(txn, {Vote::kNo, "the participant has restarted"});  // PA-48
+      Send(txn.coordinator, DecisionInquiry{txn});
+    } else if (branch.Aborting()) {
+      SendVote(txn, {Vote::kNo, "aborting"});  // PA-7
+    }  // No reply if already decided (PA-16) or about to vote (PA-31).
+  }
+
+  void On(Voted voted) {
+    const TxnKey& txn = voted.txn;
+    LocalBranch* const branch = Find(txn);
+    if (branch == nullptr || branch->state != State::kVoting ||
+        branch->is_queued)
+      return;
+    DoubtRefusal(txn, *branch, &voted.vote);
+    const size_t size = branch->work.size() + voted.vote.result.size();
+    if (size > options_.max_work_bytes && !branch->answer)
+      RejectResult(txn, branch, voted.vote.kind, size);
+    if (voted.vote.kind != Vote::kYes) {  // PA-5
+      if (voted.vote.kind == Vote::kNo) OnHostRefused(&voted.vote);
+      if (!branch->answer) SendVote(txn, std::move(voted.vote));
+      return Drop(txn, branch);
+    }
+    if (branch->answer) return Apply(txn, branch);  // PA-6
+    branch->state = State::kLogging;                // PA-3
+    branch->result = std::move(voted.vote.result);  // PA-38
+    Write(Durability::kForced, Prepared{txn, branch->work, branch->result},
+          {ParticipantWriteTag::kPrepared, txn}, &branch->prepared_ticket);
+  }
+
+  // PA-39: the log would reject the record, which stops the participant. A
+  // read-only vote may repeat a committed request, so that is no refusal.
+  void RejectResult(const TxnKey& txn, LocalBranch* branch, Vote::Kind vote,
+                    size_t size) {
+    Vote no(Vote::kNo, absl::StrCat("work and result have ", size,
+                                    " bytes; max_work_bytes is ",
+                                    options_.max_work_bytes));
+    no.is_refusal = vote == Vote::kYes;
+    SendVote(txn, std::move(no));
+    SetAnswer(branch, Decision::kAbort);
+  }
+
+  void OnHostRefused(Vote* vote) {
+    if (internal::VoteCauseOf(vote->reason) ==
+        internal::VoteCause::kPastThisId) {
+      vote->reason.insert(0, "the resource says: ");
+    }
+    // PA-36: a fence shows in Prepare only as a no vote, and those would abort
+    // the successor's transactions until the next scan.
+    if (has_fence_ && !listing_) {
+      scan_at_ = std::min(scan_at_, now_ + options_.inquire_min);
+    }
+  }
+
+  // --- Decisions -----------------------------------------------------------
+
+  void OnMessage(PeerId from, const DecisionNotice& notice) {
+    if (from != notice.txn.coordinator) return;
+    LocalBranch* const branch = Find(notice.txn);
+    if (branch == nullptr)
+      return OnUnknownDecision(notice.txn, notice.decision);
+    if (branch->answer) return OnRepeatedDecision(notice, branch);
+    switch (branch->state) {
+      case State::kVoting:
+      case State::kLogging:
+        // PA-6. A commit is ignored here; the coordinator resends it (PA-31).
+        if (notice.decision == Decision::kAbort) {
+          SetAnswer(branch, Decision::kAbort);
+          if (branch->state == State::kVoting && !branch->is_queued)
+            out_->interrupts.push_back(notice.txn);
+        }
+        return;
+      case State::kInDoubt:
+        if (notice.decision == Decision::kCommit && !CanCommit(*branch))
+          return Probe(notice.txn);
+        if (notice.decision == Decision::kAbort && !audits_.IsOpenTo(from))
+          return Hurry(from);  // PA-43
+        if (notice.decision == Decision::kAbort && audits_.has_markers() &&
+            branch->inquiries > 1)
+          return CheckClaim(notice.txn, branch);
+        SetAnswer(branch, notice.decision);
+        return Apply(notice.txn, branch);  // PA-9, PA-10
+      case State::kOverriding:
+        return SetAnswer(branch, notice.decision);  // PA-13: logged later.
+      case State::kApplying:
+      case State::kDone:
+        SetAnswer(branch, notice.decision);
+        WriteResolved(notice.txn, branch);  // PA-13
+        return CheckFinished(notice.txn, branch);
+    }
+  }
+
+  // PA-53: during a long doubt, `trivet txn resolve` may have claimed the log
+  // to save a commit that the coordinator has lost. An append then fails.
+  void CheckClaim(const TxnKey& txn, LocalBranch* branch) {
+    if (!std::exchange(branch->checks_claim, true))
+      Write(Durability::kForced, owner_, {ParticipantWriteTag::kClaim, txn},
+            nullptr);
+  }
+
+  void OnClaimChecked(const TxnKey& txn, LocalBranch* branch) {
+    if (branch == nullptr || branch->state != State::kInDoubt) return;
+    SetAnswer(branch, Decision::kAbort);
+    Apply(txn, branch);
+  }
+
+  // Without markers, Apply needs the work.
+  bool CanCommit(const LocalBranch& branch) const {
+    return branch.is_recorded || audits_.has_markers();
+  }
+
+  void SetAnswer(LocalBranch* branch, Decision decision) {
+    branch->answer = decision;
+    branch->since = now_;
+    branch->inquire_at = MonotonicTime::InfiniteFuture();
+  }
+
+  // Logs the coordinator's decision, if known. An abort is lazy: if the record
+  // is lost, a new inquiry yields abort again.
+  void WriteResolved(const TxnKey& txn, LocalBranch* branch) {
+    if (!branch->answer) return;
+    const bool commit = branch->answer == Decision::kCommit;
+    Write(commit ? Durability::kForced : Durability::kLazy,
+          Resolved{txn, *branch->answer},
+          {commit ? ParticipantWriteTag::kResolved : ParticipantWriteTag::kNone,
+           txn},
+          &branch->resolved_ticket);
+  }
+
+  void OnRepeatedDecision(const DecisionNotice& notice, LocalBranch* branch) {
+    if (notice.decision == Decision::kAbort) return;  // PA-17: it may be stale.
+    if (branch->answer == Decision::kCommit)
+      return AcknowledgeIfDone(notice.txn, *branch);  // PA-15
+    if (!audits_.has_markers() || branch->state != State::kDone ||
+        branch->verdict)
+      return;
+    // PA-44: the abort was stale, or the branch is lost. The marker tells.
+    log_.Retire(&branch->resolved_ticket);
+    SetAnswer(branch, Decision::kCommit);
+    ApplyAgain(notice.txn, branch);
+  }
+
+  void OnUnknownDecision(const TxnKey& txn, Decision decision) {
+    if (decision == Decision::kAbort) return audits_.DropHeld(txn);  // PA-22
+    if (txn.number < peers_[txn.coordinator].durable) {
+      return Acknowledge(txn, true);  // PA-20
+    }
+    if (!audits_.has_markers()) return Probe(txn);
+    LocalBranch* const branch = Add(txn);  // PA-44
+    branch->is_recorded = false;
+    SetAnswer(branch, Decision::kCommit);
+    Apply(txn, branch);
+  }
+
+  void Probe(const TxnKey& txn) {
+    // PA-21: either the log was lost, or a successor voted. Only an append can
+    // tell, so the owner's record is written again.
+    data_loss_ = absl::DataLossError(internal::WithRunbook(
+        internal::runbook::kParticipantDataLost,
+        absl::StrCat("transaction ", txn.number.epoch, ".", txn.number.sequence,
+                     " was committed with this participant's vote, but its log "
+                     "has no record of it; the log was lost or replaced. Put "
+                     "the current log back, or call RestoreCommit")));
+    Write(Durability::kForced, owner_, {ParticipantWriteTag::kProbe, txn},
+          nullptr);
+  }
+
+  void AwaitProbe(const Event& event) {  // PA-34
+    const auto* const appended = std::get_if<Appended>(&event);
+    if (appended == nullptr) return;
+    const absl::Status& status = appended->index.status();
+    const std::optional<ParticipantWriteTag> tag =
+        log_.TakeAppended(appended->ticket, appended->index.value_or(0));
+    if (tag && !status.ok()) return Stop(status);
+    if (tag && tag->kind == ParticipantWriteTag::kProbe) Stop(data_loss_);
+  }
+
+  // --- Applying ------------------------------------------------------------
+
+  void Apply(const TxnKey& txn, LocalBranch* branch) {
+    const bool matches_answer = branch->answer == branch->decision();
+    // P2: the coordinator or an operator decided, or no yes vote was sent.
+    TRIVET_INVARIANT(matches_answer || branch->verdict_durable, "P2");
+    branch->state = State::kApplying;
+    branch->retry_at = MonotonicTime::InfiniteFuture();
+    if (branch->verdict && audits_.HoldVerdict(txn, now_)) return;  // PA-46
+    branch->apply_pending = true;
+    out_->applies.push_back({txn, branch->decision(), branch->work});
+  }
+
+  // REQUIRES: the branch is kDone, and Apply does not need its work.
+  void ApplyAgain(const TxnKey& txn, LocalBranch* branch) {
+    peers_[txn.coordinator].finished.erase(txn.number);
+    log_.Retire(&branch->prepared_ticket);
+    branch->applied = false;
+    branch->since = now_;
+    ++in_flight_;
+    Apply(txn, branch);
+  }
+
+  void On(const ApplyReturned& returned) {
+    const TxnKey& txn = returned.txn;
+    LocalBranch* const branch = Find(txn);
+    if (branch == nullptr || !std::exchange(branch->apply_pending, false))
+      return;
+    if (IsDeposedBy(returned.status)) return Stop(returned.status);
+    branch->apply_error = returned.status;
+    if (absl::IsDataLoss(returned.status)) audits_.Want(txn.coordinator, now_);
+    if (!returned.status.ok()) {  // PA-14
+      branch->retry_at =
+          AfterBackoff(options_.apply_retry_min, ApplyPauseMax(returned.status),
+                       branch->retries++);
+      return timers_.Arm(branch->retry_at, txn, IsCurrent());
+    }
+    if (listing_) finished_during_scan_.insert(txn);
+    branch->applied = true;
+    branch->state = State::kDone;
+    branch->work = std::string();
+    branch->result = std::string();
+    --in_flight_;
+    if (branch->verdict || branch->answer == Decision::kCommit) {
+      if (branch->resolved_ticket == 0) WriteResolved(txn, branch);  // PA-9
+      Write(Durability::kLazy, Applied{txn}, {}, nullptr);
+      AcknowledgeIfDone(txn, *branch);
+      audits_.Want(txn.coordinator, now_ + options_.inquire_min);
+      if (!branch->verdict) audits_.SetLastCommit(txn);
+    } else if (branch->prepared_ticket != 0) {  // PA-10
+      WriteResolved(txn, branch);
+    }
+    CheckFinished(txn, branch);
+  }
+
+  // The rows must be free soon after an outage has ended.
+  absl::Duration ApplyPauseMax(const absl::Status& error) const {
+    return absl::IsUnavailable(error) ? std::min(options_.apply_retry_max,
+                                                 20 * options_.apply_retry_min)
+                                      : options_.apply_retry_max;
+  }
+  absl::Duration DoubtPauseMax() const {
+    return std::min(options_.inquire_max, 2 * options_.inquire_min);
+  }
+
+  // --- In doubt ------------------------------------------------------------
+
+  void Inquire(const TxnKey& txn, LocalBranch* branch) {  // PA-11
+    Send(txn.coordinator, DecisionInquiry{txn});
+    ArmInquiry(txn, branch);
+  }
+
+  void ArmInquiry(const TxnKey& txn, LocalBranch* branch) {
+    branch->inquire_at = AfterBackoff(options_.inquire_min, DoubtPauseMax(),
+                                      branch->inquiries++);
+    timers_.Arm(branch->inquire_at, txn, IsCurrent());
+  }
+
+  void On(ResolveRequested resolve) {  // PA-12
+    LocalBranch* const branch = Find(resolve.txn);
+    if (branch == nullptr || branch->state != State::kInDoubt) return;
+    if (resolve.decision == Decision::kCommit && !CanCommit(*branch)) return;
+    branch->state = State::kOverriding;
+    branch->verdict = resolve.decision;
+    branch->since = now_;
+    Write(Durability::kForced, Heuristic{resolve.txn, resolve.decision},
+          {ParticipantWriteTag::kHeuristic, resolve.txn},
+          &branch->heuristic_ticket);
+  }
+
+  void On(ForgetRequested forget) {  // PA-28
+    LocalBranch* const branch = Find(forget.txn);
+    const bool answered = branch != nullptr && branch->verdict_durable &&
+                          branch->answer && !branch->forgotten;
+    if (!answered) return;
+    branch->forgotten = true;
+    Write(Durability::kLazy, Forgotten{forget.txn}, {},
+          &branch->forgotten_ticket);
+    CheckFinished(forget.txn, branch);
+  }
+
+  // --- Log completions ------------------------------------------------------
+
+  // A branch is never dropped while its Prepared or Heuristic is in flight.
+  void On(const Appended& appended) {
+    const std::optional<ParticipantWriteTag> tag =
+        log_.TakeAppended(appended.ticket, appended.index.value_or(0));
+    if (!tag) return;
+    if (!appended.index.ok()) {
+      // PA-24: the record may or may not be in the log.
+      return Stop(appended.index.status());
+    }
+    switch (tag->kind) {
+      case ParticipantWriteTag::kPrepared:
+        return OnPreparedDurable(tag->txn, Find(tag->txn));
+      case ParticipantWriteTag::kResolved:
+        return OnResolvedAppended(tag->txn, Find(tag->txn));
+      case ParticipantWriteTag::kHeuristic:
+        return OnVerdictDurable(tag->txn, Find(tag->txn));
+      case ParticipantWriteTag::kHorizon:
+        return OnHorizonDurable(*tag);
+      case ParticipantWriteTag::kClaim:
+        return OnClaimChecked(tag->txn, Find(tag->txn));
+      case ParticipantWriteTag::kProbe:
+      case ParticipantWriteTag::kNone:
+        return;
+    }
+  }
+
+  void OnPreparedDurable(const TxnKey& txn, LocalBranch* branch) {
+    if (branch->answer) return Apply(txn, branch);  // PA-7
+    branch->state = State::kInDoubt;                // PA-4
+    branch->may_vote_yes = true;
+    branch->since = now_;
+    SendYes(txn, *branch);
+    ArmInquiry(txn, branch);
+  }
+
+  void OnResolvedAppended(const TxnKey& txn, LocalBranch* branch) {
+    branch->answer_durable = true;
+    AcknowledgeIfDone(txn, *branch);  // PA-9
+    CheckFinished(txn, branch);
+  }
+
+  void OnVerdictDurable(const TxnKey& txn, LocalBranch* branch) {  // PA-12
+    branch->verdict_durable = true;
+    Apply(txn, branch);
+    WriteResolved(txn, branch);  // PA-13
+  }
+
+  // PA-35. From a resource without a fence, kAborted is an ordinary error.
+  bool IsDeposedBy(const absl::Status& resource_status) const {
+    return has_fence_ && absl::IsAborted(resource_status);
+  }
+
+  void Stop(absl::Status why) {
+    if (absl::IsAborted(why)) {
+      why = absl::AbortedError(absl::StrCat(
+          "deposed by a later Open of this participant: ", why.message()));
+    }
+    stopped_ = true;
+    out_->stopped = std::move(why);
+  }
+
+  // --- Scans ---------------------------------------------------------------
+
+  void Scan() {
+    out_->list_prepared = true;
+    listing_ = true;
+    scan_at_ = MonotonicTime::InfiniteFuture();
+    for (const auto& [coordinator, peer] : peers_)
+      audits_.AddCoordinator(coordinator);
+    audits_.OnScanBegun(now_);
+  }
+
+  void On(Listed listed) {
+    if (listed.audited) return OnAudited(*listed.audited);
+    if (!std::exchange(listing_, false)) return;
+    scan_error_ = listed.prepared.status();
+    if (IsDeposedBy(scan_error_)) return Stop(scan_error_);
+    const bool holds_requests = audits_.awaits_scan();
+    if (listed.prepared.ok()) {
+      for (const TxnKey& txn : *listed.prepared) {
+        if (!finished_during_scan_.contains(txn)) OnListed(txn);
+      }
+      audits_.OnScanPassed();
+    }
+    finished_during_scan_.clear();
+    scan_at_ = now_ + (audits_.awaits_scan() ? options_.inquire_min
+                                             : options_.orphan_scan);
+    if (!scan_error_.ok())
+      scan_at_ = std::min(scan_at_, now_ + DoubtPauseMax());
+    if (!holds_requests) return;
+    for (const auto& [coordinator, peer] : peers_) Release(coordinator, peer);
+  }
+
+  void OnListed(const TxnKey& txn) {
+    if (LocalBranch* const known = Find(txn)) {
+      // PA-41: the data has gone back, or a crash came before a verdict's
+      // Apply.
+      if (known->state == State::kDone &&
+          (audits_.has_markers() || known->decision() == Decision::kAbort))
+        ApplyAgain(txn, known);
+      return;
+    }
+    LocalBranch* const branch = Add(txn);
+    branch->is_recorded = false;
+    if (audits_.IsPassedCommit(txn)) {  // PA-41
+      SetAnswer(branch, Decision::kCommit);
+      return Apply(txn, branch);
+    }
+    // PA-23: the log may have lost its yes vote, so only the coordinator knows.
+    branch->state = State::kInDoubt;
+    branch->since = now_;
+    audits_.Distrust(txn.coordinator, now_);
+    Inquire(txn, branch);
+  }
+
+  // --- Audits --------------------------------------------------------------
+
+  // PA-43
+  void Hold(PrepareRequest request, const Peer& peer) {
+    const TxnKey txn = request.txn;
+    Hurry(txn.coordinator);
+    const absl::Status held =
+        audits_.Hold(std::move(request), peer.received, scan_error_);
+    if (!held.ok()) SendVote(txn, {Vote::kNo, std::string(held.message())});
+  }
+
+  void Hurry(PeerId coordinator) {
+    if (audits_.Hurry(coordinator, now_)) SendHorizonRequest(coordinator);
+  }
+
+  // Runs, refuses or keeps the requests that were held. An abort is asked for
+  // again, because it may have come from an outdated log.
+  void Release(PeerId coordinator, const Peer& peer) {
+    for (auto& [number, request] : audits_.TakeHeld(coordinator)) {
+      if (number >= peer.received) OnMessage(coordinator, request);
+    }
+    if (!audits_.IsOpenTo(coordinator)) return;
+    for (const Doubt& doubt : InDoubt()) {
+      if (doubt.txn.coordinator == coordinator)
+        Send(coordinator, DecisionInquiry{doubt.txn});
+    }
+  }
+
+  void OnAudited(const Audited& audited) {
+    const PeerId coordinator = audited.coordinator;
+    if (!audits_.IsInResource(coordinator)) return;
+    if (IsDeposedBy(audited.result.status()))
+      return Stop(audited.result.status());
+    if (audited.result.ok() && !audited.result->finding.empty()) {  // PA-45
+      // An outdated coordinator would abort the other halves of those commits.
+      const TxnNumber seen = audited.result->seen;
+      if (audits_.IsAheadOfStatement(coordinator, seen))
+        Send(coordinator, HorizonRequest{coordinator, seen});
+      return Stop(internal::ErrorOfFinding(audited.result->finding));
+    }
+    const bool was_open = audits_.IsOpenTo(coordinator);
+    for (const TxnKey& waived :
+         audits_.OnAudited(coordinator, audited.result, now_))
+      Apply(waived, Find(waived));
+    if (!was_open) Release(coordinator, peers_[coordinator]);
+    if (const auto term = audits_.TakePassedTerm(coordinator))
+      Send(coordinator, HorizonNotice{coordinator, *term});  // PA-54
+  }
+
+  void RunAudit(PeerId coordinator, AuditRequest request) {
+    for (const auto& [txn, branch] : branches_) {
+      if (txn.coordinator != coordinator || branch->applied) continue;
+      request.advance_to = std::min(request.advance_to, txn.number);
+      if (absl::IsDataLoss(branch->apply_error))
+        request.lost.push_back(txn.number);
+    }
+    std::sort(request.lost.begin(), request.lost.end());
+    out_->audits.push_back({coordinator, std::move(request)});
+  }
+
+  // --- Horizons ------------------------------------------------------------
+
+  void OnMessage(PeerId from, HorizonNotice& notice) {
+    if (from != notice.coordinator) return;
+    ObserveHorizon(from, notice.horizon);
+    if (auto request = audits_.OnStatement(std::move(notice)))
+      RunAudit(from, *std::move(request));
+  }
+
+  void OnMessage(PeerId from, const HorizonRequest& request) {  // PA-54
+    if (from != request.coordinator || !request.seen.has_value()) return;
+    if (audits_.WantForTerm(from, *request.seen, now_))
+      Send(from, HorizonNotice{from, *request.seen});
+  }
+
+  // Messages meant for coordinators are ignored.
+  void OnMessage(PeerId, const VoteReply&) {}
+  void OnMessage(PeerId, const DecisionAck&) {}
+  void OnMessage(PeerId, const DecisionInquiry&) {}
+
+  // --- Time ----------------------------------------------------------------
+
+  void On(Ticked) {
+    TxnKey txn;
+    while (timers_.PopDue(now_, IsCurrent(), &txn)) {
+      LocalBranch* const branch = Find(txn);
+      if (branch->retry_at <= now_) Apply(txn, branch);
+      if (branch->inquire_at <= now_) {
+        Inquire(txn, branch);
+      }
+    }
+    TickHorizons();
+    if (scan_at_ <= now_) Scan();
+  }
+
+  // --- Effects -------------------------------------------------------------
+
+  void SendVote(const TxnKey& txn, Vote&& vote) {
+    internal::LimitReason(&vote);
+    Send(txn.coordinator, VoteReply{txn, std::move(vote)});
+  }
+
+  void SendYes(const TxnKey& txn, const LocalBranch& branch) {
+    const bool durable = branch.state == State::kInDoubt;
+    // P1: a yes vote is sent only after Prepared is durable.
+    TRIVET_INVARIANT(durable, "P1");
+    Vote yes(Vote::kYes);
+    if (!branch.result.empty()) yes.result = branch.result;
+    SendVote(txn, std::move(yes));
+  }
+
+  void AcknowledgeIfDone(const TxnKey& txn, const LocalBranch& branch) {
+    if (branch.answer_durable && branch.applied)
+      Acknowledge(txn, branch.answer_durable && branch.applied);
+  }
+
+  void Acknowledge(const TxnKey& txn, bool is_done) {
+    // P3: an ack is sent only after Apply has returned OK, and Resolved or a
+    // horizon above it is durable.
+    TRIVET_INVARIANT(is_done, "P3");
+    Send(txn.coordinator, DecisionAck{txn});
+  }
+
+  const bool has_fence_;
+  bool started_ = false;
+  bool stopped_ = false;
+  absl::Status data_loss_;  // Reported unless the probe is fenced (PA-21).
+  absl::Status scan_error_;
+  MonotonicTime scan_at_ = MonotonicTime::InfiniteFuture();
+  Effects* out_ = nullptr;  // Valid during Step.
+};
+
+void TxnEffects::Clear() {
+  writes.clear();
+  messages.clear();
+  trim_before = 0;
+  stopped.reset();
+}
+
+void ParticipantMachine::Effects::Clear() {
+  TxnEffects::Clear();
+  prepares.clear();
+  applies.clear();
+  list_prepared = false;
+  audits.clear();
+  interrupts.clear();
+}
+
+ParticipantMachine::ParticipantMachine(const RoleIdentity& self,
+                                       ParticipantOptions options,
+                                       uint64_t jitter_seed,
+                                       absl::Span<const LoggedRecord> recovered)
+    : impl_(std::make_unique<Impl>(self, options, jitter_seed, recovered)) {}
+ParticipantMachine::~ParticipantMachine() = default;
+ParticipantMachine::ParticipantMachine(ParticipantMachine&&) noexcept = default;
+ParticipantMachine& ParticipantMachine::operator=(
+    ParticipantMachine&&) noexcept = default;
+
+void ParticipantMachine::Step(MonotonicTime now, Event&& event,
+                              Effects* effects) {
+  impl_->Step(now, std::move(event), effects);
+}
+MonotonicTime ParticipantMachine::NextWakeup() const {
+  return impl_->NextWakeup();
+}
+std::vector<ParticipantMachine::Doubt> ParticipantMachine::InDoubt() const {
+  return impl_->InDoubt();
+}
+bool ParticipantMachine::IsInDoubt(const TxnKey& txn) const {
+  return impl_->IsInDoubt(txn);
+}
+std::vector<ParticipantMachine::Verdict> ParticipantMachine::Verdicts() const {
+  return impl_->Verdicts();
+}
+std::vector<PendingBranch> ParticipantMachine::Unfinished() const {
+  return impl_->Unfinished();
+}
+absl::Status ParticipantMachine::scan_error() const {
+  return impl_->scan_error();
+}
+std::vector<ParticipantMachine::Audited> ParticipantMachine::FailedAudits()
+    const {
+  return impl_->FailedAudits();
+}
+bool ParticipantMachine::awaits_host() const { return impl_->awaits_host(); }
+size_t ParticipantMachine::in_flight() const { return impl_->in_flight(); }
+size_t ParticipantMachine::remembered() const { return impl_->remembered(); }
+
+TRIVET_NAMESPACE_END
+}  // namespace trivet

@@ -1,0 +1,87 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// A request with a key sees the commits that were reported before it began.
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "src/txn/participant/participant_state.h"
+#include "src/txn/vote_cause.h"
+#include "trivet/host/log_store.h"
+#include "trivet/host/monotonic_time.h"
+#include "trivet/txn/participant_machine.h"
+#include "trivet/txn/transaction.h"
+#include "trivet/txn/txn_message.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+
+void ParticipantState::NoteEpochOf(const TxnKey& txn) {
+  Epoch& last = peers_[txn.coordinator].last_epoch;
+  last = std::max(last, txn.number.epoch);
+}
+
+void ParticipantState::Queue(PrepareRequest request) {
+  LocalBranch* const branch = Find(request.txn);
+  branch->is_queued = true;
+  // A deposed coordinator cannot name its successor's commits.
+  branch->may_miss_commit =
+      request.txn.number.epoch < peers_[request.txn.coordinator].last_epoch;
+  queue_.push_back(std::move(request));
+}
+
+// PA-50. The requests keep their order, so that all participants lock rows in
+// the same one.
+void ParticipantState::RunQueue(
+    std::vector<ParticipantMachine::Prepare>* prepares) {
+  for (; !queue_.empty(); queue_.pop_front()) {
+    PrepareRequest& request = queue_.front();
+    LocalBranch* const branch = Find(request.txn);
+    if (branch->answer ||
+        request.txn.number < peers_[request.txn.coordinator].received) {  // P4
+      Drop(request.txn, branch);
+      continue;
+    }
+    for (; !request.after.empty(); request.after.pop_back()) {
+      const LocalBranch* const earlier =
+          Find({request.txn.coordinator, request.after.back()});
+      if (earlier == nullptr || !earlier->answer || earlier->applied) continue;
+      // One commit that always fails must not stop all requests.
+      queue_at_ = earlier->since + options_.inquire_min;
+      if (now_ < queue_at_) return;
+      branch->may_miss_commit = true;
+      if (!earlier->apply_error.ok())
+        branch->missed_commit = request.after.back();
+    }
+    branch->is_queued = false;
+    prepares->push_back({request.txn, std::move(request.work),
+                         std::move(request.key), /*is_look_up=*/false,
+                         std::move(request.trace)});
+  }
+  queue_at_ = MonotonicTime::InfiniteFuture();
+}
+
+void ParticipantState::DoubtRefusal(const TxnKey& txn,
+                                    const LocalBranch& branch,
+                                    Vote* vote) const {  // PA-51
+  if (!branch.may_miss_commit || !vote->is_refusal ||
+      VoteCauseOf(vote->reason) == VoteCause::kOtherWork)
+    return;
+  vote->is_refusal = false;
+  vote->reason.insert(
+      0, "an earlier commit may not be applied yet, and without it: ");
+  const TxnNumber number = branch.missed_commit;
+  const LocalBranch* const missed = Find({txn.coordinator, number});
+  if (missed == nullptr || missed->apply_error.ok()) return;
+  vote->obstacle = Vote::kFailingCommit;
+  absl::StrAppend(&vote->reason, "; that commit, ", number.epoch, ".",
+                  number.sequence,
+                  ", fails with: ", missed->apply_error.message());
+}
+
+}  // namespace internal
+TRIVET_NAMESPACE_END
+}  // namespace trivet

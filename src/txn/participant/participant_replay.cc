@@ -1,0 +1,104 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Rebuilds the participant's state from its log.
+
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/types/span.h"
+#include "src/txn/live_records.h"
+#include "src/txn/participant/logged_branches.h"
+#include "src/txn/participant/participant_state.h"
+#include "trivet/txn/participant_machine.h"
+#include "trivet/txn/transaction.h"
+#include "trivet/txn/txn_effects.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+namespace {
+
+std::unique_ptr<LocalBranch> RestoreBranch(const LoggedBranch& logged) {
+  auto branch = std::make_unique<LocalBranch>();
+  branch->answer = logged.answer();
+  branch->verdict = logged.verdict();
+  branch->answer_durable = branch->answer == Decision::kCommit;
+  branch->verdict_durable = branch->verdict.has_value();
+  branch->forgotten = logged.forgotten.record != nullptr;
+  branch->applied = logged.IsApplied();
+  branch->state = !logged.IsDecided() ? LocalBranch::State::kInDoubt
+                  : branch->applied   ? LocalBranch::State::kDone
+                                      : LocalBranch::State::kApplying;
+  if (branch->applied) return branch;
+  branch->work = logged.prepared.record->work;
+  branch->result = logged.prepared.record->result;
+  return branch;
+}
+
+}  // namespace
+
+ParticipantState::ParticipantState(const RoleIdentity& self,
+                                   const ParticipantOptions& options,
+                                   uint64_t jitter_seed,
+                                   absl::Span<const LoggedRecord> recovered)
+    : owner_{self.name},
+      options_(options),
+      random_(jitter_seed),
+      audits_(self.has_markers, &options_, &random_) {
+  Replay(recovered);
+}
+
+// PA-25
+void ParticipantState::Replay(absl::Span<const LoggedRecord> recovered) {
+  const LoggedBranches facts(recovered);
+  std::vector<LiveRecords<ParticipantWriteTag>::Found> live;
+  const auto keep = [&live](const auto& last, uint64_t* ticket) {
+    if (last.record != nullptr) live.push_back({last.index, ticket});
+  };
+  uint64_t last_commit_ticket = 0;  // Never retired.
+  keep(facts.owner, &owner_ticket_);
+  if (facts.owner.record != nullptr) owner_ = *facts.owner.record;  // PA-40
+  for (const auto& [coordinator, last] : facts.horizons) {
+    Peer& peer = peers_[coordinator];
+    peer.received = peer.issued = peer.durable = last.record->horizon;
+    keep(last, &peer.horizon_ticket);
+  }
+  for (const auto& [coordinator, number] : facts.LastCommits()) {  // PA-52
+    if (!audits_.has_markers()) continue;
+    audits_.SetLastCommit({coordinator, number});
+    // It precedes this term's LogOwner, and must last until a compaction.
+    keep(facts.branches.at({coordinator, number}).resolved,
+         &last_commit_ticket);
+  }
+  for (const auto& [key, fact] : facts.branches) {
+    std::unique_ptr<LocalBranch> branch = RestoreBranch(fact);
+    // A restored coordinator may have issued the id again, and the resource may
+    // have committed the branch under its first use.
+    branch->may_vote_yes = !audits_.has_markers();
+    Peer& peer = peers_[key.coordinator];
+    if (branch->Finished()) {
+      if (facts.IsPassed(key)) {
+        if (branch->decision() == Decision::kCommit)
+          audits_.AddPassedCommit(key);
+        continue;
+      }
+      peer.finished.insert(key.number);
+    }
+    if (branch->state != LocalBranch::State::kDone) ++in_flight_;
+    keep(fact.prepared, &branch->prepared_ticket);
+    keep(fact.heuristic, &branch->heuristic_ticket);
+    keep(fact.resolved, &branch->resolved_ticket);
+    keep(fact.forgotten, &branch->forgotten_ticket);
+    branches_.emplace(key, std::move(branch));
+    NoteEpochOf(key);
+  }
+  log_.Adopt(std::move(live), recovered.empty() ? 0 : recovered.back().index);
+}
+
+}  // namespace internal
+
+TRIVET_NAMESPACE_END
+}  // namespace trivet

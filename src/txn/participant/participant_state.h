@@ -1,0 +1,275 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The in-memory state of a ParticipantMachine, with its replay and garbage
+// collection. The protocol's transitions are in participant_machine.cc.
+//
+//   branches_  id -> branch: state, work, decisions
+//   peers_     coordinator -> its horizon, and the branches that wait for one
+//   log_       which records are live
+//   audits_    when to audit, and what waits for that
+//
+// Thread safety: thread-compatible.
+
+#ifndef TRIVET_SRC_TXN_PARTICIPANT_PARTICIPANT_STATE_H_
+#define TRIVET_SRC_TXN_PARTICIPANT_PARTICIPANT_STATE_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/container/btree_set.h"
+#include "absl/container/flat_hash_map.h"
+#include "absl/container/flat_hash_set.h"
+#include "absl/status/status.h"
+#include "absl/time/time.h"
+#include "absl/types/span.h"
+#include "src/internal/backoff.h"
+#include "src/internal/invariant.h"
+#include "src/txn/audit/participant_audits.h"
+#include "src/txn/live_records.h"
+#include "src/txn/recycler.h"
+#include "src/txn/timer_queue.h"
+#include "trivet/config.h"
+#include "trivet/host/log_store.h"
+#include "trivet/host/monotonic_time.h"
+#include "trivet/txn/participant_machine.h"
+#include "trivet/txn/transaction.h"
+#include "trivet/txn/txn_effects.h"
+#include "trivet/txn/txn_message.h"
+#include "trivet/txn/txn_record.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+
+// This participant's part in one transaction.
+struct LocalBranch {
+  enum class State {
+    kVoting,      // The host is preparing.
+    kLogging,     // The host voted yes; Prepared is in flight.
+    kInDoubt,     // The yes vote was sent.
+    kOverriding,  // An operator's Heuristic is in flight.
+    kApplying,    // Apply is running or awaits a retry.
+    kDone,        // Applied; kept until a horizon passes it.
+  };
+  State state = State::kVoting;
+  bool is_recorded = true;    // False if the log has no Prepared for it.
+  bool may_vote_yes = false;  // For kInDoubt.
+  bool checks_claim = false;  // For kInDoubt: an abort waits for an append.
+  bool is_queued = false;     // For kVoting: the host has not been asked yet.
+  bool may_miss_commit = false;  // It ran before an earlier commit was applied.
+  TxnNumber missed_commit;       // That commit, if it is known.
+  std::string work;              // Until kDone.
+  std::string result;            // Until kDone.
+
+  std::optional<Decision> answer;   // The coordinator's decision.
+  bool answer_durable = false;      // Set only for a commit.
+  std::optional<Decision> verdict;  // An operator's decision.
+  bool verdict_durable = false;
+  bool forgotten = false;  // By the operator.
+
+  bool apply_pending = false;  // Apply has not returned yet.
+  bool applied = false;
+
+  absl::Status apply_error;  // Of the last Apply, until one succeeds.
+
+  MonotonicTime since;  // When it began, became in doubt or was decided.
+  MonotonicTime inquire_at = MonotonicTime::InfiniteFuture();
+  MonotonicTime retry_at = MonotonicTime::InfiniteFuture();
+  uint32_t inquiries = 0;
+  uint32_t retries = 0;
+
+  uint64_t prepared_ticket = 0;  // Tickets of live records, or 0.
+  uint64_t heuristic_ticket = 0;
+  uint64_t resolved_ticket = 0;
+  uint64_t forgotten_ticket = 0;
+
+  // Returns the decision to apply. An operator's decision is irrevocable, so it
+  // takes precedence.
+  // REQUIRES: `verdict` or `answer` is set.
+  Decision decision() const {
+    TRIVET_INVARIANT(verdict || answer, "P2");
+    return verdict ? *verdict : *answer;
+  }
+
+  bool Aborting() const {
+    return state != State::kDone && !verdict && answer == Decision::kAbort;
+  }
+
+  bool Mixed() const {
+    return verdict_durable && !forgotten && answer && answer != verdict;
+  }
+
+  // Returns whether the branch can be dropped once a horizon passes it.
+  bool Finished() const {
+    const bool answered =
+        answer && (answer == Decision::kAbort || answer_durable);
+    return applied && answered && (!verdict || forgotten);
+  }
+};
+
+// The participant's state for one coordinator.
+struct Peer {
+  TxnNumber received;  // The largest horizon received.
+  TxnNumber issued;    // The largest horizon handed to the log.
+  TxnNumber durable;   // The largest horizon known to be durable.
+  uint64_t horizon_ticket = 0;
+  bool dirty = false;
+
+  absl::btree_set<TxnNumber> finished;  // Dropped once below `durable`.
+  bool refused = false;  // A PrepareRequest went unanswered (PA-19).
+
+  MonotonicTime request_at = MonotonicTime::InfiniteFuture();
+  uint32_t requests = 0;
+  bool received_since_armed = false;
+
+  Epoch last_epoch = 0;  // Of the branches that this term has known.
+
+  // Returns whether making `received` durable would drop a branch or allow a no
+  // vote.
+  bool NeedsHorizonWrite() const {
+    return refused || (!finished.empty() && *finished.begin() < received);
+  }
+  bool NeedsNewerHorizon() const {
+    return !finished.empty() && *finished.rbegin() >= received;
+  }
+};
+
+// Identifies the state that waits for a write to complete.
+struct ParticipantWriteTag {
+  enum Kind {
+    kNone,
+    kPrepared,
+    kResolved,
+    kHeuristic,
+    kHorizon,
+    kProbe,
+    kClaim
+  };
+  Kind kind = kNone;
+  TxnKey txn;             // kHorizon: the coordinator, and its horizon.
+  uint64_t replaces = 0;  // kHorizon: the previous horizon's ticket.
+};
+
+class ParticipantState {
+ protected:
+  using Timer = TimerQueue<TxnKey>::Timer;
+
+  ParticipantState(const RoleIdentity& self, const ParticipantOptions& options,
+                   uint64_t jitter_seed,
+                   absl::Span<const LoggedRecord> recovered);
+
+  // --- Steps ----------------------------------------------------------------
+  void BeginStep(MonotonicTime now, TxnEffects* effects);
+  void EndStep();  // Compacts, adds horizons to a forced append, and trims.
+
+  // --- Branches ------------------------------------------------------------
+  LocalBranch* Find(const TxnKey& txn) const {
+    const auto it = branches_.find(txn);
+    return it == branches_.end() ? nullptr : it->second.get();
+  }
+  LocalBranch* Add(const TxnKey& txn);
+  // Erases the branch and retires its log records.
+  void Drop(const TxnKey& txn, LocalBranch* branch);
+  // Sorted, because hash order would make runs irreproducible.
+  std::vector<TxnKey> SortedKeys() const;
+
+  auto IsCurrent() const {
+    return [this](const Timer& timer) {
+      const LocalBranch* const branch = Find(timer.key);
+      return branch != nullptr && (branch->inquire_at == timer.when ||
+                                   branch->retry_at == timer.when);
+    };
+  }
+
+  // --- Horizons -------------------------------------------------------------
+  Peer* ObserveHorizon(PeerId coordinator, TxnNumber horizon);
+  void OnHorizonDurable(ParticipantWriteTag tag);
+  // Schedules a HorizonPassed write if one is needed.
+  void ArmHorizonWrite(const Peer& peer);
+  // Schedules a HorizonRequest if finished branches need a newer horizon.
+  void ArmHorizonRequest(PeerId coordinator, Peer* peer);
+  // To be called whenever the branch may have become Finished().
+  void CheckFinished(const TxnKey& txn, LocalBranch* branch);
+  void TickHorizons();
+  MonotonicTime NextHorizonWakeup();
+  void SendHorizonRequest(PeerId coordinator);
+
+  // --- Order ----------------------------------------------------------------
+  // Queues a request with a key behind the commits that it must see.
+  void Queue(PrepareRequest request);
+  void RunQueue(std::vector<ParticipantMachine::Prepare>* prepares);
+  // Makes a refusal a retry if a commit that it has not seen may be its cause.
+  void DoubtRefusal(const TxnKey& txn, const LocalBranch& branch,
+                    Vote* vote) const;
+
+  // --- Effects -------------------------------------------------------------
+  template <typename Message>
+  void Send(PeerId to, Message&& message) {
+    auto& outgoing = effects_->messages.emplace_back();
+    outgoing.to = to;
+    outgoing.message = std::forward<Message>(message);
+  }
+  // Stores the ticket in `*live_ticket`. If that is null, the record is dead at
+  // once.
+  void Write(Durability durability, TxnRecord record, ParticipantWriteTag tag,
+             uint64_t* live_ticket);
+  MonotonicTime AfterBackoff(absl::Duration delay_min, absl::Duration delay_max,
+                             uint32_t attempt) {
+    return now_ + BackoffDelay(delay_min, delay_max, attempt, random_.Next());
+  }
+
+  LogOwner owner_;
+  const ParticipantOptions options_;
+  SplitMix64 random_;
+  ParticipantAudits audits_;
+  absl::flat_hash_map<TxnKey, std::unique_ptr<LocalBranch>> branches_;
+  Recycler<LocalBranch> recycler_;
+  size_t in_flight_ = 0;          // Branches that are not kDone.
+  std::map<PeerId, Peer> peers_;  // Ordered, with stable addresses.
+  TimerQueue<TxnKey> timers_;     // Inquiries and Apply retries.
+  LiveRecords<ParticipantWriteTag> log_;
+  uint64_t owner_ticket_ = 0;
+
+  bool listing_ = false;  // ListPrepared is in progress.
+  absl::flat_hash_set<TxnKey> finished_during_scan_;
+
+  std::deque<PrepareRequest> queue_;
+  // When its first request stops waiting.
+  MonotonicTime queue_at_ = MonotonicTime::InfiniteFuture();
+
+  MonotonicTime now_;  // Valid during a step.
+
+ private:
+  void Replay(absl::Span<const LoggedRecord> recovered);
+  void NoteEpochOf(const TxnKey& txn);
+  void WriteHorizons();
+  void DropBelowHorizon(PeerId coordinator, Peer* peer);
+  void Compact();
+
+  auto RequestIsCurrent() const {
+    return [this](const TimerQueue<PeerId>::Timer& timer) {
+      return peers_.at(timer.key).request_at == timer.when;
+    };
+  }
+
+  TimerQueue<PeerId> horizon_requests_;
+  std::vector<PeerId> dirty_peers_;  // Peers with `received` > `issued`.
+  MonotonicTime horizon_at_ = MonotonicTime::InfiniteFuture();
+  LogIndex trimmed_ = 1;
+
+  TxnEffects* effects_ = nullptr;  // Valid during a step.
+  bool forced_ = false;            // This step has a forced write.
+};
+
+}  // namespace internal
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_TXN_PARTICIPANT_PARTICIPANT_STATE_H_

@@ -1,0 +1,46 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "src/txn/requests/admission.h"
+
+#include <algorithm>
+#include <string>
+
+#include "absl/time/time.h"
+#include "trivet/host/monotonic_time.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+
+Admission::Ticket Admission::Enter(MonotonicTime now, absl::Duration timeout) {
+  ++running_;
+  return {now, timeout, answers_, cuts_};
+}
+
+void Admission::Leave(const Ticket& ticket, Ending ending, MonotonicTime now,
+                      const std::string& cause) {
+  // If others pass quickly, only this request is slow.
+  const bool meets_overload =
+      ending == kTurnedAway ||
+      (ending == kTimedOut && last_quick_answer_ < now - ticket.timeout / 2);
+  if (ending == kAnswered) {
+    ++answers_;
+    const absl::Duration took = now - ticket.begin;
+    if (ticket.cuts == cuts_) fastest_ = std::min(fastest_, took);
+    // A try may also be slow without any queue.
+    if (took <= std::max(ticket.timeout / 2, fastest_ * 1.25))
+      limit_ += limit_ < proven_ ? 1 : 1 / limit_;
+    if (took < ticket.timeout / 4) last_quick_answer_ = now;
+  } else if (meets_overload && ticket.cuts == cuts_) {  // Once per round.
+    ++cuts_;
+    fastest_ = absl::InfiniteDuration();
+    limit_ = std::max(1.0, std::min(limit_, static_cast<double>(running_)) / 2);
+    if (ending == kTurnedAway || answers_ != ticket.answers) proven_ = limit_;
+    cause_ = cause;
+  }
+  --running_;
+}
+
+}  // namespace internal
+TRIVET_NAMESPACE_END
+}  // namespace trivet

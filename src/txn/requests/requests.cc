@@ -1,0 +1,289 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "src/txn/requests/requests.h"
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/base/thread_annotations.h"
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/str_cat.h"
+#include "absl/time/time.h"
+#include "src/internal/argument_checks.h"
+#include "src/internal/crc32c.h"
+#include "src/internal/fork_generation.h"
+#include "src/internal/plain_mutex.h"
+#include "src/internal/pump.h"
+#include "src/internal/quoted.h"
+#include "src/internal/status.h"
+#include "src/internal/wait.h"
+#include "src/txn/requests/request_machine.h"
+#include "src/txn/status/describe_pending.h"
+#include "trivet/host/transport.h"
+#include "trivet/txn/coordinator.h"
+#include "trivet/txn/transaction.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+
+class Requests::Impl final : public Pump<RequestMachine> {
+ public:
+  using Pump::executor;
+
+  struct Call {
+    RunOptions options;
+    std::vector<Branch> branches;
+    absl::Duration timeout;
+    Coordinator::RunDone done;
+    bool is_direct = false;
+    std::shared_ptr<void> keeps_running = nullptr;
+  };
+
+  // A stopped role keeps this object, and must not keep its loop running.
+  explicit Impl(Ports ports)
+      : Pump(ports.executor,
+             RequestMachine(Crc32c(ports.name), ports.standby_poll),
+             /*keeps_running=*/false),
+        ports_(std::move(ports)) {}
+
+  void Submit(Call call);
+  void Shutdown();
+  absl::Status NoOutcome(const std::string& key, absl::Duration timeout,
+                         const std::string& cause) const;
+
+ private:
+  using Calls = std::map<uint64_t, Call>;
+
+  absl::Status Validate(const Call& call) const;
+  void Perform(Effects& effects) override;
+  void Report(RequestMachine::Finished finished);
+  void Complete(Call call, absl::StatusOr<Outcome> result);
+  void Start(const RequestMachine::Try& attempt);
+  void CheckLinks();
+  absl::Status Named(const absl::Status& error) const {
+    return WithContext("role " + Quoted(ports_.name), Unmarked(error));
+  }
+  absl::Status Stopped() const {
+    return Named(absl::CancelledError("it was stopped"));
+  }
+
+  const Ports ports_;
+  PlainMutex calls_mu_;
+  Calls calls_ ABSL_GUARDED_BY(calls_mu_);
+  uint64_t last_call_ ABSL_GUARDED_BY(calls_mu_) = 0;
+};
+
+absl::Status Requests::Impl::Validate(const Call& call) const {
+  const RunOptions& options = call.options;
+  absl::Status valid =
+      CheckSize("key", options.key, 1, RunOptions::kKeyBytesMax);
+  valid.Update(
+      CheckSize("trace", options.trace, 0, RunOptions::kTraceBytesMax));
+  valid.Update(
+      CheckPositive("prepare_timeout",
+                    options.prepare_timeout.value_or(ports_.prepare_timeout)));
+  for (const Branch& branch : call.branches) {
+    if (branch.participant != ports_.name) continue;
+    valid.Update(absl::InvalidArgumentError(
+        absl::StrCat("a branch is for ", Quoted(ports_.name),
+                     ", which is the coordinator; name a participant")));
+  }
+  return valid;
+}
+
+void Requests::Impl::Submit(Call call) {
+  if (IsForked()) return std::move(call.done)(Named(CheckNotForked()));
+  bool is_taken = false;
+  WhileOpen([&] {  // So that Shutdown finds the call.
+    is_taken = true;
+    if (absl::Status valid = Validate(call); !valid.ok())
+      return Complete(std::move(call), std::move(valid));
+    RequestMachine::Submitted event;
+    for (const Branch& branch : call.branches)
+      event.participants.push_back(branch.participant);
+    event.deadline = executor()->Now() + call.timeout;
+    event.per_try =
+        call.options.prepare_timeout.value_or(ports_.prepare_timeout);
+    call.keeps_running = executor()->KeepRunning();
+    {
+      const PlainLock lock(&calls_mu_);
+      event.call = ++last_call_;
+      calls_.emplace(event.call, std::move(call));
+    }
+    Enqueue(std::move(event));
+  });
+  if (!is_taken) std::move(call.done)(Stopped());
+}
+
+void Requests::Impl::Shutdown() {
+  if (IsForked()) return;
+  Pump::Close();
+  Calls calls;
+  {
+    const PlainLock lock(&calls_mu_);
+    calls.swap(calls_);
+  }
+  for (auto& [number, call] : calls) std::move(call.done)(Stopped());
+}
+
+absl::Status Requests::Impl::NoOutcome(const std::string& key,
+                                       absl::Duration timeout,
+                                       const std::string& cause) const {
+  return Named(absl::DeadlineExceededError(absl::StrCat(
+      "request ", Quoted(key), " has no outcome after ",
+      absl::FormatDuration(timeout), "; repeat it with the same key",
+      cause.empty() ? "" : "; last cause: ", cause)));
+}
+
+void Requests::Impl::Perform(Effects& effects) {
+  for (RequestMachine::Finished& finished : effects.finished)
+    Report(std::move(finished));
+  for (const RequestMachine::Try& attempt : effects.tries) {
+    if (IsOpen()) Start(attempt);
+  }
+  if (effects.check_links && IsOpen()) CheckLinks();
+  if (!effects.check_standby || !IsOpen()) return;
+  ports_.check_standby([weak = weak_from_this()](absl::Status refusal) {
+    if (const auto self = weak.lock())
+      self->Enqueue(RequestMachine::StandbyChecked{std::move(refusal)});
+  });
+}
+
+void Requests::Impl::Report(RequestMachine::Finished finished) {
+  Calls::node_type taken;
+  {
+    const PlainLock lock(&calls_mu_);
+    taken = calls_.extract(finished.call);
+  }
+  if (taken.empty()) return;  // Shutdown has run on this thread.
+  Call& call = taken.mapped();
+  absl::StatusOr<Outcome>& result = finished.result;
+  const std::string cause(result.status().message());
+  switch (finished.kind) {
+    case RequestMachine::Finished::kAnswer:
+      break;
+    case RequestMachine::Finished::kNotServed:
+      result = Named(result.status());
+      break;
+    case RequestMachine::Finished::kOverloaded:
+      result = Named(absl::ResourceExhaustedError(absl::StrCat(
+          "request ", Quoted(call.options.key),
+          " was turned away; repeat it later with the same key; ", cause)));
+      break;
+    case RequestMachine::Finished::kDoubted:
+      result = Named(absl::AbortedError(absl::StrCat(
+          "request ", Quoted(call.options.key),
+          " has no final answer; repeat it with the same key once the cause "
+          "is repaired; ",
+          cause)));
+      break;
+    case RequestMachine::Finished::kExpired:
+      result = NoOutcome(
+          call.options.key, call.timeout,
+          ports_.explain ? ports_.explain(call.branches, cause) : cause);
+      break;
+  }
+  Complete(std::move(call), std::move(result));
+}
+
+void Requests::Impl::Complete(Call call, absl::StatusOr<Outcome> result) {
+  if (call.is_direct) return std::move(call.done)(std::move(result));
+  CallBack([ended = std::move(call), answer = std::move(result)]() mutable {
+    std::move(ended.done)(std::move(answer));
+  });
+}
+
+void Requests::Impl::Start(const RequestMachine::Try& attempt) {
+  RunOptions options;
+  std::vector<Branch> branches;
+  {
+    const PlainLock lock(&calls_mu_);
+    const auto found = calls_.find(attempt.call);
+    if (found == calls_.end()) return;  // It has ended in the same batch.
+    options = found->second.options;
+    if (!attempt.probe.has_value()) branches = found->second.branches;
+  }
+  if (attempt.probe.has_value()) branches.push_back({*attempt.probe, ""});
+  options.prepare_timeout = attempt.timeout;
+  options.is_look_up |= attempt.probe.has_value();
+  if (ports_.before_try != nullptr) ports_.before_try(&options);
+  const auto answer = [weak = weak_from_this(), call = attempt.call,
+                       serial =
+                           attempt.serial](absl::StatusOr<Outcome> outcome) {
+    if (const auto self = weak.lock())
+      self->Enqueue(RequestMachine::Answered{call, serial, std::move(outcome)});
+  };
+  const bool has_begun = ports_.with([&](Coordinator& role) {
+    role.RunAsync(std::move(branches), std::move(options), answer);
+  });
+  if (!has_begun) answer(absl::UnavailableError("the coordinator is not open"));
+}
+
+void Requests::Impl::CheckLinks() {
+  const TransportStatus network = ports_.transport->Diagnose();
+  RequestMachine::LinksChecked checked;
+  for (const TransportStatus::Link& link : network.links) {
+    if (!link.error.ok() && IsCutOff(network, link.role))
+      checked.cut_off.insert(link.role);
+  }
+  Enqueue(std::move(checked));
+}
+
+// --- Requests ---------------------------------------------------------------
+
+Requests::Requests(Ports ports) : impl_(MakeForkSafe<Impl>(std::move(ports))) {}
+
+void Requests::Run(RunOptions options, std::vector<Branch> branches,
+                   absl::Duration timeout, Coordinator::RunDone done) {
+  const std::shared_ptr<Impl> alive = impl_;  // `done` may destroy this object.
+  alive->Submit(
+      {std::move(options), std::move(branches), timeout, std::move(done)});
+}
+
+void Requests::RunDirectly(RunOptions options, std::vector<Branch> branches,
+                           absl::Duration timeout, Coordinator::RunDone done) {
+  const std::shared_ptr<Impl> alive = impl_;
+  alive->Submit({std::move(options), std::move(branches), timeout,
+                 std::move(done), /*is_direct=*/true});
+}
+
+absl::StatusOr<Outcome> Requests::Await(const RunOptions& options,
+                                        std::vector<Branch> branches,
+                                        absl::Duration timeout) {
+  constexpr absl::Duration kLateExecutor = absl::Seconds(2);
+  if (!impl_->executor()->MayBlock()) {
+    return absl::InvalidArgumentError(
+        "RunOnce and LookUp would block the executor's thread, which must run "
+        "the request; call RunOnceAsync or LookUpAsync there");
+  }
+  std::optional<absl::StatusOr<Outcome>> result =
+      BlockUpTo<absl::StatusOr<Outcome>>(
+          timeout + kLateExecutor, [&](auto done) {
+            RunDirectly(options, std::move(branches), timeout, std::move(done));
+          });
+  if (result.has_value()) return *std::move(result);
+  return impl_->NoOutcome(
+      options.key, timeout,
+      "the executor runs no tasks; check that its loop runs");
+}
+
+void Requests::SetHealth(absl::Status health) {
+  impl_->Enqueue(RequestMachine::HealthChanged{std::move(health)});
+}
+
+void Requests::End(absl::Status why) {
+  impl_->Enqueue(RequestMachine::Closed{std::move(why)});
+}
+
+void Requests::Close() { impl_->Shutdown(); }
+
+}  // namespace internal
+TRIVET_NAMESPACE_END
+}  // namespace trivet

@@ -1,0 +1,97 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Requests: the driver of RequestMachine. Every form of RunOnce and LookUp uses
+// it. It may outlast several coordinators, one for each term.
+//
+// Thread safety: thread-safe.
+
+#ifndef TRIVET_SRC_TXN_REQUESTS_REQUESTS_H_
+#define TRIVET_SRC_TXN_REQUESTS_REQUESTS_H_
+
+#include <functional>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "absl/functional/any_invocable.h"
+#include "absl/functional/function_ref.h"
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/time/time.h"
+#include "trivet/config.h"
+#include "trivet/host/executor.h"
+#include "trivet/host/transport.h"
+#include "trivet/txn/coordinator.h"
+#include "trivet/txn/transaction.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+
+class TRIVET_EXPORT Requests {
+ public:
+  // None of the functions may block. Any method of Requests may call them.
+  struct Ports {
+    Executor* executor;
+    const Transport* transport;
+    std::string name;  // The coordinator's.
+    absl::Duration prepare_timeout;
+
+    // Calls its argument if a coordinator is open, and returns whether it did.
+    std::function<bool(absl::FunctionRef<void(Coordinator&)>)> with;
+
+    // Optional: adds what the owner knows to the `cause` of a time-out.
+    std::function<std::string(const std::vector<Branch>&,
+                              const std::string& cause)>
+        explain = nullptr;
+
+    // Optional: called every `standby_poll` while requests wait for a term. An
+    // error ends them.
+    std::function<void(absl::AnyInvocable<void(absl::Status) &&>)>
+        check_standby = nullptr;
+    absl::Duration standby_poll = absl::InfiniteDuration();
+
+    // Optional: adjusts the options of each try.
+    std::function<void(RunOptions*)> before_try = nullptr;
+  };
+
+  explicit Requests(Ports ports);
+  ~Requests() { Close(); }
+  Requests(const Requests&) = delete;
+  Requests& operator=(const Requests&) = delete;
+
+  // Calls `done` on the executor, with the result of
+  // ElectedCoordinator::RunOnce.
+  void Run(RunOptions options, std::vector<Branch> branches,
+           absl::Duration timeout, Coordinator::RunDone done);
+
+  // Like Run, but `done` runs on any thread, or inside the call. It must only
+  // pass the result on.
+  void RunDirectly(RunOptions options, std::vector<Branch> branches,
+                   absl::Duration timeout, Coordinator::RunDone done);
+
+  // Like Run, but blocks. It returns even if the executor no longer runs.
+  absl::StatusOr<Outcome> Await(const RunOptions& options,
+                                std::vector<Branch> branches,
+                                absl::Duration timeout);
+
+  // While `health` is not OK, requests wait, and its message is their cause.
+  void SetHealth(absl::Status health);
+
+  // From now on, requests fail with `why`, unless their running try ends them.
+  void End(absl::Status why);
+
+  // Runs all pending callbacks, with kCancelled if their requests are
+  // unfinished. Later requests fail inside their call. Idempotent.
+  void Close();
+
+ private:
+  class Impl;
+  std::shared_ptr<Impl> impl_;
+};
+
+}  // namespace internal
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_TXN_REQUESTS_REQUESTS_H_

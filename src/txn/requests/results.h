@@ -1,0 +1,67 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Turns the result of a run into what the short calls return.
+
+#ifndef TRIVET_SRC_TXN_REQUESTS_RESULTS_H_
+#define TRIVET_SRC_TXN_REQUESTS_RESULTS_H_
+
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/str_cat.h"
+#include "src/internal/quoted.h"
+#include "src/internal/runbooks.h"
+#include "src/txn/vote_cause.h"
+#include "trivet/config.h"
+#include "trivet/txn/transaction.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+
+// Says why a run has not committed.
+inline std::string CauseOf(const absl::StatusOr<Outcome>& outcome) {
+  if (!outcome.ok()) return std::string(outcome.status().message());
+  if (outcome->no_voter.empty()) return outcome->reason;
+  return absl::StrCat("participant ", Quoted(outcome->no_voter), ": ",
+                      outcome->reason);
+}
+
+// Either cause may be empty.
+inline std::string JoinCauses(const std::string& last,
+                              const std::string& earlier) {
+  return WithRunbookLast(
+      last + (last.empty() || earlier.empty() ? "" : "; before that: ") +
+      earlier);
+}
+
+// For the final outcome of a look-up at one participant.
+inline absl::StatusOr<std::optional<std::string>> LookUpResultOf(
+    absl::StatusOr<Outcome> outcome) {
+  if (!outcome.ok()) return outcome.status();
+  if (!outcome->is_refusal) return std::move(outcome->results.front());
+  if (VoteCauseOf(outcome->reason) == VoteCause::kKeyNotFound)
+    return std::nullopt;
+  return absl::UnimplementedError(CauseOf(outcome));
+}
+
+// OK only for a commit.
+inline absl::StatusOr<std::vector<std::string>> ResultsOf(
+    absl::StatusOr<Outcome> outcome) {
+  // In the result, this code means a refusal.
+  if (absl::IsFailedPrecondition(outcome.status()))
+    return absl::UnavailableError(outcome.status().message());
+  if (!outcome.ok()) return outcome.status();
+  if (absl::Status status = outcome->ToStatus(); !status.ok()) return status;
+  return std::move(outcome->results);
+}
+
+}  // namespace internal
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_TXN_REQUESTS_RESULTS_H_

@@ -1,0 +1,99 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "src/txn/status/role_problems.h"
+
+#include <map>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/strings/str_cat.h"
+#include "absl/time/time.h"
+#include "src/internal/problem_log.h"
+#include "src/internal/quoted.h"
+#include "src/internal/runbooks.h"
+#include "trivet/host/event_log.h"
+#include "trivet/txn/role_status.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+namespace {
+
+// Twice the default prepare_timeout, for which a healthy branch can be in
+// doubt.
+constexpr absl::Duration kOldBranch = absl::Seconds(10);
+
+// `branch` is the first of `count` with the same state and peer.
+Problem ProblemOf(const UnfinishedBranch& branch, int count) {
+  const absl::Status& error = branch.last_error;
+  std::string cause = LogText(error);
+  const std::string peer = Quoted(branch.peer);
+  Problem problem;
+  switch (branch.state) {
+    case UnfinishedBranch::kInDoubt:
+      problem = {"in_doubt", "branches keep their locks until coordinator " +
+                                 peer + " answers"};
+      break;
+    case UnfinishedBranch::kUnacknowledged:
+      problem = {"unacknowledged", "commits wait for participant " + peer};
+      break;
+    case UnfinishedBranch::kUnapplied:
+      problem = {"unapplied",
+                 "branches keep their locks until the resource finishes them"};
+      cause =
+          absl::StrCat(absl::StatusCodeToString(error.code()), " ", kWithheld);
+      break;
+    case UnfinishedBranch::kMixed:
+      problem = {"mixed",
+                 "an operator and coordinator " + peer +
+                     " have decided differently, so the data needs a repair"};
+      problem.code = absl::StatusCode::kDataLoss;
+      cause = kWithheld;
+      break;
+  }
+  problem.key = branch.peer;
+  absl::StrAppend(&problem.message, ": ", branch.id.ToString(),
+                  count > 1 ? absl::StrCat(" and ", count - 1, " more") : "",
+                  error.ok() ? "" : "; the last error is " + cause);
+  if (branch.state != UnfinishedBranch::kMixed)
+    problem.message = WithRunbook(runbook::kRequestStuck, problem.message);
+  return problem;
+}
+
+}  // namespace
+
+void RoleReport::Warn(Problem warning, const std::string& resource_text) {
+  status.warnings.push_back(warning.message + resource_text);
+  if (!resource_text.empty()) warning.message += kWithheld;
+  problems.push_back(std::move(warning));
+}
+
+std::vector<Problem> RoleReport::TakeProblems() {
+  struct Group {
+    const UnfinishedBranch* first;
+    int count;
+  };
+  std::map<std::pair<UnfinishedBranch::State, std::string>, Group> groups;
+  for (const UnfinishedBranch& branch : status.unfinished) {
+    if (branch.age < kOldBranch && branch.state != UnfinishedBranch::kMixed)
+      continue;
+    ++groups.try_emplace({branch.state, branch.peer}, Group{&branch, 0})
+          .first->second.count;
+  }
+  for (const auto& [kind, group] : groups)
+    problems.push_back(ProblemOf(*group.first, group.count));
+  return std::move(problems);
+}
+
+void LogStop(const ProblemLog& log, const absl::Status& why) {
+  // A deposed role has a successor.
+  log.Write(absl::IsAborted(why) ? LogEvent::Level::kWarning
+                                 : LogEvent::Level::kError,
+            "stopped", "it has stopped for good: " + LogText(why));
+}
+
+}  // namespace internal
+TRIVET_NAMESPACE_END
+}  // namespace trivet

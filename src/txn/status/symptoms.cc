@@ -1,0 +1,211 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "src/txn/status/symptoms.h"
+
+#include <algorithm>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "absl/time/time.h"
+#include "src/internal/plain_mutex.h"
+#include "src/internal/quoted.h"
+#include "src/internal/runbooks.h"
+#include "src/txn/peer_table.h"
+#include "src/txn/status/role_problems.h"
+#include "src/txn/vote_cause.h"
+#include "trivet/host/monotonic_time.h"
+#include "trivet/txn/transaction.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+
+namespace {
+
+constexpr absl::Duration kLately = absl::Seconds(10);
+constexpr absl::Duration kLongestFailure = absl::Seconds(30);
+constexpr absl::Duration kWarningLifetime = absl::Minutes(2);
+// Below the default prepare_timeout, so that a dead peer is reported at once.
+constexpr absl::Duration kShortestSilence = absl::Seconds(3);
+constexpr uint64_t kFailuresForWarning = 10;
+constexpr uint64_t kSilencesForWarning = 2;
+
+constexpr char kOtherLogRemedy[] =
+    "; check the location of the coordinator's log, or, if the earlier one is "
+    "lost, finish its branches with `trivet txn resolve` or ResolveTransaction";
+
+std::string Whole(std::string_view name) {
+  return Quoted(name, PeerTable::kNameBytesMax);
+}
+
+std::string Age(MonotonicTime since, MonotonicTime now) {
+  return absl::StrCat(absl::ToInt64Seconds(now - since), "s");
+}
+
+}  // namespace
+
+void Symptoms::Streak::Add(MonotonicTime now) {
+  if (count++ == 0) first = now;
+  last = now;
+}
+
+bool Symptoms::Streak::IsRecent(MonotonicTime now) const {
+  return count > 0 && now - last < kWarningLifetime;
+}
+
+void Symptoms::NoteMessage(std::string_view address, std::string_view name,
+                           MonotonicTime now) {
+  const PlainLock lock(&mu_);
+  auto found = heard_.find(address);
+  if (found == heard_.end()) found = heard_.emplace(address, Heard()).first;
+  found->second.name = name;
+  found->second.at = now;
+}
+
+bool Symptoms::WasHeardLately(const std::string& address,
+                              MonotonicTime now) const {
+  const PlainLock lock(&mu_);
+  const auto found = heard_.find(address);
+  return found != heard_.end() && now - found->second.at < kLately;
+}
+
+std::optional<std::string> Symptoms::DescribeReplacement(
+    const std::string& coordinator) const {
+  const PlainLock lock(&mu_);
+  const auto found = heard_.find(AddressOf(coordinator));
+  if (found == heard_.end() || found->second.name == coordinator)
+    return std::nullopt;
+  return WithRunbook(
+      runbook::kCoordinatorLogLost,
+      absl::StrCat(
+          "only the log of ", Whole(coordinator),
+          " can decide, but that coordinator now runs on another log, as ",
+          Whole(found->second.name), kOtherLogRemedy));
+}
+
+bool Symptoms::HeardAnyoneLately(MonotonicTime now) const {
+  const PlainLock lock(&mu_);
+  return std::any_of(heard_.begin(), heard_.end(), [now](const auto& entry) {
+    return now - entry.second.at < kLately;
+  });
+}
+
+void Symptoms::NoteOwnVote(Vote* vote, MonotonicTime now) {
+  const PlainLock lock(&mu_);
+  if (vote->kind != Vote::kNo || vote->is_refusal) {
+    failures_ = {};
+    return;
+  }
+  // The resource names a held row itself.
+  if (vote->obstacle == Vote::kHeldRow || vote->obstacle == Vote::kConflict ||
+      VoteCauseOf(vote->reason) == VoteCause::kKeyIsBusy)
+    return;
+  if (vote->obstacle == Vote::kOverload) {
+    if (failures_.IsRecent(now))
+      absl::StrAppend(&vote->reason,
+                      "; an earlier one failed: ", last_failure_);
+    if (!overloads_.IsRecent(now)) overloads_ = {};
+    overloads_.Add(now);
+    last_overload_ = vote->reason;
+    return;
+  }
+  failures_.Add(now);
+  last_failure_ = vote->reason;
+}
+
+std::string Symptoms::FailuresText(MonotonicTime now) const {
+  // A failure that takes a time-out repeats only slowly. Rarer ones are apart.
+  const absl::Duration span = failures_.last - failures_.first;
+  const bool is_steady = failures_.count >= kFailuresForWarning ||
+                         (failures_.count > 1 && span >= kLately / 2 &&
+                          span / (failures_.count - 1) < kLongestFailure);
+  if (!is_steady || !failures_.IsRecent(now)) return "";
+  return absl::StrCat("the resource has failed all ", failures_.count,
+                      " branches of the last ", Age(failures_.first, now),
+                      "; repair the cause, which is: ");
+}
+
+std::optional<std::string> Symptoms::DescribeFailures(MonotonicTime now) const {
+  const PlainLock lock(&mu_);
+  const std::string text = FailuresText(now);
+  // A failure has the time at which its branch arrived, and may take long.
+  if (text.empty() || now - failures_.last >= kLongestFailure)
+    return std::nullopt;
+  return text + last_failure_;
+}
+
+std::vector<std::string> Symptoms::SilentParticipants(MonotonicTime now) const {
+  const PlainLock lock(&mu_);
+  std::vector<std::string> names;
+  for (const auto& [participant, streak] : silent_) {
+    if (streak.count >= kSilencesForWarning && streak.IsRecent(now))
+      names.push_back(participant);
+  }
+  return names;
+}
+
+void Symptoms::NoteSilence(const std::string& participant, MonotonicTime now) {
+  const PlainLock lock(&mu_);
+  silent_[participant].Add(now);
+}
+
+void Symptoms::NoteVoteOf(const std::string& participant) {
+  const PlainLock lock(&mu_);
+  silent_.erase(participant);
+}
+
+void Symptoms::NoteInquiryForOtherLog(const std::string& participant,
+                                      std::string_view other,
+                                      const std::string& self,
+                                      MonotonicTime now) {
+  const PlainLock lock(&mu_);
+  other_log_.Add(now);
+  other_log_text_ = WithRunbook(
+      runbook::kCoordinatorLogLost,
+      absl::StrCat("participant ", Whole(participant),
+                   " awaits a decision from the log of ", Whole(other),
+                   ", but this coordinator runs on another log, as ",
+                   Whole(self), kOtherLogRemedy));
+}
+
+void Symptoms::Warn(MonotonicTime now, RoleReport* report) const {
+  const PlainLock lock(&mu_);
+  if (std::string text = FailuresText(now); !text.empty())
+    report->Warn({kResourceFailing, std::move(text)}, last_failure_);
+  if (overloads_.count >= kFailuresForWarning && overloads_.IsRecent(now)) {
+    report->Warn({"overloaded",
+                  absl::StrCat("the resource has turned ", overloads_.count,
+                               " branches away in the last ",
+                               Age(overloads_.first, now), ": ")},
+                 last_overload_);
+  }
+  for (const auto& [participant, streak] : silent_) {
+    if (streak.count < kSilencesForWarning || !streak.IsRecent(now)) continue;
+    // Short time-outs also end while a live participant waits for a row.
+    const auto heard = heard_.find(participant);
+    if (heard != heard_.end() &&
+        streak.last - heard->second.at < kShortestSilence &&
+        streak.last - streak.first < kLately)
+      continue;
+    report->Warn(
+        {"peer_silent",
+         WithRunbook(
+             runbook::kRequestStuck,
+             absl::StrCat(
+                 "participant ", Whole(participant),
+                 " has sent no vote in time for the last ", streak.count,
+                 " transactions; check that its leader runs, is reachable at "
+                 "one of its addresses, and is not stuck in its resource")),
+         participant});
+  }
+  if (other_log_.IsRecent(now)) report->Warn({"other_log", other_log_text_});
+}
+
+}  // namespace internal
+TRIVET_NAMESPACE_END
+}  // namespace trivet

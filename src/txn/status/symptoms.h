@@ -1,0 +1,93 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Symptoms: what a driver observes of its peers and its resource. It changes no
+// decision, and only explains a role that runs but gets nothing done.
+//
+// Thread safety: thread-safe.
+
+#ifndef TRIVET_SRC_TXN_STATUS_SYMPTOMS_H_
+#define TRIVET_SRC_TXN_STATUS_SYMPTOMS_H_
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "absl/base/thread_annotations.h"
+#include "src/internal/plain_mutex.h"
+#include "src/txn/status/role_problems.h"
+#include "trivet/config.h"
+#include "trivet/host/monotonic_time.h"
+#include "trivet/txn/transaction.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+
+class TRIVET_EXPORT Symptoms {
+ public:
+  // `name` is a participant's address, or a coordinator's full name.
+  void NoteMessage(std::string_view address, std::string_view name,
+                   MonotonicTime now);
+  bool WasHeardLately(const std::string& address, MonotonicTime now) const;
+
+  bool HeardAnyoneLately(MonotonicTime now) const;
+
+  // Says so if the address of `coordinator` now speaks for another log.
+  std::optional<std::string> DescribeReplacement(
+      const std::string& coordinator) const;
+
+  // For a participant.
+  // Adds the earlier failures to a vote that blames the queue behind them.
+  void NoteOwnVote(Vote* vote, MonotonicTime now);
+
+  // Says so if the resource has failed all branches, and one of them lately.
+  std::optional<std::string> DescribeFailures(MonotonicTime now) const;
+
+  // For a coordinator.
+  void NoteSilence(const std::string& participant, MonotonicTime now);
+  std::vector<std::string> SilentParticipants(MonotonicTime now) const;
+  void NoteVoteOf(const std::string& participant);
+  void NoteInquiryForOtherLog(const std::string& participant,
+                              std::string_view other, const std::string& self,
+                              MonotonicTime now);
+
+  void Warn(MonotonicTime now, RoleReport* report) const;
+
+ private:
+  struct Heard {
+    std::string name;
+    MonotonicTime at;
+  };
+  // Failures with no success in between.
+  struct Streak {
+    void Add(MonotonicTime now);
+    bool IsRecent(MonotonicTime now) const;
+    uint64_t count = 0;
+    MonotonicTime first;
+    MonotonicTime last;
+  };
+
+  // Empty unless they deserve a warning. `last_failure_` completes it.
+  std::string FailuresText(MonotonicTime now) const
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+
+  mutable PlainMutex mu_;
+  std::map<std::string, Heard, std::less<>> heard_ ABSL_GUARDED_BY(mu_);
+  std::map<std::string, Streak> silent_ ABSL_GUARDED_BY(mu_);
+  Streak failures_ ABSL_GUARDED_BY(mu_);
+  std::string last_failure_ ABSL_GUARDED_BY(mu_);
+  Streak overloads_ ABSL_GUARDED_BY(mu_);  // Successes do not end it.
+  std::string last_overload_ ABSL_GUARDED_BY(mu_);
+  Streak other_log_ ABSL_GUARDED_BY(mu_);
+  std::string other_log_text_ ABSL_GUARDED_BY(mu_);
+};
+
+}  // namespace internal
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_TXN_STATUS_SYMPTOMS_H_
