@@ -2,17 +2,9 @@
 # Leases with fencing tokens.
 trivet_library(
   NAME lock
-  SOURCES cas/cas_lock_backend.cc
-          cas/cas_observation.cc
-          cas/cas_register.cc
-          cas/cas_takeover.cc
-          cas/cas_watch.cc
-          client_log.cc
+  SOURCES client_log.cc
           fencing_token.cc
           inspect_all.cc
-          job_exchange.cc
-          job_names.cc
-          job_record.cc
           leader_election.cc
           lease_group.cc
           lease_machine.cc
@@ -25,10 +17,18 @@ trivet_library(
           lock_client_modes.cc
           lock_queues.cc
           observation.cc
-          once_machine.cc
           running_work.cc
-          shared_machine.cc
-          shared_names.cc
+          cas/cas_lock_backend.cc
+          cas/cas_observation.cc
+          cas/cas_register.cc
+          cas/cas_takeover.cc
+          cas/cas_watch.cc
+          jobs/job_exchange.cc
+          jobs/job_names.cc
+          jobs/job_record.cc
+          jobs/once_machine.cc
+          shared/shared_machine.cc
+          shared/shared_names.cc
   PUBLIC_DEPS trivet::host absl::any_invocable
               absl::status absl::statusor absl::time
   PRIVATE_DEPS absl::cord absl::flat_hash_map absl::strings absl::synchronization)

@@ -17,7 +17,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "src/internal/argument_checks.h"
-#include "src/lock/job_names.h"
+#include "src/lock/jobs/job_names.h"
 #include "trivet/config.h"
 #include "trivet/lock/lock_backend.h"
 

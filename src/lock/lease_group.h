@@ -30,7 +30,7 @@
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "src/internal/backoff.h"
-#include "src/lock/shared_names.h"
+#include "src/lock/shared/shared_names.h"
 #include "trivet/config.h"
 #include "trivet/host/monotonic_time.h"
 #include "trivet/lock/fencing_token.h"

@@ -19,7 +19,7 @@
 #include "src/lock/lease_table.h"
 #include "src/lock/lock_client_impl.h"
 #include "src/lock/lock_queues.h"
-#include "src/lock/shared_names.h"
+#include "src/lock/shared/shared_names.h"
 #include "trivet/host/executor.h"
 #include "trivet/host/monotonic_time.h"
 #include "trivet/lock/fencing_token.h"

@@ -14,7 +14,7 @@
 #include "src/internal/invariant.h"
 #include "src/lock/lease_group.h"
 #include "src/lock/observation.h"
-#include "src/lock/shared_names.h"
+#include "src/lock/shared/shared_names.h"
 #include "trivet/host/monotonic_time.h"
 #include "trivet/lock/lease_machine.h"
 #include "trivet/lock/lock_backend.h"

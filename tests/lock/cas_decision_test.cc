@@ -11,7 +11,7 @@
 #include "src/lock/cas/cas_register.h"
 #include "src/lock/cas/cas_takeover.h"
 #include "src/lock/cas/cas_watch.h"
-#include "src/lock/job_names.h"
+#include "src/lock/jobs/job_names.h"
 #include "trivet/host/monotonic_time.h"
 
 namespace trivet {

@@ -13,9 +13,9 @@
 #include "gtest/gtest.h"
 #include "src/internal/backoff.h"
 #include "src/lock/backend_checks.h"
-#include "src/lock/job_names.h"
-#include "src/lock/job_record.h"
-#include "src/lock/shared_names.h"
+#include "src/lock/jobs/job_names.h"
+#include "src/lock/jobs/job_record.h"
+#include "src/lock/shared/shared_names.h"
 #include "trivet/lock/fencing_token.h"
 
 namespace trivet {

@@ -19,7 +19,7 @@
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "src/lock/inspect_all.h"
-#include "src/lock/shared_names.h"
+#include "src/lock/shared/shared_names.h"
 #include "tests/lock/support/fate.h"
 #include "tests/lock/support/modes_fixture.h"
 #include "trivet/lock/fencing_token.h"

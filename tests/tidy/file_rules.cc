@@ -87,8 +87,8 @@ bool RoomMayInclude(const std::string& room, const std::string& header) {
       "trivet/lock/lock_observer.h",    "trivet/txn/resource.h",
       "trivet/txn/transaction.h",       "src/lock/cas/cas_observation.h",
       "src/lock/cas/cas_register.h",    "trivet/lock/cas_lock_backend.h",
-      "src/lock/inspect_all.h",         "src/lock/job_names.h",
-      "src/lock/job_record.h",          "trivet/txn/audit.h",
+      "src/lock/inspect_all.h",         "src/lock/jobs/job_names.h",
+      "src/lock/jobs/job_record.h",     "trivet/txn/audit.h",
       "src/txn/repair/resource_data.h", "src/txn/audit/tally.h"};
   const std::string target = RoomOf(header);
   if (target == room || target == "config" || room == "cli") return true;

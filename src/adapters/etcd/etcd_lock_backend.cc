@@ -24,7 +24,7 @@
 #include "src/internal/fork_generation.h"
 #include "src/io/poll_loop.h"
 #include "src/lock/backend_checks.h"
-#include "src/lock/job_names.h"
+#include "src/lock/jobs/job_names.h"
 #include "src/lock/lease_timing.h"
 #include "src/store/lease_checks.h"
 #include "trivet/adapters/etcd/etcd_options.h"

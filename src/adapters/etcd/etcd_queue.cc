@@ -17,7 +17,7 @@
 #include "src/internal/percent.h"
 #include "src/internal/quoted.h"
 #include "src/internal/strings.h"
-#include "src/lock/job_names.h"
+#include "src/lock/jobs/job_names.h"
 #include "trivet/adapters/etcd/etcd_options.h"
 #include "trivet/lock/fencing_token.h"
 #include "trivet/lock/lock_backend.h"

@@ -21,7 +21,7 @@
 #include "absl/time/time.h"
 #include "src/lock/cas/cas_observation.h"
 #include "src/lock/cas/cas_register.h"
-#include "src/lock/job_record.h"
+#include "src/lock/jobs/job_record.h"
 #include "src/store/assumptions.h"
 
 namespace trivet {

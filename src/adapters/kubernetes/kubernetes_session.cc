@@ -19,7 +19,7 @@
 #include "src/io/credentials.h"
 #include "src/io/http_client.h"
 #include "src/lock/cas/cas_register.h"
-#include "src/lock/job_names.h"
+#include "src/lock/jobs/job_names.h"
 #include "src/store/object_session.h"
 
 namespace trivet {

@@ -18,7 +18,7 @@
 #include "src/adapters/mysql/mysql_query.h"
 #include "src/adapters/mysql/mysql_tables.h"
 #include "src/lock/backend_checks.h"
-#include "src/lock/job_names.h"
+#include "src/lock/jobs/job_names.h"
 #include "trivet/lock/fencing_token.h"
 #include "trivet/lock/lock_backend.h"
 

@@ -14,7 +14,7 @@
 #include "src/internal/random.h"
 #include "src/lock/cas/cas_observation.h"
 #include "src/lock/cas/cas_register.h"
-#include "src/lock/job_names.h"
+#include "src/lock/jobs/job_names.h"
 #include "src/store/assumptions.h"
 #include "trivet/host/versioned_store.h"
 

@@ -15,7 +15,7 @@
 #include "absl/status/statusor.h"
 #include "src/cli/lock/reporter.h"
 #include "src/cli/lock/store.h"
-#include "src/lock/shared_names.h"
+#include "src/lock/shared/shared_names.h"
 #include "trivet/config.h"
 #include "trivet/host/executor.h"
 #include "trivet/lock/fencing_token.h"

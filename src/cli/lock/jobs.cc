@@ -13,8 +13,8 @@
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "src/cli/text.h"
-#include "src/lock/job_names.h"
-#include "src/lock/job_record.h"
+#include "src/lock/jobs/job_names.h"
+#include "src/lock/jobs/job_record.h"
 #include "trivet/lock/lock_backend.h"
 
 namespace trivet {

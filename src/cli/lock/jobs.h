@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "absl/time/time.h"
-#include "src/lock/job_record.h"
+#include "src/lock/jobs/job_record.h"
 #include "trivet/config.h"
 #include "trivet/lock/lock_backend.h"
 

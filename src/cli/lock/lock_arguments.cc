@@ -26,7 +26,7 @@
 #include "src/cli/subcommand.h"
 #include "src/cli/text.h"
 #include "src/facades/urls/stores.h"
-#include "src/lock/shared_names.h"
+#include "src/lock/shared/shared_names.h"
 #include "trivet/lock/lock_client.h"
 
 namespace trivet {

@@ -12,8 +12,8 @@
 #include "absl/status/statusor.h"
 #include "src/cli/lock/holders.h"
 #include "src/cli/text.h"
-#include "src/lock/job_names.h"
-#include "src/lock/shared_names.h"
+#include "src/lock/jobs/job_names.h"
+#include "src/lock/shared/shared_names.h"
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN

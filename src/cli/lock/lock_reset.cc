@@ -12,8 +12,8 @@
 #include "src/cli/lock/holders.h"
 #include "src/cli/lock/jobs.h"
 #include "src/cli/text.h"
-#include "src/lock/job_names.h"
-#include "src/lock/job_record.h"
+#include "src/lock/jobs/job_names.h"
+#include "src/lock/jobs/job_record.h"
 #include "trivet/lock/lock_backend.h"
 
 namespace trivet {

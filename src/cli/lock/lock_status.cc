@@ -15,8 +15,8 @@
 #include "src/cli/lock/holders.h"
 #include "src/cli/lock/jobs.h"
 #include "src/cli/text.h"
-#include "src/lock/job_record.h"
-#include "src/lock/shared_names.h"
+#include "src/lock/jobs/job_record.h"
+#include "src/lock/shared/shared_names.h"
 #include "trivet/lock/fencing_token.h"
 #include "trivet/lock/lock_backend.h"
 

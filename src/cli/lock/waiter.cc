@@ -20,7 +20,7 @@
 #include "absl/time/time.h"
 #include "src/internal/mutex_lock.h"
 #include "src/lock/inspect_all.h"
-#include "src/lock/job_names.h"
+#include "src/lock/jobs/job_names.h"
 #include "trivet/host/monotonic_time.h"
 #include "trivet/lock/lock_backend.h"
 #include "trivet/lock/lock_client.h"

@@ -20,7 +20,7 @@
 #include "src/internal/wait.h"
 #include "src/lock/backend_checks.h"
 #include "src/lock/inspect_all.h"
-#include "src/lock/shared_names.h"
+#include "src/lock/shared/shared_names.h"
 #include "trivet/host/executor.h"
 #include "trivet/lock/fencing_token.h"
 #include "trivet/lock/lock_backend.h"

@@ -9,7 +9,7 @@
 #include "absl/strings/str_replace.h"
 #include "absl/time/time.h"
 #include "src/internal/strings.h"
-#include "src/lock/job_names.h"
+#include "src/lock/jobs/job_names.h"
 #include "src/store/reservation.h"
 
 namespace trivet {

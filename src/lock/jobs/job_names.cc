@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-#include "src/lock/job_names.h"
+#include "src/lock/jobs/job_names.h"
 
 #include <cstddef>
 #include <cstdint>

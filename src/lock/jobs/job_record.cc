@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-#include "src/lock/job_record.h"
+#include "src/lock/jobs/job_record.h"
 
 #include <algorithm>
 #include <cstddef>

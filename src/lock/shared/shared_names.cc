@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-#include "src/lock/shared_names.h"
+#include "src/lock/shared/shared_names.h"
 
 #include <cstddef>
 #include <string>

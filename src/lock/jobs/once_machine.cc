@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-#include "src/lock/once_machine.h"
+#include "src/lock/jobs/once_machine.h"
 
 #include <algorithm>
 #include <cstddef>
@@ -17,9 +17,9 @@
 #include "src/internal/quoted.h"
 #include "src/internal/runbooks.h"
 #include "src/internal/status.h"
-#include "src/lock/job_exchange.h"
-#include "src/lock/job_names.h"
-#include "src/lock/job_record.h"
+#include "src/lock/jobs/job_exchange.h"
+#include "src/lock/jobs/job_names.h"
+#include "src/lock/jobs/job_record.h"
 #include "src/lock/lease_group.h"
 #include "trivet/host/monotonic_time.h"
 #include "trivet/lock/lease_machine.h"

@@ -3,8 +3,8 @@
 // Tells the leases that store a job's records and notes from locks, by their
 // names. job_record.h describes that stored format.
 
-#ifndef TRIVET_SRC_LOCK_JOB_NAMES_H_
-#define TRIVET_SRC_LOCK_JOB_NAMES_H_
+#ifndef TRIVET_SRC_LOCK_JOBS_JOB_NAMES_H_
+#define TRIVET_SRC_LOCK_JOBS_JOB_NAMES_H_
 
 #include <cstddef>
 #include <optional>
@@ -60,4 +60,4 @@ inline bool IsListedAsJob(std::string_view name) {
 TRIVET_NAMESPACE_END
 }  // namespace trivet
 
-#endif  // TRIVET_SRC_LOCK_JOB_NAMES_H_
+#endif  // TRIVET_SRC_LOCK_JOBS_JOB_NAMES_H_

@@ -25,8 +25,8 @@
 //
 // No I/O, no clock, no threads. Thread-compatible.
 
-#ifndef TRIVET_SRC_LOCK_SHARED_MACHINE_H_
-#define TRIVET_SRC_LOCK_SHARED_MACHINE_H_
+#ifndef TRIVET_SRC_LOCK_SHARED_SHARED_MACHINE_H_
+#define TRIVET_SRC_LOCK_SHARED_SHARED_MACHINE_H_
 
 #include <bitset>
 #include <cstdint>
@@ -38,7 +38,7 @@
 #include "absl/status/statusor.h"
 #include "src/lock/assumptions.h"
 #include "src/lock/lease_group.h"
-#include "src/lock/shared_names.h"
+#include "src/lock/shared/shared_names.h"
 #include "trivet/config.h"
 #include "trivet/host/monotonic_time.h"
 #include "trivet/lock/fencing_token.h"
@@ -129,4 +129,4 @@ class SharedMachine : public LeaseGroup {
 TRIVET_NAMESPACE_END
 }  // namespace trivet
 
-#endif  // TRIVET_SRC_LOCK_SHARED_MACHINE_H_
+#endif  // TRIVET_SRC_LOCK_SHARED_SHARED_MACHINE_H_

@@ -7,8 +7,8 @@
 //                    lease is "TOKEN OWNER", with the token of its gate.
 //   NAME#shared+4    the line of the callers with the limit 4; up to +64
 
-#ifndef TRIVET_SRC_LOCK_SHARED_NAMES_H_
-#define TRIVET_SRC_LOCK_SHARED_NAMES_H_
+#ifndef TRIVET_SRC_LOCK_SHARED_SHARED_NAMES_H_
+#define TRIVET_SRC_LOCK_SHARED_SHARED_NAMES_H_
 
 #include <cstddef>
 #include <string>
@@ -56,4 +56,4 @@ struct TRIVET_EXPORT Holding {
 TRIVET_NAMESPACE_END
 }  // namespace trivet
 
-#endif  // TRIVET_SRC_LOCK_SHARED_NAMES_H_
+#endif  // TRIVET_SRC_LOCK_SHARED_SHARED_NAMES_H_

@@ -16,8 +16,8 @@
 //
 // All these are a stored format.
 
-#ifndef TRIVET_SRC_LOCK_JOB_RECORD_H_
-#define TRIVET_SRC_LOCK_JOB_RECORD_H_
+#ifndef TRIVET_SRC_LOCK_JOBS_JOB_RECORD_H_
+#define TRIVET_SRC_LOCK_JOBS_JOB_RECORD_H_
 
 #include <cstddef>
 #include <cstdint>
@@ -92,4 +92,4 @@ struct TRIVET_EXPORT JobRecord {
 TRIVET_NAMESPACE_END
 }  // namespace trivet
 
-#endif  // TRIVET_SRC_LOCK_JOB_RECORD_H_
+#endif  // TRIVET_SRC_LOCK_JOBS_JOB_RECORD_H_

@@ -8,8 +8,8 @@
 //
 // No I/O, no clock, no threads. Thread-compatible.
 
-#ifndef TRIVET_SRC_LOCK_JOB_EXCHANGE_H_
-#define TRIVET_SRC_LOCK_JOB_EXCHANGE_H_
+#ifndef TRIVET_SRC_LOCK_JOBS_JOB_EXCHANGE_H_
+#define TRIVET_SRC_LOCK_JOBS_JOB_EXCHANGE_H_
 
 #include <array>
 #include <bitset>
@@ -22,8 +22,8 @@
 
 #include "absl/status/status.h"
 #include "absl/time/time.h"
-#include "src/lock/job_names.h"
-#include "src/lock/job_record.h"
+#include "src/lock/jobs/job_names.h"
+#include "src/lock/jobs/job_record.h"
 #include "src/lock/lease_group.h"
 #include "trivet/config.h"
 #include "trivet/host/monotonic_time.h"
@@ -147,4 +147,4 @@ class JobExchange {
 TRIVET_NAMESPACE_END
 }  // namespace trivet
 
-#endif  // TRIVET_SRC_LOCK_JOB_EXCHANGE_H_
+#endif  // TRIVET_SRC_LOCK_JOBS_JOB_EXCHANGE_H_

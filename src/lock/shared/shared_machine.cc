@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-#include "src/lock/shared_machine.h"
+#include "src/lock/shared/shared_machine.h"
 
 #include <algorithm>
 #include <cstddef>
@@ -18,7 +18,7 @@
 #include "src/internal/status.h"
 #include "src/lock/assumptions.h"
 #include "src/lock/lease_group.h"
-#include "src/lock/shared_names.h"
+#include "src/lock/shared/shared_names.h"
 #include "trivet/host/monotonic_time.h"
 #include "trivet/lock/fencing_token.h"
 #include "trivet/lock/lease_machine.h"

@@ -25,8 +25,8 @@
 //
 // No I/O, no clock, no threads. Thread-compatible.
 
-#ifndef TRIVET_SRC_LOCK_ONCE_MACHINE_H_
-#define TRIVET_SRC_LOCK_ONCE_MACHINE_H_
+#ifndef TRIVET_SRC_LOCK_JOBS_ONCE_MACHINE_H_
+#define TRIVET_SRC_LOCK_JOBS_ONCE_MACHINE_H_
 
 #include <cstdint>
 #include <optional>
@@ -35,8 +35,8 @@
 
 #include "absl/status/status.h"
 #include "absl/time/time.h"
-#include "src/lock/job_exchange.h"
-#include "src/lock/job_record.h"
+#include "src/lock/jobs/job_exchange.h"
+#include "src/lock/jobs/job_record.h"
 #include "src/lock/lease_group.h"
 #include "trivet/config.h"
 #include "trivet/host/monotonic_time.h"
@@ -119,4 +119,4 @@ class OnceMachine : public LeaseGroup {
 TRIVET_NAMESPACE_END
 }  // namespace trivet
 
-#endif  // TRIVET_SRC_LOCK_ONCE_MACHINE_H_
+#endif  // TRIVET_SRC_LOCK_JOBS_ONCE_MACHINE_H_

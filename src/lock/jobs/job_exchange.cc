@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-#include "src/lock/job_exchange.h"
+#include "src/lock/jobs/job_exchange.h"
 
 #include <algorithm>
 #include <cstddef>
@@ -16,8 +16,8 @@
 #include "src/internal/quoted.h"
 #include "src/internal/status.h"
 #include "src/lock/backend_checks.h"
-#include "src/lock/job_names.h"
-#include "src/lock/job_record.h"
+#include "src/lock/jobs/job_names.h"
+#include "src/lock/jobs/job_record.h"
 #include "src/lock/lease_group.h"
 #include "trivet/host/monotonic_time.h"
 #include "trivet/lock/lease_machine.h"
