@@ -8,7 +8,7 @@
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "gtest/gtest.h"
-#include "src/adapters/sqlite/machine_clock.h"
+#include "src/adapters/sqlite/locks/machine_clock.h"
 #include "tests/adapters/sqlite/sync_recorder.h"
 #include "tests/support/temp_dir.h"
 #include "trivet/adapters/sqlite/sqlite_lock_backend.h"

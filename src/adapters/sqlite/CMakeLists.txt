@@ -7,18 +7,20 @@ trivet_library(
           file_checks.cc
           lock_descriptor.cc
           locking_vfs.cc
-          machine_clock.cc
-          sqlite_fence.cc
-          sqlite_leases.cc
-          sqlite_lock_backend.cc
-          sqlite_notifications.cc
-          sqlite_versioned_store.cc
           tables.cc
-          wait_file.cc
-          waiter_table.cc
           worker.cc
-  TXN_SOURCES sqlite_database.cc sqlite_markers.cc sqlite_resource.cc
-              sqlite_session.cc
+          locks/machine_clock.cc
+          locks/sqlite_fence.cc
+          locks/sqlite_leases.cc
+          locks/sqlite_lock_backend.cc
+          locks/sqlite_notifications.cc
+          locks/sqlite_versioned_store.cc
+          locks/wait_file.cc
+          locks/waiter_table.cc
+  TXN_SOURCES database/sqlite_database.cc
+              resource/sqlite_markers.cc
+              resource/sqlite_resource.cc
+              resource/sqlite_session.cc
   HEADERS adapters/sqlite
   PUBLIC_DEPS trivet::lock
   PRIVATE_DEPS absl::cleanup absl::cord absl::strings SQLite3::SQLite3)

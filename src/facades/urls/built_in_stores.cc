@@ -17,7 +17,7 @@
 #include "src/adapters/postgres/postgres_keywords.h"
 #include "src/adapters/postgres/postgres_placed_log.h"
 #include "src/adapters/postgres/resource/postgres_markers.h"
-#include "src/adapters/sqlite/sqlite_markers.h"
+#include "src/adapters/sqlite/resource/sqlite_markers.h"
 #include "src/databases/inventory.h"
 #include "src/facades/urls/stores.h"
 #include "src/facades/urls/url_options.h"

@@ -19,7 +19,7 @@
 #include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
 #include "gtest/gtest.h"
-#include "src/adapters/sqlite/sqlite_factory.h"
+#include "src/adapters/sqlite/locks/sqlite_factory.h"
 #include "src/internal/mutex_lock.h"
 #include "tests/adapters/sqlite/sqlite_fixture.h"
 #include "tests/support/lease_calls.h"

@@ -20,7 +20,7 @@
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "src/adapters/sqlite/connection.h"
-#include "src/adapters/sqlite/machine_clock.h"
+#include "src/adapters/sqlite/locks/machine_clock.h"
 #include "tests/adapters/sqlite/sqlite_fixture.h"
 #include "tests/support/fork.h"
 #include "tests/support/temp_dir.h"

@@ -23,7 +23,7 @@
 #include "absl/time/time.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
-#include "src/adapters/sqlite/sqlite_factory.h"
+#include "src/adapters/sqlite/locks/sqlite_factory.h"
 #include "tests/adapters/sqlite/sqlite_fixture.h"
 #include "tests/support/fork.h"
 #include "tests/support/lease_calls.h"

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-#include "src/adapters/sqlite/sqlite_notifications.h"
+#include "src/adapters/sqlite/locks/sqlite_notifications.h"
 
 #include <string>
 #include <utility>

@@ -4,8 +4,8 @@
 //
 // Thread safety: for the worker's thread, inside a transaction.
 
-#ifndef TRIVET_SRC_ADAPTERS_SQLITE_SQLITE_LEASES_H_
-#define TRIVET_SRC_ADAPTERS_SQLITE_SQLITE_LEASES_H_
+#ifndef TRIVET_SRC_ADAPTERS_SQLITE_LOCKS_SQLITE_LEASES_H_
+#define TRIVET_SRC_ADAPTERS_SQLITE_LOCKS_SQLITE_LEASES_H_
 
 #include <cstdint>
 #include <map>
@@ -17,8 +17,8 @@
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "src/adapters/sqlite/connection.h"
-#include "src/adapters/sqlite/machine_clock.h"
-#include "src/adapters/sqlite/waiter_table.h"
+#include "src/adapters/sqlite/locks/machine_clock.h"
+#include "src/adapters/sqlite/locks/waiter_table.h"
 #include "trivet/config.h"
 #include "trivet/lock/fencing_token.h"
 #include "trivet/lock/lock_backend.h"
@@ -90,4 +90,4 @@ class SqliteLeases {
 TRIVET_NAMESPACE_END
 }  // namespace trivet
 
-#endif  // TRIVET_SRC_ADAPTERS_SQLITE_SQLITE_LEASES_H_
+#endif  // TRIVET_SRC_ADAPTERS_SQLITE_LOCKS_SQLITE_LEASES_H_

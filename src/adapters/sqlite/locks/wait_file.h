@@ -8,8 +8,8 @@
 //
 // Thread safety: thread-safe.
 
-#ifndef TRIVET_SRC_ADAPTERS_SQLITE_WAIT_FILE_H_
-#define TRIVET_SRC_ADAPTERS_SQLITE_WAIT_FILE_H_
+#ifndef TRIVET_SRC_ADAPTERS_SQLITE_LOCKS_WAIT_FILE_H_
+#define TRIVET_SRC_ADAPTERS_SQLITE_LOCKS_WAIT_FILE_H_
 
 #include <cstdint>
 #include <memory>
@@ -54,4 +54,4 @@ class WaitFile {
 TRIVET_NAMESPACE_END
 }  // namespace trivet
 
-#endif  // TRIVET_SRC_ADAPTERS_SQLITE_WAIT_FILE_H_
+#endif  // TRIVET_SRC_ADAPTERS_SQLITE_LOCKS_WAIT_FILE_H_

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-#include "src/adapters/sqlite/machine_clock.h"
+#include "src/adapters/sqlite/locks/machine_clock.h"
 
 #include <sys/syscall.h>
 #include <unistd.h>

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-#include "src/adapters/sqlite/waiter_table.h"
+#include "src/adapters/sqlite/locks/waiter_table.h"
 
 #include <cstdint>
 #include <string>
@@ -12,8 +12,8 @@
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "src/adapters/sqlite/connection.h"
+#include "src/adapters/sqlite/locks/wait_file.h"
 #include "src/adapters/sqlite/tables.h"
-#include "src/adapters/sqlite/wait_file.h"
 #include "trivet/lock/lock_backend.h"
 
 namespace trivet {

@@ -8,8 +8,8 @@
 //
 // Thread safety: for the worker's thread, inside a transaction.
 
-#ifndef TRIVET_SRC_ADAPTERS_SQLITE_WAITER_TABLE_H_
-#define TRIVET_SRC_ADAPTERS_SQLITE_WAITER_TABLE_H_
+#ifndef TRIVET_SRC_ADAPTERS_SQLITE_LOCKS_WAITER_TABLE_H_
+#define TRIVET_SRC_ADAPTERS_SQLITE_LOCKS_WAITER_TABLE_H_
 
 #include <cstdint>
 #include <memory>
@@ -21,8 +21,8 @@
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "src/adapters/sqlite/connection.h"
-#include "src/adapters/sqlite/machine_clock.h"
-#include "src/adapters/sqlite/wait_file.h"
+#include "src/adapters/sqlite/locks/machine_clock.h"
+#include "src/adapters/sqlite/locks/wait_file.h"
 #include "trivet/config.h"
 #include "trivet/lock/lock_backend.h"
 
@@ -65,4 +65,4 @@ class WaiterTable {
 TRIVET_NAMESPACE_END
 }  // namespace trivet
 
-#endif  // TRIVET_SRC_ADAPTERS_SQLITE_WAITER_TABLE_H_
+#endif  // TRIVET_SRC_ADAPTERS_SQLITE_LOCKS_WAITER_TABLE_H_

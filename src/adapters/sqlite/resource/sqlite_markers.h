@@ -2,8 +2,8 @@
 //
 // The marker tables of a SqliteResource, for the resource and for `trivet txn`.
 
-#ifndef TRIVET_SRC_ADAPTERS_SQLITE_SQLITE_MARKERS_H_
-#define TRIVET_SRC_ADAPTERS_SQLITE_SQLITE_MARKERS_H_
+#ifndef TRIVET_SRC_ADAPTERS_SQLITE_RESOURCE_SQLITE_MARKERS_H_
+#define TRIVET_SRC_ADAPTERS_SQLITE_RESOURCE_SQLITE_MARKERS_H_
 
 #include <string>
 
@@ -32,4 +32,4 @@ absl::StatusOr<Resource::RepairAccess> OpenSqliteForRepair(
 TRIVET_NAMESPACE_END
 }  // namespace trivet
 
-#endif  // TRIVET_SRC_ADAPTERS_SQLITE_SQLITE_MARKERS_H_
+#endif  // TRIVET_SRC_ADAPTERS_SQLITE_RESOURCE_SQLITE_MARKERS_H_

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-#include "src/adapters/sqlite/wait_file.h"
+#include "src/adapters/sqlite/locks/wait_file.h"
 
 #include <fcntl.h>
 #include <linux/futex.h>

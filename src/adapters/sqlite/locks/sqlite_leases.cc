@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-#include "src/adapters/sqlite/sqlite_leases.h"
+#include "src/adapters/sqlite/locks/sqlite_leases.h"
 
 #include <algorithm>
 #include <cstddef>
@@ -15,7 +15,7 @@
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "src/adapters/sqlite/connection.h"
-#include "src/adapters/sqlite/machine_clock.h"
+#include "src/adapters/sqlite/locks/machine_clock.h"
 #include "src/adapters/sqlite/tables.h"
 #include "src/lock/backend_checks.h"
 #include "trivet/lock/fencing_token.h"

@@ -5,8 +5,8 @@
 //
 // Thread safety: thread-safe.
 
-#ifndef TRIVET_SRC_ADAPTERS_SQLITE_MACHINE_CLOCK_H_
-#define TRIVET_SRC_ADAPTERS_SQLITE_MACHINE_CLOCK_H_
+#ifndef TRIVET_SRC_ADAPTERS_SQLITE_LOCKS_MACHINE_CLOCK_H_
+#define TRIVET_SRC_ADAPTERS_SQLITE_LOCKS_MACHINE_CLOCK_H_
 
 #include <memory>
 #include <optional>
@@ -42,4 +42,4 @@ std::optional<absl::Duration> OffsetFromUptime(const std::string& clock_name);
 TRIVET_NAMESPACE_END
 }  // namespace trivet
 
-#endif  // TRIVET_SRC_ADAPTERS_SQLITE_MACHINE_CLOCK_H_
+#endif  // TRIVET_SRC_ADAPTERS_SQLITE_LOCKS_MACHINE_CLOCK_H_

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-#include "src/adapters/sqlite/sqlite_markers.h"
+#include "src/adapters/sqlite/resource/sqlite_markers.h"
 
 #include <sqlite3.h>
 
@@ -18,7 +18,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/escaping.h"
 #include "absl/time/time.h"
-#include "src/adapters/sqlite/sqlite_session.h"
+#include "src/adapters/sqlite/resource/sqlite_session.h"
 #include "src/databases/sql_markers.h"
 #include "src/internal/quoted.h"
 #include "src/internal/status.h"

@@ -6,13 +6,13 @@
 // check their locks. It also checks four times a second, for the events that
 // wake no process: an expiry, a dead waiter, a release by an older trivet.
 
-#ifndef TRIVET_SRC_ADAPTERS_SQLITE_SQLITE_NOTIFICATIONS_H_
-#define TRIVET_SRC_ADAPTERS_SQLITE_SQLITE_NOTIFICATIONS_H_
+#ifndef TRIVET_SRC_ADAPTERS_SQLITE_LOCKS_SQLITE_NOTIFICATIONS_H_
+#define TRIVET_SRC_ADAPTERS_SQLITE_LOCKS_SQLITE_NOTIFICATIONS_H_
 
 #include "absl/base/thread_annotations.h"
 #include "absl/synchronization/mutex.h"
-#include "src/adapters/sqlite/sqlite_leases.h"
-#include "src/adapters/sqlite/waiter_table.h"
+#include "src/adapters/sqlite/locks/sqlite_leases.h"
+#include "src/adapters/sqlite/locks/waiter_table.h"
 #include "src/adapters/sqlite/worker.h"
 #include "src/io/background_thread.h"
 #include "src/store/waiters.h"
@@ -65,4 +65,4 @@ class SqliteNotifications {
 TRIVET_NAMESPACE_END
 }  // namespace trivet
 
-#endif  // TRIVET_SRC_ADAPTERS_SQLITE_SQLITE_NOTIFICATIONS_H_
+#endif  // TRIVET_SRC_ADAPTERS_SQLITE_LOCKS_SQLITE_NOTIFICATIONS_H_

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-#include "src/adapters/sqlite/sqlite_session.h"
+#include "src/adapters/sqlite/resource/sqlite_session.h"
 
 #include <sqlite3.h>
 

@@ -2,14 +2,14 @@
 //
 // SqliteFactory: lets tests open a SqliteLockBackend with their own clock.
 
-#ifndef TRIVET_SRC_ADAPTERS_SQLITE_SQLITE_FACTORY_H_
-#define TRIVET_SRC_ADAPTERS_SQLITE_SQLITE_FACTORY_H_
+#ifndef TRIVET_SRC_ADAPTERS_SQLITE_LOCKS_SQLITE_FACTORY_H_
+#define TRIVET_SRC_ADAPTERS_SQLITE_LOCKS_SQLITE_FACTORY_H_
 
 #include <memory>
 #include <string>
 
 #include "absl/status/statusor.h"
-#include "src/adapters/sqlite/machine_clock.h"
+#include "src/adapters/sqlite/locks/machine_clock.h"
 #include "trivet/adapters/sqlite/sqlite_lock_backend.h"
 #include "trivet/adapters/sqlite/sqlite_options.h"
 #include "trivet/config.h"
@@ -29,4 +29,4 @@ class TRIVET_EXPORT SqliteFactory {
 TRIVET_NAMESPACE_END
 }  // namespace trivet
 
-#endif  // TRIVET_SRC_ADAPTERS_SQLITE_SQLITE_FACTORY_H_
+#endif  // TRIVET_SRC_ADAPTERS_SQLITE_LOCKS_SQLITE_FACTORY_H_
