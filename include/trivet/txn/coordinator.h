@@ -60,7 +60,7 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 
 namespace internal {
-struct RoleProblems;
+struct RoleAccess;
 }  // namespace internal
 
 class TRIVET_EXPORT Coordinator {
@@ -236,7 +236,7 @@ class TRIVET_EXPORT Coordinator {
   TxnCounters Counters() const;
 
  private:
-  friend struct internal::RoleProblems;
+  friend struct internal::RoleAccess;
   class Impl;
   explicit Coordinator(std::shared_ptr<Impl> impl);
   std::shared_ptr<Impl> impl_;

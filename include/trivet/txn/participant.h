@@ -53,7 +53,7 @@ TRIVET_NAMESPACE_BEGIN
 
 namespace internal {
 class ParticipantOpening;
-struct RoleProblems;
+struct RoleAccess;
 }  // namespace internal
 
 class TRIVET_EXPORT Participant {
@@ -195,7 +195,7 @@ class TRIVET_EXPORT Participant {
 
  private:
   friend class internal::ParticipantOpening;
-  friend struct internal::RoleProblems;
+  friend struct internal::RoleAccess;
   class Impl;
   explicit Participant(std::shared_ptr<Impl> impl);
   std::shared_ptr<Impl> impl_;

@@ -176,7 +176,7 @@ class TermsOf final : public Terms {
   std::optional<std::vector<Problem>> Problems() const override {
     std::optional<std::vector<Problem>> problems;
     With([&](Role& role) {
-      if (role.Health().ok()) problems = RoleProblems::Of(role).TakeProblems();
+      if (role.Health().ok()) problems = RoleAccess::Of(role).TakeProblems();
     });
     return problems;
   }
@@ -270,10 +270,10 @@ class TermsOf final : public Terms {
       // A participant needs a connection to a coordinator, and a connection to
       // another participant does not help it. So check again, with only the
       // links to the coordinators that this participant has worked with.
-      const auto is_unused =
-          [known = RoleProblems::KnownTo(role)](const auto& link) {
-            return known.count(link.role) == 0;
-          };
+      const auto is_unused = [known =
+                                  RoleAccess::KnownTo(role)](const auto& link) {
+        return known.count(link.role) == 0;
+      };
       auto& links = network.links;
       links.erase(std::remove_if(links.begin(), links.end(), is_unused),
                   links.end());
@@ -367,7 +367,7 @@ class TermsOf final : public Terms {
       fault.Update(
           claim_error.Wait(absl::ZeroDuration()).value_or(absl::OkStatus()));
       if (!fault.ok()) return fault;
-      const RoleReport report = RoleProblems::Of(*role);
+      const RoleReport report = RoleAccess::Of(*role);
       const RoleStatus& status = report.status;
       absl::Status obstacle = status.obstacle;
       obstacle.Update(CheckLinks(*role));
@@ -431,7 +431,7 @@ class TermsOf final : public Terms {
       // Poll HasDrained as well as the callback's result. The callback runs on
       // the executor, and never runs if the executor's event loop has ended.
       if (drained.Wait(std::min(kShortPause, end - Now())).has_value() ||
-          RoleProblems::HasDrained(*role))
+          RoleAccess::HasDrained(*role))
         return role->Health().ok();
     } while (!skips_drain_ && Now() < end &&
              (lease == nullptr || lease->CheckHeld().ok()));

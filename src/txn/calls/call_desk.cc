@@ -40,7 +40,7 @@ RemoteReply::Kind KindOfResult(const absl::StatusOr<Outcome>& result) {
 }  // namespace
 
 CallDesk::CallDesk(const Coordinator& role, const Executor* clock, With with)
-    : epoch_(RoleProblems::EpochOf(role)),
+    : epoch_(RoleAccess::EpochOf(role)),
       clock_(clock),
       with_(std::move(with)),
       began_(clock->Now()) {}
@@ -71,7 +71,7 @@ bool CallDesk::Start(Copy* copy) {
   const bool is_stale = !call.options.is_look_up && IsStale(call);
   bool is_open = false;
   with_([&](Coordinator& role) {
-    is_open = RoleProblems::EpochOf(role) == epoch_;  // FE-2
+    is_open = RoleAccess::EpochOf(role) == epoch_;  // FE-2
     if (!is_open || is_stale) return;
     const RunOptions options = call.options;
     auto branches = std::move(call.branches);

@@ -636,15 +636,15 @@ void Coordinator::OnStop(absl::AnyInvocable<void() &&> callback) {
 
 RoleStatus Coordinator::Status() const { return impl_->Describe().status; }
 
-internal::RoleReport internal::RoleProblems::Of(const Coordinator& role) {
+internal::RoleReport internal::RoleAccess::Of(const Coordinator& role) {
   return role.impl_->Describe();
 }
 
-bool internal::RoleProblems::HasDrained(const Coordinator& role) {
+bool internal::RoleAccess::HasDrained(const Coordinator& role) {
   return role.impl_->HasDrained();
 }
 
-Epoch internal::RoleProblems::EpochOf(const Coordinator& role) {
+Epoch internal::RoleAccess::EpochOf(const Coordinator& role) {
   return role.impl_->term();
 }
 

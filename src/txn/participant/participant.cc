@@ -522,11 +522,11 @@ void Participant::OnStop(absl::AnyInvocable<void() &&> callback) {
 
 RoleStatus Participant::Status() const { return impl_->Describe().status; }
 
-internal::RoleReport internal::RoleProblems::Of(const Participant& role) {
+internal::RoleReport internal::RoleAccess::Of(const Participant& role) {
   return role.impl_->Describe();
 }
 
-std::set<std::string> internal::RoleProblems::KnownTo(const Participant& role) {
+std::set<std::string> internal::RoleAccess::KnownTo(const Participant& role) {
   return role.impl_->peers().Read([](const PeerTable& table) {
     std::set<std::string> known;
     for (size_t id = 0; id < table.size(); ++id)
@@ -535,7 +535,7 @@ std::set<std::string> internal::RoleProblems::KnownTo(const Participant& role) {
   });
 }
 
-bool internal::RoleProblems::HasDrained(const Participant& role) {
+bool internal::RoleAccess::HasDrained(const Participant& role) {
   return role.impl_->HasDrained();
 }
 

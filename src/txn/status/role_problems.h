@@ -41,8 +41,9 @@ struct TRIVET_EXPORT RoleReport {
 // Logs that a role has stopped for good.
 TRIVET_EXPORT void LogStop(const ProblemLog& log, const absl::Status& why);
 
-// For an elected role, which keeps one log across its terms.
-struct TRIVET_EXPORT RoleProblems {
+// What elected roles and the desk for front ends need of a role's private
+// state.
+struct TRIVET_EXPORT RoleAccess {
   static RoleReport Of(const Coordinator& role);
   static RoleReport Of(const Participant& role);
 
