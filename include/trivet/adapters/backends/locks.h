@@ -17,6 +17,8 @@
 //
 // Thread safety: all classes here are thread-safe. Do not call a blocking
 // method on a thread of Locks::executor(): that call aborts the process.
+//
+// The implementation is in src/facades/locks.
 
 #ifndef TRIVET_ADAPTERS_BACKENDS_LOCKS_H_
 #define TRIVET_ADAPTERS_BACKENDS_LOCKS_H_

@@ -2,6 +2,8 @@
 //
 // OpenVersionedStore: opens a VersionedStore from a URL. A VersionedStore holds
 // registers, which are values that change only by compare-and-set.
+//
+// The implementation is in src/facades/urls.
 
 #ifndef TRIVET_ADAPTERS_BACKENDS_OPEN_VERSIONED_STORE_H_
 #define TRIVET_ADAPTERS_BACKENDS_OPEN_VERSIONED_STORE_H_

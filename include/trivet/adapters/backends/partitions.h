@@ -10,6 +10,8 @@
 // Thread safety: thread-safe. Start, AwaitStop and the destructor block, so do
 // not call them on a thread of Locks::executor(). A forked child owns no
 // partitions.
+//
+// The implementation is in src/facades/locks.
 
 #ifndef TRIVET_ADAPTERS_BACKENDS_PARTITIONS_H_
 #define TRIVET_ADAPTERS_BACKENDS_PARTITIONS_H_

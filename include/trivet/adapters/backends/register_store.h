@@ -3,6 +3,8 @@
 // RegisterStore: gives a store of your own a URL scheme. Locks::Open,
 // OpenLockBackend and OpenVersionedStore then open it like trivet's stores.
 // src/manual/stores/own-store.md has a complete example.
+//
+// The implementation is in src/facades/urls.
 
 #ifndef TRIVET_ADAPTERS_BACKENDS_REGISTER_STORE_H_
 #define TRIVET_ADAPTERS_BACKENDS_REGISTER_STORE_H_

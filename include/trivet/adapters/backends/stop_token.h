@@ -3,6 +3,8 @@
 // StopTokenOf: lets a function that runs under a lock (the work; see HeldLock)
 // call code that takes a std::stop_token. This header declares nothing before
 // C++20.
+//
+// The implementation is in src/facades/locks.
 
 #ifndef TRIVET_ADAPTERS_BACKENDS_STOP_TOKEN_H_
 #define TRIVET_ADAPTERS_BACKENDS_STOP_TOKEN_H_

@@ -17,6 +17,8 @@
 // Database ids and receipts are stored in the decision table, and may contain
 // only letters, digits, '.', '_' and '-'. Every method may block, but only for
 // a bounded time.
+//
+// The implementation is in src/databases.
 
 #ifndef TRIVET_ADAPTERS_DATABASES_DATABASE_H_
 #define TRIVET_ADAPTERS_DATABASES_DATABASE_H_

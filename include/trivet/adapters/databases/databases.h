@@ -16,6 +16,8 @@
 //
 // See src/manual/transactions/across-databases.md for the set-up and the
 // limits.
+//
+// The implementation is in src/databases.
 
 #ifndef TRIVET_ADAPTERS_DATABASES_DATABASES_H_
 #define TRIVET_ADAPTERS_DATABASES_DATABASES_H_

@@ -8,6 +8,8 @@
 // Resource::JoinDatabases.
 //
 // Thread safety: thread-safe.
+//
+// The implementation is in src/databases.
 
 #ifndef TRIVET_ADAPTERS_DATABASES_RESOURCE_DATABASE_H_
 #define TRIVET_ADAPTERS_DATABASES_RESOURCE_DATABASE_H_

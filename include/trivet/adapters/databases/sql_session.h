@@ -15,6 +15,8 @@
 //   };
 //
 // Thread safety: use a session only on the thread that runs your function.
+//
+// The implementation is in src/databases.
 
 #ifndef TRIVET_ADAPTERS_DATABASES_SQL_SESSION_H_
 #define TRIVET_ADAPTERS_DATABASES_SQL_SESSION_H_

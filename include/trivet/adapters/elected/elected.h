@@ -27,6 +27,8 @@
 // Async. On such a thread, RunOnce and LookUp fail, and Stop does not wait for
 // unfinished transactions. Stop and AwaitServing block that thread for at most
 // 10 s, but Start and the destructor can block it for longer.
+//
+// The implementation is in src/facades/roles.
 
 #ifndef TRIVET_ADAPTERS_ELECTED_ELECTED_H_
 #define TRIVET_ADAPTERS_ELECTED_ELECTED_H_

@@ -19,6 +19,8 @@
 // Thread safety: thread-safe. Its methods block, so do not call them on a
 // thread of the node's executor. In a forked child, the only valid use of the
 // inherited Node is to destroy it.
+//
+// The implementation is in src/facades/node.
 
 #ifndef TRIVET_ADAPTERS_NODE_NODE_H_
 #define TRIVET_ADAPTERS_NODE_NODE_H_
