@@ -15,6 +15,7 @@
 #include <unordered_map>
 #include <vector>
 
+#include "absl/algorithm/container.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "src/cli/ring/members_file.h"
@@ -61,6 +62,10 @@ class MemberList {
   // Whether the command line leaves the choice of placement to the file.
   bool needs_placement() const {
     return overrides_ != nullptr && !overrides_->placement.has_value();
+  }
+  bool IsToBeRemoved(const std::string& id) const {
+    return overrides_ != nullptr &&
+           absl::c_linear_search(overrides_->removed, id);
   }
   bool has_chosen_pool() const { return has_chosen_pool_; }
 

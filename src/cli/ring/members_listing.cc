@@ -4,6 +4,7 @@
 // EndpointSlices, and the answers of Consul's catalog and health checks.
 
 #include <cstddef>
+#include <cstdint>
 #include <map>
 #include <set>
 #include <string>
@@ -16,8 +17,10 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/strip.h"
 #include "nlohmann/json.hpp"
 #include "src/cli/ring/member_list.h"
+#include "src/cli/ring/ring_options.h"
 #include "src/cli/text.h"
 #include "trivet/ring/placement.h"
 
@@ -29,6 +32,8 @@ namespace {
 
 using Document = nlohmann::json;
 
+constexpr uint32_t kPortMax = 65535;
+
 // Returns null if there is no such field.
 const Document& At(const Document& object, const char* name) {
   static const auto* const missing = new Document();
@@ -36,9 +41,11 @@ const Document& At(const Document& object, const char* name) {
   return field == object.end() ? *missing : *field;
 }
 
-// Returns a string or a number as text, and otherwise `fallback`.
+// Returns a string or a number as text, and otherwise `fallback`. Some
+// programs write a whole number as 4244.0.
 std::string TextOf(const Document& value, const std::string& fallback = "") {
-  if (value.is_number()) return value.dump();
+  if (value.is_number())
+    return std::string(absl::StripSuffix(value.dump(), ".0"));
   const auto* const text = value.get_ptr<const std::string*>();
   return text == nullptr || text->empty() ? fallback : *text;
 }
@@ -158,6 +165,13 @@ absl::Status AddInstances(const std::vector<Instance>& instances,
     if (const size_t at = text.find('"' + instance.address + '"', offset);
         at != text.npos)
       offset = at;
+    if (!instance.port.empty() &&
+        NumberOf(instance.port).value_or(kPortMax + 1) > kPortMax) {
+      return members->Reject(
+          offset, absl::StrCat("the port of ", Brief(instance.address), " is ",
+                               Brief(instance.port),
+                               "; write a whole number up to ", kPortMax));
+    }
     RingNode node = {instance.id(), 1, instance.zone};
     if (!instance.is_ready) {
       members->Note(

@@ -36,7 +36,7 @@ namespace {
 absl::StatusOr<MembersFile> LoadMembers(const RingCommand& command) {
   const RingOverrides overrides = {
       PlacementOf(command.placement), command.numbers,
-      KeyHashNamed(command.key_hash), command.pool};
+      KeyHashNamed(command.key_hash), command.pool, command.removed};
   if (!command.placement.empty() && !overrides.placement.has_value()) {
     return absl::InvalidArgumentError(
         absl::StrCat("unknown placement ", Brief(command.placement)));

@@ -77,7 +77,8 @@ struct RingOverrides {
   std::optional<Placement> placement;
   std::vector<std::pair<uint32_t HashRingOptions::*, uint32_t>> numbers;
   std::optional<KeyHash> key_hash = std::nullopt;
-  std::string pool = {};  // Empty: the file must have only one.
+  std::string pool = {};                  // Empty: the file must have only one.
+  std::vector<std::string> removed = {};  // The ids of --remove.
 };
 
 std::optional<Placement> PlacementOf(std::string_view name);

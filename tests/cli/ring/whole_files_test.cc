@@ -192,6 +192,32 @@ TEST_F(WholeFiles, AnUpstreamAsWrittenHasNginxsOwners) {
   }
 }
 
+TEST_F(WholeFiles, RemovingAServerThatIsDownShowsWhereItsKeysWent) {
+  command_.placement = "nginx";
+  command_.removed = {"d:84"};
+  for (int i = 0; i < 50; ++i) command_.keys.push_back(absl::StrCat("/", i));
+  const std::string expected = Said("a:81\nd:84 3\nb:82\n");
+  EXPECT_THAT(expected, AllOf(HasSubstr("/49"), HasSubstr("d:84")));
+  EXPECT_THAT(Said(Upstream("server d:84 down weight=3; server b:82; "
+                            "server e:85 down;")),
+              ::testing::EndsWith(expected));
+}
+
+TEST_F(WholeFiles, APortInAListingIsAWholeNumber) {
+  for (
+      const char* const listing :
+      {R"({"subsets": [{"addresses": [{"ip": "a"}], "ports": [{"port": N}]}]})",
+       R"([{"ServiceAddress": "a", "ServicePort": N}])"}) {
+    const auto with = [&](const char* port) {
+      return Nodes(absl::StrReplaceAll(listing, {{"N", port}}));
+    };
+    for (const char* const port : {"4244", "4244.0", "4.244e3", "\"4244\""})
+      EXPECT_EQ(with(port), "a:4244 1|") << port;
+    for (const char* const port : {"4244.5", "-1", "65536", "\"4244.0\""})
+      EXPECT_THAT(with(port), HasSubstr("whole number up to 65535")) << port;
+  }
+}
+
 TEST_F(WholeFiles, ARefusalNamesTheProgramAndTheWayOut) {
   const std::vector<std::vector<std::string>> cases = {
       {Upstream("include more.conf;"), "nginx", "replace it with the lines"},
