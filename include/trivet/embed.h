@@ -17,7 +17,10 @@
 #include "trivet/embed/storage.h"
 #include "trivet/host/event_log.h"
 #include "trivet/host/process_log.h"
+#include "trivet/lock/cas_lock_backend.h"
 #include "trivet/lock/lock_client.h"
+#include "trivet/txn/coordinator.h"
+#include "trivet/txn/participant.h"
 #include "trivet/txn/repair.h"
 #include "trivet/txn/transaction.h"
 // IWYU pragma: end_exports

@@ -11,19 +11,27 @@
 // IWYU pragma: begin_exports
 #include "trivet/adapters/databases/sql_session.h"
 #include "trivet/adapters/elected/elected.h"
+#include "trivet/adapters/file/file_log_store.h"
 #include "trivet/adapters/inprocess/inprocess_transport.h"
 #include "trivet/adapters/thread/thread_executor.h"
 #include "trivet/host/event_log.h"
 #include "trivet/host/process_log.h"
 #include "trivet/txn/coordinator_client.h"
 #include "trivet/txn/repair.h"
+#include "trivet/txn/resource_wrapper.h"
 #include "trivet/txn/transaction.h"
 #include "trivet/txn/txn_observer.h"
 
 // Optional adapters. Each header is installed only if trivet was built with
 // that adapter.
+#if __has_include("trivet/adapters/etcd/etcd_log_store.h")
+#include "trivet/adapters/etcd/etcd_log_store.h"
+#endif
 #if __has_include("trivet/adapters/node/node.h")
 #include "trivet/adapters/node/node.h"
+#endif
+#if __has_include("trivet/adapters/postgres/postgres_log_store.h")
+#include "trivet/adapters/postgres/postgres_log_store.h"
 #endif
 #if __has_include("trivet/adapters/postgres/postgres_resource.h")
 #include "trivet/adapters/postgres/postgres_resource.h"

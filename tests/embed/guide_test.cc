@@ -16,8 +16,7 @@
 #include "absl/time/time.h"
 #include "gtest/gtest.h"
 #include "tests/embed/cluster.h"
-#include "trivet/embed/host.h"
-#include "trivet/embed/rows.h"
+#include "trivet/embed.h"
 
 namespace trivet {
 namespace embed {

@@ -16,11 +16,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/types/span.h"
 #include "gtest/gtest.h"
-#include "trivet/ring/bounded_load.h"
-#include "trivet/ring/hash_ring.h"
-#include "trivet/ring/placement.h"
-#include "trivet/ring/ring_diff.h"
-#include "trivet/ring/shared_ring.h"
+#include "trivet/ring.h"
 
 namespace trivet {
 namespace {

@@ -12,11 +12,7 @@
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "tests/support/temp_dir.h"
-#include "trivet/adapters/databases/sql_session.h"
-#include "trivet/adapters/elected/elected.h"
-#include "trivet/adapters/inprocess/inprocess_transport.h"
-#include "trivet/adapters/sqlite/sqlite_resource.h"
-#include "trivet/adapters/thread/thread_executor.h"
+#include "trivet/service.h"
 
 namespace trivet {
 namespace service_guide_test {

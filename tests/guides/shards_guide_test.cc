@@ -19,17 +19,7 @@
 #include "gtest/gtest.h"
 #include "tests/support/real_time.h"
 #include "tests/support/temp_dir.h"
-#include "trivet/adapters/backends/open_lock_backend.h"
-#include "trivet/adapters/backends/open_versioned_store.h"
-#include "trivet/adapters/file/file_versioned_store.h"
-#include "trivet/adapters/thread/thread_executor.h"
-#include "trivet/host/completion.h"
-#include "trivet/host/process_log.h"
-#include "trivet/shards/shard_host.h"
-#include "trivet/shards/shard_node.h"
-#include "trivet/shards/shard_options.h"
-#include "trivet/shards/shard_report.h"
-#include "trivet/shards/shard_router.h"
+#include "trivet/shards.h"
 
 namespace trivet {
 namespace {
