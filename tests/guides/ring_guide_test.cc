@@ -4,6 +4,7 @@
 
 #include <array>
 #include <cstddef>
+#include <deque>
 #include <map>
 #include <set>
 #include <string>
@@ -156,23 +157,93 @@ TEST(RingGuide, ReaderSeesUpdateFromAnotherThread) {
   EXPECT_EQ(owner_id, "cache-2");
 }
 
+HashRing TenCaches() {
+  HashRing::Builder builder;
+  for (int i = 0; i < 10; ++i) builder.Add(absl::StrCat("cache-", i));
+  return builder.Build().value();
+}
+
 TEST(RingGuide, BoundedLoadSpreadsAHotKey) {
-  const HashRing ring = BuildCacheRing().value();
+  const HashRing ring = TenCaches();
   std::string target;
   const auto send_request = [&target](const std::string& id) { target = id; };
   // [bounded]
-  BoundedLoad load = BoundedLoad::Create(ring, /*epsilon=*/0.25).value();
+  BoundedLoad load = BoundedLoad::Create(ring, /*epsilon=*/1.0).value();
   BoundedLoad::Unit unit = load.Assign("user:42");
   send_request(unit.id());
   load.Finish(std::move(unit));  // When the request has completed.
   // [/bounded]
-  EXPECT_EQ(target, "cache-2");
+  EXPECT_EQ(target, ring.Lookup("user:42").id);
   EXPECT_EQ(load.TotalLoad(), 0U);
 
-  // The capacity is 1.25 x 80 / 4 = 25 per unit of weight.
+  // The capacity is 2 x 80 / 10.
   for (int i = 0; i < 80; ++i) load.Assign("user:42");
   const NodeIndex owner = ring.LookupIndex("user:42");
-  EXPECT_EQ(load.LoadOf(owner), 25 * ring.nodes()[owner].weight);
+  EXPECT_EQ(load.LoadOf(owner), 16U);
+}
+
+// The oldest request finishes first.
+double PercentThatMissTheirOwner(double epsilon, size_t in_flight) {
+  const HashRing ring = TenCaches();
+  BoundedLoad load = BoundedLoad::Create(ring, epsilon).value();
+  std::deque<BoundedLoad::Unit> units;
+  int missed = 0;
+  for (int i = 0; i < 10000; ++i) {
+    const std::string key = absl::StrCat("user:", i);
+    units.push_back(load.Assign(key));
+    if (units.back().id() != ring.Lookup(key).id) ++missed;
+    if (units.size() < in_flight) continue;
+    load.Finish(std::move(units.front()));
+    units.pop_front();
+  }
+  return missed / 100.0;
+}
+
+TEST(RingGuide, ASmallEpsilonCostsLocalityAtLowLoad) {
+  const struct {
+    size_t in_flight;
+    double with_one;
+    double with_a_quarter;
+  } rows[] = {{4, 30, 30}, {8, 14, 70}, {32, 2, 40}, {256, 0, 4}};
+  for (const auto& row : rows) {
+    SCOPED_TRACE(row.in_flight);
+    EXPECT_NEAR(PercentThatMissTheirOwner(1, row.in_flight), row.with_one, 0.5);
+    EXPECT_NEAR(PercentThatMissTheirOwner(0.25, row.in_flight),
+                row.with_a_quarter, 0.5);
+  }
+}
+
+absl::Status UseHealthyNodes(const HashRing& ring,
+                             const std::set<std::string>& down,
+                             BoundedLoad& load) {
+  // [skip_down]
+  HashRing::Builder builder(ring);
+  for (const RingNode& node : ring.nodes()) {
+    if (down.count(node.id) > 0) builder.Remove(node.id);
+  }
+  const absl::StatusOr<HashRing> healthy = builder.Build();
+  if (!healthy.ok()) return healthy.status();  // Every node is down.
+  load.SetRing(*healthy);
+  // [/skip_down]
+  return absl::OkStatus();
+}
+
+TEST(RingGuide, BoundedLoadSkipsANodeWhileItIsDown) {
+  const HashRing ring = TenCaches();
+  BoundedLoad load = BoundedLoad::Create(ring, 1).value();
+  BoundedLoad::Unit failed = load.Assign("hot");
+  const std::string dead = failed.id();
+  ASSERT_TRUE(UseHealthyNodes(ring, {dead, "has-left"}, load).ok());
+  load.Finish(std::move(failed));
+  for (int i = 0; i < 100; ++i) EXPECT_NE(load.Assign("hot").id(), dead);
+
+  std::set<std::string> all;
+  for (const RingNode& node : ring.nodes()) all.insert(node.id);
+  EXPECT_FALSE(UseHealthyNodes(ring, all, load).ok());
+
+  ASSERT_TRUE(UseHealthyNodes(ring, {}, load).ok());
+  EXPECT_EQ(load.Assign("hot").id(), dead);
+  EXPECT_EQ(load.TotalLoad(), 101U);
 }
 
 TEST(RingGuide, MatchesNginx) {

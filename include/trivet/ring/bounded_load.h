@@ -15,10 +15,13 @@
 //
 // The capacities add up to more than the m - 1 units that are already assigned,
 // so some node is always below its capacity. A smaller epsilon keeps the loads
-// more even, but sends more keys to a node other than their owner. A typical
-// value is 0.25.
+// more even, but sends more keys to a node other than their owner. Start with
+// 1. A value of 0.25 needs a load of about 25 on each node.
 //
-//   absl::StatusOr<BoundedLoad> load = BoundedLoad::Create(ring, 0.25);
+// A node that fails each request at once has no load, and so attracts work.
+// Remove it with SetRing.
+//
+//   absl::StatusOr<BoundedLoad> load = BoundedLoad::Create(ring, 1.0);
 //   BoundedLoad::Unit unit = load->Assign("user:42");
 //   Send(unit.id(), data);
 //   load->Finish(std::move(unit));
