@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # shellcheck shell=sh disable=SC2086,SC2154
 #
-# `dev.sh check`: runs the parts, and records which of them a commit has passed.
+# `dev.sh check`: runs the parts, and records which files each has passed on.
 # Sourced by cmake/dev.sh. Each part and stage is a function of that name.
 
 # A commit has passed when all of these have.
@@ -41,10 +41,23 @@ clean_commit() {
   [ -n "$(git status --porcelain)" ] || git rev-parse HEAD
 }
 
-# run_stage STAGE: sets $result and $seconds, and records a pass in $records.
+# inputs_of STAGE: prints a hash of the commit's files, without the pages that the
+# stage does not read. Tests run the manual's commands, and check txn's tables.
+inputs_of() {
+  case $1 in
+    proof | fuzz | builds) pages='^$' ;;
+    systems) pages=src/txn/ ;;
+    asan | tsan) pages='src/(manual|txn)/' ;;
+    *) pages=. ;;
+  esac
+  git ls-tree -r HEAD | awk -v pages="$pages" '!/\.md$/ || $0 ~ pages' |
+    git hash-object --stdin
+}
+
+# run_stage STAGE: sets $result and $seconds, and records a pass.
 run_stage() {
   start=$(date +%s) seconds=0
-  record=$records/$1
+  record=build/check/$1${TRIVET_FULL:+-full}-${commit:+$(inputs_of "$1")}
   if [ -z "$chosen" ] && [ -n "$commit" ] && [ -s "$record" ]; then
     result="passed before" seconds=$(cat "$record")
     return
@@ -73,8 +86,7 @@ check() {
   subject="commit $subject"
   commit=$(clean_commit)
   [ -n "$commit" ] || subject="uncommitted changes to $subject"
-  records=build/check/${commit:-uncommitted}${TRIVET_FULL:+-full}
-  mkdir -p "$records"
+  mkdir -p build/check
   deps $check_packages
   begin=$(date +%s) total=0 report='' unpassed=''
   for stage in ${chosen:-$parts}; do

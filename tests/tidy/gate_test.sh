@@ -18,9 +18,11 @@ for stage in $all sim; do
 done >>cmake/ci/check.sh
 echo /build >.gitignore
 git init -q
-git add .
+# commit MESSAGE [FILE]: changes one file.
 commit() {
-  git -c user.name=test -c user.email=test commit -qam "$1" --allow-empty
+  echo "$1" >>"${2:-source.cc}"
+  git add .
+  git -c user.name=test -c user.email=test commit -qm "$1"
   head=$(git rev-parse HEAD)
 }
 
@@ -65,6 +67,12 @@ expect 0 "fuzz debian packaging systems builds manual" "check passed on commit $
 commit "A part that the budget does not reach fails"
 expect 1 "" "check FAILED ($all) on commit $head" check --budget 0
 expect 0 "$all" "check passed on commit $head" check --budget 60
+
+commit "Prose repeats only the parts that read it" README.md
+expect 0 "debian packaging manual" "check passed on commit $head" check
+mkdir -p src/manual
+commit "Tests run the manual's commands" src/manual/page.md
+expect 0 "asan tsan debian packaging manual" "check passed on commit $head" check
 
 # Changed files neither use the commit's passes nor leave any.
 echo >>.gitignore
