@@ -38,10 +38,10 @@ print(json.dumps(list({c["file"]: c for c in json.load(sys.stdin)[::-1]}.values(
 run_tidy() {
   program=$1 checks=$2 some=$3
   shift 3
-  say "$program: $(echo "$some" | wc -w) files"
   # Headers and examples have no compile command and borrow a neighbour's.
-  echo "$some" | with_huge_pages xargs -r -P "$jobs" -n 1 "$program" --quiet \
-    -p build/tidy/once --checks="$checks" --extra-arg="-I$PWD" \
+  with_huge_pages python3 cmake/ci/cached_tidy.py --build build/tidy/once \
+    --cache "${TRIVET_CACHE:-build}/lint" --jobs "$jobs" --files $some -- \
+    "$program" --quiet --checks="$checks" --extra-arg="-I$PWD" \
     --extra-arg="-I$PWD/include" \
     $(printf -- '--extra-arg=%s ' -fno-caret-diagnostics "$@")
 }
@@ -61,6 +61,7 @@ tidy_with_header() {
 lint() {
   configure_tidy
   files=${*:-$(tidy_files)}
+  sh tests/tidy/cached_tidy_test.sh clang-tidy-22
   failed=0
   slow='-clang-analyzer-*,-bugprone-reserved-identifier'
   cxx17=$(grep -L co_await $files || :)
