@@ -5,17 +5,17 @@ if(TRIVET_SERVERS AND TARGET trivet_lock AND TRIVET_BUILD_TESTS)
   add_subdirectory(locks)
 endif()
 trivet_add_room(shards TARGETS lock_cost trivet_shards trivet_etcd)
-trivet_add_room(txn TARGETS trivet_txn)
+if(TRIVET_BUILD_BENCH STREQUAL "ON" OR TRIVET_ALL_TESTS)
+  trivet_add_room(txn TARGETS trivet_txn)
+endif()
 if(NOT TARGET trivet_ring)
   return()
 endif()
 find_package(benchmark CONFIG QUIET)
-find_package(nlohmann_json CONFIG QUIET)
-if(NOT benchmark_FOUND OR NOT nlohmann_json_FOUND)
-  message(FATAL_ERROR "trivet's benchmarks need Google Benchmark and "
-                      "nlohmann-json (Debian: libbenchmark-dev "
-                      "nlohmann-json3-dev); or configure "
-                      "-DTRIVET_BUILD_BENCH=OFF")
+if(NOT benchmark_FOUND)
+  trivet_leave_out(TRIVET_BUILD_BENCH "the ring's benchmarks"
+                   "Google Benchmark (Debian: libbenchmark-dev)")
+  return()
 endif()
 
 # trivet_bench_main(TARGET BUILD_TYPE): gives TARGET the main program, which
@@ -57,6 +57,12 @@ else()
                  "(Debian: libmemcached-dev pkg-config)")
 endif()
 
+find_package(nlohmann_json CONFIG QUIET)
+if(NOT nlohmann_json_FOUND)
+  trivet_leave_out(TRIVET_BUILD_BENCH "the benchmarks' summary table"
+                   "nlohmann-json (Debian: nlohmann-json3-dev)")
+  return()
+endif()
 add_executable(summary_table summary_table.cc)
 trivet_compile_options(summary_table)
 target_compile_options(summary_table PRIVATE -O0)  # Compiles slowly, runs briefly.

@@ -21,11 +21,21 @@ elseif("ring" IN_LIST TRIVET_MODULES)
   endif()
 endif()
 
+# trivet_leave_out(OPTION PART NEEDS)
+# Reports that PART lacks a library. That is an error if the user asked for it.
+function(trivet_leave_out option part needs)
+  if(${option} STREQUAL "ON")
+    message(FATAL_ERROR "trivet cannot build ${part}: install ${needs}, "
+                        "or configure with -D${option}=OFF")
+  endif()
+  message(STATUS "trivet: leaving out ${part}: install ${needs}")
+endfunction()
+
 if(TRIVET_BUILD_TESTS)
   find_package(GTest CONFIG QUIET)
   if(NOT TARGET GTest::gmock)
-    message(FATAL_ERROR
-            "trivet's tests need GoogleTest (Debian: libgmock-dev)")
+    trivet_leave_out(TRIVET_BUILD_TESTS "the tests" "GoogleTest (Debian: libgmock-dev)")
+    set(TRIVET_BUILD_TESTS OFF)
   endif()
 endif()
 

@@ -21,10 +21,5 @@ function(trivet_front_door)
     list(APPEND headers ${header_of_${component}})
   endforeach()
   trivet_library(NAME trivet TOP_HEADERS ${headers} PUBLIC_DEPS ${deps} absl::strings)
-
-  # So that a program loads only the libraries that it calls.
-  if(NOT TRIVET_PORTABLE_ONLY)
-    target_link_options(trivet_trivet INTERFACE LINKER:--as-needed)
-  endif()
 endfunction()
 trivet_front_door()

@@ -3,6 +3,24 @@
 # the libraries and nothing else unless they ask.
 include(GNUInstallDirs)
 
+# trivet_option(NAME DEFAULT HELP)
+# An option that takes AUTO or any boolean. trivet's folders see AUTO, ON or OFF.
+function(trivet_option name default help)
+  if(NOT DEFINED ${name})
+    set(${name} ${default} CACHE STRING "${help}")
+    set_property(CACHE ${name} PROPERTY STRINGS AUTO ON OFF)
+  endif()
+  string(TOUPPER "${${name}}" value)
+  if("${value}")
+    set(value ON)
+  elseif(value MATCHES "^(|0|OFF|NO|FALSE|N|IGNORE|(.*-)?NOTFOUND)$")
+    set(value OFF)
+  elseif(NOT value STREQUAL "AUTO")
+    message(FATAL_ERROR "${name} is '${${name}}'; it must be AUTO, ON or OFF")
+  endif()
+  set(${name} ${value} PARENT_SCOPE)
+endfunction()
+
 set(TRIVET_MODULES "ring;lock;txn" CACHE STRING
     "Which of the modules ring, lock and txn to build")
 if(TRIVET_MODULES MATCHES "^;*$")
@@ -28,12 +46,18 @@ if(WIN32 OR APPLE)
   set(TRIVET_PORTABLE_ONLY TRUE)
 endif()
 
-option(TRIVET_BUILD_TESTS "Build trivet's tests" ${PROJECT_IS_TOP_LEVEL})
-option(TRIVET_BUILD_BENCH "Build trivet's benchmarks" ${PROJECT_IS_TOP_LEVEL})
-option(TRIVET_BUILD_EXAMPLES
-       "Let the tests build and run trivet's examples against the package"
-       ${PROJECT_IS_TOP_LEVEL})
-option(TRIVET_BUILD_CLI "Build the tool trivet" ${PROJECT_IS_TOP_LEVEL})
+set(default OFF)
+if(PROJECT_IS_TOP_LEVEL)
+  set(default AUTO)
+endif()
+trivet_option(TRIVET_BUILD_TESTS ${default}
+              "Build tests: ON (all), OFF, or AUTO (the quick ones, if they can be built)")
+trivet_option(TRIVET_BUILD_BENCH ${default}
+              "Build benchmarks: ON (all), OFF, or AUTO (the ring's, if they can be built)")
+trivet_option(TRIVET_BUILD_EXAMPLES ${default}
+              "Test the examples against the package: ON, OFF, or AUTO (with all tests)")
+trivet_option(TRIVET_BUILD_CLI ${default}
+              "Build the tool trivet: ON, OFF, or AUTO (if it can be built)")
 option(TRIVET_BUILD_TESTKIT "Build trivet::testkit, the simulator"
        ${PROJECT_IS_TOP_LEVEL})
 option(TRIVET_INSTALL "Define trivet's install rules" ${PROJECT_IS_TOP_LEVEL})
@@ -51,38 +75,57 @@ set(needs_ASIO "the headers of Boost 1.74")
 set(needs_OPENSSL "OpenSSL, for TLS to Redis and ZooKeeper and to check gRPC certificates")
 foreach(client SQLITE REDIS ZOOKEEPER ETCD GRPC POSTGRES MYSQL KUBERNETES S3
                PROMETHEUS ASIO OPENSSL)
-  set(TRIVET_WITH_${client} AUTO CACHE STRING
+  trivet_option(TRIVET_WITH_${client} AUTO
       "Build this part, which needs ${needs_${client}}: ON, OFF, or AUTO (if it can be built)")
-  set_property(CACHE TRIVET_WITH_${client} PROPERTY STRINGS AUTO ON OFF)
-  if(NOT TRIVET_WITH_${client} MATCHES "^(AUTO|ON|OFF)$")
-    message(FATAL_ERROR "TRIVET_WITH_${client} is '${TRIVET_WITH_${client}}'; "
-                        "it must be AUTO, ON or OFF")
-  endif()
 endforeach()
 set(TRIVET_SERVERS "" CACHE PATH
     "Folder of unpacked servers: build the tests that need real ones too")
-option(TRIVET_BUILD_MUTANTS
-       "Let the tests show that they find planted bugs, too" ON)
+trivet_option(TRIVET_BUILD_MUTANTS AUTO
+              "Show that the tests find planted bugs: ON, OFF, or AUTO (with all tests)")
 set(TRIVET_TEST_OPTIONS -O0 CACHE STRING
     "Options for the tests' own sources, which take longer to compile than to run")
-option(TRIVET_BATCH_TESTS
-       "Register one ctest test per test program instead of one per case" OFF)
+trivet_option(TRIVET_BATCH_TESTS AUTO
+              "Run many cases in one ctest test: ON, OFF, or AUTO (for the quick tests)")
 option(TRIVET_SKIP_SANITIZED
        "Leave out the test programs that CI builds with sanitizers" OFF)
 option(TRIVET_WERROR "Treat warnings as errors; for trivet's own checks" OFF)
 option(TRIVET_FUZZ "Build the fuzzers too; needs clang" OFF)
 option(TRIVET_MODELS "Check the models too; needs spin" OFF)
-option(BUILD_SHARED_LIBS "Build shared libraries instead of static ones" OFF)
 
-if(PROJECT_IS_TOP_LEVEL AND NOT CMAKE_BUILD_TYPE
-   AND NOT CMAKE_CONFIGURATION_TYPES)
-  set(CMAKE_BUILD_TYPE Release CACHE STRING "Type of build" FORCE)
+# A parent project decides these itself.
+if(PROJECT_IS_TOP_LEVEL)
+  option(BUILD_SHARED_LIBS "Build shared libraries instead of static ones" OFF)
+  if(NOT CMAKE_BUILD_TYPE AND NOT CMAKE_CONFIGURATION_TYPES)
+    set(CMAKE_BUILD_TYPE Release CACHE STRING "Type of build" FORCE)
+  endif()
+  # Parsing abseil takes most of a file's compile time, so a target's files are
+  # compiled as one. Editors and clang-tidy need a command for each file.
+  if(NOT DEFINED CMAKE_UNITY_BUILD AND NOT CMAKE_EXPORT_COMPILE_COMMANDS)
+    set(CMAKE_UNITY_BUILD ON)
+  endif()
+  if(NOT DEFINED CMAKE_UNITY_BUILD_BATCH_SIZE)
+    set(CMAKE_UNITY_BUILD_BATCH_SIZE 64)
+  endif()
+endif()
+
+# An option that asks for some of the other tests implies all of them.
+if(TRIVET_BUILD_TESTS
+   AND (TRIVET_SERVERS OR TRIVET_FUZZ OR TRIVET_MODELS
+        OR TRIVET_BUILD_EXAMPLES STREQUAL "ON" OR TRIVET_BUILD_MUTANTS STREQUAL "ON"))
+  set(TRIVET_BUILD_TESTS ON)
+endif()
+string(COMPARE EQUAL ${TRIVET_BUILD_TESTS} ON TRIVET_ALL_TESTS)
+if(NOT TRIVET_ALL_TESTS)
+  set(TRIVET_BUILD_EXAMPLES OFF)
+  set(TRIVET_BUILD_MUTANTS OFF)
+elseif(TRIVET_BATCH_TESTS STREQUAL "AUTO")
+  set(TRIVET_BATCH_TESTS OFF)
 endif()
 
 # These hide the options in trivet's folders, and leave the cache as it is.
 if(TRIVET_PORTABLE_ONLY)
   foreach(part BENCH EXAMPLES CLI)
-    if(TRIVET_BUILD_${part})
+    if(TRIVET_BUILD_${part} STREQUAL "ON")
       message(STATUS "trivet: TRIVET_BUILD_${part} needs Linux, and is ignored")
     endif()
     set(TRIVET_BUILD_${part} OFF)

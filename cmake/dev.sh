@@ -22,7 +22,7 @@
 #       --full                many times the histories, crash points and seconds
 #       --budget MINUTES      after this time, fail instead of starting a stage
 #   sh cmake/dev.sh fuzz [MINUTES]     fuzz every decoder and machine (10)
-#   sh cmake/dev.sh deps [core|ci|all] only install packages
+#   sh cmake/dev.sh deps [core|bench|ci|all]   only install packages
 #
 # Builds go to build/. Missing packages are installed with apt, through sudo if
 # necessary. Environment:
@@ -76,7 +76,7 @@ configure() {
   [ ! -f "$cache" ] || [ -z "$(find cmake/ci -name '*.cmake' -newer "$cache")" ] ||
     rm "$cache"
   quietly "build/$name.configure.log" \
-    cmake -S . -B "build/$name" -G Ninja --log-level=STATUS "$@"
+    cmake -S . -B "build/$name" -G Ninja --log-level=STATUS -DTRIVET_BUILD_TESTS=ON "$@"
   sed -n '/-- trivet /,/-- Configuring/{/Configuring/!p;}' \
     "build/$name.configure.log"
 }
@@ -116,7 +116,7 @@ build_test() {
 
 # build_release AUTO|OFF: with or without the adapters for servers.
 build_release() {
-  build release -C cmake/ci/unity.cmake -DCMAKE_BUILD_TYPE=Release \
+  build release -DCMAKE_BUILD_TYPE=Release -DTRIVET_BUILD_CLI=ON \
     -DTRIVET_BUILD_TESTS=OFF -DTRIVET_BUILD_BENCH=OFF $(network_stores "$1")
 }
 
@@ -214,9 +214,9 @@ docs() {
   say "the site is build/docs; its search needs a server, such as: python3 -m http.server -b 127.0.0.1"
 }
 
-# measure PROGRAM ROUNDS SECONDS [FLAG]: also writes build/bench/PROGRAM.json.
+# measure PROGRAM ROUNDS SECONDS [FLAG]: also writes build/ring-bench/PROGRAM.json.
 measure() {
-  "build/bench/bench/$1_bench" --benchmark_out="build/bench/$1.json" \
+  "build/ring-bench/bench/$1_bench" --benchmark_out="build/ring-bench/$1.json" \
     --benchmark_repetitions="$2" --benchmark_min_time="$3" \
     --benchmark_enable_random_interleaving=true ${4:-}
 }
@@ -225,7 +225,7 @@ bench_on_servers() {
   deps $ci_packages $servers_packages
   fetch_servers
   target="lock_cost database_cost service_cost shards_cost shards_pause"
-  build on-servers -C cmake/ci/unity.cmake -DCMAKE_BUILD_TYPE=Release \
+  build on-servers -DCMAKE_BUILD_TYPE=Release \
     -DTRIVET_SERVERS="$PWD/build/servers" $(network_stores ON)
   for program in locks/lock_cost locks/database_cost locks/service_cost \
     shards/shards_cost shards/shards_pause; do
@@ -250,9 +250,9 @@ bench() {
     *) fail "bench: unknown option '$*'; use --quick, --full, --txn, --servers or none" ;;
   esac
   deps $bench_packages
-  build bench -DCMAKE_BUILD_TYPE=Release -DTRIVET_MODULES=ring \
+  build ring-bench -DCMAKE_BUILD_TYPE=Release -DTRIVET_MODULES=ring -DTRIVET_BUILD_BENCH=ON \
     -DTRIVET_BUILD_TESTS=OFF -DTRIVET_BUILD_CLI=OFF -DTRIVET_BUILD_TESTKIT=OFF
-  to=build/bench
+  to=build/ring-bench
   if [ "$*" = --full ]; then
     for program in lookup change successor snapshot balance; do
       say "measuring: $program"
@@ -285,12 +285,13 @@ case $command in
   deps)
     case ${1:-all} in
       core) deps $core_packages ;;
+      bench) deps $bench_packages ;;
       ci) deps $ci_packages $servers_packages ;;
       all)
         deps $check_packages
         abseil_source
         ;;
-      *) fail "deps: '$1' is not core, ci or all" ;;
+      *) fail "deps: '$1' is not core, bench, ci or all" ;;
     esac
     ;;
   help) sed -n '4,/^$/s/^# \{0,1\}//p' "$self" ;;

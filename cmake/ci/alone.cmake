@@ -1,6 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
 # cmake -C cmake/ci/alone.cmake -DTRIVET_MODULES=ring: one module alone.
-include(${CMAKE_CURRENT_LIST_DIR}/unity.cmake)
 set(CMAKE_BUILD_TYPE Release CACHE STRING "")
 set(TRIVET_WERROR ON CACHE BOOL "")
 set(TRIVET_BUILD_BENCH OFF CACHE BOOL "")

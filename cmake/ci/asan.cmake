@@ -1,7 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 # cmake -C cmake/ci/asan.cmake: AddressSanitizer and UndefinedBehaviorSanitizer;
 # and thread safety, which clang analyses and g++ does not.
-include(${CMAKE_CURRENT_LIST_DIR}/unity.cmake)
 set(TRIVET_BATCH_TESTS ON CACHE BOOL "")
 set(BUILD_SHARED_LIBS ON CACHE BOOL "")  # Finds a missing TRIVET_EXPORT.
 set(CMAKE_BUILD_TYPE Debug CACHE STRING "")
@@ -32,4 +31,5 @@ set(TRIVET_TEST_OPTIONS -O0 -fsanitize-address-outline-instrumentation
 set(TRIVET_SLOW_WHEN_SANITIZED file_test ring_test testing_test CACHE STRING "")
 set(TRIVET_WERROR ON CACHE BOOL "")
 set(TRIVET_BUILD_BENCH OFF CACHE BOOL "")
+set(TRIVET_BUILD_CLI ON CACHE BOOL "")
 set(TRIVET_BUILD_MUTANTS OFF CACHE BOOL "")

@@ -1,7 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 # cmake -C cmake/ci/coverage.cmake: which lines and branches the tests reach, of
 # what clang has optimized.
-include(${CMAKE_CURRENT_LIST_DIR}/unity.cmake)
 set(CMAKE_BUILD_TYPE Release CACHE STRING "")
 set(CMAKE_CXX_COMPILER clang++ CACHE STRING "")
 # Atomic: a count that threads lose would make what is subtracted from it wrong.

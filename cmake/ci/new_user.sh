@@ -12,11 +12,21 @@ if [ "$(id -u)" = 0 ]; then
   exec su --login newcomer --command "sh $0"
 fi
 
-for command in demo test 'test --tools' install package; do
+# timed NAME COMMAND
+timed() {
   start=$(date +%s)
-  # shellcheck disable=SC2086  # They are words.
-  sh cmake/dev.sh $command
-  echo "elapsed: $command $(($(date +%s) - start)) s"
+  sh -ec "$2"
+  echo "elapsed: $1 $(($(date +%s) - start)) s"
+}
+
+timed demo 'sh cmake/dev.sh demo'
+timed test 'sh cmake/dev.sh test'
+sh cmake/dev.sh deps bench
+timed lookup_bench 'cmake -B build; cmake --build build -j 2 --target lookup_bench
+  build/bench/lookup_bench --benchmark_filter=trivet/key/hot/nodes:100/ | grep " ns "'
+timed cmake 'cmake --build build -j 2; ctest --test-dir build --no-tests=error'
+for command in 'test --tools' install package; do
+  timed "$command" "sh cmake/dev.sh $command"
 done
 
 sudo apt-get install -y -qq ./build/release/trivet_*.deb

@@ -37,7 +37,7 @@ begin_with() {
   work=$PWD/build/$1-work
   rm -rf "$work"
   mkdir "$work"
-  cat - cmake/ci/unity.cmake >"$work/quick.cmake" <<'CMAKE'
+  cat >"$work/quick.cmake" <<'CMAKE'
 set(CMAKE_CXX_FLAGS_RELEASE "-O0 -DNDEBUG" CACHE STRING "")
 set(CMAKE_CXX_FLAGS_DEBUG -O0 CACHE STRING "")
 CMAKE

@@ -4,7 +4,7 @@
 # The Debian packages that each command needs, and their installation.
 # Sourced by cmake/dev.sh.
 
-core_packages="cmake ninja-build g++ libabsl-dev libxxhash-dev libsqlite3-dev"
+core_packages="cmake make ninja-build g++ libabsl-dev libxxhash-dev libsqlite3-dev"
 tool_packages="$core_packages libcli11-dev nlohmann-json3-dev libyaml-dev"
 test_packages="$tool_packages libgmock-dev git libfaketime"
 release_packages="$tool_packages libhiredis-dev libpq-dev libssl-dev

@@ -136,7 +136,7 @@ proof() { for stage in mutants sim states models; do sh "$self" stage "$stage"; 
 # With the planted bugs; one ctest test per case. Compiling with -O3 pays only for
 # the histories of --full.
 build_full() {
-  build full -C cmake/ci/unity.cmake -DCMAKE_BUILD_TYPE=Release \
+  build full -DCMAKE_BUILD_TYPE=Release \
     -DCMAKE_CXX_FLAGS_RELEASE="$(amount -O1 -O3) -DNDEBUG" -DTRIVET_WERROR=ON \
     $(network_stores OFF)
 }

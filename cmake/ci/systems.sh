@@ -43,7 +43,7 @@ cross_libraries() {
 
 # cross_build NAME [CMAKE-ARGUMENT...]: builds build/NAME, without warnings.
 cross_build() {
-  build "$@" -C cmake/ci/unity.cmake --toolchain "$toolchain" \
+  build "$@" --toolchain "$toolchain" \
     -DCMAKE_PREFIX_PATH="$libraries" -DTRIVET_WERROR=ON
   grep -q 'not sqlite: it needs Linux$' "build/$1.configure.log" ||
     fail "configuring build/$1 does not say why it skips sqlite"

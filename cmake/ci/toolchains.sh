@@ -121,6 +121,6 @@ use_newest_gcc() {
 # This is not a unity build, so it also finds missing includes.
 newest_gcc() {
   use_newest_gcc
-  try_toolchain newest-gcc -DCMAKE_CXX_COMPILER="$prefix/bin/g++"
+  try_toolchain newest-gcc -DCMAKE_UNITY_BUILD=OFF -DCMAKE_CXX_COMPILER="$prefix/bin/g++"
   say "passed with g++ $(g++ -dumpversion), $(cmake --version | head -n 1)"
 }

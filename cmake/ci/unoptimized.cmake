@@ -1,7 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 # cmake -C cmake/ci/unoptimized.cmake: for builds that are linked and installed,
 # and run only small programs.
-include(${CMAKE_CURRENT_LIST_DIR}/unity.cmake)
 set(CMAKE_BUILD_TYPE Release CACHE STRING "")
 set(CMAKE_CXX_FLAGS_RELEASE "-O0 -DNDEBUG" CACHE STRING "")
 set(TRIVET_WERROR ON CACHE BOOL "")

@@ -7,10 +7,9 @@ endif()
 find_package(CLI11 CONFIG QUIET)
 find_package(nlohmann_json CONFIG QUIET)
 if(NOT CLI11_FOUND OR NOT nlohmann_json_FOUND)
-  message(FATAL_ERROR
-          "trivet's command line needs CLI11 and nlohmann_json (Debian: "
-          "libcli11-dev nlohmann-json3-dev); or configure "
-          "-DTRIVET_BUILD_CLI=OFF")
+  trivet_leave_out(TRIVET_BUILD_CLI "the tool"
+                   "CLI11 and nlohmann-json (Debian: libcli11-dev nlohmann-json3-dev)")
+  return()
 endif()
 
 # The code is in libraries so that tests can link it: one for shared helpers,

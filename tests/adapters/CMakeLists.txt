@@ -1,6 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
-foreach(adapter thread inprocess file memory quorum sqlite redis zookeeper
-                postgres backends prometheus databases node)
+foreach(adapter thread inprocess file memory sqlite backends)
+  trivet_add_room(${adapter} TARGETS trivet_${adapter})
+endforeach()
+if(NOT TRIVET_ALL_TESTS)
+  return()
+endif()
+
+foreach(adapter quorum redis zookeeper postgres prometheus databases node)
   trivet_add_room(${adapter} TARGETS trivet_${adapter})
 endforeach()
 trivet_add_room(asio TARGETS trivet_asio trivet_backends trivet_memory trivet_sqlite

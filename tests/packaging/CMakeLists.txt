@@ -74,6 +74,15 @@ trivet_stranger_test(
   NAME packaging.unloaded_plugin PROJECT ${CMAKE_CURRENT_SOURCE_DIR}/plugin
   LABELS packaging RUN unload)
 
+trivet_stranger_test(
+  NAME packaging.keeps_other_libraries PROJECT ${CMAKE_CURRENT_SOURCE_DIR}/registering
+  LABELS packaging RUN registering)
+
+add_test(NAME packaging.plain_cmake
+         COMMAND sh tests/packaging/plain_cmake.sh -DCMAKE_CXX_COMPILER=${CMAKE_CXX_COMPILER}
+         WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
+set_tests_properties(packaging.plain_cmake PROPERTIES LABELS packaging)
+
 # What is refused, and how.
 trivet_stranger_test(
   NAME packaging.unknown_component PROJECT ${stranger} LABELS packaging

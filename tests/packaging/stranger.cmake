@@ -26,6 +26,8 @@ if(EXPECT_ERROR)
 endif()
 if(NOT result EQUAL 0)
   message(FATAL_ERROR "cannot configure:\n${said}")
+elseif(said MATCHES "Could NOT find")
+  message(FATAL_ERROR "configures, but alarms the user:\n${said}")
 endif()
 
 if(RUN)

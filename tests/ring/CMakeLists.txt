@@ -23,6 +23,10 @@ if(largest)
   target_compile_definitions(ring_test PRIVATE TRIVET_TEST_LARGEST_RING)
 endif()
 
+if(NOT TRIVET_ALL_TESTS)
+  return()
+endif()
+
 # Alone, because it replaces operator new. It asks glibc for the size of a block.
 if(NOT TRIVET_PORTABLE_ONLY)
   trivet_test(

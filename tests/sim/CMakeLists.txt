@@ -84,6 +84,10 @@ trivet_sim_sample(queued_lock lock 20)
 trivet_sim_sample(once_lock lock 200)
 trivet_sim_sample(ring ring 100)
 
+if(NOT TRIVET_ALL_TESTS)
+  return()
+endif()
+
 # 1,000 histories of each scenario, in shards that run side by side.
 set(shards 4)
 set(histories_per_shard 250)

@@ -17,6 +17,10 @@ trivet_test(
           walk_test.cc
   DEPS txn_test_scripts
   LABELS script)
+if(NOT TRIVET_ALL_TESTS)
+  return()
+endif()
+
 trivet_test(
   NAME txn_driver_test
   SOURCES driver_calls_test.cc driver_commit_test.cc driver_destruction_test.cc

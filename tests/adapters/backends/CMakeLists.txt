@@ -9,6 +9,10 @@ target_compile_definitions(
   PRIVATE $<TARGET_PROPERTY:trivet_backends,COMPILE_DEFINITIONS>
           $<TARGET_PROPERTY:trivet_stream,INTERFACE_COMPILE_DEFINITIONS>)
 
+if(NOT TRIVET_ALL_TESTS)
+  return()
+endif()
+
 trivet_test(NAME plain_errors_test TOOL SOURCES plain_errors_test.cc
             DEPS trivet::backends absl::strings)
 target_compile_definitions(

@@ -6,6 +6,10 @@ trivet_test(
           sqlite_versioned_store_test.cc sqlite_waiting_test.cc
   DEPS trivet::sqlite trivet::thread SQLite3::SQLite3)
 
+if(NOT TRIVET_ALL_TESTS)
+  return()
+endif()
+
 # With the adapter's own objects: --wrap does not reach into a shared library.
 trivet_test(NAME sqlite_system_test SOURCES sqlite_system_test.cc
             DEPS trivet::lock $<TARGET_NAME_IF_EXISTS:trivet_databases>
