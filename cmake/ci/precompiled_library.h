@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The headers that most files of src and include use. CI parses them once for
-// clang-tidy. Some checks visit every precompiled declaration for each file, so
-// a header that few files use does not belong here.
+// clang-tidy.
 
 #include <algorithm>
 #include <atomic>

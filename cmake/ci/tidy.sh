@@ -41,7 +41,7 @@ run_tidy() {
   # Headers and examples have no compile command and borrow a neighbour's.
   with_huge_pages python3 cmake/ci/cached_tidy.py --build build/tidy/once \
     --cache "${TRIVET_CACHE:-build}/lint" --jobs "$jobs" --files $some -- \
-    "$program" --quiet --checks="$checks" --extra-arg="-I$PWD" \
+    $program --quiet --checks="$checks" --extra-arg="-I$PWD" \
     --extra-arg="-I$PWD/include" \
     $(printf -- '--extra-arg=%s ' -fno-caret-diagnostics "$@")
 }
@@ -52,16 +52,28 @@ tidy_with_header() {
   flags="-std=c++17 -O0 -fPIC -pthread -fvisibility-inlines-hidden"
   clang++-22 $flags -DNDEBUG -Xclang -skip-function-bodies -x c++-header \
     "cmake/ci/$1.h" -o "build/tidy/$1.pch" &&
-    run_tidy clang-tidy-22 "$slow" "$2" $flags -include-pch "$PWD/build/tidy/$1.pch"
+    run_tidy "clang-tidy-22 --load=$plugin" "$slow" "$2" $flags \
+      -include-pch "$PWD/build/tidy/$1.pch"
 }
 
+# Sets $plugin. Its name changes with its source, and so do the cache's keys.
+build_tidy_plugin() {
+  plugin=build/tidy/$(git hash-object cmake/ci/skip_precompiled.cc).so
+  [ ! -f "$plugin" ] || return 0
+  ${CMAKE_CXX_COMPILER_LAUNCHER:-} clang++-22 -MD -fPIC -DNDEBUG $llvm_headers \
+    -c cmake/ci/skip_precompiled.cc -o "$plugin.o"
+  clang++-22 -shared "$plugin.o" -o "$plugin"
+}
+llvm_headers=-isystem/usr/lib/llvm-22/include
+
 # For CI: all checks but the two slowest, the static analyzer and the search for
-# reserved names, which walks the precompiled headers.
+# reserved names.
 # Version 22 skips system headers and is several times faster than 19.
 lint() {
   configure_tidy
   files=${*:-$(tidy_files)}
-  sh tests/tidy/cached_tidy_test.sh clang-tidy-22
+  build_tidy_plugin
+  sh tests/tidy/cached_tidy_test.sh clang-tidy-22 "--load=$PWD/$plugin"
   failed=0
   slow='-clang-analyzer-*,-bugprone-reserved-identifier'
   cxx17=$(grep -L co_await $files || :)
@@ -69,6 +81,7 @@ lint() {
   tidy_with_header precompiled "$(echo "$cxx17" | grep ^tests/)" || failed=1
   # Files with coroutines are C++20, which the precompiled headers are not.
   run_tidy clang-tidy-22 "$slow" "$(grep -l co_await $files)" || failed=1
+  run_tidy clang-tidy-22 "$slow" cmake/ci/skip_precompiled.cc $llvm_headers || failed=1
   style
   lint_python
   lint_workflow
@@ -115,7 +128,7 @@ all_sources_are_built() {
   # and `check tsan` the last file.
   ! git ls-files --cached --others --exclude-standard -- '*.cc' ':!examples' \
     ':!tests/must_not_compile' ':!tests/packaging' ':!*_absent.cc' \
-    ':!tests/support/tsan_grpc.cc' |
+    ':!cmake' ':!tests/support/tsan_grpc.cc' |
     grep -vxFf build/compiled.txt || fail "these files belong to no target"
 }
 

@@ -1,11 +1,11 @@
 #!/bin/sh
 # SPDX-License-Identifier: Apache-2.0
 #
-#   sh tests/tidy/cached_tidy_test.sh CLANG-TIDY
+#   sh tests/tidy/cached_tidy_test.sh CLANG-TIDY [ARGUMENT]
 #
 # The lint's cache skips a file only while all of its inputs are unchanged.
 set -eu
-program=$1
+program=$1 argument=${2:---quiet}
 script=$PWD/cmake/ci/cached_tidy.py
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
@@ -14,7 +14,7 @@ cd "$work"
 # expect STATUS FILES-CHECKED WHY
 expect() {
   status=0
-  python3 "$script" --build . --cache cache --files a.cc b.cc -- "$program" \
+  python3 "$script" --build . --cache cache --files a.cc b.cc -- "$program" "$argument" \
     >output 2>&1 || status=$?
   [ "$status" = "$1" ] && grep -q ": $2 of 2 files" output && return
   cat output
