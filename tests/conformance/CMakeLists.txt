@@ -16,16 +16,14 @@ if(TARGET trivet_lock)
        lock_liars_test.cc lock_race_test.cc quorum_test.cc)
   list(APPEND modules trivet::lock trivet::memory trivet::quorum)
 endif()
+if(TARGET trivet_sqlite)
+  list(APPEND sources sqlite_test.cc)
+  list(APPEND modules trivet::sqlite SQLite3::SQLite3)
+endif()
 trivet_test(
   NAME conformance_test
   SOURCES ${sources}
   DEPS test_memory_disk trivet::testkit trivet::thread trivet::inprocess
        trivet::file ${modules}
-  LABELS conformance)
+  LABELS conformance TIMEOUT 300)
 target_include_directories(conformance_test PRIVATE ${example})
-
-if(TARGET trivet_sqlite)
-  trivet_test(NAME conformance_sqlite_test SOURCES sqlite_test.cc
-              DEPS trivet::testkit trivet::sqlite trivet::thread SQLite3::SQLite3
-              LABELS conformance TIMEOUT 300)
-endif()

@@ -22,6 +22,7 @@
 #include "trivet/testing/conformance/versioned_store_suite.h"
 
 namespace trivet {
+namespace sqlite_test {
 namespace {
 
 using testing::LockBackendSubject;
@@ -128,4 +129,5 @@ TRIVET_TEST_CONFORMANCE(CasLockBackendOverSqlite, LockBackendSuite,
                         [] { return std::make_unique<CasLocks>(); });
 
 }  // namespace
+}  // namespace sqlite_test
 }  // namespace trivet

@@ -27,6 +27,7 @@
 #include "trivet/locks.h"
 
 namespace trivet {
+namespace lock_guide_test {
 namespace {
 
 constexpr absl::Duration kTimeout = absl::Seconds(30);
@@ -348,4 +349,5 @@ TEST_F(LockGuideTest, WorkerRunsUntilDestroyed) {
 }
 
 }  // namespace
+}  // namespace lock_guide_test
 }  // namespace trivet

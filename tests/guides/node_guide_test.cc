@@ -20,6 +20,7 @@
 #include "trivet/txn/transaction.h"
 
 namespace trivet {
+namespace node_guide_test {
 namespace {
 
 // [options]
@@ -114,4 +115,5 @@ TEST_F(NodeGuideTest, MissingLogIsAnErrorAfterTheFirstStart) {
 }
 
 }  // namespace
+}  // namespace node_guide_test
 }  // namespace trivet

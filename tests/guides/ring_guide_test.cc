@@ -20,6 +20,7 @@
 #include "trivet/ring.h"
 
 namespace trivet {
+namespace ring_guide_test {
 namespace {
 
 using KeysByNode = std::map<std::string, std::set<std::string>>;
@@ -267,4 +268,5 @@ TEST(RingGuide, MatchesNginx) {
 }
 
 }  // namespace
+}  // namespace ring_guide_test
 }  // namespace trivet

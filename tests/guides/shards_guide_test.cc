@@ -22,6 +22,7 @@
 #include "trivet/shards.h"
 
 namespace trivet {
+namespace shards_guide_test {
 namespace {
 
 // [yours]
@@ -192,13 +193,13 @@ class Cluster : public Network {
   absl::Status Put(const std::string& to, uint64_t seen, const std::string& key,
                    const std::string& value) override {
     return Call(to, [&](ShardNode& node, KeyValueHost& host) {
-      return trivet::Put(node, host, seen, key, value);
+      return shards_guide_test::Put(node, host, seen, key, value);
     });
   }
   absl::Status Install(const std::string& to, const ShardStamp& stamp,
                        const Rows& rows) override {
     return Call(to, [&](ShardNode& node, KeyValueHost& host) {
-      return trivet::Install(node, host, stamp, rows);
+      return shards_guide_test::Install(node, host, stamp, rows);
     });
   }
 
@@ -307,4 +308,5 @@ TEST(ShardsGuide, KeysStayReadableAfterANodeLeaves) {
 }
 
 }  // namespace
+}  // namespace shards_guide_test
 }  // namespace trivet

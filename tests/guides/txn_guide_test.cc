@@ -27,6 +27,7 @@
 #include "trivet/txn/transaction.h"
 
 namespace trivet {
+namespace txn_guide_test {
 namespace {
 
 struct TxnGuideTest : ::testing::Test {
@@ -246,4 +247,5 @@ TEST_F(TxnGuideTest, DrainFinishesRunningTransactions) {
 }
 
 }  // namespace
+}  // namespace txn_guide_test
 }  // namespace trivet

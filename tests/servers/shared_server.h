@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// SharedServer: one server for all cases of a process, for a kind of server
-// that takes seconds to start. List those cases under TOGETHER in trivet_test.
+// SharedServer: one server for all cases of a process. List those cases under
+// TOGETHER in trivet_test.
 
 #ifndef TRIVET_TESTS_SERVERS_SHARED_SERVER_H_
 #define TRIVET_TESTS_SERVERS_SHARED_SERVER_H_

@@ -148,7 +148,7 @@ if(txn IN_LIST modules)
                        Sim.audited_txn_restores_an_untold_commit
                        PROPERTIES LABELS sim)
   set_tests_properties(Sim.long_txn Sim.torn_txn Sim.audited_txn
-                       PROPERTIES LABELS sim-long TIMEOUT 600)
+                       PROPERTIES LABELS sim-long TIMEOUT 600 COST 600)
 endif()
 
 # No fault is dead.

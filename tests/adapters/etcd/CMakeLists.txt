@@ -1,11 +1,18 @@
 # SPDX-License-Identifier: Apache-2.0
-foreach(test cluster cluster_nemesis conformance hints lock_backend nemesis
-             security)
-  trivet_test(NAME etcd_${test}_test SOURCES etcd_${test}_test.cc
-              DEPS trivet::testkit trivet::etcd trivet::thread absl::strings
-                   trivet_test_servers
-              LABELS servers TIMEOUT 300)
-endforeach()
+set(deps trivet::testkit trivet::etcd trivet::thread absl::strings
+         trivet_test_servers)
+trivet_test(
+  NAME etcd_servers_test
+  SOURCES etcd_cluster_test.cc etcd_conformance_test.cc etcd_hints_test.cc
+          etcd_lock_backend_test.cc etcd_security_test.cc
+  DEPS ${deps}
+  LABELS servers TIMEOUT 300
+  TOGETHER EtcdLockBackend_* EtcdVersionedStore_* CasOverEtcd_* EtcdLogStore_*)
+trivet_test(
+  NAME etcd_nemesis_test
+  SOURCES etcd_cluster_nemesis_test.cc etcd_nemesis_test.cc
+  DEPS ${deps}
+  LABELS servers TIMEOUT 300 LONG *)
 
 # Speaks as a server, in etcd's words.
 trivet_test(NAME etcd_hostile_test SOURCES etcd_hostile_test.cc

@@ -29,6 +29,7 @@
 #include "trivet/lock/lock_backend.h"
 
 namespace trivet {
+namespace etcd_cluster_test {
 namespace {
 
 constexpr absl::Duration kTtl = absl::Seconds(8);
@@ -129,4 +130,5 @@ TEST_F(EtcdClusterTest, ALeaseSurvivesALeaderThatWasStopped) {
 }
 
 }  // namespace
+}  // namespace etcd_cluster_test
 }  // namespace trivet

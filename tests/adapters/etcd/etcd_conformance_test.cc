@@ -13,8 +13,10 @@
 #include "tests/servers/etcd_server.h"
 #include "tests/servers/locks_on.h"
 #include "tests/servers/log_on.h"
+#include "tests/servers/shared_server.h"
 #include "tests/support/hex.h"
 #include "trivet/adapters/etcd/etcd_log_store.h"
+#include "trivet/adapters/etcd/etcd_options.h"
 #include "trivet/adapters/etcd/etcd_versioned_store.h"
 #include "trivet/host/executor.h"
 #include "trivet/host/versioned_store.h"
@@ -25,6 +27,7 @@
 #include "trivet/testing/conformance/versioned_store_suite.h"
 
 namespace trivet {
+namespace etcd_conformance_test {
 namespace {
 
 using testing::LockBackendSuite;
@@ -32,10 +35,18 @@ using testing::Pace;
 using testing::VersionedStoreSubject;
 using testing::VersionedStoreSuite;
 
+struct OwnPrefix : SharedServer<EtcdServer> {
+  friend EtcdOptions At(const OwnPrefix& own) {
+    EtcdOptions options = At(own.server());
+    options.prefix = "/" + own.name() + "/";
+    return options;
+  }
+};
+
 TRIVET_TEST_CONFORMANCE(EtcdLockBackend, LockBackendSuite, [] {
-  return std::make_unique<LocksOn<EtcdServer>>(
+  return std::make_unique<LocksOn<OwnPrefix>>(
       absl::Seconds(2),
-      [](const EtcdServer& server, Executor*) { return Open(At(server)); });
+      [](const OwnPrefix& server, Executor*) { return Open(At(server)); });
 });
 
 class EtcdRegisters final : public VersionedStoreSubject {
@@ -53,7 +64,7 @@ class EtcdRegisters final : public VersionedStoreSubject {
 
  private:
   const Pace pace_;
-  EtcdServer server_;
+  OwnPrefix server_;
   std::unique_ptr<EtcdVersionedStore> store_ =
       *EtcdVersionedStore::Open(At(server_));
   std::unique_ptr<EtcdVersionedStore> rival_ =
@@ -65,17 +76,18 @@ TRIVET_TEST_CONFORMANCE(EtcdVersionedStore, VersionedStoreSuite,
 
 // What the registers are for.
 TRIVET_TEST_CONFORMANCE(CasOverEtcd, LockBackendSuite, [] {
-  return std::make_unique<LocksOn<EtcdServer>>(
-      absl::Seconds(1), [](const EtcdServer& server, Executor* executor) {
+  return std::make_unique<LocksOn<OwnPrefix>>(
+      absl::Seconds(1), [](const OwnPrefix& server, Executor* executor) {
         return LocksOver(*EtcdVersionedStore::Open(At(server)), executor);
       });
 });
 
+using SharedLog = LogOn<OwnPrefix, CreateEtcdLog, OpenEtcdLog, ReadEtcdLog>;
 using EtcdLog = LogOn<EtcdServer, CreateEtcdLog, OpenEtcdLog, ReadEtcdLog>;
 using testing::LogStoreSuite;
 
 TRIVET_TEST_CONFORMANCE(EtcdLogStore, LogStoreSuite,
-                        [] { return std::make_unique<EtcdLog>(); });
+                        [] { return std::make_unique<SharedLog>(); });
 
 TEST(EtcdLogTest, SplitsLargeAppendsSurvivesACrashAndTrims) {
   EtcdLog().CheckLargeAppendsCrashesAndTrims();
@@ -94,4 +106,5 @@ TEST(EtcdLogTest, HasTheGoldenLayoutAndDetectsDamage) {
 }
 
 }  // namespace
+}  // namespace etcd_conformance_test
 }  // namespace trivet

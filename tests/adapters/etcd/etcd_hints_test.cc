@@ -22,6 +22,7 @@
 #include "trivet/lock/lock_backend.h"
 
 namespace trivet {
+namespace etcd_hints_test {
 namespace {
 
 constexpr absl::Duration kTtl = absl::Minutes(10);
@@ -163,4 +164,5 @@ TEST(EtcdLimitsTest, AFullDatabaseNamesTheQuota) {
 }
 
 }  // namespace
+}  // namespace etcd_hints_test
 }  // namespace trivet

@@ -38,6 +38,7 @@
 #include "trivet/lock/lock_client.h"
 
 namespace trivet {
+namespace etcd_lock_backend_test {
 namespace {
 
 using ::testing::AllOf;
@@ -509,4 +510,5 @@ TEST(EtcdOptionsTest, WhatIsOutOfBoundsIsRefusedByName) {
 }
 
 }  // namespace
+}  // namespace etcd_lock_backend_test
 }  // namespace trivet

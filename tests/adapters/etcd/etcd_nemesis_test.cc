@@ -5,9 +5,11 @@
 #include "gtest/gtest.h"
 
 namespace trivet {
+namespace etcd_nemesis_test {
 namespace {
 
 TEST(EtcdNemesisTest, NothingIsViolated) { StrikeEtcd("etcd", 1); }
 
 }  // namespace
+}  // namespace etcd_nemesis_test
 }  // namespace trivet

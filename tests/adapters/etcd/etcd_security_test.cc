@@ -21,6 +21,7 @@
 #include "trivet/lock/lock_backend.h"
 
 namespace trivet {
+namespace etcd_security_test {
 namespace {
 
 using ::testing::HasSubstr;
@@ -151,4 +152,5 @@ TEST_F(EtcdTlsTest, ACertificateOfAnotherHostIsRefused) {
 }
 
 }  // namespace
+}  // namespace etcd_security_test
 }  // namespace trivet

@@ -5,7 +5,8 @@ trivet_test(NAME mysql_conformance_test SOURCES mysql_conformance_test.cc DEPS $
             TOGETHER MariaDbLockBackend_* MariaDbVersionedStore_* MysqlLockBackend_*
                      MysqlVersionedStore_*)
 trivet_test(NAME mysql_nemesis_test SOURCES mysql_nemesis_test.cc DEPS ${deps}
-            LABELS servers TIMEOUT 300)
+            LABELS servers TIMEOUT 300 LONG *)
+# Alone, because it replaces functions of libmariadb.
 trivet_test(NAME mysql_rival_test SOURCES mysql_rival_test.cc DEPS ${deps} LABELS servers)
 
 if(NOT (TARGET trivet_cli_txn AND TARGET trivet_postgres AND TARGET trivet_sqlite))

@@ -6,6 +6,7 @@ trivet_test(
           quorum_lock_backend_test.cc
   DEPS trivet::quorum absl::strings
   LONG *EveryOrderTest.*/Of5)
+# Apart, because the helpers for real time and for scripts share names.
 if(TARGET trivet_thread)
   trivet_test(
     NAME quorum_thread_test

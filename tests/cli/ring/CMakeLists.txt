@@ -10,5 +10,5 @@ trivet_test(
 add_test(NAME cli.ToolSpeaksToScripts
          COMMAND sh ${CMAKE_CURRENT_SOURCE_DIR}/tool_test.sh
                  $<TARGET_FILE:trivet_cli> ${PROJECT_SOURCE_DIR}/src/manual/reference/tool.md)
-set_tests_properties(cli.ToolSpeaksToScripts PROPERTIES LABELS unit)
+set_tests_properties(cli.ToolSpeaksToScripts PROPERTIES LABELS unit COST 300)
 trivet_tool_test(cli.ToolSpeaksToScripts trivet_cli)

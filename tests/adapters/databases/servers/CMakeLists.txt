@@ -10,9 +10,11 @@ trivet_test(NAME database_servers_test
                     database_recovery_test.cc database_runbook_test.cc
                     database_operations_test.cc database_rules_test.cc
                     database_tool_test.cc postgres_resource_test.cc two_servers.cc
-            DEPS two_databases_main trivet_cli_txn
+                    postgres_resource_conformance_test.cc
+            DEPS two_databases_main trivet::testkit trivet_cli_txn
                  trivet_test_servers ${CMAKE_DL_LIBS}
-            LABELS servers TIMEOUT 300 LONG *DatabaseCrashTest.*)
+            LABELS servers TIMEOUT 300 LONG *DatabaseCrashTest.*
+            TOGETHER PostgresResource_*)
 target_compile_definitions(database_servers_test
                            PRIVATE TRIVET_TOOL="$<TARGET_FILE:trivet_cli>")
 add_dependencies(database_servers_test trivet_cli)
@@ -22,13 +24,6 @@ if(NOT LIBPQXX_ROOT)
 endif()
 target_include_directories(database_servers_test SYSTEM PRIVATE ${LIBPQXX_ROOT}/include)
 target_link_libraries(database_servers_test PRIVATE ${LIBPQXX_ROOT}/lib/libpqxx.so)
-
-if(TARGET trivet_testkit)
-  trivet_test(NAME postgres_resource_conformance_test
-              SOURCES postgres_resource_conformance_test.cc
-              DEPS ${deps} trivet::testkit trivet_test_servers
-              LABELS servers TIMEOUT 300)
-endif()
 
 add_executable(two_databases ${example}/main.cc)
 target_link_libraries(two_databases PRIVATE ${deps})

@@ -1,20 +1,16 @@
 # SPDX-License-Identifier: Apache-2.0
-foreach(test connections_test credentials_test fenced_write_test)
-  trivet_test(NAME ${test} SOURCES ${test}.cc
-              DEPS trivet::backends trivet_test_servers hiredis::hiredis
-                   PostgreSQL::PostgreSQL
-              LABELS servers)
-endforeach()
-
-trivet_test(NAME distance_test SOURCES distance_test.cc
-            DEPS trivet::backends trivet_test_servers LABELS servers TIMEOUT 300)
-
+trivet_test(
+  NAME net_servers_test
+  SOURCES connections_test.cc credentials_test.cc distance_test.cc
+          fenced_write_test.cc
+  DEPS trivet::backends trivet_test_servers hiredis::hiredis
+       PostgreSQL::PostgreSQL
+  LABELS servers TIMEOUT 300)
 if(TARGET trivet_cli_lock)
-  trivet_test(NAME lock_tool_test SOURCES lock_tool_test.cc
-              DEPS trivet::backends trivet_test_servers PostgreSQL::PostgreSQL
-              LABELS servers TIMEOUT 300)
-  target_compile_definitions(lock_tool_test PRIVATE TRIVET_TOOL="$<TARGET_FILE:trivet_cli>")
-  add_dependencies(lock_tool_test trivet_cli)
+  target_sources(net_servers_test PRIVATE lock_tool_test.cc)
+  target_compile_definitions(net_servers_test
+                             PRIVATE TRIVET_TOOL="$<TARGET_FILE:trivet_cli>")
+  add_dependencies(net_servers_test trivet_cli)
 endif()
 
 add_executable(static_locks EXCLUDE_FROM_ALL static_locks.cc
@@ -24,5 +20,5 @@ target_include_directories(static_locks PRIVATE ${PROJECT_SOURCE_DIR})
 target_link_libraries(static_locks PRIVATE trivet::backends OpenSSL::SSL
                                            GTest::gtest)
 target_compile_definitions(
-  credentials_test PRIVATE TRIVET_STATIC_LOCKS="$<TARGET_FILE:static_locks>")
-add_dependencies(credentials_test static_locks)
+  net_servers_test PRIVATE TRIVET_STATIC_LOCKS="$<TARGET_FILE:static_locks>")
+add_dependencies(net_servers_test static_locks)

@@ -1,17 +1,21 @@
 # SPDX-License-Identifier: Apache-2.0
-foreach(subject access fence lock_backend pooler waits conformance nemesis)
-  trivet_test(NAME postgres_${subject}_test SOURCES postgres_${subject}_test.cc
-              DEPS trivet::testkit trivet::postgres trivet::thread
-                   PostgreSQL::PostgreSQL trivet_test_servers
-              LABELS servers TIMEOUT 300)
-endforeach()
-trivet_test(NAME postgres_hints_test
-            SOURCES postgres_hints_test.cc postgres_reservation_test.cc
-            DEPS trivet::testkit trivet::postgres trivet::thread
-                 PostgreSQL::PostgreSQL trivet_test_servers
-            LABELS servers TIMEOUT 300 TOGETHER PostgresReservationTest.*)
+set(deps trivet::testkit trivet::postgres trivet::thread PostgreSQL::PostgreSQL
+         trivet_test_servers)
+trivet_test(
+  NAME postgres_servers_test
+  SOURCES postgres_access_test.cc postgres_conformance_test.cc
+          postgres_fence_test.cc postgres_hints_test.cc
+          postgres_lock_backend_test.cc postgres_pooler_test.cc
+          postgres_reservation_test.cc postgres_waits_test.cc
+  DEPS ${deps}
+  LABELS servers TIMEOUT 300
+  TOGETHER CasLockBackendOverPostgres_* PostgresLockBackend_* PostgresLogStore_*
+           PostgresVersionedStore_* PostgresReservationTest.*)
 if(TARGET trivet_databases)
-  trivet_test(NAME postgres_primary_test SOURCES postgres_primary_test.cc
-              DEPS trivet::postgres trivet::databases PostgreSQL::PostgreSQL trivet_test_servers
-              LABELS servers TIMEOUT 300)
+  target_sources(postgres_servers_test PRIVATE postgres_primary_test.cc)
 endif()
+trivet_test(
+  NAME postgres_nemesis_test
+  SOURCES postgres_nemesis_test.cc
+  DEPS ${deps}
+  LABELS servers TIMEOUT 300 LONG *)

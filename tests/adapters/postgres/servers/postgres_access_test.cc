@@ -33,6 +33,7 @@
 #include "trivet/lock/lock_client.h"
 
 namespace trivet {
+namespace postgres_access_test {
 namespace {
 
 using ::testing::AllOf;
@@ -321,4 +322,5 @@ TEST(PostgresHostsTest, AServiceFileIsReadForEachConnection) {
 }
 
 }  // namespace
+}  // namespace postgres_access_test
 }  // namespace trivet

@@ -14,8 +14,10 @@
 #include "tests/servers/locks_on.h"
 #include "tests/servers/log_on.h"
 #include "tests/servers/postgres_server.h"
+#include "tests/servers/shared_server.h"
 #include "tests/support/real_time.h"
 #include "trivet/adapters/postgres/postgres_log_store.h"
+#include "trivet/adapters/postgres/postgres_options.h"
 #include "trivet/adapters/postgres/postgres_versioned_store.h"
 #include "trivet/host/executor.h"
 #include "trivet/host/log_store.h"
@@ -26,6 +28,7 @@
 #include "trivet/testing/conformance/versioned_store_suite.h"
 
 namespace trivet {
+namespace postgres_conformance_test {
 namespace {
 
 using testing::LockBackendSuite;
@@ -33,10 +36,22 @@ using testing::Pace;
 using testing::VersionedStoreSubject;
 using testing::VersionedStoreSuite;
 
+struct OwnSchema : SharedServer<PostgresServer> {
+  OwnSchema() {
+    EXPECT_EQ(Session(server()).Run("CREATE SCHEMA " + name()), "");
+  }
+
+  friend PostgresOptions At(const OwnSchema& own) {
+    PostgresOptions options = At(own.server());
+    options.schema = own.name();
+    return options;
+  }
+};
+
 TRIVET_TEST_CONFORMANCE(PostgresLockBackend, LockBackendSuite, [] {
-  return std::make_unique<LocksOn<PostgresServer>>(
+  return std::make_unique<LocksOn<OwnSchema>>(
       absl::Seconds(1),
-      [](const PostgresServer& server, Executor*) { return Open(At(server)); });
+      [](const OwnSchema& server, Executor*) { return Open(At(server)); });
 });
 
 class PostgresRegisters final : public VersionedStoreSubject {
@@ -54,7 +69,7 @@ class PostgresRegisters final : public VersionedStoreSubject {
 
  private:
   const Pace pace_;
-  PostgresServer server_;
+  OwnSchema server_;
   std::unique_ptr<PostgresVersionedStore> store_ =
       *PostgresVersionedStore::Open(At(server_));
   std::unique_ptr<PostgresVersionedStore> rival_ =
@@ -66,18 +81,20 @@ TRIVET_TEST_CONFORMANCE(PostgresVersionedStore, VersionedStoreSuite,
 
 // What the registers are for.
 TRIVET_TEST_CONFORMANCE(CasLockBackendOverPostgres, LockBackendSuite, [] {
-  return std::make_unique<LocksOn<PostgresServer>>(
-      absl::Seconds(1), [](const PostgresServer& server, Executor* executor) {
+  return std::make_unique<LocksOn<OwnSchema>>(
+      absl::Seconds(1), [](const OwnSchema& server, Executor* executor) {
         return LocksOver(*PostgresVersionedStore::Open(At(server)), executor);
       });
 });
 
+using SharedLog =
+    LogOn<OwnSchema, CreatePostgresLog, OpenPostgresLog, ReadPostgresLog>;
 using PostgresLog =
     LogOn<PostgresServer, CreatePostgresLog, OpenPostgresLog, ReadPostgresLog>;
 using testing::LogStoreSuite;
 
 TRIVET_TEST_CONFORMANCE(PostgresLogStore, LogStoreSuite,
-                        [] { return std::make_unique<PostgresLog>(); });
+                        [] { return std::make_unique<SharedLog>(); });
 
 TEST(PostgresLogTest, SplitsLargeAppendsSurvivesACrashAndTrims) {
   PostgresLog().CheckLargeAppendsCrashesAndTrims();
@@ -141,4 +158,5 @@ TEST(PostgresLogTest, SurvivesARestartBetweenAppends) {
 }
 
 }  // namespace
+}  // namespace postgres_conformance_test
 }  // namespace trivet

@@ -20,6 +20,7 @@
 #include "trivet/lock/fencing_token.h"
 
 namespace trivet {
+namespace postgres_fence_test {
 namespace {
 
 using ::testing::HasSubstr;
@@ -165,4 +166,5 @@ TEST_F(PostgresFenceTest, AmongManyWhoHaveLostTheirLeasesOrderHolds) {
 }
 
 }  // namespace
+}  // namespace postgres_fence_test
 }  // namespace trivet

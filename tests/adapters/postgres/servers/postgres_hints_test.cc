@@ -18,6 +18,7 @@
 #include "trivet/adapters/postgres/postgres_options.h"
 
 namespace trivet {
+namespace postgres_hints_test {
 namespace {
 
 constexpr absl::Duration kTtl = absl::Minutes(10);
@@ -174,4 +175,5 @@ TEST_F(PostgresHintsTest, ALineOfWaitersIsServed) {
 }
 
 }  // namespace
+}  // namespace postgres_hints_test
 }  // namespace trivet

@@ -30,6 +30,7 @@
 #include "trivet/host/monotonic_time.h"
 
 namespace trivet {
+namespace postgres_lock_backend_test {
 namespace {
 
 using ::testing::HasSubstr;
@@ -403,4 +404,5 @@ TEST(PostgresDefaultsTest, NoDefaultOfTheServerChangesAnything) {
 }
 
 }  // namespace
+}  // namespace postgres_lock_backend_test
 }  // namespace trivet

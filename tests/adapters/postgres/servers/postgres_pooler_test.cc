@@ -17,6 +17,7 @@
 #include "trivet/adapters/postgres/postgres_options.h"
 
 namespace trivet {
+namespace postgres_pooler_test {
 namespace {
 
 constexpr absl::Duration kTtl = absl::Minutes(10);
@@ -69,4 +70,5 @@ TEST_F(PostgresPoolerTest, NoPooledSessionIsLeftListening) {
 }
 
 }  // namespace
+}  // namespace postgres_pooler_test
 }  // namespace trivet

@@ -1,8 +1,15 @@
 # SPDX-License-Identifier: Apache-2.0
 # Over real members.
-foreach(test conformance nemesis)
-  trivet_test(NAME quorum_${test}_test SOURCES quorum_${test}_test.cc
-              DEPS trivet::testkit trivet::quorum trivet::redis trivet::thread
-                   trivet_test_servers
-              LABELS servers TIMEOUT 300)
-endforeach()
+set(deps trivet::testkit trivet::quorum trivet::redis trivet::thread
+         trivet_test_servers)
+trivet_test(
+  NAME quorum_conformance_test
+  SOURCES quorum_conformance_test.cc
+  DEPS ${deps}
+  LABELS servers TIMEOUT 300
+  TOGETHER QuorumOfRedis_* QuorumOfRedisWhereOneIsSilent_*)
+trivet_test(
+  NAME quorum_nemesis_test
+  SOURCES quorum_nemesis_test.cc
+  DEPS ${deps}
+  LABELS servers TIMEOUT 300 LONG *)

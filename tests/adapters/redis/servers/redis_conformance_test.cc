@@ -17,6 +17,7 @@
 #include "trivet/testing/conformance/lock_backend_suite.h"
 
 namespace trivet {
+namespace redis_conformance_test {
 namespace {
 
 using testing::LockBackendSuite;
@@ -40,4 +41,5 @@ TRIVET_TEST_CONFORMANCE(RedisLockBackendPlain, LockBackendSuite,
                         [] { return LocksOnRedis(RedisLayout::kPlain); });
 
 }  // namespace
+}  // namespace redis_conformance_test
 }  // namespace trivet

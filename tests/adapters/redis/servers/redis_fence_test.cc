@@ -19,6 +19,7 @@
 #include "trivet/lock/fencing_token.h"
 
 namespace trivet {
+namespace redis_fence_test {
 namespace {
 
 using ::testing::StartsWith;
@@ -157,4 +158,5 @@ TEST_F(RedisFenceTest, AmongManyWhoHaveLostTheirLeasesOrderHolds) {
 }
 
 }  // namespace
+}  // namespace redis_fence_test
 }  // namespace trivet

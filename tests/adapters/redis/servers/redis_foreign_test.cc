@@ -19,6 +19,7 @@
 #include "trivet/lock/lock_client.h"
 
 namespace trivet {
+namespace redis_foreign_test {
 namespace {
 
 // "take" tries once, "give" releases, "count" adds 1 to a number as often as it
@@ -101,4 +102,5 @@ TEST_F(RedisForeignTest, NoUpdateOfEitherIsLost) {
 }
 
 }  // namespace
+}  // namespace redis_foreign_test
 }  // namespace trivet

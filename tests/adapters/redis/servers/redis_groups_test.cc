@@ -18,6 +18,7 @@
 #include "tests/adapters/redis/servers/redis_test_support.h"
 #include "tests/servers/fake_dns.h"
 #include "tests/servers/locks_on.h"
+#include "tests/servers/shared_server.h"
 #include "tests/servers/tls_servers.h"
 #include "tests/support/lease_calls.h"
 #include "tests/support/real_time.h"
@@ -43,15 +44,20 @@ using ::testing::Not;
 
 template <typename Group>
 auto LocksOnGroup() {
-  return std::make_unique<LocksOn<Group>>(
-      absl::Seconds(1),
-      [](const Group& group, Executor*) { return Open(group.options()); });
+  return std::make_unique<LocksOn<SharedServer<Group>>>(
+      absl::Seconds(1), [](const SharedServer<Group>& group, Executor*) {
+        RedisOptions options = group.server().options();
+        options.prefix = group.name() + ":";
+        return Open(options);
+      });
 }
 
 auto LocksOnTls() {
-  return std::make_unique<LocksOn<TlsRedis>>(
-      absl::Seconds(1), [](const TlsRedis& redis, Executor*) {
+  return std::make_unique<LocksOn<SharedServer<TlsRedis>>>(
+      absl::Seconds(1), [](const SharedServer<TlsRedis>& shared, Executor*) {
+        const TlsRedis& redis = shared.server();
         RedisOptions options;
+        options.prefix = shared.name() + ":";
         options.host = kTestHost;
         options.port = redis.port;
         return Open(redis.files.AddTo(options));

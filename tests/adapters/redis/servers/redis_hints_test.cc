@@ -24,6 +24,7 @@
 #include "trivet/lock/lock_backend.h"
 
 namespace trivet {
+namespace redis_hints_test {
 namespace {
 
 using ::testing::HasSubstr;
@@ -315,4 +316,5 @@ TEST_F(RedisReservationTest, ReadsTheGoldenLayout) {
 }
 
 }  // namespace
+}  // namespace redis_hints_test
 }  // namespace trivet

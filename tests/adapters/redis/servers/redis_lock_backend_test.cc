@@ -20,6 +20,7 @@
 #include "trivet/lock/fencing_token.h"
 
 namespace trivet {
+namespace redis_lock_backend_test {
 namespace {
 
 using ::testing::AllOf;
@@ -328,4 +329,5 @@ TEST(RedisOptionsTest, WhatIsOutOfBoundsIsRefusedByName) {
 }
 
 }  // namespace
+}  // namespace redis_lock_backend_test
 }  // namespace trivet

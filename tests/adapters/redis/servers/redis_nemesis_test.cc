@@ -19,6 +19,7 @@
 #include "trivet/lock/lock_backend.h"
 
 namespace trivet {
+namespace redis_nemesis_test {
 namespace {
 
 // A Redis that writes down what it answers before it answers.
@@ -115,4 +116,5 @@ TEST(RedisNemesisTest, ALiarIsFound) {
 }
 
 }  // namespace
+}  // namespace redis_nemesis_test
 }  // namespace trivet

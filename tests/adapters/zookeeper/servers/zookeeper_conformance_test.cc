@@ -16,6 +16,7 @@
 #include "trivet/testing/conformance/lock_backend_suite.h"
 
 namespace trivet {
+namespace zookeeper_conformance_test {
 namespace {
 
 using testing::LockBackendSuite;
@@ -33,4 +34,5 @@ TRIVET_TEST_CONFORMANCE(ZooKeeperLockBackend, LockBackendSuite, [] {
 });
 
 }  // namespace
+}  // namespace zookeeper_conformance_test
 }  // namespace trivet

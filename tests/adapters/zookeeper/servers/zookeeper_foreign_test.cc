@@ -24,6 +24,7 @@
 #include "trivet/lock/lock_client.h"
 
 namespace trivet {
+namespace zookeeper_foreign_test {
 namespace {
 
 constexpr absl::Duration kTtl = absl::Seconds(15);
@@ -148,4 +149,5 @@ INSTANTIATE_TEST_SUITE_P(Clients, ZooKeeperForeignTest,
                          });
 
 }  // namespace
+}  // namespace zookeeper_foreign_test
 }  // namespace trivet

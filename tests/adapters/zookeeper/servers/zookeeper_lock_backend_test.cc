@@ -30,6 +30,7 @@
 #include "trivet/lock/lock_backend.h"
 
 namespace trivet {
+namespace zookeeper_lock_backend_test {
 namespace {
 
 using internal::PollLoop;
@@ -449,4 +450,5 @@ TEST(ZooKeeperOptionsTest, WhatIsOutOfBoundsIsRefusedByName) {
 }
 
 }  // namespace
+}  // namespace zookeeper_lock_backend_test
 }  // namespace trivet

@@ -5,9 +5,11 @@
 #include "gtest/gtest.h"
 
 namespace trivet {
+namespace zookeeper_nemesis_test {
 namespace {
 
 TEST(ZooKeeperNemesisTest, NothingIsViolated) { TryZooKeeper("zookeeper", 1); }
 
 }  // namespace
+}  // namespace zookeeper_nemesis_test
 }  // namespace trivet

@@ -4,6 +4,7 @@
 #include "tests/adapters/zookeeper/servers/zookeeper_nemesis.h"
 
 namespace trivet {
+namespace zookeepers_nemesis_test {
 namespace {
 
 TEST(ZooKeepersNemesisTest, NothingIsViolated) {
@@ -11,4 +12,5 @@ TEST(ZooKeepersNemesisTest, NothingIsViolated) {
 }
 
 }  // namespace
+}  // namespace zookeepers_nemesis_test
 }  // namespace trivet
