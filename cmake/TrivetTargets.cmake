@@ -17,7 +17,9 @@ function(trivet_compile_options target)
       ${target} PRIVATE -Wall -Wextra -Wconversion -Wshadow
                         $<$<BOOL:${TRIVET_WERROR}>:-Werror>)
   endif()
-  if(target IN_LIST TRIVET_UNOPTIMIZED)  # See cmake/ci/asan.cmake.
+  # See cmake/ci/asan.cmake, and build_asan.
+  if(target IN_LIST TRIVET_UNOPTIMIZED
+     OR (TRIVET_ONLY_OPTIMIZED AND NOT target IN_LIST TRIVET_ONLY_OPTIMIZED))
     target_compile_options(${target} PRIVATE -O0)
   endif()
   string(TOUPPER "${CMAKE_BUILD_TYPE}" type)
@@ -28,6 +30,9 @@ function(trivet_compile_options target)
   if(CMAKE_UNITY_BUILD AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
     # g++ mistakes the source files of a unity build for headers.
     target_compile_options(${target} PRIVATE -Wno-subobject-linkage)
+    if(PROJECT_IS_TOP_LEVEL)  # Fewer garbage collections save a sixth of the time.
+      target_compile_options(${target} PRIVATE -pipe --param=ggc-min-heapsize=800000)
+    endif()
   endif()
   if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang" AND CMAKE_CXX_COMPILER_VERSION MATCHES "^19[.]")
     # It warns about the insides of libstdc++ 12's std::stable_sort.

@@ -50,6 +50,9 @@ if(TRIVET_BATCH_TESTS)
               ${CMAKE_CURRENT_BINARY_DIR}/test_headers.cc)
   trivet_test_options(test_headers)
   target_link_libraries(test_headers PRIVATE trivet::host)
+  # A header from ccache is older than the files that it was made from.
+  target_compile_options(
+    test_headers PRIVATE "$<$<CXX_COMPILER_ID:Clang>:SHELL:-Xclang -fno-pch-timestamp>")
   target_precompile_headers(test_headers PRIVATE
                             ${CMAKE_CURRENT_LIST_DIR}/ci/precompiled.h)
 endif()
@@ -161,6 +164,7 @@ function(trivet_test)
   if(TRIVET_BATCH_TESTS AND NOT arg_LABELS MATCHES "servers")
     list(JOIN arg_LONG ":" long)
     trivet_add_batch(${arg_NAME} ${arg_NAME} "*-${long}" ${arg_LABELS})
+    set_tests_properties(${arg_NAME} PROPERTIES COST ${arg_TIMEOUT})
     if(arg_QUICK)
       trivet_quick_test(${arg_NAME} ${arg_NAME})
     elseif(arg_TOOL)

@@ -20,7 +20,7 @@ sanitizers() {
   target=sanitized
   build_asan
   # "-L ." drops the unlabelled placeholders of the servers' test programs.
-  run_tests sanitizers asan -L . -LE "long|$not_sanitized" -j $((jobs + 1)) \
+  run_tests sanitizers asan -L . -LE "long|$not_sanitized" -j $((2 * jobs)) \
     -E "$slow_when_sanitized"
 }
 
@@ -51,11 +51,14 @@ fetch_servers() {
   fetch_libpqxx
 }
 
+# For short tests, only these repay the time that optimizing them takes.
+only_optimized='trivet_host;trivet_ring;trivet_txn;ring_replay'
+
 build_asan() {
   deps $ci_packages $servers_packages
   fetch_servers
   build asan -C cmake/ci/asan.cmake -DTRIVET_SERVERS="$PWD/build/servers" \
-    $(network_stores ON)
+    -DTRIVET_ONLY_OPTIMIZED="$only_optimized" $(network_stores ON)
   # Longer stacks cost up to 10 %. The default quarantine of 256 MB makes each of
   # the tests' many processes fault in that much memory.
   export ASAN_OPTIONS=malloc_context_size=8:quarantine_size_mb=32:handle_sigill=1

@@ -20,6 +20,7 @@ repetitive='^sim_|^quorum_history|EveryFaultTest|EverySingleBitFlip|ShopKillTest
 
 # What CI leaves out of its build with ASan and UBSan.
 asan() {
+  only_optimized=''
   target=$(amount "sanitized file_test ring_test testing_test trivet_sim
                    shards_operations_test txn_out_of_memory_test" all)
   build_asan
@@ -122,8 +123,6 @@ log_path='$reports/race' atexit_sleep_ms=0 die_after_fork=0"
   # or with TLS.
   repeated='/Mysql$|^Mysql(Lock|Versioned)|^KubernetesTest|^ZooKeeperLockBackend_|Foreign'
   repeated="$repeated|^RedisLockBackend(Plain)?_|^QuorumOfRedis_|^CasLockBackendOver"
-  # These cases of each lock store make the calls of the others, but one at a time.
-  repeated="$repeated|_LockBackendSuite\.(Exclusive|Fenced|Idempotent|Owned|NotBefore|Ends)"
   run_tests_in_memory tsan-servers tsan -L servers-threads -LE long -j "$server_jobs" \
     -E "$(amount "$repeated" '^$')"
   [ -z "$(ls "$reports")" ] || fail "ThreadSanitizer has written reports to $reports"
