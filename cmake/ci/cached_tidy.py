@@ -73,6 +73,8 @@ class Linter:
             return False
 
     def remember(self, file: str, inputs: list[str]) -> None:
+        # A precompiled header differs in each build. Its sources are listed too.
+        inputs = [name for name in inputs if not name.endswith(".pch")]
         record = self.record_of(file)
         lines = [digest(record.name, *map(digest_of_file, inputs)), *inputs]
         # clang-tidy may not have seen an edit that was made during this run.
