@@ -41,6 +41,10 @@ constexpr size_t kMembersMin = 3;
 // has at least this many entries.
 constexpr size_t kRoundsMin = 64;
 
+// How often one renewal asks a member that has lost the lease. A waiter holds
+// such a member during each of its attempts.
+constexpr int kRegainTries = 16;
+
 using internal::BackendDestroyedError;
 using internal::TieBreak;
 using Grant = std::optional<LeaseGrant>;
@@ -115,6 +119,7 @@ class QuorumLockBackend::Impl
     absl::Status error;  // The first.
     TieBreak tie;        // Of an Acquire.
     bool is_held_off = false;
+    std::vector<size_t> to_regain;  // Members that have refused a Renew.
   };
   using CallPtr = std::shared_ptr<Call>;
 
@@ -125,7 +130,16 @@ class QuorumLockBackend::Impl
     std::vector<size_t> releases;  // Members.
   };
 
-  bool Enter() { return !IsForked() && gate_.Enter(); }
+  // Returns a callback that runs `step` unless the backend has been destroyed.
+  template <typename Step>
+  auto WhileOpen(Step step) {
+    return [weak = weak_from_this(), step](const auto&... arguments) {
+      const auto self = weak.lock();
+      if (self == nullptr || self->IsForked() || !self->gate_.Enter()) return;
+      step(arguments...);
+      self->gate_.Leave();
+    };
+  }
   RoundPtr RoundOf(Method method, const LeaseKey& key, absl::Duration ttl,
                    MonotonicTime now) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void PruneRounds(MonotonicTime now) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
@@ -135,6 +149,8 @@ class QuorumLockBackend::Impl
   void Send(const CallPtr& call, size_t member);
   void OnReply(const CallPtr& call, size_t member, const Reply& reply);
   void Review(const CallPtr& call);
+  void Regain(const CallPtr& call);
+  void OnRegainReply(const CallPtr& call, size_t member, const Reply& reply);
   void RunAt(MonotonicTime when, void (Impl::*step)(const CallPtr&),
              const CallPtr& call);
   void EndHoldOff(const CallPtr& call);
@@ -284,13 +300,9 @@ void QuorumLockBackend::Impl::Broadcast(const CallPtr& call) {
 
 void QuorumLockBackend::Impl::Send(const CallPtr& call, size_t member) {
   const LeaseKey& key = call->round->key;  // Kept alive by `call`.
-  const auto on_reply = [weak = weak_from_this(), call,
-                         member](const Reply& reply) {
-    const auto self = weak.lock();
-    if (self == nullptr || !self->Enter()) return;
-    self->OnReply(call, member, reply);
-    self->gate_.Leave();
-  };
+  const auto on_reply = WhileOpen([this, call, member](const Reply& reply) {
+    OnReply(call, member, reply);
+  });
   switch (call->method) {
     case Method::kAcquire:
       return members_[member]->Acquire(key, call->ttl, call->deadline,
@@ -322,6 +334,7 @@ void QuorumLockBackend::Impl::OnReply(const CallPtr& call, size_t member,
     } else if (const Grant& grant = *reply; !grant.has_value()) {
       ++call->refused;
       answer = TieBreak::kRefused;
+      if (call->method == Method::kRenew) call->to_regain.push_back(member);
     } else {
       ++call->agreed;
       answer = TieBreak::kGranted;
@@ -336,6 +349,46 @@ void QuorumLockBackend::Impl::OnReply(const CallPtr& call, size_t member,
   }
   if (too_late) ReleaseOn(call->round, member, now);
   Review(call);
+  if (call->method == Method::kRenew) Regain(call);
+}
+
+// Once a majority has renewed the lease, acquires it on the members that have
+// refused. Their grants count only from the next renewal on.
+void QuorumLockBackend::Impl::Regain(const CallPtr& call) {
+  if (!gate_.IsOpen()) return;
+  const MonotonicTime now = executor_->Now();
+  Round& round = *call->round;
+  std::vector<size_t> members;
+  {
+    const internal::MutexLock lock(&mu_);
+    if (call->agreed < majority_ || round.ended || now >= round.until) return;
+    members.swap(call->to_regain);
+    for (const size_t member : members) ++round.unanswered[member];
+  }
+  for (const size_t member : members) {
+    if (!gate_.IsOpen()) return;
+    members_[member]->Acquire(
+        round.key, call->ttl, now + call->ttl,
+        WhileOpen([this, call, member](const Reply& reply) {
+          OnRegainReply(call, member, reply);
+        }));
+  }
+}
+
+void QuorumLockBackend::Impl::OnRegainReply(const CallPtr& call, size_t member,
+                                            const Reply& reply) {
+  const MonotonicTime now = executor_->Now();
+  const MonotonicTime end = std::min(call->deadline, call->sent_at + call->ttl);
+  const bool repeats = reply.ok() && !reply->has_value() && now < end;
+  bool too_late = false;
+  {
+    const internal::MutexLock lock(&mu_);
+    too_late = --call->round->unanswered[member] == 0 && call->round->ended;
+    if (repeats) call->to_regain.push_back(member);
+  }
+  if (too_late) return ReleaseOn(call->round, member, now);
+  if (repeats)
+    RunAt(now + (end - call->sent_at) / kRegainTries, &Impl::Regain, call);
 }
 
 // Decides the call if it can, and otherwise takes the tie-break's next step.
@@ -375,12 +428,8 @@ void QuorumLockBackend::Impl::Review(const CallPtr& call) {
 void QuorumLockBackend::Impl::RunAt(MonotonicTime when,
                                     void (Impl::*step)(const CallPtr&),
                                     const CallPtr& call) {
-  executor_->PostAt(when, [weak = weak_from_this(), step, call] {
-    const auto self = weak.lock();
-    if (self == nullptr || !self->Enter()) return;
-    (*self.*step)(call);
-    self->gate_.Leave();
-  });
+  executor_->PostAt(when,
+                    WhileOpen([this, step, call] { (this->*step)(call); }));
 }
 
 void QuorumLockBackend::Impl::EndHoldOff(const CallPtr& call) {
@@ -480,12 +529,7 @@ void QuorumLockBackend::Impl::Arm(MonotonicTime when) {
     if (when >= armed_at_) return;
     armed_at_ = when;
   }
-  executor_->PostAt(when, [weak = weak_from_this(), when] {
-    const auto self = weak.lock();
-    if (self == nullptr || !self->Enter()) return;
-    self->OnTimer(when);
-    self->gate_.Leave();
-  });
+  executor_->PostAt(when, WhileOpen([this, when] { OnTimer(when); }));
 }
 
 void QuorumLockBackend::Impl::OnTimer(MonotonicTime when) {

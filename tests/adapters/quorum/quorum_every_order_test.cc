@@ -130,9 +130,11 @@ TEST_P(EveryOrderTest, OfARenewal) {
     Hold();
     const ToldPtr told = Renew();
     asked_ = 1;
-    Play(order, *told);
-    // Nothing is taken anew, and nothing let go.
-    EXPECT_EQ(Count(Op::kAcquire), members_.size());
+    const bool renewed = Play(order, *told);
+    for (size_t i = 0; i < members_.size(); ++i) {
+      const bool is_regained = renewed && order.kinds[i] == Kind::kRefusal;
+      EXPECT_EQ(members_[i]->Count(Op::kAcquire), is_regained ? 2 : 1);
+    }
     EXPECT_EQ(Count(Op::kRelease), 0);
     if (HasFailure()) return;
   }

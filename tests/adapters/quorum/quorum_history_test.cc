@@ -103,16 +103,20 @@ class Member final : public LockBackend {
   LockBackendTraits Traits() const override { return lives_.back()->Traits(); }
   void Acquire(const LeaseKey& key, absl::Duration ttl, MonotonicTime deadline,
                Done<std::optional<LeaseGrant>> done) override {
+    if (is_down) return std::move(done)(absl::UnavailableError("down"));
     lives_.back()->Acquire(key, ttl, deadline, std::move(done));
   }
   void Renew(const LeaseKey& key, absl::Duration ttl, MonotonicTime deadline,
              Done<std::optional<LeaseGrant>> done) override {
+    if (is_down) return std::move(done)(absl::UnavailableError("down"));
     lives_.back()->Renew(key, ttl, deadline, std::move(done));
   }
   void Release(const LeaseKey& key, MonotonicTime deadline,
                Done<bool> done) override {
     lives_.back()->Release(key, deadline, std::move(done));
   }
+
+  bool is_down = false;
 
  private:
   Executor* const executor_;
@@ -122,8 +126,10 @@ class Member final : public LockBackend {
 class World {
  public:
   // `forgetful`: members lose what they hold, now and then.
-  World(uint64_t seed, bool forgetful);
+  World(uint64_t seed, bool forgetful, bool has_faults = true);
   void Run();
+  // Stops each member in turn for two ttls, while holders keep their leases.
+  void RestartInTurn();
 
   const testing::Violations& violations() const { return violations_; }
   uint64_t grants() const { return granted_; }
@@ -140,6 +146,7 @@ class World {
   uint64_t granted_ = 0;
   uint64_t drawn_ = 0;
   bool calm_ = false;
+  bool keeps_leases_ = false;
   Simulation sim_;
   const size_t count_;
   const bool forgetful_;
@@ -186,6 +193,7 @@ class World::Process {
         "lock", name_, [lease = lease_] { return lease->CheckHeld().ok(); });
     ++world_->granted_;
     if (world_->calm_) ++world_->grants_[name_];
+    if (world_->keeps_leases_) return;
     After(world_->lease_.ttl / 8, 2 * world_->lease_.ttl, [this] {
       world_->exclusion_.Forget("lock", name_);
       lease_.reset();
@@ -209,9 +217,9 @@ class World::Process {
   std::shared_ptr<Lease> lease_;
 };
 
-World::World(uint64_t seed, bool forgetful)
+World::World(uint64_t seed, bool forgetful, bool has_faults)
     : lease_(LeasesOf(seed)),
-      sim_(seed, FaultsOf(seed)),
+      sim_(seed, has_faults ? FaultsOf(seed) : FaultOptions()),
       count_(3 + seed % 3),
       forgetful_(forgetful) {
   for (size_t i = 0; i < count_; ++i) {
@@ -247,6 +255,16 @@ void World::Run() {
   progress.Await(&sim_, absl::Minutes(3));
 }
 
+void World::RestartInTurn() {
+  keeps_leases_ = true;
+  for (const auto& member : members_) {
+    for (const bool is_down : {true, false}) {
+      member->is_down = is_down;
+      sim_.RunFor(2 * lease_.ttl);
+    }
+  }
+}
+
 absl::Duration World::Between(absl::Duration least, absl::Duration most) {
   const auto nanos =
       static_cast<uint64_t>(absl::ToInt64Nanoseconds(most - least));
@@ -265,6 +283,22 @@ TEST(QuorumHistoryTest, NobodyHoldsWhatAnotherHoldsThoughAMinorityIsLost) {
         << world.violations().ToString() << world.Trace();
   }
   EXPECT_GT(grants, 5 * kHistories);
+}
+
+TEST(QuorumHistoryTest, ALeaseSurvivesARollingRestartBesideWaiters) {
+  for (uint64_t seed = 1; seed <= 24; ++seed) {
+    World world(seed, /*forgetful=*/false, /*has_faults=*/false);
+    world.RestartInTurn();
+    ASSERT_EQ(world.grants(), 1U) << "seed " << seed;
+  }
+}
+
+TEST(QuorumHistoryTest, RegainedMembersAdmitNoSecondHolder) {
+  for (uint64_t seed = 1; seed <= kHistories / 5; ++seed) {
+    World world(seed, /*forgetful=*/false);
+    world.RestartInTurn();
+    ASSERT_EQ(world.violations().ToString(), "") << "seed " << seed;
+  }
 }
 
 // The same worlds find what the header says a quorum cannot keep.

@@ -286,6 +286,19 @@ TEST_F(QuorumLockBackendTest, ARenewalGrantsTheShortestTtl) {
   EXPECT_EQ((*told->reply)->granted_ttl, absl::Seconds(15));
 }
 
+TEST_F(QuorumLockBackendTest, AMemberRegainedAfterTheReleaseIsReleasedAgain) {
+  Hold();
+  Renew();
+  AnswerAll({Refused(), Granted(), Granted()});
+  ScriptedMember& member = *members_[0];
+  member.Answer(Refused());
+  executor_.AdvanceBy(kPatience / 2);
+  ASSERT_EQ(member.Count(Op::kAcquire), 3);
+  Release();
+  ScriptedMember::Answer(&member.asked[3], Granted());
+  EXPECT_EQ(member.Count(Op::kRelease), 2);
+}
+
 TEST_F(QuorumLockBackendTest, AReleasedLeaseIsNotRenewed) {
   Hold();
   const ToldPtr renewed = Renew();

@@ -32,8 +32,9 @@
 // attempt. An Acquire that the current holder repeats also goes to all members,
 // but is not undone if it fails: the holder's earlier grant stays valid.
 //
-// A renewal needs a majority, and does not reacquire the lock on members that
-// have lost the lease.
+// A renewal needs a majority. It then acquires the lock on the members that
+// lack the lease. So a lease survives a restart of each member in turn, if it
+// is renewed between two restarts.
 //
 // Limits, compared with the LockBackend contract:
 //   Exclusive   Holds only while members keep their data. A member that loses
