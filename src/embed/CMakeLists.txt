@@ -10,6 +10,7 @@ trivet_library(
           host_stores.cc
           journal.cc
           local_transactions.cc
+          lock_lists.cc
           polled_executor.cc
           remote_registers.cc
           repair_access.cc

@@ -41,6 +41,10 @@ struct Frame {
   }
 };
 
+// A request or reply with this id has its sender's lock nodes as `value`.
+inline constexpr uint64_t kLockListId = 0;
+inline constexpr char kLockListKey[] = "lock_nodes";
+
 struct RegisterRequest {
   uint64_t id = 0;
   std::string key;

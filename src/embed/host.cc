@@ -32,6 +32,7 @@
 #include "src/internal/default_log.h"
 #include "src/internal/invariant.h"
 #include "src/internal/plain_mutex.h"
+#include "src/internal/problem_log.h"
 #include "src/internal/runbooks.h"
 #include "src/txn/requests/requests.h"
 #include "src/txn/requests/results.h"
@@ -125,6 +126,8 @@ class Host::Impl {
   absl::Status OpenRoles(const HostOptions& options);
   bool Receive(Frame frame);
   void SweepLocks();
+  void Watch();
+  absl::Status CheckLockLists() const;
   bool RunAnswer();
   void RunLastAnswers();
   void AwaitReleases(size_t stop, bool was_idle);
@@ -178,6 +181,7 @@ absl::Status Host::Impl::Open(KeyValueStore* store, HostOptions options) {
   status = WithHostRemedy(OpenRoles(options));
   if (!status.ok()) return status;
   SweepLocks();
+  Watch();
   return journal().Call([this](Edit&) {
     return journal().BeginHosting([this] {
       executor_->Post([this] { requests_->SetHealth(journal().Health()); });
@@ -230,6 +234,17 @@ void Host::Impl::SweepLocks() {
   });
 }
 
+void Host::Impl::Watch() {
+  executor_->PostAt(executor_->Now() + internal::kProblemPoll, [this] {
+    Watch();
+    if (locks_.lists() != nullptr) locks_.lists()->AskAgain();
+  });
+}
+
+absl::Status Host::Impl::CheckLockLists() const {
+  return locks_.lists() == nullptr ? absl::OkStatus() : locks_.lists()->Check();
+}
+
 // The user's callbacks run while all members exist, so they may call the Host.
 void Host::Impl::Close() {
   is_stopping_ = true;
@@ -265,6 +280,7 @@ bool Host::Impl::RunAnswer() {
 }
 
 bool Host::Impl::Receive(Frame frame) {
+  if (locks_.lists() != nullptr && locks_.lists()->Receive(frame)) return true;
   switch (frame.kind) {
     case Frame::kToParticipant:
       participant_->Receive({CoordinatorOf(frame.from), std::move(frame.to),
@@ -368,6 +384,7 @@ absl::Status Host::Impl::Health() const {
   health.Update(journal().Health());
   health.Update(journal().HealthOfReads());
   if (is_stopping_) health.Update(HostStopping());
+  health.Update(CheckLockLists());
   return WithHostRemedy(std::move(health));
 }
 

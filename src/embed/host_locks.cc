@@ -3,24 +3,68 @@
 #include "src/embed/host_locks.h"
 
 #include <algorithm>
+#include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/time/time.h"
 #include "src/embed/frame.h"
 #include "src/embed/host_stores.h"
+#include "src/embed/lock_lists.h"
 #include "src/embed/router.h"
 #include "src/internal/quoted.h"
 #include "trivet/adapters/quorum/quorum_lock_backend.h"
 #include "trivet/embed/host.h"
 #include "trivet/host/executor.h"
+#include "trivet/host/monotonic_time.h"
 #include "trivet/lock/lock_backend.h"
+#include "trivet/lock/lock_backend_wrapper.h"
 #include "trivet/lock/lock_client.h"
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace embed {
+
+namespace {
+
+// Grants and renews nothing while a node has other lock nodes.
+class CheckedBackend final : public LockBackendWrapper {
+ public:
+  using Grant = std::optional<LeaseGrant>;
+
+  CheckedBackend(LockBackend* backend, const LockLists* lists)
+      : LockBackendWrapper(backend), lists_(lists) {}
+
+  void Acquire(const LeaseKey& key, absl::Duration ttl, MonotonicTime deadline,
+               Done<Grant> done) override {
+    const absl::Status status = lists_->Check();
+    if (!status.ok()) return std::move(done)(status);
+    // At a start, the other lists arrive during the first request.
+    LockBackendWrapper::Acquire(
+        key, ttl, deadline,
+        [lists = lists_,
+         reply = std::move(done)](const absl::StatusOr<Grant>& grant) mutable {
+          const absl::Status later = lists->Check();
+          std::move(reply)(later.ok() ? grant : later);
+        });
+  }
+
+  void Renew(const LeaseKey& key, absl::Duration ttl, MonotonicTime deadline,
+             Done<Grant> done) override {
+    const absl::Status status = lists_->Check();
+    if (!status.ok()) return std::move(done)(status);
+    target()->Renew(key, ttl, deadline, std::move(done));
+  }
+
+ private:
+  const LockLists* const lists_;
+};
+
+}  // namespace
 
 absl::Status HostLocks::CheckNodes(const std::vector<std::string>& nodes) {
   if (nodes.size() == 2) {
@@ -58,9 +102,11 @@ absl::Status HostLocks::Open(Executor* executor, Router* router,
     if (!quorum.ok()) return quorum.status();
     quorum_ = *std::move(quorum);
   }
-  auto client = LockClient::Create(
-      executor, quorum_ != nullptr ? quorum_.get() : backends[0], options.name,
-      options.locks);
+  lists_ = std::make_unique<LockLists>(router, nodes);
+  checked_ = std::make_unique<CheckedBackend>(
+      quorum_ != nullptr ? quorum_.get() : backends[0], lists_.get());
+  auto client =
+      LockClient::Create(executor, checked_.get(), options.name, options.locks);
   if (!client.ok()) return client.status();
   owned_client_ = *std::move(client);
   client_ = owned_client_.get();

@@ -15,6 +15,7 @@
 
 #include "absl/status/status.h"
 #include "src/embed/frame.h"
+#include "src/embed/lock_lists.h"
 #include "src/embed/remote_registers.h"
 #include "src/embed/router.h"
 #include "trivet/adapters/quorum/quorum_lock_backend.h"
@@ -22,6 +23,7 @@
 #include "trivet/embed/host.h"
 #include "trivet/host/executor.h"
 #include "trivet/lock/cas_lock_backend.h"
+#include "trivet/lock/lock_backend.h"
 #include "trivet/lock/lock_client.h"
 
 namespace trivet {
@@ -43,6 +45,8 @@ class HostLocks {
 
   LockClient* client() const { return client_; }  // Null without lock nodes.
 
+  LockLists* lists() const { return lists_.get(); }  // Null without lock nodes.
+
   // Handles a RegisterReply. Returns false if it is unreadable.
   bool Receive(const Frame& frame);
 
@@ -50,9 +54,11 @@ class HostLocks {
   std::string DescribeUnreleased();
 
  private:
+  std::unique_ptr<LockLists> lists_;
   std::map<std::string, RemoteRegisters> registers_;
   std::deque<CasLockBackend> members_;
   std::unique_ptr<QuorumLockBackend> quorum_;
+  std::unique_ptr<LockBackend> checked_;
   std::unique_ptr<LockClient> owned_client_;
   LockClient* client_ = nullptr;
 };

@@ -3,6 +3,7 @@
 // The stored layout and the frames, against tests/golden/embed_v1.txt.
 
 #include <fstream>
+#include <set>
 #include <sstream>
 #include <string>
 #include <string_view>
@@ -18,6 +19,7 @@
 #include "src/embed/layout.h"
 #include "src/embed/stamps.h"
 #include "src/lock/cas/cas_register.h"
+#include "tests/embed/cluster.h"
 #include "tests/embed/opened_storage.h"
 #include "tests/embed/test_store.h"
 #include "tests/support/hex.h"
@@ -36,9 +38,10 @@ namespace {
 using ::testing::HasSubstr;
 
 // The pairs of the golden file's lines that start with `kind`.
-TestStore::Data GoldenPairs(const std::string& kind) {
+TestStore::Data GoldenPairs(const std::string& kind,
+                            const std::string& name = "embed_v1") {
   TestStore::Data pairs;
-  std::ifstream file("tests/golden/embed_v1.txt");
+  std::ifstream file("tests/golden/" + name + ".txt");
   for (std::string line; std::getline(file, line);) {
     std::istringstream words(line);
     std::string first;
@@ -105,6 +108,21 @@ TEST_F(EmbedFormatTest, ANewerOrDamagedStoreIsRefusedAndUnchanged) {
                                       : absl::StatusCode::kDataLoss);
     EXPECT_EQ(store_.Copy(), changed);
   }
+}
+
+TEST_F(EmbedFormatTest, ListsOfLockNodesKeepTheirBytes) {
+  std::set<std::string> sent;
+  Cluster nodes;
+  nodes.options.lock_nodes = {"c", "b", "a"};
+  nodes.copies = [&](const auto&, const std::string& bytes) {
+    sent.insert(bytes);
+    return 1;
+  };
+  nodes.OpenAll();
+  const TestStore::Data golden = GoldenPairs("frame", "embed_lock_list_v1");
+  for (const char* name : {"request", "reply"})
+    EXPECT_TRUE(
+        nodes.RunUntil([&] { return sent.count(golden.at(name)) > 0; }));
 }
 
 TEST_F(EmbedFormatTest, FramesKeepTheirBytes) {

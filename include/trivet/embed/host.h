@@ -79,7 +79,8 @@ struct HostOptions {
   RowWork work;
 
   // The names of the nodes that store the locks. The list must be the same on
-  // every node.
+  // every node. A node that hears from a node with another list takes and
+  // renews no lock. To change the list, first stop taking locks on all nodes.
   //
   // If the list has one node, fencing tokens and LockClient::LockOncePer work,
   // but no lock is available while that node is down. If it has three or more
@@ -202,6 +203,8 @@ class TRIVET_EXPORT Host {
   // Returns OK if the node can serve requests, or:
   //   kUnavailable  The store's writes are failing, a failed read of the store
   //                 has failed again a second later, or StopAsync was called.
+  //                 Also if another node has other lock_nodes; transactions
+  //                 still work then.
   //   kDataLoss     The store of this node or another node was lost, or was
   //                 restored from a backup; see StoppedHost.
   absl::Status Health() const;
