@@ -178,7 +178,8 @@ absl::Status Host::Impl::Open(KeyValueStore* store, HostOptions options) {
   stores_ = *std::move(stores);
   registers_ = std::make_unique<StoredRegisters>(stores_->core);
   local_ = std::make_unique<LocalTransactions>(stores_->core);
-  status = WithHostRemedy(OpenRoles(options));
+  status = router_->retired_nodes().Load(&journal());
+  if (status.ok()) status = WithHostRemedy(OpenRoles(options));
   if (!status.ok()) return status;
   SweepLocks();
   Watch();

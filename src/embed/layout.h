@@ -41,6 +41,7 @@ enum class Table : char {
   kTally = 't',
   kRegister = 'v',
   kFloor = 'w',
+  kRetired = 'x',
 };
 
 // Stands for the name of a role in keys, which keeps them short.
@@ -60,6 +61,10 @@ inline std::string EndOf(std::string prefix) {
   while (prefix.back() == '\xFF') prefix.pop_back();
   prefix.back() = static_cast<char>(static_cast<uint8_t>(prefix.back()) + 1);
   return prefix;
+}
+
+inline std::string KeyOfRetired(const std::string& node) {
+  return KeyOf(Table::kRetired) + node;
 }
 
 inline bool IsOwnKey(std::string_view key) {

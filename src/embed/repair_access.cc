@@ -13,6 +13,7 @@
 #include "absl/status/statusor.h"
 #include "src/embed/core.h"
 #include "src/embed/edit.h"
+#include "src/embed/host_stores.h"
 #include "src/embed/layout.h"
 #include "src/embed/stored_markers.h"
 #include "src/internal/quoted.h"
@@ -66,6 +67,21 @@ class KeyValueData final : public internal::ResourceData {
     return core_->journal().Call([&](Edit& edit) {
       StoredMarkers markers(&edit, &core_->branches(), edit.IdOf(resource_));
       return use(markers);
+    });
+  }
+
+  absl::StatusOr<bool> SendsTo(const std::string& node) override {
+    if (node == participant_ || !CheckNodeName("", node).ok()) return false;
+    return core_->journal().Call([&](Edit& edit) -> absl::StatusOr<bool> {
+      return edit.Get(KeyOf(Table::kHost)).has_value() &&
+             !edit.Get(KeyOfRetired(node)).has_value();
+    });
+  }
+
+  absl::Status StopSendingTo(const std::string& node) override {
+    return core_->journal().Call([&](Edit& edit) {
+      edit.Put(KeyOfRetired(node), "");
+      return absl::OkStatus();
     });
   }
 

@@ -44,6 +44,11 @@ void Router::Send(Envelope envelope) {
 
 absl::Status Router::CheckRoute(const std::string& from, const std::string& to,
                                 size_t /*payload_size*/) const {
+  if (retired_.Has(to)) {
+    return absl::InvalidArgumentError(
+        "node " + internal::Quoted(to) +
+        " was retired; choose a new name for a new node");
+  }
   return from == node_ ? absl::OkStatus()
                        : CheckNodeName("a branch's node", to);
 }
@@ -54,7 +59,7 @@ void Router::SendFrame(uint64_t kind, std::string to, std::string payload) {
                                  std::move(payload)}]() mutable {
     if (frame.to == node_) {
       receive_(std::move(frame));
-    } else {
+    } else if (!retired_.Has(frame.to)) {
       if (frame.kind == Frame::kToParticipant) silent_.Send({"", frame.to, ""});
       (*send)(frame.to, Seal(frame));
     }
@@ -73,6 +78,7 @@ bool Router::Deliver(std::string_view bytes) {
                              "; check the addresses that node ",
                              internal::Quoted(frame->from), " has"));
   }
+  retired_.NoteFrameFrom(frame->from);
   if (frame->kind == Frame::kToCoordinator) silent_.NoteAnswer(frame->from);
   uint64_t own = stamp_;
   while (own < frame->stamp &&

@@ -21,6 +21,7 @@
 #include "absl/base/thread_annotations.h"
 #include "absl/status/status.h"
 #include "src/embed/frame.h"
+#include "src/embed/retired_nodes.h"
 #include "src/embed/silent_nodes.h"
 #include "src/internal/plain_mutex.h"
 #include "src/internal/problem_log.h"
@@ -52,6 +53,7 @@ class Router final : public Transport {
   uint64_t NewStamp() { return ++stamp_; }
 
   const SilentNodes& silent_nodes() const { return silent_; }
+  RetiredNodes& retired_nodes() { return retired_; }
 
  private:
   bool Drop(const std::string& why);
@@ -62,6 +64,7 @@ class Router final : public Transport {
   const std::function<bool(Frame)> receive_;
   std::atomic<uint64_t> stamp_{0};
   SilentNodes silent_{executor_};
+  RetiredNodes retired_;
   internal::PlainMutex mu_;
   internal::ProblemLog log_ ABSL_GUARDED_BY(mu_);
 };

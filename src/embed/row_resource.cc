@@ -211,7 +211,8 @@ class RowResource final : public Resource, private CoreUser {
           absl::StrCat("the node of ",
                        internal::Quoted(internal::AddressOf(known)),
                        " now runs on another store, which lacks its earlier "
-                       "commits; follow \"A lost or restored disk\" in the "
+                       "commits; choose a new name for a new node, or "
+                       "follow \"A lost or restored disk\" in the "
                        "manual's transactions/own-server.md"));
     }
   }

@@ -110,6 +110,13 @@ TEST_F(EmbedFormatTest, ANewerOrDamagedStoreIsRefusedAndUnchanged) {
   }
 }
 
+TEST_F(EmbedFormatTest, ARetiredNodeStaysRetired) {
+  Cluster nodes;
+  nodes.store("a").Restore(GoldenPairs("entry", "embed_retired_v1"));
+  nodes.OpenAll();
+  EXPECT_THAT(nodes.Run("a", "k", {{"d", ""}}), HasSubstr("choose a new name"));
+}
+
 TEST_F(EmbedFormatTest, ListsOfLockNodesKeepTheirBytes) {
   std::set<std::string> sent;
   Cluster nodes;

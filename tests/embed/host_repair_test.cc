@@ -14,6 +14,7 @@
 #include "gtest/gtest.h"
 #include "tests/embed/cluster.h"
 #include "tests/embed/test_store.h"
+#include "tests/support/real_time.h"
 #include "trivet/embed/key_value_store.h"
 #include "trivet/embed/stopped_host.h"
 #include "trivet/txn/repair.h"
@@ -77,6 +78,19 @@ class HostRepairTest : public ::testing::Test {
     ASSERT_EQ(nodes_.Open(node), absl::OkStatus());
   }
 
+  // On node "a".
+  void Retire(const std::string& node) {
+    nodes_.Close("a");
+    {
+      const auto stopped = StoppedHost::Open(&nodes_.store("a"), "a").value();
+      EXPECT_EQ(RetireParticipant(stopped->roles(), node).status(),
+                absl::OkStatus());
+      EXPECT_TRUE(
+          absl::IsNotFound(RetireParticipant(stopped->roles(), node).status()));
+    }
+    ASSERT_EQ(nodes_.Open("a"), absl::OkStatus());
+  }
+
   void Replace(const std::string& node, TestStore::Data data) {
     nodes_.Close(node);
     nodes_.store(node).Restore(std::move(data));
@@ -135,6 +149,37 @@ TEST_F(HostRepairTest, ARestoredDiskIsReportedAndHasAWayBack) {
   RecordProperty("repaired", repaired_);
   EXPECT_EQ(nodes_.Read("a", "x"), "-12");
   EXPECT_EQ(nodes_.Read("b", "y"), "9");
+}
+
+TEST_F(HostRepairTest, ARetiredNodeGetsNoMessagesAndDelaysNoStop) {
+  PayAndRepair();
+  nodes_.Settle();
+  // Node "b" ends before it can acknowledge a commit.
+  nodes_.copies = [](const std::string& to, const std::string& bytes) {
+    return to != "b" || absl::StrContains(bytes, "y 1");
+  };
+  EXPECT_EQ(nodes_.Run("a", "last", {{"a", "x -1"}, {"b", "y 1"}}), "-4;4;");
+  nodes_.Close("b");
+  nodes_.options.send = [send = nodes_.options.send](const std::string& to,
+                                                     const std::string& bytes) {
+    EXPECT_NE(to, "b");
+    send(to, bytes);
+  };
+  Retire("b");
+  EXPECT_EQ(nodes_.Run("a", "k", {{"a", "z 1"}, {"c", "z 1"}}), "1;1;");
+  Awaiter<absl::Status> stopped;
+  nodes_["a"].StopAsync(kPatience / 2, stopped.Done());
+  EXPECT_EQ(nodes_.Await(stopped), absl::OkStatus());
+}
+
+TEST_F(HostRepairTest, ANodeThatWasRetiredByMistakeCanReturn) {
+  PayAndRepair();
+  nodes_.Settle();
+  Retire("b");
+  EXPECT_EQ(nodes_.Run("b", "back", {{"a", "z 1"}}), "1;");
+  nodes_.Close("a");
+  ASSERT_EQ(nodes_.Open("a"), absl::OkStatus());
+  EXPECT_EQ(nodes_.Run("a", "k", {{"b", "z 1"}}), "1;");
 }
 
 TEST_F(HostRepairTest, ABranchOfALostCoordinatorCanBeResolved) {

@@ -181,6 +181,9 @@ TRIVET_EXPORT absl::Status RestoreCommit(const StoppedRole& participant,
 // that the participant has not applied remains incomplete: its changes exist
 // only at the other participants.
 //
+// With the roles of an embed::StoppedHost, `participant` is another node. The
+// Host then sends that node no messages, until it receives one from that node.
+//
 // The call can also mark the branches in the participant's own log as finished.
 // For that, `roles` must contain the participant, with a null `resource`, and
 // the participant's coordinators. Returns a description of each change.

@@ -488,6 +488,17 @@ absl::StatusOr<std::vector<Repair>> PlanRetirement(
     const std::string& participant, const Advice& advice) {
   auto repairs = FindWhatAwaits(sources, advice, participant);
   if (!repairs.ok()) return repairs;
+  for (const auto& source : sources) {
+    ResourceData* const data = source->data();
+    if (data == nullptr) continue;
+    const absl::StatusOr<bool> sends = data->SendsTo(participant);
+    if (!sends.ok()) return sends.status();
+    if (!*sends) continue;
+    repairs->push_back(
+        {absl::StrCat("node ", Brief(data->participant()),
+                      " sends no more messages to ", Brief(participant)),
+         [data, node = participant] { return data->StopSendingTo(node); }});
+  }
   if (repairs->empty()) {
     return absl::NotFoundError("nothing in these sources awaits " +
                                Brief(participant) +

@@ -99,6 +99,15 @@ class ResourceData {
   // Whether no other participant can use the data, and how to allow that.
   virtual bool is_exclusive() const { return false; }
   virtual absl::Status Release() { return absl::OkStatus(); }
+
+  // For the data of an embed::Host, whose peers also coordinate: whether the
+  // Host may send messages to `node`, and how to end that.
+  virtual absl::StatusOr<bool> SendsTo(const std::string& /*node*/) {
+    return false;
+  }
+  virtual absl::Status StopSendingTo(const std::string& /*node*/) {
+    return absl::OkStatus();
+  }
 };
 
 using ResourceDataList = std::vector<std::unique_ptr<ResourceData>>;
