@@ -66,6 +66,9 @@ function(trivet_test_objects name)
   trivet_compile_options(${name})
   target_include_directories(${name} PRIVATE ${PROJECT_SOURCE_DIR})
   target_link_libraries(${name} PUBLIC ${arg_DEPS} PRIVATE GTest::gmock)
+  if(NOT TRIVET_ALL_TESTS)  # Only the long tests repay optimizing them.
+    target_compile_options(${name} PRIVATE ${TRIVET_TEST_OPTIONS})
+  endif()
 endfunction()
 
 # trivet_quick_test(TEST PROGRAM)
