@@ -14,6 +14,7 @@
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "absl/strings/match.h"
 #include "absl/time/time.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
@@ -191,7 +192,8 @@ class GrantsASecondTime final : public Liar {
                       token_ = (*grant)->token;
                     }
                     if (grant.ok() && !grant->has_value() &&
-                        key.lease_id == "b" && !std::exchange(lied_, true)) {
+                        absl::EndsWith(key.lease_id, "0b") &&
+                        !std::exchange(lied_, true)) {
                       grant = LeaseGrant{{0, token_.value + 1}, ttl};
                     }
                     std::move(done)(std::move(grant));
@@ -259,7 +261,7 @@ class KeepsPlacesForEver final : public Liar {
   using Liar::Liar;
   void Acquire(const LeaseKey& key, absl::Duration ttl, MonotonicTime deadline,
                Done<std::optional<LeaseGrant>> done) override {
-    const bool vanishes = key.lease_id == "vanishes";
+    const bool vanishes = absl::EndsWith(key.lease_id, "0vanishes");
     Liar::Acquire(key, vanishes ? 1000 * ttl : ttl, deadline, std::move(done));
   }
 };
@@ -285,7 +287,7 @@ class TellsWhoHasReleased final : public Liar {
   }
   void Release(const LeaseKey& key, MonotonicTime deadline,
                Done<bool> done) override {
-    if (key.lease_id == "a") {
+    if (absl::EndsWith(key.lease_id, "0a")) {
       for (auto& hint : hints_) std::move(hint)();
       hints_.clear();
     }
@@ -464,7 +466,8 @@ TEST(LyingBackends, AreCaughtByWhatTheyBreak) {
       ElementsAre("OwnedRelease", "OwnedAfterLoss", "ReleaseOfWhatHasEnded",
                   "InLine", "NotifiesNobodyWhoReleased"));
   EXPECT_THAT(Broken<OnlySaysItReleases>(),
-              ElementsAre("ExclusiveAfterRelease", "InLine", "Notifies"));
+              ElementsAre("ExclusiveAfterRelease", "OwnedRenewal", "InLine",
+                          "Notifies"));
   EXPECT_THAT(Broken<RefusesToReleaseTwice>(),
               ElementsAre("ReleaseOfWhatHasEnded"));
   EXPECT_THAT(

@@ -513,7 +513,7 @@ TEST(LyingLogs, AreCaughtByWhatTheyBreakOfRecords) {
   EXPECT_THAT(Broken<ShowsATornRecord>(),
               ElementsAre("PrefixOfWhatWasAppended", "WholeOrNotAtAll"));
   EXPECT_THAT(Broken<EndsRecordsAtAZero>(),
-              ElementsAre("WholeWhateverTheBytes"));
+              ElementsAre("RecordSizeMaxIsTaken", "WholeWhateverTheBytes"));
   EXPECT_THAT(Broken<TrustsThePageCache>(), ElementsAre("VisitedIsDurable"));
   EXPECT_THAT(Broken<TrimsOneTooMany>(),
               ElementsAre("ContiguousTrimKeepsWhatIsNeeded",
@@ -540,7 +540,8 @@ TEST(LyingLogs, AreCaughtInTrimsAndSharedSyncs) {
 
 TEST(LyingLogs, AreCaughtByWhatTheyBreakOfClaims) {
   EXPECT_THAT(Broken<KnowsBetterWhichEpochIsNext>(),
-              ElementsAre("ClaimTakesTheEpochWanted"));
+              ElementsAre("ClaimOfZeroIsOneMoreThanTheLast",
+                          "ClaimTakesTheEpochWanted"));
   EXPECT_THAT(Broken<CountsEpochsByTens>(),
               ElementsAre("ClaimOfZeroIsOneMoreThanTheLast",
                           "FencedAfterReopening", "FencedAfterPowerLoss"));

@@ -46,6 +46,7 @@ enum Flaw {
   kNewIdAtEachStart,
   kKeysNotSynced,
   kFindsNoPreparedKey,
+  kCutsKeys,
 };
 
 struct Data {
@@ -73,6 +74,7 @@ class Keyed final : public FencedResource {
                    absl::AnyInvocable<void(Vote) &&> done) override {
     if (own_ != *stored_ && all_.flaw != kNoFenceForKeys)
       return std::move(done)(Vote::kNo);
+    if (all_.flaw == kCutsKeys) key.resize(255);
     Vote vote = VoteOn(key, work);
     if (vote.kind == Vote::kYes) {
       all_.branches.prepared[id] = work;
@@ -169,6 +171,8 @@ TEST(ResourceKeysTest, EachFlawBreaksItsPromises) {
     EXPECT_THAT(Broken(flaw),
                 ElementsAre("APreparedKeyMustWait", "AKeyOutlivesARestart"));
   EXPECT_THAT(Broken(kKeepsAnAbortedKey), ElementsAre("APreparedKeyMustWait"));
+  EXPECT_THAT(Broken(kCutsKeys),
+              ::testing::Contains("ARepeatedKeyGetsItsResult"));
   EXPECT_THAT(Broken(kIgnoresTheWork), ElementsAre("AKeyIsForOneWork"));
   EXPECT_THAT(Broken(kKeysInMemory),
               ElementsAre("AKeyOutlivesARestart", "AKeyOutlivesAPowerCut"));

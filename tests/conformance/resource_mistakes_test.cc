@@ -3,6 +3,7 @@
 // ResourceSuite catches mistakes in row locks, syncs and markers. The resource
 // has no request keys, which would reveal some of them by accident.
 
+#include <cstdint>
 #include <map>
 #include <memory>
 #include <set>
@@ -52,6 +53,12 @@ enum Variant {
   kHidesMarkers,
   kAbortLeavesAMarker,
   kAuditAlwaysAgrees,
+  kAuditCountsAllCoordinators,
+  kIdWithoutCoordinator,
+  kIdWithoutEpoch,
+  kConflictIsARefusal,
+  kRepeatUnlocksTheRow,
+  kAbortNeedsItsWork,
 };
 
 template <typename T>
@@ -83,6 +90,12 @@ class Counters final : public Resource {
 
   void Prepare(const TxnId& id, std::string row, Done<Vote> done) override {
     if (epoch_ != data_.epoch) return std::move(done)(Vote::kNo);
+    for (const auto& [known, branch] : data_.branches) {
+      if ((variant_ == kIdWithoutCoordinator && known.number == id.number) ||
+          (variant_ == kIdWithoutEpoch && known.coordinator == id.coordinator &&
+           known.number.sequence == id.number.sequence))
+        return std::move(done)(Vote::kYes);
+    }
     const int read = data_.rows[row];
     if (locks_.insert(row).second || data_.branches.count(id) > 0 ||
         variant_ == kNoRowLocks) {
@@ -94,20 +107,24 @@ class Counters final : public Resource {
       };
     } else if (variant_ != kConflictDropsDone) {
       Vote vote(Vote::kNo, "the row is busy");
-      if (variant_ != kNamesNoObstacle) vote.obstacle = Vote::kConflict;
+      vote.is_refusal = variant_ == kConflictIsARefusal;
+      if (variant_ != kNamesNoObstacle && !vote.is_refusal)
+        vote.obstacle = Vote::kConflict;
       std::move(done)(vote);
     }
   }
 
-  void Apply(const TxnId& id, Decision decision, std::string,
+  void Apply(const TxnId& id, Decision decision, std::string work,
              Done<absl::Status> done) override {
     if (epoch_ != data_.epoch) return std::move(done)(absl::AbortedError(""));
     const bool commits = decision == Decision::kCommit;
+    if (variant_ == kRepeatUnlocksTheRow) locks_.erase(work);
     if (const auto branch = data_.branches.extract(id)) {
       const auto& [row, value] = branch.mapped();
       if (commits) data_.rows[row] = value;
       if (commits || variant_ == kAbortLeavesAMarker) data_.markers.insert(id);
-      if (commits || variant_ != kAbortKeepsTheLock) locks_.erase(row);
+      if (commits || variant_ != kAbortKeepsTheLock)
+        locks_.erase(variant_ == kAbortNeedsItsWork ? work : row);
       SyncUnless(kApplyNotSynced);
       if (waiter_) std::exchange(waiter_, nullptr)();
     }
@@ -132,11 +149,15 @@ class Counters final : public Resource {
   absl::StatusOr<Identity> Identify(const std::string&) override {
     return Identity{"id", data_.epoch, "", /*has_markers=*/true};
   }
-  void Audit(const std::string&, AuditRequest request,
+  void Audit(const std::string& coordinator, AuditRequest request,
              Done<absl::StatusOr<AuditResult>> done) override {
-    const bool agrees = variant_ == kAuditAlwaysAgrees ||
-                        (request.statement && request.statement->acknowledged ==
-                                                  data_.markers.size());
+    uint64_t count = 0;
+    for (const TxnId& id : data_.markers)
+      count += id.coordinator == coordinator ||
+               variant_ == kAuditCountsAllCoordinators;
+    const bool agrees =
+        variant_ == kAuditAlwaysAgrees ||
+        (request.statement && request.statement->acknowledged == count);
     std::move(done)(AuditResult{true, {}, agrees ? "" : "another count"});
   }
 
@@ -274,6 +295,18 @@ TEST(ResourceMistakes, WrongMarkersAreCaught) {
       ElementsAre("OnlyACommitLeavesAMarker", "AnAuditCountsTheCommits"));
   EXPECT_THAT(Broken(kAuditAlwaysAgrees),
               ElementsAre("AnAuditCountsTheCommits"));
+}
+
+TEST(ResourceMistakes, MistakesThatNeedVariedInputsAreCaught) {
+  const std::map<Variant, std::string> promises = {
+      {kAuditCountsAllCoordinators, "AnAuditCountsTheCommits"},
+      {kIdWithoutCoordinator, "ListsWhatIsPrepared"},
+      {kIdWithoutEpoch, "ListsWhatIsPrepared"},
+      {kConflictIsARefusal, "RowsAreLockedUntilTheCommit"},
+      {kRepeatUnlocksTheRow, "RowsAreLockedUntilTheCommit"},
+      {kAbortNeedsItsWork, "AnAbortUnlocksItsRows"}};
+  for (const auto& [variant, promise] : promises)
+    EXPECT_THAT(Broken(variant), ::testing::Contains(promise)) << variant;
 }
 
 TEST(ResourceMistakes, TheReportNamesEachMissingHook) {

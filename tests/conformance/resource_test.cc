@@ -359,6 +359,7 @@ class CommitsWhatIsAborted final : public Memory {
   using Memory::Memory;
   void Apply(const TxnId& id, Decision, std::string work,
              ApplyDone done) override {
+    if (prepared.count(id) > 0) work = prepared[id];
     Memory::Apply(id, Decision::kCommit, std::move(work), std::move(done));
   }
 };
@@ -428,8 +429,10 @@ TEST(LyingResources, AreCaughtByWhatTheyBreak) {
               ElementsAre("AnAbortGivesBackWhatWasReserved"));
   EXPECT_THAT(Broken<CommitsAgain>(), ElementsAre("AppliedAgainChangesNothing",
                                                   "ACommitOutlivesARestart"));
-  EXPECT_THAT(Broken<AbortsOnlyWhatItKnows>(),
-              ElementsAre("AnUnknownIdMayBeAborted"));
+  EXPECT_THAT(
+      Broken<AbortsOnlyWhatItKnows>(),
+      ElementsAre("AYesOutlivesARestart", "AnAbortGivesBackWhatWasReserved",
+                  "AnUnknownIdMayBeAborted"));
   EXPECT_THAT(Broken<LosesACommitInARestart>(),
               ElementsAre("ACommitOutlivesARestart"));
   EXPECT_THAT(Broken<LosesAnAbortInARestart>(),

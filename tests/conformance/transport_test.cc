@@ -280,8 +280,9 @@ std::vector<std::string> Broken() {
 TEST(LyingTransports, AreCaughtByWhatTheyBreak) {
   EXPECT_THAT(Broken<DeliversInsideSend>(),
               ElementsAre("SendNeverRunsAReceiver"));
-  EXPECT_THAT(Broken<DeliversToTheWrongRole>(),
-              ElementsAre("NeverDeliversToAnotherRole"));
+  EXPECT_THAT(
+      Broken<DeliversToTheWrongRole>(),
+      ElementsAre("SendToNobodyIsHarmless", "NeverDeliversToAnotherRole"));
   EXPECT_THAT(Broken<DeliversToAnybodyWhatIsForNobody>(),
               ElementsAre("SendToNobodyIsHarmless"));
   EXPECT_THAT(Broken<DeliversAfterItWasTold>(),

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <cstdint>
 #include <memory>
 #include <string>
 #include <thread>
@@ -170,9 +171,10 @@ Finding PostStartsTheTasksOfOneThreadInOrder(ExecutorSubject& subject) {
 
 Finding PostAtRunsATaskOnce(ExecutorSubject& subject) {
   const auto runs = NewRuns(subject);
+  const MonotonicTime now = subject.executor()->Now();  // Deadlines repeat.
   for (size_t i = 0; i < kTasks; ++i) {
     subject.executor()->PostAt(
-        subject.executor()->Now() + absl::Microseconds(200 * (i % 7)),
+        now + absl::Milliseconds(5) + absl::Microseconds(200 * (i % 7)),
         [=] { runs->Ran(i); });
   }
   return EachRunsOnce(subject, *runs, "a timer");
@@ -184,7 +186,12 @@ Finding PostAtIsNeverEarly(ExecutorSubject& subject) {
   const auto never = NewRuns(subject);
   Executor* const executor = subject.executor();
   executor->PostAt(MonotonicTime::InfiniteFuture(), [=] { never->Ran(0); });
-  executor->PostAt(executor->Now() + absl::Hours(1), [=] { never->Ran(0); });
+  // These delays overflow 32 bits.
+  for (const absl::Duration unit :
+       {absl::Microseconds(1), absl::Milliseconds(1)})
+    executor->PostAt(
+        executor->Now() + unit * (int64_t{1} << 32) + absl::Milliseconds(2),
+        [=] { never->Ran(0); });
   for (size_t i = 0; i < kTasks; ++i) {
     // The deadlines are unsorted and not round, to expose rounding errors.
     const MonotonicTime when =
@@ -263,6 +270,8 @@ Finding EveryMethodMayBeCalledInsideATask(ExecutorSubject& subject) {
   for (size_t i = 0; i + 1 < kTasks; i += 2) {
     executor->Post([=] {
       executor->MayBlock();
+      // Together, these overflow a queue of fixed size.
+      for (int j = 0; j < 200; ++j) executor->Post([] {});
       executor->Post([=] { runs->Ran(i); });
       executor->PostAt(executor->Now(), [=] { runs->Ran(i + 1); });
     });

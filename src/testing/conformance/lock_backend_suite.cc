@@ -157,6 +157,13 @@ Finding Idempotent(LockTrial& trial) {
                 "a repeated Acquire returned a different token");
 }
 
+// Whether the lease lasts as long as `grant` says.
+bool KeepsItsWord(LockTrial& trial, const LeaseGrant& grant) {
+  const absl::Duration more =
+      std::min(grant.granted_ttl, trial.ExpiryTimeout()) - trial.ttl();
+  return !trial.AcquiresBefore("lock", "b", trial.EarliestExpiry() + more);
+}
+
 // The granted_ttl of a repeated Acquire counts from the repeated request.
 Finding IdempotentRepeatKeepsItsWord(LockTrial& trial) {
   trial.Acquire("lock", "a").IgnoreError();
@@ -165,10 +172,8 @@ Finding IdempotentRepeatKeepsItsWord(LockTrial& trial) {
   const auto again = result.ok() ? *result : std::nullopt;
   if (!again.has_value())
     return Finding::Broken("the holder's repeated Acquire was not granted");
-  const absl::Duration more =
-      std::min(again->granted_ttl, trial.ExpiryTimeout()) - trial.ttl();
   return KeptIf(
-      !trial.AcquiresBefore("lock", "b", trial.EarliestExpiry() + more),
+      KeepsItsWord(trial, *again),
       "the lease expired before the granted_ttl of a repeated Acquire");
 }
 
@@ -182,6 +187,9 @@ Finding OwnedRenewal(LockTrial& trial) {
   if (!free.ok() || free->has_value()) {
     return Finding::Broken("Renew of a free lock did not return a refusal");
   }
+  trial.Release("lock", "a").IgnoreError();
+  if (trial.Renew("lock", "a").value_or(std::nullopt).has_value())
+    return Finding::Broken("a released lease was renewed");
   return KeptIf(trial.TryAcquire("free", "c"), "Renew acquired a free lock");
 }
 
@@ -218,23 +226,28 @@ Finding ReleaseOfWhatHasEnded(LockTrial& trial) {
                 "Release of a free lock did not return true");
 }
 
+// The ttl is no whole number of seconds, so a store that rounds it down fails.
 Finding NotBefore(LockTrial& trial) {
-  const auto grant = trial.AcquireWithin("lock", "a", trial.ExpiryTimeout());
+  const absl::Duration ttl = trial.ClampTtl(trial.ttl() * 1.19);
+  const auto grant =
+      trial.AcquireWithin("lock", "a", trial.ExpiryTimeout(), ttl);
   if (!grant.has_value())
     return Finding::Broken("the lock was not granted within five ttls");
-  if (grant->granted_ttl < trial.ttl()) {
+  if (grant->granted_ttl < ttl) {
     return Finding::Broken("granted_ttl is less than the requested ttl");
   }
-  return KeptIf(!trial.AcquiresBefore("lock", "b", trial.EarliestExpiry()),
+  return KeptIf(KeepsItsWord(trial, *grant),
                 "the lease expired before its ttl had passed");
 }
 
 Finding NotBeforeAfterRenewal(LockTrial& trial) {
   trial.Acquire("lock", "a").IgnoreError();
   trial.Pass(trial.ttl() / 2);
-  trial.Renew("lock", "a").IgnoreError();
-  return KeptIf(!trial.AcquiresBefore("lock", "b", trial.EarliestExpiry()),
-                "a renewal did not extend the lease");
+  const auto renewed =
+      trial.Renew("lock", "a", trial.ttl() * 1.19).value_or(std::nullopt);
+  return KeptIf(renewed.has_value() && renewed->granted_ttl >= trial.ttl() &&
+                    KeepsItsWord(trial, *renewed),
+                "a renewal did not extend the lease by its ttl");
 }
 
 Finding NotBeforeAfterShorterRenewal(LockTrial& trial) {
@@ -280,6 +293,8 @@ Finding AnyName(LockTrial& trial) {
   const std::string names[] = {std::string(1, '\0'),
                                std::string("a\0b", 3),
                                "a",
+                               "A",
+                               "a ",
                                "a/b",
                                "a%2Fb",
                                "'; DROP TABLE locks; --",

@@ -179,12 +179,12 @@ class LockTrial : public Trial {
   }
 
   // Retries for up to `limit`.
-  std::optional<LeaseGrant> AcquireWithin(const std::string& lock,
-                                          const std::string& id,
-                                          absl::Duration limit) {
+  std::optional<LeaseGrant> AcquireWithin(
+      const std::string& lock, const std::string& id, absl::Duration limit,
+      std::optional<absl::Duration> ttl = std::nullopt) {
     const MonotonicTime end = subject_->Now() + limit;
     while (ok()) {
-      const Grant grant = Acquire(lock, id);
+      const Grant grant = Acquire(lock, id, ttl.value_or(ttl_));
       if (grant.ok() && grant->has_value()) return *grant;
       if (subject_->Now() >= end) break;
       Pass(ttl_ / 100);
@@ -232,6 +232,8 @@ class LockTrial : public Trial {
   static Pending<T> New(const std::string& lock, const std::string& id) {
     auto request = std::make_shared<Request<T>>();
     request->key = {lock, id, kOwner};
+    // As long as a real id, and different from the others only at its end.
+    if (!id.empty()) request->key.lease_id.insert(0, 32 - id.size(), '0');
     return request;
   }
   // Call after a step that should have taken `span`.

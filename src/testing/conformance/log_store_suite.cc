@@ -40,11 +40,11 @@ Finding ClaimOfZeroIsOneMoreThanTheLast(LogStoreSubject& subject) {
   const Epoch first = trial.Claim();
   trial.Expect(trial.Claim() == first + 1,
                "Claim(0) did not return the last epoch + 1");
-  trial.Claim(first + 10);
-  trial.Expect(trial.Claim() == first + 11,
+  const Epoch large = trial.Claim(first + (Epoch{1} << 40));
+  trial.Expect(trial.Claim() == large + 1,
                "Claim(0) did not return the last epoch + 1");
   trial.Reopen();
-  trial.Expect(trial.Claim() == first + 12,
+  trial.Expect(trial.Claim() == large + 2,
                "Claim(0) did not return the last epoch + 1 after reopening");
   return trial.Result();
 }
@@ -177,6 +177,7 @@ Finding AppendTakesAnyNumberOfRecords(LogStoreSubject& subject) {
   for (int i = 0; i < 5000; ++i) records.push_back(std::to_string(i));
   trial.Expect(trial.Force(epoch, records) == 5000,
                "an append of 5000 records did not return index 5000");
+  trial.Reopen();
   trial.Claim();
   trial.ExpectRecords(records);
   return trial.Result();
@@ -224,9 +225,10 @@ Finding RecordSizeMaxIsTaken(LogStoreSubject& subject) {
   LogTrial trial(&subject);
   const Epoch epoch = trial.Claim();
   const size_t size = std::min(subject.log()->RecordSizeMax(), size_t{4} << 20);
-  const std::string record(size, 'r');
+  const std::string record = internal::VariedBytes(size);
   trial.Force(epoch, {"before", record, record});
   trial.Force(epoch, {"after"});
+  trial.Reopen();
   trial.Claim();
   trial.ExpectRecords({"before", record, record, "after"});
   return trial.Result();
@@ -327,10 +329,14 @@ Finding FencedWhereverItComesFrom(LogStoreSubject& subject) {
     trial.Expect(trial.Visited(last, "mine"),
                  "an appended record is not visible to another host");
     trial.Use(nullptr);
+    subject.log()->Trim(mine, last + 1);
     trial.ExpectFenced(mine);
     trial.Use(rival);
     trial.Expect(trial.Force(theirs, {"theirs"}) == last + 1,
                  "a fenced owner's record is in the log");
+    trial.Claim();
+    trial.Expect(trial.Visited(last, "mine"),
+                 "the Trim of a fenced host discarded a record");
   }
   return trial.Result();
 }

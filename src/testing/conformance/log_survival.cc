@@ -128,8 +128,7 @@ Finding WholeOrNotAtAll(LogStoreSubject& subject) {
 
 Finding WholeWhateverTheBytes(LogStoreSubject& subject) {
   LogTrial trial(&subject);
-  std::string all_bytes;
-  for (int i = 0; i < 256; ++i) all_bytes.push_back(static_cast<char>(i));
+  const std::string all_bytes = internal::VariedBytes(256);
   const std::vector<std::string> records = {"", all_bytes, std::string(1, '\0'),
                                             std::string(100, '\0'), ""};
   trial.Force(trial.Claim(), records);

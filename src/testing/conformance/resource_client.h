@@ -86,8 +86,9 @@ class ResourceClient {
     return status;
   }
 
-  void FenceNextEpoch() {
-    const absl::Status status = Fence(++epoch_);
+  void FenceNextEpoch(Epoch step = 1) {
+    epoch_ += step;
+    const absl::Status status = Fence(epoch_);
     has_fence_ = !absl::IsUnimplemented(status);
     trial_.Expect(status.ok() || !has_fence_,
                   "Fence refused a new epoch: " + status.ToString());
@@ -148,6 +149,29 @@ class ResourceClient {
     });
     trial_.Expect(prepared, "Prepare never voted yes despite free capacity");
     return part;
+  }
+
+  // Prepares new work under `id`.
+  Part PrepareAs(const TxnId& id) {
+    Part part = {id, subject_->NewWork()};
+    trial_.Expect(
+        Retry([&] { return Wait(StartPrepare(part)).kind == Vote::kYes; }),
+        "Prepare never voted yes on the new id " + id.ToString());
+    return part;
+  }
+
+  // Prepares a transaction, and others whose ids differ from its id in one
+  // part.
+  std::vector<Part> PrepareAlike() {
+    constexpr uint64_t kHighBit = uint64_t{1} << 32;
+    std::vector<Part> parts = {Prepare()};
+    std::vector<TxnId> ids(4, parts[0].id);
+    ids[0].coordinator.insert(0, "a.");
+    ids[1].coordinator += '0';
+    ids[2].number.epoch += kHighBit;
+    ids[3].number.sequence += kHighBit;
+    for (const TxnId& id : ids) parts.push_back(PrepareAs(id));
+    return parts;
   }
 
   // Sends `part` under new ids until the vote is more than a passing no.
@@ -224,11 +248,13 @@ class ResourceClient {
     Ids expected;
     expected.reserve(parts.size());
     for (const Part& part : parts) expected.push_back(part.id);
+    std::sort(expected.begin(), expected.end());
     std::sort(listed->begin(), listed->end());
     trial_.Expect(*listed == expected,
                   "ListPrepared returned the wrong ids: " +
                       std::to_string(listed->size()) + " listed, " +
-                      std::to_string(expected.size()) + " prepared");
+                      std::to_string(expected.size()) +
+                      " prepared; store each part of an id whole");
   }
 
   // Also expects that no transaction is prepared.

@@ -4,6 +4,7 @@
 
 #include <string>
 #include <tuple>
+#include <utility>
 
 #include "absl/time/time.h"
 #include "src/testing/conformance/resource_client.h"
@@ -43,28 +44,52 @@ class RowConflict {
       vote = Contend(remedy);
     }
     Trial& trial = client_.trial();
-    if (has_voted_) {
-      const Vote no = client_.Wait(vote);
-      trial.Advise(no.is_refusal || no.obstacle != Vote::kNoObstacle,
-                   "set Vote::obstacle to Vote::kConflict if another branch "
-                   "has the row; otherwise the participant counts the vote as "
-                   "a failure of the resource");
+    const Vote no = has_voted_ ? client_.Wait(vote) : Vote();
+    trial.Advise(
+        !has_voted_ || no.is_refusal || no.obstacle != Vote::kNoObstacle,
+        "set Vote::obstacle to Vote::kConflict if another branch "
+        "has the row; otherwise the participant counts the vote as "
+        "a failure of the resource");
+    const bool commits = decision == Decision::kCommit;
+    client_.Apply({holder_.id, commits ? holder_.work : ""}, decision);
+    bool is_next = IsYes(vote);
+    if (!is_next && commits) {  // The holder may have taken the last seat.
+      contender_ = client_.Repeat(contender_);
+      is_next = IsYes(client_.StartPrepare(contender_));
+    } else if (!is_next) {
+      Prepare(&contender_);
+      is_next = true;
     }
-    client_.Apply(holder_, decision);
-    trial.Await([&] { return vote->result.has_value(); },
-                "a conflicting Prepare was never answered, even after the "
-                "other branch had ended");
-    const bool has_waited = client_.Wait(vote).kind == Vote::kYes;
-    const bool is_aborted = decision == Decision::kAbort;
-    if (is_aborted && !has_waited) Prepare(&contender_);
-    if (is_aborted || has_waited) client_.Apply(contender_, Decision::kCommit);
+    trial.Expect(!no.is_refusal || (no.obstacle == Vote::kNoObstacle &&
+                                    !(commits && is_next)),
+                 "a conflict got a refusal, although a retry would help");
+    if (is_next) CommitContender(decision);
     client_.ExpectDone(
-        has_waited && !is_aborted ? 2 : 1,
+        is_next && commits ? 2 : 1,
         "two conflicting branches; lock a row before reading it");
     return trial.Result();
   }
 
  private:
+  bool IsYes(const Pending<Vote>& vote) {
+    client_.trial().Await(
+        [&] { return vote->result.has_value(); },
+        "a conflicting Prepare was never answered, even after the "
+        "other branch had ended");
+    return client_.Wait(vote).kind == Vote::kYes;
+  }
+
+  // Meanwhile the first holder's decision arrives again, as after a crash.
+  void CommitContender(Decision of_holder) {
+    const Part second = std::exchange(contender_, holder_);
+    client_.Apply(holder_, of_holder);
+    const Pending<Vote> third =
+        Contend("a repeated Apply must not unlock the rows of a later branch");
+    client_.Apply(second, Decision::kCommit);
+    if (IsYes(third)) client_.Apply(contender_, Decision::kAbort);
+    client_.Apply(holder_, of_holder);
+  }
+
   void Prepare(Part* part) {
     client_.trial().Expect(client_.Request(part).kind == Vote::kYes,
                            "work from NewConflictingWorkPair() got no yes "

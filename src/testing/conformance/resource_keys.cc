@@ -29,11 +29,12 @@ struct Request {
   std::string result;
 };
 
-// Prepares new work under a new key, which is no valid text. Returns nullopt if
-// the resource has no keys.
+// Prepares new work under a new key, which has the largest size and is no valid
+// text. Returns nullopt if the resource has no keys.
 std::optional<Request> PrepareNewKey(ResourceClient& client) {
   Part part = client.NewPart();
   part.key = std::string("\0\xff'", 3) + UniqueId();
+  part.key.resize(RunOptions::kKeyBytesMax, 'k');
   Vote vote = client.Request(&part);
   if (internal::VoteCauseOf(vote.reason) == internal::VoteCause::kNoPrepareOnce)
     return std::nullopt;
@@ -72,6 +73,13 @@ Finding ARepeatedKeyGetsItsResult(ResourceSubject& subject) {
   const std::optional<Request> request = PrepareNewKey(client);
   if (!request) return Finding::NotChecked(Resource::kNoPrepareOnce);
   client.Apply(request->part, Decision::kCommit);
+  Part other = client.NewPart();
+  other.key = request->part.key;
+  other.key.back() = 'K';
+  client.trial().Expect(client.Request(&other).kind == Vote::kYes,
+                        "a new key got no yes vote; compare all 256 bytes of a "
+                        "key, and their case");
+  client.Apply(other, Decision::kAbort);
   ExpectRepeat(client, *request);
   return client.trial().Result();
 }
@@ -81,9 +89,12 @@ Finding APreparedKeyMustWait(ResourceSubject& subject) {
   std::optional<Request> request = PrepareNewKey(client);
   if (!request) return Finding::NotChecked(Resource::kNoPrepareOnce);
   ExpectWait(client, request->part);
-  client.Apply(request->part, Decision::kAbort);
+  const Part aborted = request->part;
+  client.Apply({aborted.id, ""}, Decision::kAbort);
   client.trial().Expect(client.Request(&request->part).kind == Vote::kYes,
                         "an aborted key did not get a yes vote");
+  client.Apply(aborted, Decision::kAbort);
+  ExpectWait(client, request->part);
   client.Commit({request->part});
   return client.trial().Result();
 }

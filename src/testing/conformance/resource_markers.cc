@@ -65,6 +65,9 @@ Finding AnAuditCountsTheCommits(ResourceSubject& subject) {
   if (!client.has_fence()) return Finding::NotChecked(kNoMarkers);
   client.Apply(client.Prepare(), Decision::kCommit);
   client.Apply(client.Prepare(), Decision::kAbort);
+  TxnId foreign = client.Unknown().id;
+  foreign.coordinator += '0';
+  client.Apply(client.PrepareAs(foreign), Decision::kCommit);
   const AuditResult match = client.Audit(/*commits=*/1);
   client.trial().Expect(
       match.is_conclusive && match.finding.empty(),

@@ -121,25 +121,24 @@ Finding CallsMayOverlapOnAnyThread(ResourceSubject& subject) {
 
 Finding ListsWhatIsPrepared(ResourceSubject& subject) {
   ResourceClient client(&subject);
-  const Part a = client.Prepare();
-  const Part b = client.Prepare();
-  client.ExpectPrepared({a, b});
-  client.Apply(a, Decision::kCommit);
-  client.ExpectPrepared({b});
-  client.Apply(b, Decision::kAbort);
+  for (std::vector<Part> parts = client.PrepareAlike(); !parts.empty();
+       parts.erase(parts.begin())) {
+    client.ExpectPrepared(parts);
+    client.Apply(parts[0],
+                 parts.size() % 2 == 0 ? Decision::kAbort : Decision::kCommit);
+  }
   client.ExpectPrepared({});
   return client.trial().Result();
 }
 
 Finding AYesOutlivesARestart(ResourceSubject& subject) {
   ResourceClient client(&subject);
-  const Part a = client.Prepare();
-  const Part b = client.Prepare();
+  std::vector<Part> parts = client.PrepareAlike();
   if (!client.Restart()) return internal::NeedsHook("Restart()");
-  client.ExpectPrepared({a, b});
-  client.Apply(a, Decision::kCommit);
-  client.Apply(b, Decision::kAbort);
-  client.ExpectDone(1, "committing a transaction prepared before a restart");
+  client.ExpectPrepared(parts);
+  client.Apply({parts.back().id, ""}, Decision::kAbort);
+  parts.pop_back();
+  client.Commit(parts);
   return client.trial().Result();
 }
 
@@ -179,24 +178,24 @@ Finding AnAbortGivesBackWhatWasReserved(ResourceSubject& subject) {
   ResourceClient client(&subject);
   for (int i = 0; i <= ResourceSubject::kRoom; ++i) {
     client.Apply(client.Prepare(), Decision::kAbort);
+    client.Apply({client.Prepare().id, ""}, Decision::kAbort);
   }
   return client.trial().Result();
 }
 
 Finding AppliedAgainChangesNothing(ResourceSubject& subject) {
   ResourceClient client(&subject);
-  for (const Decision decision : {Decision::kCommit, Decision::kAbort}) {
-    const Part part = client.Prepare();
-    client.Apply(part, decision);
-    client.Apply(part, decision);
-    client.ExpectDone(1, "one commit that was applied twice");
-  }
+  const Part parts[] = {client.Prepare(), client.Prepare(), client.Prepare()};
+  for (const int i : {0, 0, 1, 1, 2, 0, 1})
+    client.Apply(parts[i], i == 1 ? Decision::kAbort : Decision::kCommit);
+  client.ExpectDone(2, "two commits that were applied again");
   return client.trial().Result();
 }
 
 Finding AnUnknownIdMayBeAborted(ResourceSubject& subject) {
   ResourceClient client(&subject);
   client.Apply(client.Unknown(), Decision::kAbort);
+  client.Apply(client.NewPart(), Decision::kAbort);
   client.ExpectDone(0, "an abort of an unknown id");
   return client.trial().Result();
 }
@@ -223,8 +222,9 @@ Finding AnAbortOutlivesARestart(ResourceSubject& subject) {
 Finding AFenceOnlyMovesForward(ResourceSubject& subject) {
   ResourceClient client(&subject);
   if (!client.has_fence()) return Finding::NotChecked(kNoFence);
-  client.FenceNextEpoch();
-  for (const Epoch old : {client.epoch(), client.epoch() - 1}) {
+  // An epoch may be a fencing token. As text or in 32 bits, 9 would be larger.
+  client.FenceNextEpoch(/*step=*/Epoch{1} << 40);
+  for (const Epoch old : {client.epoch(), client.epoch() - 1, Epoch{9}}) {
     client.ExpectDeposed([&] { return client.Fence(old); }, "Fence");
   }
   return client.trial().Result();

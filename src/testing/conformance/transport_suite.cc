@@ -155,6 +155,7 @@ Finding SendToNobodyIsHarmless(TransportSubject& subject) {
   TransportHarness harness(&subject, {"b"});
   harness.Send({"a", "nobody", "1"});
   harness.Send({"nobody", "no one", ""});
+  harness.Send({"a", "b2", "1"});
   harness.Deliver({"a", "b", "2"});
   harness.WithInbox([&](Inbox& inbox) {
     harness.trial().Expect(
@@ -166,13 +167,15 @@ Finding SendToNobodyIsHarmless(TransportSubject& subject) {
 
 Finding NeverAltersAnEnvelope(TransportSubject& subject) {
   TransportHarness harness(&subject, {"b"});
-  std::string all_bytes;
-  for (int i = 0; i < 256; ++i) all_bytes.push_back(static_cast<char>(i));
+  const std::string all_bytes = internal::VariedBytes(256);
   const std::vector<std::string> payloads = {
       "", std::string(1, '\0'), "\r\n", all_bytes,
-      std::string(subject.payload_max(), 'x')};
+      internal::VariedBytes(subject.payload_max())};
   for (const std::string& payload : payloads) {
     harness.Deliver({"a", "b", payload});
+    harness.trial().Expect(
+        subject.transport()->CheckRoute("a", "b", payload.size()).ok(),
+        "CheckRoute refused an envelope that Send delivers");
   }
   harness.WithInbox([&](Inbox& inbox) {
     for (const Envelope& got : inbox.by_role["b"]) {

@@ -11,6 +11,7 @@
 #ifndef TRIVET_SRC_TESTING_CONFORMANCE_TRIAL_H_
 #define TRIVET_SRC_TESTING_CONFORMANCE_TRIAL_H_
 
+#include <cstddef>
 #include <memory>
 #include <optional>
 #include <string>
@@ -33,6 +34,13 @@ struct TrialCall {
   std::optional<T> result;
   int completions = 0;
 };
+
+// Returns bytes of every value, in which a moved or repeated block shows.
+inline std::string VariedBytes(size_t size) {
+  std::string bytes(size, '\0');
+  for (size_t i = 0; i < size; ++i) bytes[i] = static_cast<char>(i % 257);
+  return bytes;
+}
 
 inline testing::Finding NeedsHook(const std::string& hook) {
   return testing::Finding::NotChecked("to test this, implement " + hook +

@@ -115,7 +115,7 @@ Finding AWriteIsReadByWhoeverAsksAfterIt(VersionedStoreSubject& subject) {
   Client client(&subject);
   uint64_t version = 0;
   for (int i = 0; i < 20; ++i) {
-    const std::string value = "value " + std::to_string(i);
+    const std::string value = i % 5 == 4 ? "" : "value " + std::to_string(i);
     version = client.Write("a", version, value);
     client.ExpectHolds("a", value, version);
   }
@@ -203,8 +203,9 @@ Finding VersionsIncrease(VersionedStoreSubject& subject) {
   Client client(&subject);
   uint64_t version = 0;
   for (int i = 0; i < 100; ++i) {
-    // Writing an earlier value or an empty one must also increase the version.
-    const uint64_t next = client.Write("a", version, i % 2 == 0 ? "" : "x");
+    // The same value, an earlier one or an empty one must also increase the
+    // version.
+    const uint64_t next = client.Write("a", version, i % 4 < 2 ? "" : "x");
     client.trial().Expect(next > version, "a version did not increase");
     version = next;
   }
@@ -234,8 +235,8 @@ Finding WritesAtTheExpectedVersionOnly(VersionedStoreSubject& subject) {
   client.ExpectRefused(client.Set("a", 1, "x").status());
   const uint64_t first = client.Write("a", 0, "one");
   const uint64_t second = client.Write("a", first, "two");
-  for (const uint64_t other :
-       {uint64_t{0}, first, second + 1, second + 1000, UINT64_MAX}) {
+  for (const uint64_t other : {uint64_t{0}, first, second + 1,
+                               second + (uint64_t{1} << 32), UINT64_MAX}) {
     client.ExpectRefused(client.Set("a", other, "x").status());
   }
   client.Write("a", second, "three");
@@ -266,10 +267,10 @@ Finding RegistersAreIndependent(VersionedStoreSubject& subject) {
 
 Finding KeysAndValuesAreAnyBytes(VersionedStoreSubject& subject) {
   Client client(&subject);
-  std::string all_bytes;
-  for (int i = 0; i < 256; ++i) all_bytes.push_back(static_cast<char>(i));
+  const std::string all_bytes = internal::VariedBytes(256);
   const std::vector<std::string> keys = {"a",
                                          "A",
+                                         "a ",
                                          std::string(1, '\0'),
                                          std::string("a\0", 2),
                                          "a/b",
@@ -301,7 +302,14 @@ Finding EveryCallIsAnsweredOnce(VersionedStoreSubject& subject) {
   }
   for (const auto& read : reads) client.Wait(read).status().IgnoreError();
   for (const auto& write : writes) client.Wait(write).status().IgnoreError();
-  client.Get("a");
+  // This deadlocks if the store holds a mutex while it calls `done`.
+  const auto last = std::make_shared<Call<VersionedValue>>();
+  VersionedStore* const store = subject.store();
+  store->Get("b", [store, done = client.trial().CallbackOf(last)](const auto&) {
+    store->CompareAndSet("b", 0, "x",
+                         [store, done](const auto&) { store->Get("b", done); });
+  });
+  client.Wait(last).status().IgnoreError();
   client.trial().pace().Pass(absl::Milliseconds(5));
   client.trial().pace().Update([&] {
     const auto once = [](const auto& call) { return call->completions == 1; };

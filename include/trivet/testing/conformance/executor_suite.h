@@ -18,8 +18,13 @@
 //   Threads   EveryMethodMayBeCalledInsideATask,
 //             EveryMethodMayBeCalledFromAnyThread (real time only)
 //
-// The suite cannot test that the clock advances while the machine is suspended,
-// or that threads outside the executor can safely block when MayBlock is true.
+// The suite cannot check:
+//   * That the clock advances while the machine is suspended, and that
+//   ClockName
+//     changes with each boot.
+//   * How late a task or a timer runs, within Pace::patience().
+//   * That a thread can block when MayBlock is true, and KeepRunning.
+//   * Every data race or lost wake-up. Also run it under ThreadSanitizer.
 
 #ifndef TRIVET_TESTING_CONFORMANCE_EXECUTOR_SUITE_H_
 #define TRIVET_TESTING_CONFORMANCE_EXECUTOR_SUITE_H_

@@ -30,8 +30,15 @@
 //   FindHeld     FindsEachHeldSlot             (if the method is implemented)
 //   ReadClock    TellsTheTime                  (if the method is implemented)
 //
-// The suite cannot test that a backend has no timers or retries of its own, nor
-// can it test the state of a lock after an error.
+// The suite cannot check:
+//   * The answers while the store fails, such as an error that is reported as a
+//     refusal, and that the backend has no timers or retries of its own.
+//   * That a lease outlives a restart, a power cut or a failover of the store.
+//   * That Renew and Release compare the lease id in the same step as they
+//   write.
+//   * Whose clock ends a lease, and what a jump of that clock does.
+//   * Calls from several threads at once, AcquireWithIntent, Progress,
+//     SafetyWarnings, and the limit of ListHeld.
 
 #ifndef TRIVET_TESTING_CONFORMANCE_LOCK_BACKEND_SUITE_H_
 #define TRIVET_TESTING_CONFORMANCE_LOCK_BACKEND_SUITE_H_

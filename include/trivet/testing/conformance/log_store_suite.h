@@ -29,11 +29,12 @@
 // it needs Stop(kPowerLoss). If your class lacks that support, the promise is
 // not checked.
 //
-// The suite cannot test that appends are never retried, that checksums detect
-// corruption (kDataLoss), or how the store handles other failures. Trim is only
-// a hint, so the suite does not require the store to discard any record. The
-// suite simulates a power cut only after Trim has returned, so it cannot
-// interrupt the work that the store does inside Trim.
+// The suite cannot check:
+//   * That appends are never retried, and failures other than FailNextAppend's.
+//   * That checksums detect damage, unless your Stop leaves a torn record.
+//   * That Trim frees any space, and a power cut inside Trim or Claim.
+//   * Two claims at the same moment, and that Claim needs no event loop.
+//   * IsShared, and AppendWithNextSync under an old epoch.
 
 #ifndef TRIVET_TESTING_CONFORMANCE_LOG_STORE_SUITE_H_
 #define TRIVET_TESTING_CONFORMANCE_LOG_STORE_SUITE_H_

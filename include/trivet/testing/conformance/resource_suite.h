@@ -36,8 +36,18 @@
 // again after each Restart, as a Participant does when it opens.
 //
 // A resource may vote no at any time, and Apply may fail temporarily, so the
-// suite repeats such calls for up to Pace::patience(). The suite cannot test
-// that calls never block.
+// suite repeats such calls for up to Pace::patience().
+//
+// The suite cannot check:
+//   * That calls never block, and that a wait for a row has a limit.
+//   * A crash or a Fence in the middle of a call. So it misses a key, a marker
+//     or a check of the epoch that is not atomic with the change.
+//   * The votes and errors while your store fails, and how long keys are kept.
+//   * Work other than that of your hooks, such as large or read-only work, rows
+//     that are only read, and whether results and refusals are right.
+//   * That a repeated abort frees its unit of capacity only once.
+//   * A second PrepareOnce for one id, `waivers`, a stored finding of Audit,
+//     Identity::place, JoinDatabases and InterruptAbortedBranch.
 
 #ifndef TRIVET_TESTING_CONFORMANCE_RESOURCE_SUITE_H_
 #define TRIVET_TESTING_CONFORMANCE_RESOURCE_SUITE_H_

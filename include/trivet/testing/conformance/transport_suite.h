@@ -26,8 +26,13 @@
 // transport must deliver a payload of kPayloadMax bytes, unless your class
 // overrides payload_max() with a lower limit.
 //
-// A data race in Send shows only by chance. Also run the suite under
-// ThreadSanitizer.
+// The suite cannot check:
+//   * That delivery resumes after a lost connection or a restart of the peer,
+//     and that it follows a role to a standby.
+//   * That queues have a limit, CheckRoute for a peer that is down, and
+//   Diagnose.
+//   * The names of your own roles.
+//   * Every data race in Send. Also run it under ThreadSanitizer.
 
 #ifndef TRIVET_TESTING_CONFORMANCE_TRANSPORT_SUITE_H_
 #define TRIVET_TESTING_CONFORMANCE_TRANSPORT_SUITE_H_

@@ -22,9 +22,14 @@
 //   Each key        RegistersAreIndependent, KeysAndValuesAreAnyBytes
 //   Done            EveryCallIsAnsweredOnce
 //
-// The suite does not test the state of a register (one key of the store) after
-// a call has failed with an error other than kAborted, because the contract
-// leaves that state unknown.
+// The suite cannot check:
+//   * The answers while the store fails, such as an error that is reported as
+//     kAborted or as version 0.
+//   * That Get returns a value only once it is durable, and a replica that lags
+//     only under load or after a failover.
+//   * The version of a key that an operator has deleted, and the age after a
+//     jump of the store's clock.
+//   * Values above 768 bytes, several threads on one client, and CheckMedium.
 
 #ifndef TRIVET_TESTING_CONFORMANCE_VERSIONED_STORE_SUITE_H_
 #define TRIVET_TESTING_CONFORMANCE_VERSIONED_STORE_SUITE_H_
