@@ -59,6 +59,7 @@ nav:
       - transactions/front-ends.md
       - transactions/follow-a-request.md
       - transactions/own-server.md
+      - transactions/change-the-nodes.md
       - transactions/own-resource.md
   - Shards:
       - shards/build-a-service.md

@@ -2,7 +2,7 @@
 cmake_minimum_required(VERSION 3.22)
 project(own_server LANGUAGES CXX)
 
-find_package(trivet 0.9 CONFIG REQUIRED COMPONENTS embed ring)
+find_package(trivet 0.10 CONFIG REQUIRED COMPONENTS embed ring)
 find_library(UV_LIBRARY uv REQUIRED)            # Debian: libuv1-dev
 find_library(ROCKSDB_LIBRARY rocksdb REQUIRED)  # Debian: librocksdb-dev
 

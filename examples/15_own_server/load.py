@@ -1,6 +1,9 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""Starts three nodes, moves money, kills nodes, and audits every balance."""
+"""Starts three nodes, moves money, kills nodes, and audits every balance.
+
+With --resize, it also goes to five nodes, and then to four.
+"""
 
 import argparse
 import asyncio
@@ -11,7 +14,7 @@ import sys
 import tempfile
 import time
 
-NODES = "abc"
+NODES = "abcde"
 Link = tuple[asyncio.StreamReader, asyncio.StreamWriter]
 
 
@@ -20,7 +23,8 @@ class Cluster:
         self.program, self.folder = program, folder
         self.reserved: list[socket.socket] = []
         self.ports = {node: self.free_port() for node in NODES}
-        self.peers = [f"{node}={self.free_port()}" for node in NODES]
+        self.peer_ports = {node: self.free_port() for node in NODES}
+        self.members = ["a", "b", "c"]  # "+d" joins, and "-d" leaves.
         self.running: dict[str, subprocess.Popen[bytes]] = {}
         self.idle: dict[str, list[Link]] = {node: [] for node in NODES}
 
@@ -34,15 +38,21 @@ class Cluster:
     def start(self, node: str) -> None:
         self.running[node] = subprocess.Popen(
             [self.program, node, f"{self.folder}/{node}",
-             str(self.ports[node]), *self.peers])
+             str(self.ports[node]),
+             *(f"{one}={self.peer_ports[one[-1]]}" for one in self.members)])
 
     def kill(self, node: str) -> None:
         self.running[node].kill()
         self.running.pop(node).wait()
 
-    def stop(self, node: str) -> None:
-        self.running[node].terminate()
-        require(self.running[node].wait(60) == 0, f"{node} failed to stop")
+    async def stop(self, node: str) -> None:
+        """Tries again until the node leaves no transaction unfinished."""
+        while True:
+            await self.call("status", node)
+            self.running[node].terminate()
+            if self.running[node].wait(60) == 0:
+                break
+            self.start(node)
         del self.running[node]
 
     async def ask(self, node: str, line: str) -> str:
@@ -60,10 +70,12 @@ class Cluster:
         idle.append((reader, writer))
         return answer.decode().strip()
 
-    async def call(self, line: str, nodes: str = NODES) -> str:
+    async def call(self, line: str, nodes: str = "") -> str:
         """Repeats a request on any of `nodes` until its answer is final."""
         while True:
-            answer = await self.ask(random.choice(nodes), line)
+            staying = [one[-1] for one in self.members if "-" not in one]
+            node = random.choice(nodes or staying)
+            answer = await self.ask(node, line)
             if answer.startswith("MOVED"):
                 answer = await self.ask(answer.split()[1], line)
             if answer.startswith(("OK", "NOT_FOUND", "FAILED_PRECONDITION")):
@@ -75,7 +87,24 @@ class Cluster:
 
     async def syncs(self) -> list[int]:
         return [int((await self.call("status", node)).split()[-1])
-                for node in NODES]
+                for node in sorted(self.running)]
+
+    async def deploy(self, members: str, retire: str = "") -> None:
+        """Restarts one node after another, with new arguments."""
+        self.members = members.split()
+        for node in (member[-1] for member in self.members):
+            if node in self.running:
+                await self.stop(node)
+            if retire:
+                subprocess.run([self.program, node, f"{self.folder}/{node}",
+                                "retire", retire], check=True)
+            self.start(node)
+            await self.call("status", node)
+
+    async def hand_over(self) -> None:
+        for answer in await asyncio.gather(
+                *(self.call("hand-over", node) for node in self.running)):
+            require(answer == "OK", answer)
 
 
 def require(holds: bool, otherwise: str) -> None:
@@ -89,6 +118,8 @@ class Bank:
         self.balances = [1000] * accounts
         self.requests = self.commits = 0
         self.is_open = True
+        self.answers: dict[str, str] = {}
+        self.running: set[str] = set()
 
     async def create(self, accounts: range) -> None:
         for i in accounts:
@@ -101,13 +132,16 @@ class Bank:
             amount = random.randint(1, 20)
             line = (f"move {self.requests} account{payer} account{payee} "
                     f"{amount}")
-            if await self.cluster.call(line) != "OK":
-                continue
-            self.balances[payer] -= amount
-            self.balances[payee] += amount
-            self.commits += 1
-            if repeats and self.commits % 5 == 0:  # As after a lost answer.
-                await self.cluster.call(line)
+            self.running.add(line)
+            answer = await self.cluster.call(line)
+            if answer.startswith("OK"):
+                self.answers[line] = answer
+                self.balances[payer] -= amount
+                self.balances[payee] += amount
+                self.commits += 1
+                if repeats and self.commits % 5 == 0:
+                    await self.cluster.call(line)
+            self.running.remove(line)
 
     async def await_commits(self, count: int) -> None:
         goal = self.commits + count
@@ -122,6 +156,40 @@ class Bank:
         await self.await_commits(commits // (kills + 1))
         self.is_open = False
 
+    async def change(self, members: str) -> None:
+        """Follows the manual's steps, and kills nodes during the hand-over."""
+        self.answers.clear()
+        await self.await_commits(30)
+        await self.cluster.deploy(members)
+        moving = asyncio.create_task(self.cluster.hand_over())
+        for node in "ad":
+            await self.await_commits(5)
+            self.cluster.kill(node)
+            self.cluster.start(node)
+        await moving
+        earlier = set(self.running)
+        lines = list(self.answers)
+        await asyncio.gather(*map(self.repeat, lines[:30] + lines[-60:]))
+        while earlier & self.running:
+            await asyncio.sleep(0.01)
+        await self.cluster.deploy(members.replace("+", "").replace("-", "+-"))
+
+    async def repeat(self, line: str) -> None:
+        answer = await self.cluster.call(line)
+        require(answer == self.answers[line],
+                f"wrong repeat: {line} got {answer}, not {self.answers[line]}")
+
+    async def resize(self) -> None:
+        await self.change("a b c +d +e")
+        await self.change("a b c -d e")
+        await self.cluster.stop("d")
+        await self.cluster.deploy("a b c e", retire="d")
+        await self.cluster.stop("e")  # Its store moves to another address.
+        self.cluster.peer_ports["e"] = self.cluster.free_port()
+        await self.cluster.deploy("e a b c")
+        await self.await_commits(30)
+        self.is_open = False
+
     async def audit(self) -> None:
         for i, balance in enumerate(self.balances):
             answer = await self.cluster.call(f"get account{i}")
@@ -132,9 +200,9 @@ class Bank:
 async def check_job(cluster: Cluster) -> None:
     """The job goes on without a node, unless that has the job's own row."""
     await cluster.syncs()
-    spare = [node for node in NODES
+    spare = [node for node in cluster.running
              if (await cluster.ask(node, "get jobs")).startswith("MOVED")]
-    cluster.stop(spare[0])
+    await cluster.stop(spare[0])
     seen: set[str] = set()
     while len(seen) < 3:
         seen.add(await cluster.call("get jobs"))
@@ -143,25 +211,27 @@ async def check_job(cluster: Cluster) -> None:
 
 
 async def run(cluster: Cluster, args: argparse.Namespace) -> None:
-    for node in NODES:
+    for node in cluster.members:
         cluster.start(node)
     bank = Bank(cluster, args.accounts)
     await asyncio.gather(
         *(bank.create(range(i, args.accounts, 32)) for i in range(32)))
     before = await cluster.syncs()
+    has_faults = args.resize or args.kills > 0
     began = time.monotonic()
     await asyncio.gather(
-        bank.disturb(args.kills, args.commits),
-        *(bank.pay(args.kills > 0) for _ in range(args.clients)))
+        bank.resize() if args.resize
+        else bank.disturb(args.kills, args.commits),
+        *(bank.pay(has_faults) for _ in range(args.clients)))
     rate = bank.commits / (time.monotonic() - began)
-    print(f"{bank.commits} commits, {args.kills} kills, {rate:.0f} a second")
-    if args.kills == 0:
+    print(f"{bank.commits} commits, {rate:.0f} a second")
+    if not has_faults:
         print("syncs per commit on each node:",
               *(f"{(new - old) / bank.commits:.2f}"
                 for old, new in zip(before, await cluster.syncs())))
     await bank.audit()
     print(f"all {args.accounts} balances are right")
-    if args.kills > 0:
+    if has_faults:
         await check_job(cluster)
 
 
@@ -172,6 +242,7 @@ def main() -> None:
                           ("commits", 20000), ("timeout", 300)):
         parser.add_argument(f"--{name}", type=int, default=default,
                             help=f"default: {default}")
+    parser.add_argument("--resize", action="store_true")
     args = parser.parse_args()
     with tempfile.TemporaryDirectory(dir=".") as folder:
         cluster = Cluster(args.program, folder)

@@ -12,7 +12,6 @@
 #include <cstddef>
 #include <cstdint>
 #include <iostream>
-#include <map>
 #include <memory>
 #include <optional>
 #include <sstream>
@@ -24,11 +23,17 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
+#include "absl/strings/string_view.h"
+#include "absl/strings/strip.h"
 #include "absl/time/clock.h"
 #include "absl/time/time.h"
 #include "glue.h"
+#include "hand_over.h"
 #include "network.h"
+#include "owners.h"
+#include "routing.h"
 #include "trivet/embed.h"
 #include "trivet/host/executor.h"
 #include "trivet/ring.h"
@@ -38,12 +43,15 @@ namespace {
 using ::trivet::embed::Host;
 using ::trivet::embed::Rows;
 
-constexpr absl::Duration kTimeout = absl::Seconds(10);
-
-// A branch is a list of "KEY = VALUE" and "KEY + NUMBER".
-absl::StatusOr<std::string> RunBranch(Rows& rows, const std::string& work) {
+// A branch is a list of "KEY = VALUE" and "KEY + NUMBER". Its result has the
+// new values.
+absl::StatusOr<std::string> RunBranch(const Owners& owners, Rows& rows,
+                                      const std::string& work) {
+  if (work[0] == '\0') return RunMove(owners, rows, work);
+  std::string result;
   std::istringstream words(work);
   for (std::string key, verb, value; words >> key >> verb >> value;) {
+    if (absl::Status served = owners.Check(key); !served.ok()) return served;
     if (verb == "+") {
       int64_t sum = 0;
       if (!absl::SimpleAtoi(rows.Get(key).value_or("0"), &sum) ||
@@ -53,15 +61,18 @@ absl::StatusOr<std::string> RunBranch(Rows& rows, const std::string& work) {
       value = std::to_string(sum);
     }
     rows.Put(key, value);
+    absl::StrAppend(&result, " ", key, "=", value);
   }
-  return "";
+  return result;
 }
 
 class Server {
  public:
-  Server(std::string name, const trivet::HashRing& ring,
-         std::unique_ptr<Host> host)
-      : name_(std::move(name)), ring_(ring), host_(std::move(host)) {}
+  Server(std::unique_ptr<Host> host, RocksStore* store, Owners* owners)
+      : owners_(owners),
+        routing_(host.get(), owners),
+        hand_over_(host.get(), store, owners, &routing_),
+        host_(std::move(host)) {}
 
   void Serve(const Connection::Ptr& client, const std::string& line) {
     std::vector<std::string> words =
@@ -70,10 +81,14 @@ class Server {
       return words.size() == size && words[0] == verb;
     };
     const auto reply = [client](const Host::Results& results) {
-      client->Write(results.status().ToString());
+      client->Write(results.ok() ? "OK" + absl::StrJoin(*results, "")
+                                 : results.status().ToString());
     };
     int64_t amount = 0;
-    if (is("get", 2)) {
+    if (line.find_first_of("\0\xFF", 0, 2) != std::string::npos) {
+      client->Write(
+          "INVALID_ARGUMENT: the line has the byte 0 or 255; send UTF-8 text");
+    } else if (is("get", 2)) {
       Get(client, words[1]);
     } else if (is("set", 4)) {
       Change(words[1], {{words[2], "= " + words[3]}}, reply);
@@ -83,6 +98,10 @@ class Server {
              {{words[2], absl::StrCat("+ ", -amount)},
               {words[3], absl::StrCat("+ ", amount)}},
              reply);
+    } else if (is("hand-over", 1)) {
+      hand_over_.Run([client](const absl::Status& moved) {
+        client->Write(moved.ToString());
+      });
     } else if (is("status", 1)) {
       const trivet::embed::HostStatus status = host_->Status();
       client->Write(
@@ -90,13 +109,12 @@ class Server {
     } else {
       client->Write(
           "INVALID_ARGUMENT: use get KEY, set ID KEY VALUE, move ID FROM TO "
-          "AMOUNT, or status");
+          "AMOUNT, hand-over, or status");
     }
   }
 
   // The lock lets one node work at a time. The request key makes each second
-  // count at most once, even if a holder is paused beyond its lease. That needs
-  // all holders to send the branch to the same node, the owner of "jobs".
+  // count at most once, even if a holder is paused beyond its lease.
   // [job]
   void RunJobEverySecond() {
     trivet::Executor* const loop = host_->executor();
@@ -108,53 +126,67 @@ class Server {
           // The callback owns the lease, and so releases it.
           Change(absl::StrCat("job ", absl::ToUnixSeconds(absl::Now())),
                  {{"jobs", "+ 1"}},
-                 [held = *std::move(lease)](const Host::Results&) {});
+                 [held = std::make_shared<trivet::Lease>(*std::move(lease))](
+                     const Host::Results&) {});
         });
   }
   // [/job]
 
   void Stop() {
-    host_->StopAsync(absl::Seconds(5), [](const absl::Status& status) {
-      if (!status.ok()) std::cerr << status << "\n";
+    host_->StopAsync(absl::Seconds(5), [this](const absl::Status& status) {
+      stopped_ = status;
       uv_stop(uv_default_loop());
     });
   }
 
+  const absl::Status& stopped() const { return stopped_; }
+
  private:
-  std::string OwnerOf(const std::string& key) const {
-    return ring_.Lookup(key).id;
-  }
-
   void Get(const Connection::Ptr& client, const std::string& key) {
-    if (OwnerOf(key) != name_) return client->Write("MOVED " + OwnerOf(key));
-    host_->TransactAsync(
-        [row = key](Rows& rows) -> std::string {
-          const std::optional<std::string> value = rows.Get(row);
-          return value ? "OK " + *value : "NOT_FOUND";
-        },
-        kTimeout,
-        [client](const absl::StatusOr<std::string>& line) {
-          client->Write(line.value_or(line.status().ToString()));
-        });
+    routing_.Move(key, [=](const absl::Status& moved) {
+      if (!moved.ok() && moved.code() != kWrongNode)
+        return client->Write(moved.ToString());
+      const std::string owner =
+          moved.ok() ? owners_->New(key) : owners_->Old(key);
+      if (owner != owners_->self()) return client->Write("MOVED " + owner);
+      host_->TransactAsync(
+          [=](Rows& rows) -> std::string {
+            if (!owners_->Check(key).ok()) return "MOVED " + owners_->New(key);
+            const std::optional<std::string> value = rows.Get(key);
+            return value ? "OK " + *value : "NOT_FOUND";
+          },
+          kTimeout,
+          [client](const absl::StatusOr<std::string>& line) {
+            client->Write(line.value_or(line.status().ToString()));
+          });
+    });
   }
 
-  // Each node gets one branch, with the changes of all of its keys.
-  void Change(const std::string& id,
-              const std::vector<std::pair<std::string, std::string>>& changes,
-              Host::Done<Host::Results> done) {
-    std::map<std::string, std::string> works;
-    for (const auto& [key, change] : changes)
-      absl::StrAppend(&works[OwnerOf(key)], key, " ", change, " ");
-    std::vector<trivet::Branch> branches;
-    branches.reserve(works.size());
-    for (const auto& [node, work] : works) branches.push_back({node, work});
-    host_->RunOnceAsync(id, std::move(branches), kTimeout, std::move(done));
+  void Change(const std::string& id, Routing::Changes changes,
+              const Routing::Done& done) {
+    for (auto& [key, change] : changes)
+      change = absl::StrCat(key, " ", change, " ");
+    routing_.Run(id, changes, done);
   }
 
-  const std::string name_;
-  const trivet::HashRing ring_;
+  const Owners* const owners_;
+  Routing routing_;
+  HandOver hand_over_;
+  absl::Status stopped_;
   const std::unique_ptr<Host> host_;
 };
+
+// [retire]
+absl::Status Retire(trivet::embed::KeyValueStore* store,
+                    const std::string& self, const std::string& gone) {
+  const auto host = trivet::embed::StoppedHost::Open(store, self);
+  if (!host.ok()) return host.status();
+  absl::Status status;
+  while (status.ok())  // Until nothing is left to do.
+    status = trivet::RetireParticipant((*host)->roles(), gone).status();
+  return absl::IsNotFound(status) ? absl::OkStatus() : status;
+}
+// [/retire]
 
 int Fail(const std::string& why) {
   std::cerr << why << "\n";
@@ -165,46 +197,82 @@ bool ParsePort(const std::string& text, int* port) {
   return absl::SimpleAtoi(text, port) && *port > 0 && *port < 65536;
 }
 
+struct Arguments {
+  bool Parse(int argc, char** argv) {
+    if (argc < 5) return false;
+    if (std::string(argv[3]) == "retire") return argc == 5;
+    for (int i = 4; i < argc; ++i) {
+      absl::string_view word = argv[i];
+      const bool joins = absl::ConsumePrefix(&word, "+");
+      const bool leaves = absl::ConsumePrefix(&word, "-");
+      const std::pair<std::string, std::string> node =
+          absl::StrSplit(word, '=');
+      if (!ParsePort(node.second, &peers.ports[node.first])) return false;
+      if (node.first == argv[1]) stays = !leaves;
+      if (!joins) members.Add(node.first);
+      if (!leaves) next_members.Add(node.first);
+    }
+    return ParsePort(argv[3], &port) && peers.ports.count(argv[1]) > 0;
+  }
+
+  int port = 0;  // 0 for `retire`.
+  bool stays = true;
+  Peers peers;
+  trivet::HashRing::Builder members;
+  trivet::HashRing::Builder next_members;
+};
+
 }  // namespace
 
 int main(int argc, char** argv) {
-  trivet::embed::HostOptions options;
-  trivet::HashRing::Builder members;
-  Peers peers;
-  int port = 0;
-  bool is_valid = argc > 4 && ParsePort(argv[3], &port);
-  for (int i = 4; i < argc && is_valid; ++i) {
-    const std::pair<std::string, std::string> node =
-        absl::StrSplit(argv[i], '=');
-    is_valid = ParsePort(node.second, &peers.ports[node.first]);
-    members.Add(node.first);
-    options.lock_nodes.push_back(node.first);
+  Arguments given;
+  if (!given.Parse(argc, argv)) {
+    return Fail(
+        "usage: kv_server NAME FOLDER CLIENT_PORT [+|-]NAME=PEER_PORT...\n"
+        "       kv_server NAME FOLDER retire OTHER_NAME");
   }
-  if (!is_valid || peers.ports.count(argv[1]) == 0)
-    return Fail("usage: kv_server NAME FOLDER CLIENT_PORT NAME=PEER_PORT...");
-  options.name = argv[1];
-  options.work = RunBranch;
-  options.locks.lease.ttl = absl::Seconds(3);
-  const auto ring = members.Build();
-  if (!ring.ok()) return Fail(ring.status().ToString());
-
   rocksdb::Options rocks;
-  rocks.create_if_missing = true;
+  rocks.create_if_missing = given.port != 0;
   rocksdb::DB* opened = nullptr;
   const rocksdb::Status status = rocksdb::DB::Open(rocks, argv[2], &opened);
   if (!status.ok()) return Fail(status.ToString());
   const std::unique_ptr<rocksdb::DB> db(opened);
-
   RocksStore store(db.get());
+  if (given.port == 0) {
+    const absl::Status retired = Retire(&store, argv[1], argv[4]);
+    return retired.ok() ? 0 : Fail(retired.ToString());
+  }
+
+  trivet::embed::HostOptions options;
+  options.name = argv[1];
+  options.locks.lease.ttl = absl::Seconds(3);
+  options.lock_nodes = {"a", "b", "c"};  // They stay when the ring changes.
+  Peers& peers = given.peers;
+  for (const std::string& node : options.lock_nodes) {
+    if (peers.ports.count(node) == 0)
+      return Fail("node " + node + " stores locks; give its port too");
+  }
+  const auto ring = given.members.Build();
+  if (!ring.ok()) return Fail(ring.status().ToString());
+  const auto next = given.next_members.Build();
+  if (!next.ok()) return Fail(next.status().ToString());
+  Owners owners(options.name, *ring, *next);
+  const absl::Status loaded = owners.Load(&store);
+  if (!loaded.ok()) return Fail(loaded.ToString());
+  options.work = [&owners](Rows& rows, const std::string& work) {
+    return RunBranch(owners, rows, work);
+  };
+
   uv_async_t wake_up;
   auto host = OpenHost(options, &store, &peers, &wake_up);
   if (!host.ok()) return Fail(host.status().ToString());
-  Server server(options.name, *ring, *std::move(host));
+  Server server(*std::move(host), &store, &owners);
 
   Listener clients;
-  int error = clients.Listen(port, [&](const auto& client, const auto& line) {
-    server.Serve(client, line);
-  });
+  int error =
+      clients.Listen(given.port, [&](const auto& client, const auto& line) {
+        server.Serve(client, line);
+      });
   if (error == 0) error = peers.Listen(options.name);
   if (error != 0) return Fail(absl::StrCat("listen: ", uv_strerror(error)));
 
@@ -218,6 +286,7 @@ int main(int argc, char** argv) {
         static_cast<Server*>(handle->data)->Stop();
       },
       SIGTERM);
-  server.RunJobEverySecond();
+  if (given.stays) server.RunJobEverySecond();
   uv_run(uv_default_loop(), UV_RUN_DEFAULT);
+  return server.stopped().ok() ? 0 : Fail(server.stopped().ToString());
 }

@@ -7,6 +7,7 @@ trivet_library(
           edit.cc
           host.cc
           host_locks.cc
+          host_problems.cc
           host_stores.cc
           journal.cc
           local_transactions.cc

@@ -21,6 +21,7 @@
 #include "src/embed/edit.h"
 #include "src/embed/frame.h"
 #include "src/embed/host_locks.h"
+#include "src/embed/host_problems.h"
 #include "src/embed/host_stores.h"
 #include "src/embed/journal.h"
 #include "src/embed/local_transactions.h"
@@ -33,9 +34,9 @@
 #include "src/internal/invariant.h"
 #include "src/internal/plain_mutex.h"
 #include "src/internal/problem_log.h"
-#include "src/internal/runbooks.h"
 #include "src/txn/requests/requests.h"
 #include "src/txn/requests/results.h"
+#include "src/txn/status/role_problems.h"
 #include "trivet/embed/key_value_store.h"
 #include "trivet/embed/polled_executor.h"
 #include "trivet/embed/rows.h"
@@ -68,16 +69,6 @@ absl::Status CheckHostOptions(const HostOptions& options) {
   status.Update(options.coordinator.Validate());
   status.Update(options.participant.Validate());
   return status;
-}
-
-// The roles' own remedies and runbooks do not say where a Host's logs are.
-absl::Status WithHostRemedy(absl::Status status) {
-  if (!absl::IsDataLoss(status)) return status;
-  return absl::DataLossError(absl::StrCat(
-      "follow \"A lost or restored disk\" in the manual's "
-      "transactions/own-server.md, and repair with embed::StoppedHost, because "
-      "`trivet txn` cannot open a Host's store. The role reports: ",
-      internal::WithoutRunbook(std::string(status.message()))));
 }
 
 absl::Status HostStopping() {
@@ -127,7 +118,7 @@ class Host::Impl {
   bool Receive(Frame frame);
   void SweepLocks();
   void Watch();
-  absl::Status CheckLockLists() const;
+  HostProblems::Observation Observe() const;
   bool RunAnswer();
   void RunLastAnswers();
   void AwaitReleases(size_t stop, bool was_idle);
@@ -135,6 +126,7 @@ class Host::Impl {
   Journal& journal() const { return stores_->core->journal(); }
 
   // Each member uses only earlier ones, except in tasks of the executor.
+  std::unique_ptr<HostProblems> problems_;
   std::unique_ptr<PolledExecutor> executor_;
   internal::PlainMutex mu_;
   std::deque<Executor::Task> answers_ ABSL_GUARDED_BY(mu_);
@@ -158,9 +150,11 @@ absl::Status Host::Impl::Open(KeyValueStore* store, HostOptions options) {
       internal::WithDefaultLog(options.storage).event_log;
   for (const EventLog** own :
        {&options.coordinator.event_log, &options.participant.event_log,
-        &options.locks.event_log}) {
+        &options.locks.event_log, &options.storage.event_log}) {
     if (*own == nullptr) *own = log;
   }
+  problems_ =
+      std::make_unique<HostProblems>(&options, [this] { return Observe(); });
   coordinator_observer_.Replace(&options.coordinator.observer);
   participant_observer_.Replace(&options.participant.observer);
   auto executor = PolledExecutor::Create(options.wake);
@@ -239,11 +233,20 @@ void Host::Impl::Watch() {
   executor_->PostAt(executor_->Now() + internal::kProblemPoll, [this] {
     Watch();
     if (locks_.lists() != nullptr) locks_.lists()->AskAgain();
+    const absl::Status progress =
+        journal().CheckProgress(internal::kProblemPoll);
+    if (!progress.ok()) local_->EndOverdue(progress);
+    problems_->Update(executor_->Now(), internal::RoleAccess::Of(*coordinator_),
+                      internal::RoleAccess::Of(*participant_));
   });
 }
 
-absl::Status Host::Impl::CheckLockLists() const {
-  return locks_.lists() == nullptr ? absl::OkStatus() : locks_.lists()->Check();
+HostProblems::Observation Host::Impl::Observe() const {
+  HostProblems::Observation seen = {
+      journal().Health(), journal().CheckProgress(), {}};
+  seen.store.Update(journal().HealthOfReads());
+  if (locks_.lists() != nullptr) seen.lock_lists = locks_.lists()->Check();
+  return seen;
 }
 
 // The user's callbacks run while all members exist, so they may call the Host.
@@ -309,8 +312,12 @@ void Host::Impl::Run(RunOptions options, std::vector<Branch> branches,
   const absl::Status valid = internal::CheckSize(
       "trace", options.trace, 0, RunOptions::kTraceBytesMax - kStampDigits);
   if (!valid.ok()) return std::move(done)(valid);
-  requests_->RunDirectly(std::move(options), std::move(branches), timeout,
-                         std::move(done));
+  requests_->RunDirectly(
+      std::move(options), std::move(branches), timeout,
+      [reply = std::move(done)](absl::StatusOr<Outcome> outcome) mutable {
+        if (!outcome.ok()) outcome = WithHostRemedy(outcome.status());
+        std::move(reply)(std::move(outcome));
+      });
 }
 
 void Host::Impl::Transact(LocalWork work, absl::Duration timeout,
@@ -382,17 +389,18 @@ void Host::Impl::EndStop(size_t stop, absl::Status result) {
 absl::Status Host::Impl::Health() const {
   absl::Status health = participant_->Health();
   health.Update(coordinator_->Health());
-  health.Update(journal().Health());
-  health.Update(journal().HealthOfReads());
+  const HostProblems::Observation seen = Observe();
+  health.Update(seen.store);
+  health.Update(seen.progress);
   if (is_stopping_) health.Update(HostStopping());
-  health.Update(CheckLockLists());
+  health.Update(seen.lock_lists);
   return WithHostRemedy(std::move(health));
 }
 
 HostStatus Host::Impl::Status() const {
   return {Health(),
-          coordinator_->Status(),
-          participant_->Status(),
+          StatusForHost(internal::RoleAccess::Of(*coordinator_)),
+          StatusForHost(internal::RoleAccess::Of(*participant_)),
           coordinator_->Counters(),
           participant_->Counters(),
           journal().syncs()};

@@ -45,6 +45,8 @@ constexpr int kRoundsMax = 4;
 constexpr absl::Duration kRewriteMin = absl::Milliseconds(10);
 constexpr absl::Duration kRewriteMax = absl::Seconds(1);
 
+constexpr char kJobStep[] = "KeyValueStore::Get, Scan or your callback";
+
 thread_local const Journal* journal_of_this_thread = nullptr;
 
 }  // namespace
@@ -93,6 +95,21 @@ absl::Status Journal::Health() const {
 absl::Status Journal::HealthOfReads() const {
   const internal::PlainLock lock(&mu_);
   return health_of_reads_;
+}
+
+absl::Status Journal::CheckProgress(absl::Duration limit) const {
+  const internal::PlainLock lock(&mu_);
+  const absl::Duration age = internal::SystemNow() - step_began_;
+  if (step_ == nullptr || age < limit) return absl::OkStatus();
+  return absl::UnavailableError(absl::StrCat(
+      "a call of ", step_, " has not returned for ", absl::ToInt64Seconds(age),
+      "s, so the store's transactions and locks wait; check its disk"));
+}
+
+void Journal::BeginStep(const char* step) {
+  const internal::PlainLock lock(&mu_);
+  step_ = step;
+  step_began_ = internal::SystemNow();
 }
 
 Edit Journal::Begin(Patience patience) {
@@ -172,11 +189,16 @@ bool Journal::RunJobs(MonotonicTime wait_until) {
     const internal::PlainLock lock(&mu_);
     const absl::Duration left =
         std::min(wait_until - internal::SystemNow(), absl::Hours(1));
+    step_ = nullptr;
     if (jobs_.empty() && left > absl::ZeroDuration())
       lock.Wait(&posted_, absl::ToChronoNanoseconds(left));
     jobs.swap(jobs_);
   }
-  for (Job& job : jobs) std::exchange(job, nullptr)();
+  for (Job& job : jobs) {
+    BeginStep(kJobStep);
+    std::exchange(job, nullptr)();
+  }
+  BeginStep(kJobStep);
   after_jobs_at_ = after_jobs_();
   for (Reply& reply : std::exchange(early_, {}))
     std::move(reply)(absl::OkStatus());
@@ -189,9 +211,11 @@ void Journal::Sync() {
   overlay_.unwritten[clock] = Seal(ClockEntry{Time()}, clock);
   ++syncs_;
   const bool was_ok = error_.ok();
+  BeginStep("KeyValueStore::WriteAndSync");
   error_ = StoreError("WriteAndSync", internal::Guarded([this] {
                         return overlay_.store->WriteAndSync(overlay_.unwritten);
                       }));
+  BeginStep(kJobStep);
   owes_sync_ = false;
   if (error_.ok()) {
     overlay_.unwritten.clear();

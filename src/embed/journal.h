@@ -22,6 +22,7 @@
 #include "absl/base/thread_annotations.h"
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
+#include "absl/time/time.h"
 #include "src/embed/edit.h"
 #include "src/internal/plain_mutex.h"
 #include "src/internal/problem_log.h"
@@ -88,6 +89,8 @@ class Journal {
   absl::Status CheckMayBlock() const;
   absl::Status Health() const;
   absl::Status HealthOfReads() const;  // Always OK without BeginHosting.
+  // Fails if the thread has been in one job or sync for `limit`.
+  absl::Status CheckProgress(absl::Duration limit = absl::Seconds(5)) const;
   uint64_t syncs() const { return syncs_; }
 
   // The rest is for jobs.
@@ -126,6 +129,7 @@ class Journal {
   };
 
   void Loop();
+  void BeginStep(const char* step);
   bool RunJobs(MonotonicTime wait_until);
   void Queue(const Edit& edit, Patience patience, Reply reply);
   void Sync();
@@ -145,6 +149,8 @@ class Journal {
   std::vector<Job> jobs_ ABSL_GUARDED_BY(mu_);
   absl::Status health_ ABSL_GUARDED_BY(mu_);  // A copy of error_.
   absl::Status health_of_reads_ ABSL_GUARDED_BY(mu_);
+  const char* step_ ABSL_GUARDED_BY(mu_) = nullptr;  // Null while it waits.
+  MonotonicTime step_began_ ABSL_GUARDED_BY(mu_);
 
   // Only the thread uses these.
   Overlay overlay_;

@@ -2,9 +2,11 @@
 
 #include "src/embed/local_transactions.h"
 
+#include <cstdint>
 #include <memory>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
@@ -15,79 +17,118 @@
 #include "src/embed/edit.h"
 #include "src/embed/row_locks.h"
 #include "src/embed/row_session.h"
+#include "src/internal/plain_mutex.h"
 #include "trivet/embed/rows.h"
+#include "trivet/host/monotonic_time.h"
 #include "trivet/txn/transaction.h"
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace embed {
 
-namespace {
-
-class LocalRequest final : public RowRequest {
+class LocalTransactions::Request final : public RowRequest {
  public:
-  LocalRequest(Core* core, LocalWork work, LocalDone done)
-      : core_(core), work_(std::move(work)), done_(std::move(done)) {}
+  Request(LocalTransactions* calls, uint64_t id, LocalWork work)
+      : calls_(calls),
+        core_(calls->core_.get()),
+        id_(id),
+        work_(std::move(work)) {}
 
   bool Try() override {
     if (work_ == nullptr) {
       GiveUp(absl::InvalidArgumentError("the LocalWork is null"));
       return true;
     }
+    if (!calls_->SetPhase(id_, Phase::kRunning)) return true;
     Edit edit = core_->journal().Begin();
     const TxnContext none;
     RowSession session(core_, &edit, &none, &rows);
     absl::StatusOr<std::string> result =
         session.Run(work_, absl::StatusCode::kInternal);
-    if (edit.ok() && core_->locks().IsBlocked(*this)) return false;
+    const bool is_blocked = edit.ok() && core_->locks().IsBlocked(*this);
+    const bool has_written =
+        !is_blocked && result.ok() && WriteRows(rows, &edit);
+    calls_->SetPhase(id_, has_written ? Phase::kWritten : Phase::kUnchanged);
+    if (is_blocked) return false;
     session.LogException();
-    const bool has_written = result.ok() && WriteRows(rows, &edit);
-    Answer(edit, std::move(result), has_written);
+    End(edit, std::move(result));
     return true;
   }
 
   void GiveUp(absl::Status why) override {
     Edit edit = core_->journal().Begin();
-    Answer(edit, std::move(why), /*has_written=*/false);
+    End(edit, std::move(why));
   }
 
  private:
-  void Answer(Edit& edit, absl::StatusOr<std::string> result,
-              bool has_written) {
-    core_->journal().End(edit, std::move(result),
-                         [has_written, done = std::move(done_)](
-                             absl::StatusOr<std::string> durable) mutable {
-                           if (has_written && !durable.ok()) {
-                             durable = absl::UnknownError(absl::StrCat(
-                                 "the transaction may still take effect: ",
-                                 durable.status().message()));
-                           }
-                           if (done != nullptr)
-                             std::move(done)(std::move(durable));
-                         });
+  void End(Edit& edit, absl::StatusOr<std::string> result) {
+    core_->journal().End(
+        edit, std::move(result),
+        [calls = calls_, id = id_](absl::StatusOr<std::string> durable) {
+          calls->Finish(id, std::move(durable));
+        });
   }
 
+  LocalTransactions* const calls_;
   Core* const core_;
+  const uint64_t id_;
   const LocalWork work_;
-  LocalDone done_;
 };
-
-}  // namespace
 
 void LocalTransactions::Start(LocalWork work, absl::Duration timeout,
                               LocalDone done) {
-  if (is_closing_) {
-    if (done != nullptr)
-      std::move(done)(absl::CancelledError(Closing().message()));
-    return;
-  }
-  auto request = std::make_unique<LocalRequest>(core_.get(), std::move(work),
-                                                std::move(done));
+  Call call = {internal::SystemNow() + timeout, std::move(done)};
+  if (is_closing_)
+    return Answer(std::move(call), absl::CancelledError(Closing().message()));
+  const internal::PlainLock lock(&mu_);
+  auto request = std::make_unique<Request>(this, ++last_id_, std::move(work));
   request->owner = static_cast<const CoreUser*>(this);
-  request->deadline = internal::SystemNow() + timeout;
+  request->deadline = call.deadline;
+  calls_[last_id_] = std::move(call);
   core_->journal().Post([this, waiting = std::move(request)]() mutable {
     core_->locks().Submit(std::move(waiting));
   });
+}
+
+void LocalTransactions::EndOverdue(const absl::Status& cause) {
+  const MonotonicTime now = internal::SystemNow();
+  std::vector<Call> overdue;
+  {
+    const internal::PlainLock lock(&mu_);
+    for (auto next = calls_.begin(); next != calls_.end();) {
+      const auto it = next++;
+      if (it->second.deadline > now || it->second.phase == Phase::kRunning)
+        continue;
+      overdue.push_back(std::move(it->second));
+      calls_.erase(it);
+    }
+  }
+  for (Call& call : overdue) Answer(std::move(call), cause);
+}
+
+bool LocalTransactions::SetPhase(uint64_t id, Phase phase) {
+  const internal::PlainLock lock(&mu_);
+  const auto found = calls_.find(id);
+  if (found != calls_.end()) found->second.phase = phase;
+  return found != calls_.end();
+}
+
+void LocalTransactions::Finish(uint64_t id,
+                               absl::StatusOr<std::string> result) {
+  Call call;
+  {
+    const internal::PlainLock lock(&mu_);
+    if (auto entry = calls_.extract(id)) call = std::move(entry.mapped());
+  }
+  Answer(std::move(call), std::move(result));
+}
+
+void LocalTransactions::Answer(Call call, absl::StatusOr<std::string> result) {
+  if (call.phase == Phase::kWritten && !result.ok()) {
+    result = absl::UnknownError(absl::StrCat(
+        "the transaction may still take effect: ", result.status().message()));
+  }
+  if (call.done != nullptr) std::move(call.done)(std::move(result));
 }
 
 }  // namespace embed

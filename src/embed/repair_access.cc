@@ -13,10 +13,12 @@
 #include "absl/status/statusor.h"
 #include "src/embed/core.h"
 #include "src/embed/edit.h"
+#include "src/embed/frame.h"
 #include "src/embed/host_stores.h"
 #include "src/embed/layout.h"
 #include "src/embed/stored_markers.h"
 #include "src/internal/quoted.h"
+#include "src/txn/peer_table.h"
 #include "src/txn/repair/resource_data.h"
 #include "trivet/txn/resource.h"
 
@@ -73,8 +75,17 @@ class KeyValueData final : public internal::ResourceData {
   absl::StatusOr<bool> SendsTo(const std::string& node) override {
     if (node == participant_ || !CheckNodeName("", node).ok()) return false;
     return core_->journal().Call([&](Edit& edit) -> absl::StatusOr<bool> {
-      return edit.Get(KeyOf(Table::kHost)).has_value() &&
-             !edit.Get(KeyOfRetired(node)).has_value();
+      if (!edit.Get(KeyOf(Table::kHost)).has_value()) return false;
+      for (const BranchEntry* branch :
+           core_->branches().List(edit.IdOf(resource_))) {
+        if (internal::AddressOf(branch->id.coordinator) != CoordinatorOf(node))
+          continue;
+        return absl::FailedPreconditionError(
+            "rows are locked until the decision of " + branch->id.ToString() +
+            "; run both nodes until it is finished. If its node is lost, call "
+            "ResolveTransaction, and run this node once");
+      }
+      return !edit.Get(KeyOfRetired(node)).has_value();
     });
   }
 

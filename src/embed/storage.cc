@@ -67,7 +67,9 @@ absl::StatusOr<std::string> Storage::Transact(LocalWork work,
 }
 
 absl::Status Storage::Health() const {
-  return local_->core()->journal().Health();
+  absl::Status health = local_->core()->journal().Health();
+  health.Update(local_->core()->journal().CheckProgress());
+  return health;
 }
 
 }  // namespace embed

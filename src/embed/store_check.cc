@@ -64,7 +64,8 @@ absl::Status CheckReads(KeyValueStore* store,
     if (!got.ok()) return StoreError("Get", got.status());
     if (*got != value)
       return Breach(
-          "Get must return what was written, also for an empty value, zero "
+          "Get must return what was written last, also for an empty value, "
+          "zero "
           "bytes, or a key of KeySizeMax() bytes");
   }
   const auto expect = [&](const std::string& first, const std::string& end,
@@ -105,7 +106,9 @@ absl::Status Probe(KeyValueStore* store) {
   if (!left->empty() && absl::StartsWith(left->front().first, tail))
     writes[left->front().first] = std::nullopt;
   for (const auto& [key, value] : all) writes[key] = value;
+  writes[longest] = "an earlier value";
   absl::Status status = store->WriteAndSync(writes);
+  if (status.ok()) status = store->WriteAndSync({all.back()});
   if (!status.ok()) {
     return internal::WithContext(
         absl::StrCat("writing an empty value and a key of ", longest.size(),

@@ -72,6 +72,8 @@ class HostRepairTest : public ::testing::Test {
     repaired_ += node;
     EXPECT_THAT(nodes_[node].Health().ToString(),
                 ::testing::HasSubstr("StoppedHost"));
+    EXPECT_THAT(nodes_[node].Health().ToString() + nodes_.warnings.Text(),
+                ::testing::Not(::testing::ContainsRegex("trivet txn|runbook")));
     nodes_.Close(node);
     ASSERT_EQ(Accept(&nodes_.store(node), node).status(), absl::OkStatus())
         << repaired_ << nodes_.warnings.Text();
@@ -196,6 +198,8 @@ TEST_F(HostRepairTest, ABranchOfALostCoordinatorCanBeResolved) {
     Replace("c", {});
     {
       const auto node = StoppedHost::Open(&nodes_.store("a"), "a").value();
+      EXPECT_TRUE(absl::IsFailedPrecondition(
+          RetireParticipant(node->roles(), "c").status()));
       const RepairReport report = InspectRoles(node->roles()).value();
       for (const StoredTransaction& open : report.transactions) {
         if (!open.branches.at(0).is_prepared) continue;

@@ -180,6 +180,10 @@ class TRIVET_EXPORT Host {
 
   // Reads or changes this node's rows; see Storage::TransactAsync. `work` sees
   // every commit that any node has already reported to a caller.
+  //
+  // If the store hangs, `done` gets an error within 2 s after `timeout`. But
+  // `done` never runs while `work` does, so the one transaction whose own
+  // Rows::Get hangs waits for that read.
   void TransactAsync(LocalWork work, absl::Duration timeout, LocalDone done);
 
   // Returns the client for the locks that are stored on
@@ -203,8 +207,9 @@ class TRIVET_EXPORT Host {
   // Returns OK if the node can serve requests, or:
   //   kUnavailable  The store's writes are failing, a failed read of the store
   //                 has failed again a second later, or StopAsync was called.
-  //                 Also if another node has other lock_nodes; transactions
-  //                 still work then.
+  //                 Also if a call of the store has taken more than 5 s, or if
+  //                 another node has other lock_nodes. Different lists stop
+  //                 only the locks.
   //   kDataLoss     The store of this node or another node was lost, or was
   //                 restored from a backup; see StoppedHost.
   absl::Status Health() const;

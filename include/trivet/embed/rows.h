@@ -73,7 +73,7 @@ using LocalWork = std::function<absl::StatusOr<std::string>(Rows& rows)>;
 //                      the transaction that has the lock.
 //   kInvalidArgument   A key is not allowed, or the work is null.
 //   kInternal          The work threw an exception.
-//   kUnavailable       The store's reads or writes are failing.
+//   kUnavailable       The store's reads or writes are failing, or hang.
 //   kCancelled         The Host or Storage was destroyed before the work could
 //                      finish.
 //   kUnknown           The store failed to write the changes. The changes take

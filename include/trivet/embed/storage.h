@@ -105,7 +105,8 @@ class TRIVET_EXPORT Storage {
   absl::StatusOr<std::string> Transact(LocalWork work, absl::Duration timeout);
 
   // Returns kUnavailable, with the store's error message, while the store's
-  // writes fail. Otherwise returns OK.
+  // writes fail. Also returns that code while a call of the store has taken
+  // more than 5 s. Otherwise returns OK.
   absl::Status Health() const;
 
  private:

@@ -492,8 +492,9 @@ absl::StatusOr<std::vector<Repair>> PlanRetirement(
     ResourceData* const data = source->data();
     if (data == nullptr) continue;
     const absl::StatusOr<bool> sends = data->SendsTo(participant);
-    if (!sends.ok()) return sends.status();
-    if (!*sends) continue;
+    // The other steps do not depend on this one. The next call has the error.
+    if (!sends.ok() && repairs->empty()) return sends.status();
+    if (!sends.value_or(false)) continue;
     repairs->push_back(
         {absl::StrCat("node ", Brief(data->participant()),
                       " sends no more messages to ", Brief(participant)),

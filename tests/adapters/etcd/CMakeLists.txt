@@ -24,3 +24,8 @@ target_sources(etcd_hostile_test
 target_include_directories(
   etcd_hostile_test SYSTEM
   PRIVATE $<TARGET_PROPERTY:trivet_etcd,BINARY_DIR>)
+
+if(TARGET trivet_embed)
+  trivet_test(NAME etcd_on_a_host_test SOURCES etcd_on_a_host_test.cc
+              DEPS ${deps} trivet::embed LABELS servers)
+endif()

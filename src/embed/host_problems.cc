@@ -1,0 +1,196 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "src/embed/host_problems.h"
+
+#include <cstddef>
+#include <functional>
+#include <map>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/strings/str_replace.h"
+#include "absl/strings/strip.h"
+#include "absl/time/time.h"
+#include "src/embed/frame.h"
+#include "src/internal/problem_log.h"
+#include "src/internal/quoted.h"
+#include "src/internal/runbooks.h"
+#include "src/txn/status/role_problems.h"
+#include "trivet/embed/host.h"
+#include "trivet/host/event_log.h"
+#include "trivet/host/monotonic_time.h"
+#include "trivet/txn/role_status.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace embed {
+
+namespace {
+
+using ::trivet::internal::Problem;
+
+// A failing read shows only after a second, and a wait ends only some time
+// after the store has recovered.
+constexpr absl::Duration kSymptomGrace = absl::Seconds(2);
+
+std::string InHostTerms(std::string text) {
+  text = internal::WithoutRunbook(std::move(text));
+  for (const char* remedy : {". Put the current", ". If there is no better",
+                             "; check the location"}) {
+    const size_t at = text.find(remedy);
+    if (at == std::string::npos) continue;
+    text.resize(at);
+    text +=
+        ". If a new node has taken the name of an earlier one, choose a new "
+        "name. "
+        "Otherwise follow \"A lost or restored disk\" in the manual's "
+        "transactions/own-server.md, and repair with embed::StoppedHost";
+  }
+  return absl::StrReplaceAll(text, {{"the resource has", "this node has"},
+                                    {"Resource::Prepare", "this node"}});
+}
+
+// In a Host, only a store that fails or hangs causes these.
+bool IsOfStore(const Problem& problem) {
+  return problem.name == "log_stalled" || problem.name == "scan_failing" ||
+         problem.name == "audit_failing" || problem.name == "unapplied";
+}
+
+// Returns "" if the problem is not a wait for a node.
+std::string AwaitedNode(const Problem& problem) {
+  if (problem.name != "peer_silent" && problem.name != "in_doubt" &&
+      problem.name != "unacknowledged")
+    return "";
+  return std::string(absl::StripSuffix(problem.key, kCoordinatorSuffix));
+}
+
+std::string DescribeWaitFor(const std::string& node) {
+  return "transactions wait for node " + internal::Quoted(node) +
+         "; check that it runs, is reachable, and is healthy. Status() lists "
+         "the unfinished ones";
+}
+
+}  // namespace
+
+absl::Status WithHostRemedy(absl::Status status) {
+  if (!absl::IsDataLoss(status)) return status;
+  return absl::DataLossError(InHostTerms(std::string(status.message())));
+}
+
+RoleStatus StatusForHost(internal::RoleReport report) {
+  RoleStatus& status = report.status;
+  const std::vector<std::string> texts = std::exchange(status.warnings, {});
+  for (size_t i = 0; i < texts.size(); ++i) {
+    const Problem& problem = report.problems[i];
+    const std::string node = AwaitedNode(problem);
+    if (problem.name == "log_stalled")
+      status.obstacle =
+          absl::UnavailableError("the store does not write; see Health()");
+    if (!IsOfStore(problem))
+      status.warnings.push_back(node.empty() ? InHostTerms(texts[i])
+                                             : DescribeWaitFor(node));
+  }
+  const auto reword = [](absl::Status* error) {
+    *error = {error->code(), InHostTerms(std::string(error->message()))};
+  };
+  reword(&status.health);
+  reword(&status.obstacle);
+  for (UnfinishedBranch& branch : status.unfinished) reword(&branch.last_error);
+  return std::move(status);
+}
+
+HostProblems::HostProblems(HostOptions* options,
+                           std::function<Observation()> observe)
+    : node_(options->name),
+      observe_(std::move(observe)),
+      own_log_(options->storage.event_log, "embed",
+               "node " + internal::Quoted(node_)),
+      coordinator_log_(options->coordinator.event_log, "txn",
+                       "node " + internal::Quoted(node_)),
+      participant_log_(options->participant.event_log, "txn",
+                       "node " + internal::Quoted(node_)) {
+  for (const EventLog** log :
+       {&options->coordinator.event_log, &options->participant.event_log}) {
+    Filter(log, [](const LogEvent& event) {  // Update logs the other events.
+      return event.level < LogEvent::Level::kWarning || event.name == "stopped";
+    });
+  }
+  Filter(&options->locks.event_log, [this](const LogEvent& event) {
+    if (event.name == "store_failing_ended")
+      return has_logged_lock_store_.exchange(false);
+    if (event.name != "store_failing") return true;
+    const Observation seen = observe_();
+    if (!seen.store.ok() || !seen.progress.ok() || !seen.lock_lists.ok())
+      return false;
+    has_logged_lock_store_ = true;
+    return true;
+  });
+}
+
+void HostProblems::Filter(const EventLog** log,
+                          std::function<bool(const LogEvent&)> passes) {
+  const EventLog* const target = *log;
+  *log = &filters_.emplace_back(
+      [target, test = std::move(passes)](LogEvent event) {
+        if (!test(event)) return;
+        event.message = InHostTerms(std::move(event.message));
+        target->Write(std::move(event));
+      },
+      target->Accepts(LogEvent::Level::kDebug) ? LogEvent::Level::kDebug
+                                               : LogEvent::Level::kInfo);
+}
+
+void HostProblems::Update(MonotonicTime now, internal::RoleReport coordinator,
+                          internal::RoleReport participant) {
+  const Observation seen = observe_();
+  std::vector<Problem> own;
+  if (!seen.progress.ok())
+    own.push_back({"store_stalled", std::string(seen.progress.message())});
+  if (!seen.lock_lists.ok())
+    own.push_back(
+        {"lock_nodes_differ", std::string(seen.lock_lists.message())});
+  own_log_.Update(now, own);
+  if (!coordinator.status.health.ok() || !participant.status.health.ok())
+    return;
+
+  const bool is_store_ok = seen.store.ok() && seen.progress.ok();
+  const std::set<std::string> was_explained = std::exchange(explained_, {});
+  const std::map<std::string, Event> was_reported =
+      std::exchange(reported_, {});
+  std::map<internal::ProblemLog*, std::vector<Problem>> problems;
+  const auto collect = [&](internal::RoleReport& report,
+                           internal::ProblemLog* log) {
+    for (Problem& problem : report.TakeProblems()) {
+      const std::string node = AwaitedNode(problem);
+      if (IsOfStore(problem) || node == node_) continue;
+      const bool is_symptom =
+          problem.name != "mixed" && problem.name != "other_log";
+      if (!node.empty()) {
+        reported_[node] = was_reported.count(node) > 0
+                              ? was_reported.at(node)
+                              : Event(problem.name, log);
+      } else if (is_symptom &&
+                 (!is_store_ok || was_explained.count(problem.name) > 0)) {
+        explained_.insert(problem.name);
+      } else {
+        problems[log].push_back({problem.name, InHostTerms(problem.message),
+                                 problem.key, kSymptomGrace, problem.code});
+      }
+    }
+  };
+  collect(coordinator, &coordinator_log_);
+  collect(participant, &participant_log_);
+  if (!is_store_ok) return;
+  for (const auto& [node, event] : reported_)
+    problems[event.second].push_back(
+        {event.first, DescribeWaitFor(node), node, kSymptomGrace});
+  for (internal::ProblemLog* log : {&coordinator_log_, &participant_log_})
+    log->Update(now, problems[log]);
+}
+
+}  // namespace embed
+TRIVET_NAMESPACE_END
+}  // namespace trivet

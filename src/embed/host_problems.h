@@ -1,0 +1,77 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// HostProblems: reports the problems of a Host's parts, once for each cause.
+//
+// The parts describe their problems in terms of logs, resources, leaders and
+// the command-line tool. The user of a Host has only nodes and a store.
+//
+// Thread safety: call Update on one thread at a time.
+
+#ifndef TRIVET_SRC_EMBED_HOST_PROBLEMS_H_
+#define TRIVET_SRC_EMBED_HOST_PROBLEMS_H_
+
+#include <atomic>
+#include <deque>
+#include <functional>
+#include <map>
+#include <set>
+#include <string>
+#include <utility>
+
+#include "absl/status/status.h"
+#include "src/internal/problem_log.h"
+#include "src/txn/status/role_problems.h"
+#include "trivet/config.h"
+#include "trivet/embed/host.h"
+#include "trivet/host/event_log.h"
+#include "trivet/host/monotonic_time.h"
+#include "trivet/txn/role_status.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace embed {
+
+// Replaces the remedy in a role's kDataLoss.
+absl::Status WithHostRemedy(absl::Status status);
+
+// Returns the report's status, in a Host's terms.
+RoleStatus StatusForHost(internal::RoleReport report);
+
+class HostProblems {
+ public:
+  struct Observation {
+    absl::Status store;  // The journal logs this error itself.
+    absl::Status progress;
+    absl::Status lock_lists;
+  };
+
+  // Puts filters in place of the logs of the roles and the locks. They call
+  // `observe` on any thread. REQUIRES: no event_log in `options` is null.
+  HostProblems(HostOptions* options, std::function<Observation()> observe);
+
+  void Update(MonotonicTime now, internal::RoleReport coordinator,
+              internal::RoleReport participant);
+
+ private:
+  using Event = std::pair<std::string, internal::ProblemLog*>;  // Name and log.
+
+  void Filter(const EventLog** log,
+              std::function<bool(const LogEvent&)> passes);
+
+  const std::string node_;
+  const std::function<Observation()> observe_;
+  internal::ProblemLog own_log_;
+  internal::ProblemLog coordinator_log_;
+  internal::ProblemLog participant_log_;
+  std::deque<EventLog> filters_;
+  std::atomic<bool> has_logged_lock_store_{false};
+  std::map<std::string, Event> reported_;  // For each node that is awaited.
+  // The symptoms of a failed store, which may last beyond its recovery.
+  std::set<std::string> explained_;
+};
+
+}  // namespace embed
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_EMBED_HOST_PROBLEMS_H_

@@ -1,0 +1,89 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include <algorithm>
+#include <map>
+#include <string>
+#include <utility>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/match.h"
+#include "absl/strings/str_join.h"
+#include "absl/time/time.h"
+#include "gmock/gmock.h"
+#include "gtest/gtest.h"
+#include "tests/embed/cluster.h"
+#include "tests/embed/test_store.h"
+#include "tests/support/real_time.h"
+#include "trivet/embed/host.h"
+
+namespace trivet {
+namespace embed {
+namespace {
+
+using ::testing::HasSubstr;
+using ::testing::StartsWith;
+
+TEST(HostProblemsTest, ATimeoutEndsALocalTransactionWhileTheStoreHangs) {
+  Cluster nodes;
+  nodes.OpenAll();
+  const auto transact = [&](LocalWork work) {
+    Awaiter<absl::StatusOr<std::string>> result;
+    nodes["a"].TransactAsync(std::move(work), absl::ZeroDuration(),
+                             result.Done());
+    return TextOf(nodes.Await(result));
+  };
+  EXPECT_THAT(transact([&](Rows& rows) {
+                nodes.store("a").Set(TestStore::kStalls);
+                return AddToRows(rows, "x 1");
+              }),
+              StartsWith("UNKNOWN"));
+  EXPECT_THAT(transact(Locally("x 10")), StartsWith("UNAVAILABLE"));
+  nodes.store("a").Set(TestStore::kNone);
+  EXPECT_EQ(nodes.Read("a", "x"), "1");
+}
+
+// The store of "a" hangs, that of "b" fails, and "c" waits for both nodes.
+TEST(HostProblemsTest, OneCauseGivesOneWarningInTheUsersTerms) {
+  std::map<std::string, Warnings> logs;
+  Cluster nodes;
+  nodes.options.coordinator.prepare_timeout = absl::Seconds(1);
+  for (const char* node : {"a", "b", "c"}) {
+    nodes.options.storage.event_log = logs[node].log();
+    ASSERT_EQ(nodes.Open(node), absl::OkStatus());
+  }
+  nodes.store("a").Set(TestStore::kStalls);
+  nodes.store("b").Set(TestStore::kLosesWrite);
+  for (const std::string node : {"a", "b"}) {
+    nodes.Start(node, node, {{"c", node + " 1"}}, kPatience);
+    nodes.Start("c", "k", {{node, "x 1"}}, kPatience);
+  }
+  // By this age, each role has reported all of its problems.
+  nodes.RunUntil([&] {
+    const auto open = nodes["c"].Status().participant.unfinished;
+    return !open.empty() && open[0].age > absl::Seconds(14) &&
+           absl::StrContains(logs["c"].Text(), "for node \"b\"");
+  });
+  EXPECT_THAT(nodes["a"].Health().ToString(),
+              HasSubstr("WriteAndSync has not returned"));
+  EXPECT_THAT(logs["a"].Text(), HasSubstr("embed.store_stalled"));
+  EXPECT_THAT(logs["b"].Text(), HasSubstr("embed.store_failing"));
+  for (auto& [node, log] : logs) {
+    std::string text = log.Text();
+    EXPECT_EQ(std::count(text.begin(), text.end(), '\n'), node == "c" ? 2 : 1)
+        << text;
+    const HostStatus status = nodes[node].Status();
+    for (const auto& role : {status.coordinator, status.participant})
+      text += absl::StrJoin(role.warnings, "\n") + role.obstacle.ToString();
+    EXPECT_THAT(text, ::testing::Not(::testing::ContainsRegex(
+                          "leader|LogStore|[Rr]esource|runbook")));
+    nodes.store(node).Set(TestStore::kNone);
+  }
+  nodes.RunUntil([&] {
+    return absl::StrContains(logs["a"].Text(), "store_stalled_ended");
+  });
+}
+
+}  // namespace
+}  // namespace embed
+}  // namespace trivet
