@@ -128,7 +128,7 @@ void LockQueues::Arrive(const LeaseTable::Opened& opened) {
   line->last_arrival = now_;
   table_.Observe({caller->id, Observation::Kind::kWait}, effects_);
   MarkDirty(line);
-  if (line->holder != kNone || (follows_waiter && !line->status.ok()))
+  if (line->Holds() || (follows_waiter && !line->status.ok()))
     return GiveUpAt(caller->give_up_at, &*caller);
   caller->first_attempt = follows_waiter ? 1 : line->attempts + 1;  // Q3
   line->unanswered.push_back(caller->id);
@@ -137,8 +137,9 @@ void LockQueues::Arrive(const LeaseTable::Opened& opened) {
 bool LockQueues::OnSessionEvent(const LeaseTable::SessionEvent& routed) {
   if (std::holds_alternative<LeaseMachine::MaybeFreed>(routed.event)) {
     Line* const line = LineOf(routed.session);
-    if (line != nullptr && line->contender.id == routed.session)
-      line->contender.awaits_hint = false;
+    if (line != nullptr && line->IsContender(routed.session) &&
+        line->contender.place == Contender::kAwaitsHint)
+      line->contender.place = Contender::kQueued;
   }
   if (!std::holds_alternative<LeaseMachine::Cancelled>(routed.event))
     return true;
@@ -180,7 +181,7 @@ void LockQueues::Settle() {
 }
 
 void LockQueues::OnChange(const LeaseTable::Change& change, Line* line) {
-  const bool is_contender = change.session == line->contender.id;
+  const bool is_contender = line->IsContender(change.session);
   if (change.state == LeaseState::kHeld && !is_contender) return;  // A renewal.
   MarkDirty(line);
   if (change.state == LeaseState::kAcquiring) return OnAttemptBegun(line);
@@ -192,11 +193,11 @@ void LockQueues::OnChange(const LeaseTable::Change& change, Line* line) {
     while (!line->callers.empty())
       Refuse(&line->callers.front(), change.why);  // Q4
     // A refused try has left nothing in the store.
-    may_refuse_others &= line->contender.has_queued ||
-                         line->contender.is_attempting ||
+    may_refuse_others &= line->contender.place != Contender::kTries ||
+                         line->state == State::kAsking ||
                          !absl::IsDeadlineExceeded(line->status);
-    line->contender = {};
-  } else if (change.session == line->holder) {
+    line->BecomeFree();
+  } else if (change.session == line->session) {
     OnLeaseEnded(line);
   } else {
     --line->releases;
@@ -213,7 +214,7 @@ void LockQueues::OnChange(const LeaseTable::Change& change, Line* line) {
 
 void LockQueues::OnAttemptBegun(Line* line) {
   ++line->attempts;
-  line->contender.is_attempting = true;
+  line->state = State::kAsking;
   line->contender.may_meet_release = line->releases > 0;
   if (line->contender.may_meet_release) return;
   // The attempt that answers a caller is never cut short.
@@ -224,9 +225,9 @@ void LockQueues::OnAttemptBegun(Line* line) {
 }
 
 void LockQueues::OnAttemptFailed(Line* line) {
-  line->contender.is_attempting = false;
+  line->state = State::kWaiting;
   line->attempt_ended = now_;
-  line->status = table_.WaitStatus(line->contender.id);
+  line->status = table_.WaitStatus(line->session);
   if (!absl::IsDeadlineExceeded(line->status))
     return AnswerCallers(kAnswersAll, line);  // Q4
   if (line->contender.may_meet_release)
@@ -236,10 +237,9 @@ void LockQueues::OnAttemptFailed(Line* line) {
 }
 
 void LockQueues::OnGrant(const LeaseTable::Change& change, Line* line) {
-  TRIVET_INVARIANT(line->holder == kNone, "Q2");
-  line->holder = change.session;
-  line->is_unclaimed = line->callers.empty();
-  if (!line->is_unclaimed) {  // Q1
+  TRIVET_INVARIANT(line->Contends(), "Q2");
+  const bool has_caller = !line->callers.empty();
+  if (has_caller) {  // Q1
     Caller* const first = &line->callers.front();
     if (first->id != change.session)
       effects_->answers.push_back(
@@ -250,14 +250,14 @@ void LockQueues::OnGrant(const LeaseTable::Change& change, Line* line) {
     table_.ObserveLease(change.session, now_);
     Remove(first);
   }
-  line->contender = {};
+  line->state = has_caller ? State::kHeld : State::kUnclaimed;
   line->turn_began = std::min(line->turn_began, now_);
   line->status = held_here_;
   AnswerCallers(kAnswersAll, line);
 }
 
 void LockQueues::OnLeaseEnded(Line* line) {
-  line->holder = kNone;
+  line->BecomeFree();
   if (!line->callers.empty()) line->status = released_here_;
   if (traits_.fair || line->callers.empty() || now_ < line->turn_began + kTurn)
     return;
@@ -269,48 +269,50 @@ void LockQueues::OnLeaseEnded(Line* line) {
 bool LockQueues::OnRequest(LeaseTable::Request* request, Line* line) const {
   Contender& contender = line->contender;
   if (request->request.method == LeaseGroup::Method::kAcquire) {
-    contender.has_queued |= line->waiters > 0;
-    request->intent = {!contender.has_queued, now_ - contender.since};
+    if (contender.place == Contender::kTries && line->waiters > 0)
+      contender.place = Contender::kQueued;
+    request->intent = {contender.place == Contender::kTries,
+                       now_ - contender.since};
   }
+  if (request->request.method != LeaseGroup::Method::kAwaitRelease) return true;
   // L6: after a hint of this class's own, the machine would await a second one.
-  return request->request.method != LeaseGroup::Method::kAwaitRelease ||
-         (contender.has_queued && !std::exchange(contender.awaits_hint, true));
+  if (!line->Contends() || contender.place != Contender::kQueued) return false;
+  contender.place = Contender::kAwaitsHint;
+  return true;
 }
 
 // --- Lines -------------------------------------------------------------------
 
 void LockQueues::Advance(Line* line) {
   WakeAt(kNever, line);
-  if (line->holder != kNone) {
-    if (line->is_unclaimed)
-      Send(line->holder, LeaseMachine::ReleaseRequested{});  // Q1
-    return;
-  }
-  const SessionId contender = line->contender.id;
+  if (line->state == State::kUnclaimed)
+    Send(line->session, LeaseMachine::ReleaseRequested{});  // Q1
+  if (line->Holds()) return;
+  const bool is_free = line->state == State::kFree;
   if (line->callers.empty()) {
     line->unanswered.clear();
     line->yield_until = MonotonicTime::InfinitePast();
-    if (contender == kNone) line->status = absl::OkStatus();
+    if (is_free) line->status = absl::OkStatus();
     // Without a contender, the line stays only to see whether it is busy.
-    if (now_ < line->linger_until && (contender == kNone || line->is_busy)) {
+    if (now_ < line->linger_until && (is_free || line->is_busy)) {
       WakeAt(line->linger_until, line);
-    } else if (contender != kNone) {
-      Send(contender, LeaseMachine::Cancelled{});
+    } else if (!is_free) {
+      Send(line->session, LeaseMachine::Cancelled{});
     } else if (line->releases == 0) {
       lines_.erase(lines_.find(line->lock));
     }
     return;
   }
-  if (line->contender.is_attempting) return;
+  if (line->state == State::kAsking) return;
   const MonotonicTime next = NextAttempt(*line);
   if (next > now_) {
     WakeAt(next, line);
-  } else if (contender == kNone) {
+  } else if (is_free) {
     return StartContender(line);  // Q2
   } else {
     // A machine that is confirming a grant ignores this, and keeps its own
     // time.
-    Send(contender, LeaseMachine::MaybeFreed{});
+    Send(line->session, LeaseMachine::MaybeFreed{});
     if (next_change_ < effects_->changes.size()) return;
   }
   AnswerCallers(kAnswersNone, line);
@@ -318,7 +320,8 @@ void LockQueues::Advance(Line* line) {
 
 void LockQueues::StartContender(Line* line) {
   const Caller& first = line->callers.front();
-  line->contender = {first.id, now_};
+  line->session = first.id;
+  line->contender = {now_};
   line->linger_until = MonotonicTime::InfinitePast();
   acquisitions_.emplace(first.id, line);
   OnAttemptBegun(line);
@@ -329,7 +332,7 @@ void LockQueues::StartContender(Line* line) {
 
 // The contender's own retries come in addition.
 MonotonicTime LockQueues::NextAttempt(const Line& line) const {
-  if (line.contender.id == kNone) return line.yield_until;
+  if (line.state == State::kFree) return line.yield_until;
   if (line.contender.may_meet_release) return line.releases > 0 ? kNever : now_;
   if (!line.unanswered.empty()) return now_;
   if (traits_.notifies || line.last_arrival <= line.contender.since)
@@ -392,7 +395,7 @@ void LockQueues::Remove(Caller* caller) {
     caller_timers_.erase({caller->timer, caller->id});
   if (!caller->is_try) --line->waiters;
   // The table removes the contender's session.
-  if (caller->id != line->contender.id) effects_->removed.push_back(caller->id);
+  if (!line->IsContender(caller->id)) effects_->removed.push_back(caller->id);
   line->callers.erase(callers_.extract(caller->id).mapped());
   MarkDirty(line);
 }

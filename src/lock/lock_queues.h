@@ -101,27 +101,58 @@ class LockQueues {
     uint64_t first_attempt = 0;
     MonotonicTime timer = kNever;
   };
-  struct Contender {
-    SessionId id = kNone;
-    MonotonicTime since;
-    bool is_attempting = false;
-    bool may_meet_release = false;  // Its latest attempt began during one.
-    bool has_queued = false;        // It has asked as a waiter.
-    bool awaits_hint = false;
+  // The state of a line's one acquisition. Earlier ones may still be releasing.
+  //
+  //   from                 event                           to
+  //   kFree                a caller's attempt is due       kAsking
+  //   kAsking              a refusal or an error           kWaiting
+  //   kWaiting             a hint, a retry or a new try    kAsking
+  //   kAsking, kWaiting    a grant                         kHeld, or kUnclaimed
+  //   kAsking, kWaiting    the contender gives up          kFree
+  //   kHeld, kUnclaimed    a release or a loss             kFree
+  enum class State {
+    kFree,
+    kAsking,   // The contender's attempt is under way.
+    kWaiting,  // The contender is between two attempts.
+    kHeld,
+    kUnclaimed,  // The grant has found no caller, and is about to be released.
   };
+
+  struct Contender {
+    // How far it has gone in the store. It stays a try until a waiter arrives.
+    enum Place { kTries, kQueued, kAwaitsHint };
+
+    MonotonicTime since;
+    Place place = kTries;
+    bool may_meet_release = false;  // Its latest attempt began during one.
+  };
+
   struct Line {
+    bool Contends() const {
+      return state == State::kAsking || state == State::kWaiting;
+    }
+    bool Holds() const {
+      return state == State::kHeld || state == State::kUnclaimed;
+    }
+    bool IsContender(SessionId id) const { return Contends() && session == id; }
+    void BecomeFree() {
+      state = State::kFree;
+      session = kNone;
+    }
+
     std::string lock;
     uint64_t serial = 0;  // Orders timers.
     std::list<Caller> callers;
     size_t waiters = 0;  // The callers that are no tries.
     // The callers that may not give up yet. Some may have left.
     std::vector<SessionId> unanswered;
-    Contender contender;
+
+    State state = State::kFree;
+    SessionId session = kNone;  // Of the contender or the holder.
+    Contender contender;        // Valid while Contends().
     uint64_t attempts = 0;
-    SessionId holder = kNone;
-    bool is_unclaimed = false;  // The holder's grant has found no caller.
-    size_t releases = 0;        // Under way.
-    absl::Status status;        // What a caller gets that gives up now.
+    size_t releases = 0;  // Under way.
+    absl::Status status;  // What a caller gets that gives up now.
 
     MonotonicTime last_arrival;
     MonotonicTime attempt_ended;

@@ -54,22 +54,10 @@ void SharedMachine::Step(MonotonicTime now, PartId part, Event&& event,
   if (const auto* const found = std::get_if<Found>(&event)) {
     if (IsPending() && part == read_) OnFound(found->reply);
   } else if (const auto* const look = std::get_if<Inspected>(&event)) {
-    if (part == look_) {
-      const FencingToken token =
-          look->reply.value_or(std::nullopt).value_or(LeaseHolder()).token;
-      // Between two holders the door has none, and that may be seen again.
-      looks_at_no_holder_ =
-          token == FencingToken() ? looks_at_no_holder_ + 1 : 0;
-      has_door_moved_ =
-          token == FencingToken() || door_token_.value_or(token) != token;
-      const bool is_same = std::exchange(door_token_, token) == token;
-      if (is_same && (looks_at_no_holder_ == 0 || looks_at_no_holder_ > 3))
-        has_door_stalled_ = true;
-      look_ = kWhole;
-      // A caller needs several round trips to pass, on a shared connection.
-      look_at_ = now + std::clamp(30 * (now - looked_at_), kDoorPatience,
-                                  5 * kDoorPatience);
-    }
+    if (part == watch_.look)
+      watch_.OnLook(
+          now,
+          look->reply.value_or(std::nullopt).value_or(LeaseHolder()).token);
   } else if (ReadsOnHint(part, event)) {
     AwaitNextHint(part);
     is_read_outdated_ = true;
@@ -102,12 +90,12 @@ absl::Status SharedMachine::wait_status() const {
 void SharedMachine::Advance() {
   if (stage_ == Stage::kNew) {
     next_slot_ = static_cast<int>(Random() % Bit(slots()));
-    stop_looking_at_ = now() + options().ttl;
+    watch_.until = now() + options().ttl;
     return Knock(has_line() ? Stage::kLine : Stage::kGate);
   }
   if (stage_ == Stage::kLine || stage_ == Stage::kGate) {
     AwaitDoor();
-    if (stage_ != Stage::kTry) return;
+    if (!HasGateForSlots()) return;
   }
   if (door_ != kWhole && !Of(door_).IsHeld()) return OnGateEnded();  // G2
   const Stage stage = stage_;
@@ -127,20 +115,38 @@ void SharedMachine::Advance() {
 
 // --- The line and the gate ---------------------------------------------------
 
+void SharedMachine::DoorWatch::Begin(MonotonicTime first_look) {
+  look_at = first_look;
+  look = kWhole;
+  token.reset();
+  has_stalled = has_moved = false;
+}
+
+void SharedMachine::DoorWatch::OnLook(MonotonicTime now, FencingToken seen) {
+  // Between two holders the door has none, and that may be seen again.
+  looks_at_no_holder = seen == FencingToken() ? looks_at_no_holder + 1 : 0;
+  has_moved = seen == FencingToken() || token.value_or(seen) != seen;
+  const bool is_same = std::exchange(token, seen) == seen;
+  if (is_same && (looks_at_no_holder == 0 || looks_at_no_holder > 3))
+    has_stalled = true;
+  look = kWhole;
+  // A caller needs several round trips to pass, on a shared connection.
+  look_at = now + std::clamp(30 * (now - looked_at), kDoorPatience,
+                             5 * kDoorPatience);
+}
+
 void SharedMachine::Knock(Stage stage) {
   stage_ = stage;
-  read_ = look_ = kWhole;
+  read_ = kWhole;
   read_at_ = MonotonicTime::InfiniteFuture();
   held_.reset();
-  door_token_.reset();
-  has_door_stalled_ = has_door_moved_ = false;
   // Callers that start together must not refuse each other. The first look is
   // so early that a door that stands still is seen at the time-out.
   const MonotonicTime patient_until =
-      std::max(stop_looking_at_, now() + kDoorPatience);
+      std::max(watch_.until, now() + kDoorPatience);
   const bool is_hurried = limit_ != kExclusive && give_up_at() < patient_until;
-  look_at_ = is_hurried ? std::max(now(), give_up_at() - kDoorPatience)
-                        : MonotonicTime::InfiniteFuture();
+  watch_.Begin(is_hurried ? std::max(now(), give_up_at() - kDoorPatience)
+                          : MonotonicTime::InfiniteFuture());
   door_ = StartPart(
       stage == Stage::kLine ? LineName(key().lock, limit_) : key().lock,
       key().owner, is_hurried ? patient_until : give_up_at());
@@ -161,7 +167,7 @@ void SharedMachine::AwaitDoor() {
     // The first in line may have died, or newcomers pass it at the gate.
     Drop(door_);
     Knock(Stage::kGate);
-  } else if (has_door_moved_ && absl::IsDeadlineExceeded(door.why) &&
+  } else if (watch_.has_moved && absl::IsDeadlineExceeded(door.why) &&
              held_.count() < Bit(slots())) {
     GiveUp(absl::DeadlineExceededError(
         "more callers arrive than the lock can admit, which is one in about "
@@ -181,35 +187,36 @@ void SharedMachine::AwaitDoor() {
 
 // Without a queue, each newcomer would pass a caller that has backed off.
 void SharedMachine::KnockOften() {
-  if (is_store_fair_ || !has_door_moved_ ||
+  if (is_store_fair_ || !watch_.has_moved ||
       Of(door_).machine.state() != LeaseState::kWaiting)
     return;
-  if (now() < knock_at_) return WakeAt(knock_at_);
-  knock_at_ = now() + options().retry_min *
-                          (1 + static_cast<double>(Random() % 100) / 100);
+  if (now() < watch_.knock_at) return WakeAt(watch_.knock_at);
+  watch_.knock_at = now() + options().retry_min *
+                                (1 + static_cast<double>(Random() % 100) / 100);
   Hint(door_);
 }
 
 // A line that moves only as permits return does not count.
 bool SharedMachine::IsDoorMoving() {
   if (Of(door_).machine.wait_status().ok()) return true;  // Its first attempt.
-  if (has_door_stalled_ || (door_token_.has_value() &&
-                            held_.count() == Bit(slots()) && now() >= look_at_))
+  if (watch_.has_stalled ||
+      (watch_.token.has_value() && held_.count() == Bit(slots()) &&
+       now() >= watch_.look_at))
     return false;
-  if (now() >= look_at_) {
-    if (look_ != kWhole && !HasTimeLeft()) return false;  // No answer.
-    look_ = Ask(Method::kInspect, {Of(door_).key->lock, "", ""});
-    looked_at_ = now();
-    look_at_ = now() + options().request_timeout;
+  if (now() >= watch_.look_at) {
+    if (watch_.look != kWhole && !HasTimeLeft()) return false;  // No answer.
+    watch_.look = Ask(Method::kInspect, {Of(door_).key->lock, "", ""});
+    watch_.looked_at = now();
+    watch_.look_at = now() + options().request_timeout;
     if (can_read_) Read();
   }
-  WakeAt(look_at_);
+  WakeAt(watch_.look_at);
   return true;
 }
 
 // A shared caller first tries one slot without a read.
 void SharedMachine::OnGateTaken() {
-  stage_ = Stage::kTry;
+  stage_ = limit_ == kExclusive ? Stage::kDrain : Stage::kTry;
   read_ = kWhole;
   read_at_ = MonotonicTime::InfiniteFuture();
   reads_ = 0;
@@ -218,7 +225,7 @@ void SharedMachine::OnGateTaken() {
   held_.reset();
   untried_.reset();
   for (int slot = 0; slot < slots(); ++slot) untried_.set(Bit(slot));  // G3, G4
-  if (limit_ == kExclusive && can_read_) Read();
+  if (stage_ == Stage::kDrain && can_read_) Read();
 }
 
 void SharedMachine::OnGateEnded() {
@@ -242,7 +249,7 @@ void SharedMachine::OnSlotEnded(PartId part, int slot) {
     was_refused_ = true;
     if (IsPermanent(why) || (!absl::IsDeadlineExceeded(why) && !HasTimeLeft()))
       return GiveUp(why);
-  } else if (limit_ == kExclusive) {
+  } else if (stage_ == Stage::kDrain) {
     Drop(part);
     has_read_ = false;
   } else if (door_ != kWhole) {
@@ -253,28 +260,39 @@ void SharedMachine::OnSlotEnded(PartId part, int slot) {
     next_slot_ = slot;
     return Knock(Stage::kGate);
   }
-  const bool needs_read = limit_ == kExclusive ? !was_refused_ && HasTimeLeft()
-                                               : stage_ == Stage::kTry;
+  const bool needs_read = stage_ == Stage::kDrain
+                              ? !was_refused_ && HasTimeLeft()
+                              : stage_ == Stage::kTry;
   if (needs_read && can_read_ && !has_read_ && read_ == kWhole &&
       untried_.any())
     Read();
 }
 
 void SharedMachine::AskForSlots() {
-  const bool tries = stage_ == Stage::kTry;
-  if (tries && read_at_ != MonotonicTime::InfiniteFuture()) return;
-  // One at a time, as long as that is likely to be enough.
-  const bool is_singly =
-      tries &&
-      (limit_ == kExclusive
-           ? can_read_ && HasTimeLeft()
-           : !was_refused_ || (can_read_ && (untried_ & ~held_).any()));
-  const Slots wanted = is_singly && limit_ != kExclusive ? ~held_ : ~Slots();
-  if (tries && limit_ != kExclusive && !is_singly && can_read_ &&
-      HasTimeLeft()) {
-    if (slots_.empty()) untried_.reset();  // It will watch the held ones.
-    return;
+  if (stage_ == Stage::kWatch) {
+    // The reads watch all slots at once, so each part polls rarely.
+    return StartSlots(~Slots(), /*is_singly=*/false, give_up_at(),
+                      can_read_ && slots() > 1 ? options().retry_max * slots()
+                                               : absl::ZeroDuration());
   }
+  if (read_at_ != MonotonicTime::InfiniteFuture()) return;
+  if (stage_ == Stage::kTry) return TrySlots();
+  StartSlots(~Slots(), /*is_singly=*/can_read_ && HasTimeLeft(), give_up_at());
+}
+
+// One at a time, as long as that is likely to be enough.
+void SharedMachine::TrySlots() {
+  if (!was_refused_ || (can_read_ && (untried_ & ~held_).any())) {
+    StartSlots(~held_, /*is_singly=*/true, now());
+  } else if (!can_read_ || !HasTimeLeft()) {
+    StartSlots(~Slots(), /*is_singly=*/false, now());
+  } else if (slots_.empty()) {
+    untried_.reset();  // It will watch the held ones.
+  }
+}
+
+void SharedMachine::StartSlots(Slots wanted, bool is_singly,
+                               MonotonicTime until, absl::Duration poll) {
   auto in_flight =
       std::count_if(slots_.begin(), slots_.end(), [this](const auto& waiting) {
         return Of(waiting.first).machine.wait_status().ok();
@@ -286,22 +304,16 @@ void SharedMachine::AskForSlots() {
     untried_.reset(Bit(next_slot_));
     const FencingToken token =
         door_ == kWhole ? FencingToken() : Of(door_).machine.fencing_token();
-    // The reads watch all slots at once, so each part polls rarely.
-    const absl::Duration poll = !tries && can_read_ && slots() > 1
-                                    ? options().retry_max * slots()
-                                    : absl::ZeroDuration();
-    slots_[StartPart(
-        SlotName(key().lock, next_slot_), SlotOwner(token, key().owner),
-        tries && limit_ != kExclusive ? now() : give_up_at(), poll)] =
-        next_slot_;
+    std::string name = SlotName(key().lock, next_slot_);
+    slots_[StartPart(std::move(name), SlotOwner(token, key().owner), until,
+                     poll)] = next_slot_;
   }
 }
 
 void SharedMachine::OnSlotsTried() {
-  if (limit_ == kExclusive && !was_refused_)
+  if (stage_ == Stage::kDrain && !was_refused_)
     return Hold(door_, Of(door_).machine.fencing_token());
-  if (limit_ == kExclusive || stage_ == Stage::kWatch || !HasTimeLeft())
-    return GiveUp(SlotsAreHeld());
+  if (stage_ != Stage::kTry || !HasTimeLeft()) return GiveUp(SlotsAreHeld());
   stage_ = Stage::kWatch;
   if (has_line()) Drop(std::exchange(door_, kWhole));
   for (int slot = 0; slot < slots(); ++slot) untried_.set(Bit(slot));
@@ -345,7 +357,7 @@ void SharedMachine::Read() {
 void SharedMachine::ReadIfDue() {
   if (now() < read_at_) return;
   if (read_ != kWhole && HasProgressed(&progress_seen_) &&
-      now() < std::max(give_up_at(), stop_looking_at_)) {
+      now() < std::max(give_up_at(), watch_.until)) {
     read_at_ = now() + options().request_timeout;
     return;
   }
@@ -356,7 +368,7 @@ void SharedMachine::ReadIfDue() {
 void SharedMachine::OnFound(const absl::StatusOr<std::vector<int>>& held) {
   read_ = kWhole;
   read_at_ = MonotonicTime::InfiniteFuture();
-  const bool has_gate = stage_ == Stage::kTry;
+  const bool has_gate = HasGateForSlots();
   if (stage_ == Stage::kWatch || (has_gate && !held.ok()))
     read_at_ = now() + BackoffDelay(options().retry_min, options().retry_max,
                                     reads_++, Random());
@@ -378,7 +390,7 @@ void SharedMachine::OnFound(const absl::StatusOr<std::vector<int>>& held) {
   }
   has_read_ = true;
   if (is_read_outdated_ && stage_ == Stage::kWatch) read_at_ = now();
-  if (has_gate && limit_ == kExclusive) untried_ &= held_;  // G3
+  if (stage_ == Stage::kDrain) untried_ &= held_;  // G3
   for (const auto& [part, slot] : slots_) {
     if (stage_ == Stage::kWatch && !held_[Bit(slot)] && Of(part).IsWaiting())
       Hint(part);

@@ -62,14 +62,36 @@ class SharedMachine : public LeaseGroup {
   absl::Status wait_status() const;
 
  private:
+  //   writer   kNew -> kGate -> kDrain
+  //   shared   kNew -> kLine -> kGate -> kTry -> kWatch
+  //
+  // A lost gate leads back to kGate, and so does a slot granted without a gate.
   enum class Stage {
     kNew,
     kLine,   // Waits for `door_`, which is the line.
     kGate,   // Waits for `door_`, which is the gate.
-    kTry,    // Has the gate. Tries `untried_`; a writer also waits for those.
+    kTry,    // A shared caller has the gate, and tries `untried_`.
+    kDrain,  // A writer has the gate, and waits for each slot of `untried_`.
     kWatch,  // Waits for any of its slots.
   };
   using Slots = std::bitset<kSlots>;
+
+  // A caller with little time looks at the door's holder about once a second.
+  // It waits beyond its timeout while other callers keep passing the door.
+  struct DoorWatch {
+    void Begin(MonotonicTime first_look);
+    void OnLook(MonotonicTime now, FencingToken seen);
+
+    MonotonicTime until;
+    MonotonicTime look_at;
+    MonotonicTime looked_at;
+    MonotonicTime knock_at;
+    PartId look = kWhole;               // The request that is awaited.
+    std::optional<FencingToken> token;  // At the previous look.
+    int looks_at_no_holder = 0;         // In a row.
+    bool has_stalled = false;
+    bool has_moved = false;  // Or it had no holder, at the last look.
+  };
 
   void Advance();
   void Knock(Stage stage);
@@ -80,6 +102,9 @@ class SharedMachine : public LeaseGroup {
   void OnGateEnded();
   void OnSlotEnded(PartId part, int slot);
   void AskForSlots();
+  void TrySlots();
+  void StartSlots(Slots wanted, bool is_singly, MonotonicTime until,
+                  absl::Duration poll = {});
   void OnSlotsTried();
   void DropSlots();
 
@@ -89,6 +114,9 @@ class SharedMachine : public LeaseGroup {
   void OnFound(const absl::StatusOr<std::vector<int>>& held);
 
   int slots() const { return limit_ == kExclusive ? kSlots : limit_; }
+  bool HasGateForSlots() const {
+    return stage_ == Stage::kTry || stage_ == Stage::kDrain;
+  }
   bool has_line() const { return limit_ != kExclusive && limit_ < kSlots; }
   absl::Status SlotsAreHeld() const;
 
@@ -96,7 +124,7 @@ class SharedMachine : public LeaseGroup {
   bool is_store_fair_;
   bool has_lined_up_ = false;  // A reader, after the gate has refused it.
   Stage stage_ = Stage::kNew;
-  PartId door_ = kWhole;  // From kTry on, the gate or none.
+  PartId door_ = kWhole;  // After kGate, the gate or none.
 
   std::map<PartId, int> slots_;  // The waiting parts, and their slots.
   Slots untried_;                // In this stage.
@@ -113,16 +141,7 @@ class SharedMachine : public LeaseGroup {
   uint32_t reads_ = 0;
   uint64_t progress_seen_ = 0;
 
-  // A caller with little time looks at the door's holder once a second.
-  MonotonicTime look_at_;
-  MonotonicTime looked_at_;
-  MonotonicTime stop_looking_at_;
-  PartId look_ = kWhole;
-  std::optional<FencingToken> door_token_;  // At the previous look.
-  int looks_at_no_holder_ = 0;              // In a row.
-  bool has_door_stalled_ = false;
-  bool has_door_moved_ = false;  // Or it had no holder, at the last look.
-  MonotonicTime knock_at_;
+  DoorWatch watch_;
 };
 
 }  // namespace internal
