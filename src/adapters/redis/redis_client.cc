@@ -163,17 +163,13 @@ void RedisClient::Send(Request request, std::vector<Completion>* completions) {
   }
   words.insert(words.end(), request.words.begin(), request.words.end());
   if (script != nullptr) words.push_back(connection_.info().run_id);
-  absl::StatusOr<std::string> command = RedisCommand(words);
-  if (!command.ok()) {
-    return completions->push_back({std::move(request.done), command.status()});
-  }
   if (request.timeout < absl::InfiniteDuration())
     connection_.answer_timeout().Shorten(request.timeout, PollLoop::Now());
   if (request.asking) {
     connection_.Send("*1\r\n$6\r\nASKING\r\n", sent_.size(), PollLoop::Now());
     sent_.emplace_back();
   }
-  connection_.Send(*command, sent_.size(), PollLoop::Now());
+  connection_.Send(RedisCommand(words), sent_.size(), PollLoop::Now());
   sent_.push_back(std::move(request));
 }
 

@@ -109,7 +109,7 @@ RedisConnection::Progress RedisConnection::Advance(int events, size_t pending,
     password_ = winner->credentials.password;
     events = 0;  // They belong to the dialer's descriptor.
     status = link_.error();
-    if (status.ok()) status = StartHandshake();
+    if (status.ok()) StartHandshake();
   }
   if (status.ok() && (events & POLLIN) != 0) status = Receive(now, &progress);
   const size_t replies = kind_ == Kind::kCommands ? progress.replies.size() : 0;
@@ -132,7 +132,7 @@ RedisConnection::Progress RedisConnection::Advance(int events, size_t pending,
 
 // INFO precedes SELECT, which a Sentinel or a cluster rejects with an unclear
 // error.
-absl::Status RedisConnection::StartHandshake() {
+void RedisConnection::StartHandshake() {
   const bool is_sentinel = target_.role == Role::kSentinel;
   const std::string& user =
       is_sentinel ? options_.sentinel_username : options_.username;
@@ -149,14 +149,11 @@ absl::Status RedisConnection::StartHandshake() {
   if (options_.database != 0 && !is_sentinel)
     commands.push_back({"SELECT", database});
   for (const std::vector<std::string_view>& command : commands) {
-    absl::StatusOr<std::string> bytes = RedisCommand(command);
-    if (!bytes.ok()) return bytes.status();
-    link_.stream().Send(*bytes);
+    link_.stream().Send(RedisCommand(command));
   }
   handshake_replies_due_ = commands.size();
   auth_due_ = !password_.empty();
   info_due_ = true;
-  return absl::OkStatus();
 }
 
 absl::Status RedisConnection::HandleHandshakeReply(const redisReply& reply) {

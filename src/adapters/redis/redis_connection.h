@@ -102,7 +102,7 @@ class RedisConnection {
 
  private:
   absl::Duration Timeout(MonotonicTime now) const;
-  absl::Status StartHandshake();
+  void StartHandshake();
   absl::Status HandleHandshakeReply(const redisReply& reply);
   absl::Status Receive(MonotonicTime now, Progress* progress);
 

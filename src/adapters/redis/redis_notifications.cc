@@ -118,9 +118,7 @@ void RedisNotifications::WakeFirst(Channel* channel, ReleaseHints* hints) {
 void RedisNotifications::SendCommand(std::string_view command,
                                      std::string_view lock, MonotonicTime now) {
   const std::string channel = absl::StrCat(prefix_, Sv(lock));
-  const absl::StatusOr<std::string> bytes = RedisCommand({command, channel});
-  if (!bytes.ok()) return;  // Out of memory. Waiters still poll.
-  connection_->Send(*bytes, pending_++, now);
+  connection_->Send(RedisCommand({command, channel}), pending_++, now);
   connection_->Flush();
 }
 

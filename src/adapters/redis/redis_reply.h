@@ -65,9 +65,7 @@ class TRIVET_EXPORT RedisReader {
 };
 
 // Encodes a command in RESP. Arguments may contain any bytes.
-// kResourceExhausted: out of memory.
-absl::StatusOr<std::string> RedisCommand(
-    absl::Span<const std::string_view> arguments);
+std::string RedisCommand(absl::Span<const std::string_view> arguments);
 
 }  // namespace internal
 TRIVET_NAMESPACE_END
