@@ -70,8 +70,7 @@ RedisNotifications::Outlook ParseOutlook(const redisReply& reply,
   if (parts.size() != 3 || internal::IntOf(*parts[0]) != 0) return {ttl};
   const int64_t left = internal::IntOf(*parts[1]).value_or(-1);
   return {left < 0 ? internal::kStoreTtlMax : absl::Milliseconds(left),
-          /*has_reserved=*/internal::IntOf(*parts[2]) == 1,
-          /*must_yield=*/internal::IntOf(*parts[2]) == 2};
+          /*has_reserved=*/internal::IntOf(*parts[2]) == 1};
 }
 
 // Parses a reply of the Acquire or Renew script.

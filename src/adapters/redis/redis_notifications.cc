@@ -23,7 +23,6 @@
 #include "src/internal/mutex_lock.h"
 #include "src/internal/strings.h"
 #include "src/io/poll_loop.h"
-#include "src/store/reservation.h"
 #include "src/store/waiters.h"
 #include "trivet/adapters/redis/redis_options.h"
 #include "trivet/host/monotonic_time.h"
@@ -38,11 +37,6 @@ constexpr absl::Duration kIdleMax = absl::Seconds(10);
 
 // Redis expires a key only after its last millisecond has passed.
 constexpr absl::Duration kExpiryMargin = absl::Milliseconds(2);
-
-// A busy process sends its next request right after its release, but a process
-// close to Redis can get in between. The distant one would then get one grant
-// for each reservation. During its turn, the others leave it this head start.
-constexpr absl::Duration kHeadStart = absl::Milliseconds(3);
 
 }  // namespace
 
@@ -87,8 +81,6 @@ void RedisNotifications::OnAcquireReply(std::string_view lock,
   if (channel == nullptr) return;
   channel->expires_at = PollLoop::Now() + outlook.left + kExpiryMargin;
   if (outlook.has_reserved) channel->reserver = waiter;
-  if (outlook.must_yield)
-    channel->yields_until = PollLoop::Now() + kReserveAfter;
   if (channel->missed_at < sent_at) {  // The reply is more recent.
     channel->missed_at = MonotonicTime::InfinitePast();
   }
@@ -129,9 +121,9 @@ PollLoop::Wait RedisNotifications::Next() {
     return {};  // Connect lazily.
   PollLoop::Wait wait = connection_->Next(pending_);
   for (const auto& [name, channel] : channels_) {
-    const MonotonicTime next =
-        channel.waiters.empty() ? channel.used_at + kIdleMax
-                                : std::min(channel.expires_at, channel.wake_at);
+    const MonotonicTime next = channel.waiters.empty()
+                                   ? channel.used_at + kIdleMax
+                                   : channel.expires_at;
     wait.until = std::min(wait.until, next);
   }
   return wait;
@@ -172,9 +164,7 @@ void RedisNotifications::HandleReply(const redisReply& reply, MonotonicTime now,
       channels_.Find(std::string(absl::StripPrefix(Sv(text_at(1)), prefix_)));
   if (channel == nullptr) return;
   if (is_message && channel->waiters.empty()) channel->missed_at = now;
-  if (channel->waiters.empty() || now >= channel->yields_until)
-    return WakeFirst(channel, hints);
-  channel->wake_at = std::min(channel->wake_at, now + kHeadStart);
+  WakeFirst(channel, hints);
 }
 
 void RedisNotifications::HandleTimers(MonotonicTime now, ReleaseHints* hints) {
@@ -187,9 +177,6 @@ void RedisNotifications::HandleTimers(MonotonicTime now, ReleaseHints* hints) {
     }
     if (channel.expires_at <= now) {
       channel.expires_at = MonotonicTime::InfiniteFuture();
-      WakeFirst(&channel, hints);
-    } else if (channel.wake_at <= now) {
-      channel.wake_at = MonotonicTime::InfiniteFuture();
       WakeFirst(&channel, hints);
     }
     return false;

@@ -57,7 +57,6 @@ class RedisNotifications final : public PollLoop::Client {
   struct Outlook {
     absl::Duration left;        // Of the current lease or reservation.
     bool has_reserved = false;  // The next grant is for this waiter.
-    bool must_yield = false;    // A starved waiter begins its turn.
   };
 
   // Reports the reply to an Acquire that `waiter` sent at `sent_at`, whether
@@ -81,10 +80,6 @@ class RedisNotifications final : public PollLoop::Client {
 
     // When the last lease seen expires. The first waiter is woken then.
     MonotonicTime expires_at = MonotonicTime::InfiniteFuture();
-
-    // Until `yields_until`, a message wakes a waiter only at `wake_at`.
-    MonotonicTime yields_until = MonotonicTime::InfinitePast();
-    MonotonicTime wake_at = MonotonicTime::InfiniteFuture();
 
     // When a message last arrived while the queue was empty.
     MonotonicTime missed_at = MonotonicTime::InfinitePast();
