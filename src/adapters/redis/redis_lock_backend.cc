@@ -4,7 +4,6 @@
 
 #include <hiredis/hiredis.h>
 
-#include <atomic>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -30,7 +29,6 @@
 #include "src/adapters/redis/redis_settings.h"
 #include "src/internal/fork_generation.h"
 #include "src/internal/quoted.h"
-#include "src/internal/random.h"
 #include "src/io/background_log.h"
 #include "src/io/poll_loop.h"
 #include "src/lock/backend_checks.h"
@@ -72,6 +70,10 @@ RedisNotifications::Outlook ParseOutlook(const redisReply& reply,
   return {left < 0 ? internal::kStoreTtlMax : absl::Milliseconds(left),
           /*has_reserved=*/internal::IntOf(*parts[2]) == 1};
 }
+
+// For a Redis that has none. Tokens follow the server's clock, so they stay
+// comparable after a loss of data. Other stores have the generation 0.
+constexpr char kFirstGeneration[] = "1";
 
 // Parses a reply of the Acquire or Renew script.
 absl::StatusOr<Grant> ParseGrant(const redisReply& reply, absl::Duration ttl) {
@@ -158,13 +160,6 @@ class RedisLockBackend::Impl : public internal::LeaseChecks {
   const internal::RedisKeys& keys() const { return keys_; }
   const std::string& retention() const { return retention_; }
 
-  // Returns a random-looking generation, which Redis uses if it has none. It
-  // has 63 bits so that it fits a signed SQL integer.
-  uint64_t NewGeneration() {
-    constexpr uint64_t kStep = 0x9e3779b97f4a7c15;  // Odd, for a full period.
-    return (generations_ += kStep) >> 1;
-  }
-
   // Runs `script` on `lock` if `valid` is OK. The first argument is the lease
   // id. `read` converts the reply to a T.
   template <typename T, typename Read>
@@ -195,7 +190,7 @@ class RedisLockBackend::Impl : public internal::LeaseChecks {
     Run<Grant>(
         CheckLease(key, ttl), internal::AcquireScript(), key.lock,
         {key.lease_id, absl::StrCat(InMilliseconds(ttl)), key.owner,
-         absl::StrCat(NewGeneration()), retention_, std::move(turn),
+         kFirstGeneration, retention_, std::move(turn),
          options_.min_replicas > 0 ? "1" : "",
          retention_.empty()
              ? ""
@@ -227,7 +222,6 @@ class RedisLockBackend::Impl : public internal::LeaseChecks {
       options_.fence_retention == absl::InfiniteDuration()
           ? ""
           : absl::StrCat(InMilliseconds(options_.fence_retention));
-  std::atomic<uint64_t> generations_{internal::RandomSeed()};
   PollLoop loop_;
   RedisNotifications notifications_;
   RedisRouter router_;

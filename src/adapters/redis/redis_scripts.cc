@@ -53,7 +53,7 @@ static_assert(kReservationLasts == absl::Milliseconds(250), "see LASTS");
 // Redis does not roll back a failed script, so the writes follow the checks,
 // and the lease is written after its fence.
 constexpr RedisScript kAcquireScript = {
-    "58743606af9354116000daa938dd9f2c1b9cc7eb",
+    "4686bf321f73c337071beaf498543c4330362528",
     R"lua(#!lua
 )lua" TRIVET_LUA_HOLDER R"lua(
 local call, run = redis.call, ARGV[#ARGV]
@@ -124,7 +124,7 @@ if not after_fence or not after_mark or not string.find(generation, '^%d+$') the
 end
 local token = fence[1]
 local expires = ARGV[5] ~= ''
-if not holder or fence[4] ~= ARGV[1] or fence[3] ~= generation then
+if not holder or fence[4] ~= ARGV[1] or fence[3] ~= known then
   token = string.format('%.0f', math.max(after_fence, after_mark))
   if not known then redis.call('SET', KEYS[3], generation) end
   local function record(...)

@@ -30,9 +30,9 @@ struct RedisScript {
   bool has_parts = false;  // See RenewLeaseScript.
 };
 
-// Arguments: ttl in ms, owner, a new generation, fence retention in ms ("" for
-// unlimited), the ms that a waiter has waited ("try" for a try, "" to ignore
-// reservations), "1" if a refusal must write, ttl plus retention ("" for
+// Arguments: ttl in ms, owner, a first generation, fence retention in ms (""
+// for unlimited), the ms that a waiter has waited ("try" for a try, "" to
+// ignore reservations), "1" if a refusal must write, ttl plus retention ("" for
 // unlimited). In newer servers, WAIT covers a lease of another connection only
 // after a write of its own.
 //

@@ -16,9 +16,8 @@
 //
 // Fencing tokens have the strength FenceStrength::kMonotonicUnlessDataLost.
 // They increase as long as Redis keeps its data, including across restarts. If
-// Redis loses all data, tokens get a new FencingToken.generation. A fence (the
-// check of tokens at your data) then refuses the new tokens, because it has
-// stored the old generation. If Redis loses only recent writes, as in a
+// Redis loses all data, they still increase unless the server's clock has gone
+// back. If Redis loses recent writes, as in a
 // fail-over or a restart from a snapshot, it can grant a lock that is still
 // held. The new token is larger, so a fence that has seen it rejects the
 // earlier holder's writes.

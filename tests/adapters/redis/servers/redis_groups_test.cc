@@ -133,15 +133,14 @@ TYPED_TEST(RedisFailOverTest, AnOutsideFenceRefusesTheHolderOfALostLease) {
   EXPECT_FALSE(lost.Wait().ok());
 }
 
-TYPED_TEST(RedisFailOverTest, LosingTheVeryFirstGrantStartsANewGeneration) {
+TYPED_TEST(RedisFailOverTest, LosingTheVeryFirstGrantBlocksNoFence) {
   TypeParam group({absl::Seconds(2)});
   group.StopReplication();
   const auto locks = LocksAt(group.options());
   const Lease first = locks->Lock("job", kPatience).value();
   group.Kill(group.MasterOf("job"));
   const Lease next = locks->Lock("job", kPatience).value();
-  EXPECT_TRUE(
-      absl::IsAborted(CheckFence(first.fencing_token(), next.fencing_token())));
+  EXPECT_TRUE(CheckFence(first.fencing_token(), next.fencing_token()).ok());
 }
 
 TEST(RedisSentinelTest, WrongSettingsEndTheWait) {

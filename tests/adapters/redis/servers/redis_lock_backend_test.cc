@@ -67,7 +67,7 @@ TEST_F(RedisLockBackendTest, AScriptThatRedisHasForgottenIsToldItAgain) {
   EXPECT_EQ(TokenOf(Acquire(backend_.get(), a_, kTtl)), token);
 }
 
-TEST_F(RedisLockBackendTest, LosingAllDataShowsAsANewGeneration) {
+TEST_F(RedisLockBackendTest, FencesAdmitTheTokensOfAnEmptiedServer) {
   const Granted before = Acquire(backend_.get(), a_, kTtl);
   ASSERT_NE(TokenOf(before), 0U);
   server_.Kill();
@@ -75,19 +75,21 @@ TEST_F(RedisLockBackendTest, LosingAllDataShowsAsANewGeneration) {
   server_.Start();
   const Granted after = AcquireWhenUp(backend_.get(), b_, kTtl);
   ASSERT_NE(TokenOf(after), 0U);
-  EXPECT_NE((*after)->token.generation, (*before)->token.generation);
-  EXPECT_TRUE(absl::IsAborted(CheckFence((*before)->token, (*after)->token)));
+  EXPECT_EQ(CheckFence((*before)->token, (*after)->token), absl::OkStatus());
+  EXPECT_FALSE(CheckFence((*after)->token, (*before)->token).ok());
   EXPECT_EQ(TokenOf(Renew(backend_.get(), a_, kTtl)), 0U);
 }
 
-TEST_F(RedisLockBackendTest, LosingAllDataUnderAConnectionShowsToo) {
+TEST_F(RedisLockBackendTest, AnEarlierGenerationStaysUntilTheDataIsLost) {
   Connection other(server_.port());
+  other.Run({"SET", "trivet:generation", "77"});
   const Granted before = Acquire(backend_.get(), a_, kTtl);
   ASSERT_NE(TokenOf(before), 0U);
   EXPECT_EQ(other.Run({"FLUSHALL"}), "OK");
   const Granted after = Acquire(backend_.get(), b_, kTtl);
   ASSERT_NE(TokenOf(after), 0U);
-  EXPECT_NE((*after)->token.generation, (*before)->token.generation);
+  EXPECT_EQ((*before)->token.generation, 77U);
+  EXPECT_EQ((*after)->token.generation, 1U);
 }
 
 // Each key alone.
