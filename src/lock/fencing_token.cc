@@ -77,8 +77,9 @@ absl::Status CheckFence(std::optional<FencingToken> highest,
         "fencing token " + ToString(token) + " has generation " +
             std::to_string(token.generation) + ", but the resource has seen " +
             ToString(*highest) +
-            "; the lock's store was rebuilt, so an operator must Adopt the "
-            "valid generation"));
+            "; the lock's store was rebuilt, so stop the former holders, and "
+            "then reset the fence: delete its stored token, or call "
+            "FencingGate::Adopt"));
   }
   if (token.value < highest->value) {
     return absl::FailedPreconditionError(

@@ -138,8 +138,10 @@ TEST_F(LockGuideTest, ADailyJobRunsOnce) {
   };
   for (const bool is_first : {true, false}) {
     // [daily]
-    const absl::StatusOr<bool> ran_here =
-        locks.RunAtMostEvery("report", absl::Hours(20), absl::Minutes(5), work);
+    OnceOptions options;
+    options.until_success = true;
+    const absl::StatusOr<bool> ran_here = locks.RunAtMostEvery(
+        "report", absl::Hours(20), absl::Minutes(5), work, options);
     // [/daily]
     EXPECT_EQ(ran_here.value(), is_first);
   }

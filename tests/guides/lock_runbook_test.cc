@@ -90,7 +90,7 @@ TEST_F(LockRunbookTest, ResetsAFenceAfterTheStoreIsLost) {
   EXPECT_EQ(data.Run(SqlAfter(book.page(), "Reset each fence")), "");
   EXPECT_EQ(admit("report", 2), absl::OkStatus());
   EXPECT_EQ(data.Run(SqlAfter(book.page(), "Compare")), "0.2");
-  EXPECT_FALSE(admit("other", 2).ok());
+  EXPECT_EQ(admit("other", 2), absl::OkStatus());
 }
 
 TEST_F(LockRunbookTest, RepeatsAJobThatHasFailed) {
