@@ -33,6 +33,10 @@ constexpr size_t kSentMax = 8;
 // Other requests can show progress while this one is stuck.
 constexpr int kExtensionsMax = 14;
 
+// For how many ttls the release of an ended lease is repeated. PostgreSQL and
+// etcd give each lease a new ttl when they restart.
+constexpr int kRepeatTtls = 40;
+
 using GrantReply = absl::StatusOr<std::optional<LeaseGrant>>;
 
 // Returns nullptr for a refusal or an error.
@@ -131,13 +135,20 @@ void LeaseMachine::HandleTimers(Effects* effects) {
                                 : ": " + std::string(last_error_.message()))),
           effects);
     }
-    return Enter(LeaseState::kReleased,
-                 absl::UnavailableError("the backend did not confirm the "
-                                        "release; the lease runs out by "
-                                        "itself"),
-                 effects);
+    Enter(LeaseState::kReleased,
+          absl::UnavailableError("the backend did not confirm the "
+                                 "release; the lease runs out by "
+                                 "itself"),
+          effects);
+    if (unanswered_ == 0) RepeatReleaseLater();
+    return;
   }
   if (now_ < act_at_) return;
+  if (IsTerminal()) {
+    act_at_ = MonotonicTime::InfiniteFuture();
+    Send(Method::kRelease, now_ + options_.request_timeout, effects);
+    return;
+  }
   if (current_ == 0) return SendNext(effects);
   if (state_ == LeaseState::kAcquiring &&
       std::exchange(progress_before_, progress_) != progress_ &&
@@ -199,6 +210,11 @@ void LeaseMachine::On(Renewed&& event, Effects* effects) {
 void LeaseMachine::On(Released&& event, Effects* effects) {
   const bool is_current = event.request == current_;
   CompleteRequest(event.request);
+  if (event.reply.ok() || internal::IsPermanent(event.reply.status())) {
+    repeat_until_ = MonotonicTime::InfinitePast();
+  } else if (IsTerminal()) {
+    RepeatReleaseLater();
+  }
   if (state_ != LeaseState::kReleasing) return;
   if (!event.reply.ok()) {
     if (is_current) HandleError(event.reply.status(), effects);
@@ -399,7 +415,13 @@ void LeaseMachine::Lose(absl::Status why, Effects* effects) {
   Send(Method::kRelease, now_ + options_.request_timeout, effects);
 }
 
+void LeaseMachine::RepeatReleaseLater() {
+  if (now_ < repeat_until_) act_at_ = now_ + options_.retry_max;
+}
+
 void LeaseMachine::Enter(LeaseState state, absl::Status why, Effects* effects) {
+  if (state_ == LeaseState::kHeld)
+    repeat_until_ = now_ + kRepeatTtls * options_.ttl;
   state_ = state;
   if (state != LeaseState::kHeld) valid_until_ = MonotonicTime::InfinitePast();
   if (IsTerminal()) {

@@ -168,6 +168,34 @@ class Storm {
   bool was_held_ = false;
 };
 
+TEST(LeaseMachineTest, AFailingReleaseIsRepeatedBeyondTheTtlButNotForEver) {
+  for (const bool is_lost : {false, true}) {
+    LeaseMachine machine({}, /*jitter_seed=*/1);
+    LeaseMachine::Effects effects;
+    MonotonicTime now;
+    const auto step = [&](LeaseMachine::Event event) {
+      effects.Clear();
+      machine.Step(now, std::move(event), &effects);
+    };
+    step(LeaseMachine::Started{MonotonicTime::InfiniteFuture()});
+    step(LeaseMachine::Acquired{1, LeaseGrant{{0, 1}, absl::Seconds(15)}});
+    if (is_lost) now = machine.valid_until();
+    step(LeaseMachine::ReleaseRequested{});
+    for (int i = 0; i < 10'000 && !machine.Finished(); ++i) {
+      if (effects.requests.empty()) {
+        now = machine.NextWakeup();
+        step(LeaseMachine::Ticked{});
+      } else {
+        ASSERT_EQ(effects.requests[0].method, LeaseMachine::Method::kRelease);
+        step(LeaseMachine::Released{effects.requests[0].id,
+                                    absl::UnavailableError("down")});
+      }
+    }
+    EXPECT_TRUE(machine.Finished());
+    EXPECT_EQ(absl::ToInt64Minutes(now - MonotonicTime()), 10);
+  }
+}
+
 TEST(LeaseMachine, L1_L2_L4_L5_L7_L8_HoldInAnyStormOfEvents) {
   std::map<std::string, int> ends;
   int held = 0;

@@ -182,8 +182,12 @@ class TRIVET_EXPORT LeaseMachine {
   MonotonicTime valid_until() const { return valid_until_; }
 
   // Returns true if the state is terminal and every request has had its reply.
-  // The machine can then be discarded.
-  bool Finished() const { return IsTerminal() && unanswered_ == 0; }
+  // The machine can then be discarded. A machine that has held its lease first
+  // repeats a failing release, for up to 40 ttls.
+  bool Finished() const {
+    return IsTerminal() && unanswered_ == 0 &&
+           act_at_ == MonotonicTime::InfiniteFuture();
+  }
 
  private:
   struct Sent {
@@ -220,6 +224,7 @@ class TRIVET_EXPORT LeaseMachine {
   void StartRelease(absl::Status why, Effects* effects);
   void SendRelease(Effects* effects);
   void Lose(absl::Status why, Effects* effects);
+  void RepeatReleaseLater();
   void Enter(LeaseState state, absl::Status why, Effects* effects);
 
   LeaseOptions options_;
@@ -280,6 +285,8 @@ class TRIVET_EXPORT LeaseMachine {
   uint64_t progress_before_ = 0;
   // How often the timeout of the request current_ has been extended.
   int extensions_ = 0;
+  // Until then, a terminal machine repeats a release that has failed.
+  MonotonicTime repeat_until_ = MonotonicTime::InfinitePast();
 };
 
 TRIVET_NAMESPACE_END

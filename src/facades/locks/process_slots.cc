@@ -20,21 +20,18 @@
 #include <csignal>
 #include <cstddef>
 #include <map>
-#include <memory>
 #include <optional>
 #include <set>
 #include <string>
 #include <utility>
 #include <vector>
 
-#include "absl/base/thread_annotations.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "src/facades/locks/partition_format.h"
-#include "src/internal/plain_mutex.h"
 #include "src/internal/quoted.h"
 #include "src/internal/status.h"
 #include "src/internal/wait.h"
@@ -44,7 +41,6 @@
 #include "trivet/adapters/backends/partitions.h"
 #include "trivet/host/monotonic_time.h"
 #include "trivet/lock/lock_backend.h"
-#include "trivet/lock/lock_backend_wrapper.h"
 #include "trivet/lock/lock_client.h"
 
 namespace trivet {
@@ -101,46 +97,17 @@ bool IsOfPredecessor(const std::string& label, const std::string& own) {
 
 }  // namespace
 
-// A backend wrapper that remembers the key of the slot's lease, so that
-// ReleaseLostSlot can release that lease. The Lease object cannot do that: it
-// does not expose its key, and sends no release once it is lost.
-class ProcessSlots::KeyKeeper : public LockBackendWrapper {
- public:
-  using LockBackendWrapper::LockBackendWrapper;
-
-  void Renew(const LeaseKey& key, absl::Duration ttl, MonotonicTime deadline,
-             Done<std::optional<LeaseGrant>> done) override {
-    {
-      const PlainLock lock(&mu_);
-      renewed_ = key;
-    }
-    LockBackendWrapper::Renew(key, ttl, deadline, std::move(done));
-  }
-
-  std::optional<LeaseKey> TakeRenewed() {
-    const PlainLock lock(&mu_);
-    return std::exchange(renewed_, std::nullopt);
-  }
-
- private:
-  PlainMutex mu_;
-  std::optional<LeaseKey> renewed_ ABSL_GUARDED_BY(mu_);
-};
-
 ProcessSlots::ProcessSlots(const Locks* locks, const std::string& name,
                            int count)
     : locks_(*locks),
-      backend_(std::make_unique<KeyKeeper>(locks->backend())),
       prefix_(ProcessSlotPrefix(name)),
       count_(count),
       started_(locks->executor()->Now()) {}
 
-ProcessSlots::~ProcessSlots() = default;
-
 absl::Status ProcessSlots::Open(const LocksOptions& options) {
   label_ = ProcessLabel(count_, options.owner);
   ttl_ = options.client.lease.ttl;
-  auto client = LockClient::Create(locks_.executor(), backend_.get(), label_,
+  auto client = LockClient::Create(locks_.executor(), locks_.backend(), label_,
                                    {options.client.lease});
   if (!client.ok()) return client.status();
   client_ = *std::move(client);
@@ -153,12 +120,8 @@ absl::Status ProcessSlots::Open(const LocksOptions& options) {
 }
 
 absl::Status ProcessSlots::Poll() {
-  if (lease_.has_value() && !lease_->CheckHeld().ok()) {
-    lease_.reset();
-    lost_ = backend_->TakeRenewed();
-  }
-  absl::Status status = ReleaseLostSlot();
-  if (status.ok()) status = Read();
+  if (lease_.has_value() && !lease_->CheckHeld().ok()) lease_.reset();
+  absl::Status status = Read();
   if (status.ok() && !lease_.has_value()) status = Join();
   if (!status.ok()) return status;
   if (!lease_.has_value()) {
@@ -186,23 +149,6 @@ void ProcessSlots::Leave() {
 void ProcessSlots::StayAway(MonotonicTime until) {
   away_until_ = until;
   Leave();
-}
-
-// Releases the slot whose lease this process has lost. When etcd restarts, it
-// gives every lease a new ttl, even a lease that this process considers lost.
-// Without the release, the process would hold two slots, and the partitions of
-// the old slot would have no owner.
-absl::Status ProcessSlots::ReleaseLostSlot() {
-  if (!lost_.has_value()) return absl::OkStatus();
-  const auto key = std::make_shared<LeaseKey>(*lost_);
-  const auto released =
-      AskForSlots<bool>(locks_, [&](MonotonicTime deadline, const auto& done) {
-        backend_->Release(
-            *key, deadline,
-            [key, done](const absl::StatusOr<bool>& result) { done(result); });
-      });
-  if (released.ok() || IsPermanent(released.status())) lost_.reset();
-  return released.status();
 }
 
 absl::Status ProcessSlots::Read() {

@@ -45,7 +45,6 @@ class ProcessSlots {
   };
 
   ProcessSlots(const Locks* locks, const std::string& name, int count);
-  ~ProcessSlots();
 
   // Creates the lock clients that take the slots. Call Open before the other
   // methods, with the options of the constructor's `locks`.
@@ -62,9 +61,6 @@ class ProcessSlots {
   void StayAway(MonotonicTime until);
 
  private:
-  class KeyKeeper;
-
-  absl::Status ReleaseLostSlot();
   absl::Status Read();
   void Erase(int slot) const;
   absl::StatusOr<std::set<int>> FindHeld(int count) const;
@@ -75,7 +71,6 @@ class ProcessSlots {
   absl::Status CheckSameCount();
 
   const Locks& locks_;
-  const std::unique_ptr<KeyKeeper> backend_;
   std::unique_ptr<LockClient> client_;
   // The client with which Erase briefly takes a slot, to remove the slot's
   // expired lease from the store. This client uses a special label (see
@@ -91,9 +86,6 @@ class ProcessSlots {
   View view_;
   std::optional<Lease> lease_;
   int slot_ = 0;  // The slot of lease_.
-  // The key of a slot's lease that this process has lost, but that the store
-  // may still hold.
-  std::optional<LeaseKey> lost_;
 
   // `live_` has the slots of the processes that the latest Read found alive.
   // `departed_` has the slots that were live at the Read before, but no longer
