@@ -4,7 +4,6 @@
 // holds the lock. When the function returns, the thread releases the lock,
 // pauses, and starts over.
 
-#include <atomic>
 #include <functional>
 #include <memory>
 #include <string>
@@ -14,6 +13,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/synchronization/mutex.h"
+#include "absl/synchronization/notification.h"
 #include "absl/time/time.h"
 #include "src/facades/locks/stop_state.h"
 #include "src/internal/fork_generation.h"
@@ -46,9 +46,9 @@ class LockedWorker::Impl : public internal::ForkGuard {
                                "the worker for " + internal::Quoted(lock_));
       while (const auto stop = NextAttempt()) Attempt(*stop, &log);
       log.Flush();
-      has_ended_ = true;
+      ended_.Notify();
     });
-    if (!status_.ok()) has_ended_ = true;
+    if (!status_.ok()) ended_.Notify();
   }
 
   ~Impl() {
@@ -67,7 +67,11 @@ class LockedWorker::Impl : public internal::ForkGuard {
     if (stop != nullptr) stop->Request();
   }
 
-  bool has_ended() const { return has_ended_; }
+  bool HasEnded(absl::Duration wait) const {
+    return wait > absl::ZeroDuration()
+               ? ended_.WaitForNotificationWithTimeout(wait)
+               : ended_.HasBeenNotified();
+  }
 
   absl::Status status() {
     if (IsForked()) return CheckNotForked();
@@ -125,7 +129,7 @@ class LockedWorker::Impl : public internal::ForkGuard {
     if (lease.ok())
       result = locks_->RunWithLease(*std::move(lease), stop, work_);
     if (!result.ErasePayload(internal::kLoggedPayload) && !result.ok() &&
-        is_news && !stop.requested()) {
+        is_news && !stop.requested() && !locks_->StopRequested()) {
       log->Note(locks_->executor()->Now(), LogEvent::Level::kWarning,
                 "work_failed",
                 "it tries again after " + internal::LogText(result));
@@ -139,7 +143,7 @@ class LockedWorker::Impl : public internal::ForkGuard {
   const std::string lock_;
   const std::function<absl::Status(const HeldLock&)> work_;
   const absl::Duration pause_;
-  std::atomic<bool> has_ended_{false};
+  absl::Notification ended_;
 
   absl::Mutex mu_;
   bool stopping_ ABSL_GUARDED_BY(mu_) = false;
@@ -159,7 +163,9 @@ LockedWorker::~LockedWorker() = default;
 
 absl::Status LockedWorker::status() const { return impl_->status(); }
 void LockedWorker::AskToStop() { impl_->AskToStop(); }
-bool LockedWorker::HasEnded() const { return impl_->has_ended(); }
+bool LockedWorker::HasEnded(absl::Duration wait) const {
+  return impl_->HasEnded(wait);
+}
 
 TRIVET_NAMESPACE_END
 }  // namespace trivet

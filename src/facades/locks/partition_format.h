@@ -37,6 +37,11 @@ inline std::string ProcessSlotPrefix(const std::string& name) {
   return name + ".process.";
 }
 
+// The process in slot N holds this lock, with N appended, while its work fails.
+inline std::string FailingSlotPrefix(const std::string& name) {
+  return name + ".failing.";
+}
+
 inline constexpr char kAfterPartitionCount[] = " partitions: ";
 
 // Returns a process's label, such as "16 partitions: HOST:PID". The process

@@ -40,6 +40,7 @@
 #include "src/internal/status.h"
 #include "src/io/background_thread.h"
 #include "trivet/adapters/backends/locks.h"
+#include "trivet/host/event_log.h"
 #include "trivet/host/monotonic_time.h"
 #include "trivet/lock/lock_backend.h"
 
@@ -93,6 +94,7 @@ class Partitions::Impl : public internal::ForkGuard {
   static constexpr absl::Duration kPoll = absl::Milliseconds(400);
   static constexpr absl::Duration kLogAfter = absl::Seconds(3);
   static constexpr absl::Duration kStopPatience = absl::Seconds(10);
+  static constexpr absl::Duration kPause = absl::Seconds(1);  // Of a worker.
   static constexpr int kRestTtls = 4;
 
   struct Leaving {
@@ -115,19 +117,12 @@ class Partitions::Impl : public internal::ForkGuard {
   }
 
   void Run(absl::Status status) {
-    internal::ProblemLog log(locks_->event_log(), "lock", subject_);
     for (MonotonicTime next = Now() + kPoll;; status = slots_.Poll()) {
-      status.Update(GiveWayIfAllFail());
-      FollowView();
+      if (status.ok()) status = GiveWayIfAllFail();
+      FollowView(slots_.view());
       WatchLeases();
       status.Update(ReapWorkers());
-      std::vector<internal::Problem> problems;
-      if (!status.ok())
-        problems.push_back({"partitions_stalled", internal::LogText(status), "",
-                            kLogAfter, status.code()});
-      log.Update(Now(), problems);
-      // The workers log their own errors. So add those errors to `status` only
-      // after `log.Update`, or they would be logged twice.
+      Log(status);
       status.Update(ErrorOfWorkers());
       const internal::MutexLock lock(&mu_);
       health_ = status;
@@ -135,30 +130,67 @@ class Partitions::Impl : public internal::ForkGuard {
         break;
       next = Now() + kPoll;
     }
-    for (const auto& [partition, worker] : workers_) worker->AskToStop();
+    FollowView({});
     slots_.Leave();
-    workers_.clear();
-    leaving_.clear();
+    while (!leaving_.empty()) {
+      leaving_.front().worker->HasEnded(/*wait=*/kPoll);
+      Log(ReapWorkers());
+    }
+    log_.Flush();
+  }
+
+  // All partitions share the log's limit on lines.
+  void Log(const absl::Status& stall) {
+    std::vector<std::string> errors;
+    {
+      const internal::MutexLock lock(&mu_);
+      errors.swap(unlogged_);
+    }
+    for (const std::string& error : errors)
+      log_.Note(Now(), LogEvent::Level::kWarning, "work_failed", error);
+    std::vector<internal::Problem> problems;
+    if (!stall.ok())
+      problems.push_back({"partitions_stalled", internal::LogText(stall), "",
+                          kLogAfter, stall.code()});
+    log_.Update(Now(), problems);
   }
 
   absl::Status RunWork(int partition, const HeldLock& held) {
     absl::Status result = work_(partition, held);
-    const bool has_failed = !result.ok() && !held.StopRequested();
+    const bool has_failed =
+        !result.ok() && !held.StopRequested() && !locks_->StopRequested();
     const MonotonicTime now = Now();
     const internal::MutexLock lock(&mu_);
     const auto earlier = failing_.extract(partition);
-    const bool continues =
-        earlier && now < earlier.mapped().last + kRestTtls * ttl();
-    if (has_failed)
-      failing_[partition] = {continues ? earlier.mapped().first : now, now};
+    if (!has_failed) return result;
+    const bool continues = earlier && IsRecent(earlier.mapped());
+    failing_[partition] = {continues ? earlier.mapped().first : now, now};
+    unlogged_.push_back(absl::StrCat("partition ", partition,
+                                     " is tried again after ",
+                                     internal::LogText(result)));
+    result.SetPayload(internal::kLoggedPayload, {});
     return result;
   }
 
-  // If the work keeps failing for all partitions of this process, the process
-  // gives up its slot for a while, so that other processes take the partitions.
-  // Returns an error during that time.
+  // Work that has run for a ttl since its last error has recovered.
+  bool IsRecent(const Failures& failures) const {
+    return Now() < failures.last + kPause + ttl();
+  }
+
+  // Gives up this process's slot for a while, if all its partitions have failed
+  // for a ttl during which another process could work. Returns an error
+  // meanwhile.
   absl::Status GiveWayIfAllFail() {
-    if (TakeFailureOfAll()) {
+    const std::vector<Failures> failing = RepeatedFailures();
+    slots_.ShowFailing(!failing.empty());
+    const bool is_alone = !failing.empty() &&
+                          failing.size() == workers_.size() &&
+                          slots_.HasWorkingPeer();
+    if (!is_alone) alone_since_ = Now();
+    const auto has_lasted = [this](const Failures& one) {
+      return one.last >= alone_since_ + ttl() - kPause;
+    };
+    if (is_alone && std::all_of(failing.begin(), failing.end(), has_lasted)) {
       away_until_ = Now() + kRestTtls * ttl();
       slots_.StayAway(away_until_);
     }
@@ -170,20 +202,18 @@ class Partitions::Impl : public internal::ForkGuard {
                      absl::FormatDuration(kRestTtls * ttl())));
   }
 
-  bool TakeFailureOfAll() {
+  std::vector<Failures> RepeatedFailures() {
+    std::vector<Failures> repeated;
     const internal::MutexLock lock(&mu_);
-    for (const auto& [partition, worker] : workers_) {
-      const auto found = failing_.find(partition);
-      if (found == failing_.end()) return false;
-      const auto [first, last] = found->second;
-      if (last < first + ttl() || last + ttl() < Now()) return false;
+    for (const auto& [partition, failures] : failing_) {
+      if (workers_.count(partition) > 0 && failures.first < failures.last &&
+          IsRecent(failures))
+        repeated.push_back(failures);
     }
-    failing_.clear();
-    return !workers_.empty();
+    return repeated;
   }
 
-  void FollowView() {
-    const internal::ProcessSlots::View& view = slots_.view();
+  void FollowView(const internal::ProcessSlots::View& view) {
     if (view.own.has_value() && view.live != planned_for_) {
       planned_for_ = view.live;
       owners_ = internal::AssignPartitions(view.live, count_);
@@ -229,11 +259,12 @@ class Partitions::Impl : public internal::ForkGuard {
     // A worker in `workers_` has ended only if its thread could not start. Such
     // a worker is replaced.
     if (worker != nullptr && !worker->HasEnded()) return;
-    worker =
-        std::make_unique<LockedWorker>(locks_, absl::StrCat(prefix_, partition),
-                                       [this, partition](const HeldLock& held) {
-                                         return RunWork(partition, held);
-                                       });
+    worker = std::make_unique<LockedWorker>(
+        locks_, absl::StrCat(prefix_, partition),
+        [this, partition](const HeldLock& held) {
+          return RunWork(partition, held);
+        },
+        kPause);
   }
 
   // Destroys the workers in `leaving_` that have ended. Returns an error if a
@@ -271,11 +302,13 @@ class Partitions::Impl : public internal::ForkGuard {
 
   // After Start, only `thread_` uses these members.
   internal::ProcessSlots slots_;
+  internal::ProblemLog log_{locks_->event_log(), "lock", subject_};
   std::set<int> planned_for_;
   std::vector<int> owners_;
   std::map<int, std::unique_ptr<LockedWorker>> workers_;
   std::list<Leaving> leaving_;
   MonotonicTime away_until_ = MonotonicTime::InfinitePast();
+  MonotonicTime alone_since_;  // All partitions fail here, but not everywhere.
   MonotonicTime watch_at_ = MonotonicTime::InfinitePast();
   const std::shared_ptr<std::atomic<bool>> is_watching_ =
       std::make_shared<std::atomic<bool>>(false);
@@ -286,6 +319,8 @@ class Partitions::Impl : public internal::ForkGuard {
   // For each partition whose work keeps failing, the times of the first and the
   // latest failure.
   std::map<int, Failures> failing_ ABSL_GUARDED_BY(mu_);
+  std::vector<std::string> unlogged_
+      ABSL_GUARDED_BY(mu_);  // Errors of the work.
   const internal::StopListener listener_{locks_, [this] { Stop(); }};
   internal::BackgroundThread thread_;
 };

@@ -60,12 +60,6 @@ constexpr absl::Duration kSlotReleaseTimeout = absl::Seconds(2);
 // most of the slots.
 constexpr absl::Duration kProbation = absl::Milliseconds(1500);
 
-// StayAway makes a process pause, during which it takes no slot. If no process
-// has a slot, the pause is shortened to this time. This time is longer than the
-// interval between calls of Poll. So every pausing process sees that all slots
-// are free before any process takes a slot again.
-constexpr absl::Duration kTimeToSeeNoProcess = absl::Seconds(1);
-
 template <typename T, typename Start>
 absl::StatusOr<T> AskForSlots(const Locks& locks, Start start) {
   const MonotonicTime deadline = locks.executor()->Now() + kSlotReadTimeout;
@@ -101,6 +95,7 @@ ProcessSlots::ProcessSlots(const Locks* locks, const std::string& name,
                            int count)
     : locks_(*locks),
       prefix_(ProcessSlotPrefix(name)),
+      failing_prefix_(FailingSlotPrefix(name)),
       count_(count),
       started_(locks->executor()->Now()) {}
 
@@ -138,6 +133,7 @@ absl::Status ProcessSlots::Poll() {
 
 void ProcessSlots::Leave() {
   view_ = {};
+  failing_.reset();
   if (!lease_.has_value()) return;
   const PendingResult<absl::Status> released;
   lease_->ReleaseAsync(released.Callback());
@@ -151,6 +147,26 @@ void ProcessSlots::StayAway(MonotonicTime until) {
   Leave();
 }
 
+void ProcessSlots::ShowFailing(bool is_failing) {
+  const std::string lock = absl::StrCat(failing_prefix_, slot_);
+  if (!is_failing || !lease_.has_value()) {
+    failing_.reset();
+  } else if (!failing_.has_value() || failing_->lock_name() != lock ||
+             !failing_->CheckHeld().ok()) {
+    failing_ = client_->TryLock(lock).value_or(std::nullopt);
+  }
+}
+
+// If the store refuses the read, each peer counts as working.
+bool ProcessSlots::HasWorkingPeer() const {
+  if (live_.empty()) return false;
+  const std::set<int> failing =
+      FindHeld(failing_prefix_, *live_.rbegin() + 1).value_or(std::set<int>());
+  return std::any_of(live_.begin(), live_.end(), [&](int slot) {
+    return slot != view_.own && failing.count(slot) == 0;
+  });
+}
+
 absl::Status ProcessSlots::Read() {
   const MonotonicTime now = locks_.executor()->Now();
   // Most reads cover only the first `window_` slots. The next read of all slots
@@ -160,14 +176,14 @@ absl::Status ProcessSlots::Read() {
   // corrects that time.
   const MonotonicTime due = std::exchange(read_all_at_, now);
   const bool reads_all = due <= now;
-  const absl::StatusOr<std::set<int>> held =
-      FindHeld(reads_all ? kProcessSlots : std::min(window_, kProcessSlots));
+  const absl::StatusOr<std::set<int>> held = FindHeld(
+      prefix_, reads_all ? kProcessSlots : std::min(window_, kProcessSlots));
   if (!held.ok()) return held.status();
   std::set<int> live;
   std::set<int> unknown = departed_;
   for (const int slot : *held)
     (live_.count(slot) > 0 ? live : unknown).insert(slot);
-  const auto labels = LabelsOf(unknown);
+  const auto labels = LabelsOf(prefix_, unknown);
   if (!labels.ok()) return labels.status();
   stranger_.reset();
   for (const auto& [slot, label] : *labels) {
@@ -211,16 +227,17 @@ void ProcessSlots::Erase(int slot) const {
   eraser_->TryLock(absl::StrCat(prefix_, slot)).IgnoreError();
 }
 
-absl::StatusOr<std::set<int>> ProcessSlots::FindHeld(int count) const {
+absl::StatusOr<std::set<int>> ProcessSlots::FindHeld(const std::string& prefix,
+                                                     int count) const {
   const auto found = AskForSlots<std::vector<int>>(
       locks_, [&](MonotonicTime deadline, const auto& done) {
-        locks_.backend()->FindHeld(prefix_, count, deadline, done);
+        locks_.backend()->FindHeld(prefix, count, deadline, done);
       });
   if (found.ok()) return std::set<int>(found->begin(), found->end());
   if (!absl::IsUnimplemented(found.status())) return found.status();
   std::set<int> slots;
   for (int slot = 0; slot < count; ++slot) slots.insert(slot);
-  const auto labels = LabelsOf(slots);
+  const auto labels = LabelsOf(prefix, slots);
   if (!labels.ok()) return labels.status();
   slots.clear();
   for (const auto& [slot, label] : *labels) slots.insert(slot);
@@ -228,11 +245,11 @@ absl::StatusOr<std::set<int>> ProcessSlots::FindHeld(int count) const {
 }
 
 absl::StatusOr<std::map<int, std::string>> ProcessSlots::LabelsOf(
-    const std::set<int>& slots) const {
+    const std::string& prefix, const std::set<int>& slots) const {
   std::vector<std::string> names;
   std::map<std::string, int> slot_of;
   for (const int slot : slots)
-    slot_of[names.emplace_back(absl::StrCat(prefix_, slot))] = slot;
+    slot_of[names.emplace_back(absl::StrCat(prefix, slot))] = slot;
   const auto held = AskForSlots<std::vector<HeldLease>>(
       locks_, [&](MonotonicTime deadline, const auto& done) {
         InspectAll(locks_.backend(), names, deadline, done);
@@ -245,14 +262,9 @@ absl::StatusOr<std::map<int, std::string>> ProcessSlots::LabelsOf(
 }
 
 absl::Status ProcessSlots::Join() {
-  // A process whose work keeps failing gives up its slot and pauses; see
-  // StayAway. If no process has a slot, all processes have probably failed for
-  // a common cause, which may have passed by now. So each process then ends its
-  // pause early.
-  if (live_.empty()) {
-    away_until_ =
-        std::min(away_until_, locks_.executor()->Now() + kTimeToSeeNoProcess);
-  }
+  // A process that has given way returns if the others cannot work either.
+  if (locks_.executor()->Now() < away_until_ && !HasWorkingPeer())
+    away_until_ = MonotonicTime::InfinitePast();
   absl::Status status = CheckSameCount();
   if (!status.ok() || MustWaitToJoin()) return status;
   for (int slot = 0; slot < kProcessSlots && !lease_.has_value(); ++slot) {

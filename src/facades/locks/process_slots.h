@@ -10,7 +10,7 @@
 // The slots only determine which partitions' locks a process asks for. Mutual
 // exclusion does not depend on them.
 //
-// Thread safety: thread-compatible. Poll and Leave block.
+// Thread safety: thread-compatible. Its methods block, except view.
 
 #ifndef TRIVET_SRC_FACADES_LOCKS_PROCESS_SLOTS_H_
 #define TRIVET_SRC_FACADES_LOCKS_PROCESS_SLOTS_H_
@@ -57,15 +57,22 @@ class ProcessSlots {
 
   void Leave();
   // Gives up this process's slot, and keeps Poll from taking a slot before
-  // `until`. The pause ends early if Poll finds that no process has a slot.
+  // `until`. The pause ends early once there is no working peer.
   void StayAway(MonotonicTime until);
+
+  // Tells the other processes whether this process's work keeps failing.
+  void ShowFailing(bool is_failing);
+
+  // Whether another live process does not show that. Reads the store.
+  bool HasWorkingPeer() const;
 
  private:
   absl::Status Read();
   void Erase(int slot) const;
-  absl::StatusOr<std::set<int>> FindHeld(int count) const;
+  absl::StatusOr<std::set<int>> FindHeld(const std::string& prefix,
+                                         int count) const;
   absl::StatusOr<std::map<int, std::string>> LabelsOf(
-      const std::set<int>& slots) const;
+      const std::string& prefix, const std::set<int>& slots) const;
   absl::Status Join();
   bool MustWaitToJoin() const;
   absl::Status CheckSameCount();
@@ -77,6 +84,7 @@ class ProcessSlots {
   // kCountOfEraser), so that it is not mistaken for a live process.
   std::unique_ptr<LockClient> eraser_;
   const std::string prefix_;
+  const std::string failing_prefix_;
   const int count_;
   const MonotonicTime started_;
   std::string label_;
@@ -85,7 +93,8 @@ class ProcessSlots {
 
   View view_;
   std::optional<Lease> lease_;
-  int slot_ = 0;  // The slot of lease_.
+  int slot_ = 0;                  // The slot of lease_.
+  std::optional<Lease> failing_;  // Held while the work keeps failing.
 
   // `live_` has the slots of the processes that the latest Read found alive.
   // `departed_` has the slots that were live at the Read before, but no longer

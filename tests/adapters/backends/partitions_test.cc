@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include <atomic>
+#include <fstream>
 #include <future>
 #include <map>
 #include <memory>
@@ -23,6 +24,7 @@
 #include "tests/support/partition_owners.h"
 #include "tests/support/real_time.h"
 #include "trivet/adapters/backends/locks.h"
+#include "trivet/host/event_log.h"
 #include "trivet/host/monotonic_time.h"
 #include "trivet/lock/fencing_token.h"
 #include "trivet/lock/lock_backend.h"
@@ -67,8 +69,10 @@ class Link : public LockBackendWrapper {
   static absl::Status Error() { return absl::UnavailableError("it is cut"); }
 };
 
-std::unique_ptr<Locks> WithShortLeases(std::unique_ptr<Link> link) {
+std::unique_ptr<Locks> WithShortLeases(std::unique_ptr<Link> link,
+                                       const EventLog* log = nullptr) {
   LocksOptions options;
+  options.client.event_log = log;
   options.client.lease.ttl = absl::Seconds(3);
   return Locks::Open(std::move(link), options).value();
 }
@@ -249,10 +253,15 @@ TEST_F(PartitionsTest, AProcessWhoseWorkAlwaysFailsGivesWay) {
 
 TEST_F(PartitionsTest, OneSickProcessKeepsNoPartitionsAfterASharedOutage) {
   std::atomic<char> sick{0};  // While it is 0, the work of both fails.
-  const auto locks = WithShortLeases(std::make_unique<Link>(locks_->backend()));
+  std::atomic<int> lines{0};
+  std::atomic<int> calls{0};
+  const EventLog log([&](const LogEvent&) { ++lines; });
+  const auto locks =
+      WithShortLeases(std::make_unique<Link>(locks_->backend()), &log);
   const auto start = [&](char name) {
     return Partitions::Start(locks.get(), "mail", 4,
                              [&, name](int partition, const HeldLock& held) {
+                               ++calls;
                                if (sick == 0 || sick == name)
                                  return absl::UnavailableError("no relay");
                                return owners_.WorkOf(name)(partition, held);
@@ -264,9 +273,49 @@ TEST_F(PartitionsTest, OneSickProcessKeepsNoPartitionsAfterASharedOutage) {
   };
   const auto a = start('a');
   const auto b = start('b');
-  ASSERT_TRUE(Eventually([&] { return is_away(a) && is_away(b); }));
+  ASSERT_TRUE(Eventually([&] {
+    EXPECT_FALSE(is_away(a) || is_away(b));
+    return calls > 36;  // Three ttls.
+  }));
+  EXPECT_LE(lines, 6);
+  std::string sign;
+  std::ifstream("tests/golden/partitions_failing_v1.txt") >> sign;
+  EXPECT_FALSE(locks_->TryLock(sign).value().has_value());
   sick = 'a';
   EXPECT_TRUE(owners_.Await({{'b', 4}}));
+}
+
+TEST_F(PartitionsTest, ErrorsWithGoodWorkBetweenThemCostNoShare) {
+  std::atomic<int> calls{0};
+  const auto locks = WithShortLeases(std::make_unique<Link>(locks_->backend()));
+  const auto b = Start('b', 2).value();
+  const auto a =
+      Partitions::Start(locks.get(), "mail", 2, [&](int, const HeldLock& held) {
+        ++calls;
+        held.SleepFor(absl::Milliseconds(3200));
+        return absl::UnavailableError("no relay");
+      }).value();
+  EXPECT_TRUE(Eventually([&] {
+    EXPECT_FALSE(absl::StrContains(a->Health().message(), "to the others"));
+    return calls > 3;
+  }));
+}
+
+TEST_F(PartitionsTest, ASlowShutdownIsLogged) {
+  Event works;
+  Event is_logged;
+  const EventLog log([&](const LogEvent& event) {
+    if (event.name == "partitions_stalled") is_logged.Notify();
+  });
+  const auto locks =
+      WithShortLeases(std::make_unique<Link>(locks_->backend()), &log);
+  const auto a =
+      Partitions::Start(locks.get(), "mail", 1, [&](int, const HeldLock&) {
+        works.Notify();
+        EXPECT_TRUE(is_logged.Wait());
+        return absl::OkStatus();
+      }).value();
+  ASSERT_TRUE(works.Wait());
 }
 
 // PostgreSQL would revive that lease at each restart.

@@ -301,7 +301,7 @@ class TRIVET_EXPORT LockedWorker {
   // AskToStop asks the work to stop, as the destructor does, but does not wait.
   // HasEnded returns true once the destructor would not have to wait.
   void AskToStop();
-  bool HasEnded() const;
+  bool HasEnded(absl::Duration wait = {}) const;
 
   std::shared_ptr<Impl> impl_;
 };
