@@ -18,7 +18,6 @@
 #include "absl/time/time.h"
 #include "src/internal/argument_checks.h"
 #include "src/internal/mutex_lock.h"
-#include "src/internal/wait.h"
 #include "src/lock/lock_client_impl.h"  // IWYU pragma: keep
 #include "src/lock/running_work.h"
 #include "trivet/host/monotonic_time.h"
@@ -120,9 +119,9 @@ absl::StatusOr<LeaseSet> LockAllCall::Run(LockClient* client,
         client, lock, timeout, internal::RunningWork::Mode::kExclusive);
     if (!may_wait.ok()) return may_wait;
   }
-  return internal::BlockOn<absl::StatusOr<LeaseSet>>(
+  return internal::RunningWork::Await<absl::StatusOr<LeaseSet>>(
       client->impl_->executor(), [&](LockAllDone done) {
-        Start(client, std::move(locks), timeout, std::move(done));
+        return Start(client, std::move(locks), timeout, std::move(done));
       });
 }
 

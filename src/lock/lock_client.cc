@@ -462,9 +462,9 @@ absl::StatusOr<Lease> LockClient::Lock(std::string_view lock,
   absl::Status may_wait = internal::RunningWork::CheckMayWait(
       this, lock, timeout, internal::RunningWork::Mode::kExclusive);
   if (!may_wait.ok()) return may_wait;
-  return internal::BlockOn<absl::StatusOr<Lease>>(
+  return internal::RunningWork::Await<absl::StatusOr<Lease>>(
       impl_->executor(),
-      [&](LockDone done) { LockAsync(lock, timeout, std::move(done)); });
+      [&](LockDone done) { return LockAsync(lock, timeout, std::move(done)); });
 }
 
 void LockClient::TryLockAsync(std::string_view lock, TryLockDone done) {

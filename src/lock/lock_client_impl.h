@@ -36,7 +36,6 @@
 #include "src/lock/lease_table.h"
 #include "src/lock/lock_queues.h"
 #include "src/lock/observation.h"
-#include "src/lock/running_work.h"
 #include "src/lock/shared/shared_names.h"
 #include "trivet/config.h"
 #include "trivet/host/ending.h"
@@ -152,7 +151,6 @@ class LockClient::Impl final : public internal::Pump<internal::LockQueues> {
   bool has_shut_down() const { return has_shut_down_; }
   void ShutDownEarly(bool is_backend_usable);
   std::shared_ptr<internal::Ending::Listener> on_ending;
-  internal::RunningWork::Registry running;
 
   absl::Status CheckName(std::string_view lock) const;
   LockBackend* backend() const { return backend_; }

@@ -17,7 +17,6 @@
 #include "src/internal/argument_checks.h"
 #include "src/internal/quoted.h"
 #include "src/internal/strings.h"
-#include "src/internal/wait.h"
 #include "src/lock/assumptions.h"
 #include "src/lock/backend_checks.h"
 #include "src/lock/jobs/job_names.h"
@@ -140,9 +139,9 @@ absl::StatusOr<Lease> LockClient::LockShared(std::string_view lock,
   absl::Status may_wait = internal::RunningWork::CheckMayWait(
       this, lock, timeout, internal::RunningWork::Mode::kShared);
   if (!may_wait.ok()) return may_wait;
-  auto lease = internal::BlockOn<absl::StatusOr<Lease>>(
+  auto lease = internal::RunningWork::Await<absl::StatusOr<Lease>>(
       impl_->executor(), [&](LockDone done) {
-        LockSharedAsync(lock, timeout, std::move(done), limit);
+        return LockSharedAsync(lock, timeout, std::move(done), limit);
       });
   if (!absl::IsDeadlineExceeded(lease.status()) ||
       internal::RunningWork::Find(this, lock) == nullptr)
@@ -169,9 +168,10 @@ absl::StatusOr<std::optional<Lease>> LockClient::LockOncePer(
   absl::Status may_wait = internal::RunningWork::CheckMayWait(
       this, lock, timeout, internal::RunningWork::Mode::kRecordedJob);
   if (!may_wait.ok()) return may_wait;
-  return internal::BlockOn<absl::StatusOr<std::optional<Lease>>>(
+  return internal::RunningWork::Await<absl::StatusOr<std::optional<Lease>>>(
       impl_->executor(), [&](TryLockDone done) {
-        LockOncePerAsync(lock, period, timeout, std::move(done), options);
+        return LockOncePerAsync(lock, period, timeout, std::move(done),
+                                options);
       });
 }
 
@@ -189,9 +189,10 @@ absl::StatusOr<std::optional<Lease>> LockClient::LockAtMostEvery(
   absl::Status may_wait = internal::RunningWork::CheckMayWait(
       this, lock, timeout, internal::RunningWork::Mode::kRecordedJob);
   if (!may_wait.ok()) return may_wait;
-  return internal::BlockOn<absl::StatusOr<std::optional<Lease>>>(
+  return internal::RunningWork::Await<absl::StatusOr<std::optional<Lease>>>(
       impl_->executor(), [&](TryLockDone done) {
-        LockAtMostEveryAsync(lock, interval, timeout, std::move(done), options);
+        return LockAtMostEveryAsync(lock, interval, timeout, std::move(done),
+                                    options);
       });
 }
 

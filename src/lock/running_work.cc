@@ -2,52 +2,78 @@
 
 #include "src/lock/running_work.h"
 
+#include <atomic>
+#include <memory>
 #include <string_view>
 #include <thread>
+#include <utility>
 
+#include "absl/base/thread_annotations.h"
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
+#include "src/internal/fork_generation.h"
 #include "src/internal/plain_mutex.h"
 #include "src/internal/quoted.h"
-#include "src/lock/lock_client_impl.h"
 #include "trivet/lock/lock_client.h"
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
-RunningWork::Registry* RunningWork::RegistryOf(LockClient* client) {
-  LockClient::Impl& impl = *client->impl_;
-  return impl.IsForked() ? nullptr : &impl.running;
+// It is not thread-local, because work on a fiber may end on another thread.
+struct RunningWork::Registry : ForkGuard {
+  PlainMutex mu;
+  Entries entries ABSL_GUARDED_BY(mu);
+  const Registry* of_parent = nullptr;  // So that no leak is reported.
+};
+
+// A forked child gets a new one, because the parent's mutex may be locked.
+RunningWork::Registry* RunningWork::RegistryOfProcess() {
+  static std::atomic<Registry*> current{nullptr};
+  Registry* seen = current;
+  if (seen != nullptr && !seen->IsForked()) return seen;
+  auto fresh = std::make_unique<Registry>();
+  fresh->of_parent = seen;
+  return current.compare_exchange_strong(seen, fresh.get()) ? fresh.release()
+                                                            : seen;
 }
 
 RunningWork::RunningWork(LockClient* client, const Lease* lease, Mode mode,
-                         StopState* stop)
-    : client_(client), lease_(lease), mode_(mode), stop_(stop) {
-  Registry* const registry = RegistryOf(client_);
-  if (registry == nullptr) return;
-  const PlainLock guard(&registry->mu);
-  entry_ = registry->entries.emplace(std::this_thread::get_id(), this);
+                         std::shared_ptr<WorkStop> stop)
+    : client_(client),
+      lease_(lease),
+      mode_(mode),
+      stop_(std::move(stop)),
+      registry_(RegistryOfProcess()) {
+  const PlainLock guard(&registry_->mu);
+  entry_ = registry_->entries.emplace(std::this_thread::get_id(), this);
 }
 
 RunningWork::~RunningWork() {
-  Registry* const registry = RegistryOf(client_);
-  if (registry == nullptr) return;
-  const PlainLock guard(&registry->mu);
-  registry->entries.erase(entry_);
+  if (registry_->IsForked()) return;
+  const PlainLock guard(&registry_->mu);
+  registry_->entries.erase(entry_);
 }
 
 const RunningWork* RunningWork::Find(LockClient* client,
                                      std::string_view lock) {
-  Registry* const registry = RegistryOf(client);
-  if (registry == nullptr) return nullptr;
+  Registry* const registry = RegistryOfProcess();
   const PlainLock guard(&registry->mu);
   auto [first, at] = registry->entries.equal_range(std::this_thread::get_id());
   while (at != first) {
-    if ((--at)->second->lease().lock_name() == lock) return at->second;
+    const RunningWork* const work = (--at)->second;
+    if (work->client_ == client && work->lease().lock_name() == lock)
+      return work;
   }
   return nullptr;
+}
+
+std::shared_ptr<WorkStop> RunningWork::Innermost() {
+  Registry* const registry = RegistryOfProcess();
+  const PlainLock guard(&registry->mu);
+  auto [first, end] = registry->entries.equal_range(std::this_thread::get_id());
+  return first == end ? nullptr : (--end)->second->stop_;
 }
 
 absl::Status RunningWork::CheckMayWait(LockClient* client,

@@ -1,30 +1,48 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // RunningWork: records that this thread runs under a lease, so that its
-// blocking calls can refuse to wait for that lease. A bare Lease is not
-// recorded, because it can move between threads.
+// blocking calls can refuse to wait for that lease, and end at its stop. A bare
+// Lease is not recorded, because it can move between threads.
 //
 // Thread safety: each object belongs to the thread that made it.
 
 #ifndef TRIVET_SRC_LOCK_RUNNING_WORK_H_
 #define TRIVET_SRC_LOCK_RUNNING_WORK_H_
 
+#include <functional>
 #include <map>
+#include <memory>
 #include <string_view>
 #include <thread>
+#include <utility>
 
-#include "absl/base/thread_annotations.h"
 #include "absl/status/status.h"
 #include "absl/time/time.h"
-#include "src/internal/plain_mutex.h"
+#include "src/internal/status.h"
+#include "src/internal/wait.h"
 #include "trivet/config.h"
+#include "trivet/host/executor.h"
 #include "trivet/lock/lock_client.h"
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
-class StopState;
+// What a wait needs of the work around it. Thread-safe.
+class WorkStop {
+ public:
+  // Fails if the lease of the work, or of work around it, has ended.
+  virtual absl::Status CheckLeases() = 0;
+
+  virtual bool IsStopped() = 0;
+
+  // Calls `cancel` once CheckLeases fails. Also calls it at a stop, unless the
+  // wait `is_late`: it began after the stop. Null ends the wait.
+  virtual void SetWait(std::function<void()> cancel, bool is_late) = 0;
+
+ protected:
+  ~WorkStop() = default;
+};
 
 class TRIVET_EXPORT RunningWork {
  public:
@@ -32,17 +50,9 @@ class TRIVET_EXPORT RunningWork {
   // job without the lock.
   enum class Mode { kExclusive, kShared, kRecordedJob };
 
-  // Each client has one. It is not thread-local, because work on a fiber may
-  // end on another thread.
-  struct Registry {
-    using Entries = std::multimap<std::thread::id, const RunningWork*>;
-    PlainMutex mu;
-    Entries entries ABSL_GUARDED_BY(mu);
-  };
-
   // The arguments must outlive this object.
   RunningWork(LockClient* client, const Lease* lease, Mode mode,
-              StopState* stop);
+              std::shared_ptr<WorkStop> stop);
   ~RunningWork();
   RunningWork(const RunningWork&) = delete;
   RunningWork& operator=(const RunningWork&) = delete;
@@ -54,19 +64,43 @@ class TRIVET_EXPORT RunningWork {
   static absl::Status CheckMayWait(LockClient* client, std::string_view lock,
                                    absl::Duration timeout, Mode mode);
 
+  // Returns the stop of this thread's innermost work under any lock, or null.
+  static std::shared_ptr<WorkStop> Innermost();
+
+  // BlockOn for a wait that ends when the work around it must stop. `start`
+  // returns a handle with a method Cancel.
+  template <typename T, typename Start>
+  static T Await(const Executor* executor, Start start) {
+    const std::shared_ptr<WorkStop> outer = Innermost();
+    if (outer == nullptr) return BlockOn<T>(executor, start);
+    if (absl::Status held = outer->CheckLeases(); !held.ok()) return held;
+    const bool is_late = outer->IsStopped();
+    T result = BlockOn<T>(executor, [&](auto done) {
+      outer->SetWait(
+          [waiting = start(std::move(done))]() mutable { waiting.Cancel(); },
+          is_late);
+    });
+    outer->SetWait(nullptr, is_late);
+    if (!absl::IsCancelled(result.status())) return result;
+    return WithContext("the work around this call must stop", result.status());
+  }
+
   const Lease& lease() const { return *lease_; }
   Mode mode() const { return mode_; }
-  StopState& stop() const { return *stop_; }
+  WorkStop& stop() const { return *stop_; }
 
  private:
-  // Null in a forked child.
-  static Registry* RegistryOf(LockClient* client);
+  using Entries = std::multimap<std::thread::id, const RunningWork*>;
+  struct Registry;
+
+  static Registry* RegistryOfProcess();
 
   LockClient* const client_;
   const Lease* const lease_;
   const Mode mode_;
-  StopState* const stop_;
-  Registry::Entries::iterator entry_;
+  const std::shared_ptr<WorkStop> stop_;
+  Registry* const registry_;
+  Entries::iterator entry_;
 };
 
 }  // namespace internal

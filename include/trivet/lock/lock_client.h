@@ -65,10 +65,6 @@
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 
-namespace internal {
-class RunningWork;
-}  // namespace internal
-
 // The largest number of holders that a shared lock can have.
 inline constexpr int kSharedHoldersMax = 64;
 
@@ -389,7 +385,6 @@ class TRIVET_EXPORT LockClient {
   friend class Lease;  // Lease::Session uses Impl.
   friend class LeaderElection;
   friend class LockAllCall;
-  friend class internal::RunningWork;
   class Impl;
   explicit LockClient(std::shared_ptr<Impl> impl);
   std::shared_ptr<Impl> impl_;

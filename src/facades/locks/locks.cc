@@ -58,7 +58,8 @@ absl::Status StoppedError(const Lease& lease, internal::StopState& stop) {
       absl::StrCat("lock ", internal::Quoted(lease.lock_name()),
                    ": the work was asked to stop, because ",
                    ran_out ? "the lease was not renewed in time"
-                           : "its Locks or LockedWorker is shutting down",
+                           : "its Locks or LockedWorker is shutting down, or "
+                             "the work around it must stop",
                    renewal.ok() ? "" : ": ", renewal.message());
   return absl::AbortedError(
       ran_out ? internal::WithRunbook(internal::runbook::kLockStoreDown, why)
@@ -272,7 +273,7 @@ std::optional<absl::Status> Locks::RunNested(std::string_view lock,
   // work gets its own StopState, so that its OnStop callbacks cannot run after
   // it has returned.
   const auto stop = std::make_shared<internal::StopState>(executor());
-  stop->AttachInside(&outer->stop());
+  stop->AttachInside(static_cast<internal::StopState*>(&outer->stop()));
   const absl::Cleanup detach = [&] { stop->Detach(); };
   return RunWork(outer->lease(), *stop, work, std::nullopt);
 }
@@ -285,11 +286,15 @@ absl::Status Locks::RunWork(const Lease& lease, internal::StopState& stop,
     return absl::AbortedError(
         absl::StrCat("the work was not started: ", held.message()));
   }
+  if (const auto outer = RunningWork::Innermost()) {
+    if (absl::Status held = outer->CheckLeases(); !held.ok()) return held;
+    stop.Follow(std::static_pointer_cast<internal::StopState>(outer));
+  }
   using Mode = RunningWork::Mode;
   const Mode mode = lease.slot() >= 0        ? Mode::kShared
                     : until_success == false ? Mode::kRecordedJob
                                              : Mode::kExclusive;
-  const RunningWork running(client(), &lease, mode, &stop);
+  const RunningWork running(client(), &lease, mode, stop.shared_from_this());
   const HeldLock lock(lease, stop);
   absl::Status result = work(lock);
   if (!result.ok() || lock.has_finished_) return result;

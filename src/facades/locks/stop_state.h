@@ -14,15 +14,18 @@
 #define TRIVET_SRC_FACADES_LOCKS_STOP_STATE_H_
 
 #include <atomic>
+#include <functional>
 #include <memory>
 #include <vector>
 
 #include "absl/base/thread_annotations.h"
 #include "absl/functional/any_invocable.h"
+#include "absl/status/status.h"
 #include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
 #include "src/internal/call_gate.h"
 #include "src/internal/fork_generation.h"
+#include "src/lock/running_work.h"
 #include "trivet/config.h"
 #include "trivet/host/executor.h"
 #include "trivet/lock/lock_client.h"
@@ -31,7 +34,9 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
-class TRIVET_EXPORT StopState : public std::enable_shared_from_this<StopState> {
+class TRIVET_EXPORT StopState final
+    : public WorkStop,
+      public std::enable_shared_from_this<StopState> {
  public:
   using Callback = absl::AnyInvocable<void() &&>;
 
@@ -43,9 +48,17 @@ class TRIVET_EXPORT StopState : public std::enable_shared_from_this<StopState> {
   void Detach();
 
   // Replaces Attach for work that is nested in other work under the same lease.
-  // `outer` is the StopState of the enclosing work. This object requests a stop
-  // whenever `outer` requests one.
+  // `outer` is the StopState of the enclosing work.
   void AttachInside(StopState* outer);
+
+  // Makes this work stop with the work around it. If that work has already seen
+  // its stop, this work is its clean-up, and stops only if an outer lease ends.
+  // Call it once, before the work starts.
+  void Follow(std::shared_ptr<StopState> outer);
+
+  absl::Status CheckLeases() override;
+  void SetWait(std::function<void()> cancel, bool is_late) override;
+  bool IsStopped() override { return TimeLeft() == absl::ZeroDuration(); }
 
   // Requests a stop and runs the callbacks.
   void Request();
@@ -66,17 +79,26 @@ class TRIVET_EXPORT StopState : public std::enable_shared_from_this<StopState> {
  private:
   absl::Duration TimeLeft();
   void Watch();
+  void StartWatching();
+  void NoteSeen();
+  void CancelWaitIfDue();
+  std::shared_ptr<StopState> outer();
 
   Executor* const executor_;
   const ForkGuard fork_;
   CallGate gate_;
   std::atomic<bool> watched_{false};
+  std::atomic<bool> is_seen_{false};  // The work has learned of its stop.
+  std::atomic<bool> is_clean_up_{false};
 
   absl::Mutex mu_;
   const Lease* lease_ ABSL_GUARDED_BY(mu_) = nullptr;
   absl::Duration margin_ ABSL_GUARDED_BY(mu_);
   bool requested_ ABSL_GUARDED_BY(mu_) = false;
   bool ran_out_ ABSL_GUARDED_BY(mu_) = false;
+  std::shared_ptr<StopState> outer_ ABSL_GUARDED_BY(mu_);
+  std::function<void()> cancel_wait_ ABSL_GUARDED_BY(mu_);
+  bool waits_after_stop_ ABSL_GUARDED_BY(mu_) = false;
   std::weak_ptr<StopState> inner_ ABSL_GUARDED_BY(mu_);
   std::vector<Callback> callbacks_ ABSL_GUARDED_BY(mu_);
 };

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+#include <functional>
 #include <memory>
 #include <thread>
 #include <utility>
@@ -121,6 +122,77 @@ TEST_F(NestedWorkTest, InnerWorkHasItsOwnCallbacksAndResult) {
     EXPECT_EQ(Run(stopped), absl::OkStatus());
     return absl::OkStatus();
   })));
+}
+
+// The inner locks are in another store, which stays healthy.
+struct InnerWorkTest : NestedWorkTest {
+  // Runs `inner` in work that is asked to stop once `inner` waits for a lock.
+  absl::Status StopDuring(const std::function<absl::Status()>& inner) {
+    Open(/*reentrant=*/false);
+    std::thread stopper([&] {
+      Eventually([&] { return other->client()->Counters().waiting() > 0; });
+      locks->RequestStop();
+    });
+    absl::Status result = Run([&](const HeldLock&) { return inner(); });
+    stopper.join();
+    return result;
+  }
+
+  const std::unique_ptr<Locks> other = Locks::Open("memory:").value();
+};
+
+TEST_F(InnerWorkTest, AStopEndsEveryKindOfWait) {
+  const Lease plain = other->Lock("b", kPatience).value();
+  const Lease writer = other->Lock("b#shared", kPatience).value();
+  const absl::Duration hour = absl::Hours(1);
+  const std::function<absl::Status()> waits[] = {
+      [&] { return other->RunLocked("b", kPatience, NoWork); },
+      [&] { return other->RunShared("b#shared", kPatience, NoWork); },
+      [&] { return other->RunOncePer("b", hour, kPatience, NoWork).status(); },
+      [&] {
+        return other->RunAtMostEvery("b", hour, kPatience, NoWork).status();
+      },
+      [&] {
+        return LockAll(other->client(), {"b", "c"}, kPatience).status();
+      }};
+  for (const auto& wait : waits)
+    EXPECT_THAT(StopDuring(wait).ToString(),
+                HasSubstr("CANCELLED: the work around"));
+}
+
+TEST_F(InnerWorkTest, AStopReachesItButNotTheCleanUp) {
+  const auto inner = [&](const HeldLock& held) {
+    locks->RequestStop();
+    EXPECT_FALSE(held.SleepFor(kPatience));
+    return absl::OkStatus();
+  };
+  const auto clean_up = [](const HeldLock& held) {
+    EXPECT_FALSE(held.StopRequested());
+    return absl::OkStatus();
+  };
+  EXPECT_EQ(
+      Run([&](const HeldLock& held) {
+        EXPECT_TRUE(absl::IsAborted(other->RunLocked("b", kPatience, inner)));
+        return held.Finished(other->RunLocked("b", kPatience, clean_up));
+      }),
+      absl::OkStatus());
+}
+
+TEST_F(InnerWorkTest, ALostLeaseStopsTheCleanUpAndStartsNoMoreWork) {
+  int starts = 0;
+  const auto clean_up = [&](const HeldLock& held) {
+    ++starts;
+    store->renewals = SwitchableBackend::Renewals::kRefused;
+    EXPECT_FALSE(held.SleepFor(kPatience));
+    return absl::OkStatus();
+  };
+  EXPECT_TRUE(absl::IsCancelled(Run([&](const HeldLock& held) {
+    locks->RequestStop();
+    EXPECT_FALSE(held.SleepFor(kPatience));
+    EXPECT_TRUE(absl::IsAborted(other->RunLocked("b", kPatience, clean_up)));
+    return other->RunLocked("b", kPatience, clean_up);
+  })));
+  EXPECT_EQ(starts, 1);
 }
 
 using FinishedWorkTest = NestedWorkTest;

@@ -181,6 +181,10 @@ class TRIVET_EXPORT Locks {
   // all its steps can report that with HeldLock::Finished. Also returns
   // kAborted, without calling `work`, if the lease ends before the work can
   // start.
+  //
+  // A call inside other work, on that work's thread, follows that work. Its
+  // stop ends the wait with kCancelled, and asks `work` to stop. A call that
+  // begins after the stop may still clean up, until the outer lease is lost.
   absl::Status RunLocked(std::string_view lock, absl::Duration timeout,
                          Work work);
 
