@@ -110,6 +110,15 @@ void ShowLayers() {
   const double client = MicrosecondsOf([&](int, int times) {
     return TimeOf([&] { Turns(locks.get(), times).TakeAll(); });
   });
+  const double blocking = MicrosecondsOf([&](int, int times) {
+    return TimeOf([&] {
+      for (int i = 0; i < times; ++i) {
+        const absl::Status released =
+            locks->Lock(LockName(0), absl::Seconds(1)).value().Release();
+        if (!released.ok()) Fail(released);
+      }
+    });
+  });
   LeaseMachine::Effects effects;  // Keeps its memory, as a LockClient's does.
   const double machine = MicrosecondsOf([&](int, int times) {
     return TimeOf([&] {
@@ -125,8 +134,9 @@ void ShowLayers() {
       "\n| above the store | us | allocations a renewal |\n"
       "|---|---|---|\n"
       "| LockClient: lock, release; in memory | %.2f | |\n"
+      "| the same with blocking calls | %.2f | |\n"
       "| LeaseMachine: acquire, renew, release | %.2f | %.2f |\n",
-      client, machine, AllocationsOfARenewal());
+      client, blocking, machine, AllocationsOfARenewal());
 }
 
 }  // namespace bench

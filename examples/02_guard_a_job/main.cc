@@ -42,6 +42,11 @@ class Record {
     if (admitted.ok()) text_ = std::move(text);
     return admitted;
   }
+  absl::StatusOr<std::string> Read(trivet::FencingToken token) {
+    absl::Status admitted = gate_.Admit(token);
+    if (!admitted.ok()) return admitted;
+    return text_;
+  }
   const std::string& text() const { return text_; }
 
  private:
@@ -116,7 +121,9 @@ absl::Status FinishTheJob(trivet::LockClient& locks, Record& record) {
       locks.Lock("job", absl::Seconds(30));
   if (!lease.ok()) return lease.status();
   // The record refuses a token lower than the highest that it has seen.
-  return record.Write(lease->fencing_token(), record.text() + ", second half");
+  const auto text = record.Read(lease->fencing_token());
+  if (!text.ok()) return text.status();
+  return record.Write(lease->fencing_token(), *text + ", second half");
 }
 
 const char* Outcome(const absl::Status& written) {

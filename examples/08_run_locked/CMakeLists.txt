@@ -4,6 +4,7 @@ project(run_locked LANGUAGES CXX)
 
 # It needs a trivet with these components: backends sqlite
 find_package(trivet 0.9 CONFIG REQUIRED)
+find_package(SQLite3 REQUIRED)  # Debian: libsqlite3-dev
 
 add_executable(run_locked main.cc)
-target_link_libraries(run_locked PRIVATE trivet::trivet)
+target_link_libraries(run_locked PRIVATE trivet::trivet SQLite::SQLite3)

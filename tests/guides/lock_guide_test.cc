@@ -43,7 +43,9 @@ absl::Status WriteReport(sqlite3* db, FencingToken token) {
   absl::Status status = Exec(db, "BEGIN IMMEDIATE");
   if (!status.ok()) return status;
   status = AdmitInSqlite(db, "report", token);
-  if (status.ok()) status = Exec(db, "INSERT INTO report VALUES ('done')");
+  // Read and write only now.
+  if (status.ok())
+    status = Exec(db, "INSERT INTO report SELECT count(*) FROM report");
   if (status.ok()) status = Exec(db, "COMMIT");
   if (!status.ok()) Exec(db, "ROLLBACK").IgnoreError();
   return status;
@@ -67,8 +69,8 @@ absl::Status RunJob(const std::string& url, sqlite3* db) {
 absl::Status ReadReport(sqlite3* db, FencingToken token) {
   absl::Status status = Exec(db, "BEGIN IMMEDIATE");
   if (!status.ok()) return status;
-  status = Exec(db, "SELECT * FROM report");
-  if (status.ok()) status = AdmitInSqlite(db, "report", token);
+  status = AdmitInSqlite(db, "report", token);
+  if (status.ok()) status = Exec(db, "SELECT * FROM report");
   status.Update(Exec(db, "ROLLBACK"));  // A commit would refuse other readers.
   return status;
 }
@@ -116,6 +118,23 @@ TEST_F(LockGuideTest, JobWritesAndReleases) {
   EXPECT_EQ(RunJob(url, db), absl::OkStatus());
   EXPECT_EQ(ReportLines(), 1);
   EXPECT_NE(locks.TryLock("report").value(), std::nullopt);
+}
+
+TEST_F(LockGuideTest, OnlyAnAdmittedReadKeepsAFormerHolderOut) {
+  for (const bool admits : {false, true}) {
+    const FencingToken former =
+        locks.Lock("report", kTimeout).value().fencing_token();
+    const Lease successor = locks.Lock("report", kTimeout).value();
+    absl::Status status = Exec(db, "BEGIN IMMEDIATE");
+    if (admits)
+      status.Update(AdmitInSqlite(db, "report", successor.fencing_token()));
+    const int read = ReportLines();
+    status.Update(Exec(db, "COMMIT"));
+    ASSERT_EQ(status, absl::OkStatus());
+    EXPECT_EQ(WriteReport(db, former).ok(), !admits);
+    EXPECT_EQ(ReportLines() == read, admits);
+    EXPECT_EQ(WriteReport(db, successor.fencing_token()), absl::OkStatus());
+  }
 }
 
 TEST_F(LockGuideTest, AJobRunsOnce) {

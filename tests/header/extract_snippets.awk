@@ -37,7 +37,7 @@ FNR == 1 {
   if (block == "") block = "#line " FNR " \"" FILENAME "\"\n"
   block = block $0 "\n"
   if (/[;}] *(\/\/.*)?$/ && /[=(]|^[^ ]+ [a-z_]+;/) has_statement = 1
-  if (/^(BEGIN|CREATE|INSERT)[ ;]/) is_sql = 1
+  if (/^(BEGIN|CREATE|INSERT|SET)[ ;]/) is_sql = 1
 }
 
 END {

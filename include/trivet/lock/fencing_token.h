@@ -11,7 +11,9 @@
 // pause. Every grant therefore carries a token that is larger than all earlier
 // tokens for that lock. The holder sends its token with each write. The
 // resource that it writes to refuses a token that is smaller than the largest
-// token seen so far. FencingGate implements the resource's check.
+// token seen so far. FencingGate implements the resource's check. Make that
+// check for each read too, or a former holder can write between its successor's
+// read and write.
 //
 //   absl::Status admitted = gate.Admit(token);  // at the resource
 //   if (!admitted.ok()) return admitted;

@@ -297,6 +297,17 @@ TEST_P(MysqlStoreTest, TlsVerifiesTheServerAndKeepsItsDeadline) {
   EXPECT_EQ(TokenOf(client.Keep("job")), token);
 }
 
+TEST_P(MysqlStoreTest, TheTimeoutFreesTheFenceOfAPausedHolder) {
+  LoadGolden();
+  const MysqlSession paused(server, "app");
+  const MysqlSession next(server, "app");
+  paused.Must("SET SESSION wait_timeout = 3; START TRANSACTION");
+  EXPECT_EQ(AdmitInMysql(paused.get(), "report", {3, 43}), absl::OkStatus());
+  next.Must("START TRANSACTION");
+  EXPECT_EQ(AdmitInMysql(next.get(), "report", {3, 44}), absl::OkStatus());
+  next.Must("COMMIT; SET SESSION wait_timeout = DEFAULT");
+}
+
 TEST_P(MysqlStoreTest, AdmitRefusesAStaleTokenAndWaitsForAnOpenWrite) {
   const MysqlSession old(server, "app");
   const MysqlSession next(server, "app");

@@ -60,7 +60,7 @@ class TRIVET_EXPORT HeldLock {
   HeldLock(const HeldLock&) = delete;
   HeldLock& operator=(const HeldLock&) = delete;
 
-  // Returns the lease's fencing token. Pass it with every write to a resource,
+  // Returns the lease's fencing token. Pass it with every read and write,
   // so that the resource can refuse the writes of a former holder.
   FencingToken fencing_token() const { return lease_.fencing_token(); }
 

@@ -5,10 +5,20 @@
 // does. The highest token so far is stored in the same database as the data,
 // and is updated in the same transaction.
 //
-//   START TRANSACTION;                           -- your connection
+//   SET SESSION wait_timeout = 15;               -- your connection
+//   START TRANSACTION;
 //   AdmitInMysql(connection, "report", token)    -- refused: ROLLBACK
+//   SELECT ... FROM report;
 //   UPDATE report SET ...;
 //   COMMIT;
+//   SET SESSION wait_timeout = DEFAULT;
+//
+// Admit the token before you read. Otherwise a former holder can write between
+// your read and your write. If the read and the write are separate
+// transactions, admit the token in both, and commit both.
+//
+// The timeout ends the transaction of a paused holder, which would otherwise
+// block its successor. Choose about the lock's ttl.
 //
 // Tokens from any lock backend work. Create this table once, in the
 // connection's database. The table has one row for each *resource*, which is

@@ -6,9 +6,18 @@
 // and is updated in the same transaction.
 //
 //   BEGIN;                                         -- your connection
+//   SET LOCAL idle_in_transaction_session_timeout = '15s';
 //   AdmitInPostgres(connection, "report", token)   -- refused: ROLLBACK
+//   SELECT ... FROM report;
 //   UPDATE report SET ...;
 //   COMMIT;
+//
+// Admit the token before you read. Otherwise a former holder can write between
+// your read and your write. If the read and the write are separate
+// transactions, admit the token in both, and commit both.
+//
+// The timeout ends the transaction of a paused holder, which would otherwise
+// block its successor. Choose about the lock's ttl.
 //
 // Tokens from any lock backend work. Create this table once, next to your other
 // tables. The table has one row for each *resource*, which is your name for the

@@ -13,6 +13,9 @@
 //
 //   EVAL script 2 report:fence report GENERATION TOKEN text
 //
+// Read your data only after trivet_admit, in the same script or a later one.
+// Otherwise a former holder can write between your read and your write.
+//
 // Tokens from any lock backend work. GENERATION and TOKEN are the two fields of
 // FencingToken in decimal. All 64 bits are compared, although Lua's numbers
 // have only 53. The fence is a hash with the fields `generation` and `token`.

@@ -7,8 +7,13 @@
 //
 //   BEGIN IMMEDIATE;                         -- your connection
 //   AdmitInSqlite(db, "report", token)       -- refused: ROLLBACK
+//   SELECT ... FROM report;
 //   UPDATE report SET ...;
 //   COMMIT;
+//
+// Admit the token before you read. Otherwise a former holder can write between
+// your read and your write. If the read and the write are separate
+// transactions, admit the token in both, and commit both.
 //
 // Tokens from any lock backend work. Programs in other languages can run the
 // two statements below in place of AdmitInSqlite. The token is admitted if the

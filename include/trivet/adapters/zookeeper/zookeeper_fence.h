@@ -8,6 +8,8 @@
 //
 //   const auto store = ZooKeeperFence::Open(ZooKeeperOptions());
 //   if (!store.ok()) return store.status();
+//   absl::Status admitted = (*store)->Write("/report-fence", token, {});
+//   if (!admitted.ok()) return admitted;  // Only now read the data.
 //   return (*store)->Write("/report-fence", token, {{"/report", "done"}});
 //
 // Tokens from any lock backend work. The fence's value is ToString(token). The
@@ -57,7 +59,7 @@ class TRIVET_EXPORT ZooKeeperFence {
   // admitted, stores it and applies all of `changes` atomically. Otherwise
   // changes nothing.
   //
-  // Before a new holder of the lock reads any data, it should call Write with
+  // Before a new holder of the lock reads any data, it must call Write with
   // empty `changes`. The fence then refuses the previous holder's writes.
   //
   // Returns the errors of CheckFence and of ZooKeeperLockBackend, and:

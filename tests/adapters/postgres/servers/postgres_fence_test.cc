@@ -64,6 +64,15 @@ TEST_F(PostgresFenceTest, AStaleWriterIsRefused) {
   EXPECT_EQ(db_.Run("SELECT count(*) FROM report"), "5");
 }
 
+TEST_F(PostgresFenceTest, TheTimeoutFreesTheRowOfAPausedHolder) {
+  Session paused(server_);
+  EXPECT_EQ(paused.Run("BEGIN"), "");
+  EXPECT_EQ(paused.Run("SET LOCAL idle_in_transaction_session_timeout = '3s'"),
+            "");
+  EXPECT_TRUE(AdmitInPostgres(paused.get(), "report", {0, 1}).ok());
+  EXPECT_TRUE(Write(&db_, {0, 2}).ok());
+}
+
 TEST_F(PostgresFenceTest, AnotherGenerationIsForAPersonToDecide) {
   EXPECT_TRUE(Write(&db_, {7, 33}).ok());
   EXPECT_TRUE(absl::IsAborted(Write(&db_, {8, 34})));
