@@ -88,9 +88,9 @@ bool ClientLog::Add(MonotonicTime now, const Observation& seen,
     refusals_count_from_ = now + 2 * ttl_;
     // A pause or an operator also ends a lease.
     const std::string text = MessageOf(seen, lock);
-    log_.Note(now, LogEvent::Level::kWarning, EventNameOf(seen.kind),
-              failure_.ok() ? WithoutRunbook(text)
-                            : WithRunbook(runbook::kLockStoreDown, text));
+    log_.Note(
+        now, LogEvent::Level::kWarning, EventNameOf(seen.kind),
+        failure_.ok() ? text : WithRunbook(runbook::kLockStoreDown, text));
   } else if (log_.Accepts(LogEvent::Level::kDebug)) {
     log_.Write(LogEvent::Level::kDebug, EventNameOf(seen.kind),
                MessageOf(seen, lock));

@@ -62,8 +62,9 @@ absl::Status StoppedError(const Lease& lease, internal::StopState& stop) {
                              "the work around it must stop",
                    renewal.ok() ? "" : ": ", renewal.message());
   return absl::AbortedError(
-      ran_out ? internal::WithRunbook(internal::runbook::kLockStoreDown, why)
-              : why);
+      ran_out && !renewal.ok()
+          ? internal::WithRunbook(internal::runbook::kLockStoreDown, why)
+          : why);
 }
 
 }  // namespace

@@ -65,7 +65,7 @@ TEST(ProcessLogTest, AHealthyRunPrintsNothing) {
 TEST(ProcessLogTest, LocksWarnOnStderrBeforeTheProcessExits) {
   ExpectStderr("", LoseALease,
                "[-0-9]+T[:.0-9]+Z trivet warning lock.lease_lost: lock "
-               "\"job\"[^\n]*two.x0alines .runbook: lock-store-down.\n");
+               "\"job\"[^\n]*two.x0alines\n");
 }
 
 TEST(ProcessLogTest, TheEnvironmentSetsTheLevel) {
