@@ -6,7 +6,8 @@ include(GNUInstallDirs)
 # trivet_option(NAME DEFAULT HELP)
 # An option that takes AUTO or any boolean. trivet's folders see AUTO, ON or OFF.
 function(trivet_option name default help)
-  if(NOT DEFINED ${name})
+  # A value from -D still lacks its type and help.
+  if(NOT DEFINED ${name} OR DEFINED CACHE{${name}})
     set(${name} ${default} CACHE STRING "${help}")
     set_property(CACHE ${name} PROPERTY STRINGS AUTO ON OFF)
   endif()
