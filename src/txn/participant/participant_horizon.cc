@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "src/internal/invariant.h"
+#include "src/txn/participant/local_branch.h"
 #include "src/txn/participant/participant_state.h"
 #include "trivet/host/log_store.h"
 #include "trivet/host/monotonic_time.h"
@@ -48,7 +49,7 @@ LocalBranch* ParticipantState::Add(const TxnKey& txn) {
 }
 
 void ParticipantState::Drop(const TxnKey& txn, LocalBranch* branch) {
-  if (branch->state != LocalBranch::State::kDone) --in_flight_;
+  if (!branch->IsDone()) --in_flight_;
   log_.Retire(&branch->prepared_ticket);
   log_.Retire(&branch->heuristic_ticket);
   log_.Retire(&branch->resolved_ticket);
@@ -128,7 +129,7 @@ void ParticipantState::DropBelowHorizon(PeerId coordinator,
     peer->finished.erase(peer->finished.begin());
     LocalBranch* const branch = Find(txn);
     // P6: a branch is not forgotten before Apply has returned OK.
-    TRIVET_INVARIANT(branch->applied, "P6");
+    TRIVET_INVARIANT(branch->IsDone(), "P6");
     Drop(txn, branch);
   }
 }
@@ -190,7 +191,7 @@ void ParticipantState::Compact() {
   }
   for (const TxnKey& txn : SortedKeys()) {
     LocalBranch* const branch = Find(txn);
-    if (branch->applied) branch->prepared_ticket = 0;
+    if (branch->IsDone()) branch->prepared_ticket = 0;
     copy(Prepared{txn, branch->work, branch->result}, &branch->prepared_ticket);
     if (branch->verdict) {
       copy(Heuristic{txn, *branch->verdict}, &branch->heuristic_ticket);

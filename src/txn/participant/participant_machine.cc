@@ -22,6 +22,7 @@
 #include "src/internal/runbooks.h"
 #include "src/txn/audit/tally.h"
 #include "src/txn/below_horizon.h"
+#include "src/txn/participant/local_branch.h"
 #include "src/txn/participant/participant_state.h"
 #include "src/txn/vote_cause.h"
 #include "src/txn/vote_reason.h"
@@ -86,14 +87,14 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
 
   bool IsInDoubt(const TxnKey& txn) const {
     const LocalBranch* const branch = Find(txn);
-    return branch != nullptr && branch->state == State::kInDoubt;
+    return branch != nullptr && branch->state() == State::kInDoubt;
   }
 
   std::vector<Verdict> Verdicts() const {
     std::vector<Verdict> verdicts;
     for (const TxnKey& key : SortedKeys()) {
       const LocalBranch& branch = *Find(key);
-      if (!branch.verdict || !branch.verdict_durable || branch.forgotten) {
+      if (!branch.verdict || !branch.HasDurableVerdict() || branch.forgotten) {
         continue;
       }
       verdicts.push_back({key, *branch.verdict, branch.answer});
@@ -109,12 +110,15 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
         pending.push_back(
             {key, state, key.coordinator, branch.since, std::move(error)});
       };
-      if (branch.state == State::kInDoubt) add(UnfinishedBranch::kInDoubt, {});
-      if (branch.state == State::kOverriding ||
-          branch.state == State::kApplying) {
+      if (branch.state() == State::kInDoubt)
+        add(UnfinishedBranch::kInDoubt, {});
+      if (branch.state() == State::kOverriding ||
+          branch.state() == State::kDecided ||
+          branch.state() == State::kApplying) {
         add(UnfinishedBranch::kUnapplied, branch.apply_error);
       }
-      if (branch.state == State::kVoting) {
+      if (branch.state() == State::kQueued ||
+          branch.state() == State::kVoting) {
         if (now_ - branch.since >= options_.inquire_max) {
           add(UnfinishedBranch::kUnapplied,
               absl::DeadlineExceededError("Resource::Prepare has not voted"));
@@ -150,7 +154,7 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
       LocalBranch* const branch = Find(key);
       branch->since = now_;
       if (!branch->answer) Inquire(key, branch);  // It has voted yes.
-      if (branch->state == State::kApplying) Apply(key, branch);
+      if (branch->state() == State::kDecided) Apply(key, branch);
     }
     for (auto& [coordinator, peer] : peers_)
       ArmHorizonRequest(coordinator, &peer);
@@ -212,11 +216,11 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
   void OnDuplicatePrepare(const PrepareRequest& request,
                           const LocalBranch& branch) {
     const TxnKey& txn = request.txn;
-    if (branch.state == State::kInDoubt) {
+    if (branch.state() == State::kInDoubt) {
       if (branch.is_recorded && request.work != branch.work) {
         return SendVote(txn, {Vote::kNo, internal::kBelowHorizon});  // PA-47
       }
-      if (branch.may_vote_yes) return SendYes(txn, branch);  // PA-8
+      if (branch.doubt.may_vote_yes) return SendYes(txn, branch);  // PA-8
       // The coordinator does not send its abort to a no-voter.
       SendVote(txn, {Vote::kNo, "the participant has restarted"});  // PA-48
       Send(txn.coordinator, DecisionInquiry{txn});
@@ -228,9 +232,7 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
   void On(Voted voted) {
     const TxnKey& txn = voted.txn;
     LocalBranch* const branch = Find(txn);
-    if (branch == nullptr || branch->state != State::kVoting ||
-        branch->is_queued)
-      return;
+    if (branch == nullptr || branch->state() != State::kVoting) return;
     DoubtRefusal(txn, *branch, &voted.vote);
     const size_t size = branch->work.size() + voted.vote.result.size();
     if (size > options_.max_work_bytes && !branch->answer)
@@ -240,9 +242,8 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
       if (!branch->answer) SendVote(txn, std::move(voted.vote));
       return Drop(txn, branch);
     }
-    if (branch->answer) return Apply(txn, branch);  // PA-6
-    branch->state = State::kLogging;                // PA-3
-    branch->result = std::move(voted.vote.result);  // PA-38
+    if (branch->answer) return Apply(txn, branch);        // PA-6
+    branch->BecomeLogging(std::move(voted.vote.result));  // PA-3, PA-38
     Write(Durability::kForced, Prepared{txn, branch->work, branch->result},
           {ParticipantWriteTag::kPrepared, txn}, &branch->prepared_ticket);
   }
@@ -279,13 +280,14 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
     if (branch == nullptr)
       return OnUnknownDecision(notice.txn, notice.decision);
     if (branch->answer) return OnRepeatedDecision(notice, branch);
-    switch (branch->state) {
+    switch (branch->state()) {
+      case State::kQueued:
       case State::kVoting:
       case State::kLogging:
         // PA-6. A commit is ignored here; the coordinator resends it (PA-31).
         if (notice.decision == Decision::kAbort) {
           SetAnswer(branch, Decision::kAbort);
-          if (branch->state == State::kVoting && !branch->is_queued)
+          if (branch->state() == State::kVoting)
             out_->interrupts.push_back(notice.txn);
         }
         return;
@@ -301,6 +303,7 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
         return Apply(notice.txn, branch);  // PA-9, PA-10
       case State::kOverriding:
         return SetAnswer(branch, notice.decision);  // PA-13: logged later.
+      case State::kDecided:
       case State::kApplying:
       case State::kDone:
         SetAnswer(branch, notice.decision);
@@ -312,13 +315,13 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
   // PA-53: during a long doubt, `trivet txn resolve` may have claimed the log
   // to save a commit that the coordinator has lost. An append then fails.
   void CheckClaim(const TxnKey& txn, LocalBranch* branch) {
-    if (!std::exchange(branch->checks_claim, true))
+    if (!std::exchange(branch->doubt.checks_claim, true))
       Write(Durability::kForced, owner_, {ParticipantWriteTag::kClaim, txn},
             nullptr);
   }
 
   void OnClaimChecked(const TxnKey& txn, LocalBranch* branch) {
-    if (branch == nullptr || branch->state != State::kInDoubt) return;
+    if (branch == nullptr || branch->state() != State::kInDoubt) return;
     SetAnswer(branch, Decision::kAbort);
     Apply(txn, branch);
   }
@@ -350,9 +353,7 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
     if (notice.decision == Decision::kAbort) return;  // PA-17: it may be stale.
     if (branch->answer == Decision::kCommit)
       return AcknowledgeIfDone(notice.txn, *branch);  // PA-15
-    if (!audits_.has_markers() || branch->state != State::kDone ||
-        branch->verdict)
-      return;
+    if (!audits_.has_markers() || !branch->IsDone() || branch->verdict) return;
     // PA-44: the abort was stale, or the branch is lost. The marker tells.
     log_.Retire(&branch->resolved_ticket);
     SetAnswer(branch, Decision::kCommit);
@@ -399,11 +400,10 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
   void Apply(const TxnKey& txn, LocalBranch* branch) {
     const bool matches_answer = branch->answer == branch->decision();
     // P2: the coordinator or an operator decided, or no yes vote was sent.
-    TRIVET_INVARIANT(matches_answer || branch->verdict_durable, "P2");
-    branch->state = State::kApplying;
-    branch->retry_at = MonotonicTime::InfiniteFuture();
+    TRIVET_INVARIANT(matches_answer || branch->HasDurableVerdict(), "P2");
+    branch->BecomeDecided();
     if (branch->verdict && audits_.HoldVerdict(txn, now_)) return;  // PA-46
-    branch->apply_pending = true;
+    branch->BecomeApplying();
     out_->applies.push_back({txn, branch->decision(), branch->work});
   }
 
@@ -411,7 +411,6 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
   void ApplyAgain(const TxnKey& txn, LocalBranch* branch) {
     peers_[txn.coordinator].finished.erase(txn.number);
     log_.Retire(&branch->prepared_ticket);
-    branch->applied = false;
     branch->since = now_;
     ++in_flight_;
     Apply(txn, branch);
@@ -420,22 +419,19 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
   void On(const ApplyReturned& returned) {
     const TxnKey& txn = returned.txn;
     LocalBranch* const branch = Find(txn);
-    if (branch == nullptr || !std::exchange(branch->apply_pending, false))
-      return;
+    if (branch == nullptr || branch->state() != State::kApplying) return;
     if (IsDeposedBy(returned.status)) return Stop(returned.status);
     branch->apply_error = returned.status;
     if (absl::IsDataLoss(returned.status)) audits_.Want(txn.coordinator, now_);
     if (!returned.status.ok()) {  // PA-14
+      branch->BecomeDecided();
       branch->retry_at =
           AfterBackoff(options_.apply_retry_min, ApplyPauseMax(returned.status),
                        branch->retries++);
       return timers_.Arm(branch->retry_at, txn, IsCurrent());
     }
     if (listing_) finished_during_scan_.insert(txn);
-    branch->applied = true;
-    branch->state = State::kDone;
-    branch->work = std::string();
-    branch->result = std::string();
+    branch->BecomeDone();
     --in_flight_;
     if (branch->verdict || branch->answer == Decision::kCommit) {
       if (branch->resolved_ticket == 0) WriteResolved(txn, branch);  // PA-9
@@ -474,11 +470,9 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
 
   void On(ResolveRequested resolve) {  // PA-12
     LocalBranch* const branch = Find(resolve.txn);
-    if (branch == nullptr || branch->state != State::kInDoubt) return;
+    if (branch == nullptr || branch->state() != State::kInDoubt) return;
     if (resolve.decision == Decision::kCommit && !CanCommit(*branch)) return;
-    branch->state = State::kOverriding;
-    branch->verdict = resolve.decision;
-    branch->since = now_;
+    branch->BecomeOverriding(now_, resolve.decision);
     Write(Durability::kForced, Heuristic{resolve.txn, resolve.decision},
           {ParticipantWriteTag::kHeuristic, resolve.txn},
           &branch->heuristic_ticket);
@@ -486,7 +480,7 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
 
   void On(ForgetRequested forget) {  // PA-28
     LocalBranch* const branch = Find(forget.txn);
-    const bool answered = branch != nullptr && branch->verdict_durable &&
+    const bool answered = branch != nullptr && branch->HasDurableVerdict() &&
                           branch->answer && !branch->forgotten;
     if (!answered) return;
     branch->forgotten = true;
@@ -524,10 +518,8 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
   }
 
   void OnPreparedDurable(const TxnKey& txn, LocalBranch* branch) {
-    if (branch->answer) return Apply(txn, branch);  // PA-7
-    branch->state = State::kInDoubt;                // PA-4
-    branch->may_vote_yes = true;
-    branch->since = now_;
+    if (branch->answer) return Apply(txn, branch);       // PA-7
+    branch->BecomeInDoubt(now_, /*may_vote_yes=*/true);  // PA-4
     SendYes(txn, *branch);
     ArmInquiry(txn, branch);
   }
@@ -539,7 +531,7 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
   }
 
   void OnVerdictDurable(const TxnKey& txn, LocalBranch* branch) {  // PA-12
-    branch->verdict_durable = true;
+    branch->BecomeDecided();
     Apply(txn, branch);
     WriteResolved(txn, branch);  // PA-13
   }
@@ -594,7 +586,7 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
     if (LocalBranch* const known = Find(txn)) {
       // PA-41: the data has gone back, or a crash came before a verdict's
       // Apply.
-      if (known->state == State::kDone &&
+      if (known->IsDone() &&
           (audits_.has_markers() || known->decision() == Decision::kAbort))
         ApplyAgain(txn, known);
       return;
@@ -606,8 +598,7 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
       return Apply(txn, branch);
     }
     // PA-23: the log may have lost its yes vote, so only the coordinator knows.
-    branch->state = State::kInDoubt;
-    branch->since = now_;
+    branch->BecomeInDoubt(now_, /*may_vote_yes=*/false);
     audits_.Distrust(txn.coordinator, now_);
     Inquire(txn, branch);
   }
@@ -663,7 +654,7 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
 
   void RunAudit(PeerId coordinator, AuditRequest request) {
     for (const auto& [txn, branch] : branches_) {
-      if (txn.coordinator != coordinator || branch->applied) continue;
+      if (txn.coordinator != coordinator || branch->IsDone()) continue;
       request.advance_to = std::min(request.advance_to, txn.number);
       if (absl::IsDataLoss(branch->apply_error))
         request.lost.push_back(txn.number);
@@ -715,7 +706,7 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
   }
 
   void SendYes(const TxnKey& txn, const LocalBranch& branch) {
-    const bool durable = branch.state == State::kInDoubt;
+    const bool durable = branch.state() == State::kInDoubt;
     // P1: a yes vote is sent only after Prepared is durable.
     TRIVET_INVARIANT(durable, "P1");
     Vote yes(Vote::kYes);
@@ -724,8 +715,8 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
   }
 
   void AcknowledgeIfDone(const TxnKey& txn, const LocalBranch& branch) {
-    if (branch.answer_durable && branch.applied)
-      Acknowledge(txn, branch.answer_durable && branch.applied);
+    if (branch.answer_durable && branch.IsDone())
+      Acknowledge(txn, branch.answer_durable && branch.IsDone());
   }
 
   void Acknowledge(const TxnKey& txn, bool is_done) {

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "src/txn/participant/local_branch.h"
 #include "src/txn/participant/participant_state.h"
 #include "src/txn/vote_cause.h"
 #include "trivet/host/log_store.h"
@@ -26,10 +27,10 @@ void ParticipantState::NoteEpochOf(const TxnKey& txn) {
 
 void ParticipantState::Queue(PrepareRequest request) {
   LocalBranch* const branch = Find(request.txn);
-  branch->is_queued = true;
   // A deposed coordinator cannot name its successor's commits.
-  branch->may_miss_commit =
-      request.txn.number.epoch < peers_[request.txn.coordinator].last_epoch;
+  branch->BecomeQueued(/*may_miss_commit=*/
+                       request.txn.number.epoch <
+                       peers_[request.txn.coordinator].last_epoch);
   queue_.push_back(std::move(request));
 }
 
@@ -48,15 +49,15 @@ void ParticipantState::RunQueue(
     for (; !request.after.empty(); request.after.pop_back()) {
       const LocalBranch* const earlier =
           Find({request.txn.coordinator, request.after.back()});
-      if (earlier == nullptr || !earlier->answer || earlier->applied) continue;
+      if (earlier == nullptr || !earlier->answer || earlier->IsDone()) continue;
       // One commit that always fails must not stop all requests.
       queue_at_ = earlier->since + options_.inquire_min;
       if (now_ < queue_at_) return;
-      branch->may_miss_commit = true;
+      branch->order.may_miss_commit = true;
       if (!earlier->apply_error.ok())
-        branch->missed_commit = request.after.back();
+        branch->order.missed_commit = request.after.back();
     }
-    branch->is_queued = false;
+    branch->BecomeVoting();
     prepares->push_back({request.txn, std::move(request.work),
                          std::move(request.key), /*is_look_up=*/false,
                          std::move(request.trace)});
@@ -67,13 +68,13 @@ void ParticipantState::RunQueue(
 void ParticipantState::DoubtRefusal(const TxnKey& txn,
                                     const LocalBranch& branch,
                                     Vote* vote) const {  // PA-51
-  if (!branch.may_miss_commit || !vote->is_refusal ||
+  if (!branch.order.may_miss_commit || !vote->is_refusal ||
       VoteCauseOf(vote->reason) == VoteCause::kOtherWork)
     return;
   vote->is_refusal = false;
   vote->reason.insert(
       0, "an earlier commit may not be applied yet, and without it: ");
-  const TxnNumber number = branch.missed_commit;
+  const TxnNumber number = branch.order.missed_commit;
   const LocalBranch* const missed = Find({txn.coordinator, number});
   if (missed == nullptr || missed->apply_error.ok()) return;
   vote->obstacle = Vote::kFailingCommit;

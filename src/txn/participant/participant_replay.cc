@@ -10,8 +10,10 @@
 
 #include "absl/types/span.h"
 #include "src/txn/live_records.h"
+#include "src/txn/participant/local_branch.h"
 #include "src/txn/participant/logged_branches.h"
 #include "src/txn/participant/participant_state.h"
+#include "trivet/host/monotonic_time.h"
 #include "trivet/txn/participant_machine.h"
 #include "trivet/txn/transaction.h"
 #include "trivet/txn/txn_effects.h"
@@ -21,18 +23,22 @@ TRIVET_NAMESPACE_BEGIN
 namespace internal {
 namespace {
 
-std::unique_ptr<LocalBranch> RestoreBranch(const LoggedBranch& logged) {
+std::unique_ptr<LocalBranch> RestoreBranch(const LoggedBranch& logged,
+                                           bool may_vote_yes) {
   auto branch = std::make_unique<LocalBranch>();
   branch->answer = logged.answer();
   branch->verdict = logged.verdict();
   branch->answer_durable = branch->answer == Decision::kCommit;
-  branch->verdict_durable = branch->verdict.has_value();
   branch->forgotten = logged.forgotten.record != nullptr;
-  branch->applied = logged.IsApplied();
-  branch->state = !logged.IsDecided() ? LocalBranch::State::kInDoubt
-                  : branch->applied   ? LocalBranch::State::kDone
-                                      : LocalBranch::State::kApplying;
-  if (branch->applied) return branch;
+  if (logged.IsApplied()) {
+    branch->BecomeDone();
+    return branch;
+  }
+  if (logged.IsDecided()) {
+    branch->BecomeDecided();
+  } else {
+    branch->BecomeInDoubt(MonotonicTime(), may_vote_yes);
+  }
   branch->work = logged.prepared.record->work;
   branch->result = logged.prepared.record->result;
   return branch;
@@ -74,10 +80,10 @@ void ParticipantState::Replay(absl::Span<const LoggedRecord> recovered) {
          &last_commit_ticket);
   }
   for (const auto& [key, fact] : facts.branches) {
-    std::unique_ptr<LocalBranch> branch = RestoreBranch(fact);
     // A restored coordinator may have issued the id again, and the resource may
     // have committed the branch under its first use.
-    branch->may_vote_yes = !audits_.has_markers();
+    std::unique_ptr<LocalBranch> branch =
+        RestoreBranch(fact, /*may_vote_yes=*/!audits_.has_markers());
     Peer& peer = peers_[key.coordinator];
     if (branch->Finished()) {
       if (facts.IsPassed(key)) {
@@ -87,7 +93,7 @@ void ParticipantState::Replay(absl::Span<const LoggedRecord> recovered) {
       }
       peer.finished.insert(key.number);
     }
-    if (branch->state != LocalBranch::State::kDone) ++in_flight_;
+    if (!branch->IsDone()) ++in_flight_;
     keep(fact.prepared, &branch->prepared_ticket);
     keep(fact.heuristic, &branch->heuristic_ticket);
     keep(fact.resolved, &branch->resolved_ticket);

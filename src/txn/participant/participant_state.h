@@ -18,21 +18,18 @@
 #include <deque>
 #include <map>
 #include <memory>
-#include <optional>
-#include <string>
 #include <utility>
 #include <vector>
 
 #include "absl/container/btree_set.h"
 #include "absl/container/flat_hash_map.h"
 #include "absl/container/flat_hash_set.h"
-#include "absl/status/status.h"
 #include "absl/time/time.h"
 #include "absl/types/span.h"
 #include "src/internal/backoff.h"
-#include "src/internal/invariant.h"
 #include "src/txn/audit/participant_audits.h"
 #include "src/txn/live_records.h"
+#include "src/txn/participant/local_branch.h"
 #include "src/txn/recycler.h"
 #include "src/txn/timer_queue.h"
 #include "trivet/config.h"
@@ -47,72 +44,6 @@
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
-
-// This participant's part in one transaction.
-struct LocalBranch {
-  enum class State {
-    kVoting,      // The host is preparing.
-    kLogging,     // The host voted yes; Prepared is in flight.
-    kInDoubt,     // The yes vote was sent.
-    kOverriding,  // An operator's Heuristic is in flight.
-    kApplying,    // Apply is running or awaits a retry.
-    kDone,        // Applied; kept until a horizon passes it.
-  };
-  State state = State::kVoting;
-  bool is_recorded = true;    // False if the log has no Prepared for it.
-  bool may_vote_yes = false;  // For kInDoubt.
-  bool checks_claim = false;  // For kInDoubt: an abort waits for an append.
-  bool is_queued = false;     // For kVoting: the host has not been asked yet.
-  bool may_miss_commit = false;  // It ran before an earlier commit was applied.
-  TxnNumber missed_commit;       // That commit, if it is known.
-  std::string work;              // Until kDone.
-  std::string result;            // Until kDone.
-
-  std::optional<Decision> answer;   // The coordinator's decision.
-  bool answer_durable = false;      // Set only for a commit.
-  std::optional<Decision> verdict;  // An operator's decision.
-  bool verdict_durable = false;
-  bool forgotten = false;  // By the operator.
-
-  bool apply_pending = false;  // Apply has not returned yet.
-  bool applied = false;
-
-  absl::Status apply_error;  // Of the last Apply, until one succeeds.
-
-  MonotonicTime since;  // When it began, became in doubt or was decided.
-  MonotonicTime inquire_at = MonotonicTime::InfiniteFuture();
-  MonotonicTime retry_at = MonotonicTime::InfiniteFuture();
-  uint32_t inquiries = 0;
-  uint32_t retries = 0;
-
-  uint64_t prepared_ticket = 0;  // Tickets of live records, or 0.
-  uint64_t heuristic_ticket = 0;
-  uint64_t resolved_ticket = 0;
-  uint64_t forgotten_ticket = 0;
-
-  // Returns the decision to apply. An operator's decision is irrevocable, so it
-  // takes precedence.
-  // REQUIRES: `verdict` or `answer` is set.
-  Decision decision() const {
-    TRIVET_INVARIANT(verdict || answer, "P2");
-    return verdict ? *verdict : *answer;
-  }
-
-  bool Aborting() const {
-    return state != State::kDone && !verdict && answer == Decision::kAbort;
-  }
-
-  bool Mixed() const {
-    return verdict_durable && !forgotten && answer && answer != verdict;
-  }
-
-  // Returns whether the branch can be dropped once a horizon passes it.
-  bool Finished() const {
-    const bool answered =
-        answer && (answer == Decision::kAbort || answer_durable);
-    return applied && answered && (!verdict || forgotten);
-  }
-};
 
 // The participant's state for one coordinator.
 struct Peer {
