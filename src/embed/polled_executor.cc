@@ -51,7 +51,8 @@ class PolledExecutor::Impl {
   }
 
   void Post(Task task) {
-    if (!gate_.Enter()) return;
+    const internal::CallGate::Scope entered(&gate_);
+    if (!entered) return;
     bool must_wake = false;
     {
       const internal::PlainLock lock(&mu_);
@@ -60,21 +61,20 @@ class PolledExecutor::Impl {
       if (must_wake) state_ = kWoken;
     }
     if (must_wake) Wake();
-    gate_.Leave();
   }
 
   void PostAt(MonotonicTime when, Task task) {
-    if (!gate_.Enter()) return;
+    const internal::CallGate::Scope entered(&gate_);
+    if (!entered) return;
     timers_->PostAt(when, [this, due = std::move(task)]() mutable {
       Post(std::move(due));
     });
-    gate_.Leave();
   }
 
   void Poll() {
     constexpr int kTasksMax = 1024;
-    if (!gate_.Enter()) return;
-    const absl::Cleanup leave = [this] { gate_.Leave(); };
+    const internal::CallGate::Scope entered(&gate_);
+    if (!entered) return;
     {
       const internal::PlainLock lock(&mu_);
       if (std::exchange(state_, kPolling) == kPolling) return;

@@ -2,15 +2,15 @@
 //
 // CallGate: lets a driver's destructor wait for the driver's outgoing calls.
 //
-// Wrap every call to user code or to a host interface in Enter() and Leave().
+// Wrap every call to user code or to a host interface in a Scope.
 // Close() rejects later calls and waits for those running on other threads. It
 // cannot wait for a call on its own thread's stack, so check IsOpen() between
 // two outgoing calls.
 //
-//   if (!gate.Enter()) return;
+//   const CallGate::Scope open(&gate);
+//   if (!open) return;
 //   transport->Send(first);                        // may destroy the driver,
 //   if (gate.IsOpen()) transport->Send(second);    // so check again
-//   gate.Leave();
 //
 // Thread safety: thread-safe.
 
@@ -20,7 +20,9 @@
 #include <atomic>
 #include <condition_variable>
 #include <cstddef>
+#include <memory>
 #include <thread>
+#include <utility>
 #include <vector>
 
 #include "absl/base/thread_annotations.h"
@@ -33,6 +35,35 @@ namespace internal {
 
 class TRIVET_EXPORT CallGate {
  public:
+  // One outgoing call. It is false if the gate is closed. The gate must outlive
+  // it.
+  class Scope {
+   public:
+    explicit Scope(CallGate* gate) : gate_(gate->Enter() ? gate : nullptr) {}
+    ~Scope() {
+      if (gate_ != nullptr) gate_->Leave();
+    }
+    Scope(const Scope&) = delete;
+    Scope& operator=(const Scope&) = delete;
+    explicit operator bool() const { return gate_ != nullptr; }
+
+   private:
+    CallGate* const gate_;
+  };
+
+  // Returns a callback that runs `call` in a Scope. It does nothing once the
+  // gate is closed, or `owner`, which contains the gate, has expired.
+  template <typename Call>
+  auto WhileOpen(std::weak_ptr<const void> owner, Call call) {
+    return [this, weak = std::move(owner),
+            run = std::move(call)](auto&&... arguments) mutable {
+      const auto alive = weak.lock();
+      if (alive == nullptr) return;
+      if (const Scope open{this})
+        run(std::forward<decltype(arguments)>(arguments)...);
+    };
+  }
+
   // Begins an outgoing call. Returns false if closed; do not call Leave() then.
   [[nodiscard]] bool Enter();
 

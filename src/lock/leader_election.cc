@@ -85,24 +85,21 @@ void LeaderElection::Impl::Campaign() {
 void LeaderElection::Impl::WatchStore(uint64_t attempt, bool was_failing) {
   constexpr absl::Duration kInterval = absl::Seconds(5);
   client_.impl_->CallBackAfter(
-      kInterval, [weak = weak_from_this(), attempt, was_failing] {
-        const auto self = weak.lock();
-        if (self == nullptr || !self->gate_.Enter()) return;
+      kInterval,
+      gate_.WhileOpen(weak_from_this(), [this, attempt, was_failing] {
         std::optional<LockClient::Waiting> waiting;
         {
-          const internal::MutexLock lock(&self->mu_);
-          if (attempt == self->attempt_ && self->campaigning_ &&
-              !self->lease_.has_value())
-            waiting = self->waiting_;
+          const internal::MutexLock lock(&mu_);
+          if (attempt == attempt_ && campaigning_ && !lease_.has_value())
+            waiting = waiting_;
         }
         if (waiting.has_value()) {
           const absl::Status error = waiting->status();
-          self->WatchStore(attempt, absl::IsUnavailable(error));
+          WatchStore(attempt, absl::IsUnavailable(error));
           if (absl::IsUnavailable(error) && !was_failing)
-            self->events_.OnCampaignError(error);
+            events_.OnCampaignError(error);
         }
-        self->gate_.Leave();
-      });
+      }));
 }
 
 void LeaderElection::Impl::RequestLock(uint64_t attempt) {
@@ -112,12 +109,10 @@ void LeaderElection::Impl::RequestLock(uint64_t attempt) {
   }
   LockClient::Waiting waiting = client_.LockAsync(
       election_, absl::InfiniteDuration(),
-      [weak = weak_from_this(), attempt](absl::StatusOr<Lease> lease) {
-        const auto self = weak.lock();
-        if (self == nullptr || !self->gate_.Enter()) return;
-        self->OnResult(attempt, std::move(lease));
-        self->gate_.Leave();
-      });
+      gate_.WhileOpen(weak_from_this(),
+                      [this, attempt](absl::StatusOr<Lease> lease) {
+                        OnResult(attempt, std::move(lease));
+                      }));
   {
     const internal::MutexLock lock(&mu_);
     if (attempt == attempt_) std::swap(waiting_, waiting);
@@ -130,12 +125,9 @@ void LeaderElection::Impl::OnResult(uint64_t attempt,
                                     absl::StatusOr<Lease> lease) {
   if (!lease.ok()) return OnError(attempt, lease.status());
   const FencingToken term = lease->fencing_token();
-  lease->OnLost([weak = weak_from_this(), attempt](absl::Status why) {
-    const auto self = weak.lock();
-    if (self == nullptr || !self->gate_.Enter()) return;
-    self->OnLost(attempt, std::move(why));
-    self->gate_.Leave();
-  });
+  lease->OnLost(gate_.WhileOpen(
+      weak_from_this(),
+      [this, attempt](absl::Status why) { OnLost(attempt, std::move(why)); }));
   {
     const internal::MutexLock lock(&mu_);
     if (attempt != attempt_) return;  // Destroying `lease` releases it.
@@ -164,12 +156,10 @@ void LeaderElection::Impl::OnError(uint64_t attempt,
   }
   if (!can_pass) return events_.OnCampaignFailed(error);
   Executor* const executor = client_.impl_->executor();
-  executor->PostAt(executor->Now() + pause, [weak = weak_from_this(), attempt] {
-    const auto self = weak.lock();
-    if (self == nullptr || !self->gate_.Enter()) return;
-    if (self->IsCurrent(attempt)) self->RequestLock(attempt);
-    self->gate_.Leave();
-  });
+  executor->PostAt(executor->Now() + pause,
+                   gate_.WhileOpen(weak_from_this(), [this, attempt] {
+                     if (IsCurrent(attempt)) RequestLock(attempt);
+                   }));
   events_.OnCampaignError(error);
 }
 
@@ -291,7 +281,8 @@ class LeaderObserver::Impl
         on_change_(std::move(on_change)) {}
 
   void Poll() {
-    if (!gate_.Enter()) return;
+    const internal::CallGate::Scope entered(&gate_);
+    if (!entered) return;
     // The callback keeps the key alive, but not the user's `on_change`.
     backend_.Inspect(
         *key_, executor_.Now() + interval_,
@@ -300,20 +291,16 @@ class LeaderObserver::Impl
           if (self != nullptr)
             self->PostResult(internal::Unmarked(std::move(leader)));
         });
-    gate_.Leave();
   }
   void Close() { gate_.Close(); }
 
  private:
   void PostResult(Leader leader) {
-    if (!gate_.Enter()) return;
-    executor_.Post([weak = weak_from_this(), leader = std::move(leader)] {
-      const auto self = weak.lock();
-      if (self == nullptr || !self->gate_.Enter()) return;
-      self->OnResult(leader);
-      self->gate_.Leave();
-    });
-    gate_.Leave();
+    const internal::CallGate::Scope entered(&gate_);
+    if (!entered) return;
+    executor_.Post(gate_.WhileOpen(
+        weak_from_this(),
+        [this, leader = std::move(leader)] { OnResult(leader); }));
   }
 
   void OnResult(const Leader& leader) {

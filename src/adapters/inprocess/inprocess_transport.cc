@@ -126,9 +126,9 @@ void InProcessTransport::Impl::Deliver(Envelope envelope) {
     const auto found = ports_.find(envelope.to);
     if (found != ports_.end()) port = found->second;
   }
-  if (port == nullptr || !port->gate.Enter()) return;
-  port->receiver(std::move(envelope));
-  port->gate.Leave();
+  if (port == nullptr) return;
+  if (const internal::CallGate::Scope open{&port->gate})
+    port->receiver(std::move(envelope));
 }
 
 InProcessTransport::InProcessTransport(Executor* executor)

@@ -176,21 +176,15 @@ void MemoryLockBackend::Impl::Update(const std::string& name, Act act) {
 void MemoryLockBackend::Impl::RunDeferred(Deferred deferred) {
   for (Hint& hint : deferred.hints) {
     executor_->Post(
-        [weak = weak_from_this(), hint = std::move(hint)]() mutable {
-          const auto self = weak.lock();
-          if (self == nullptr || !self->gate_.Enter()) return;
+        gate_.WhileOpen(weak_from_this(), [hint = std::move(hint)]() mutable {
           std::exchange(hint, nullptr)();
-          self->gate_.Leave();
-        });
+        }));
   }
   if (deferred.arm == MonotonicTime::InfiniteFuture()) return;
-  executor_->PostAt(deferred.arm,
-                    [weak = weak_from_this(), when = deferred.arm] {
-                      const auto self = weak.lock();
-                      if (self == nullptr || !self->gate_.Enter()) return;
-                      self->OnTimer(when);
-                      self->gate_.Leave();
-                    });
+  executor_->PostAt(deferred.arm, gate_.WhileOpen(weak_from_this(),
+                                                  [this, when = deferred.arm] {
+                                                    OnTimer(when);
+                                                  }));
 }
 
 void MemoryLockBackend::Impl::OnTimer(MonotonicTime when) {

@@ -135,9 +135,9 @@ class QuorumLockBackend::Impl
   auto WhileOpen(Step step) {
     return [weak = weak_from_this(), step](const auto&... arguments) {
       const auto self = weak.lock();
-      if (self == nullptr || self->IsForked() || !self->gate_.Enter()) return;
-      step(arguments...);
-      self->gate_.Leave();
+      if (self == nullptr || self->IsForked()) return;
+      if (const internal::CallGate::Scope open{&self->gate_})
+        step(arguments...);
     };
   }
   RoundPtr RoundOf(Method method, const LeaseKey& key, absl::Duration ttl,
@@ -189,7 +189,8 @@ void QuorumLockBackend::Impl::Start(Method method, const LeaseKey& key,
   absl::Status valid = internal::CheckLease(traits_, key, ttl);
   if (!valid.ok()) return std::move(done)(std::move(valid));
   const auto self = shared_from_this();  // `done` may destroy the backend.
-  if (!gate_.Enter()) return std::move(done)(BackendDestroyedError());
+  const internal::CallGate::Scope entered(&gate_);
+  if (!entered) return std::move(done)(BackendDestroyedError());
   if (method == Method::kRelease) {
     const auto connected = std::count_if(
         members_.begin(), members_.end(),
@@ -212,7 +213,6 @@ void QuorumLockBackend::Impl::Start(Method method, const LeaseKey& key,
     }
     if (!decided) Arm(deadline);
   }
-  gate_.Leave();
 }
 
 // Registers a call and moves `done` into it. Returns nullptr, leaving `done`

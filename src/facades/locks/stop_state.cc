@@ -16,6 +16,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
+#include "src/internal/call_gate.h"
 #include "src/internal/mutex_lock.h"
 #include "trivet/host/monotonic_time.h"
 #include "trivet/lock/lock_client.h"
@@ -108,7 +109,8 @@ void StopState::Detach() {
 }
 
 void StopState::Request() {
-  if (!gate_.Enter()) return;
+  const CallGate::Scope entered(&gate_);
+  if (!entered) return;
   std::vector<Callback> callbacks;
   std::shared_ptr<StopState> inner;
   {
@@ -122,7 +124,6 @@ void StopState::Request() {
   if (!callbacks.empty()) NoteSeen();
   for (Callback& callback : callbacks) std::move(callback)();
   callbacks.clear();
-  gate_.Leave();
 }
 
 bool StopState::requested() {

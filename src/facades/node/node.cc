@@ -58,8 +58,8 @@ absl::StatusOr<std::unique_ptr<FileLogStore>> OpenRoleLog(
 }
 
 // Owns one role. Other threads may still hold this object after Node::Remove
-// has destroyed the role. So they may use the role only between `gate_.Enter()`
-// and `gate_.Leave()`. Enter fails once the destruction has begun.
+// has destroyed the role. So they may use the role only through `gate_`, which
+// closes when the destruction begins.
 class NodeRole : public std::enable_shared_from_this<NodeRole> {
  public:
   // Returns the role's health, or OK once the role's removal has begun.
@@ -107,9 +107,9 @@ class NodeRole : public std::enable_shared_from_this<NodeRole> {
  private:
   template <typename Call>
   void Use(Call call) {
-    if (!gate_.Enter()) return;
+    const internal::CallGate::Scope entered(&gate_);
+    if (!entered) return;
     is_coordinator ? call(*coordinator) : call(*participant);
-    gate_.Leave();
   }
 
   void EndDrain() {

@@ -17,7 +17,6 @@
 #include <utility>
 #include <vector>
 
-#include "absl/cleanup/cleanup.h"
 #include "absl/functional/any_invocable.h"
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
@@ -177,8 +176,8 @@ class ElectedRole::Impl : public internal::ForkGuard {
   template <typename Call>
   auto Guarded(Call call) -> decltype(call()) {
     if (IsForked()) return Named(CheckNotForked());
-    if (!calls_.Enter()) return Named(absl::CancelledError("it was stopped"));
-    const absl::Cleanup leave = [this] { calls_.Leave(); };
+    const internal::CallGate::Scope entered(&calls_);
+    if (!entered) return Named(absl::CancelledError("it was stopped"));
     return call();
   }
 
@@ -328,9 +327,9 @@ void ElectedRole::Impl::RouteCalls() {
       name_,
       [this, gate = routed_](const std::string& caller, const std::string& call,
                              RoleNetwork::CallDone done) {
-        if (!gate->Enter()) return std::move(done)(StoppedReply());
+        const internal::CallGate::Scope entered(gate.get());
+        if (!entered) return std::move(done)(StoppedReply());
         ServeCall(caller, call, std::move(done));
-        gate->Leave();
       });
 }
 

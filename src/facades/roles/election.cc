@@ -24,6 +24,7 @@
 #include "absl/time/time.h"
 #include "src/facades/locks/stop_listener.h"
 #include "src/facades/role_format.h"
+#include "src/internal/call_gate.h"
 #include "src/internal/mutex_lock.h"
 #include "src/internal/problem_log.h"
 #include "src/internal/quoted.h"
@@ -215,11 +216,11 @@ void Election::RefuseAsStandby(
       key, locks_->executor()->Now() + kInspectTimeout,
       [this, alive = alive_, reply = std::move(done)](
           const absl::StatusOr<std::optional<LeaseHolder>>& holder) mutable {
-        if (!alive->Enter()) return;
+        const CallGate::Scope entered(alive.get());
+        if (!entered) return;
         // Check IsStandby again, because this candidate may have got the lease
         // since the request was sent.
         std::move(reply)(IsStandby() ? SendToHolder(holder) : absl::OkStatus());
-        alive->Leave();
       });
 }
 

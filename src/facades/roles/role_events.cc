@@ -7,6 +7,7 @@
 
 #include "absl/status/status.h"
 #include "absl/time/time.h"
+#include "src/internal/call_gate.h"
 #include "src/internal/plain_mutex.h"
 #include "src/internal/problem_log.h"
 #include "src/internal/quoted.h"
@@ -36,7 +37,9 @@ void RoleEvents::StartPolling(Finder find) {
 void RoleEvents::PollAfter(absl::Duration delay) {
   executor_->PostAt(executor_->Now() + delay, [weak = weak_from_this()] {
     const auto self = weak.lock();
-    if (self == nullptr || self->IsForked() || !self->gate_.Enter()) return;
+    if (self == nullptr || self->IsForked()) return;
+    const CallGate::Scope open(&self->gate_);
+    if (!open) return;
     if (const auto problems = self->find_()) {
       const PlainLock lock(&self->mu_);
       self->log_.Update(self->executor_->Now(), *problems);
@@ -44,7 +47,6 @@ void RoleEvents::PollAfter(absl::Duration delay) {
       // wakes an idle process.
       self->PollAfter(problems->empty() ? 3 * kProblemPoll : kProblemPoll);
     }
-    self->gate_.Leave();
   });
 }
 

@@ -416,9 +416,9 @@ class TermsOf final : public Terms {
         role,
         [alarm = election_.alarm()](Role* /*unowned*/) { alarm->Ring(); });
     network_.route(name_, [target, gate = receiving_](Envelope envelope) {
-      if (!gate->Enter()) return;
+      const CallGate::Scope entered(gate.get());
+      if (!entered) return;
       target->Receive(std::move(envelope));
-      gate->Leave();
     });
     return target;
   }

@@ -105,13 +105,7 @@ class CasLockBackend::Impl
   // is closed by then.
   template <typename Handler>
   auto WhileOpen(Handler handler) {
-    return [weak = weak_from_this(),
-            handler = std::move(handler)](const auto& reply) {
-      const auto self = weak.lock();
-      if (self == nullptr || !self->gate_.Enter()) return;
-      handler(reply);
-      self->gate_.Leave();
-    };
+    return gate_.WhileOpen(weak_from_this(), std::move(handler));
   }
 
   void Begin(const CallPtr& call);
