@@ -72,18 +72,8 @@ bool SqlMarkers::CoverTerm(Epoch epoch) {
 
 absl::Status SqlMarkers::BeginTerm(Epoch previous, Epoch epoch,
                                    const std::vector<TxnId>& waivers) {
-  // First check whether an earlier audit has found a loss that still exists.
-  // The code below may reset the counts of commits, which are the evidence of
-  // that loss.
-  for (const std::string& coordinator : Coordinators()) {
-    absl::Status status = CheckNoStoredLoss(coordinator, Of(coordinator));
-    if (absl::IsDataLoss(status)) return status;
-  }
-  if (!CoverTerm(previous)) {
-    Run("UPDATE {schema}trivet_tally SET commits = NULL WHERE participant = "
-        "{participant}");
-    for (const TxnId& end : waivers) Waive(end.number, Of(end.coordinator));
-  }
+  if (absl::Status loss = FollowTerm(previous, waivers); !loss.ok())
+    return loss;
   Run("INSERT INTO {schema}trivet_term VALUES ({participant}, $1, NULL) "
       "ON CONFLICT (participant) DO UPDATE SET epoch = excluded.epoch",
       {epoch});

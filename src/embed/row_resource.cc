@@ -263,7 +263,7 @@ class RowResource final : public Resource, private CoreUser {
       term.stored.has_markers = waivers != nullptr;
       absl::Status status = CheckNoDatabase(term);
       if (!status.ok() || waivers == nullptr) return status;
-      return MarkersIn(edit, term).BeginTerm(previous, *waivers);
+      return MarkersIn(edit, term).FollowTerm(previous, *waivers);
     });
     if (fenced.ok()) epoch_ = epoch;
     return fenced;

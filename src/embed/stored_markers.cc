@@ -12,7 +12,6 @@
 #include <utility>
 #include <vector>
 
-#include "absl/status/status.h"
 #include "src/embed/layout.h"
 #include "src/txn/audit/tally.h"
 #include "trivet/host/log_store.h"
@@ -63,21 +62,6 @@ std::optional<StoredMarkers::Marker> StoredMarkers::FindMarker(
   if (!Of(id.coordinator)->HasMarker(id.number)) return std::nullopt;
   return Marker{std::nullopt,
                 (EntryFor(id.number).lost & BitOf(id.number)) != 0};
-}
-
-absl::Status StoredMarkers::BeginTerm(Epoch previous,
-                                      const std::vector<TxnId>& waivers) {
-  const std::vector<std::string> coordinators = Coordinators();
-  // This comes first, because a waiver would erase the evidence.
-  for (const std::string& name : coordinators) {
-    absl::Status loss = internal::CheckNoStoredLoss(name, Of(name));
-    if (absl::IsDataLoss(loss)) return loss;
-  }
-  if (CoverTerm(previous)) return absl::OkStatus();
-  for (const std::string& name : coordinators) internal::Waive({}, Of(name));
-  for (const TxnId& end : waivers)
-    internal::Waive(end.number, Of(end.coordinator));
-  return absl::OkStatus();
 }
 
 bool StoredMarkers::DeleteExpired(uint64_t cutoff, int limit) {

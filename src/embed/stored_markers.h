@@ -38,9 +38,6 @@ class StoredMarkers final : public internal::ParticipantMarkers,
   internal::MarkerTables* Of(const std::string& coordinator) override;
   std::optional<Marker> FindMarker(const TxnId& id) override;
 
-  // For Resource::FenceWithMarkers, before the new epoch is stored.
-  absl::Status BeginTerm(Epoch previous, const std::vector<TxnId>& waivers);
-
   // Deletes up to `limit` entries that are below their tally's horizon and
   // older than `cutoff`. Returns whether there may be more.
   bool DeleteExpired(uint64_t cutoff, int limit);

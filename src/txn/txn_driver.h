@@ -111,6 +111,12 @@ class TxnDriver : public Pump<Machine> {
     return counters_;
   }
 
+  // After Drain: whether its callback has run or is about to.
+  bool HasDrained() const {
+    const PlainLock lock(&mu_);
+    return drains_.empty();
+  }
+
   // Returns the part of the report that both roles share.
   virtual RoleReport Describe() const {
     RoleReport report;
@@ -195,6 +201,24 @@ class TxnDriver : public Pump<Machine> {
       callbacks.swap(on_stop_);
     }
     for (auto& callback : callbacks) this->CallBack(std::move(callback));
+  }
+
+  // Keeps `done` until the role's Perform calls CompleteDrains.
+  void AwaitDrained(absl::AnyInvocable<void() &&> done) {
+    {
+      const PlainLock lock(&mu_);
+      if (this->IsOpen()) drains_.push_back(std::exchange(done, nullptr));
+    }
+    if (done != nullptr) return this->CallBack(std::move(done));
+    this->Enqueue(Ticked{});
+  }
+  void CompleteDrains() {
+    std::vector<absl::AnyInvocable<void() &&>> drains;
+    {
+      const PlainLock lock(&mu_);
+      drains.swap(drains_);
+    }
+    for (auto& done : drains) this->CallBack(std::move(done));
   }
 
   // Decodes an envelope and enqueues `to_event(message)` for each message.
@@ -315,6 +339,7 @@ class TxnDriver : public Pump<Machine> {
   mutable PlainMutex mu_;
   absl::Status health_ ABSL_GUARDED_BY(mu_);
   std::vector<absl::AnyInvocable<void() &&>> on_stop_ ABSL_GUARDED_BY(mu_);
+  std::vector<absl::AnyInvocable<void() &&>> drains_ ABSL_GUARDED_BY(mu_);
   TxnCounters counters_ ABSL_GUARDED_BY(mu_);
 };
 

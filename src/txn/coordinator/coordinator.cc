@@ -157,10 +157,6 @@ class Coordinator::Impl final : public internal::TxnDriver<CoordinatorMachine> {
   void Forget(const TxnId& id);
   void Receive(Envelope&& envelope);
   void Drain(Callback done);
-  bool HasDrained() {
-    const internal::PlainLock lock(&calls_mu_);
-    return drains_.empty();
-  }
   void Shutdown();
 
  private:
@@ -185,7 +181,6 @@ class Coordinator::Impl final : public internal::TxnDriver<CoordinatorMachine> {
   Calls calls_ ABSL_GUARDED_BY(calls_mu_);  // Awaiting their outcome.
   uint64_t next_call_ ABSL_GUARDED_BY(calls_mu_) = 1;
   bool draining_ ABSL_GUARDED_BY(calls_mu_) = false;
-  std::vector<Callback> drains_ ABSL_GUARDED_BY(calls_mu_);
   // Made by the first RunOnceAsync.
   std::unique_ptr<internal::Requests> requests_ ABSL_GUARDED_BY(calls_mu_);
   absl::Status end_of_requests_ ABSL_GUARDED_BY(calls_mu_);
@@ -400,10 +395,8 @@ void Coordinator::Impl::Drain(Callback done) {
   {
     const internal::PlainLock lock(&calls_mu_);
     draining_ = true;
-    if (IsOpen()) drains_.push_back(std::exchange(done, nullptr));
   }
-  if (done != nullptr) return CallBack(std::move(done));
-  Enqueue(Ticked{});  // Triggers CheckDrained.
+  AwaitDrained(std::move(done));
 }
 
 // --- Effects ----------------------------------------------------------------
@@ -476,18 +469,12 @@ void Coordinator::Impl::AddSilent(PeerId participant, Outcome* outcome) {
 void Coordinator::Impl::CheckDrained() {
   {
     const internal::PlainLock lock(&calls_mu_);
-    if (drains_.empty() || !calls_.empty()) return;
+    if (!draining_ || !calls_.empty()) return;
   }
   // While draining, this count can only decrease.
   const size_t in_flight = Inspect(
       [](const CoordinatorMachine& machine) { return machine.in_flight(); });
-  if (in_flight > 0 && Health().ok()) return;
-  std::vector<Callback> drains;
-  {
-    const internal::PlainLock lock(&calls_mu_);
-    drains.swap(drains_);
-  }
-  for (Callback& done : drains) CallBack(std::move(done));
+  if (in_flight == 0 || !Health().ok()) CompleteDrains();
 }
 
 // After the first Close only callbacks can queue more callbacks, and Close runs
@@ -499,18 +486,16 @@ void Coordinator::Impl::Shutdown() {
     requests->Close();
   EndObservations();
   Calls calls;
-  std::vector<Callback> drains;
   {
     const internal::PlainLock lock(&calls_mu_);
     calls.swap(calls_);
-    drains.swap(drains_);
   }
   for (auto& [call, done] : calls) {
     Complete(std::move(done),
              absl::CancelledError("the coordinator was destroyed; the "
                                   "transaction may still commit"));
   }
-  for (Callback& done : drains) CallBack(std::move(done));
+  CompleteDrains();
   Close();
 }
 

@@ -13,14 +13,12 @@
 #include <utility>
 #include <vector>
 
-#include "absl/base/thread_annotations.h"
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "src/internal/fork_generation.h"
-#include "src/internal/plain_mutex.h"
 #include "src/internal/problem_log.h"
 #include "src/internal/quoted.h"
 #include "src/internal/runbooks.h"
@@ -92,16 +90,11 @@ class Participant::Impl final : public internal::TxnDriver<ParticipantMachine> {
   std::vector<Verdict> Verdicts() const;
   RoleReport Describe() const override;
   void Drain(Callback done);
-  bool HasDrained() {
-    const internal::PlainLock lock(&drains_mu_);
-    return drains_.empty();
-  }
   void Shutdown();
 
  private:
   void Perform(Effects& effects) override;
   void CheckDrained(size_t refused);
-  void CompleteDrains();
   void ListPrepared();
   void Prepare(Machine::Prepare prepare);
   void Apply(Machine::Apply apply);
@@ -139,8 +132,6 @@ class Participant::Impl final : public internal::TxnDriver<ParticipantMachine> {
   TxnId id_;
 
   std::atomic<bool> draining_{false};
-  internal::PlainMutex drains_mu_;
-  std::vector<Callback> drains_ ABSL_GUARDED_BY(drains_mu_);
 };
 
 // --- Calls ------------------------------------------------------------------
@@ -290,12 +281,7 @@ void Participant::Impl::WarnOfAudits(RoleReport* report) const {
 void Participant::Impl::Drain(Callback done) {
   if (IsForked()) return std::move(done)();
   draining_ = true;
-  {
-    const internal::PlainLock lock(&drains_mu_);
-    if (IsOpen()) drains_.push_back(std::exchange(done, nullptr));
-  }
-  if (done != nullptr) return CallBack(std::move(done));
-  Enqueue(Ticked{});  // Triggers CheckDrained.
+  AwaitDrained(std::move(done));
 }
 
 void Participant::Impl::Shutdown() {
@@ -344,15 +330,6 @@ void Participant::Impl::CheckDrained(size_t refused) {
     return machine.in_flight() == refused && !machine.awaits_host();
   });
   if (is_idle || !Health().ok()) CompleteDrains();
-}
-
-void Participant::Impl::CompleteDrains() {
-  std::vector<Callback> drains;
-  {
-    const internal::PlainLock lock(&drains_mu_);
-    drains.swap(drains_);
-  }
-  for (Callback& done : drains) CallBack(std::move(done));
 }
 
 void Participant::Impl::ListPrepared() {

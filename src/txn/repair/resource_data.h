@@ -50,6 +50,21 @@ class ParticipantMarkers {
     return Marker();
   }
 
+  // For Resource::FenceWithMarkers, before the new epoch is stored. If the term
+  // `previous` has written no markers, the counts of commits start again. That
+  // would erase the evidence of a stored loss, so such a loss is returned.
+  absl::Status FollowTerm(Epoch previous, const std::vector<TxnId>& waivers) {
+    const std::vector<std::string> coordinators = Coordinators();
+    for (const std::string& name : coordinators) {
+      absl::Status loss = CheckNoStoredLoss(name, Of(name));
+      if (absl::IsDataLoss(loss)) return loss;
+    }
+    if (CoverTerm(previous)) return absl::OkStatus();
+    for (const std::string& name : coordinators) Waive({}, Of(name));
+    for (const TxnId& end : waivers) Waive(end.number, Of(end.coordinator));
+    return absl::OkStatus();
+  }
+
  protected:
   ~ParticipantMarkers() = default;
 };
