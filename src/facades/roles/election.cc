@@ -127,14 +127,14 @@ absl::Status Election::Start(Term term, Check check, Check check_fence) {
   locks_ = locks;
   {
     const MutexLock lock(&mu_);
-    last_error_ = found.ok() ? Opening() : found;
+    error_ = found.ok() ? Opening() : found;
   }
   return thread_.Start([this, found] {
     Run(found);
     std::vector<absl::AnyInvocable<void() &&>> callbacks;
     {
       const MutexLock lock(&mu_);
-      has_stopped_ = true;
+      phase_ = Phase::kStopped;
       callbacks.swap(on_stopped_);
     }
     for (auto& callback : callbacks) std::move(callback)();
@@ -164,7 +164,7 @@ bool Election::AwaitStore(absl::Status status) {
     if (!Sleep(options_.pause)) return false;
     status = SetUpLog(/*create=*/false);
     const MutexLock lock(&mu_);
-    last_error_ = status.ok() ? Opening() : status;
+    error_ = status.ok() ? Opening() : status;
   }
   return true;
 }
@@ -187,7 +187,7 @@ void Election::CompeteForLease(Locks* locks) {
     const MutexLock lock(&mu_);
     mu_.AwaitWithTimeout(absl::Condition(this, &Election::IsCheckDue),
                          options_.lease_ttl / kChecksPerLease);
-    has_served_ = false;
+    if (phase_ == Phase::kEnded) phase_ = Phase::kWaiting;
     if (IsOver()) break;
   }
   const MutexLock lock(&mu_);
@@ -228,8 +228,7 @@ absl::Status Election::Attempt(const HeldLock* lease) {
   {
     const MutexLock lock(&mu_);
     if (IsOver()) return end_;
-    is_elected_ = lease != nullptr;
-    is_attempting_ = true;
+    phase_ = Phase::kOpening;
   }
   std::unique_lock no_check(attempt_mu_);
   const auto log = store_.log->Open(name_, /*create=*/false);
@@ -240,11 +239,10 @@ absl::Status Election::Attempt(const HeldLock* lease) {
   // only keep the lease from the candidates that have the right log and data.
   if (absl::IsDataLoss(status)) End(status);
   const MutexLock lock(&mu_);
-  is_elected_ = is_attempting_ = false;
-  has_served_ = log.ok();
+  phase_ = log.ok() ? Phase::kEnded : Phase::kWaiting;
   const bool lost_election =
       lease == nullptr && store_.log->IsInUse(log.status());
-  last_error_ = lost_election ? absl::OkStatus() : status;
+  error_ = lost_election ? absl::OkStatus() : status;
   return status;
 }
 
@@ -274,14 +272,15 @@ void Election::StopAsync(absl::AnyInvocable<void() &&> done) {
   End(Stopped());
   {
     const MutexLock lock(&mu_);
-    if (!has_stopped_) return on_stopped_.push_back(std::move(done));
+    if (phase_ != Phase::kStopped)
+      return on_stopped_.push_back(std::move(done));
   }
   std::move(done)();
 }
 
 bool Election::HasStopped() const {
   const MutexLock lock(&mu_);
-  return has_stopped_;
+  return phase_ == Phase::kStopped;
 }
 
 AppendWait Election::append_wait() const {
@@ -296,9 +295,10 @@ void Election::SetServing(bool is_serving) {
                   "this process serves it now");
   {
     const MutexLock lock(&mu_);
-    is_serving_ = is_serving;
-    trouble_ = unfit_ = absl::OkStatus();
-    last_error_ = absl::UnavailableError("its term is ending");
+    phase_ = is_serving ? Phase::kServing : Phase::kDraining;
+    unfit_ = absl::OkStatus();
+    error_ = is_serving ? absl::OkStatus()
+                        : absl::UnavailableError("its term is ending");
   }
   if (requests_ != nullptr)
     requests_->SetHealth(is_serving ? absl::OkStatus() : NoTerm());
@@ -306,7 +306,7 @@ void Election::SetServing(bool is_serving) {
 
 void Election::SetTrouble(absl::Status trouble) {
   const MutexLock lock(&mu_);
-  trouble_ = std::move(trouble);
+  error_ = std::move(trouble);
 }
 
 void Election::GiveWay(absl::Status obstacle) {
@@ -337,9 +337,8 @@ void Election::AddProblem(std::vector<Problem>* problems) const {
   // The event log reports a problem only after it has lasted for a grace
   // period. Even a healthy role needs many round trips to open its log, so a
   // role that is opening gets a longer grace period, `lease_ttl`.
-  const bool is_opening = is_attempting_ && !is_serving_;
   problems->push_back({"not_serving", "it cannot serve: " + TextOf(obstacle),
-                       "", is_opening ? options_.lease_ttl : kProblemPoll,
+                       "", IsInTransition() ? options_.lease_ttl : kProblemPoll,
                        obstacle.code()});
 }
 
@@ -352,11 +351,11 @@ bool Election::Sleep(absl::Duration duration) const {
 // Returns why this candidate cannot serve, or OK if it serves or is a healthy
 // standby. While `worker_` waits for the lease, its status has the errors of
 // that wait. While `worker_` holds the lease, its status is always OK, so this
-// method then uses `last_error_`.
+// method then uses `error_`.
 absl::Status Election::Obstacle() const {
-  if (is_serving_) return trouble_;
+  if (phase_ == Phase::kServing) return error_;
   absl::Status obstacle =
-      worker_ != nullptr && !is_elected_ ? worker_->status() : last_error_;
+      worker_ != nullptr && !IsInTransition() ? worker_->status() : error_;
   obstacle.Update(unfit_);
   return obstacle;
 }

@@ -129,6 +129,17 @@ class Election {
   const ElectedOptions& options() const { return options_; }
 
  private:
+  // The phases follow each other in this order. A failed opening skips the
+  // term, and kEnded leads back to kWaiting or kOpening.
+  enum class Phase {
+    kWaiting,  // For the store, the lease or the next attempt.
+    kOpening,  // Attempt opens the log and the role.
+    kServing,
+    kDraining,
+    kEnded,    // Like kWaiting, but `check_` is due at once.
+    kStopped,  // The election is over, and its thread has nothing left to do.
+  };
+
   absl::Status SetUpLog(bool create);
   absl::Status CheckMayShare();
   void Run(const absl::Status& found);
@@ -145,10 +156,13 @@ class Election {
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   bool IsOver() const ABSL_SHARED_LOCKS_REQUIRED(mu_) { return !end_.ok(); }
   bool IsCheckDue() const ABSL_SHARED_LOCKS_REQUIRED(mu_) {
-    return has_served_ || IsOver();
+    return phase_ == Phase::kEnded || IsOver();
+  }
+  bool IsInTransition() const ABSL_SHARED_LOCKS_REQUIRED(mu_) {
+    return phase_ == Phase::kOpening || phase_ == Phase::kDraining;
   }
   bool IsSettled() const ABSL_SHARED_LOCKS_REQUIRED(mu_) {
-    return (is_serving_ && trouble_.ok()) || IsOver();
+    return (phase_ == Phase::kServing && error_.ok()) || IsOver();
   }
 
   const std::string name_;
@@ -173,21 +187,14 @@ class Election {
 
   mutable absl::Mutex mu_;
   absl::Status end_ ABSL_GUARDED_BY(mu_);  // Why the election is over.
-  bool is_serving_ ABSL_GUARDED_BY(mu_) = false;
-  absl::Status trouble_ ABSL_GUARDED_BY(mu_);
-  // Whether this candidate holds the lease, and Attempt is running.
-  bool is_elected_ ABSL_GUARDED_BY(mu_) = false;
-  // The error of the latest Attempt.
-  absl::Status last_error_ ABSL_GUARDED_BY(mu_);
-  // Set when a term has ended, so that `check_` runs again at once instead of
-  // at its next interval.
-  bool has_served_ ABSL_GUARDED_BY(mu_) = false;
+  Phase phase_ ABSL_GUARDED_BY(mu_) = Phase::kWaiting;
+  // In kServing, the term's trouble. Otherwise why the latest Attempt does not
+  // serve.
+  absl::Status error_ ABSL_GUARDED_BY(mu_);
   // The result of the latest RunCheck.
   absl::Status unfit_ ABSL_GUARDED_BY(mu_);
-  bool is_attempting_ ABSL_GUARDED_BY(mu_) = false;
   absl::Status gave_way_for_ ABSL_GUARDED_BY(mu_);
   const LockedWorker* worker_ ABSL_GUARDED_BY(mu_) = nullptr;
-  bool has_stopped_ ABSL_GUARDED_BY(mu_) = false;
   std::vector<absl::AnyInvocable<void() &&>> on_stopped_ ABSL_GUARDED_BY(mu_);
 
   std::once_flag joined_;
