@@ -49,7 +49,7 @@ class Patience {
   static constexpr int kCalmFactor = 4;
   static constexpr int kFactorMax = 256;
 
-  const absl::Duration least_;
+  absl::Duration least_;
   absl::Duration wait_;
   MonotonicTime since_;  // When `has_obstacle_` was last changed.
   bool has_obstacle_ = false;

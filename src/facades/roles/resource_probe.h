@@ -69,9 +69,7 @@ class ResourceProbe {
     return answer_.has_value() ? give_up_at : std::min(due, give_up_at);
   }
 
-  bool HasGivenUp(MonotonicTime now) const {
-    return !trouble_.ok() && now - answered_ >= patience_;
-  }
+  MonotonicTime answered() const { return answered_; }
 
  private:
   // ListPrepared serves as the probe for two reasons. It changes no

@@ -39,7 +39,7 @@
 #include "src/facades/roles/election.h"
 #include "src/facades/roles/home.h"
 #include "src/facades/roles/log_memory.h"
-#include "src/facades/roles/patience.h"
+#include "src/facades/roles/resignation.h"
 #include "src/facades/roles/resource_probe.h"
 #include "src/facades/roles/role_log.h"
 #include "src/facades/roles/siblings.h"
@@ -113,7 +113,7 @@ class TermsOf final : public Terms {
         election_(*election),
         resource_(resource),
         open_(std::move(open)),
-        patience_(election->options().lease_ttl) {}
+        tenure_(election->options().lease_ttl) {}
 
   absl::Status Run(const OpenedLog& log, const HeldLock* lease) override {
     if (absl::Status cut_off = CheckNetwork(); !cut_off.ok()) return cut_off;
@@ -282,18 +282,6 @@ class TermsOf final : public Terms {
     return status;
   }
 
-  // On an InProcessTransport, a role is useless if its coordinator is elected
-  // in another process; see Sibling. This method then fails, which ends the
-  // term, so that the coordinator's process can take over this role too. That
-  // process may have no candidate for this role, so the method waits longer
-  // each time before it fails.
-  absl::Status CheckNotApart() {
-    const absl::Status apart =
-        Sibling::CheckCoordinatorIsHere(network_.transport);
-    return patience_apart_.RunsOut(!apart.ok(), Now()) ? apart
-                                                       : absl::OkStatus();
-  }
-
   bool HasWaitedLong(const RoleStatus& status) const {
     return std::any_of(status.unfinished.begin(), status.unfinished.end(),
                        [this](const UnfinishedBranch& branch) {
@@ -354,36 +342,34 @@ class TermsOf final : public Terms {
     const auto goes_on_after = [&](absl::Duration pause) {
       return election_.Sleep(pause) && IsElected(lease) && role->Health().ok();
     };
-    patience_.BeginTerm(Now());
-    patience_apart_.BeginTerm(Now());
+    tenure_.BeginTerm(Now());
     while (goes_on_after(absl::ZeroDuration())) {
-      const absl::Status trouble = probe.Poll(Now());
-      election_.SetTrouble(trouble);
-      absl::Status fault = probe.HasGivenUp(Now())
-                               ? trouble
-                               : election_.log().CheckFilesRemain(name_);
-      fault.Update(CheckNetwork());
-      fault.Update(CheckNotApart());
-      fault.Update(
-          claim_error.Wait(absl::ZeroDuration()).value_or(absl::OkStatus()));
-      if (!fault.ok()) return fault;
       const RoleReport report = RoleAccess::Of(*role);
-      const RoleStatus& status = report.status;
-      absl::Status obstacle = status.obstacle;
-      obstacle.Update(CheckLinks(*role));
-      if (patience_.RunsOut(!obstacle.ok(), Now())) {
+      LeaderFaults faults;
+      faults.log = claim_error.Wait(absl::ZeroDuration())
+                       .value_or(election_.log().CheckFilesRemain(name_));
+      faults.certificate = CheckNetwork();
+      faults.resource = probe.Poll(Now());
+      faults.resource_answered = probe.answered();
+      faults.apart = Sibling::CheckCoordinatorIsHere(network_.transport);
+      faults.obstacle = report.status.obstacle;
+      faults.links = CheckLinks(*role);
+      election_.SetTrouble(faults.resource);
+      const Resignation resignation = DecideResignation(tenure_, faults, Now());
+      tenure_ = resignation.tenure;
+      if (!resignation.reason.ok()) {
         for (const Problem& problem : report.problems) {
           if (problem.name == kResourceFailing)
-            election_.GiveWay(status.obstacle);
+            election_.GiveWay(faults.obstacle);
         }
-        return obstacle;
+        return resignation.reason;
       }
       // An operator's `trivet txn` command may claim the log, in order to
       // finish a stuck transaction. A role that is only waiting for that
       // transaction writes nothing to the log, and would not notice that it is
       // deposed. So after a long wait, the role asks the log whether another
       // process has claimed it.
-      if (log.probe != nullptr && HasWaitedLong(status)) {
+      if (log.probe != nullptr && HasWaitedLong(report.status)) {
         log.probe([ring, fail = claim_error.Callback()](
                       const absl::StatusOr<LogIndex>& index) {
           if (index.ok()) return;
@@ -451,8 +437,7 @@ class TermsOf final : public Terms {
   Election& election_;
   Resource* const resource_;
   const Open open_;
-  Patience patience_;
-  Patience patience_apart_{absl::Milliseconds(500)};
+  Tenure tenure_;
   std::atomic<bool> is_drained_{true};
   std::atomic<bool> skips_drain_{false};
   // An incoming message reaches the role only while this gate is open. Each
