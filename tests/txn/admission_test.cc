@@ -62,6 +62,13 @@ TEST_F(AdmissionTest, TheLimitDoublesAfterAnOutage) {
   }
 }
 
+TEST_F(AdmissionTest, OneTimeOutAmongSteadySlowAnswersSetsNoLimit) {
+  Enter(3);
+  End(2, Admission::kAnswered, kTimeout / 2);
+  End(1, Admission::kTimedOut);
+  EXPECT_EQ(Enter(100), 100);
+}
+
 TEST_F(AdmissionTest, OneSlowRequestOrAnErrorSetsNoLimit) {
   Enter(3);
   End(1, Admission::kFailed);

@@ -29,7 +29,6 @@ trivet_library(
               resource/postgres_markers.cc
               resource/postgres_resource.cc
               resource/postgres_branch_plans.cc
-              resource/postgres_branch_queue.cc
               resource/postgres_branch_threads.cc
               resource/postgres_row_watch.cc
               resource/postgres_session.cc

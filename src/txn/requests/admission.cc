@@ -19,10 +19,12 @@ Admission::Ticket Admission::Enter(MonotonicTime now, absl::Duration timeout) {
 
 void Admission::Leave(const Ticket& ticket, Ending ending, MonotonicTime now,
                       const std::string& cause) {
-  // If others pass quickly, only this request is slow.
+  // If others pass quickly, only this request is slow. A last try may be too
+  // short to have seen any of them.
+  const absl::Duration lately = std::max(ticket.timeout / 2, absl::Seconds(1));
   const bool meets_overload =
       ending == kTurnedAway ||
-      (ending == kTimedOut && last_quick_answer_ < now - ticket.timeout / 2);
+      (ending == kTimedOut && last_quick_answer_ < now - lately);
   if (ending == kAnswered) {
     ++answers_;
     const absl::Duration took = now - ticket.begin;
@@ -30,10 +32,10 @@ void Admission::Leave(const Ticket& ticket, Ending ending, MonotonicTime now,
     // A try may also be slow without any queue.
     if (took <= std::max(ticket.timeout / 2, fastest_ * 1.25))
       limit_ += limit_ < proven_ ? 1 : 1 / limit_;
-    if (took < ticket.timeout / 4) last_quick_answer_ = now;
+    if (took <= std::max(ticket.timeout / 4, fastest_ * 1.25))
+      last_quick_answer_ = now;
   } else if (meets_overload && ticket.cuts == cuts_) {  // Once per round.
     ++cuts_;
-    fastest_ = absl::InfiniteDuration();
     limit_ = std::max(1.0, std::min(limit_, static_cast<double>(running_)) / 2);
     if (ending == kTurnedAway || answers_ != ticket.answers) proven_ = limit_;
     cause_ = cause;

@@ -64,7 +64,7 @@ class TRIVET_EXPORT Admission {
   uint64_t answers_ = 0;
   uint64_t cuts_ = 0;
   MonotonicTime last_quick_answer_ = MonotonicTime::InfinitePast();
-  absl::Duration fastest_ = absl::InfiniteDuration();  // Since the last cut.
+  absl::Duration fastest_ = absl::InfiniteDuration();
   std::string cause_;
 };
 

@@ -49,14 +49,14 @@ Admission::Ending EndingOf(const absl::StatusOr<Outcome>& outcome,
   return is_late ? Admission::kTimedOut : Admission::kFailed;
 }
 
-// Neither another program's row nor a failing commit will change soon.
+// Neither a held row nor a failing commit will change soon.
 absl::Duration PauseAfter(const absl::StatusOr<Outcome>& outcome,
                           uint32_t round, uint64_t random) {
-  const bool is_held =
-      outcome.ok() && (outcome->obstacle == Vote::kHeldRow ||
-                       outcome->obstacle == Vote::kFailingCommit);
-  return BackoffDelay(absl::Milliseconds(is_held ? 100 : 2),
-                      absl::Milliseconds(is_held ? 2000 : 250), round, random);
+  int first_ms = 2;
+  if (outcome.ok() && outcome->obstacle == Vote::kFailingCommit) first_ms = 100;
+  if (outcome.ok() && outcome->obstacle == Vote::kHeldRow) first_ms = 500;
+  return BackoffDelay(absl::Milliseconds(first_ms), absl::Seconds(2), round,
+                      random);
 }
 
 }  // namespace

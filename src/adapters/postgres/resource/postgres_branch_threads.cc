@@ -8,13 +8,10 @@
 #include <string>
 #include <utility>
 
-#include "absl/base/thread_annotations.h"
-#include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "src/adapters/postgres/postgres_target.h"
-#include "src/adapters/postgres/resource/postgres_branch_queue.h"
 #include "src/adapters/postgres/resource/postgres_fenced_connection.h"
 #include "src/adapters/postgres/resource/postgres_resource_statements.h"
 #include "src/databases/sql_votes.h"
@@ -32,6 +29,7 @@ namespace internal {
 namespace {
 
 constexpr absl::Duration kTimePerDoubling = absl::Seconds(3);
+constexpr absl::Duration kOverdueAfter = absl::Milliseconds(100);
 
 // A caller without a key may not retry, so its branch waits for longer.
 absl::Duration Patience(const PostgresResourceOptions& options,
@@ -51,8 +49,7 @@ PostgresBranchThreads::PostgresBranchThreads(PostgresTarget target,
       width_(options.connections),
       watch_(&server_, options.lock_timeout,
              {[this] { return HasQueue(); }, [this] { Narrow(); },
-              [this](const TxnId& id) { return IsAborted(id); },
-              [this] { return HasParked(); }}) {}
+              [this](const TxnId& id) { return IsAborted(id); }}) {}
 
 PostgresBranchThreads::~PostgresBranchThreads() {
   {
@@ -76,34 +73,23 @@ absl::Status PostgresBranchThreads::Start() {
 
 void PostgresBranchThreads::Prepare(TxnContext branch, std::string work,
                                     ResourceDone<Vote> done) {
-  const MonotonicTime give_up_at = PollLoop::Now() + Patience(options_, branch);
-  {
-    const PlainLock lock(&mu_);
-    WidenWithTime();
-    preparing_.Push({std::move(branch), std::move(work), std::move(done),
-                     give_up_at, ++arrivals_, term_});
-    Dispatch();
-    if (preparing_.front() == nullptr) return;
-  }
-  watch_.NoteQueue();
+  const PlainLock lock(&mu_);
+  WidenWithTime();
+  preparing_.push_back({std::move(branch), std::move(work), std::move(done),
+                        PollLoop::Now(), ++arrivals_, term_});
+  Dispatch();
 }
 
 void PostgresBranchThreads::RunBranch(QueuedBranch branch,
                                       PostgresResourceStatements& statements) {
-  std::optional<HeldRow> held;
-  Vote vote =
-      branch.held_by.empty() && PollLoop::Now() > branch.give_up_at
-          ? VoteOverloaded(Patience(options_, branch.context))
-          : statements.Prepare(branch.term, branch.context, branch.work, &held);
+  const absl::Duration patience = Patience(options_, branch.context);
+  Vote vote = PollLoop::Now() - branch.since > patience
+                  ? VoteOverloaded(patience)
+                  : statements.Prepare(branch.term, branch.context, branch.work,
+                                       branch.may_wait);
   {
     const PlainLock lock(&mu_);
-    const auto running = is_aborted_.extract(branch.context.id);
-    if (held.has_value() && !running.empty() && !running.mapped() &&
-        PollLoop::Now() < branch.give_up_at)
-      return preparing_.Park(std::move(branch), *held);
-    // In a DatabaseTransaction, another process may finish the branch.
-    if (vote.kind != Vote::kYes || branch.term.is_database)
-      preparing_.End(branch.context.id);
+    is_aborted_.erase(branch.context.id);
   }
   std::move(branch.done)(std::move(vote));
 }
@@ -111,40 +97,11 @@ void PostgresBranchThreads::RunBranch(QueuedBranch branch,
 void PostgresBranchThreads::Apply(const TxnId& id, Decision decision,
                                   ResourceDone<absl::Status> done) {
   PostJob(decision == Decision::kCommit ? kCommit : kOther,
-          [this, id, decision, reply = std::move(done)](
+          [id, decision, reply = std::move(done)](
               PostgresResourceStatements& statements,
               const PostgresTerm& term) mutable {
-            std::move(reply)(RunApply(id, decision, [&] {
-              return statements.Finish(term, id, decision);
-            }));
+            std::move(reply)(statements.Finish(term, id, decision));
           });
-}
-
-// A branch that waits for the row in the server would get it before the older
-// ones that are parked, and then deadlock with them at another participant. So
-// such a branch is cancelled first, and no other begins meanwhile.
-absl::Status PostgresBranchThreads::RunApply(
-    const TxnId& id, Decision decision,
-    absl::FunctionRef<absl::Status()> finish) {
-  constexpr absl::Duration kWaitForBranches = absl::Milliseconds(25);
-  int wakes = 0;
-  {
-    const PlainLock lock(&mu_);
-    wakes = preparing_.BeginApply(id, PollLoop::Now()) ? 1 : 0;
-    waking_ += wakes;
-  }
-  if (wakes > 0) {
-    watch_.HurryUntil(PollLoop::Now() + kWaitForBranches);
-    const PlainLock lock(&mu_);
-    lock.WaitUpTo(
-        &has_no_branch_, absl::ToChronoNanoseconds(kWaitForBranches),
-        [this]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) { return running_ == 0; });
-  }
-  absl::Status status = finish();
-  const PlainLock lock(&mu_);
-  preparing_.EndApply(id, decision, status.ok());
-  waking_ -= wakes;
-  return status;
 }
 
 void PostgresBranchThreads::PostJob(Kind kind, Call call) {
@@ -163,10 +120,15 @@ void PostgresBranchThreads::Interrupt(const TxnId& id) {
       running->second = true;  // The watch sees it at its next look.
       return;
     }
-    dropped = preparing_.Take(id);
+    const auto queued = std::find_if(
+        preparing_.begin(), preparing_.end(),
+        [&id](const QueuedBranch& one) { return one.context.id == id; });
+    if (queued == preparing_.end()) return;
+    dropped = std::move(*queued);
+    preparing_.erase(queued);
     Dispatch();
   }
-  if (dropped.has_value()) std::move(dropped->done)(VoteAborted());
+  std::move(dropped->done)(VoteAborted());
 }
 
 bool PostgresBranchThreads::IsAborted(const TxnId& id) {
@@ -185,8 +147,6 @@ absl::Status PostgresBranchThreads::SetTerm(absl::StatusOr<PostgresTerm> term) {
                                          "; open another one");
   }
   term_ = *std::move(term);
-  preparing_.EndAll();
-  Dispatch();
   return absl::OkStatus();
 }
 
@@ -203,16 +163,7 @@ std::optional<PostgresBranchThreads::Job> PostgresBranchThreads::AwaitJob(
   worker->job.reset();
   idle_.push_back(worker);
   Dispatch();
-  while (!stopping_ && !worker->job.has_value()) {
-    const absl::Duration left = preparing_.NextExpiry() - PollLoop::Now();
-    if (left == absl::InfiniteDuration()) {
-      lock.Wait(&worker->wake);
-    } else if (left > absl::ZeroDuration()) {
-      lock.Wait(&worker->wake, absl::ToChronoNanoseconds(left));
-    } else {
-      TurnExpiredAway();
-    }
-  }
+  while (!stopping_ && !worker->job.has_value()) lock.Wait(&worker->wake);
   if (stopping_) return std::nullopt;
   Job& job = *worker->job;
   return Job{job.kind, job.arrival, std::move(job.call), std::move(job.term)};
@@ -234,11 +185,15 @@ void PostgresBranchThreads::Dispatch() {
 std::optional<PostgresBranchThreads::Job> PostgresBranchThreads::TakeJobFor(
     const Worker& worker) {
   if (worker.runs_branches && MayBeginBranch()) {
-    ++running_;
-    is_aborted_[preparing_.front()->context.id] = false;
-    return Job{kBranch,
+    const bool may_wait = !IsOverdue() || !preparing_.front().IsRetried();
+    if (may_wait) ++running_;
+    QueuedBranch first = std::move(preparing_.front());
+    preparing_.pop_front();
+    first.may_wait = may_wait;
+    is_aborted_[first.context.id] = false;
+    return Job{may_wait ? kBranch : kOverdueBranch,
                0,
-               [this, branch = preparing_.Pop(PollLoop::Now())](
+               [this, branch = std::move(first)](
                    PostgresResourceStatements& statements,
                    const PostgresTerm& /*term*/) mutable {
                  RunBranch(std::move(branch), statements);
@@ -248,8 +203,8 @@ std::optional<PostgresBranchThreads::Job> PostgresBranchThreads::TakeJobFor(
   if (finishing_.empty()) return std::nullopt;
   // Such a commit delays only branches that must wait for it anyway.
   Job& next = finishing_.front();
-  const QueuedBranch* const branch = preparing_.front();
-  const bool is_first = branch == nullptr || next.arrival < branch->arrival;
+  const bool is_first =
+      preparing_.empty() || next.arrival < preparing_.front().arrival;
   if (worker.runs_branches && (next.kind != kCommit || !is_first))
     return std::nullopt;
   Job job = std::move(next);
@@ -257,24 +212,11 @@ std::optional<PostgresBranchThreads::Job> PostgresBranchThreads::TakeJobFor(
   return job;
 }
 
-void PostgresBranchThreads::TurnExpiredAway() {
-  for (QueuedBranch& expired : preparing_.TakeExpired(PollLoop::Now())) {
-    finishing_.push_back(
-        {kOther,
-         ++arrivals_,
-         [branch = std::move(expired)](PostgresResourceStatements&,
-                                       const PostgresTerm&) mutable {
-           std::move(branch.done)(VoteAgainst(Vote::kHeldRow, branch.held_by));
-         },
-         {}});
-  }
-  Dispatch();
-}
-
 bool PostgresBranchThreads::MayBeginBranch() const {
-  const QueuedBranch* const next = preparing_.front();
-  return next != nullptr && running_ < width_ && waking_ == 0 &&
-         (commits_.empty() || *commits_.begin() > next->arrival);
+  return !preparing_.empty() &&
+         (running_ < width_ ||
+          (IsOverdue() && preparing_.front().IsRetried())) &&
+         (commits_.empty() || *commits_.begin() > preparing_.front().arrival);
 }
 
 void PostgresBranchThreads::Finish(const Job& job) {
@@ -282,20 +224,21 @@ void PostgresBranchThreads::Finish(const Job& job) {
   constexpr int kBranchesPerDoubling = 256;
   if (job.kind == kCommit) commits_.erase(job.arrival);
   if (job.kind != kBranch) return;
-  if (--running_ == 0 && waking_ > 0) has_no_branch_.notify_all();
+  --running_;
   if (++since_deadlock_ < kBranchesPerDoubling) return;
   since_deadlock_ = 0;
   width_ = std::min(2 * width_, options_.connections);
 }
 
-bool PostgresBranchThreads::HasQueue() {
-  const PlainLock lock(&mu_);
-  return preparing_.front() != nullptr && running_ >= width_;
+bool PostgresBranchThreads::IsOverdue() const {
+  return !preparing_.empty() &&
+         PollLoop::Now() - preparing_.front().since >= kOverdueAfter;
 }
 
-bool PostgresBranchThreads::HasParked() {
+bool PostgresBranchThreads::HasQueue() {
   const PlainLock lock(&mu_);
-  return preparing_.has_parked();
+  Dispatch();  // The watch's looks are the timer for kOverdueAfter.
+  return IsOverdue() && static_cast<int>(is_aborted_.size()) >= width_;
 }
 
 void PostgresBranchThreads::Narrow() {

@@ -8,6 +8,11 @@
 // arrived before them. Each deadlock halves the number that run at once, for a
 // while. With one, all participants lock rows in the same order.
 //
+// A branch with a key that has been queued for 100 ms is *overdue*. It takes
+// any free connection, and waits for a lock for only a few round trips. It then
+// votes kHeldRow, and its request pauses at the coordinator. So the requests
+// for one row cannot keep the queue long.
+//
 // Thread safety: thread-safe.
 
 #ifndef TRIVET_SRC_ADAPTERS_POSTGRES_RESOURCE_POSTGRES_BRANCH_THREADS_H_
@@ -25,11 +30,9 @@
 
 #include "absl/base/thread_annotations.h"
 #include "absl/functional/any_invocable.h"
-#include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "src/adapters/postgres/postgres_target.h"
-#include "src/adapters/postgres/resource/postgres_branch_queue.h"
 #include "src/adapters/postgres/resource/postgres_fenced_connection.h"
 #include "src/adapters/postgres/resource/postgres_resource_statements.h"
 #include "src/adapters/postgres/resource/postgres_row_watch.h"
@@ -76,12 +79,24 @@ class PostgresBranchThreads {
   const PostgresResourceOptions& options() const { return options_; }
 
  private:
-  enum Kind { kBranch, kCommit, kOther };
+  enum Kind { kBranch, kOverdueBranch, kCommit, kOther };
   struct Job {
     Kind kind;
     uint64_t arrival;
     Call call;
     PostgresTerm term;
+  };
+  struct QueuedBranch {
+    // Whether a coordinator repeats its request after a no vote.
+    bool IsRetried() const { return !context.key.empty() && !term.is_database; }
+
+    TxnContext context;
+    std::string work;
+    ResourceDone<Vote> done;
+    MonotonicTime since;
+    uint64_t arrival;
+    PostgresTerm term;
+    bool may_wait = true;  // For a lock.
   };
   struct Worker {
     bool runs_branches = false;
@@ -91,19 +106,16 @@ class PostgresBranchThreads {
 
   void PostJob(Kind kind, Call call);
   void RunBranch(QueuedBranch branch, PostgresResourceStatements& statements);
-  absl::Status RunApply(const TxnId& id, Decision decision,
-                        absl::FunctionRef<absl::Status()> finish);
   void Serve(Worker* worker);
   std::optional<Job> AwaitJob(Worker* worker);
   void Dispatch() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   std::optional<Job> TakeJobFor(const Worker& worker)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
-  void TurnExpiredAway() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   bool IsAborted(const TxnId& id);
   void Finish(const Job& job) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   bool MayBeginBranch() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  bool IsOverdue() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   bool HasQueue();
-  bool HasParked();
   void Narrow();
   void WidenWithTime() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
 
@@ -117,13 +129,11 @@ class PostgresBranchThreads {
   bool stopping_ ABSL_GUARDED_BY(mu_) = false;
   uint64_t arrivals_ ABSL_GUARDED_BY(mu_) = 0;
   std::set<uint64_t> commits_ ABSL_GUARDED_BY(mu_);  // The unfinished ones.
-  int running_ ABSL_GUARDED_BY(mu_) = 0;             // Branches.
+  int running_ ABSL_GUARDED_BY(mu_) = 0;             // Of kBranch.
   int width_ ABSL_GUARDED_BY(mu_);                   // The limit of that.
-  int waking_ ABSL_GUARDED_BY(mu_) = 0;  // Decisions that will wake a line.
-  std::condition_variable has_no_branch_;
   int since_deadlock_ ABSL_GUARDED_BY(mu_) = 0;
   MonotonicTime widen_at_ ABSL_GUARDED_BY(mu_);
-  PostgresBranchQueue preparing_ ABSL_GUARDED_BY(mu_);
+  std::deque<QueuedBranch> preparing_ ABSL_GUARDED_BY(mu_);
   // The branches that have a connection.
   std::map<TxnId, bool> is_aborted_ ABSL_GUARDED_BY(mu_);
   std::deque<Job> finishing_ ABSL_GUARDED_BY(mu_);

@@ -4,6 +4,7 @@
 
 #include <libpq-fe.h>
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <map>
@@ -24,7 +25,6 @@
 #include "src/adapters/postgres/postgres_query.h"
 #include "src/adapters/postgres/postgres_waits.h"
 #include "src/adapters/postgres/resource/postgres_branch_plans.h"
-#include "src/adapters/postgres/resource/postgres_branch_queue.h"
 #include "src/adapters/postgres/resource/postgres_fenced_connection.h"
 #include "src/adapters/postgres/resource/postgres_markers.h"
 #include "src/adapters/postgres/resource/postgres_row_watch.h"
@@ -36,8 +36,10 @@
 #include "src/internal/quoted.h"
 #include "src/internal/random.h"
 #include "src/internal/runbooks.h"
+#include "src/io/poll_loop.h"
 #include "src/txn/audit/tally.h"
 #include "trivet/adapters/databases/sql_session.h"
+#include "trivet/host/monotonic_time.h"
 #include "trivet/txn/audit.h"
 #include "trivet/txn/transaction.h"
 
@@ -47,6 +49,7 @@ namespace internal {
 namespace {
 
 constexpr size_t kGidSizeMax = 199;
+constexpr char kLockNotAvailable[] = "55P03";
 constexpr char kNoSuchBranch[] = "42704";
 // After a dump, the branch may be prepared in the old database of this server.
 constexpr char kBranchInOtherDatabase[] = "0A000";
@@ -96,28 +99,38 @@ absl::Status PostgresResourceStatements::WithMarkers(
 Vote PostgresResourceStatements::Prepare(const PostgresTerm& term,
                                          const TxnContext& branch,
                                          const std::string& work,
-                                         std::optional<HeldRow>* held) {
-  Vote vote = RunBranch(term, branch, work, held);
+                                         bool may_wait) {
+  Vote vote = RunBranch(term, branch, work, may_wait);
   connection_.End();
   if (std::exchange(has_stray_settings_, false)) connection_.ResetSettings();
   return vote;
 }
 
+// Returns milliseconds. A branch that gives up has wasted several round trips
+// of its connection, so even an overdue one waits for that long.
+uint64_t PostgresResourceStatements::LockWaitOfBranch(bool may_wait) const {
+  constexpr int kRoundTripsOfATry = 4;
+  const absl::Duration half = options_.lock_timeout / 2;
+  const auto least = static_cast<uint64_t>(absl::ToInt64Milliseconds(
+      may_wait ? half : std::min(half, kRoundTripsOfATry * round_trip_)));
+  // With jitter, one side of a deadlock gives up first and the other succeeds.
+  return least + (may_wait ? RandomSeed() % (least + 1) : 1);
+}
+
 QueryReply PostgresResourceStatements::BeginBranch(const PostgresTerm& term,
                                                    const TxnId& id,
-                                                   const std::string& key) {
+                                                   const std::string& key,
+                                                   bool may_wait) {
   const std::string& name = term.participant;
-  // With jitter, one side of a deadlock gives up first and the other succeeds.
-  const auto half = static_cast<uint64_t>(
-      absl::ToInt64Milliseconds(options_.lock_timeout) / 2);
+  const MonotonicTime began = PollLoop::Now();
   const auto& plans = PostgresBranchPlans::For(term.has_markers, !key.empty());
-  return connection_.Begin(
+  QueryReply reply = connection_.Begin(
       term,
       absl::StrCat(
           "BEGIN; ",
           connection_.Call(
               plans.lock, name,
-              absl::StrCat("'", half + RandomSeed() % (half + 1), "'"),
+              absl::StrCat("'", LockWaitOfBranch(may_wait), "'"),
               absl::StrCat(
                   "'", absl::ToInt64Milliseconds(options_.statement_timeout),
                   "'"),
@@ -126,12 +139,15 @@ QueryReply PostgresResourceStatements::BeginBranch(const PostgresTerm& term,
           connection_.Call(plans.read, name, SqlLiteral(id.coordinator),
                            id.number.epoch, id.number.sequence, Bytea(key))),
       {&plans.lock, &plans.read, &plans.store});
+  if (reply.status.ok())
+    round_trip_ = std::min(round_trip_, PollLoop::Now() - began);
+  return reply;
 }
 
 Vote PostgresResourceStatements::RunBranch(const PostgresTerm& term,
                                            const TxnContext& branch,
                                            const std::string& work,
-                                           std::optional<HeldRow>* held) {
+                                           bool may_wait) {
   const TxnId& id = branch.id;
   const std::string& key = branch.key;
   const std::string gid = Prefix(term) + id.ToString();
@@ -142,12 +158,12 @@ Vote PostgresResourceStatements::RunBranch(const PostgresTerm& term,
                      "; shorten the names of the coordinator, the participant "
                      "or the schema")));
   }
-  QueryReply reply = BeginBranch(term, id, key);
+  QueryReply reply = BeginBranch(term, id, key, may_wait);
   if (reply.status.ok() && reply.Value(kHasId) == "f") {
     // Its vote was lost in a crash, and its result with it.
     connection_.End();
     reply.status = Finish(term, id, Decision::kAbort);
-    if (reply.status.ok()) reply = BeginBranch(term, id, key);
+    if (reply.status.ok()) reply = BeginBranch(term, id, key, may_wait);
   }
   if (!reply.status.ok()) return VoteRetry(reply.status);
   if (reply.Value(kKeyIsKnown) == "t") {
@@ -168,12 +184,12 @@ Vote PostgresResourceStatements::RunBranch(const PostgresTerm& term,
   absl::StatusOr<std::string> result =
       Guarded([&] { return work_(sql, work); });
   has_stray_settings_ = sql.may_have_changed_settings();
+  const PostgresRowWatch::Ending on_lock =
+      may_wait ? PostgresRowWatch::kLockTimeout : PostgresRowWatch::kDidNotWait;
   std::optional<Vote> gave_way =
-      watch_.End(pid,
-                 sql.has_timed_out_on_lock() ? PostgresRowWatch::kLockTimeout
-                 : sql.was_cancelled()       ? PostgresRowWatch::kCancelled
-                                             : PostgresRowWatch::kInTime,
-                 held);
+      watch_.End(pid, sql.has_timed_out_on_lock() ? on_lock
+                      : sql.was_cancelled()       ? PostgresRowWatch::kCancelled
+                                                  : PostgresRowWatch::kInTime);
   if (gave_way.has_value()) return *std::move(gave_way);
   if (!sql.status().ok()) return VoteNo(sql.status());
   if (!result.ok()) return VoteNo(result.status());
@@ -191,6 +207,8 @@ Vote PostgresResourceStatements::RunBranch(const PostgresTerm& term,
   // It may be prepared. If this fails too, the next scan finds it.
   if (reply.lost || reply.unreplicated)
     Finish(term, id, Decision::kAbort).IgnoreError();
+  if (reply.sqlstate == kLockNotAvailable && !may_wait)
+    return VoteAgainst(Vote::kHeldRow, std::string(reply.status.message()));
   if (reply.sqlstate == kOutOfSharedMemory)
     return VoteAgainst(Vote::kOverload, std::string(reply.status.message()));
   return VoteNo(SessionErrorOf(reply));  // A deferred constraint is a refusal.

@@ -9,6 +9,7 @@
 #ifndef TRIVET_SRC_ADAPTERS_POSTGRES_RESOURCE_POSTGRES_RESOURCE_STATEMENTS_H_
 #define TRIVET_SRC_ADAPTERS_POSTGRES_RESOURCE_POSTGRES_RESOURCE_STATEMENTS_H_
 
+#include <cstdint>
 #include <map>
 #include <optional>
 #include <string>
@@ -17,9 +18,9 @@
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "absl/time/time.h"
 #include "src/adapters/postgres/postgres_query.h"
 #include "src/adapters/postgres/postgres_target.h"
-#include "src/adapters/postgres/resource/postgres_branch_queue.h"
 #include "src/adapters/postgres/resource/postgres_fenced_connection.h"
 #include "src/adapters/postgres/resource/postgres_row_watch.h"
 #include "src/databases/expiry_clock.h"
@@ -47,9 +48,9 @@ class PostgresResourceStatements {
         watch_(*watch),
         connection_(server) {}
 
-  // Sets `held` if the branch has rolled back only to wait for that row.
+  // Unless `may_wait`, a locked row means a vote with kHeldRow.
   Vote Prepare(const PostgresTerm& term, const TxnContext& branch,
-               const std::string& work, std::optional<HeldRow>* held);
+               const std::string& work, bool may_wait);
   absl::Status Finish(const PostgresTerm& term, const TxnId& id,
                       Decision decision);
   absl::StatusOr<std::vector<TxnId>> List(const PostgresTerm& term);
@@ -76,10 +77,11 @@ class PostgresResourceStatements {
   absl::Status WithMarkers(const PostgresTerm& term,
                            absl::FunctionRef<absl::Status(SqlMarkers&)> use);
   absl::Status WarnOfForsaken(const std::map<std::string, int>& branches);
+  uint64_t LockWaitOfBranch(bool may_wait) const;
   QueryReply BeginBranch(const PostgresTerm& term, const TxnId& id,
-                         const std::string& key);
+                         const std::string& key, bool may_wait);
   Vote RunBranch(const PostgresTerm& term, const TxnContext& branch,
-                 const std::string& work, std::optional<HeldRow>* held);
+                 const std::string& work, bool may_wait);
 
   PostgresServerState& server_;
   const PostgresTarget& target_;
@@ -87,6 +89,7 @@ class PostgresResourceStatements {
   const PostgresResourceOptions& options_;
   PostgresRowWatch& watch_;
   PostgresFencedConnection connection_;
+  absl::Duration round_trip_ = absl::InfiniteDuration();  // The shortest.
   bool has_stray_settings_ = false;
 };
 

@@ -18,7 +18,6 @@
 #include "absl/strings/str_join.h"
 #include "absl/time/time.h"
 #include "src/adapters/postgres/postgres_query.h"
-#include "src/adapters/postgres/resource/postgres_branch_queue.h"
 #include "src/adapters/postgres/resource/postgres_fenced_connection.h"
 #include "src/adapters/postgres/resource/postgres_markers.h"
 #include "src/databases/sql_votes.h"
@@ -52,7 +51,7 @@ constexpr absl::Duration kWaitForWarning = absl::Seconds(1);
 // For each process in $2, the holders at the end of its chain of waits. A
 // prepared transaction has no pid, which pg_blocking_pids reports as 0. The
 // participant's own sessions hold the advisory lock of its fence.
-constexpr PostgresPlan kFindHolders = {"trivet_holders", "int[], interval",
+constexpr PostgresPlan kFindHolders = {"trivet_holders", "int[]",
                                        R"sql(
 WITH RECURSIVE chain (origin, pid) AS (
   SELECT pid, pid FROM unnest($2::int[]) AS pid
@@ -68,12 +67,11 @@ WITH RECURSIVE chain (origin, pid) AS (
     AND NOT EXISTS (SELECT FROM locks o WHERE o.pid = h.pid AND (NOT o.granted OR
       o.objsubid = 2 AND o.classid = (hashtext('$0' || $1) & 2147483647)::oid))
 )
-SELECT origin, virtualtransaction, pid, gid, prepared < now() - $3::interval,
+SELECT origin, virtualtransaction, pid, gid,
   (SELECT application_name FROM pg_stat_get_activity(coalesce(held.pid, 0))),
   (SELECT relation::regclass FROM locks w WHERE w.pid = waiter
-     AND (locktype = 'tuple' OR NOT granted) AND relation IS NOT NULL LIMIT 1),
-  (SELECT object FROM locks w WHERE w.pid = waiter AND locktype = 'tuple' LIMIT 1)
-FROM held LEFT JOIN (SELECT virtualtransaction, gid, prepared FROM locks
+     AND (locktype = 'tuple' OR NOT granted) AND relation IS NOT NULL LIMIT 1)
+FROM held LEFT JOIN (SELECT virtualtransaction, gid FROM locks
   JOIN pg_prepared_xacts ON transaction = transactionid) AS x USING (virtualtransaction)
 WHERE (SELECT bool_or(pid <> origin) FROM chain))sql"};
 
@@ -82,10 +80,8 @@ enum HolderColumn : size_t {
   kTransaction,
   kPid,
   kGid,
-  kIsOld,
   kProgram,
   kTable,
-  kRow,
   kHolderColumns
 };
 
@@ -109,19 +105,16 @@ absl::Status PostgresRowWatch::Start() {
 void PostgresRowWatch::Begin(int pid, const PostgresTerm& term, const TxnId& id,
                              const std::string& key) {
   const MonotonicTime now = PollLoop::Now();
-  const bool parks_at_once = lane_.has_parked();
   const PlainLock lock(&mu_);
   if (term.identity.epoch > term_.identity.epoch) term_ = term;
   const MonotonicTime look_at =
-      now + (parks_at_once || waiters_.count(key) > 0 ? kFirstLookOfRepeat
-                                                      : kFirstLook);
-  running_.insert_or_assign(pid, Running{id, key, now, look_at, parks_at_once});
+      now + (waiters_.count(key) > 0 ? kFirstLookOfRepeat : kFirstLook);
+  running_.insert_or_assign(pid, Running{id, key, now, look_at});
   stays_until_ = now + kFirstLook;
   WakeAt(look_at);
 }
 
-std::optional<Vote> PostgresRowWatch::End(int pid, Ending ending,
-                                          std::optional<HeldRow>* held) {
+std::optional<Vote> PostgresRowWatch::End(int pid, Ending ending) {
   const PlainLock lock(&mu_);
   const auto found = running_.find(pid);
   if (found == running_.end()) return std::nullopt;
@@ -129,9 +122,11 @@ std::optional<Vote> PostgresRowWatch::End(int pid, Ending ending,
   Running branch = std::move(found->second);
   running_.erase(found);
   if (branch.key.empty()) return std::move(branch.vote);
-  if (branch.vote) *held = std::move(branch.holder.row);
+  if (ending == kDidNotWait && !branch.vote)
+    return VoteAgainst(Vote::kHeldRow, "another transaction holds a row");
   if (ending == kLockTimeout && !branch.vote &&
-      branch.holder.kind == Holder::kOutsider)
+      (branch.holder.kind == Holder::kOutsider ||
+       branch.holder.kind == Holder::kOlder))
     branch.vote = VoteAgainst(Vote::kHeldRow, branch.holder.text);
   if (!branch.vote && ending == kCancelled) {
     branch.holder = {Holder::kItself, "itself",
@@ -141,27 +136,6 @@ std::optional<Vote> PostgresRowWatch::End(int pid, Ending ending,
     waiters_.erase(branch.key);
   }
   return std::move(branch.vote);
-}
-
-void PostgresRowWatch::NoteQueue() {
-  const PlainLock lock(&mu_);
-  for (auto& [pid, branch] : running_) {
-    if (branch.holder.kind != Holder::kOutsider &&
-        branch.holder.kind != Holder::kOlder)
-      continue;
-    branch.look_at = MonotonicTime::InfinitePast();
-    WakeAt(branch.look_at);
-  }
-}
-
-void PostgresRowWatch::HurryUntil(MonotonicTime end) {
-  const PlainLock lock(&mu_);
-  hurries_until_ = end;
-  for (auto& [pid, branch] : running_) {
-    branch.look_at =
-        std::min(branch.look_at, branch.since + kFirstLookOfRepeat);
-    WakeAt(branch.look_at);
-  }
 }
 
 void PostgresRowWatch::WakeAt(MonotonicTime when) {
@@ -238,11 +212,8 @@ std::map<int, PostgresRowWatch::Holder> PostgresRowWatch::Look(
       term,
       // The planner overestimates pg_locks, and would compile for a second.
       "SET jit = off; " +
-          connection->Call(
-              kFindHolders, term.participant,
-              "'{" + absl::StrJoin(pids, ",") + "}'",
-              absl::StrCat("'", absl::ToInt64Milliseconds(lock_timeout_),
-                           " ms'")),
+          connection->Call(kFindHolders, term.participant,
+                           "'{" + absl::StrJoin(pids, ",") + "}'"),
       {&kFindHolders});
   if (!reply.status.ok()) {
     const PlainLock lock(&mu_);
@@ -254,7 +225,7 @@ std::map<int, PostgresRowWatch::Holder> PostgresRowWatch::Look(
     if (row.size() != kHolderColumns || !absl::SimpleAtoi(row[kOrigin], &pid) ||
         due.count(pid) == 0)
       continue;
-    Holder holder = HolderIn(row, term, due.at(pid).id);
+    Holder holder = HolderIn(row, due.at(pid).id);
     // Of several holders, every look must choose the same.
     Holder& chosen = holders[pid];
     if (std::tie(holder.kind, holder.transaction) >
@@ -265,8 +236,7 @@ std::map<int, PostgresRowWatch::Holder> PostgresRowWatch::Look(
 }
 
 PostgresRowWatch::Holder PostgresRowWatch::HolderIn(
-    const std::vector<std::string>& row, const PostgresTerm& term,
-    const TxnId& waiter) const {
+    const std::vector<std::string>& row, const TxnId& waiter) {
   const std::string what =
       row[kTable].empty() ? "a lock" : "a row of " + row[kTable];
   Holder holder = {Holder::kOutsider, row[kPid] + "/" + row[kTransaction], ""};
@@ -282,21 +252,15 @@ PostgresRowWatch::Holder PostgresRowWatch::HolderIn(
     holder.text = absl::StrCat("another program holds ", what,
                                ": the prepared transaction ",
                                Quoted(row[kGid], kNameSizeMax));
-  } else if (row[kIsOld] == "t") {
-    holder.text = absl::StrCat("the unfinished transaction ",
-                               name->id.ToString(), " holds ", what);
   } else if (waiter < name->id) {
     holder.kind = Holder::kYounger;
     holder.text = absl::StrCat(
         "it gave way to avoid a deadlock, because the later transaction ",
         name->id.ToString(), " holds ", what);
-  } else if (name->participant == term.participant) {
+  } else {
     holder.kind = Holder::kOlder;
     holder.text = absl::StrCat("earlier transactions, such as ",
                                name->id.ToString(), ", hold ", what);
-    holder.row = HeldRow{name->id, row[kRow], holder.text};
-  } else {
-    return {};
   }
   return holder;
 }
@@ -336,22 +300,17 @@ bool PostgresRowWatch::Judge(int pid, const TxnId& id, Holder holder,
   const bool has_stayed =
       holder.transaction == branch.holder.transaction ||
       (is_repeat && holder.transaction == waiter->second.holder.transaction);
-  // A later look must not make a cancelled branch forget where to park.
-  if (!branch.vote || holder.kind != Holder::kNone)
-    branch.holder = std::move(holder);
+  branch.holder = std::move(holder);
   const Holder::Kind kind = branch.holder.kind;
-  const bool hurries = now < hurries_until_;
-  const bool may_wait_soon = (is_repeat || branch.parks_at_once) &&
-                             kind == Holder::kNone &&
-                             now - branch.since < kFirstLook;
+  const bool may_wait_soon =
+      is_repeat && kind == Holder::kNone && now - branch.since < kFirstLook;
   branch.look_at =
-      now + (hurries || may_wait_soon ? kLookIntervalOfRepeat : kLookInterval);
-  const bool is_in_the_way =
-      (hurries || branch.parks_at_once) && kind == Holder::kOlder;
-  if (kind == Holder::kNone || !(has_stayed || is_in_the_way)) return false;
-  if (kind != Holder::kYounger && !is_in_the_way) {
+      now + (may_wait_soon ? kLookIntervalOfRepeat : kLookInterval);
+  if (kind == Holder::kNone || !has_stayed) return false;
+  if (kind != Holder::kYounger) {
     if (kind != Holder::kOlder) Remember(branch, now);
-    if (!has_queue) return false;
+    if (!has_queue || (kind == Holder::kOlder && term_.is_database))
+      return false;
   }
   branch.vote =
       VoteAgainst(kind == Holder::kYounger ? Vote::kNoObstacle : Vote::kHeldRow,

@@ -5,11 +5,10 @@
 //
 //   the lock belongs to             the branch
 //   an older, running branch        waits
-//   an older, prepared branch       is parked once others need its connection
+//   an older, prepared branch       gives its connection up once others need it
 //   a younger, prepared branch      yields, since that one may wait for this
 //                                   transaction at another participant
-//   another program, or a branch    gives its connection up once others need it
-//     that has long been prepared
+//   another program                 does the same, and is reported as a warning
 //
 // It has a thread, and connects when a branch first takes longer than 15 ms. If
 // its queries fail, branches wait for lock_timeout.
@@ -30,7 +29,6 @@
 #include "absl/base/thread_annotations.h"
 #include "absl/status/status.h"
 #include "absl/time/time.h"
-#include "src/adapters/postgres/resource/postgres_branch_queue.h"
 #include "src/adapters/postgres/resource/postgres_fenced_connection.h"
 #include "src/internal/plain_mutex.h"
 #include "src/io/background_thread.h"
@@ -46,10 +44,9 @@ class PostgresRowWatch {
  public:
   // Called without the watch's mutex.
   struct Lane {
-    std::function<bool()> has_queue;  // Whether a branch awaits a connection.
+    std::function<bool()> has_queue;  // Whether a queued branch is overdue.
     std::function<void()> on_yield;
     std::function<bool(const TxnId&)> is_aborted;
-    std::function<bool()> has_parked;
   };
 
   PostgresRowWatch(PostgresServerState* server, absl::Duration lock_timeout,
@@ -60,23 +57,15 @@ class PostgresRowWatch {
   absl::Status Start();
 
   // How the last statement ended. statement_timeout cancels it.
-  enum Ending { kInTime, kLockTimeout, kCancelled };
+  enum Ending { kInTime, kLockTimeout, kDidNotWait, kCancelled };
 
   // These enclose the user's function, which runs in the server's process
   // `pid`. If End returns a vote, the branch must roll back. No statement is
-  // cancelled after End. If it sets `held`, the branch may be parked in place
-  // of that vote. A caller without a key may not retry, so only an abort ends
-  // the wait of its branch.
+  // cancelled after End. A caller without a key may not retry, so only an abort
+  // ends the wait of its branch.
   void Begin(int pid, const PostgresTerm& term, const TxnId& id,
              const std::string& key);
-  std::optional<Vote> End(int pid, Ending ending, std::optional<HeldRow>* held);
-
-  // A branch has begun to await a connection.
-  void NoteQueue();
-
-  // Until `end`, it looks all the time, and cancels each wait for an older,
-  // prepared branch at once.
-  void HurryUntil(MonotonicTime end);
+  std::optional<Vote> End(int pid, Ending ending);
 
   // One for each lock that requests have been waiting for, and for slow SQL.
   std::vector<std::string> Warnings() const;
@@ -88,16 +77,12 @@ class PostgresRowWatch {
     Kind kind = kNone;
     std::string transaction;  // The server's name for it.
     std::string text;         // Names the holder and its lock.
-    std::optional<HeldRow> row = std::nullopt;  // For kOlder.
   };
   struct Running {
     TxnId id;
     std::string key;
     MonotonicTime since;
     MonotonicTime look_at;
-    // Others were parked when it began. If each branch for a hot row kept the
-    // connection for two looks, they would leave no time for other rows.
-    bool parks_at_once;
     Holder holder = {};  // At the last look.
     std::optional<Vote> vote = std::nullopt;
     bool is_cancelling = false;
@@ -113,8 +98,8 @@ class PostgresRowWatch {
   bool AwaitDue(Branches* due, PostgresTerm* term);
   std::map<int, Holder> Look(PostgresFencedConnection* connection,
                              const PostgresTerm& term, const Branches& due);
-  Holder HolderIn(const std::vector<std::string>& row, const PostgresTerm& term,
-                  const TxnId& waiter) const;
+  static Holder HolderIn(const std::vector<std::string>& row,
+                         const TxnId& waiter);
   bool Judge(int pid, const TxnId& id, Holder holder, bool has_queue);
   bool GiveUpAborted(int pid, const TxnId& id);
   void Remember(const Running& branch, MonotonicTime now)
@@ -136,8 +121,6 @@ class PostgresRowWatch {
   MonotonicTime stays_until_ ABSL_GUARDED_BY(mu_) =
       MonotonicTime::InfinitePast();
   MonotonicTime failed_until_ ABSL_GUARDED_BY(mu_) =
-      MonotonicTime::InfinitePast();
-  MonotonicTime hurries_until_ ABSL_GUARDED_BY(mu_) =
       MonotonicTime::InfinitePast();
   absl::Status failure_ ABSL_GUARDED_BY(mu_);  // The latest.
   PostgresTerm term_ ABSL_GUARDED_BY(mu_);

@@ -327,7 +327,7 @@ TEST_F(Pace, ARequestLocksNoRowWhileOneOfItsParticipantsIsCutOff) {
   EXPECT_EQ(pay(kPatience), absl::OkStatus());
 }
 
-// A branch runs again only if it was parked, after a wait of 40 ms.
+// A branch runs again only if one was overdue, after a wait of 100 ms.
 TEST_F(Pace, AHotRowWastesLittleWork) {
   in_east = [this](SqlSession&) { ++runs; };
   StartAll();
@@ -335,37 +335,15 @@ TEST_F(Pace, AHotRowWastesLittleWork) {
   EXPECT_LE(runs, 5 * 16 * 10);
 }
 
-TEST_F(Pace, BranchesThatWaitForAPreparedOneFreeTheConnectionAndKeepOrder) {
+TEST_F(Pace, BranchesForAHeldRowLeaveTheConnectionToOthersAndRaiseNoWarning) {
   FenceEast();
   ASSERT_EQ(Prepare(1, "1 1").get().kind, Vote::kYes);
   std::vector<std::future<Vote>> hot;
   for (uint64_t i = 2; i <= 6; ++i) hot.push_back(Prepare(i, "1 1"));
   EXPECT_EQ(Prepare(7, "2 1").get().kind, Vote::kYes);
-  data["east"]->InterruptAbortedBranch({"bank#1", {1, 6}});
-  EXPECT_EQ(hot.back().get().kind, Vote::kNo);
-  for (uint64_t i = 1; i <= 4; ++i) {
-    Commit(i);
-    EXPECT_EQ(hot[i - 1].get().result, absl::StrCat(i + 1));
-  }
-}
-
-TEST_F(Pace, BesideAParkedBranchTheNextIsParkedBeforeAnyOtherArrives) {
-  Event has_left;
-  in_east = [&](SqlSession& sql) {
-    if (++runs != 4) return;
-    sql.Run("SELECT FROM account WHERE id = 1 FOR UPDATE");
-    has_left.Notify();
-  };
-  FenceEast();
-  ASSERT_EQ(Prepare(1, "1 1").get().kind, Vote::kYes);
-  const std::future<Vote> parked = Prepare(2, "1 1");
-  ASSERT_EQ(Prepare(3, "2 1").get().kind, Vote::kYes);
-  const std::future<Vote> next = Prepare(4, "1 1");
-  has_left.Wait();
-  Commit(1);
-  parked.wait();
-  Commit(2);
-  next.wait();
+  for (std::future<Vote>& vote : hot)
+    EXPECT_EQ(vote.get().obstacle, Vote::kHeldRow);
+  EXPECT_THAT(data["east"]->SafetyWarnings(), ::testing::IsEmpty());
 }
 
 TEST_F(Pace, AQuietResourceUsesAllConnectionsAgainAfterADeadlock) {
@@ -385,13 +363,13 @@ TEST_F(Pace, AQuietResourceUsesAllConnectionsAgainAfterADeadlock) {
   EXPECT_EQ(first.get().kind, Vote::kYes);
 }
 
-TEST_F(Pace, AParkedBranchGivesUpAndNamesTheHolder) {
+TEST_F(Pace, AWaitingBranchGivesUpAndNamesTheHolder) {
   tuning.statement_timeout = absl::Seconds(4);
   FenceEast();
   ASSERT_EQ(Prepare(1, "1 1").get().kind, Vote::kYes);
-  std::future<Vote> parked = Prepare(2, "1 1");
+  std::future<Vote> waiting = Prepare(2, "1 1");
   EXPECT_EQ(Prepare(3, "2 1", /*has_key=*/false).get().kind, Vote::kYes);
-  const Vote vote = parked.get();
+  const Vote vote = waiting.get();
   EXPECT_EQ(vote.obstacle, Vote::kHeldRow);
   EXPECT_THAT(vote.reason, HasSubstr("bank#1/1.1"));
 }
