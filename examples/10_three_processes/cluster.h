@@ -16,6 +16,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
+#include "absl/time/time.h"
 #include "trivet/service.h"
 
 template <typename T>
@@ -55,8 +56,12 @@ inline std::unique_ptr<trivet::Node> OpenNode(const std::string& folder,
 inline trivet::ElectedOptions ElectionIn(const std::string& folder,
                                          const std::string& mode) {
   const std::string logs = std::filesystem::absolute(folder + "/logs");
-  return {"file://" + absl::StrReplaceAll(logs, {{"%", "%25"}, {"?", "%3F"}}),
-          mode == "create"};
+  trivet::ElectedOptions election = {
+      "file://" + absl::StrReplaceAll(logs, {{"%", "%25"}, {"?", "%3F"}}),
+      mode == "create"};
+  // A standby takes over only after the drain, and finishes what is left.
+  election.drain_timeout = absl::Milliseconds(500);
+  return election;
 }
 
 #endif  // TRIVET_EXAMPLES_10_THREE_PROCESSES_CLUSTER_H_

@@ -144,7 +144,7 @@ TEST(SymptomsTest, APeerThatIsHeardFromIsSilentOnlyIfItNeverVotes) {
   for (int second = 0; second <= 10; ++second) {
     const MonotonicTime now = MonotonicTime() + absl::Seconds(second);
     symptoms.NoteMessage("b", "b", now - absl::Seconds(1));
-    symptoms.NoteSilence("b", now);
+    symptoms.NoteSilence("b", 0, now);
     internal::RoleReport report;
     symptoms.Warn(now + absl::Minutes(1), &report);
     EXPECT_EQ(report.problems.empty(), second < 10);

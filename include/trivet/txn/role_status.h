@@ -65,10 +65,10 @@ struct RoleStatus {
 
   // A problem that may be local to this process, so that a standby might serve
   // the role better. OK if there is no such problem. The field is set if every
-  // branch fails in the participant's Resource, if no message arrives from any
-  // connected peer, or if the certificate has expired. If the problem lasts, an
-  // ElectedCoordinator or ElectedParticipant resigns so that a standby can take
-  // over.
+  // branch of several requests fails in the participant's Resource, if no
+  // message arrives from any connected peer, or if the certificate has expired.
+  // If the problem lasts, an ElectedCoordinator or ElectedParticipant resigns
+  // so that a standby can take over.
   absl::Status obstacle = {};
 };
 

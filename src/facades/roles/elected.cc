@@ -291,7 +291,7 @@ ElectedRole::Impl::FindProblems() {
   if (auto current = terms_->Problems()) {
     problems_of_term_ = *std::move(current);
   } else if (election_.IsStandby()) {
-    problems_of_term_.clear();
+    problems_of_term_ = terms_->DescribeStandby().problems;
   }
   std::vector<internal::Problem> problems = problems_of_term_;
   election_.AddProblem(&problems);

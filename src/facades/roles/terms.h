@@ -88,8 +88,12 @@ class Terms {
   // Returns the counters, summed over all terms.
   virtual TxnCounters Counters() const = 0;
 
-  // Returns the role's status. Between terms, only `certificate_expiry` is set.
+  // Returns the role's status. Between terms, it is that of DescribeStandby.
   virtual RoleStatus Status() const = 0;
+
+  // Has `certificate_expiry`, and a warning if this process reaches no peer.
+  // That does not fail Check, because the peers may not have started yet.
+  virtual RoleReport DescribeStandby() const = 0;
 
   // Returns the serving role's current problems, for the event log. Returns
   // nullopt between terms.
@@ -140,6 +144,7 @@ class TermsOf final : public Terms {
   }
 
   absl::Status Check() override {
+    if (network_.connect_all != nullptr) network_.connect_all();
     absl::Status status = resource_ == nullptr ? CheckLog() : CheckData();
     status.Update(CheckNotExpired(network_.transport->Diagnose()));
     return status;
@@ -168,9 +173,21 @@ class TermsOf final : public Terms {
   RoleStatus Status() const override {
     RoleStatus status;
     if (!With([&](Role& role) { status = role.Status(); }))
-      status.certificate_expiry =
-          network_.transport->Diagnose().certificate_expiry;
+      return DescribeStandby().status;
     return status;
+  }
+
+  RoleReport DescribeStandby() const override {
+    const TransportStatus network = network_.transport->Diagnose();
+    RoleReport report;
+    report.status.certificate_expiry = network.certificate_expiry;
+    if (const absl::Status links = CheckReachesAPeer(network, name_);
+        !links.ok()) {
+      report.Warn({"standby_cut_off",
+                   absl::StrCat("it could not take over: ", links.message()),
+                   "", election_.options().lease_ttl / 3});
+    }
+    return report;
   }
 
   std::optional<std::vector<Problem>> Problems() const override {

@@ -38,6 +38,7 @@
 #include "src/txn/requests/requests.h"
 #include "src/txn/requests/results.h"
 #include "src/txn/status/role_problems.h"
+#include "src/txn/status/symptoms.h"
 #include "src/txn/status/txn_tracker.h"
 #include "src/txn/step_hook.h"
 #include "src/txn/txn_driver.h"
@@ -133,6 +134,12 @@ absl::StatusOr<std::string> IdentityOf(const std::vector<LoggedRecord>& records,
       records.front().index, "; the log is damaged"));
 }
 
+uint64_t TxnCounters::*CounterOf(std::optional<Decision> decision) {
+  if (!decision.has_value()) return &TxnCounters::unknown_outcomes;
+  return decision == Decision::kCommit ? &TxnCounters::commits
+                                       : &TxnCounters::aborts;
+}
+
 }  // namespace
 
 class Coordinator::Impl final : public internal::TxnDriver<CoordinatorMachine> {
@@ -160,12 +167,17 @@ class Coordinator::Impl final : public internal::TxnDriver<CoordinatorMachine> {
   void Shutdown();
 
  private:
-  using Calls = absl::btree_map<uint64_t, RunDone>;
+  struct Call {
+    RunDone done;
+    bool is_look_up;
+    size_t request;  // For Symptoms. Each look-up counts, as it has no content.
+  };
+  using Calls = absl::btree_map<uint64_t, Call>;
 
   void Perform(Effects& effects) override;
   void Report(Effects& effects);
   void OnMessageForOtherLog(const Envelope& envelope);
-  void AddSilent(PeerId participant, Outcome* outcome);
+  void AddSilent(PeerId participant, size_t request, Outcome* outcome);
   void CheckDrained();
   internal::Requests* EndRequests(const absl::Status& why);
   static absl::Status CheckArguments(const std::vector<Branch>& branches,
@@ -249,6 +261,9 @@ void Coordinator::Impl::RunAsync(std::vector<Branch> branches,
   if (absl::Status status = CheckRoutes(branches, options); !status.ok()) {
     return Complete(std::move(done), std::move(status));
   }
+  const size_t request = branches.empty() ? 0
+                                          : internal::Symptoms::RequestOf(
+                                                options.key, branches[0].work);
   CoordinatorMachine::Begun begun;
   begun.deadline = executor()->Now() +
                    options.prepare_timeout.value_or(options_.prepare_timeout);
@@ -270,7 +285,10 @@ void Coordinator::Impl::RunAsync(std::vector<Branch> branches,
       refused = absl::FailedPreconditionError("the coordinator is draining");
     } else {
       begun.call = next_call_++;
-      calls_.emplace(begun.call, std::exchange(done, nullptr));
+      calls_.emplace(
+          begun.call,
+          Call{std::exchange(done, nullptr), begun.is_look_up,
+               begun.is_look_up ? static_cast<size_t>(begun.call) : request});
     }
   }
   if (!refused.ok()) return Complete(std::move(done), std::move(refused));
@@ -430,39 +448,36 @@ void Coordinator::Impl::Report(Effects& effects) {
     Observe(std::move(id), std::move(participant), std::move(step));
   }
   for (CoordinatorMachine::Refused& refused : effects.refused) {
-    Complete(take(refused.call), std::move(refused.status));
+    Complete(take(refused.call).done, std::move(refused.status));
   }
   for (CoordinatorMachine::Finished& finished : effects.finished) {
-    if (!finished.decision.has_value()) {
-      Count(&TxnCounters::unknown_outcomes);
-    } else {
-      Count(finished.decision == Decision::kCommit ? &TxnCounters::commits
-                                                   : &TxnCounters::aborts);
-    }
-    RunDone done = take(finished.call);
+    Call call = take(finished.call);
+    if (!call.is_look_up) Count(CounterOf(finished.decision));
     Outcome outcome = {{self_.name, finished.number}, finished.decision,
                        std::move(finished.reason),    RetryCause::kNone,
                        std::move(finished.results),   finished.is_refusal};
     outcome.key_has_committed = finished.key_has_committed;
     outcome.obstacle = finished.obstacle;
     outcome.refusal_code = finished.refusal_code;
-    for (const PeerId silent : finished.silent) AddSilent(silent, &outcome);
+    for (const PeerId silent : finished.silent)
+      AddSilent(silent, call.request, &outcome);
     if (const std::optional<PeerId> voter = finished.no_voter) {
       outcome.no_voter = peers().Read(
           [&voter](const PeerTable& table) { return table.Name(*voter); });
     }
-    Complete(std::move(done), std::move(outcome));
+    Complete(std::move(call.done), std::move(outcome));
   }
 }
 
 // The reason then ends like `: "a", "b"`.
-void Coordinator::Impl::AddSilent(PeerId participant, Outcome* outcome) {
+void Coordinator::Impl::AddSilent(PeerId participant, size_t request,
+                                  Outcome* outcome) {
   std::string name = peers().Read([participant](const PeerTable& table) {
     return table.Name(participant);
   });
   absl::StrAppend(&outcome->reason, outcome->silent.empty() ? ": " : ", ",
                   internal::Quoted(name));
-  symptoms().NoteSilence(name, executor()->Now());
+  symptoms().NoteSilence(name, request, executor()->Now());
   outcome->silent.push_back(std::move(name));
 }
 
@@ -490,8 +505,8 @@ void Coordinator::Impl::Shutdown() {
     const internal::PlainLock lock(&calls_mu_);
     calls.swap(calls_);
   }
-  for (auto& [call, done] : calls) {
-    Complete(std::move(done),
+  for (auto& [number, call] : calls) {
+    Complete(std::move(call.done),
              absl::CancelledError("the coordinator was destroyed; the "
                                   "transaction may still commit"));
   }

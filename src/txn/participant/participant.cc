@@ -30,6 +30,7 @@
 #include "src/txn/peer_table.h"
 #include "src/txn/status/describe_pending.h"
 #include "src/txn/status/role_problems.h"
+#include "src/txn/status/symptoms.h"
 #include "src/txn/status/txn_tracker.h"
 #include "src/txn/step_hook.h"
 #include "src/txn/txn_driver.h"
@@ -359,9 +360,11 @@ void Participant::Impl::Prepare(Machine::Prepare prepare) {
   std::optional<internal::BranchTrace> traced;
   if (!prepare.trace.empty())
     traced.emplace(&IdOf(prepare.txn), &prepare.trace);
-  auto done = MakeCompletion(
-      [txn = prepare.txn, now = executor()->Now()](Impl& self, Vote&& vote) {
-        self.symptoms().NoteOwnVote(&vote, now);
+  auto done =
+      MakeCompletion([txn = prepare.txn, now = executor()->Now(),
+                      request = internal::Symptoms::RequestOf(
+                          prepare.key, prepare.work)](Impl& self, Vote&& vote) {
+        self.symptoms().NoteOwnVote(&vote, request, now);
         if (self.is_observed()) {
           TxnStep step;
           step.vote = vote;

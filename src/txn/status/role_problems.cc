@@ -2,6 +2,7 @@
 
 #include "src/txn/status/role_problems.h"
 
+#include <cstddef>
 #include <map>
 #include <string>
 #include <utility>
@@ -62,11 +63,20 @@ Problem ProblemOf(const UnfinishedBranch& branch, int count) {
   return problem;
 }
 
+// Returns "SQLSTATE 42703 " if the text ends in "(SQLSTATE 42703)", or else "".
+std::string SqlStateIn(const std::string& text) {
+  constexpr size_t kSize = sizeof("SQLSTATE 42703") - 1;
+  const size_t start = text.rfind("(SQLSTATE ");
+  if (start == std::string::npos || text.size() - start != kSize + 2) return "";
+  return text.substr(start + 1, kSize) + " ";
+}
+
 }  // namespace
 
 void RoleReport::Warn(Problem warning, const std::string& resource_text) {
   status.warnings.push_back(warning.message + resource_text);
-  if (!resource_text.empty()) warning.message += kWithheld;
+  if (!resource_text.empty())
+    absl::StrAppend(&warning.message, SqlStateIn(resource_text), kWithheld);
   problems.push_back(std::move(warning));
 }
 

@@ -3,6 +3,7 @@
 #include "src/txn/status/symptoms.h"
 
 #include <algorithm>
+#include <cstddef>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -49,7 +50,8 @@ std::string Age(MonotonicTime since, MonotonicTime now) {
 
 }  // namespace
 
-void Symptoms::Streak::Add(MonotonicTime now) {
+void Symptoms::Streak::Add(MonotonicTime now, size_t request) {
+  if (!HasSeveralRequests()) requests.insert(request);
   if (count++ == 0) first = now;
   last = now;
 }
@@ -95,7 +97,7 @@ bool Symptoms::HeardAnyoneLately(MonotonicTime now) const {
   });
 }
 
-void Symptoms::NoteOwnVote(Vote* vote, MonotonicTime now) {
+void Symptoms::NoteOwnVote(Vote* vote, size_t request, MonotonicTime now) {
   const PlainLock lock(&mu_);
   if (vote->kind != Vote::kNo || vote->is_refusal) {
     failures_ = {};
@@ -114,7 +116,7 @@ void Symptoms::NoteOwnVote(Vote* vote, MonotonicTime now) {
     last_overload_ = vote->reason;
     return;
   }
-  failures_.Add(now);
+  failures_.Add(now, request);
   last_failure_ = vote->reason;
 }
 
@@ -134,7 +136,8 @@ std::optional<std::string> Symptoms::DescribeFailures(MonotonicTime now) const {
   const PlainLock lock(&mu_);
   const std::string text = FailuresText(now);
   // A failure has the time at which its branch arrived, and may take long.
-  if (text.empty() || now - failures_.last >= kLongestFailure)
+  if (text.empty() || !failures_.HasSeveralRequests() ||
+      now - failures_.last >= kLongestFailure)
     return std::nullopt;
   return text + last_failure_;
 }
@@ -143,15 +146,16 @@ std::vector<std::string> Symptoms::SilentParticipants(MonotonicTime now) const {
   const PlainLock lock(&mu_);
   std::vector<std::string> names;
   for (const auto& [participant, streak] : silent_) {
-    if (streak.count >= kSilencesForWarning && streak.IsRecent(now))
+    if (streak.HasSeveralRequests() && streak.IsRecent(now))
       names.push_back(participant);
   }
   return names;
 }
 
-void Symptoms::NoteSilence(const std::string& participant, MonotonicTime now) {
+void Symptoms::NoteSilence(const std::string& participant, size_t request,
+                           MonotonicTime now) {
   const PlainLock lock(&mu_);
-  silent_[participant].Add(now);
+  silent_[participant].Add(now, request);
 }
 
 void Symptoms::NoteVoteOf(const std::string& participant) {

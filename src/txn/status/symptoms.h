@@ -8,10 +8,12 @@
 #ifndef TRIVET_SRC_TXN_STATUS_SYMPTOMS_H_
 #define TRIVET_SRC_TXN_STATUS_SYMPTOMS_H_
 
+#include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -40,15 +42,22 @@ class TRIVET_EXPORT Symptoms {
   std::optional<std::string> DescribeReplacement(
       const std::string& coordinator) const;
 
+  // Identifies a request across its tries. Failures are an obstacle only if
+  // several requests have them, since one request may fail for its content.
+  static size_t RequestOf(std::string_view key, std::string_view work) {
+    return std::hash<std::string_view>()(key.empty() ? work : key);
+  }
+
   // For a participant.
   // Adds the earlier failures to a vote that blames the queue behind them.
-  void NoteOwnVote(Vote* vote, MonotonicTime now);
+  void NoteOwnVote(Vote* vote, size_t request, MonotonicTime now);
 
   // Says so if the resource has failed all branches, and one of them lately.
   std::optional<std::string> DescribeFailures(MonotonicTime now) const;
 
   // For a coordinator.
-  void NoteSilence(const std::string& participant, MonotonicTime now);
+  void NoteSilence(const std::string& participant, size_t request,
+                   MonotonicTime now);
   std::vector<std::string> SilentParticipants(MonotonicTime now) const;
   void NoteVoteOf(const std::string& participant);
   void NoteInquiryForOtherLog(const std::string& participant,
@@ -64,11 +73,13 @@ class TRIVET_EXPORT Symptoms {
   };
   // Failures with no success in between.
   struct Streak {
-    void Add(MonotonicTime now);
+    void Add(MonotonicTime now, size_t request = 0);
+    bool HasSeveralRequests() const { return requests.size() >= 3; }
     bool IsRecent(MonotonicTime now) const;
     uint64_t count = 0;
     MonotonicTime first;
     MonotonicTime last;
+    std::set<size_t> requests;  // The first few.
   };
 
   // Empty unless they deserve a warning. `last_failure_` completes it.

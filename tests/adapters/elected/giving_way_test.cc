@@ -108,6 +108,14 @@ struct GivingWayTest : ::testing::Test {
     return bank.RunOnceOrError("k", {{"east", "k -1"}}, timeout).status();
   }
 
+  absl::Status TryAnother(ElectedCoordinator& bank) {
+    const std::string key = std::to_string(++requests);
+    return bank
+        .RunOnceOrError(key, {{"east", key + " 1"}}, absl::Milliseconds(400))
+        .status();
+  }
+
+  int requests = 0;
   const TempDir folder{WhereSyncsAreCheap()};
   const std::unique_ptr<ThreadExecutor> threads =
       ThreadExecutor::Create().value();
@@ -129,6 +137,17 @@ TEST_F(GivingWayTest, AnIdleRoleThatReachesNoPeer) {
              absl::StrContains(health, "no route");
     });
   }
+}
+
+TEST_F(GivingWayTest, AStandbyThatReachesNoPeerWarns) {
+  const East leader = StartEast(&good);
+  ASSERT_EQ(leader.role->AwaitServing(kPatience), absl::OkStatus());
+  const East standby = StartEast(&bad);
+  Eventually([&] { return standby.role->IsStandby(); });
+  EXPECT_TRUE(standby.role->Status().warnings.empty());
+  bad.has_links = false;
+  EXPECT_THAT(standby.role->Status().warnings,
+              ::testing::ElementsAre(::testing::HasSubstr("no route")));
 }
 
 TEST_F(GivingWayTest, AParticipantThatReachesOnlyAnotherParticipant) {
@@ -186,7 +205,7 @@ TEST_F(GivingWayTest, ACoordinatorThatItsParticipantsCannotReach) {
   ASSERT_EQ(leader->AwaitServing(kPatience), absl::OkStatus());
   const auto standby = StartBank(&good);
   Eventually([&] {
-    EXPECT_FALSE(Pay(*leader, absl::Milliseconds(400)).ok());
+    EXPECT_FALSE(TryAnother(*leader).ok());
     return standby->Health().ok();
   });
   EXPECT_EQ(Pay(*standby), absl::OkStatus());
@@ -209,7 +228,8 @@ TEST_F(GivingWayTest, AParticipantWhoseSqlAlwaysFails) {
   const East leader = StartEast(&bad, broken);
   ASSERT_EQ(leader.role->AwaitServing(kPatience), absl::OkStatus());
   const East standby = StartEast(&good);
-  EXPECT_EQ(Pay(*StartBank(&good)), absl::OkStatus());
+  const auto bank = StartBank(&good);
+  Eventually([&] { return TryAnother(*bank).ok(); });
 }
 
 TEST(PatienceTest, DoublesUntilATermHasBeenCalm) {
@@ -237,21 +257,40 @@ TEST(SymptomsTest, SlowFailuresCountAndExplainTheQueueBehindThem) {
   internal::Symptoms symptoms;
   const MonotonicTime begin;
   Vote failed(Vote::kNo, "no standby");
-  symptoms.NoteOwnVote(&failed, begin);
+  symptoms.NoteOwnVote(&failed, 1, begin);
+  symptoms.NoteOwnVote(&failed, 2, begin);
   EXPECT_FALSE(symptoms.DescribeFailures(begin).has_value());
-  symptoms.NoteOwnVote(&failed, begin + absl::Seconds(5));
+  symptoms.NoteOwnVote(&failed, 3, begin + absl::Seconds(5));
   EXPECT_TRUE(symptoms.DescribeFailures(begin + absl::Seconds(20)).has_value());
   EXPECT_FALSE(symptoms.DescribeFailures(begin + absl::Minutes(1)).has_value());
   Vote queued(Vote::kNo, "overloaded");
   queued.obstacle = Vote::kOverload;
-  symptoms.NoteOwnVote(&queued, begin + absl::Seconds(6));
+  symptoms.NoteOwnVote(&queued, 4, begin + absl::Seconds(6));
   EXPECT_EQ(queued.reason, "overloaded; an earlier one failed: no standby");
+}
+
+TEST(SymptomsTest, TheTriesOfOneRequestAreAWarningButNoObstacle) {
+  internal::Symptoms symptoms;
+  const MonotonicTime now;
+  Vote failed(Vote::kNo, "no such column secret (SQLSTATE 42703)");
+  for (int i = 0; i < 100; ++i) {
+    symptoms.NoteOwnVote(&failed, 1, now);
+    symptoms.NoteSilence("east", 1, now);
+  }
+  EXPECT_FALSE(symptoms.DescribeFailures(now).has_value());
+  EXPECT_TRUE(symptoms.SilentParticipants(now).empty());
+  internal::RoleReport report;
+  symptoms.Warn(now, &report);
+  ASSERT_EQ(report.problems.size(), 2u);
+  EXPECT_TRUE(absl::StrContains(report.problems[0].message, "SQLSTATE 42703"));
+  EXPECT_FALSE(absl::StrContains(report.problems[0].message, "secret"));
 }
 
 TEST(SymptomsTest, AKeyInProgressIsNoFailure) {
   internal::Symptoms symptoms;
   Vote waits(Vote::kNo, Resource::kKeyInProgress);
-  for (int i = 0; i < 100; ++i) symptoms.NoteOwnVote(&waits, MonotonicTime());
+  for (int i = 0; i < 100; ++i)
+    symptoms.NoteOwnVote(&waits, 1, MonotonicTime());
   internal::RoleReport report;
   symptoms.Warn(MonotonicTime(), &report);
   EXPECT_TRUE(report.status.warnings.empty());

@@ -124,8 +124,11 @@ TEST_F(RoleEventsTest, GivingWayQuotesNoWork) {
     return absl::UnavailableError("cannot run " + work);
   };
   Start();
+  int key = 0;
   Eventually([&] {
-    EXPECT_FALSE(Pay("", absl::Milliseconds(200)).ok());
+    EXPECT_FALSE(bank->RunOnce(std::to_string(++key), {{"east", "secret -1"}},
+                               absl::Milliseconds(200))
+                     .ok());
     return ::testing::Value(events.Names(), Contains("txn.term_lost"));
   });
   Stop();

@@ -172,7 +172,8 @@ struct ElectedOptions {
   absl::Duration lease_ttl = absl::Seconds(15);
 
   // How long a role that is asked to stop may go on finishing its transactions.
-  // The next term finishes the remaining transactions. 0 to infinite.
+  // The next term finishes the remaining transactions. 0 to infinite. No
+  // candidate serves meanwhile, so set about 0.5 s if there are standbys.
   absl::Duration drain_timeout = absl::Seconds(5);
 
   // The locations to which the role's log or data has been moved on purpose.
@@ -248,7 +249,8 @@ class TRIVET_EXPORT ElectedRole {
   // serving, and could take over. Such a candidate regularly checks its TLS
   // certificate and, for a participant, its data. IsStandby is false if the
   // latest check has failed. A process is healthy if IsStandby() is true or
-  // Health() is OK.
+  // Health() is OK. A standby that reaches no peer stays a standby, because the
+  // peers may start later, but has a warning in Status().
   bool IsStandby() const;
 
   // Waits up to `timeout` until this candidate serves or has stopped for good.

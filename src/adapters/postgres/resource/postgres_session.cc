@@ -126,8 +126,10 @@ SqlValue CellOf(const PGresult* table, int row, int column) {
 absl::Status SessionErrorOf(const QueryReply& reply) {
   if (reply.status.ok()) return reply.status;
   const std::string kind = reply.lost ? "" : reply.sqlstate.substr(0, 2);
-  const std::string message(reply.status.message());
+  std::string message(reply.status.message());
   if (IsRefusal(kind)) return absl::FailedPreconditionError(message);
+  // The log withholds the message, but shows this part.
+  if (!kind.empty()) message += " (SQLSTATE " + reply.sqlstate + ")";
   // Syntax, names and rights; an unsupported feature; wrong parameters.
   if (kind == "42" || kind == "0A" ||
       (kind == "08" && reply.sqlstate == "08P01"))

@@ -111,7 +111,8 @@ TEST_F(PostgresResourceTest, OnlyTheDataOrTheFunctionRefuses) {
               StartsWith("refusal: new row"));
   EXPECT_THAT(vote("SELECT 'x'::int"), StartsWith("refusal: invalid input"));
   // The function says "no rows" for these too.
-  EXPECT_EQ(vote("TABLE typo"), "retry: relation \"typo\" does not exist");
+  EXPECT_EQ(vote("TABLE typo"),
+            "retry: relation \"typo\" does not exist (SQLSTATE 42P01)");
   EXPECT_THAT(vote("TABLE pg_authid"), StartsWith("retry: permission denied"));
   EXPECT_THAT(vote("SELECT $1::int"), StartsWith("retry: bind message"));
   EXPECT_THAT(vote("SELECT pg_sleep(60)"), StartsWith("retry: canceling"));
