@@ -201,8 +201,11 @@ absl::Status Host::Impl::OpenRoles(const HostOptions& options) {
   for (const TxnId& id : coordinator_->Untold()) coordinator_->Forget(id);
 
   internal::Requests::Ports ports = {
-      executor_.get(), &router_->silent_nodes(), name,
+      executor_.get(),
+      &router_->silent_nodes(),
+      name,
       options.coordinator.prepare_timeout,
+      internal::RoleAccess::EndingsOf(*coordinator_),
       [this](absl::FunctionRef<void(Coordinator&)> use) {
         use(*coordinator_);
         return true;

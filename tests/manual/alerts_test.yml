@@ -239,3 +239,16 @@ tests:
             exp_annotations:
               summary: A certificate expires within 14 days. Replace its files.
               runbook: transactions/over-grpc.md#certificates
+  - interval: 1m
+    input_series:
+      - {series: 'trivet_txn_requests_total{name="bad",ending="overloaded"}', values: 0+60x20}
+      - {series: 'trivet_txn_requests_total{name="good",ending="refused"}', values: 0+60x20}
+      - {series: 'trivet_txn_requests_total{name="rare",ending="unanswered"}', values: 0+1x20}
+    alert_rule_test:
+      - eval_time: 10m
+        alertname: TrivetTxnRequestsFail
+        exp_alerts:
+          - exp_labels: {name: bad, ending: overloaded, severity: warning}
+            exp_annotations:
+              summary: Requests are turned away or time out. Their errors name the cause.
+              runbook: transactions/across-services.md#under-load

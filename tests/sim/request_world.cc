@@ -22,6 +22,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
+#include "src/txn/requests/request_endings.h"
 #include "src/txn/requests/requests.h"
 #include "tests/sim/history.h"
 #include "tests/sim/sim_accounts.h"
@@ -55,6 +56,7 @@ class Bank {
   explicit Bank(SimHost* host)
       : host_(host),
         requests_({host->executor(), host->transport(), "bank", kPerTry,
+                   &endings_,
                    [this](absl::FunctionRef<void(Coordinator&)> use) {
                      if (role_ != nullptr) use(*role_);
                      return role_ != nullptr;
@@ -88,6 +90,7 @@ class Bank {
  private:
   SimHost* const host_;
   std::unique_ptr<Coordinator> role_;
+  internal::RequestEndings endings_;
   internal::Requests requests_;
 };
 

@@ -192,6 +192,24 @@ TEST_F(TxnEventsTest, AFailingResourceIsLoggedWithoutItsText) {
   EXPECT_THAT(events.Text(), Not(HasSubstr("secret")));
 }
 
+TEST_F(TxnEventsTest, FailingRequestsAreCountedAndLoggedButLookUpsAreNot) {
+  world.net.lose = [](const Envelope&) { return true; };
+  for (const bool is_look_up : {true, false}) {
+    EXPECT_EQ(world.bank->Counters().aborts, 0u);
+    for (int key = 0; key < 10; ++key) {
+      world.bank->RunOnceAsync(
+          {std::nullopt, absl::StrCat(key), is_look_up}, {{"a", ""}},
+          absl::Seconds(1),
+          [](const auto& outcome) { EXPECT_FALSE(outcome.ok()); });
+    }
+    Wait(60);
+  }
+  EXPECT_EQ(world.bank->Counters().requests_unanswered, 10u);
+  EXPECT_THAT(events.Text(), HasSubstr("10 got no answer in time"));
+  EXPECT_THAT(events.Names(),
+              ::testing::Contains("txn.requests_failing_ended").Times(1));
+}
+
 TEST_F(TxnEventsTest, AStopIsOneError) {
   Pay();
   Wait(5);

@@ -50,10 +50,18 @@ struct TxnCounters {
   // rejected once the role has seen 65,536 distinct names since it was opened.
   uint64_t bad_names = 0;
 
-  // The outcomes that a coordinator has reported to its callers.
+  // The outcomes that a coordinator has reported to its callers. Each try of a
+  // request counts. Look-ups count neither here nor below.
   uint64_t commits = 0;
   uint64_t aborts = 0;
   uint64_t unknown_outcomes = 0;
+
+  // The calls of RunOnce, by their ending.
+  uint64_t requests_committed = 0;
+  uint64_t requests_refused = 0;     // By a participant, or as invalid.
+  uint64_t requests_overloaded = 0;  // Turned away with kResourceExhausted.
+  uint64_t requests_unanswered = 0;  // Without a final answer in their time.
+  uint64_t requests_not_served = 0;  // The coordinator stopped, or stands by.
 };
 
 TRIVET_NAMESPACE_END

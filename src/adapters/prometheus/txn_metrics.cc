@@ -88,6 +88,14 @@ class TxnScrape : public internal::Scrape {
     AddBranches("unacknowledged", "Committed branches without an ack.", status,
                 UnfinishedBranch::kUnacknowledged);
     AddOutcomes(counters);
+    for (const auto& [ending, count] :
+         {std::pair("committed", counters.requests_committed),
+          {"refused", counters.requests_refused},
+          {"overloaded", counters.requests_overloaded},
+          {"unanswered", counters.requests_unanswered},
+          {"not_served", counters.requests_not_served}})
+      Sample("requests_total", "Calls of RunOnce.", count,
+             {{"ending", ending}});
     AddTraffic(counters);
   }
 

@@ -43,6 +43,7 @@
 #include "src/txn/calls/call_desk.h"
 #include "src/txn/calls/call_format.h"
 #include "src/txn/participant/participant_opening.h"
+#include "src/txn/requests/request_endings.h"
 #include "src/txn/requests/requests.h"
 #include "src/txn/requests/results.h"
 #include "trivet/adapters/backends/locks.h"
@@ -169,7 +170,7 @@ class ElectedRole::Impl : public internal::ForkGuard {
   }
 
   TxnCounters Counters() const {
-    return IsForked() ? TxnCounters() : terms_->Counters();
+    return IsForked() ? TxnCounters() : endings_.AddedTo(terms_->Counters());
   }
 
   // Runs `call`. The destructor of ElectedRole waits for `call` to return.
@@ -268,6 +269,7 @@ class ElectedRole::Impl : public internal::ForkGuard {
   const RoleNetwork network_;
   const std::string name_;
   internal::CallGate calls_;
+  internal::RequestEndings endings_;  // Each term counts those of front ends.
   std::unique_ptr<internal::Requests> requests_;  // Null for a participant.
   std::unique_ptr<internal::Terms> terms_;
   internal::Election election_;
@@ -295,13 +297,18 @@ ElectedRole::Impl::FindProblems() {
   }
   std::vector<internal::Problem> problems = problems_of_term_;
   election_.AddProblem(&problems);
+  endings_.AddProblem(network_.executor->Now(), &problems);
   if (!election_.Sleep(absl::ZeroDuration())) return std::nullopt;
   return problems;
 }
 
 void ElectedRole::Impl::TakeRequests(absl::Duration prepare_timeout) {
   internal::Requests::Ports ports = {
-      network_.executor, network_.transport, name_, prepare_timeout,
+      network_.executor,
+      network_.transport,
+      name_,
+      prepare_timeout,
+      &endings_,
       [this](absl::FunctionRef<void(Coordinator&)> use) { return With(use); }};
   ports.explain = [this](const std::vector<Branch>& branches,
                          const std::string& cause) {

@@ -18,7 +18,6 @@
 
 #include <algorithm>
 #include <atomic>
-#include <cstdint>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -51,6 +50,7 @@
 #include "src/internal/wait.h"
 #include "src/txn/status/describe_pending.h"
 #include "src/txn/status/role_problems.h"
+#include "src/txn/status/sum_counters.h"
 #include "trivet/adapters/backends/locks.h"
 #include "trivet/adapters/elected/elected.h"
 #include "trivet/config.h"
@@ -213,17 +213,6 @@ class TermsOf final : public Terms {
   // A wait that must end when the lease is lost sleeps in steps of this length,
   // and checks the lease after each step.
   static constexpr absl::Duration kShortPause = absl::Milliseconds(50);
-
-  static TxnCounters Sum(TxnCounters sum, const TxnCounters& more) {
-    using C = TxnCounters;
-    for (uint64_t C::*const counter :
-         {&C::envelopes_sent, &C::messages_sent, &C::envelopes_received,
-          &C::messages_received, &C::appends, &C::records_forced,
-          &C::records_lazy, &C::misaddressed, &C::malformed, &C::bad_names,
-          &C::commits, &C::aborts, &C::unknown_outcomes})
-      sum.*counter += more.*counter;
-    return sum;
-  }
 
   // After its term, a coordinator checks that the log still has the last record
   // that the coordinator wrote. If the record is missing, the log has been

@@ -103,6 +103,13 @@ groups:
         annotations:
           summary: A role has warnings. Its Status() has the texts.
           runbook: operate/logging.md#events
+      - alert: TrivetTxnRequestsFail
+        expr: rate(trivet_txn_requests_total{ending=~"overloaded|unanswered"}[5m]) > 0.1
+        labels: {severity: warning}
+        annotations:
+          summary: Requests are turned away or time out. Their errors name the cause.
+          runbook: transactions/across-services.md#under-load
+
       - alert: TrivetTxnInDoubt
         expr: trivet_txn_oldest_in_doubt_seconds > 60
         labels: {severity: critical}

@@ -35,6 +35,7 @@
 #include "src/txn/log_writer.h"
 #include "src/txn/mailer.h"
 #include "src/txn/peer_table.h"
+#include "src/txn/requests/request_endings.h"
 #include "src/txn/requests/requests.h"
 #include "src/txn/requests/results.h"
 #include "src/txn/status/role_problems.h"
@@ -165,6 +166,12 @@ class Coordinator::Impl final : public internal::TxnDriver<CoordinatorMachine> {
   void Receive(Envelope&& envelope);
   void Drain(Callback done);
   void Shutdown();
+  internal::RequestEndings* endings() { return &endings_; }
+  internal::RoleReport Describe() const override {
+    internal::RoleReport report = TxnDriver::Describe();
+    if (IsOpen()) endings_.AddProblem(executor()->Now(), &report.problems);
+    return report;
+  }
 
  private:
   struct Call {
@@ -188,6 +195,7 @@ class Coordinator::Impl final : public internal::TxnDriver<CoordinatorMachine> {
 
   const RoleIdentity self_;
   const CoordinatorOptions options_;
+  internal::RequestEndings endings_;
 
   internal::PlainMutex calls_mu_;
   Calls calls_ ABSL_GUARDED_BY(calls_mu_);  // Awaiting their outcome.
@@ -307,7 +315,7 @@ void Coordinator::Impl::RunOnceAsync(Coordinator* owner, RunOptions options,
       requests_ =
           std::make_unique<internal::Requests>(internal::Requests::Ports{
               executor(), &transport(), address(), options_.prepare_timeout,
-              [owner](absl::FunctionRef<void(Coordinator&)> use) {
+              &endings_, [owner](absl::FunctionRef<void(Coordinator&)> use) {
                 use(*owner);
                 return true;
               }});
@@ -644,11 +652,18 @@ bool internal::RoleAccess::HasDrained(const Coordinator& role) {
   return role.impl_->HasDrained();
 }
 
+internal::RequestEndings* internal::RoleAccess::EndingsOf(Coordinator& role) {
+  return role.impl_->endings();
+}
+
 Epoch internal::RoleAccess::EpochOf(const Coordinator& role) {
   return role.impl_->term();
 }
 
-TxnCounters Coordinator::Counters() const { return impl_->Counters(); }
+TxnCounters Coordinator::Counters() const {
+  return impl_->IsForked() ? TxnCounters()
+                           : impl_->endings()->AddedTo(impl_->Counters());
+}
 
 TRIVET_NAMESPACE_END
 }  // namespace trivet

@@ -23,15 +23,39 @@
 #include "src/internal/quoted.h"
 #include "src/internal/status.h"
 #include "src/internal/wait.h"
+#include "src/txn/requests/request_endings.h"
 #include "src/txn/requests/request_machine.h"
 #include "src/txn/status/describe_pending.h"
 #include "trivet/host/transport.h"
 #include "trivet/txn/coordinator.h"
 #include "trivet/txn/transaction.h"
+#include "trivet/txn/txn_counters.h"
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
+
+namespace {
+
+RequestEndings::Ending CounterFor(const absl::StatusOr<Outcome>& result) {
+  switch (result.status().code()) {
+    case absl::StatusCode::kOk:
+      return result->is_refusal ? &TxnCounters::requests_refused
+                                : &TxnCounters::requests_committed;
+    case absl::StatusCode::kInvalidArgument:
+    case absl::StatusCode::kNotFound:
+      return &TxnCounters::requests_refused;
+    case absl::StatusCode::kResourceExhausted:
+      return &TxnCounters::requests_overloaded;
+    case absl::StatusCode::kDeadlineExceeded:
+    case absl::StatusCode::kAborted:
+      return &TxnCounters::requests_unanswered;
+    default:
+      return &TxnCounters::requests_not_served;
+  }
+}
+
+}  // namespace
 
 class Requests::Impl final : public Pump<RequestMachine> {
  public:
@@ -194,6 +218,8 @@ void Requests::Impl::Report(RequestMachine::Finished finished) {
 }
 
 void Requests::Impl::Complete(Call call, absl::StatusOr<Outcome> result) {
+  if (!call.options.is_look_up)
+    ports_.endings->Count(CounterFor(result), executor()->Now());
   if (call.is_direct) return std::move(call.done)(std::move(result));
   CallBack([ended = std::move(call), answer = std::move(result)]() mutable {
     std::move(ended.done)(std::move(answer));

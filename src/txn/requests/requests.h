@@ -18,6 +18,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
+#include "src/txn/requests/request_endings.h"
 #include "trivet/config.h"
 #include "trivet/host/executor.h"
 #include "trivet/host/transport.h"
@@ -36,6 +37,7 @@ class TRIVET_EXPORT Requests {
     const Transport* transport;
     std::string name;  // The coordinator's.
     absl::Duration prepare_timeout;
+    RequestEndings* endings;  // Used until Close returns.
 
     // Calls its argument if a coordinator is open, and returns whether it did.
     std::function<bool(absl::FunctionRef<void(Coordinator&)>)> with;

@@ -23,6 +23,8 @@ class Participant;
 
 namespace internal {
 
+class RequestEndings;
+
 // With this problem, RoleStatus::obstacle has the resource's text too.
 inline constexpr char kResourceFailing[] = "resource_failing";
 
@@ -51,6 +53,7 @@ struct TRIVET_EXPORT RoleAccess {
   static std::set<std::string> KnownTo(const Participant& role);
 
   static Epoch EpochOf(const Coordinator& role);
+  static RequestEndings* EndingsOf(Coordinator& role);
 
   // After Drain: whether its callback has run or is about to.
   static bool HasDrained(const Coordinator& role);

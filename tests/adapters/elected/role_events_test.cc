@@ -87,6 +87,7 @@ TEST_F(RoleEventsTest, SqlReadsItsRequestAndARepeatMayHaveAnotherTrace) {
   const Outcome repeat = Pay("trace-2").value();
   EXPECT_EQ(repeat.ToStatus(), absl::OkStatus());
   EXPECT_EQ(repeat.results, first.results);
+  EXPECT_EQ(bank->Counters().requests_committed, 2u);
   Stop();
   const auto context = FieldsAre(first.id, "order-1", "trace-1");
   EXPECT_THAT(seen, ElementsAre(context, context));
