@@ -328,7 +328,19 @@ std::vector<std::string> Broken() {
       [] { return std::make_unique<InMemory<L>>(); });
 }
 
+class AcceptsAnEqualValue final : public Registers {
+ public:
+  void CompareAndSet(std::string key, uint64_t expected_version,
+                     std::string value, Done<uint64_t> done) override {
+    if (held_[key].value == value) expected_version = held_[key].version;
+    Registers::CompareAndSet(std::move(key), expected_version, std::move(value),
+                             std::move(done));
+  }
+};
+
 TEST(LyingStores, AreCaughtByWhatTheyBreak) {
+  EXPECT_THAT(Broken<AcceptsAnEqualValue>(),
+              ::testing::Contains("WritesAtTheExpectedVersionOnly"));
   EXPECT_THAT(
       Broken<WritesThroughAConflict>(),
       ElementsAre("ARaceHasOneWinner", "AnotherClientReadsWhatWasWritten",

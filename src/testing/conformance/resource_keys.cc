@@ -126,6 +126,11 @@ Finding AKeyOutlivesARestart(ResourceSubject& subject) {
   if (!client.Restart()) return NeedsHook("Restart()");
   client.ExpectPrepared({request->part});
   ExpectWait(client, request->part);
+  Part other = client.NewPart();  // The first work's row lock does not stop it.
+  other.key = request->part.key;
+  client.trial().Expect(
+      client.Wait(client.StartPrepare(other)).kind == Vote::kNo,
+      "after a restart, a prepared key did not get a no vote for other work");
   client.Apply(request->part, Decision::kCommit);
   client.Restart();
   ExpectRepeat(client, *request);

@@ -238,6 +238,8 @@ Finding WritesAtTheExpectedVersionOnly(VersionedStoreSubject& subject) {
   for (const uint64_t other : {uint64_t{0}, first, second + 1,
                                second + (uint64_t{1} << 32), UINT64_MAX}) {
     client.ExpectRefused(client.Set("a", other, "x").status());
+    // An equal value does not show that this client has written it.
+    client.ExpectRefused(client.Set("a", other, "two").status());
   }
   client.Write("a", second, "three");
   return client.trial().Result();
