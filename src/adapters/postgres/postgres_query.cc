@@ -41,7 +41,6 @@ void AddResult(PGresult* result, QueryReply* reply) {
     return;
   }
   reply->tag = PQcmdStatus(result);
-  if (kind == PGRES_TUPLES_OK) reply->rows.clear();
   for (int row = 0; row < PQntuples(result); ++row) {
     std::vector<std::string>& values = reply->rows.emplace_back();
     for (int column = 0; column < PQnfields(result); ++column) {
@@ -105,6 +104,13 @@ QueryReply PostgresQuery::AwaitWith(
   return reply;
 }
 
+QueryReply PostgresQuery::AwaitAllRows() {
+  keeps_all_rows_ = true;
+  QueryReply reply = Await();
+  keeps_all_rows_ = false;
+  return reply;
+}
+
 std::vector<QueryReply> PostgresQuery::RunEach(
     const std::vector<std::string>& statements, bool may_pipeline) {
   const bool is_pipeline = may_pipeline && statements.size() > 1 &&
@@ -158,7 +164,9 @@ void PostgresQuery::ReadResults(QueryReply* reply) {
     }
     const PostgresResult result(PQgetResult(connection_));
     if (result.get() == nullptr) break;
-    if (read_ != nullptr && PQresultStatus(result.get()) == PGRES_TUPLES_OK) {
+    const bool has_columns = PQresultStatus(result.get()) == PGRES_TUPLES_OK;
+    if (has_columns && !keeps_all_rows_) reply->rows.clear();
+    if (has_columns && read_ != nullptr) {
       (*read_)(result.get());
     } else {
       AddResult(result.get(), reply);

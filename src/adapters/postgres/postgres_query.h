@@ -75,6 +75,7 @@ class PostgresQuery {
 
   // After the time-out, shuts the socket down: the connection is then bad.
   QueryReply Await();
+  QueryReply AwaitAllRows();  // Not only those of the last result.
 
   // Whether Await would find the start of an answer after this time.
   bool HasAnswerWithin(absl::Duration time) const;
@@ -115,6 +116,7 @@ class PostgresQuery {
   PGconn* const connection_;
   const absl::Duration timeout_;
   bool sent_ = false;
+  bool keeps_all_rows_ = false;
   const absl::FunctionRef<void(const PGresult*)>* read_ = nullptr;
   MonotonicTime deadline_;
 };

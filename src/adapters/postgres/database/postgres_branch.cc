@@ -39,9 +39,15 @@ constexpr char kStandbysAndMessages[] =
     "current_setting('synchronous_standby_names'), "
     "current_setting('client_min_messages')";
 
-// Fails in a read-only transaction, and leaves that intact. It assigns no xid.
+// Fails in a read-only transaction, if it follows a savepoint.
 constexpr char kCheckWritable[] =
-    "SAVEPOINT trivet; SET LOCAL transaction_read_only = off; RELEASE trivet; ";
+    "set_config('transaction_read_only', 'off', true)";
+
+// COMMIT PREPARED runs with the session's settings, which SET LOCAL hides until
+// the branch is prepared.
+constexpr char kSessionAwaitsStandbys[] =
+    "; SELECT current_setting('synchronous_commit') NOT IN ('off', 'local') "
+    "AND current_setting('client_min_messages') <> 'error'";
 
 absl::Status EndedEarly() {
   return absl::AbortedError(
@@ -54,6 +60,7 @@ absl::Status EndedEarly() {
 constexpr char kServerStart[] =
     "extract(epoch FROM pg_postmaster_start_time())::text";
 constexpr char kDivisionByZero[] = "22012";
+constexpr char kNoTransaction[] = "25P01";
 constexpr char kIdleTooLong[] = "25P03";
 
 absl::Status StatementError(const QueryReply& reply) {
@@ -116,17 +123,22 @@ class PostgresBranch final : public DatabaseBranch {
   void StartPrepare(const TxnId& id) override {
     id_ = id;
     prepare_began_ = PollLoop::Now();
-    query_.Send(absl::StrCat(
-        limit_waits_, "SELECT ", kStandbysAndMessages,
-        ", current_setting('trivet.mark', true), ", MakeDurableSql(),
-        ", 1 / (current_user = ", SqlLiteral(database_.user), ")::int, ",
-        IsOwnServerSql(), ", pg_backend_pid(), ", ReceiptColumns(database_),
-        "; PREPARE TRANSACTION ",
-        SqlLiteral(GidPrefix(database_) + id.ToString())));
+    SendChecked(
+        absl::StrCat("SELECT ", kStandbysAndMessages,
+                     ", current_setting('trivet.mark', true), ",
+                     MakeDurableSql(),
+                     ", 1 / (current_user = ", SqlLiteral(database_.user),
+                     ")::int, ", IsOwnServerSql(), ", pg_backend_pid(), ",
+                     limit_waits_, ", ", ReceiptColumns(database_)),
+        absl::StrCat(
+            "; PREPARE TRANSACTION ",
+            SqlLiteral(GidPrefix(database_) + id.ToString()),
+            settings_.own->has_standbys() ? kSessionAwaitsStandbys : ""));
   }
 
   absl::StatusOr<std::string> AwaitPrepare() override {
-    const QueryReply reply = query_.Await();
+    const QueryReply reply = AwaitChecked();
+    const bool has_asked_session = reply.rows.size() == 2;
     if (reply.sqlstate == kDivisionByZero && reply.rows.empty()) {
       return NeverPrepared(absl::AbortedError(absl::StrCat(
           "the current role is not ", Quoted(database_.user),
@@ -134,9 +146,11 @@ class PostgresBranch final : public DatabaseBranch {
           "Commit")));
     }
     if (reply.lost) return ErrorOf(reply);
-    if (!reply.sqlstate.empty()) return NeverPrepared(ErrorOf(reply));
-    // PREPARE can also answer ROLLBACK, without an error.
-    if (reply.tag != "PREPARE TRANSACTION") return NeverPrepared(EndedEarly());
+    if (reply.tag != "PREPARE TRANSACTION" && !has_asked_session) {
+      const bool has_ended =
+          reply.sqlstate.empty() || reply.sqlstate == kNoTransaction;
+      return NeverPrepared(has_ended ? EndedEarly() : ErrorOf(reply));
+    }
     absl::Status status = reply.Value(2) == mark_ ? reply.status : EndedEarly();
     if (status.ok() && reply.Value(5) != "1") status = OnOtherServer();
     if (status.ok() && MayMissCancel(reply))
@@ -147,12 +161,13 @@ class PostgresBranch final : public DatabaseBranch {
       return status;
     }
     settings_.own->NoteStandbys(reply.Value(0));
-    ignores_standbys_ = MayMissCancel(reply) ||
-                        (!reply.Value(0).empty() && !SessionAwaitsStandbys());
+    const bool awaits_standbys = has_asked_session && reply.rows[1][0] == "t";
+    ignores_standbys_ =
+        MayMissCancel(reply) || (!reply.Value(0).empty() && !awaits_standbys);
     if (reply.Value(6) != absl::StrCat(query_.backend_pid()))
       pool_patience_ =
           absl::Milliseconds(10) + 3 * (PollLoop::Now() - prepare_began_);
-    return ReceiptIn(reply, 7);
+    return ReceiptIn(reply, 8);
   }
 
   void StartFinish(Decision decision) override {
@@ -177,16 +192,18 @@ class PostgresBranch final : public DatabaseBranch {
   absl::Status CommitWithDecision(const TxnId& id,
                                   const std::string& parts) override {
     const std::string key = SqlLiteral(id.ToString());
-    QueryReply reply = query_.Run(absl::StrCat(
-        limit_waits_, kCheckWritable,
+    const std::string checks = CommitChecksSql();
+    SendChecked(
+        checks,
         DecideSql(
             absl::StrCat("CASE WHEN current_setting('trivet.mark', true) = '",
                          mark_, "' THEN ", key, " END"),
-            parts)));
-    if (reply.sqlstate == "25001" && reply.tag == "SAVEPOINT") {
+            parts));
+    QueryReply reply = AwaitChecked();
+    if (reply.sqlstate == "25001" && reply.rows.empty()) {
       // A branch without changes need not commit together with the decision.
       if (absl::Status clean = CheckNothingWritten(); !clean.ok()) return clean;
-      reply = query_.Run("COMMIT; " + BeginDurableSql(timeout_) +
+      reply = query_.Run("COMMIT; " + BeginDurableSql(timeout_) + checks +
                          DecideSql(key, parts));
     }
     // kUnavailable makes the caller settle the row, which waits for standbys.
@@ -199,7 +216,7 @@ class PostgresBranch final : public DatabaseBranch {
         !absl::StartsWith(reply.tag, "INSERT") && !reply.lost;
     // There is no transaction, or the key is NULL.
     if (insert_failed &&
-        (reply.sqlstate == "25P01" || reply.sqlstate == "23502"))
+        (reply.sqlstate == kNoTransaction || reply.sqlstate == "23502"))
       return EndedEarly();
     if (insert_failed && reply.sqlstate == "23505") {  // A duplicate key.
       return WithRetryCause(
@@ -214,7 +231,8 @@ class PostgresBranch final : public DatabaseBranch {
     const PGTransactionStatusType state =
         PQtransactionStatus(query_.connection());
     const QueryReply reply = query_.Run(absl::StrCat(
-        limit_waits_, "SELECT ", kStandbysAndMessages, ", ", MakeDurableSql(),
+        "SELECT ", kStandbysAndMessages, ", ", limit_waits_, ", ",
+        MakeDurableSql(),
         ", 1 / (current_setting('trivet.mark', true) IS NOT DISTINCT FROM '",
         mark_, "')::int; COMMIT"));
     if (reply.tag == "COMMIT" && !reply.rows.empty()) {
@@ -235,6 +253,23 @@ class PostgresBranch final : public DatabaseBranch {
   }
 
  private:
+  // Sends the query `checks` in a savepoint, and `rest` after that has ended.
+  // So no subtransaction needs an xid.
+  void SendChecked(const std::string& checks, const std::string& rest) {
+    unplanned_ = absl::StrCat(checks, "; RELEASE trivet", rest);
+    query_.Send(absl::StrCat("SAVEPOINT trivet; ",
+                             settings_.checks->Sql(query_, checks),
+                             "; RELEASE trivet", rest));
+  }
+
+  // The reply has the rows of all statements.
+  QueryReply AwaitChecked() {
+    QueryReply reply = query_.AwaitAllRows();
+    if (!settings_.checks->MustRepeat(reply)) return reply;
+    query_.Send("ROLLBACK TO trivet; " + unplanned_);
+    return query_.AwaitAllRows();
+  }
+
   absl::Status ErrorOf(const QueryReply& reply) const {
     if (!reply.lost) return StatementError(reply);
     return absl::UnavailableError(
@@ -279,12 +314,18 @@ class PostgresBranch final : public DatabaseBranch {
         RetryCause::kUnavailable);
   }
 
+  std::string CommitChecksSql() const {
+    const std::string durable = MakeDurableSql();
+    return absl::StrCat("SELECT ", kStandbysAndMessages, ", 1 / ",
+                        IsOwnServerSql(), ", ", durable, ", ", limit_waits_,
+                        ", ", kCheckWritable);
+  }
+
   std::string DecideSql(const std::string& key,
                         const std::string& parts) const {
-    return absl::StrCat("INSERT INTO ", settings_.table,
+    return absl::StrCat("; INSERT INTO ", settings_.table,
                         " (txn, parts) VALUES (", key, ", ", SqlLiteral(parts),
-                        ") RETURNING ", kStandbysAndMessages, ", 1 / ",
-                        IsOwnServerSql(), ", ", MakeDurableSql(), "; COMMIT");
+                        "); COMMIT");
   }
 
   absl::Status CheckNothingWritten() {
@@ -299,15 +340,6 @@ class PostgresBranch final : public DatabaseBranch {
           "ONLY first, or begin another database first");
     }
     return absl::OkStatus();
-  }
-
-  // COMMIT PREPARED runs with the session's settings, which SET LOCAL hides
-  // until the branch is prepared.
-  bool SessionAwaitsStandbys() {
-    const QueryReply reply = query_.Run(
-        "SELECT current_setting('synchronous_commit') NOT IN ('off', 'local') "
-        "AND current_setting('client_min_messages') <> 'error'");
-    return reply.Value(0) == "t";
   }
 
   // Whether the wait for a standby may have been cancelled without notice.
@@ -326,6 +358,7 @@ class PostgresBranch final : public DatabaseBranch {
   const std::string limit_waits_;  // So that the server gives up first.
   PostgresQuery query_;
   PostgresBranchLimits::Kept guess_;
+  std::string unplanned_;  // The latest request of SendChecked, as text.
   TxnId id_;
   Decision decision_ = Decision::kAbort;
   MonotonicTime prepare_began_;

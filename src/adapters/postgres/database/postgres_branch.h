@@ -13,6 +13,7 @@
 #include "absl/status/statusor.h"
 #include "src/adapters/postgres/database/postgres_branch_limits.h"
 #include "src/adapters/postgres/database/postgres_own_connection.h"
+#include "src/adapters/postgres/database/postgres_planned_checks.h"
 #include "trivet/adapters/databases/database.h"
 #include "trivet/config.h"
 #include "trivet/txn/transaction.h"
@@ -33,6 +34,7 @@ struct PostgresBranchSettings {
   PostgresOwnConnection* own;  // Identified.
   std::string table;           // Qualified and quoted.
   PostgresBranchLimits* limits;
+  PostgresPlannedChecks* checks;
 };
 
 // Starts a transaction, or marks the open one if `adopt` is set. `settings`

@@ -88,9 +88,9 @@ std::string PostgresBranchLimits::Correct(
 
 std::string ShortenLockWaitsSql(absl::Duration answer_timeout) {
   return absl::Substitute(
-      "SELECT WHERE CASE WHEN current_setting('lock_timeout')::interval NOT "
+      "CASE WHEN current_setting('lock_timeout')::interval NOT "
       "BETWEEN '1 ms' AND '$0 ms' THEN set_config('lock_timeout', '$0', true) "
-      "IS NULL END; ",
+      "END",
       LockWaitMillis(answer_timeout));
 }
 

@@ -45,7 +45,7 @@ class PostgresBranchLimits {
   std::map<const PGconn*, Kept> kept_ ABSL_GUARDED_BY(mu_);
 };
 
-// Like LimitLockWaitsSql, but keeps a shorter one. It is a query without rows.
+// Like LimitLockWaitsSql, but keeps a shorter one. It is an expression.
 std::string ShortenLockWaitsSql(absl::Duration answer_timeout);
 
 }  // namespace internal

@@ -27,6 +27,7 @@
 #include "src/adapters/postgres/database/postgres_finish.h"
 #include "src/adapters/postgres/database/postgres_inventory.h"
 #include "src/adapters/postgres/database/postgres_own_connection.h"
+#include "src/adapters/postgres/database/postgres_planned_checks.h"
 #include "src/adapters/postgres/database/postgres_receipt.h"
 #include "src/adapters/postgres/postgres_primary.h"
 #include "src/adapters/postgres/postgres_query.h"
@@ -213,7 +214,9 @@ class PostgresDatabaseImpl final : public PostgresDatabase {
   const std::string schema_;
   PostgresDecisionTable table_{own_.get(), schema_};
   PostgresBranchLimits limits_;
-  const PostgresBranchSettings settings_{own_.get(), table_.name(), &limits_};
+  PostgresPlannedChecks checks_;
+  const PostgresBranchSettings settings_{own_.get(), table_.name(), &limits_,
+                                         &checks_};
   absl::Mutex sessions_mu_;
   std::set<std::string> sessions_ ABSL_GUARDED_BY(sessions_mu_);
 };

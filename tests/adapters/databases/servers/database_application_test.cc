@@ -213,6 +213,32 @@ TEST_F(DatabaseApplicationTest, AnIdleBranchsErrorNamesTheLimitOfBegin) {
   }
 }
 
+TEST_F(DatabaseApplicationTest, ACommitSurvivesTheLossOfItsPreparedChecks) {
+  for (const bool is_inside : {false, true}) {
+    Service fresh = New();
+    ASSERT_EQ(fresh.Move()->ToStatus(), absl::OkStatus());
+    for (Session* const session : {&fresh.east, &fresh.west}) {
+      EXPECT_EQ(session->Run("SELECT count(*) FROM pg_prepared_statements"),
+                "1");
+      if (!is_inside) session->Run("DISCARD ALL");
+    }
+    const std::string sql = is_inside ? "DEALLOCATE ALL" : "";
+    EXPECT_EQ(fresh.Move(sql, sql)->ToStatus(), absl::OkStatus());
+    EXPECT_EQ(fresh.Move()->ToStatus(), absl::OkStatus());
+  }
+  ExpectMoved(6);
+}
+
+TEST_F(DatabaseApplicationTest, TwoObjectsShareASessionsPreparedChecks) {
+  ASSERT_EQ(service.Move()->ToStatus(), absl::OkStatus());
+  Service other = New();
+  DatabaseTransaction txn(&other.all);
+  ASSERT_EQ(txn.BeginAll({other.east_db->On(service.east.get()),
+                          other.west_db->On(service.west.get())}),
+            absl::OkStatus());
+  EXPECT_EQ(txn.CommitOrError(), absl::OkStatus());
+}
+
 TEST_F(DatabaseApplicationTest, BeginAfterSetRoleNamesTheRole) {
   Session(west).Run("GRANT postgres TO app");
   service.west.Run("SET ROLE postgres");

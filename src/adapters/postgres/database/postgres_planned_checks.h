@@ -1,0 +1,65 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// PostgresPlannedChecks: keeps the query that checks a branch prepared in each
+// of the caller's sessions, because planning it costs more than running it.
+//
+// DISCARD ALL, DEALLOCATE or a pooler can take a prepared statement away. So
+// the query follows a savepoint, from which it can be repeated as text. After
+// one such loss, all sessions get the text.
+//
+// Thread safety: thread-safe.
+
+#ifndef TRIVET_SRC_ADAPTERS_POSTGRES_DATABASE_POSTGRES_PLANNED_CHECKS_H_
+#define TRIVET_SRC_ADAPTERS_POSTGRES_DATABASE_POSTGRES_PLANNED_CHECKS_H_
+
+#include <cstddef>
+#include <set>
+#include <string>
+
+#include "absl/base/thread_annotations.h"
+#include "absl/strings/str_cat.h"
+#include "src/adapters/postgres/postgres_query.h"
+#include "src/internal/plain_mutex.h"
+#include "trivet/config.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+
+class PostgresPlannedChecks {
+ public:
+  // Returns the statements that run `select` in the session of `query`.
+  std::string Sql(const PostgresQuery& query, const std::string& select) {
+    constexpr size_t kPlansMax = 4096;
+    const size_t hash = std::hash<std::string>()(select);
+    const PlainLock lock(&mu_);
+    if (has_lost_plan_) return select;
+    if (planned_.size() >= kPlansMax) planned_.clear();
+    std::string execute = absl::StrCat("EXECUTE trivet_", hash);
+    if (!planned_.emplace(query.connection(), query.backend_pid(), hash).second)
+      return execute;
+    return absl::StrCat("PREPARE trivet_", hash, " AS ", select, "; ", execute);
+  }
+
+  // Whether the statement after the savepoint has failed because the session
+  // lacks the plan, or has it already.
+  bool MustRepeat(const QueryReply& reply) {
+    if (reply.tag != "SAVEPOINT") return false;
+    if (reply.sqlstate != "26000") return reply.sqlstate == "42P05";
+    const PlainLock lock(&mu_);
+    has_lost_plan_ = true;
+    return true;
+  }
+
+ private:
+  PlainMutex mu_;
+  // The connection, its server process, and the hash of the query.
+  std::set<std::tuple<const void*, int, size_t>> planned_ ABSL_GUARDED_BY(mu_);
+  bool has_lost_plan_ ABSL_GUARDED_BY(mu_) = false;
+};
+
+}  // namespace internal
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_ADAPTERS_POSTGRES_DATABASE_POSTGRES_PLANNED_CHECKS_H_
