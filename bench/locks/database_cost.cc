@@ -86,7 +86,7 @@ void Compare() {
       "account SELECT generate_series(0, 15), 0;"
       "CREATE TABLE decision (txn text PRIMARY KEY);"
       "CREATE TABLE trivet_decision (txn text PRIMARY KEY, parts text, "
-      "finished timestamptz)");
+      "finished timestamptz); CREATE INDEX ON trivet_decision (finished)");
   const auto east_db = PostgresDatabase::Open({UrlOf(east)}).value();
   const auto west_db = PostgresDatabase::Open({UrlOf(west)}).value();
   Databases all({east_db.get(), west_db.get()});

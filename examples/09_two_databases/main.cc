@@ -62,6 +62,7 @@ absl::Status AwaitOutcome(trivet::Databases& all, const trivet::TxnId& id,
                           const Request& request, absl::Status unknown) {
   while (Pause(request)) {
     const auto decision = all.OutcomeOf(id);
+    if (absl::IsUnauthenticated(decision.status())) continue;  // A rotation.
     if (!decision.ok()) break;
     if (*decision == trivet::Decision::kCommit) return absl::OkStatus();
     if (*decision == trivet::Decision::kAbort)
@@ -73,7 +74,8 @@ absl::Status AwaitOutcome(trivet::Databases& all, const trivet::TxnId& id,
 absl::Status TryOnce(trivet::Databases& all, trivet::PostgresDatabase& east_db,
                      trivet::PostgresDatabase& west_db,
                      const Request& request) {
-  // A service takes these from a pool, which drops those with a bad PQstatus.
+  // A service takes these from a pool. Unless the try commits or is refused, it
+  // must close them, because they may lead to a former primary.
   const Connection from(PQconnectdb(request.from), PQfinish);
   const Connection to(PQconnectdb(request.to), PQfinish);
   PGconn* const east = from.get();

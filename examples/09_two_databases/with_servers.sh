@@ -39,6 +39,7 @@ for name in east west; do
 done
 sql east 'CREATE TABLE trivet_decision (
             txn text PRIMARY KEY, parts text, finished timestamptz)'
+sql east 'CREATE INDEX ON trivet_decision (finished)'
 
 result=0
 "$@" "$(url east)" "$(url west)" || result=$?

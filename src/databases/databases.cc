@@ -230,7 +230,8 @@ absl::Status Databases::Impl::Recover(const internal::Outages& outages) {
   if (!is_cut_short) {
     log_.Update(
         MonotonicTime() + absl::FromChrono(findings.time.time_since_epoch()),
-        internal::ProblemsOf(findings.status, databases_.all()));
+        internal::ProblemsOf(findings.status, databases_.all(),
+                             survey.unreachable()));
   }
   const internal::MutexLock lock(&mu_);
   findings_ = std::move(findings);

@@ -10,6 +10,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "src/databases/decision_format.h"
+#include "src/databases/survey.h"
 #include "src/internal/problem_log.h"
 #include "src/internal/runbooks.h"
 #include "trivet/adapters/databases/database.h"
@@ -39,9 +40,22 @@ std::string CauseOf(const UnfinishedPart& branch,
 }  // namespace
 
 std::vector<Problem> ProblemsOf(const DatabasesStatus& status,
-                                const std::vector<Database*>& databases) {
+                                const std::vector<Database*>& databases,
+                                const Outages& outages) {
   std::vector<Problem> problems;
-  if (!status.health.ok()) {
+  bool is_explained = status.health.ok();
+  for (const auto& [database, error] : outages) {
+    is_explained |= error == status.health;
+    // The key is the position, since the name changes at the first connection.
+    const auto position =
+        std::find(databases.begin(), databases.end(), database);
+    problems.push_back({"unhealthy",
+                        "recovery cannot finish its work: " + LogText(error),
+                        absl::StrCat(position - databases.begin()),
+                        {},
+                        error.code()});
+  }
+  if (!is_explained) {
     const auto source =
         std::find_if(status.unfinished.begin(), status.unfinished.end(),
                      [&](const UnfinishedPart& branch) {

@@ -9,6 +9,7 @@
 
 #include <vector>
 
+#include "src/databases/survey.h"
 #include "src/internal/problem_log.h"
 #include "trivet/adapters/databases/database.h"
 #include "trivet/adapters/databases/databases.h"
@@ -19,7 +20,8 @@ TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 std::vector<Problem> ProblemsOf(const DatabasesStatus& status,
-                                const std::vector<Database*>& databases);
+                                const std::vector<Database*>& databases,
+                                const Outages& outages);
 
 }  // namespace internal
 TRIVET_NAMESPACE_END

@@ -82,6 +82,7 @@ class Survey {
   const std::vector<Database*>& tables() const { return tables_; }
   // The time until the next prepared branch is old enough to be recovered.
   absl::Duration next_due() const { return next_due_; }
+  const Outages& unreachable() const { return unreachable_; }
 
   // Returns OK if the survey has reached the database with `id`, and otherwise
   // an error that says why not. Pass that database as `database`, or null if

@@ -70,8 +70,9 @@ class TRIVET_EXPORT CoordinatorClient {
   // counts as 24 h.
   //
   // `key` identifies a request, so that the request takes effect at most once.
-  // A reported refusal (Outcome::is_refusal) is final: no earlier call with the
-  // same key can commit afterwards, even if the network has delayed that call.
+  // A reported refusal (Outcome::is_refusal) is final: no earlier call of this
+  // client with the same key can commit afterwards, even if the network has
+  // delayed that call.
   //
   // Besides the errors of ElectedCoordinator, the methods can return:
   //   kPermissionDenied  ElectedOptions::callers does not list this caller.

@@ -57,7 +57,8 @@ inline constexpr MysqlTable kIdentityTable = {"trivet_identity", "name", 8,
 // An abort has no parts. Each Settle counts, so that it is a write.
 inline constexpr MysqlTable kDecisionTable = {
     "trivet_decision", "txn", 512,
-    "parts MEDIUMBLOB, finished BIGINT, settled BIGINT NOT NULL DEFAULT 0"};
+    "parts MEDIUMBLOB, finished BIGINT, settled BIGINT NOT NULL DEFAULT 0, KEY "
+    "(finished)"};
 
 // One row inside each branch. See mysql_prepared.h.
 inline constexpr MysqlTable kBranchTable = {

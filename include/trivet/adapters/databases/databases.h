@@ -129,6 +129,7 @@ class TRIVET_EXPORT Databases {
   // The row with that transaction's decision may already be deleted, and a
   // commit may be reported as an abort. Errors:
   //   kInvalidArgument     The commit point is not one of these databases.
+  //   kUnauthenticated     The password is rejected. Ask again later.
   //   kNotFound            Commit has already reported the decision.
   //   kFailedPrecondition  The outcome cannot be determined. The decision is in
   //                        another schema or in another copy of the SQLite
@@ -227,7 +228,7 @@ class TRIVET_EXPORT DatabaseTransaction {
   absl::StatusOr<Outcome> Commit();
 
   // Returns the transaction's id. Pass it to Databases::OutcomeOf after a
-  // commit with an unknown outcome.
+  // commit with an unknown outcome. It is empty before Commit.
   //
   // A transaction on one database needs no decision table. If the table is
   // missing, the transaction ends with a plain commit and leaves no record.

@@ -17,8 +17,8 @@
 //
 // trivet closes your connection if the server does not answer one of trivet's
 // statements within MysqlOptions.answer_timeout. It also closes your connection
-// if it must leave the connection's prepared branch to recovery. After an
-// error, call mysql_ping before you reuse the connection.
+// if it must leave the connection's prepared branch to recovery. Do not reuse
+// the connections of a transaction that you retry.
 //
 // Thread safety: thread-safe.
 

@@ -16,12 +16,13 @@
 //
 //   CREATE TABLE trivet_decision (
 //     txn text PRIMARY KEY, parts text, finished timestamptz);
+//   CREATE INDEX ON trivet_decision (finished);
 //
 // If the server does not answer one of trivet's statements within
-// PostgresOptions.answer_timeout, trivet shuts that connection down. Check
-// PQstatus before you reuse the connection. Deferred constraints are checked
-// during the commit, within the same time-out. If those checks are slow, run
-// SET CONSTRAINTS ALL IMMEDIATE before Commit.
+// PostgresOptions.answer_timeout, trivet shuts that connection down. Do not
+// reuse the connections of a transaction that you retry. Deferred constraints
+// are checked during the commit, within the same time-out. If those checks are
+// slow, run SET CONSTRAINTS ALL IMMEDIATE before Commit.
 //
 // Thread safety: thread-safe.
 

@@ -118,7 +118,10 @@ absl::Status PostgresDecisionTable::Unfit(const std::string& why) const {
       own_.identity().name, ": cannot store decisions in ", name_, ": ", why,
       "; a commit point needs SELECT, INSERT, UPDATE and DELETE on this table: "
       "CREATE TABLE ",
-      name_, " (txn text PRIMARY KEY, parts text, finished timestamptz)"));
+      name_,
+      " (txn text PRIMARY KEY, parts text, finished timestamptz); CREATE INDEX "
+      "ON ",
+      name_, " (finished)"));
 }
 
 absl::StatusOr<Database::DecisionRow> PostgresDecisionTable::Settle(

@@ -45,6 +45,8 @@ namespace {
 constexpr char kDecisionTables[] = R"sql(
 CREATE TABLE IF NOT EXISTS trivet_decision (
   txn TEXT PRIMARY KEY, parts TEXT, finished INTEGER) WITHOUT ROWID;
+CREATE INDEX IF NOT EXISTS trivet_decision_finished
+  ON trivet_decision (finished);
 CREATE TABLE IF NOT EXISTS trivet_identity (
   id TEXT NOT NULL, settled INTEGER NOT NULL);
 INSERT INTO trivet_identity SELECT lower(hex(randomblob(16))), 0

@@ -22,6 +22,7 @@
 #include "tests/servers/postgres_server.h"
 #include "tests/servers/tcp_proxy.h"
 #include "tests/support/real_time.h"
+#include "tests/support/recorded_log.h"
 #include "trivet/adapters/databases/databases.h"
 #include "trivet/adapters/postgres/postgres_database.h"
 #include "trivet/txn/transaction.h"
@@ -222,6 +223,20 @@ TEST_F(DatabaseRecoveryTest, ABranchNeedsNoRightsOnAnotherServicesTable) {
     EXPECT_EQ(New().all.Recover(), absl::OkStatus()) << change;
   }
   ExpectMoved(3);
+}
+
+TEST_F(DatabaseRecoveryTest, TheLogNamesEachDatabaseThatGoesDown) {
+  RecordedLog events;
+  DatabasesOptions options = {absl::InfiniteDuration(), {}};
+  options.event_log = &events;
+  Service logged(east.port(), west.port(), kPatience, options);
+  for (PostgresServer* const server : {&east, &west}) {
+    server->Kill();
+    EXPECT_FALSE(logged.all.Recover().ok());
+    EXPECT_THAT(events.Text(),
+                ::testing::HasSubstr(std::to_string(server->port())));
+    server->Start();
+  }
 }
 
 TEST_F(DatabaseRecoveryTest, HealthIsNotOkBeforeADatabaseHasAnswered) {
