@@ -73,6 +73,7 @@ class LeaseGroup {
     std::shared_ptr<const LeaseKey> key = nullptr;
     absl::Duration ttl = {};
     int count = 0;  // For kFindHeld, whose prefix is the key's lock.
+    std::optional<AcquireIntent> intent = {};  // For kAcquire.
   };
   // LeaseMachine's methods, and those that only a group needs.
   enum class Method {

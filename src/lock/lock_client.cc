@@ -289,10 +289,11 @@ void LockClient::Impl::Send(const LeaseTable::Request& request) {
           Reply<LeaseGroup::ClockRead>(self, std::move(session), request));
     case LeaseGroup::Method::kAcquire: {
       Reply<LeaseMachine::Acquired> reply(self, std::move(session), request);
-      if (target.key != nullptr)
+      if (target.key != nullptr && !target.intent.has_value())
         return backend_->Acquire(key, ttl, deadline, std::move(reply));
-      return backend_->AcquireWithIntent(key, ttl, request.intent, deadline,
-                                         std::move(reply));
+      return backend_->AcquireWithIntent(key, ttl,
+                                         target.intent.value_or(request.intent),
+                                         deadline, std::move(reply));
     }
     case LeaseGroup::Method::kRenew:
       return backend_->Renew(

@@ -312,6 +312,10 @@ TEST_F(LockQueuesTest, TheBackendLearnsTheIntent) {
     AcquireIntent last;
   } store(&executor_);
   const auto own = LockClient::Create(&executor_, &store, "me", {}).value();
+  own->LockAsync("report#shared", absl::Seconds(5),
+                 [](const absl::StatusOr<Lease>&) {});
+  Wait(10);
+  EXPECT_GT(store.last.waited, absl::Seconds(2));
   Ask(*own, 0);
   EXPECT_TRUE(store.last.is_try);
   Ask(*own);

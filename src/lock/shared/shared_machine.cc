@@ -67,6 +67,13 @@ void SharedMachine::Step(MonotonicTime now, PartId part, Event&& event,
   }
   if (IsPending()) Advance();
   EndStep();
+  if (is_store_fair_ || !HasTimeLeft()) return;
+  // With this, a store without a queue can reserve the door for a long waiter.
+  for (Request& request : effects->requests) {
+    if (request.target.part == door_)
+      request.target.intent =
+          AcquireIntent{/*is_try=*/false, now - at_door_since_};
+  }
 }
 
 absl::Status SharedMachine::wait_status() const {
@@ -137,6 +144,7 @@ void SharedMachine::DoorWatch::OnLook(MonotonicTime now, FencingToken seen) {
 
 void SharedMachine::Knock(Stage stage) {
   stage_ = stage;
+  at_door_since_ = now();
   read_ = kWhole;
   read_at_ = MonotonicTime::InfiniteFuture();
   held_.reset();

@@ -141,6 +141,7 @@ class SharedMachine : public LeaseGroup {
   uint32_t reads_ = 0;
   uint64_t progress_seen_ = 0;
 
+  MonotonicTime at_door_since_;
   DoorWatch watch_;
 };
 
