@@ -131,7 +131,9 @@ absl::Status StatusOf(const PGresult* error) {
       PQresultErrorField(error, PG_DIAG_MESSAGE_PRIMARY);
   return PostgresError(
       SqlStateOf(error),
-      message == nullptr ? "unexpected reply from PostgreSQL" : message);
+      message == nullptr
+          ? "PostgreSQL has closed the connection, or sent an unexpected reply"
+          : message);
 }
 
 // libpq gives the SQLSTATE of a failed connection only in its localized text:
