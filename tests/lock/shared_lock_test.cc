@@ -402,7 +402,9 @@ TEST_F(SharedLockTest, NewcomersDoNotKeepPassingAWaiterWhoseTimeIsUp) {
       const LeaseKey other = {internal::LineName(kLock, 4),
                               absl::StrCat(++newcomers), "other"};
       memory_.Acquire(other, absl::Seconds(15), {}, [](const auto&) {});
-      if (waiter == nullptr) waiter = Share(4, absl::Seconds(5), client.get());
+      // Its last attempt must not fall into a gap.
+      if (waiter == nullptr)
+        waiter = Share(4, absl::Milliseconds(5500), client.get());
       executor_.AdvanceBy(absl::Milliseconds(900));
       // The store behind has a queue, from which this takes the waiter.
       for (const auto& call : std::exchange(flaky_.calls, {}))
