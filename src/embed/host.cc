@@ -236,9 +236,7 @@ void Host::Impl::Watch() {
   executor_->PostAt(executor_->Now() + internal::kProblemPoll, [this] {
     Watch();
     if (locks_.lists() != nullptr) locks_.lists()->AskAgain();
-    const absl::Status progress =
-        journal().CheckProgress(internal::kProblemPoll);
-    if (!progress.ok()) local_->EndOverdue(progress);
+    local_->EndOverdue(journal().CheckProgress(internal::kProblemPoll));
     problems_->Update(executor_->Now(), internal::RoleAccess::Of(*coordinator_),
                       internal::RoleAccess::Of(*participant_));
   });
@@ -246,7 +244,11 @@ void Host::Impl::Watch() {
 
 HostProblems::Observation Host::Impl::Observe() const {
   HostProblems::Observation seen = {
-      journal().Health(), journal().CheckProgress(), {}};
+      journal().Health(),
+      local_->has_ended_overdue()
+          ? journal().CheckProgress(internal::kProblemPoll)
+          : journal().CheckProgress(),
+      {}};
   seen.store.Update(journal().HealthOfReads());
   if (locks_.lists() != nullptr) seen.lock_lists = locks_.lists()->Check();
   return seen;

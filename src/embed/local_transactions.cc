@@ -91,6 +91,10 @@ void LocalTransactions::Start(LocalWork work, absl::Duration timeout,
 }
 
 void LocalTransactions::EndOverdue(const absl::Status& cause) {
+  if (cause.ok()) {
+    has_ended_overdue_ = false;
+    return;
+  }
   const MonotonicTime now = internal::SystemNow();
   std::vector<Call> overdue;
   {
@@ -103,6 +107,7 @@ void LocalTransactions::EndOverdue(const absl::Status& cause) {
       calls_.erase(it);
     }
   }
+  if (!overdue.empty()) has_ended_overdue_ = true;
   for (Call& call : overdue) Answer(std::move(call), cause);
 }
 

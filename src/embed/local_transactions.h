@@ -8,6 +8,7 @@
 #ifndef TRIVET_SRC_EMBED_LOCAL_TRANSACTIONS_H_
 #define TRIVET_SRC_EMBED_LOCAL_TRANSACTIONS_H_
 
+#include <atomic>
 #include <cstdint>
 #include <map>
 #include <memory>
@@ -40,7 +41,9 @@ class LocalTransactions : private CoreUser {
   // Answers the calls whose timeout has passed, with `cause`. It is for a store
   // that hangs. A call whose work is running stays, because that work may refer
   // to the caller's variables.
+  // An OK `cause` means that the store works again.
   void EndOverdue(const absl::Status& cause);
+  bool has_ended_overdue() const { return has_ended_overdue_; }  // Since then.
 
   using CoreUser::Close;
   const std::shared_ptr<Core>& core() const { return core_; }
@@ -59,6 +62,7 @@ class LocalTransactions : private CoreUser {
   static void Answer(Call call, absl::StatusOr<std::string> result);
   void Finish(uint64_t id, absl::StatusOr<std::string> result);
 
+  std::atomic<bool> has_ended_overdue_{false};
   internal::PlainMutex mu_;
   uint64_t last_id_ ABSL_GUARDED_BY(mu_) = 0;
   std::map<uint64_t, Call> calls_ ABSL_GUARDED_BY(mu_);  // Unanswered.
