@@ -156,6 +156,23 @@ TEST_F(RequestMachineTest, ARequestProbesAParticipantThatKeepsFailingIt) {
   EXPECT_EQ(out.tries.back().probe, "west") << "a new request probes it too";
 }
 
+TEST_F(RequestMachineTest, TriesAtAHeldRowGetRarerUntilTheRequestIsLate) {
+  Submit(absl::Seconds(30));
+  const auto tries_in_15_seconds = [&] {
+    int tries = 0;
+    for (int step = 0; step < 150; ++step) {
+      for (const Machine::Try& attempt : std::exchange(out.tries, {})) {
+        Answer(attempt, Aborted(Vote::kHeldRow));
+        ++tries;
+      }
+      Pass(absl::Milliseconds(100));
+    }
+    return tries;
+  };
+  EXPECT_LT(tries_in_15_seconds(), 20);
+  EXPECT_GT(tries_in_15_seconds(), 60);
+}
+
 TEST_F(RequestMachineTest, SlowRequestsDoNotKeepANewOneWaiting) {
   for (int i = 0; i < 3; ++i) Submit(absl::Hours(1));
   Pass(absl::Seconds(5));

@@ -29,6 +29,8 @@ namespace {
 constexpr absl::Duration kFirstProbe = absl::Milliseconds(250);
 constexpr absl::Duration kPauseAfterProbe = absl::Milliseconds(25);
 constexpr absl::Duration kLastWaitInQueue = absl::Milliseconds(10);
+constexpr absl::Duration kPauseOfLateRequest = absl::Milliseconds(200);
+constexpr uint32_t kRoundsBeforeHurry = 4;
 constexpr uint32_t kDoubtedRefusalsMax = 4;
 constexpr uint32_t kRoundsBeforeProbe = 2;  // A conflict rarely lasts longer.
 
@@ -51,10 +53,14 @@ Admission::Ending EndingOf(const absl::StatusOr<Outcome>& outcome,
 
 // Neither a held row nor a failing commit will change soon.
 absl::Duration PauseAfter(const absl::StatusOr<Outcome>& outcome,
-                          uint32_t round, uint64_t random) {
+                          uint32_t round, bool is_late, uint64_t random) {
   int first_ms = 2;
   if (outcome.ok() && outcome->obstacle == Vote::kFailingCommit) first_ms = 100;
-  if (outcome.ok() && outcome->obstacle == Vote::kHeldRow) first_ms = 500;
+  if (outcome.ok() && outcome->obstacle == Vote::kHeldRow) {
+    // Newer requests for the row pause briefly, and would pass a late one.
+    if (is_late && round >= kRoundsBeforeHurry) return kPauseOfLateRequest;
+    first_ms = 500;
+  }
   return BackoffDelay(absl::Milliseconds(first_ms), absl::Seconds(2), round,
                       random);
 }
@@ -304,7 +310,8 @@ void RequestMachine::EndTry(Request* request, absl::StatusOr<Outcome> outcome) {
              (request->cause.empty() && request->cause_of_time_out.empty())) {
     request->cause = cause;  // A try that was cut short says less.
   }
-  Pause(request, PauseAfter(outcome, request->round, random_.Next()));
+  Pause(request, PauseAfter(outcome, request->round, now_ >= request->half_time,
+                            random_.Next()));
 }
 
 // RQ-3. A participant that has answered other tries meanwhile is only busy.
