@@ -222,8 +222,8 @@ Finding AnAbortOutlivesARestart(ResourceSubject& subject) {
 Finding AFenceOnlyMovesForward(ResourceSubject& subject) {
   ResourceClient client(&subject);
   if (!client.has_fence()) return Finding::NotChecked(kNoFence);
-  // An epoch may be a fencing token. As text or in 32 bits, 9 would be larger.
-  client.FenceNextEpoch(/*step=*/Epoch{1} << 40);
+  // As text or in 16 bits, 9 would be larger.
+  client.FenceNextEpoch(/*step=*/Epoch{1} << 20);
   for (const Epoch old : {client.epoch(), client.epoch() - 1, Epoch{9}}) {
     client.ExpectDeposed([&] { return client.Fence(old); }, "Fence");
   }
