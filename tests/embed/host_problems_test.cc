@@ -16,6 +16,7 @@
 #include "tests/embed/test_store.h"
 #include "tests/support/real_time.h"
 #include "trivet/embed/host.h"
+#include "trivet/embed/rows.h"
 
 namespace trivet {
 namespace embed {

@@ -4,7 +4,6 @@
 
 #include <atomic>
 #include <cstddef>
-#include <cstdint>
 #include <optional>
 #include <random>
 #include <stdexcept>
@@ -26,7 +25,6 @@
 #include "tests/embed/test_store.h"
 #include "tests/support/real_time.h"
 #include "trivet/embed/rows.h"
-#include "trivet/lock/lock_client.h"
 #include "trivet/txn/transaction.h"
 #include "trivet/txn/txn_observer.h"
 

@@ -133,7 +133,8 @@ class QuorumLockBackend::Impl
   // Returns a callback that runs `step` unless the backend has been destroyed.
   template <typename Step>
   auto WhileOpen(Step step) {
-    return [weak = weak_from_this(), step](const auto&... arguments) {
+    return [weak = weak_from_this(),
+            step = std::move(step)](const auto&... arguments) {
       const auto self = weak.lock();
       if (self == nullptr || self->IsForked()) return;
       if (const internal::CallGate::Scope open{&self->gate_})

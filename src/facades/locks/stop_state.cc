@@ -6,7 +6,6 @@
 
 #include "src/facades/locks/stop_state.h"
 
-#include <algorithm>
 #include <functional>
 #include <memory>
 #include <utility>
