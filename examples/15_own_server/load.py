@@ -50,8 +50,10 @@ class Cluster:
         while True:
             await self.call("status", node)
             self.running[node].terminate()
-            if self.running[node].wait(60) == 0:
+            status = self.running[node].wait(60)
+            if status == 0:
                 break
+            require(status == 2, f"{node} failed to stop")
             self.start(node)
         del self.running[node]
 

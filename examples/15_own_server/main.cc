@@ -288,5 +288,7 @@ int main(int argc, char** argv) {
       SIGTERM);
   if (given.stays) server.RunJobEverySecond();
   uv_run(uv_default_loop(), UV_RUN_DEFAULT);
-  return server.stopped().ok() ? 0 : Fail(server.stopped().ToString());
+  if (server.stopped().ok()) return 0;
+  std::cerr << server.stopped() << "\n";
+  return absl::IsDeadlineExceeded(server.stopped()) ? 2 : 1;
 }
