@@ -91,8 +91,9 @@ TEST_F(OwnHostTest, RequestsWaitForABusyRowOrKeyWithoutAnAlarm) {
   world.executor.RunUntilIdle();
   const Answer same_key = Request("a", {{"east", "1"}});
   const Answer same_row = Request("b", {{"east", "2"}});
+  for (const char* key : {"c", "d", "e", "f"}) Request(key, {{"east", "2"}});
   world.executor.AdvanceBy(absl::Seconds(20));
-  EXPECT_GT(world.bank->Counters().aborts, 20U);
+  EXPECT_GT(world.bank->Counters().aborts, 100U);
   EXPECT_EQ(east->Status().obstacle, absl::OkStatus());
   EXPECT_THAT(east->Status().warnings, IsEmpty());
   world.executor.AdvanceBy(absl::Seconds(20));
