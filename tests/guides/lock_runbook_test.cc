@@ -87,9 +87,15 @@ TEST_F(LockRunbookTest, ResetsAFenceAfterTheStoreIsLost) {
   book.ExpectNamedBy(admit("report", 1, /*generation=*/7).ToString());
   book.Run("lock run");
   EXPECT_EQ(data.Run(SqlAfter(book.page(), "Compare")), "0.31");
-  EXPECT_EQ(data.Run(SqlAfter(book.page(), "Reset each fence")), "");
+  const std::string reset = SqlAfter(book.page(), "Reset each fence");
+  const std::string compare = SqlAfter(book.page(), "Compare");
+  EXPECT_EQ(data.Run(reset.substr(0, reset.find(';')) +
+                     compare.substr(compare.find(" WHERE"))),
+            "");
   EXPECT_EQ(admit("report", 2), absl::OkStatus());
   EXPECT_EQ(data.Run(SqlAfter(book.page(), "Compare")), "0.2");
+  EXPECT_FALSE(admit("other", 2).ok());
+  EXPECT_EQ(data.Run(reset), "");
   EXPECT_EQ(admit("other", 2), absl::OkStatus());
 }
 
