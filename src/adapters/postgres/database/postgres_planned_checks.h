@@ -12,6 +12,8 @@
 #ifndef TRIVET_SRC_ADAPTERS_POSTGRES_DATABASE_POSTGRES_PLANNED_CHECKS_H_
 #define TRIVET_SRC_ADAPTERS_POSTGRES_DATABASE_POSTGRES_PLANNED_CHECKS_H_
 
+#include <libpq-fe.h>
+
 #include <cstddef>
 #include <set>
 #include <string>
@@ -31,6 +33,9 @@ class PostgresPlannedChecks {
   // Returns the statements that run `select` in the session of `query`.
   std::string Sql(const PostgresQuery& query, const std::string& select) {
     constexpr size_t kPlansMax = 4096;
+    // The savepoint will fail, so PREPARE would not run.
+    if (PQtransactionStatus(query.connection()) != PQTRANS_INTRANS)
+      return select;
     const size_t hash = std::hash<std::string>()(select);
     const PlainLock lock(&mu_);
     if (has_lost_plan_) return select;

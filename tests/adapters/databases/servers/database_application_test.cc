@@ -229,6 +229,13 @@ TEST_F(DatabaseApplicationTest, ACommitSurvivesTheLossOfItsPreparedChecks) {
   ExpectMoved(6);
 }
 
+TEST_F(DatabaseApplicationTest, AFailedFirstCommitCostsNoPreparedChecks) {
+  EXPECT_FALSE(service.Move("", "SELECT 1 / 0")->ToStatus().ok());
+  EXPECT_EQ(service.Move()->ToStatus(), absl::OkStatus());
+  EXPECT_EQ(service.west.Run("SELECT count(*) FROM pg_prepared_statements"),
+            "1");
+}
+
 TEST_F(DatabaseApplicationTest, TwoObjectsShareASessionsPreparedChecks) {
   ASSERT_EQ(service.Move()->ToStatus(), absl::OkStatus());
   Service other = New();
