@@ -39,6 +39,7 @@ TEST(HostProblemsTest, ATimeoutEndsALocalTransactionWhileTheStoreHangs) {
                 return AddToRows(rows, "x 1");
               }),
               StartsWith("UNKNOWN"));
+  EXPECT_THAT(nodes["a"].Health().ToString(), HasSubstr("has not returned"));
   EXPECT_THAT(transact(Locally("x 10")), StartsWith("UNAVAILABLE"));
   nodes.store("a").Set(TestStore::kNone);
   EXPECT_EQ(nodes.Read("a", "x"), "1");

@@ -207,9 +207,9 @@ class TRIVET_EXPORT Host {
   // Returns OK if the node can serve requests, or:
   //   kUnavailable  The store's writes are failing, a failed read of the store
   //                 has failed again a second later, or StopAsync was called.
-  //                 Also if a call of the store has taken more than 5 s, or if
-  //                 another node has other lock_nodes. Different lists stop
-  //                 only the locks.
+  //                 Also if a call of the store has taken 5 s or has made a
+  //                 TransactAsync time out, or if another node has other
+  //                 lock_nodes. Different lists stop only the locks.
   //   kDataLoss     The store of this node or another node was lost, or was
   //                 restored from a backup; see StoppedHost.
   absl::Status Health() const;
