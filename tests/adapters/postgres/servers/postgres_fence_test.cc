@@ -73,6 +73,22 @@ TEST_F(PostgresFenceTest, TheTimeoutFreesTheRowOfAPausedHolder) {
   EXPECT_TRUE(Write(&db_, {0, 2}).ok());
 }
 
+TEST_F(PostgresFenceTest, AReaderInASnapshotBlocksNoWriterAndSeesNoLaterWrite) {
+  Session reader(server_);
+  const auto begin_reading = [&] {
+    EXPECT_EQ(reader.Run("BEGIN ISOLATION LEVEL REPEATABLE READ"), "");
+    const FencingToken stored = {
+        0, std::stoull(reader.Run("SELECT token FROM trivet_fence"))};
+    return CheckFence(stored, {0, 2});
+  };
+  ASSERT_TRUE(Write(&db_, {0, 1}).ok());
+  EXPECT_TRUE(begin_reading().ok());
+  ASSERT_TRUE(Write(&db_, {0, 3}).ok());
+  EXPECT_EQ(reader.Run("SELECT count(*) FROM report"), "1");
+  EXPECT_EQ(reader.Run("COMMIT"), "");
+  EXPECT_TRUE(absl::IsFailedPrecondition(begin_reading()));
+}
+
 TEST_F(PostgresFenceTest, AnotherGenerationIsForAPersonToDecide) {
   EXPECT_TRUE(Write(&db_, {7, 33}).ok());
   EXPECT_TRUE(absl::IsAborted(Write(&db_, {8, 34})));
