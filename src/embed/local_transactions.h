@@ -41,9 +41,10 @@ class LocalTransactions : private CoreUser {
   // Answers the calls whose timeout has passed, with `cause`. It is for a store
   // that hangs. A call whose work is running stays, because that work may refer
   // to the caller's variables.
-  // An OK `cause` means that the store works again.
   void EndOverdue(const absl::Status& cause);
-  bool has_ended_overdue() const { return has_ended_overdue_; }  // Since then.
+
+  // Whether EndOverdue has answered a call since its `cause` was last OK.
+  bool has_ended_overdue() const { return has_ended_overdue_; }
 
   using CoreUser::Close;
   const std::shared_ptr<Core>& core() const { return core_; }

@@ -20,8 +20,7 @@
 //
 // The suite cannot check:
 //   * That the clock advances while the machine is suspended, and that
-//   ClockName
-//     changes with each boot.
+//     ClockName changes with each boot.
 //   * How late a task or a timer runs, within Pace::patience().
 //   * That a thread can block when MayBlock is true, and KeepRunning.
 //   * Every data race or lost wake-up. Also run it under ThreadSanitizer.

@@ -35,7 +35,7 @@
 //     refusal, and that the backend has no timers or retries of its own.
 //   * That a lease outlives a restart, a power cut or a failover of the store.
 //   * That Renew and Release compare the lease id in the same step as they
-//   write.
+//     write.
 //   * Whose clock ends a lease, and what a jump of that clock does.
 //   * Calls from several threads at once, AcquireWithIntent, Progress,
 //     SafetyWarnings, and the limit of ListHeld.

@@ -30,7 +30,7 @@
 //   * That delivery resumes after a lost connection or a restart of the peer,
 //     and that it follows a role to a standby.
 //   * That queues have a limit, CheckRoute for a peer that is down, and
-//   Diagnose.
+//     Diagnose.
 //   * The names of your own roles.
 //   * Every data race in Send. Also run it under ThreadSanitizer.
 

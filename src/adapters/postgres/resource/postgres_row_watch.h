@@ -8,7 +8,9 @@
 //   an older, prepared branch       gives its connection up once others need it
 //   a younger, prepared branch      yields, since that one may wait for this
 //                                   transaction at another participant
-//   another program                 does the same, and is reported as a warning
+//   another program                 gives its connection up once others need
+//   it,
+//                                   and the wait becomes a warning
 //
 // It has a thread, and connects when a branch first takes longer than 15 ms. If
 // its queries fail, branches wait for lock_timeout.
