@@ -56,7 +56,9 @@ void AddSafetyWarnings(std::vector<std::string> warnings,
                        std::vector<Problem>* problems) {
   std::map<std::string, int> alike;
   for (std::string& warning : warnings) {
-    const std::string fixed = FixedPartOf(warning);
+    // The advice at its end may change while the problem lasts.
+    const std::string fixed =
+        FixedPartOf(warning.substr(0, warning.rfind("; ")));
     problems->push_back({kSafetyWarning, std::move(warning),
                          absl::StrCat(fixed, ++alike[fixed])});
   }

@@ -103,6 +103,15 @@ TEST_F(ProblemLogTest, CountsTheEventsOfABurst) {
   EXPECT_LE(events.Names().size(), 10U);
 }
 
+TEST_F(ProblemLogTest, OtherAdviceMakesNoNewWarning) {
+  for (const char* text : {"it lags; wait for it", "it lags; start it again"}) {
+    std::vector<internal::Problem> problems;
+    internal::AddSafetyWarnings({text}, &problems);
+    Last(60, problems);
+  }
+  EXPECT_THAT(events.Names(), ElementsAre("part.safety_warning"));
+}
+
 TEST_F(ProblemLogTest, AMessageIsOneLineOfLimitedLength) {
   log.Write(LogEvent::Level::kError, "text",
             "a\r\n\x1b\xc2\x85\xe2\x80\xa8 \xc3\xa9");

@@ -198,9 +198,11 @@ std::string RedisReplicas::Warning() const {
     if (view_.replicas.count(address) == 0) ++unlisted;
   }
   std::vector<std::string> unseen;
+  bool is_down = false;
   for (const auto& [address, listed] : view_.replicas) {
     if (!listed.is_promotable || IsAwaited(address)) continue;
     if (replicas_.count(address) == 0) unseen.push_back(address);
+    is_down |= !listed.is_up;
   }
   // The master may know the same replicas under other addresses.
   if (unseen.size() + view_.hidden > unlisted) {
@@ -212,8 +214,10 @@ std::string RedisReplicas::Warning() const {
       "grants do not reach the replica ",
       absl::CHexEscape(absl::StrJoin(skipped, " or the replica ")),
       ", so a fail-over to it can give a lock two holders; ",
-      "start no fail-over until it runs and has caught up, or run SENTINEL "
-      "RESET if it was removed for good");
+      is_down
+          ? "start it again, or run SENTINEL RESET if it was removed for good"
+          : "start no fail-over until it has caught up, which a former master "
+            "does by itself if it is running");
 }
 
 bool RedisReplicas::IsPromotable(const std::string& address) const {

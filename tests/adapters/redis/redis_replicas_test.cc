@@ -65,7 +65,7 @@ TEST_F(RedisReplicasTest, AStoppedReplicaIsSkippedUntilItConnects) {
   StartHealthy();
   EXPECT_EQ(SkippedAt(Standing::kConfirmed), 1000);
   EXPECT_THAT(replicas_.Warning(), HasSubstr("the replica b,"));
-  EXPECT_THAT(replicas_.Warning(), HasSubstr("start no fail-over"));
+  EXPECT_THAT(replicas_.Warning(), ::testing::Not(HasSubstr("RESET")));
   EXPECT_FALSE(Info(1200, {{"a", 20}, {"b", 0}}, 1));
   EXPECT_EQ(replicas_.Warning(), "");
 }
