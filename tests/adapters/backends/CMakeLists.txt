@@ -23,7 +23,7 @@ if(TARGET trivet_shards)
 endif()
 
 trivet_test(NAME partitions_test SOURCES partition_format_test.cc partitions_test.cc
-            DEPS trivet::backends absl::strings TIMEOUT 300)
+            DEPS trivet::backends absl::strings)
 
 trivet_test(NAME cpp20_test SOURCES cpp20_test.cc DEPS trivet::backends)
 set_target_properties(cpp20_test PROPERTIES CXX_STANDARD 20
