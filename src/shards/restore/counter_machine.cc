@@ -96,20 +96,18 @@ CounterMachine::CounterMachine(const ShardOptions& options,
 
 void CounterMachine::OnNewLease() {
   rounds_ = 0;
-  has_entered_ = is_ahead_ = false;
+  has_entered_ = false;
+  if (is_ahead()) disk_ = Disk::kCurrent;
   is_outdated_ = calling_since_.has_value();
   step_ = Step::kReadLocal;
   next_round_ = MonotonicTime::InfinitePast();
 }
 
 void CounterMachine::OnEntered() {
-  if (std::exchange(has_entered_, true)) return;
-  // `must_yield` makes a node with an accepted disk give up its shards to their
-  // other live copies before it joins the table. The node has now joined, so
-  // clear the flag. Start a round at once, which clears the flag in both marks
-  // too.
-  if (std::exchange(must_yield_, false))
-    next_round_ = MonotonicTime::InfinitePast();
+  if (std::exchange(has_entered_, true) || !must_yield()) return;
+  disk_ = Disk::kCurrent;
+  // Start a round at once, which clears `must_yield` in both marks.
+  next_round_ = MonotonicTime::InfinitePast();
 }
 
 absl::Status CounterMachine::Advance(const StepContext& context,
@@ -164,7 +162,7 @@ absl::Status CounterMachine::OnDone(
   } else if (step_ == Step::kWriteShared) {
     shared_error_ = absl::OkStatus();
     refused_since_ = MonotonicTime::InfiniteFuture();
-    is_behind_ = false;
+    if (is_behind()) disk_ = Disk::kCurrent;
     has_risen_ = true;
     ++rounds_;
     step_ = Step::kReadLocal;
@@ -184,11 +182,8 @@ absl::Status CounterMachine::OnDone(
   return absl::OkStatus();
 }
 
-absl::Status CounterMachine::Judge(const StepContext& context) {
-  // A node increments its mark twice before it serves. So a disk with a count
-  // of at most 1 has never served, and can be treated as empty.
-  if (local_.series != shared_.series && local_.count <= 1)
-    local_ = {next_.table, next_.id, shared_.series};
+CounterMachine::Disk CounterMachine::CompareMarks(
+    const StepContext& context) const {
   // Detect that another disk has replaced this disk. While rebuilding a lost
   // table, an operator can declare a node's disk lost. The operator's command
   // can then write a mark with a new series and the count 2 into the register.
@@ -198,30 +193,41 @@ absl::Status CounterMachine::Judge(const StepContext& context) {
   // The last three conditions rule out other causes of a different series. The
   // store must know that the node has served, this disk must have belonged to a
   // cluster, and this process must not have written the register itself.
-  is_replaced_ = local_.series != shared_.series && shared_.count > 2 &&
-                 context.record != nullptr && context.record->has_served() &&
-                 context.record->saved().cluster != 0 && !has_risen_;
-  // Unless the disk was replaced, fail if its mark has another series than the
-  // register, or is too far ahead. Being ahead by one is normal, because the
-  // node can crash between its write to the disk and its write to the register.
-  if (!is_replaced_ &&
-      (local_.series != shared_.series || local_.count > shared_.count + 1)) {
-    absl::Status foreign = CheckOwner(local_, next_.table, next_.id);  // S17
-    is_ahead_ = foreign.ok();
-    if (is_ahead_) return OtherStoreError();
-    return foreign;
-  }
-  if (context.record != nullptr && context.record->is_forked())  // S52
-    return ForkedDiskError(next_.id);
+  if (local_.series != shared_.series && shared_.count > 2 &&
+      context.record != nullptr && context.record->has_served() &&
+      context.record->saved().cluster != 0 && !has_risen_)
+    return Disk::kReplaced;
+  // Being ahead by one is normal, because the node can crash between its write
+  // to the disk and its write to the register.
+  if (local_.series != shared_.series || local_.count > shared_.count + 1)
+    return Disk::kAhead;  // S17
   // A disk without a mark is normal at the node's first start. But other keys
   // in the store may show that the node has run before. The disk is then
   // behind, even if the mark in the register was lost too.
   const bool has_lost_both =  // S53
       local_.count == 0 && context.record != nullptr &&
       (context.record->has_served() || context.had_counter);
-  is_behind_ = !kept_data_ || local_.count < shared_.count || has_lost_both ||
-               is_replaced_;
-  if (is_behind_ && is_proven()) {
+  if (!kept_data_ || local_.count < shared_.count || has_lost_both)
+    return Disk::kBehind;
+  return local_.must_yield && !has_entered_ ? Disk::kAccepted : Disk::kCurrent;
+}
+
+absl::Status CounterMachine::Judge(const StepContext& context) {
+  // A node increments its mark twice before it serves. So a disk with a count
+  // of at most 1 has never served, and can be treated as empty.
+  if (local_.series != shared_.series && local_.count <= 1)
+    local_ = {next_.table, next_.id, shared_.series};
+  const Disk disk = CompareMarks(context);
+  if (disk == Disk::kAhead) {
+    absl::Status foreign = CheckOwner(local_, next_.table, next_.id);
+    if (!foreign.ok()) return foreign;
+    disk_ = disk;
+    return OtherStoreError();
+  }
+  if (context.record != nullptr && context.record->is_forked())  // S52
+    return ForkedDiskError(next_.id);
+  disk_ = disk;
+  if (is_behind() && is_proven()) {
     return absl::DataLossError(
         "the disk was replaced while the node ran, or another process has its "
         "id; start the node again");
@@ -229,18 +235,15 @@ absl::Status CounterMachine::Judge(const StepContext& context) {
   // Normally the next successful write of the register clears `shared_error_`.
   // A node whose disk is behind may never make that write, so clear the error
   // here.
-  if (is_behind_) shared_error_ = absl::OkStatus();
-  must_yield_ = local_.must_yield && !is_behind_ && !has_entered_;
+  if (is_behind()) shared_error_ = absl::OkStatus();
   // An operator accepts a disk by setting `is_accepted` in the register. Ignore
   // that flag if it was stored before this process first read the register,
   // because it may have been meant for another disk.
   if (!first_version_.has_value()) first_version_ = shared_version_;
   const bool is_accepted =
       shared_.is_accepted && shared_version_ != first_version_;
-  if (is_behind_ && (is_accepted || context.options.begin_anew)) {
-    is_behind_ = false;
-    must_yield_ = true;
-  }
+  if (is_behind() && (is_accepted || context.options.begin_anew))
+    disk_ = Disk::kAccepted;
   return absl::OkStatus();
 }
 
@@ -260,14 +263,15 @@ absl::Status CounterMachine::Conclude(const StepContext& context,
   // copies, and so deletes no data. The data may still be current, because the
   // operator may have replaced the disk only in a rehearsal, on a copy of the
   // store.
-  const bool waits = is_replaced_ || table.Listings(next_.id) > 0;  // S15
-  if (!knows_table || (is_behind_ && waits)) {
+  const bool waits =
+      disk_ == Disk::kReplaced || table.Listings(next_.id) > 0;  // S15
+  if (!knows_table || (is_behind() && waits)) {
     if (context.IsDue(next_round_)) step_ = Step::kReadLocal;
     return absl::OkStatus();
   }
   next_.series = shared_.series != 0 ? shared_.series : new_series_;
   next_.count = shared_.count + 1;
-  next_.must_yield = must_yield_;
+  next_.must_yield = must_yield();
   next_.table_version = saves_versions_ ? table.version : 0;
   step_ = Step::kWriteLocal;  // S16
   return absl::OkStatus();
@@ -296,7 +300,7 @@ absl::Status CounterMachine::OtherStoreError() const {
 
 std::string CounterMachine::DescribeDisk() const {
   if (local_.count == 0) return "it has no mark";
-  if (is_replaced_)
+  if (disk_ == Disk::kReplaced)
     return "a backup from before a recovery, which it keeps until you empty it";
   if (!kept_data_) return "kept_data is cleared";
   return absl::StrCat("a backup with mark ", local_.count, " of ",

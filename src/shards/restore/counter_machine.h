@@ -88,10 +88,12 @@ class TRIVET_EXPORT CounterMachine {
   MonotonicTime ServesUntil(const ShardOptions& options) const {
     return refused_since_ + options.poll;
   }
-  bool is_behind() const { return is_behind_; }
+  bool is_behind() const {
+    return disk_ == Disk::kBehind || disk_ == Disk::kReplaced;
+  }
   // Whether OnDone has failed because the register's mark is older than the
   // disk's mark, or is missing.
-  bool is_ahead() const { return is_ahead_; }
+  bool is_ahead() const { return disk_ == Disk::kAhead; }
   std::string AheadText() const;
   bool is_idle() const { return !calling_since_.has_value(); }
   // Whether the data on the disk is as new as its mark says.
@@ -99,7 +101,7 @@ class TRIVET_EXPORT CounterMachine {
   // Whether the node must give up each shard that has a live copy on another
   // node. This is required after an operator has accepted the node's outdated
   // disk.
-  bool must_yield() const { return must_yield_; }
+  bool must_yield() const { return disk_ == Disk::kAccepted; }
 
   // Says why the disk is behind, for example that it is empty or a backup.
   std::string DescribeDisk() const;
@@ -121,9 +123,19 @@ class TRIVET_EXPORT CounterMachine {
     kWriteShared
   };
 
+  // The result of the latest comparison of the two marks.
+  enum class Disk {
+    kCurrent,
+    kBehind,    // The disk is older than the register.
+    kReplaced,  // Behind, and the node has since run on another disk.
+    kAccepted,  // Was behind, and may be used. kCurrent once the node enters.
+    kAhead      // The disk is newer than the register, or has another series.
+  };
+
   bool IsLocalStep() const {
     return step_ == Step::kReadLocal || step_ == Step::kWriteLocal;
   }
+  Disk CompareMarks(const StepContext& context) const;
   absl::Status Judge(const StepContext& context);
   absl::Status Conclude(const StepContext& context, bool knows_table);
   absl::Status OtherStoreError() const;
@@ -151,15 +163,10 @@ class TRIVET_EXPORT CounterMachine {
   // is then ignored.
   bool is_outdated_ = false;
   MonotonicTime next_round_ = MonotonicTime::InfinitePast();
-  uint64_t rounds_ = 0;     // Rounds completed under this lease.
-  bool is_behind_ = false;  // The disk is older than the register.
-  bool is_ahead_ = false;
-  // Whether the register's mark belongs to another disk, which has replaced
-  // this disk.
-  bool is_replaced_ = false;
+  uint64_t rounds_ = 0;  // Rounds completed under this lease.
+  Disk disk_ = Disk::kCurrent;
   bool saves_versions_ = false;
   bool compares_versions_ = true;
-  bool must_yield_ = false;   // The disk was accepted; see must_yield().
   bool has_entered_ = false;  // The node has joined the table under this lease.
   // The register's latest error. Cleared once the mark rises again.
   absl::Status shared_error_;
