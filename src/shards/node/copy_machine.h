@@ -81,6 +81,10 @@ class TRIVET_EXPORT CopyMachine {
   // because fewer than `min_copies` copies would remain (S63).
   bool DelaysStrikeIfCutOff(const ShardOptions& options,
                             const ShardTable& table, MonotonicTime now) const;
+  // Whether the node has no copy, and sends the shard's clients elsewhere.
+  bool is_idle() const {
+    return phase_ == Phase::kIdle && access_ == ShardAccess::kElsewhere;
+  }
   bool is_opening() const { return phase_ == Phase::kOpening; }
   // A *partial Open* is an Open that leaves out one follower, to test whether
   // that follower makes Open fail. See PartialOpens.

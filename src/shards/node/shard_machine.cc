@@ -21,6 +21,7 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <iterator>
 #include <optional>
 #include <string>
 #include <utility>
@@ -31,7 +32,6 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
-#include "absl/types/span.h"
 #include "src/internal/invariant.h"
 #include "src/internal/quoted.h"
 #include "src/shards/assumptions.h"
@@ -151,27 +151,31 @@ StepContext ShardMachine::Context() {
 // needs a change of the table.
 bool ShardMachine::AdvanceCopies(const StepContext& context,
                                  const Event& event) {
-  absl::Span<CopyMachine> affected(copies_.data(), table_.rows.size());
+  if (const auto* const call = std::get_if<CallDone>(&event))
+    return AdvanceCopy(context, call->shard);
+  if (const auto* const drained = std::get_if<Drained>(&event))
+    return AdvanceCopy(context, drained->shard);
   const auto* const done = std::get_if<RegisterDone>(&event);
-  if (const auto* const call = std::get_if<CallDone>(&event)) {
-    affected = affected.subspan(call->shard, 1);
-  } else if (const auto* const drained = std::get_if<Drained>(&event)) {
-    affected = affected.subspan(drained->shard, 1);
-  } else if (std::holds_alternative<Hinted>(event) ||
-             std::holds_alternative<Written>(event) ||
-             (done != nullptr && done->which != Register::kRecord &&
-              has_table_)) {
-    affected = {};
-  } else {
-    wakeup_ = MonotonicTime::InfiniteFuture();
-    UpdateWatches(context);
-  }
+  if (std::holds_alternative<Hinted>(event) ||
+      std::holds_alternative<Written>(event) ||
+      (done != nullptr && done->which != Register::kRecord && has_table_))
+    return false;
+  wakeup_ = MonotonicTime::InfiniteFuture();
+  UpdateWatches(context);
   bool wants_change = false;
-  for (CopyMachine& copy : affected) {
-    copy.Advance(context);
-    wants_change = copy.WantsChange(context) || wants_change;
+  for (auto at = awake_.begin(); at != awake_.end();) {
+    wants_change = AdvanceCopy(context, *at) || wants_change;
+    const ShardRow& row = table_.rows[*at];
+    at = copies_[*at].is_idle() && !Concerns(table_, row, me_)
+             ? awake_.erase(at)
+             : std::next(at);
   }
   return wants_change;
+}
+
+bool ShardMachine::AdvanceCopy(const StepContext& context, ShardId shard) {
+  copies_[shard].Advance(context);
+  return copies_[shard].WantsChange(context);
 }
 
 void ShardMachine::TrackHost(size_t first_gate, size_t first_call) {
@@ -349,7 +353,7 @@ void ShardMachine::Adopt(ShardTable table) {
     return status_.Hurry();
   }
   const bool was_member = IsMember();
-  table_ = std::move(table);
+  const ShardTable before = std::exchange(table_, std::move(table));
   // Join marks this node as dead if the node has not joined within `ttl` after
   // `waiting_since_`. The node may just have waited for an operator to rebuild
   // a lost table. That wait must not count, so reset `waiting_since_`.
@@ -364,6 +368,11 @@ void ShardMachine::Adopt(ShardTable table) {
                                   Quoted(id_) + "; give each node its own id");
   }
   if (membership_.Is(Membership::State::kMember)) restore_.OnEntered();
+  for (ShardId shard = 0; shard < table_.rows.size(); ++shard) {
+    // At first, any shard may have data from an earlier process.
+    if (before.rows.empty() || Concerns(table_, table_.rows[shard], me_))
+      awake_.insert(shard);
+  }
   moves_ = PartInMoves(table_, me_);
   sends_ = CountSends(table_, me_);
   keeper_.Observe(options_, now_, table_);
@@ -487,7 +496,7 @@ void ShardMachine::GiveWay() {
   membership_.On(Membership::Event::kFellSick);
   failing_.Clear();
   const StepContext context = Context();
-  for (CopyMachine& copy : copies_) copy.Advance(context);
+  for (const ShardId shard : awake_) copies_[shard].Advance(context);
   Join(context);
 }
 
@@ -555,10 +564,10 @@ void ShardMachine::ProposeChanges(const StepContext& context,
     return Plan(context);
   ShardTable next = table_;
   next.members[me_].weight = Weight();
-  for (CopyMachine& copy : copies_)
-    changing.sends += copy.Change(changing, &next) ? 1U : 0U;
+  for (const ShardId shard : awake_)
+    changing.sends += copies_[shard].Change(changing, &next) ? 1U : 0U;
   failing_.Evict(context, &next);
-  for (CopyMachine& copy : copies_) copy.BeforeWrite(context, next);
+  for (const ShardId shard : awake_) copies_[shard].BeforeWrite(context, next);
   exchange_.Propose(Context(), std::move(next));
 }
 

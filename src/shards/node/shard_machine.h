@@ -25,6 +25,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <string>
 #include <variant>
 #include <vector>
@@ -167,6 +168,7 @@ class TRIVET_EXPORT ShardMachine {
   uint32_t Weight() const { return status_.is_drained() ? 0 : weight_; }
   StatusMachine::Role StatusRole() const;
   bool AdvanceCopies(const StepContext& context, const Event& event);
+  bool AdvanceCopy(const StepContext& context, ShardId shard);
   void UpdateWatches(const StepContext& context);
   void Join(const StepContext& context);
   bool GivesWay() const {
@@ -230,6 +232,9 @@ class TRIVET_EXPORT ShardMachine {
   // The number of moving shards that the node leads.
   size_t sends_ = 0;
   std::vector<CopyMachine> copies_;
+  // The shards whose machines may have work. In a large cluster, nearly all
+  // machines are idle until the table changes their rows.
+  std::set<ShardId> awake_;
   ShardKeeper keeper_;
   ShardEffects::Sessions watched_;
   MonotonicTime planned_at_ = MonotonicTime::InfinitePast();

@@ -31,6 +31,14 @@ enum class MovePart {
 };
 MovePart PartInMoves(const ShardTable& table, MemberIndex me);
 
+// Whether `me` has or gets a copy of the shard, or must tell clients that the
+// shard has no live copy.
+inline bool Concerns(const ShardTable& table, const ShardRow& row,
+                     MemberIndex me) {
+  return row.Has(me) || (row.is_moving() && row.to == me) ||
+         (!table.IsLive(row.leader()) && table.LiveCopies(row) == 0);
+}
+
 // Fails if a node with these options cannot use the table.
 absl::Status CheckLayout(const ShardOptions& options, const ShardTable& table);
 
