@@ -378,6 +378,7 @@ void ShardMachine::Adopt(ShardTable table) {
   keeper_.Observe(options_, now_, table_);
   keeper_.ObserveEvictions(options_, now_,
                            leases_.is_keeper ? &table_ : nullptr);
+  evictions_.Observe(before, table_, id_, zones_.zones());
   late_.Observe(now_, table_);
   zones_.Observe(table_);
   failing_.Observe(table_);
@@ -388,7 +389,7 @@ void ShardMachine::Adopt(ShardTable table) {
 void ShardMachine::Exchange(const StepContext& context) {
   exchange_.AdvanceWrite(context);
   absl::Duration poll = options_.poll;
-  if (moves_ == MovePart::kAwaitsPeer ||
+  if (moves_ == MovePart::kAwaitsPeer || now_ < stop_by_.value_or(now_) ||
       (moves_ != MovePart::kNoMoves && leases_.is_keeper))
     poll = std::min(poll, kFastPoll);
   if (restore_.guard().is_halted()) poll = std::min(poll, kHaltedPollMax);
@@ -401,6 +402,11 @@ void ShardMachine::On(const Written& event) {
   if (event.status.ok() && event.node != id_) sickness_.OnDelivered(now_);
   failing_.OnWrite(now_, event.shard, event.node, event.status);
   failing_.Observe(table_);
+}
+
+void ShardMachine::On(const StopPlanned&) {
+  stop_by_ = stop_by_.value_or(now_ + options_.ttl);
+  sickness_.OnPlannedStop();
 }
 
 void ShardMachine::On(const DiskGone& event) {
@@ -459,6 +465,7 @@ void ShardMachine::UpdateWatches(const StepContext& context) {
 // copies from their shards. A node that waits to join may hold the keeper's
 // lease, so this method also plans moves.
 void ShardMachine::Join(const StepContext& context) {
+  if (stop_by_.has_value() && !table_.IsLive(me_)) return Plan(context);
   const bool stays_away = GivesWay() && StaysAway(context);
   const Clearance disk = restore_.JudgeDisk();
   const bool yields =
@@ -548,7 +555,8 @@ void ShardMachine::Enter() {
 
 void ShardMachine::ProposeChanges(const StepContext& context,
                                   bool copies_want_change) {
-  if (sickness_.Diagnose(context, failing_, restore_.DiskSilence(now_)))
+  if (sickness_.Diagnose(context, failing_, evictions_,
+                         restore_.DiskSilence(now_)))
     return GiveWay();  // S55
   // Build a new context, because Diagnose may have changed `is_stranded` or
   // `doubts_network` since `context` was built.

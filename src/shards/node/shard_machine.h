@@ -35,6 +35,7 @@
 #include "absl/time/time.h"
 #include "src/internal/backoff.h"
 #include "src/shards/node/copy_machine.h"
+#include "src/shards/node/evictions.h"
 #include "src/shards/node/failing_copies.h"
 #include "src/shards/node/false_deaths.h"
 #include "src/shards/node/host_calls.h"
@@ -112,10 +113,11 @@ class TRIVET_EXPORT ShardMachine {
     absl::Status cause;
   };
   struct Hinted {};  // The store may have a newer table.
+  struct StopPlanned {};
   struct Ticked {};
   using Event = std::variant<Leases, LeaseEnded, ReadDone, WriteDone,
                              RegisterDone, CallDone, Drained, WeightSet,
-                             Written, DiskGone, Hinted, Ticked>;
+                             Written, DiskGone, Hinted, StopPlanned, Ticked>;
   using Effects = ShardEffects;
 
   // `random` is a random number, from which the process derives its sessions.
@@ -128,6 +130,7 @@ class TRIVET_EXPORT ShardMachine {
 
   absl::Status Health() const;
   bool HasLeft() const;
+  bool IsReadyToStop() const;
   bool HasStopped() const { return !stopped_.ok(); }
   std::vector<ShardId> LedShards() const;
   std::vector<std::string> SafetyWarnings() const;
@@ -152,6 +155,7 @@ class TRIVET_EXPORT ShardMachine {
   void On(const Written& event);
   void On(const DiskGone& event);
   void On(const Hinted&) { exchange_.WantRead(); }
+  void On(const StopPlanned&);
   void On(const Ticked&) {}
 
   void OnCheckDone(const RegisterDone& event);
@@ -203,6 +207,7 @@ class TRIVET_EXPORT ShardMachine {
   std::optional<MonotonicTime> keeps_leftovers_until_;
   Leases leases_;
   absl::Status stopped_;
+  std::optional<MonotonicTime> stop_by_;  // The deadline of a planned stop.
   SplitMix64 random_;
   TableExchange exchange_;
   RestoreChecks restore_;
@@ -210,6 +215,7 @@ class TRIVET_EXPORT ShardMachine {
   ZoneMachine zones_;
   HostCalls host_;
   FailingCopies failing_;
+  Evictions evictions_;
   Sickness sickness_;
   FalseDeaths false_deaths_;
   LateNodes late_;

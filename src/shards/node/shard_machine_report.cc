@@ -144,6 +144,13 @@ bool ShardMachine::HasLeft() const {
          table_.Listings(id_) == 0 && !status_.is_drain_unsaved();
 }
 
+bool ShardMachine::IsReadyToStop() const {
+  if (!stop_by_.has_value() || HasStopped()) return HasStopped();
+  // Each step without a pending write lets a member give way, if it may.
+  const bool is_needed = IsMember() && !exchange_.is_writing();
+  return is_needed || table_.Listings(id_) == 0 || now_ >= *stop_by_;
+}
+
 std::vector<ShardId> ShardMachine::LedShards() const {
   std::vector<ShardId> shards;
   if (!IsMember()) return shards;
@@ -190,12 +197,17 @@ std::vector<std::string> ShardMachine::SafetyWarnings() const {
   std::vector<std::string> warnings;
   for (const NodeStatus::Note& note : UnsafeOptions())
     warnings.push_back(Quoted(id_) + " " + note.text);
-  if (!status_.error().ok()) {
+  // An outage of the store is no matter of safety, and Health reports it.
+  const auto lasts = [](const absl::Status& error) {
+    return !error.ok() && !absl::IsUnavailable(error) &&
+           !absl::IsDeadlineExceeded(error);
+  };
+  if (lasts(status_.error())) {
     warnings.push_back(absl::StrCat(
         Quoted(id_), " cannot report its status or notice a drain: ",
         OfRegister(StatusKey(options_.table, id_), status_.error()).message()));
   }
-  if (!zones_.error().ok())
+  if (lasts(zones_.error()))
     warnings.push_back(Quoted(id_) + " " + ZonesErrorText());
   return warnings;
 }
@@ -222,6 +234,13 @@ std::vector<Problem> ShardMachine::Problems() const {
          WithRunbook(runbook::kShardNodeDown,
                      "it " + ReadOnlyText(shards, options_.min_copies)),
          "", settled});
+  if (leases_.is_keeper && !table_.begin_anew && table_.LossDigest() != 0) {
+    problems.push_back(
+        {"waiting",
+         WithRunbook(runbook::kShardLastCopyLost,
+                     "some shards have copies only on dead nodes"),
+         "", settled});
+  }
   // Leave out brief failures. They are normal after a change of the table,
   // until the other nodes have read the new table.
   std::vector<ShardHostError> errors =

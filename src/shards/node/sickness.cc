@@ -27,6 +27,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "src/shards/assumptions.h"
+#include "src/shards/node/evictions.h"
 #include "src/shards/node/failing_copies.h"
 #include "src/shards/node/step_context.h"
 #include "src/shards/node/table_queries.h"
@@ -85,7 +86,9 @@ void Sickness::OnPartialOpensFailed() {
 }
 
 bool Sickness::Diagnose(const StepContext& context, const FailingCopies& writes,
+                        const Evictions& evictions,
                         absl::Duration disk_silence) {
+  if (symptom_ == Symptom::kStopping) return !IsNeeded(context, context.me);
   const ShardOptions& options = context.options;
   doubts_network_ = DoubtsNetwork(context, writes);
   // With min_copies=1, a leader that reaches no follower can serve alone. It
@@ -99,6 +102,8 @@ bool Sickness::Diagnose(const StepContext& context, const FailingCopies& writes,
     next_diagnosis_ = context.now + kStoreRetry;
     symptom_ = JudgeOpens(context);
     if (OpensNoNewShard(context)) symptom_ = Symptom::kCannotOpen;
+    // A single leader may itself be at fault.
+    if (evictions.leaders() >= 2) symptom_ = Symptom::kEvicted;  // S64
     if (ReachesNoSpare(context, writes)) symptom_ = Symptom::kCutOff;
     if (writes.IsStuckWithOwnDisk(context)) symptom_ = Symptom::kSlowDisk;
     if (disk_silence > options.ttl + options.give_up_after)
@@ -113,7 +118,8 @@ bool Sickness::Diagnose(const StepContext& context, const FailingCopies& writes,
   // copy of some shard, and therefore can never give way.
   const std::vector<ShardRow>& rows = context.table.rows;
   is_stranded_ =
-      stays && symptom_ == Symptom::kCutOff &&
+      stays &&
+      (symptom_ == Symptom::kCutOff || symptom_ == Symptom::kEvicted) &&
       (context.table.replicas >= 3 ||
        std::any_of(rows.begin(), rows.end(), [&](const ShardRow& row) {
          return row.copies.size() == 1 && row.Has(context.me);
@@ -275,8 +281,11 @@ bool Sickness::MayLeave(const StepContext& context, const ShardRow& row) const {
 }
 
 std::string Sickness::Describe() const {
+  if (symptom_ == Symptom::kStopping) return "is stopping";
   const char* cause = "has a disk that hung or was too slow";
   if (symptom_ == Symptom::kCutOff) cause = "reaches no other node";
+  if (symptom_ == Symptom::kEvicted)
+    cause = "has lost copies because several nodes could not write to it";
   if (symptom_ == Symptom::kCannotOpen) cause = "could open none of its shards";
   return absl::StrCat(
       cause,

@@ -20,6 +20,7 @@
 #include <string>
 
 #include "absl/time/time.h"
+#include "src/shards/node/evictions.h"
 #include "src/shards/node/failing_copies.h"
 #include "src/shards/node/step_context.h"
 #include "src/shards/table/shard_table.h"
@@ -34,6 +35,8 @@ namespace internal {
 class TRIVET_EXPORT Sickness {
  public:
   void OnEnter();
+  // From now on, the node gives way as soon as its copies are not needed.
+  void OnPlannedStop() { symptom_ = Symptom::kStopping; }
   void OnOpenDone(MonotonicTime now, ShardId shard, bool leads, bool ok);
   // Reports that all partial Opens of a shard have failed, whichever follower
   // was left out.
@@ -53,7 +56,7 @@ class TRIVET_EXPORT Sickness {
   // Returns whether the node must now give way. REQUIRES: the node is a member
   // of the table.
   bool Diagnose(const StepContext& context, const FailingCopies& writes,
-                absl::Duration disk_silence);
+                const Evictions& evictions, absl::Duration disk_silence);
   // Whether the latest diagnosis found that the node reaches no peer, but must
   // not give way (S60). Such a node stays in the cluster, and only hands the
   // lead of each of its shards to a follower (S62).
@@ -83,7 +86,15 @@ class TRIVET_EXPORT Sickness {
   std::string Describe() const;
 
  private:
-  enum class Symptom { kNone, kSilentDisk, kSlowDisk, kCutOff, kCannotOpen };
+  enum class Symptom {
+    kNone,
+    kSilentDisk,
+    kSlowDisk,
+    kCutOff,
+    kEvicted,
+    kCannotOpen,
+    kStopping
+  };
 
   Symptom JudgeOpens(const StepContext& context);
   bool ReachesNoSpare(const StepContext& context,

@@ -79,6 +79,11 @@ void ShardKeeper::Observe(const ShardOptions& options, MonotonicTime now,
       node.processes = before.processes + 1;
       if (node.processes > 2)
         node.trusted_at = node.steady_at;  // A crash loop.
+    } else if (options.begin_anew && now < crashed_at_ + options.avoid_for) {
+      // The crashed node may be back under a new id. A dead node looks live for
+      // `ttl`, so each of its ids would otherwise get a share.
+      node.trusted_at = now + 2 * options.ttl;
+      node.steady_at = std::max(node.steady_at, node.trusted_at);
     }
   }
   for (const auto& [id, node] : nodes_) {
@@ -173,6 +178,7 @@ bool ShardKeeper::Act(const ShardOptions& options, MonotonicTime now,
     const History& node = nodes_[table->members[i].id];
     if (table->IsLive(i) && now >= node.ended + options.give_up_after) {
       table->End(i);
+      if (table->members[i].weight > 0) crashed_at_ = now;
       // The dead node may have caused the recent failures of moves, so allow
       // those moves again.
       avoided_.clear();
@@ -182,7 +188,7 @@ bool ShardKeeper::Act(const ShardOptions& options, MonotonicTime now,
     if (now >= node.trusted_at && now < node.ended) input.trusted.insert(i);
     any_steady = any_steady || input.steady.back();
   }
-  // Treat all running nodes as steady in two cases:
+  // Treat the running nodes as steady in two cases, preferring trusted ones:
   //
   //   * No shard is assigned yet, and one node has become steady. Nodes that
   //     started at about the same time then share the shards from the start,
@@ -191,8 +197,11 @@ bool ShardKeeper::Act(const ShardOptions& options, MonotonicTime now,
   //     can then restart without waiting for a node to become steady.
   if ((any_steady && table->rows[0].copies.empty()) ||
       (table->begin_anew && table->LossDigest() != 0)) {
-    for (size_t i = 0; i < input.steady.size(); ++i)
-      input.steady[i] = now < nodes_[table->members[i].id].ended;
+    for (size_t i = 0; i < input.steady.size(); ++i) {
+      const History& node = nodes_[table->members[i].id];
+      input.steady[i] =
+          now < node.ended && (now >= node.trusted_at || !any_steady);
+    }
   }
   for (const auto& [link, failure] : avoided_) {
     if (now < failure.until) input.avoided[link] = failure.shard;

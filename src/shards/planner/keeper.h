@@ -97,6 +97,8 @@ class TRIVET_EXPORT ShardKeeper {
   std::map<size_t, Link> moves_;  // By shard.
   std::map<Link, Failure> avoided_;
   size_t live_nodes_ = 0;
+  // When this keeper last declared a node dead that was not drained.
+  MonotonicTime crashed_at_ = MonotonicTime::InfinitePast();
   // The shard at which the planner starts to search for moves. It is the shard
   // after the one whose move failed last, so that a shard whose moves keep
   // failing does not block the other shards.

@@ -3,7 +3,7 @@
 trivet_test(NAME shards_operations_test
             SOURCES checks_test.cc cluster.cc copies_test.cc disks_test.cc drain_test.cc
                     events_test.cc mistakes_test.cc pods_test.cc sick_nodes_test.cc
-                    stalls_test.cc tables_test.cc
+                    giving_way_test.cc stalls_test.cc tables_test.cc
             DEPS trivet::shards trivet::testkit LABELS long)
 trivet_test(NAME sim_shards_cut_off_test SOURCES cluster.cc cut_off_test.cc
             DEPS trivet::shards trivet::testkit LABELS sim-long)
@@ -12,7 +12,7 @@ if(NOT TARGET trivet_mutants)
   return()
 endif()
 add_executable(shards_operations_mutants checks_test.cc cluster.cc mistakes_test.cc
-               pods_test.cc sick_nodes_test.cc tables_test.cc
+               giving_way_test.cc pods_test.cc sick_nodes_test.cc tables_test.cc
                ${PROJECT_SOURCE_DIR}/tests/adapters/databases/servers/planted_main.cc)
 target_include_directories(shards_operations_mutants PRIVATE ${PROJECT_SOURCE_DIR})
 target_link_libraries(shards_operations_mutants PRIVATE trivet_mutants GTest::gmock)
@@ -48,5 +48,6 @@ trivet_shards_bug(60 S60_AFaultOfTheWholeNetworkCostsOneCopy)
 trivet_shards_bug(61 S61_AShardThatIsOpenWithoutAFollowerServesNothing)
 trivet_shards_bug(62 S62_WithTwoReplicasNoFollowerLeadsBesideItsLeader)
 trivet_shards_bug(63 S63_ANodeWithoutPeersKeepsARebootingCopyListed)
+trivet_shards_bug(64 S64_OneLeaderDeposesNoNode)
 trivet_shards_bug(37_anew PodsStartAnewOnAnEmptyStore)
 trivet_shards_bug(41_spare AGoneNodeThatReturnsKeepsItsData)

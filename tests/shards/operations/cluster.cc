@@ -169,7 +169,8 @@ class Process final : public ShardHost {
   void Tell(std::string to, uint64_t version) override {
     if (!test_.tells) return;
     for (const auto& [name, machine] : test_.machines) {
-      if (machine.process != nullptr && machine.process->id_ == to)
+      if (machine.process != nullptr && machine.process->id_ == to &&
+          !machine.is_deaf)
         machine.process->node_->Heard(version);
     }
   }
@@ -221,7 +222,8 @@ class Process final : public ShardHost {
     for (const std::string& id : to) {
       Process* const peer = test_.Serving(id);
       if (peer == nullptr) return absl::UnavailableError(id + " is down");
-      if (machine_.is_cut_off || peer->machine_.is_cut_off)
+      if (machine_.is_cut_off || peer->machine_.is_cut_off ||
+          absl::StrContains(machine_.misses, peer->name_))
         return absl::UnavailableError("no route to " + id);
       if (peer->machine_.is_full)
         return absl::ResourceExhaustedError("the disk of " + id + " is full");
@@ -367,7 +369,7 @@ absl::Status ShardOperationsTest::RunTool(
 Process* ShardOperationsTest::Serving(const std::string& id) {
   for (const auto& [name, machine] : machines) {
     if (machine.process != nullptr && machine.process->id() == id &&
-        machine.process->node().Health().ok())
+        !machine.is_deaf && machine.process->node().Health().ok())
       return machine.process;
   }
   return nullptr;

@@ -72,6 +72,8 @@ struct Machine {
   Volume volume;
   bool is_full = false;       // Refuses data from other nodes.
   bool is_cut_off = false;    // It reaches the store, but no other node.
+  bool is_deaf = false;       // Neither peers nor clients reach it.
+  std::string misses;         // The names of the peers that it does not reach.
   bool is_slow = false;       // Its writes time out, but it takes whole shards.
   int slow_every = 1;         // With `is_slow`: only each nth write times out.
   absl::Status lease_error;   // Of each write to the store of locks.

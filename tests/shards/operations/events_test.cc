@@ -73,6 +73,20 @@ TEST_F(ShardEventsTest, RefusedWritesNameTheRunbookOfADeadNode) {
   EXPECT_THAT(events.Text(), HasSubstr(" (runbook: shard-node-down)\n"));
 }
 
+TEST_F(ShardEventsTest, OneNodeLogsShardsWithoutALiveCopy) {
+  Begin("abc", 1);
+  Kill("c");
+  Wait(absl::Minutes(1));
+  EXPECT_THAT(events.Names(), ElementsAre("shards.waiting"));
+}
+
+TEST_F(ShardEventsTest, AnOutageOfTheStoreIsNoSafetyWarning) {
+  Begin("a", 1);
+  stores["store"].write_error = absl::UnavailableError("restarting");
+  Wait(absl::Minutes(1));
+  EXPECT_THAT(events.Names(), ElementsAre("shards.unhealthy"));
+}
+
 TEST_F(ShardEventsTest, LogsASafetyWarningAndAStop) {
   Begin("ab", 2);
   EXPECT_THAT(events.Names(),

@@ -211,6 +211,21 @@ TEST_F(ShardPodTest, CleanRestartsUnderOneIdGetNoSlower) {
   }
 }
 
+TEST_F(ShardPodTest, APodThatCrashesUnderNewIdsCostsOnlyItsShare) {
+  Launch("abc");
+  for (int run = 0; run < 30; ++run) {
+    machines['d'].id = "d" + std::to_string(run);
+    Start("d");
+    Wait(absl::Seconds(3));
+    Kill("d");
+    // Until the first death is declared, the crashes look like a scale-out.
+    if (run < 6) continue;
+    ASSERT_GE(owners.size(), options.shards * 3 / 4) << run;
+  }
+  Start("e");
+  EXPECT_LT(Share("abce"), 3 * options.ttl);
+}
+
 TEST_F(ShardPodTest, APodWhoseOpenFailsGivesWay) {
   broken = {'c'};
   Launch("abc");

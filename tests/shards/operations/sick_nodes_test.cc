@@ -87,7 +87,7 @@ struct ShardSickNodeTest : ShardOperationsTest {
     ExpectHealth('a', "OK");
     ASSERT_GT(Member('a').leads, 0U);
     EXPECT_TRUE(WritesReturnWithin(35)) << Notes();
-    ExpectHealth('a', "could open none of its shards");
+    ExpectHealth('a', "several nodes could not write to it");
     machines['a'].is_cut_off = false;
     ExpectAllCopies(names, 2);
   }

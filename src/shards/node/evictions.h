@@ -1,0 +1,39 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Evictions: finds the leaders that have evicted this node's copies. The table
+// does not say why a copy has gone, so an eviction is a removal that no plan of
+// the keeper would make.
+
+#ifndef TRIVET_SRC_SHARDS_NODE_EVICTIONS_H_
+#define TRIVET_SRC_SHARDS_NODE_EVICTIONS_H_
+
+#include <cstddef>
+#include <set>
+#include <string>
+
+#include "src/shards/table/node_format.h"
+#include "src/shards/table/shard_table.h"
+#include "trivet/config.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+
+class Evictions {
+ public:
+  // Call it with each new table. `id` is this node.
+  void Observe(const ShardTable& before, const ShardTable& after,
+               const std::string& id, const NodeZones& zones);
+
+  // Counts those leaders, since the node last entered or received a copy.
+  size_t leaders() const { return leaders_.size(); }
+
+ private:
+  std::set<std::string> leaders_;
+};
+
+}  // namespace internal
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_SHARDS_NODE_EVICTIONS_H_
