@@ -36,13 +36,11 @@ inline constexpr uint64_t kDateToleranceSeconds = 60;
 inline constexpr absl::Duration kDiskDateInterval = absl::Seconds(15);
 static_assert(kDiskDateInterval < absl::Seconds(kDateToleranceSeconds));
 
-// How long a node that has just joined keeps the copies on its disk that the
-// table no longer lists (S50). The table may still show the listed holders of
-// such a shard as live, although they are dead. This time should be enough for
-// the keeper, the node that watches all leases, to declare those holders dead.
-// If the keeper takes longer, the joining node may delete the last copy of a
-// shard.
-inline absl::Duration LeftoverRetention(const ShardOptions& options) {
+// The time within which the keeper declares a crashed node dead, even if the
+// former keeper has crashed too. A node that has just entered keeps its
+// unlisted copies for this long (S50). If the keeper takes longer, that node
+// may delete the last copy of a shard.
+inline absl::Duration DeathNoticeTime(const ShardOptions& options) {
   return 3 * options.ttl + options.give_up_after + options.poll;
 }
 

@@ -437,9 +437,8 @@ CopyMachine::RowChange CopyMachine::NextRemedy(const StepContext& context,
   // differ. That is safe only with three replicas, because only then does
   // ShardHost::Open require the new leader to make the copies equal.
   if (has_failed && table.replicas >= 3) return RowChange::kPassLead;  // S62
-  if (is_stranded) return RowChange::kResign;
   if (!partial_.is_partial() || phase_ != Phase::kOpen) return RowChange::kNone;
-  if (PartialOpens::MayEvict(context, row)) return RowChange::kEvict;
+  if (row.copies.size() > context.options.min_copies) return RowChange::kEvict;
   if (row.is_moving()) return RowChange::kNone;
   if (context.sends < context.options.moves_per_node &&
       ChooseSpare(table, shard_) != kNoMember)
@@ -481,9 +480,6 @@ bool CopyMachine::Change(const StepContext& context, ShardTable* next) {
     case RowChange::kEvict:
       partial_.RestartTimer();
       next->Evict(partial_.LeftOut(*row), row);
-      break;
-    case RowChange::kResign:
-      next->Evict(context.me, row);
       break;
     case RowChange::kReplace:
       row->to = ChooseSpare(context.table, shard_);

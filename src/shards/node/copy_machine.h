@@ -124,8 +124,6 @@ class TRIVET_EXPORT CopyMachine {
     kOffer,
     kCancel,
     kPassLead,
-    // The leader removes its own copy from the row.
-    kResign,
     // Removes the follower that a partial Open has left out.
     kEvict,
     // Begins a move that replaces the follower that a partial Open has left

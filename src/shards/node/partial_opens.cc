@@ -66,14 +66,9 @@ bool PartialOpens::IsDue(const StepContext& context,
   // begin no partial Open yet.
   if (context.keeps_leftovers && row.copies.size() >= context.table.replicas)
     return false;
-  return MayEvict(context, row) ||
+  // The follower must be dispensable, or have a replacement.
+  return row.copies.size() > context.options.min_copies ||
          AvailableNodes(context.table, row) > row.copies.size();
-}
-
-bool PartialOpens::MayEvict(const StepContext& context, const ShardRow& row) {
-  const size_t copies = row.copies.size();
-  return copies > context.options.min_copies &&
-         (copies > 2 || AvailableNodes(context.table, row) == copies);
 }
 
 }  // namespace internal

@@ -51,15 +51,6 @@ class TRIVET_EXPORT PartialOpens {
     return tried_ > 0 && tried_ + 1 == row.copies.size() && !is_partial();
   }
 
-  // Whether the leader may remove a follower at once, instead of first moving
-  // the follower's copy to a spare node, which has no copy of the shard yet.
-  //
-  // If the shard has a single follower, the partial Open contacts no other
-  // node. Its success then proves little, because the leader's own network may
-  // be down. So a single follower is removed at once only if there is no spare
-  // node.
-  static bool MayEvict(const StepContext& context, const ShardRow& row);
-
  private:
   // Since when the leader's Open has been failing. Partial Opens begin once
   // EvictionDelay has passed since this time.

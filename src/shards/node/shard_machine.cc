@@ -399,7 +399,7 @@ void ShardMachine::Exchange(const StepContext& context) {
 }
 
 void ShardMachine::On(const Written& event) {
-  if (event.status.ok() && event.node != id_) sickness_.OnDelivered(now_);
+  if (event.status.ok() && event.node != id_) sickness_.OnDelivered();
   failing_.OnWrite(now_, event.shard, event.node, event.status);
   failing_.Observe(table_);
 }
@@ -423,7 +423,7 @@ void ShardMachine::On(const CallDone& event) {
     sickness_.OnOpenDone(now_, event.shard, row.IsLedBy(me_),
                          ok && !copy.is_partial());
   }
-  if (ok && (copy.is_sending() || event.more)) sickness_.OnDelivered(now_);
+  if (ok && (copy.is_sending() || event.more)) sickness_.OnDelivered();
   copy.OnCallDone(now_, ok, event.more);
   if (copy.HaveAllPartialOpensFailed(row)) sickness_.OnPartialOpensFailed();
   if (options_.min_copies > 1 && copy.HasFailedToSend(row))
@@ -545,7 +545,7 @@ void ShardMachine::Enter() {
     return;
   }
   exchange_.Propose(Context(), std::move(next));
-  const MonotonicTime declared_by = now_ + LeftoverRetention(options_);
+  const MonotonicTime declared_by = now_ + DeathNoticeTime(options_);
   if (!membership_.has_entered() && table_.Listings(id_) > 0)
     late_.Begin(declared_by, now_ + options_.rebuild_after);
   if (options_.local != nullptr && !options_.begin_anew)  // S50

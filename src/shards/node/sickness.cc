@@ -1,19 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-//
-// Diagnoses whether this node cannot serve although it holds its lease, as when
-// its disk hangs or its network is down. The comments use these terms:
-//
-//   table      The value in the shared store that lists the nodes and each
-//              shard's copies.
-//   give way   A node gives way by marking itself as dead in the table, so that
-//              other nodes take over its shards. The node is then *away* until
-//              it *returns* by joining the table again.
-//   peer       Any other node.
-//   Open       ShardHost::Open, which prepares a shard for service. A leader's
-//              Open may contact the shard's followers.
-//   stateless  A stateless node's shards have no data.
-//
-// Labels such as S1 name the rules in src/shards/DESIGN.md.
 
 #include "src/shards/node/sickness.h"
 
@@ -21,7 +6,6 @@
 #include <cstddef>
 #include <set>
 #include <string>
-#include <utility>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
@@ -43,29 +27,22 @@ namespace internal {
 void Sickness::OnEnter() {
   unopened_.clear();
   unsent_.clear();
-  has_led_ = fails_with_each_ = is_stranded_ = false;
+  fails_with_each_ = is_stranded_ = false;
   doubts_network_ = has_returned_early_;
 }
 
-void Sickness::OnDelivered(MonotonicTime now) {
+void Sickness::OnDelivered() {
   unsent_.clear();
   has_returned_early_ = false;
-  delivered_at_ = now;
 }
 
-// Called when the node returns before its time away is over. If the node gives
-// way again, that is no new occurrence of the fault, so the time away must not
-// double.
 void Sickness::OnEarlyReturn() {
-  has_returned_early_ =
-      symptom_ == Symptom::kCutOff || symptom_ == Symptom::kCannotOpen;
-  relapses_ = std::max(relapses_ - 1, 0);
+  has_returned_early_ = symptom_ != Symptom::kDisk;
 }
 
 void Sickness::OnOpenDone(MonotonicTime now, ShardId shard, bool leads,
                           bool ok) {
   if (leads && ok) {
-    has_led_ = true;
     opened_at_ = now;
     fails_with_each_ = false;
   }
@@ -76,21 +53,14 @@ void Sickness::OnOpenDone(MonotonicTime now, ShardId shard, bool leads,
   }
 }
 
-// Called when a shard's Open has failed whichever follower was left out. The
-// node may now hand the lead of that shard to a follower. Diagnose must run
-// before that, because it looks only at the shards that the node leads. So make
-// the next diagnosis due at once.
-void Sickness::OnPartialOpensFailed() {
-  if (!std::exchange(fails_with_each_, true))
-    next_diagnosis_ = MonotonicTime::InfinitePast();
-}
-
 bool Sickness::Diagnose(const StepContext& context, const FailingCopies& writes,
                         const Evictions& evictions,
                         absl::Duration disk_silence) {
   if (symptom_ == Symptom::kStopping) return !IsNeeded(context, context.me);
   const ShardOptions& options = context.options;
-  doubts_network_ = DoubtsNetwork(context, writes);
+  // Brief failures are normal until a peer has read a new table.
+  doubts_network_ = has_returned_early_ ||
+                    writes.CountUnreached(context, 2 * options.patience) > 0;
   // With min_copies=1, a leader that reaches no follower can serve alone. It
   // therefore does not give way, but removes its followers' copies from the
   // table.
@@ -100,30 +70,18 @@ bool Sickness::Diagnose(const StepContext& context, const FailingCopies& writes,
     // The checks below read all rows, so they run only at intervals.
     if (context.now < next_diagnosis_) return false;
     next_diagnosis_ = context.now + kStoreRetry;
-    symptom_ = JudgeOpens(context);
-    if (OpensNoNewShard(context)) symptom_ = Symptom::kCannotOpen;
+    symptom_ = CannotOpen(context) ? Symptom::kCannotOpen : Symptom::kNone;
     // A single leader may itself be at fault.
     if (evictions.leaders() >= 2) symptom_ = Symptom::kEvicted;  // S64
     if (ReachesNoSpare(context, writes)) symptom_ = Symptom::kCutOff;
-    if (writes.IsStuckWithOwnDisk(context)) symptom_ = Symptom::kSlowDisk;
-    if (disk_silence > options.ttl + options.give_up_after)
-      symptom_ = Symptom::kSilentDisk;
+    if (writes.IsStuckWithOwnDisk(context) ||
+        disk_silence > options.ttl + options.give_up_after)
+      symptom_ = Symptom::kDisk;
   }
   const bool stays =
       symptom_ == Symptom::kNone || IsNeeded(context, context.me);
-  // A node is *stranded* if it reaches no peer, but must not give way because
-  // its copies are needed. A stranded node hands the lead of its shards to
-  // followers. With two replicas, it thereby loses its copies of those shards.
-  // So with two replicas, a node counts as stranded only if it has the only
-  // copy of some shard, and therefore can never give way.
-  const std::vector<ShardRow>& rows = context.table.rows;
   is_stranded_ =
-      stays &&
-      (symptom_ == Symptom::kCutOff || symptom_ == Symptom::kEvicted) &&
-      (context.table.replicas >= 3 ||
-       std::any_of(rows.begin(), rows.end(), [&](const ShardRow& row) {
-         return row.copies.size() == 1 && row.Has(context.me);
-       }));
+      stays && (symptom_ == Symptom::kCutOff || symptom_ == Symptom::kEvicted);
   if (stays) return false;
   left_at_ = context.now;
   has_returned_early_ = false;
@@ -139,37 +97,29 @@ bool Sickness::Diagnose(const StepContext& context, const FailingCopies& writes,
   return true;
 }
 
-// An error of Open does not say which node has caused it. This node is the
-// likely cause if it can open none of the shards that it leads, unless one
-// faulty peer could explain all those failures.
-Sickness::Symptom Sickness::JudgeOpens(const StepContext& context) {
-  if (unopened_.empty()) return Symptom::kNone;
+// Whether Open keeps failing, and neither one peer nor one shard is the cause.
+bool Sickness::CannotOpen(const StepContext& context) {
+  if (unopened_.empty()) return false;
   const ShardTable& table = context.table;
-  // Open must have been failing since `long_ago`, which leaves time for a dead
-  // peer to be declared dead. A node waits twice as long if it has opened a
-  // shard as its leader since it last joined. So if Open fails on two nodes, a
-  // node without such a success gives way first.
-  const MonotonicTime long_ago =
-      context.now - LeftoverRetention(context.options) * (has_led_ ? 2 : 1);
-  // For each node, counts its copies of the shards that this node leads.
-  std::vector<size_t> shared(table.members.size());
-  bool all_fail = true;
+  const ShardOptions& options = context.options;
+  size_t led = 0;
+  size_t failing = 0;
+  size_t failing_since_last_success = 0;
   for (ShardId shard = 0; shard < table.rows.size(); ++shard) {
     const ShardRow& row = table.rows[shard];
     const bool leads = row.IsLedBy(context.me);
+    if (leads) ++led;
     if (!leads || table.LiveCopies(row) < row.copies.size())
       unopened_.erase(shard);
-    if (!leads) continue;
-    const auto since = unopened_.find(shard);
-    all_fail = all_fail && since != unopened_.end() && since->second < long_ago;
-    for (const MemberIndex copy : row.copies) ++shared[copy];
   }
-  const size_t led = shared[context.me];
-  if (!all_fail || led == 0) return Symptom::kNone;
-  const bool has_no_common_peer =
-      std::count(shared.begin(), shared.end(), led) == 1;
-  return has_no_common_peer || fails_with_each_ ? Symptom::kCannotOpen
-                                                : Symptom::kNone;
+  for (const auto& [shard, since] : unopened_) {
+    if (context.now <= since + DeathNoticeTime(options)) continue;
+    ++failing;
+    if (since - options.patience > opened_at_) ++failing_since_last_success;
+  }
+  const bool all_fail = led > 0 && failing == led;
+  return options.stateless ? all_fail || failing_since_last_success >= 2
+                           : all_fail && fails_with_each_;
 }
 
 // Whether this node has failed to reach two different peers. If writes or an
@@ -180,8 +130,7 @@ bool Sickness::ReachesNoSpare(const StepContext& context,
                               const FailingCopies& writes) const {
   if (unsent_.empty()) return false;
   const ShardTable& table = context.table;
-  const MonotonicTime long_ago =
-      context.now - LeftoverRetention(context.options);
+  const MonotonicTime long_ago = context.now - DeathNoticeTime(context.options);
   std::set<MemberIndex> peers = {writes.SoleFailingNode(context)};
   for (const auto& [shard, since] : unopened_) {
     const ShardRow& row = table.rows[shard];
@@ -196,38 +145,6 @@ bool Sickness::ReachesNoSpare(const StepContext& context,
       peers.insert(static_cast<MemberIndex>(i));
   }
   return peers.size() >= 2;
-}
-
-// Whether a stateless node can open no more shards, although it may still serve
-// the shards that it opened earlier. A fault of one shard must not count as a
-// fault of the node. So at least two shards must be failing, and no Open may
-// have succeeded since shortly before their first failures.
-bool Sickness::OpensNoNewShard(const StepContext& context) const {
-  const ShardOptions& options = context.options;
-  return options.stateless &&
-         std::count_if(
-             unopened_.begin(), unopened_.end(), [&](const auto& open) {
-               return open.second - options.patience > opened_at_ &&
-                      open.second + LeftoverRetention(options) < context.now;
-             }) >= 2;
-}
-
-bool Sickness::DoubtsNetwork(const StepContext& context,
-                             const FailingCopies& writes) const {
-  if (has_returned_early_) return true;
-  if (context.now - EvictionDelay(context.options) / 2 < delivered_at_)
-    return false;
-  // Count only failures that last this long. Brief failures are normal after a
-  // change of the table, until the peer has read the new table.
-  const absl::Duration lasting = 2 * context.options.patience;
-  const ShardTable& table = context.table;
-  return writes.CountUnreached(context, lasting) > 0 ||
-         std::any_of(unopened_.begin(), unopened_.end(), [&](const auto& open) {
-           const ShardRow& row = table.rows[open.first];
-           return open.second + lasting < context.now &&
-                  row.IsLedBy(context.me) && row.copies.size() > 1 &&
-                  table.LiveCopies(row) == row.copies.size();
-         });
 }
 
 bool Sickness::IsStillListed(const StepContext& context, MemberIndex me) const {
@@ -271,13 +188,9 @@ bool Sickness::MayLeave(const StepContext& context, const ShardRow& row) const {
   const size_t live = context.table.LiveCopies(row);
   if (live < 2 || AvailableNodes(context.table, row) <= min_copies)
     return false;
-  // If the whole network fails, every node shows the symptoms kCutOff or
-  // kCannotOpen. Such a fault must cost a shard at most one copy. So a node
-  // with those symptoms gives up its copy only if the shard still has all its
-  // copies.
-  const bool is_own_fault =
-      symptom_ == Symptom::kSilentDisk || symptom_ == Symptom::kSlowDisk;
-  return is_own_fault || live >= context.table.replicas;
+  // A fault of the whole network, or a stop of all nodes, must cost a shard at
+  // most one copy.
+  return symptom_ == Symptom::kDisk || live >= context.table.replicas;
 }
 
 std::string Sickness::Describe() const {

@@ -40,14 +40,14 @@ class TRIVET_EXPORT Sickness {
   void OnOpenDone(MonotonicTime now, ShardId shard, bool leads, bool ok);
   // Reports that all partial Opens of a shard have failed, whichever follower
   // was left out.
-  void OnPartialOpensFailed();
+  void OnPartialOpensFailed() { fails_with_each_ = true; }
   // Reports that a write or a shard's data from this node has reached another
   // node.
-  void OnDelivered(MonotonicTime now);
+  void OnDelivered();
   // Whether the diagnosis depends on a call of OnDelivered. If not, the caller
   // need not report successful writes.
   bool awaits_delivery() const {
-    return !unsent_.empty() || !unopened_.empty() || has_returned_early_;
+    return !unsent_.empty() || has_returned_early_;
   }
   void OnMoveFailed(MonotonicTime now, uint64_t receiver_session) {
     unsent_.try_emplace(receiver_session, now);
@@ -88,20 +88,16 @@ class TRIVET_EXPORT Sickness {
  private:
   enum class Symptom {
     kNone,
-    kSilentDisk,
-    kSlowDisk,
+    kDisk,
     kCutOff,
     kEvicted,
     kCannotOpen,
     kStopping
   };
 
-  Symptom JudgeOpens(const StepContext& context);
+  bool CannotOpen(const StepContext& context);
   bool ReachesNoSpare(const StepContext& context,
                       const FailingCopies& writes) const;
-  bool OpensNoNewShard(const StepContext& context) const;
-  bool DoubtsNetwork(const StepContext& context,
-                     const FailingCopies& writes) const;
   bool MayLeave(const StepContext& context, const ShardRow& row) const;
 
   Symptom symptom_ = Symptom::kNone;
@@ -110,7 +106,6 @@ class TRIVET_EXPORT Sickness {
   // Whether the node has returned before `away_until_`, and none of its data
   // has reached a peer since.
   bool has_returned_early_ = false;
-  MonotonicTime delivered_at_ = MonotonicTime::InfinitePast();
   MonotonicTime left_at_ = MonotonicTime::InfinitePast();
   MonotonicTime next_diagnosis_ = MonotonicTime::InfinitePast();
   MonotonicTime away_until_ = MonotonicTime::InfinitePast();
@@ -118,8 +113,6 @@ class TRIVET_EXPORT Sickness {
   // For each shard that this node leads and cannot open, the time of the first
   // failed Open.
   std::map<ShardId, MonotonicTime> unopened_;
-  // Whether the node has opened a shard as its leader in this session.
-  bool has_led_ = false;
   // When the node last opened a shard as its leader.
   MonotonicTime opened_at_ = MonotonicTime::InfinitePast();
   // Whether OnPartialOpensFailed was called since the node last opened a shard

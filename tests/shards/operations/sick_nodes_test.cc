@@ -136,6 +136,68 @@ TEST_F(ShardSickNodeTest, ASlowDiskWithOneOfTwoCopiesGivesWay) {
   ExpectAllCopies("abcd", 2);
 }
 
+TEST_F(ShardSickNodeTest, TheOnlyLeaderGivesWayIfItsDiskIsSlow) {
+  Found("abc", 2, /*shards=*/1);
+  machines[Leader()].is_slow = true;
+  EXPECT_TRUE(WritesReturnWithin(20)) << Notes();
+}
+
+TEST_F(ShardSickNodeTest, TheOnlyLeaderGivesWayIfItsOpenFails) {
+  Found("abc", 2, /*shards=*/1);
+  const char leader = Leader();
+  fault = [leader](char name, std::string_view, ShardId) {
+    return name == leader ? absl::InternalError("bad") : absl::OkStatus();
+  };
+  for (auto& [name, machine] : machines)
+    machine.lease_error = absl::UnavailableError("down");
+  Wait(2 * options.ttl);
+  for (auto& [name, machine] : machines) machine.lease_error = absl::OkStatus();
+  ExpectHealth(leader, "could open none of its shards");
+  EXPECT_TRUE(WritesReturnWithin(10)) << Notes();
+}
+
+TEST_F(ShardSickNodeTest, AHungDiskLeavesShardsThatLackACopy) {
+  Found("abcd", 3);
+  LoseNode('d');
+  HangDisk('a');
+  EXPECT_TRUE(WritesReturnWithin(10)) << Notes();
+  Wait(options.ttl);
+  EXPECT_FALSE(Member('a').is_live);
+}
+
+TEST_F(ShardSickNodeTest, ALeaderWhosePeersAllCrashStays) {
+  Found("abc", 3);
+  for (const std::string_view names : {"abc", "bca", "cab"}) {
+    Kill(names.substr(1));
+    for (int second = 0; second < 20; ++second, Wait(absl::Seconds(1))) {
+      Write(2);
+      ASSERT_EQ(node(names[0]).Health(), absl::OkStatus());
+    }
+    Start(names.substr(1));
+    Settle("abc");
+  }
+}
+
+TEST_F(ShardSickNodeTest, ALeaderThatReachesSomePeersStays) {
+  Found("abcdef", 3);
+  machines['a'].is_full = machines['b'].is_full = true;
+  for (int second = 0; second < 20; ++second, Wait(absl::Seconds(1))) {
+    Write(2);
+    for (const char name : {'c', 'd', 'e', 'f'})
+      ASSERT_EQ(node(name).Health(), absl::OkStatus());
+  }
+}
+
+TEST_F(ShardSickNodeTest, ANodeThatIsBackJustInTimeGetsItsOwnShards) {
+  Found("abcd", 3);
+  LoseNode('d');
+  const size_t copies = Member('a').copies;
+  Wait(options.rebuild_after - options.steady);
+  Start("d");
+  Await([&] { return Report().short_of_copies.empty(); });
+  EXPECT_EQ(Member('a').copies, copies);
+}
+
 TEST_F(ShardSickNodeTest, AtMinCopiesAMoveReplacesAFailingFollower) {
   Found("abcd", 2);
   notes_own_writes = false;
