@@ -8,11 +8,13 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <iostream>
 #include <string>
 
 #include "absl/status/status.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "absl/time/time.h"
 #include "row.h"
 
 // Runs on a gateway. See Application in row.h.
@@ -42,6 +44,17 @@ inline Reply Serve(const std::string& verb, const Row& device,
   });
   if (!status.ok()) return status;
   return "ok";
+}
+
+// See Maintenance in row.h. A session store would delete expired rows here, by
+// updating them to the empty value.
+inline absl::Duration Maintain(const Scan& scan) {
+  constexpr size_t kDigitsOnDisplay = 8;
+  scan([](const Row& device) {
+    if (device.read().value_or("").size() > kDigitsOnDisplay)
+      std::cerr << device.key + " has outgrown its display\n";
+  });
+  return absl::Hours(1);
 }
 
 // The load of run.sh, in rounds from 0. Each of 100 devices checks its previous

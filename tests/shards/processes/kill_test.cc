@@ -221,6 +221,7 @@ struct ShardUpgradeTest : ::testing::Test, Gateways {
     Settle();
     WriteAll();
   }
+  void UpgradeUnderLoad(const std::string& commit);
   void Wipe(const std::string& id) {
     running.erase(id);
     CopyDisk("none", id);
@@ -253,11 +254,12 @@ TEST_F(ShardUpgradeTest, OldAndNewNodesShareACluster) {
   Audit();
 }
 
-TEST_F(ShardUpgradeTest, AClusterOf08IsUpgradedNodeByNodeUnderLoad) {
-  RunScript({"tests/shards/processes/build_release.sh", "790f43d6",
-             TRIVET_PROGRAMS "/release_0_8"});
+void ShardUpgradeTest::UpgradeUnderLoad(const std::string& commit) {
+  const std::string release = "release_" + commit;
+  RunScript({"tests/shards/processes/build_release.sh", commit,
+             TRIVET_PROGRAMS "/" + release});
   const Words ids = {"a", "b", "c"};
-  for (const std::string& id : ids) Start(id, "release_0_8/iot");
+  for (const std::string& id : ids) Start(id, release + "/iot");
   Proceed();
   std::atomic<bool> is_done{false};
   std::atomic<int> writes{0};
@@ -275,6 +277,14 @@ TEST_F(ShardUpgradeTest, AClusterOf08IsUpgradedNodeByNodeUnderLoad) {
   is_done = true;
   load.join();
   Audit();
+}
+
+TEST_F(ShardUpgradeTest, AClusterOf08IsUpgradedNodeByNodeUnderLoad) {
+  UpgradeUnderLoad("790f43d6");
+}
+
+TEST_F(ShardUpgradeTest, AClusterOf09IsUpgradedNodeByNodeUnderLoad) {
+  UpgradeUnderLoad("e2352de3");
 }
 
 }  // namespace

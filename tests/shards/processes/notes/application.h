@@ -10,6 +10,7 @@
 #include <string>
 
 #include "absl/status/status.h"
+#include "absl/time/time.h"
 #include "examples/11_iot_gateways/row.h"
 
 inline Reply Serve(const std::string& verb, const Row& note,
@@ -18,6 +19,16 @@ inline Reply Serve(const std::string& verb, const Row& note,
   absl::Status status = note.update([&](const std::string&) { return text; });
   if (!status.ok()) return status;
   return "";
+}
+
+inline absl::Duration Maintain(const Scan& scan) {
+  scan([](const Row& note) {
+    if (note.read().value_or("") != "expired") return;
+    note.update(
+            [](const std::string& old) { return old == "expired" ? "" : old; })
+        .IgnoreError();
+  });
+  return absl::Milliseconds(200);
 }
 
 inline absl::Status RunRound(const Client& ask, int round) {
