@@ -112,8 +112,12 @@ enum class Flaw {
   kUnmarksOnTheAnswer,    // S20
   kFirstKeepsOldPieces,   // S21
   kFirstKeepsItsPlace,    // S21
-  kAbandonsAWrite,        // S22
-  kOpenAsksNobody         // S23
+  kSendTrustsSendAhead,   // S20
+  kAcceptsAMajority,      // S22
+  kLeaderWritesFirst,     // S22
+  kNotesNoWrite,
+  kAbandonsAWrite,  // S22
+  kOpenAsksNobody   // S23
 };
 
 // Sends one key in each piece, and whole copies in Open.
@@ -147,9 +151,15 @@ struct PieceHost final : ShardHost {
         host.Store(row.first, row.second);
         host.number = next;
       };
+      if (flaw == Flaw::kLeaderWritesFirst) rows[key] = value;
+      size_t failed = 0;
       for (const std::string& other : pass.others()) {
-        if (!Ask(other, pass.NextStamp(), store)) return false;
+        const bool ok = Ask(other, pass.NextStamp(), store);
+        if (flaw != Flaw::kNotesNoWrite)
+          node->NoteWrite(pass, other, StatusOf(ok));
+        failed += ok ? 0U : 1U;
       }
+      if (failed > 0) return flaw == Flaw::kAcceptsAMajority && failed == 1;
       store(*this);
     }
     unfinished.clear();
@@ -208,9 +218,11 @@ struct PieceHost final : ShardHost {
       if (first && flaw != Flaw::kFirstKeepsItsPlace) unsent.insert(row.first);
     }
     if (!SendKeys(stamp, to, first, 1)) return std::move(done)(StatusOf(false));
-    std::move(done)(unsent.size() > 1);
+    std::move(done)(unsent.size() >
+                    (flaw == Flaw::kSendTrustsSendAhead ? 0 : 1));
   }
   void Send(const ShardStamp& stamp, std::string to, Done done) override {
+    if (flaw == Flaw::kSendTrustsSendAhead) unsent.clear();
     std::move(done)(StatusOf(SendKeys(stamp, to, false, rows.size())));
   }
   void Drop(ShardId, Done done) override {
@@ -288,8 +300,13 @@ TEST(ShardReplicationSuiteTest, FindsEachFlaw) {
               Contains("FirstPieceStartsAnew"));
   EXPECT_THAT(NotKept<PieceHosts>(Flaw::kFirstKeepsItsPlace),
               ElementsAre("FirstPieceStartsAnew"));
-  EXPECT_THAT(NotKept<PieceHosts>(Flaw::kAbandonsAWrite),
-              ElementsAre("InterruptedWriteIsFinished"));
+  EXPECT_THAT(NotKept<PieceHosts>(Flaw::kSendTrustsSendAhead),
+              ElementsAre("FirstPieceStartsAnew"));
+  for (const Flaw flaw : {Flaw::kAbandonsAWrite, Flaw::kAcceptsAMajority,
+                          Flaw::kLeaderWritesFirst, Flaw::kNotesNoWrite}) {
+    EXPECT_THAT(NotKept<PieceHosts>(flaw),
+                ElementsAre("InterruptedWriteIsFinished"));
+  }
   EXPECT_THAT(NotKept<PieceHosts>(Flaw::kOpenAsksNobody),
               ElementsAre("OpenSpreadsTheHighestWrite"));
 }
@@ -314,6 +331,17 @@ TEST(ShardReplicationSuiteTest, TheExamplesMoveEndsHoweverFastItIsWritten) {
   EXPECT_TRUE(copy.TakeCredit());
 }
 
+TEST(ShardReplicationSuiteTest, TheExampleTakesWritesWhileItMovesLargeValues) {
+  const TempDir folder(WhereSyncsAreCheap());
+  Copy copy(folder.Sub("shard"));
+  const std::string large(Piece::kBytesMax, 'v');
+  for (const char* const key : {"a", "b", "c"})
+    ASSERT_TRUE(copy.Apply({1, copy.Last().number + 1, key, large}).ok());
+  for (const bool first : {true, false})
+    EXPECT_EQ(copy.NextPiece(first, /*at_rest=*/false).rows.size(), 1U);
+  EXPECT_TRUE(copy.TakeCredit());
+}
+
 TEST(ShardReplicationSuiteTest, TheExampleMovesAnyBytesAndDeletions) {
   const TempDir folder(WhereSyncsAreCheap());
   Copy from(folder.Sub("from"));
@@ -323,8 +351,7 @@ TEST(ShardReplicationSuiteTest, TheExampleMovesAnyBytesAndDeletions) {
   };
   Rows rows = {{"x%20", "%20"}, {"percent", "%"}};
   for (int byte = 0; byte < 256; ++byte)
-    rows[std::to_string(byte)].assign(Row::kValueSizeMax,
-                                      static_cast<char>(byte));
+    rows[std::to_string(byte)].assign(1024, static_cast<char>(byte));
   for (const auto& [key, value] : rows) write(key, value);
   for (bool first = true, is_final = false; !is_final; first = false) {
     std::istringstream request(Format(from.NextPiece(first, !first)));

@@ -100,6 +100,13 @@ Finding FirstPieceStartsAnew(ShardHostSubject& subject) {  // S21
   pair.DropOn(pair.follower());
   pair.SendAll();
   pair.Expect(pair.follower(), "k", 2, "`first` did not send every key again");
+  // The copies are now equal, so a host may skip the transfer. After a write,
+  // its Send must send that write or fail.
+  pair.SendPieces(/*first=*/true);
+  subject.Put(pair.leader(), "k", 3);
+  if (!pair.CallSend(pair.NextStamp())) pair.SendAll();
+  pair.Expect(pair.follower(), "k", 3,
+              "Send skipped a write that came after the last SendAhead");
   return pair.trial.Result();
 }
 
@@ -176,7 +183,16 @@ void InterruptWrites(ShardHostSubject& subject, ShardHosts& trio) {  // S22
       return !is_lost;
     });
     // It may fail, or succeed by retries.
-    subject.Write(trio.leader(), "k", 2 + cut).IgnoreError();
+    const uint64_t old = subject.Get(trio.leader(), "k");
+    if (subject.Write(trio.leader(), "k", 2 + cut).ok()) {
+      trio.Expect(trio.follower(cut), "k", 2 + cut,
+                  "a write was acknowledged before every copy had it");
+    } else {
+      trio.Expect(trio.leader(), "k", old,
+                  "the leader has a failed write; write its copy last");
+      trio.trial.Expect(trio.WasNoted(trio.follower(cut)),
+                        "the failed write was not passed to NoteWrite");
+    }
     trio.Tap(nullptr);
     trio.trial.Expect(subject.Write(trio.leader(), "next", 2 + cut).ok(),
                       "the write after an interrupted one failed");

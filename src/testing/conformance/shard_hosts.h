@@ -65,6 +65,13 @@ class ShardHosts final : public ShardHost {
 
   // Returns whether all calls succeed, each with this stamp.
   bool SendAllWith(const ShardStamp& stamp);
+  bool CallSend(const ShardStamp& stamp);
+
+  // Whether the leader's node knows that the latest write has failed on `id`.
+  bool WasNoted(const std::string& id) {
+    const auto pass = nodes_[leader()]->Write("", 0);
+    return pass.ok() && pass->others().back() == id;
+  }
 
   void Expect(const std::string& id, const char* key, uint64_t value,
               const char* failure);
@@ -76,7 +83,6 @@ class ShardHosts final : public ShardHost {
   // These return whether the call succeeded, or its answer.
   bool Call(const std::function<void(Done)>& start);
   absl::StatusOr<bool> CallSendAhead(const ShardStamp& stamp, bool first);
-  bool CallSend(const ShardStamp& stamp);
 
   testing::ShardHostSubject& subject_;
   const std::shared_ptr<Wire> tap_ = std::make_shared<Wire>();

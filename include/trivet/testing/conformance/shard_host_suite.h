@@ -18,8 +18,15 @@
 // The suite runs two or three nodes with one shard, and calls each node's
 // ShardHost directly. LatePieceIsRefused and WriteDuringAPieceIsSent need the
 // hook SetWire. The promises for three copies need the hooks SetWire and Write.
-// The suite does not test durability. See src/manual/shards/replication.md for
-// the rules.
+// See src/manual/shards/replication.md for the rules.
+//
+// The suite uses no concurrent calls and no crashes. So check yourself that:
+//   * data is durable before you acknowledge it;
+//   * a mutex keeps the order of Admit until the data is stored;
+//   * each Pass lives until its data is stored;
+//   * Drop cannot run between Read and your read of the data;
+//   * each request has a timeout, and a slow write counts as failed;
+//   * a move ends even if writes are faster than SendAhead.
 
 #ifndef TRIVET_TESTING_CONFORMANCE_SHARD_HOST_SUITE_H_
 #define TRIVET_TESTING_CONFORMANCE_SHARD_HOST_SUITE_H_
