@@ -7,6 +7,7 @@
 #include <atomic>
 #include <cstddef>
 #include <cstdint>
+#include <ctime>
 #include <deque>
 #include <iostream>
 #include <map>
@@ -161,14 +162,18 @@ class Cluster final : public ShardHost, public VersionedStore {
   void ShowDoubling(size_t count) {
     GrowTo(count);
     reads_ = writes_ = conflicts_ = 0;
+    const std::clock_t began = std::clock();
     const absl::Duration took = TimeOf([&] { GrowTo(2 * count); });
+    const absl::Duration processor =
+        absl::Seconds(std::clock() - began) / CLOCKS_PER_SEC;
     const std::string status = server_.Run({"endpoint", "status"});
     const std::scoped_lock lock(mu_);
     std::sort(pauses_.begin(), pauses_.end());
     std::cout << count << " to " << 2 * count << " nodes, " << options_.shards
               << " shards: " << pauses_.size() << " moves in " << took
-              << "\n  pause: median " << pauses_.at(pauses_.size() / 2)
-              << ", longest " << pauses_.back() << "\n  table of " << size_
+              << ", processor " << processor << "\n  pause: median "
+              << pauses_.at(pauses_.size() / 2) << ", longest "
+              << pauses_.back() << "\n  table of " << size_
               << " bytes: " << writes_ << " writes, " << conflicts_
               << " conflicts, " << reads_ << " reads\n  etcd: " << status
               << "\n";
@@ -253,6 +258,11 @@ class Cluster final : public ShardHost, public VersionedStore {
 // NOLINTNEXTLINE(bugprone-exception-escape): an exception ends the run.
 int main(int argc, char** argv) {
   using trivet::bench::Cluster;
+  if (size_t nodes = 0; argc == 3 && std::string(argv[1]) == "double" &&
+                        absl::SimpleAtoi(argv[2], &nodes)) {
+    Cluster(4096).ShowDoubling(nodes);
+    return 0;
+  }
   if (size_t nodes = 0; argc > 1 && absl::SimpleAtoi(argv[1], &nodes)) {
     Cluster(1024).ShowOutage(nodes);
     return 0;
