@@ -6,6 +6,7 @@
 #define TRIVET_EXAMPLES_11_IOT_GATEWAYS_CLIENT_H_
 
 #include <algorithm>
+#include <future>
 #include <memory>
 #include <string>
 
@@ -45,10 +46,15 @@ class ClusterClient {
         return reply;
       if (absl::Now() > end)
         return router_.Health().ok() ? reply.status() : router_.Health();
-      absl::SleepFor(pause);
+      if (cancelled_.wait_for(absl::ToChronoMilliseconds(pause)) ==
+          std::future_status::ready)
+        return reply;
       router_.Refresh(trivet::kFuture).wait();
     }
   }
+
+  // Ends all retries, for a shutdown. Call it at most once.
+  void Cancel() { cancel_.set_value(); }
 
   trivet::ShardRouter& router() { return router_; }
 
@@ -56,6 +62,8 @@ class ClusterClient {
   const Cluster cluster_;
   const std::unique_ptr<trivet::VersionedStore> store_;
   trivet::ShardRouter router_;
+  std::promise<void> cancel_;
+  const std::shared_future<void> cancelled_ = cancel_.get_future();
 };
 
 #endif  // TRIVET_EXAMPLES_11_IOT_GATEWAYS_CLIENT_H_

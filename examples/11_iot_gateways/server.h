@@ -14,7 +14,6 @@
 
 #include "absl/cleanup/cleanup.h"
 #include "absl/strings/match.h"
-#include "absl/time/clock.h"
 #include "absl/time/time.h"
 #include "cluster.h"
 #include "gateway.h"
@@ -37,13 +36,17 @@ inline void ShortenTimes(const std::string& url,
   options->rebuild_after = absl::Seconds(3);
 }
 
+inline bool ArrivesWithin(const sigset_t& signals, absl::Duration time) {
+  const timespec timeout = absl::ToTimespec(time);
+  return sigtimedwait(&signals, nullptr, &timeout) > 0;
+}
+
 // Runs the application's maintenance until one of `signals` arrives.
 inline void MaintainUntil(const sigset_t& signals, Gateway& gateway,
                           const Maintenance& maintain) {
   bool is_stopping = false;
   const auto stops_within = [&](absl::Duration pause) {
-    const timespec timeout = absl::ToTimespec(pause);
-    is_stopping = is_stopping || sigtimedwait(&signals, nullptr, &timeout) > 0;
+    is_stopping = is_stopping || ArrivesWithin(signals, pause);
     return is_stopping;
   };
   const Scan scan = [&](const Visit& visit) {
@@ -117,7 +120,9 @@ inline int RunGateway(const Cluster& cluster, const trivet::RingNode& self,
   MaintainUntil(stop, gateway, maintain);
   // [stop]
   node->PrepareStop();
-  while (!node->IsReadyToStop()) absl::SleepFor(absl::Milliseconds(10));
+  while (!node->IsReadyToStop()) {
+    if (ArrivesWithin(stop, absl::Milliseconds(10))) break;  // A second signal.
+  }
   // [/stop]
   // The servers stop first. The node then releases its lease.
   return node->HasStopped() ? 1 : 0;

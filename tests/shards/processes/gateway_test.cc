@@ -108,6 +108,13 @@ TEST_F(GatewayTest, ADeploymentOverTcpMovesLargeValuesScansAndStops) {
   Eventually([&] { return client.Ask("read", "large", "").value().empty(); });
 }
 
+TEST_F(GatewayTest, ACancelledClientDoesNotRetry) {
+  ClusterClient client(Cluster{url});
+  client.Cancel();
+  EXPECT_THAT(client.Ask("get", "k", "").status().ToString(),
+              HasSubstr("the key has no leader"));
+}
+
 TEST_F(GatewayTest, AnAddressNeedsAPort) {
   const std::string program = TRIVET_PROGRAMS "/iot";
   Process gateway({program, "serve", url, DiskOf("a"), "localhost", "a"});
