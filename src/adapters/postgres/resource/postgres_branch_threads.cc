@@ -220,14 +220,8 @@ bool PostgresBranchThreads::MayBeginBranch() const {
 }
 
 void PostgresBranchThreads::Finish(const Job& job) {
-  // On a hot row, the next deadlock then costs about a tenth of the time.
-  constexpr int kBranchesPerDoubling = 256;
   if (job.kind == kCommit) commits_.erase(job.arrival);
-  if (job.kind != kBranch) return;
-  --running_;
-  if (++since_deadlock_ < kBranchesPerDoubling) return;
-  since_deadlock_ = 0;
-  width_ = std::min(2 * width_, options_.connections);
+  if (job.kind == kBranch) --running_;
 }
 
 bool PostgresBranchThreads::IsOverdue() const {
@@ -244,11 +238,9 @@ bool PostgresBranchThreads::HasQueue() {
 void PostgresBranchThreads::Narrow() {
   const PlainLock lock(&mu_);
   width_ = std::max(1, width_ / 2);
-  since_deadlock_ = 0;
   widen_at_ = PollLoop::Now() + kTimePerDoubling;
 }
 
-// A quiet service would need minutes for the branches that Finish counts.
 void PostgresBranchThreads::WidenWithTime() {
   while (width_ < options_.connections && widen_at_ <= PollLoop::Now()) {
     width_ = std::min(2 * width_, options_.connections);

@@ -131,7 +131,6 @@ class PostgresBranchThreads {
   std::set<uint64_t> commits_ ABSL_GUARDED_BY(mu_);  // The unfinished ones.
   int running_ ABSL_GUARDED_BY(mu_) = 0;             // Of kBranch.
   int width_ ABSL_GUARDED_BY(mu_);                   // The limit of that.
-  int since_deadlock_ ABSL_GUARDED_BY(mu_) = 0;
   MonotonicTime widen_at_ ABSL_GUARDED_BY(mu_);
   std::deque<QueuedBranch> preparing_ ABSL_GUARDED_BY(mu_);
   // The branches that have a connection.

@@ -37,9 +37,6 @@ namespace {
 // for at most two intervals.
 constexpr absl::Duration kFirstLook = absl::Milliseconds(15);
 constexpr absl::Duration kLookInterval = absl::Milliseconds(25);
-// For a request whose last try has met an outsider.
-constexpr absl::Duration kFirstLookOfRepeat = absl::Milliseconds(1);
-constexpr absl::Duration kLookIntervalOfRepeat = absl::Milliseconds(2);
 // After this long, the repeat of a statement that timed out gives way.
 constexpr absl::Duration kSlowRepeat = absl::Milliseconds(200);
 constexpr absl::Duration kPauseAfterError = absl::Seconds(1);
@@ -107,11 +104,10 @@ void PostgresRowWatch::Begin(int pid, const PostgresTerm& term, const TxnId& id,
   const MonotonicTime now = PollLoop::Now();
   const PlainLock lock(&mu_);
   if (term.identity.epoch > term_.identity.epoch) term_ = term;
-  const MonotonicTime look_at =
-      now + (waiters_.count(key) > 0 ? kFirstLookOfRepeat : kFirstLook);
+  const MonotonicTime look_at = now + kFirstLook;
   running_.insert_or_assign(pid, Running{id, key, now, look_at});
-  stays_until_ = now + kFirstLook;
-  WakeAt(look_at);
+  stays_until_ = look_at;
+  if (look_at < wakes_at_) wake_.notify_one();
 }
 
 std::optional<Vote> PostgresRowWatch::End(int pid, Ending ending) {
@@ -136,10 +132,6 @@ std::optional<Vote> PostgresRowWatch::End(int pid, Ending ending) {
     waiters_.erase(branch.key);
   }
   return std::move(branch.vote);
-}
-
-void PostgresRowWatch::WakeAt(MonotonicTime when) {
-  if (when < wakes_at_) wake_.notify_one();
 }
 
 void PostgresRowWatch::Run() {
@@ -293,19 +285,14 @@ bool PostgresRowWatch::Judge(int pid, const TxnId& id, Holder holder,
   if (found == running_.end() || found->second.id != id) return false;
   Running& branch = found->second;
   const auto waiter = waiters_.find(branch.key);
-  const bool is_repeat = waiter != waiters_.end();
-  if (is_repeat && waiter->second.holder.kind == Holder::kItself &&
+  if (waiter != waiters_.end() &&
+      waiter->second.holder.kind == Holder::kItself &&
       holder.kind == Holder::kNone && now - branch.since >= kSlowRepeat)
     holder = waiter->second.holder;
-  const bool has_stayed =
-      holder.transaction == branch.holder.transaction ||
-      (is_repeat && holder.transaction == waiter->second.holder.transaction);
+  const bool has_stayed = holder.transaction == branch.holder.transaction;
   branch.holder = std::move(holder);
   const Holder::Kind kind = branch.holder.kind;
-  const bool may_wait_soon =
-      is_repeat && kind == Holder::kNone && now - branch.since < kFirstLook;
-  branch.look_at =
-      now + (may_wait_soon ? kLookIntervalOfRepeat : kLookInterval);
+  branch.look_at = now + kLookInterval;
   if (kind == Holder::kNone || !has_stayed) return false;
   if (kind != Holder::kYounger) {
     if (kind != Holder::kOlder) Remember(branch, now);

@@ -106,7 +106,6 @@ class PostgresRowWatch {
   bool GiveUpAborted(int pid, const TxnId& id);
   void Remember(const Running& branch, MonotonicTime now)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
-  void WakeAt(MonotonicTime when) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void NoteFailure(absl::Status error) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
 
   PostgresServerState* const server_;
