@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The code that src/manual/transactions/over-grpc.md shows.
+// Roles without an election, which Node::AddCoordinator and AddParticipant
+// open.
 
 #include <functional>
 #include <iostream>
@@ -23,7 +24,6 @@ namespace trivet {
 namespace node_guide_test {
 namespace {
 
-// [options]
 struct Flags {
   std::string bank_address;      // Such as "127.0.0.1:7000".
   std::string accounts_address;  // Such as "127.0.0.1:7001".
@@ -47,9 +47,7 @@ NodeOptions OptionsFor(const Flags& flags, const std::string& own_address) {
   }
   return options;
 }
-// [/options]
 
-// [participants]
 absl::Status ServeAccounts(const Flags& flags, Resource* alice, Resource* bob,
                            const std::function<void()>& wait_for_shutdown) {
   const auto opened = Node::Open(OptionsFor(flags, flags.accounts_address));
@@ -63,9 +61,7 @@ absl::Status ServeAccounts(const Flags& flags, Resource* alice, Resource* bob,
   if (!node.Drain(absl::Seconds(30))) std::cerr << "work is unfinished\n";
   return node.Health();
 }
-// [/participants]
 
-// [coordinator]
 absl::StatusOr<Outcome> Transfer(const Flags& flags, int amount) {
   const auto opened = Node::Open(OptionsFor(flags, flags.bank_address));
   if (!opened.ok()) return opened.status();
@@ -86,7 +82,6 @@ absl::StatusOr<Outcome> Transfer(const Flags& flags, int amount) {
   if (!node.Drain(absl::Seconds(30))) std::cerr << "work is unfinished\n";
   return outcome;
 }
-// [/coordinator]
 
 struct NodeGuideTest : ::testing::Test {
   const TempDir dir{WhereSyncsAreCheap()};

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The code that src/manual/transactions/own-resource.md shows.
+// Roles without an election, and the manual's code for resources and repairs.
 
 #include <cstdint>
 #include <memory>
@@ -31,15 +31,12 @@ namespace txn_guide_test {
 namespace {
 
 struct TxnGuideTest : ::testing::Test {
-  // [route]
   template <typename Role>
   void Route(const std::string& name, Role* role) {
     net.Register(name, [role](Envelope e) { role->Receive(std::move(e)); });
   }
-  // [/route]
 
   void SetUp() override {
-    // [open]
     bank_log = FileLogStore::Create(dir + "/bank").value();
     bank = Coordinator::Open(executor.get(), &net, bank_log.get(), "bank", {})
                .value();
@@ -50,7 +47,6 @@ struct TxnGuideTest : ::testing::Test {
                               &alice_account, "alice", {})
                 .value();
     Route("alice", alice.get());
-    // [/open]
     bob_log = FileLogStore::Create(dir + "/bob").value();
     OpenBob();
   }
@@ -97,24 +93,20 @@ struct TxnGuideTest : ::testing::Test {
   const std::string dir = temp.path();
   WatchedAccount alice_account, bob_account;
   // One worker, so that tasks finish in the order posted.
-  // [parts]
   std::unique_ptr<ThreadExecutor> executor =
       ThreadExecutor::Create({1}).value();
   InProcessTransport net{executor.get()};
   std::unique_ptr<FileLogStore> bank_log, alice_log, bob_log;
   std::unique_ptr<Participant> alice, bob;
   std::unique_ptr<Coordinator> bank;
-  // [/parts]
 };
 
 TEST_F(TxnGuideTest, CommitsOrAbortsAllBranches) {
-  // [run]
   const Outcome paid = bank->Run({{"alice", "-40"}, {"bob", "40"}}).value();
   // paid.decision is Decision::kCommit.
 
   const Outcome denied = bank->Run({{"alice", "-70"}, {"bob", "70"}}).value();
   // denied.decision is Decision::kAbort; denied.reason is "insufficient funds".
-  // [/run]
   EXPECT_EQ(paid.decision, Decision::kCommit);
   EXPECT_EQ(denied.decision, Decision::kAbort);
   EXPECT_EQ(denied.reason, "insufficient funds");
@@ -129,13 +121,11 @@ TEST_F(TxnGuideTest, ReopenedRolesFinishACommit) {
   EXPECT_EQ(bob->InDoubt().size(), 1U);
   ReopenBank();
   EXPECT_EQ(bank->OutcomeOf(id).value(), Decision::kCommit);
-  // [untold]
   std::vector<TxnId> committed;
   for (const TxnId& untold : bank->Untold()) {
     committed.push_back(untold);  // Record the result before you forget it.
     bank->Forget(untold);
   }
-  // [/untold]
   EXPECT_EQ(committed, std::vector<TxnId>{id});
   EXPECT_EQ(bob_account.BalanceAfterApplies(1), 140);
   EXPECT_EQ(alice_account.balance(), 60);
@@ -232,14 +222,12 @@ TEST_F(TxnGuideTest, DrainFinishesRunningTransactions) {
                  [&](const absl::StatusOr<Outcome>& outcome) {
                    if (outcome.ok()) decision = outcome->decision;
                  });
-  // [shutdown]
   absl::Notification drained;  // Must outlive the coordinator.
   bank->Drain([&] { drained.Notify(); });
   const bool clean = drained.WaitForNotificationWithTimeout(absl::Seconds(30));
   net.Unregister("bank");
   bank.reset();
   bank_log.reset();
-  // [/shutdown]
   ASSERT_TRUE(clean);
   ASSERT_EQ(decision, Decision::kCommit);
   EXPECT_EQ(alice_account.BalanceAfterApplies(1), 60);

@@ -90,6 +90,29 @@ struct FrontEndTest : ::testing::Test {
   std::array<std::unique_ptr<ElectedCoordinator>, 2> banks;
 };
 
+TEST_F(FrontEndTest, TheGuidesCoordinatorServes) {
+  const std::string& own_address = addresses[0];
+  const std::string bank_addresses = Banks();
+  const std::string& east_addresses = addresses[2];
+  const std::string store_url = "file://" + folder.Sub("logs");
+  // [node]
+  NodeOptions options;
+  options.net.listen = own_address;
+  options.net.peers = {{"bank", bank_addresses}, {"east", east_addresses}};
+  const auto node = Node::Open(options).value();
+
+  const RoleNetwork net(node->executor(), node->transport());
+  ElectedOptions where = {store_url, /*create=*/true};
+  where.callers = {"web"};  // Only if you have front ends.
+  const auto bank = ElectedCoordinator::Start(net, "bank", where).value();
+  // [/node]
+  options.net.listen = east_addresses;
+  nodes[2] = Node::Open(options).value();
+  const RoleNetwork east_net(nodes[2]->executor(), nodes[2]->transport());
+  east = ElectedParticipant::Start(east_net, "east", data.get(), where).value();
+  EXPECT_THAT(Pay(*Open("web", "").value(), "a").value(), ElementsAre("99999"));
+}
+
 TEST_F(FrontEndTest, TheGuidesCallWorks) {
   StartAll();
   const std::string candidates = Banks();
