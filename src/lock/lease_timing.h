@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Derives a lease's time-outs from its ttl. One silent connection must be
+// Derives a lease's timeouts from its ttl. One silent connection must be
 // replaced, and the renewal repeated, before the work is asked to stop:
 //
 //   0             ttl/3     +ttl/8             2 ttl/3            ttl
@@ -33,7 +33,7 @@ inline absl::Duration RenewalTimeoutFor(absl::Duration ttl) {
   return std::max(ttl / 8, absl::Milliseconds(250));
 }
 
-// For callers whose users set only the ttl. Shortens the default time-outs
+// For callers whose users set only the ttl. Shortens the default timeouts
 // until `polls` polls fit into `ttl`. A request gets a little less than two of
 // their intervals.
 inline LeaseOptions LeaseOptionsFor(absl::Duration ttl, int polls) {

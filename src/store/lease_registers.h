@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // LeaseRegisters: the registers below the locks of a store over HTTP. Requests
-// for a lock that is being renewed are urgent, and have a shorter time-out.
+// for a lock that is being renewed are urgent, and have a shorter timeout.
 //
 // Thread safety: thread-safe.
 

@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Fairness in stores that keep no queue. After a release the fastest request
-// wins there, so a process that is farther away would starve. A waiter that
-// has been refused for long therefore reserves the next grant, and the one that
-// has waited longest keeps the reservation. It refuses other waiters and tries.
-// Jobs and shared locks use LockBackend::Acquire, which ignores it.
+// wins there, so a process that is farther away would starve. A waiter that has
+// been refused for long therefore reserves the next grant, and the one that has
+// waited longest keeps the reservation. It refuses other waiters and tries.
+// Jobs and the slots of shared locks use LockBackend::Acquire, which ignores
+// it.
 //
 // Safety does not depend on these constants: a reservation only refuses.
 

@@ -9,12 +9,12 @@
 //                    |<------- ttl --------->| CAS(v9 -> lease B, token 10)
 //
 // Each lock has one register (a key of the VersionedStore), which holds the
-// lease's id, its time to live (ttl), and a counter that each renewal
-// increments (`beat` in the picture). A contender, which is a process that
-// wants the lock, takes the lock over only after it has seen the register stay
-// unchanged for the whole stored ttl. The contender measures that time on its
-// own clock, from the *reply* to its first read of the register's current
-// version. The clocks of two machines are therefore never compared.
+// lease's id, its ttl, and a counter that each renewal increments (`beat` in
+// the picture). A contender, which is a process that wants the lock, takes the
+// lock over only after it has seen the register stay unchanged for the whole
+// stored ttl. The contender measures that time on its own clock, from the
+// *reply* to its first read of the register's current version. The clocks of
+// two machines are therefore never compared.
 //
 // The fencing token is the register's version before the grant, plus one. The
 // token is stored in the register's value, and renewals keep it.

@@ -40,7 +40,7 @@ TRIVET_NAMESPACE_BEGIN
 // How reliably a backend's tokens increase, from weakest to strongest.
 enum class FenceStrength {
   kNone,                     // Tokens have no order, as with QuorumLockBackend.
-  kMonotonicUnlessDataLost,  // Tokens may decrease after a Redis fail-over.
+  kMonotonicUnlessDataLost,  // Tokens may decrease after a Redis failover.
   kMonotonic,                // Only restoring a backup can decrease tokens.
 };
 

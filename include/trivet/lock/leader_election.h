@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// LeaderElection: elects one leader among the candidates for a role. The leader
-// holds the lock that has the election's name. A leader that loses the lock
-// becomes a candidate again.
+// LeaderElection: Advanced: elects one leader among the candidates for a role,
+// without a thread. The usual way is LockedWorker. The leader holds the lock
+// that has the election's name. A leader that loses the lock becomes a
+// candidate again.
 //
 //   Scheduler events;  // Your subclass of LeaderEvents.
 //   LeaderElection election(locks.get(), "scheduler", &events);

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// LeaseMachine: the lifecycle of one lease, as a pure state machine.
+// LeaseMachine: Advanced: the lifecycle of one lease, as a pure state machine.
+// The usual call is Locks::RunLocked.
 //
 // The machine does no I/O. Its *driver* passes events to Step, and carries out
 // the effects that Step returns. The main effects are requests to a
@@ -238,7 +239,7 @@ class TRIVET_EXPORT LeaseMachine {
   // cause if it gives up the wait, or if the lease runs out.
   absl::Status last_error_;
   // The status of the latest reply to an Acquire or a Renew, even if that reply
-  // came after its request had timed out. The errors of later time-outs quote
+  // came after its request had timed out. The errors of later timeouts quote
   // this status, because it may name their cause.
   absl::Status last_reply_;
 

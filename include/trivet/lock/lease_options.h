@@ -23,7 +23,10 @@ TRIVET_NAMESPACE_BEGIN
 
 struct TRIVET_EXPORT LeaseOptions {
   // The lease duration to request from the backend. If this process dies, other
-  // clients wait for the lease to expire.
+  // clients wait for the lease to expire. By default, a lease outlasts an
+  // outage of 7 s. With a ttl of 60 s and a renew_after of 20 s, it outlasts 35
+  // s. A ttl below 1 s leaves no time to reconnect, and a ttl below 160 ms
+  // needs a shorter retry_min.
   absl::Duration ttl = absl::Seconds(15);
 
   // A lease is renewed this long after its grant or its last renewal. If a
@@ -32,8 +35,9 @@ struct TRIVET_EXPORT LeaseOptions {
   absl::Duration renew_after = absl::Seconds(5);
 
   // A request is retried if the backend hears nothing from its store for this
-  // long (see LockBackend::Progress). While the lease is held, this timeout is
-  // capped at the interval between renewals.
+  // long (see LockBackend::Progress). Progress restarts this timeout up to 14
+  // times. While the lease is held, this timeout is capped at the interval
+  // between renewals.
   absl::Duration request_timeout = absl::Seconds(2);
 
   // Bounds of the jittered exponential backoff between retries, and between

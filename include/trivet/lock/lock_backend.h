@@ -6,11 +6,10 @@
 //   LeaseMachine  --Acquire, Renew, Release-->  LockBackend
 //   (policy)      <--grant, refusal, error----  (lock state)
 //
-// A *lease* gives a lock to one holder for a limited time, its `ttl`. The
-// backend alone decides which lease holds a lock and when that lease expires.
-// It measures `ttl` on its own clock. The backend has no renewal timers and no
-// retries. Its caller, a LockClient, renews and retries, with one LeaseMachine
-// for each lease.
+// The backend alone decides which lease holds a lock and when that lease
+// expires. It measures `ttl` on its own clock. The backend has no renewal
+// timers and no retries. Its caller, a LockClient, renews and retries, with one
+// LeaseMachine for each lease.
 //
 // The backend must keep the following clauses. The conformance suite tests each
 // clause on every backend in trivet. A lease_id is the unique id that the

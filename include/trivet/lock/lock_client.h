@@ -1,12 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// LockClient: distributed locks on your own executor and backend. For a client
-// that owns its executor and backend, see Locks in
-// trivet/adapters/backends/locks.h.
-//
-// A lock is held through a Lease, which expires after its time to live (ttl)
-// unless it is renewed. The client renews its leases through the *backend*, a
-// LockBackend that keeps them in a *store* such as Redis.
+// LockClient: Advanced: distributed locks on your own executor and backend. The
+// usual call is Locks::RunLocked, in trivet/adapters/backends/locks.h.
 //
 //   auto locks = LockClient::Create(&executor, &backend, "worker-7", {});
 //   absl::StatusOr<Lease> lease =
@@ -68,9 +63,9 @@ TRIVET_NAMESPACE_BEGIN
 // The largest number of holders that a shared lock can have.
 inline constexpr int kSharedHoldersMax = 64;
 
-// Holds a lock until released, lost or destroyed. The lease is renewed
-// automatically. Move-only; a moved-from Lease holds nothing. Must not outlive
-// its LockClient.
+// Advanced: holds a lock until released, lost or destroyed. The usual way to
+// hold a lock is Locks::RunLocked. The lease is renewed automatically.
+// Move-only; a moved-from Lease holds nothing. Must not outlive its LockClient.
 class TRIVET_EXPORT Lease {
  public:
   Lease(Lease&&) noexcept;
@@ -239,7 +234,10 @@ class TRIVET_EXPORT LockClient {
   //   kInvalidArgument   The name is not 1 to Traits().lock_name_max bytes, or
   //                      `timeout` is negative.
   // A permanent backend error, such as kPermissionDenied or kDataLoss, ends the
-  // wait at once and is returned with its own code.
+  // wait at once and is returned with its own code. So do a rejected
+  // certificate (kUnavailable) and a missing database, Sentinel master,
+  // namespace or bucket (kNotFound), unless another listed server may still
+  // work.
   //
   // A name that ends in "#shared" denotes a shared lock (see LockSharedAsync).
   // This call takes such a lock exclusively, so it also waits until all shared

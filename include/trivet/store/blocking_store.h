@@ -27,10 +27,10 @@ TRIVET_NAMESPACE_BEGIN
 // methods run one at a time, on a thread that trivet starts, and must not
 // throw.
 //
-// Give each call a time-out well below the time to live (ttl) of the lock
-// leases that the store holds. Return kUnavailable if the call times out or the
-// store is unreachable. trivet then fails all queued requests with the same
-// error, so that requests do not pile up during an outage.
+// Give each call a timeout well below the ttl of the leases that the store
+// holds. Return kUnavailable if the call times out or the store is unreachable.
+// trivet then fails all queued requests with the same error, so that requests
+// do not pile up during an outage.
 //
 // A caller that is waiting for a lock gets an error if Get or CompareAndSet
 // returns kInvalidArgument, kPermissionDenied, kUnauthenticated, kUnimplemented

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The constants on which the safety of a planned fail-over of Redis depends,
+// The constants on which the safety of a planned failover of Redis depends,
 // each with what breaks beyond it.
 
 #ifndef TRIVET_SRC_ADAPTERS_REDIS_ASSUMPTIONS_H_

@@ -52,7 +52,7 @@ class RedisConfirmations {
 
   bool MustHold(const RedisScript& script, const redisReply& reply) const;
 
-  // `patience` is the request's time-out.
+  // `patience` is the request's timeout.
   void Hold(const RedisScript& script, RedisCompletion completion,
             absl::Duration patience);
 

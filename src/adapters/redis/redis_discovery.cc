@@ -119,7 +119,7 @@ void RedisDiscovery::Ask(Source* source) {
   if (asks_sentinels()) return AskSentinel(source);
   RedisRequest request{nullptr, {"CLUSTER", "SLOTS"}};
   // Writes may be waiting for this round, and another node can answer it. The
-  // time-out doubles if all nodes are slow.
+  // timeout doubles if all nodes are slow.
   if (source == &any_node_)
     request.timeout = std::max(kNodeTimeoutMin, 2 * answer_took_);
   source->client->Run(
@@ -138,7 +138,7 @@ void RedisDiscovery::Ask(Source* source) {
       });
 }
 
-// During a fail-over, SENTINEL MASTER has the new epoch with the old address.
+// During a failover, SENTINEL MASTER has the new epoch with the old address.
 // The last command has the new address, and so is never older than the epoch.
 void RedisDiscovery::AskSentinel(Source* source) {
   const auto state = std::make_shared<std::vector<RedisReply>>();
@@ -241,7 +241,7 @@ void RedisDiscovery::MergeReplicas() {
   }
 }
 
-// Only the Sentinel that runs a fail-over knows of it from the start. A cluster
+// Only the Sentinel that runs a failover knows of it from the start. A cluster
 // tells the old master itself.
 RedisMasterView::Standing RedisDiscovery::StandingOfChosen() const {
   using Standing = RedisMasterView::Standing;
@@ -304,7 +304,7 @@ absl::Status RedisDiscovery::ErrorOfAll() const {
   return ErrorOfAllServers(error, all_are_permanent);
 }
 
-// Each fail-over leaves a Sentinel behind for a moment, so that is no warning.
+// Each failover leaves a Sentinel behind for a moment, so that is no warning.
 void RedisDiscovery::Report() {
   std::vector<std::string> warnings;
   for (Source& source : listed_) {

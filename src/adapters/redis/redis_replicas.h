@@ -32,7 +32,7 @@ struct RedisMasterView {
   enum class Standing {
     kUnknown,  // Too few servers have answered.
     kFailingOver,
-    kConfirmedBySome,  // Another Sentinel may be running a fail-over.
+    kConfirmedBySome,  // Another Sentinel may be running a failover.
     kConfirmed,
   };
   struct Replica {
@@ -40,7 +40,7 @@ struct RedisMasterView {
     bool is_promotable = false;
   };
 
-  // Adds another Sentinel's replicas. Any Sentinel may run the fail-over.
+  // Adds another Sentinel's replicas. Any Sentinel may run the failover.
   void Merge(const RedisMasterView& other);
 
   Standing standing = Standing::kUnknown;
@@ -71,7 +71,7 @@ class TRIVET_EXPORT RedisReplicas {
   void OnView(const RedisMasterView& view);
 
   // `wait` is the WAIT directly before this INFO, if there was one. Returns
-  // whether the writes before that WAIT count. `patience` is the time-out of
+  // whether the writes before that WAIT count. `patience` is the timeout of
   // the most urgent request that is held back.
   bool OnInfo(const RedisReplication& info, const std::optional<Wait>& wait,
               absl::Duration patience, MonotonicTime now);

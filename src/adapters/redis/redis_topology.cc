@@ -116,7 +116,7 @@ void ReadSentinelState(const redisReply& master, const redisReply& replicas,
   for (const redisReply* const replica : ElementsOf(replicas)) {
     add(*replica);
     const std::string flags = SentinelField(*replica, "flags");
-    // The list is out of date until the fail-over ends.
+    // The list is out of date until the failover ends.
     if (!topology->is_promoting && absl::StrContains(flags, "promoted"))
       continue;
     Endpoint address{SentinelField(*replica, "ip"), 0};

@@ -50,7 +50,7 @@ struct RedisTopology {
   // and replicas.
   std::set<std::string> ids;
   std::string master_run_id;  // From a Sentinel that knows it.
-  // A Sentinel's config-epoch, which each fail-over raises.
+  // A Sentinel's config-epoch, which each failover raises.
   uint64_t epoch = 0;
   size_t sentinels = 0;  // All that a Sentinel knows, with itself; 0 if hidden.
   bool is_promoting = false;  // This Sentinel is about to replace the master.

@@ -140,7 +140,7 @@ class CredentialCache {
                                      [this] { return fetch_(is_cancelled_); });
     }
     const LaneSignals* const lane = signals_of_this_lane;
-    // Waiting counts as progress, because the fetch has a time-out of its own.
+    // Waiting counts as progress, because the fetch has a timeout of its own.
     while (call_ != nullptr && PollLoop::Now() >= valid_until_ &&
            !call_->result().has_value()) {
       if (lane != nullptr && lane->is_closing)

@@ -5,7 +5,7 @@
 // dropping a Lease, or after a failed wait, could leave locks held for their
 // ttl. The destructor waits for these releases. By then, the LockClient that
 // used the backend is destroyed. So this class itself retries a release that
-// fails, for example during a fail-over.
+// fails, for example during a failover.
 //
 // Some stores keep a queue of waiters. A queue entry that this process leaves
 // behind would later get the lock, and could hold it until the store ends the

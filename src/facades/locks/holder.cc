@@ -55,11 +55,10 @@ std::string ReadHolders(std::string_view lock, LockBackend* backend,
                                           .value_or(Answer())
                                           .value_or(std::vector<HeldLease>());
   std::string message;
-  // Each holder of a shared lock has a numbered lease, called a *slot*. One
-  // more lease, the *gate*, has the lock's own name, and comes first in `held`.
-  // A caller that wants the lock exclusively takes the gate, and then waits
-  // until all slots are released; see src/lock/DESIGN.md. So if slots are held
-  // too, the gate's owner is described as a waiter, not as a holder.
+  // A shared lock's gate comes first in `held`. A writer takes the gate, and
+  // then waits until all slots are released; see src/lock/DESIGN.md. So if
+  // slots are held too, the gate's owner is described as a waiter, not as a
+  // holder.
   const bool has_waiter = held.size() > 1 && held[0].lock == lock;
   const size_t first = has_waiter ? 1 : 0;
   for (size_t i = first; i < held.size() && i < first + kNamedMax; ++i) {

@@ -30,7 +30,7 @@ TRIVET_EXPORT std::string DefaultOwner();
 // Thread-safe.
 class TRIVET_EXPORT HolderNames {
  public:
-  // If `error` is a time-out, appends the lock's holders to its message.
+  // If `error` is a timeout, appends the lock's holders to its message.
   // Reading the holders from the store blocks for up to a second. Such reads
   // would delay the grants to this process's other waiters. So if there are
   // other waiters (`others_wait`), the calls for one lock reuse the result of a

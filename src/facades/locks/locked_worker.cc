@@ -95,7 +95,7 @@ class LockedWorker::Impl : public internal::ForkGuard {
     return stop_ = std::make_shared<internal::StopState>(locks_->executor());
   }
 
-  // Waits for the lock without a time-out. A time-out would count as a failure,
+  // Waits for the lock without a timeout. A timeout would count as a failure,
   // and the waiting worker would lose its place in the lock's queue.
   absl::StatusOr<Lease> Wait() {
     const internal::PendingResult<absl::StatusOr<Lease>> pending;

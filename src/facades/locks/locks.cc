@@ -1,10 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Locks and HeldLock. The *work* is the user's function that runs under a
-// lock's lease. A StopState tells the work when to stop: when the lease is lost
-// or about to expire, or when the Locks shut down. A *job* is work that
-// RunOncePer or RunAtMostEvery runs. Its success or failure is recorded in the
-// store.
+// Locks and HeldLock. A StopState tells the work when to stop: when the lease
+// is lost or about to expire, or when the Locks shut down.
 
 #include "trivet/adapters/backends/locks.h"
 

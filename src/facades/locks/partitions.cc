@@ -1,14 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Partitions divides numbered pieces of work, the *partitions*, among the live
-// processes. Each partition has a lock, whose lease expires after the *ttl*
-// unless it is renewed.
-//
-// Each live process also holds a numbered lock, called its slot; see
-// ProcessSlots. A thread polls the set of held slots, and computes from that
-// set which partitions this process should own. It runs one LockedWorker for
-// each of those partitions. The worker takes the partition's lock, and calls
-// the user's function, the work.
+// Each live process holds a numbered lock, called its slot; see ProcessSlots. A
+// thread polls the set of held slots, and computes from that set which
+// partitions this process should own. It runs one LockedWorker for each of
+// those partitions. The worker takes the partition's lock, and calls the user's
+// function, the work.
 
 #include "trivet/adapters/backends/partitions.h"
 

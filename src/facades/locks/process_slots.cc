@@ -3,11 +3,10 @@
 // The class Partitions divides a number of *partitions* of work among the live
 // processes. ProcessSlots finds those processes.
 //
-// Each process holds a lease on a numbered lock, its *slot*. The lease expires
-// after the *ttl* unless it is renewed. The lease's owner field has the
-// process's *label*, which states the process's name and its number of
-// partitions. Poll is called regularly. It reads which slots are held, and
-// takes a slot if this process has none.
+// Each process holds a lease on a numbered lock, its *slot*. The lease's owner
+// field has the process's *label*, which states the process's name and its
+// number of partitions. Poll is called regularly. It reads which slots are
+// held, and takes a slot if this process has none.
 
 #include "src/facades/locks/process_slots.h"
 

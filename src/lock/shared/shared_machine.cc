@@ -149,7 +149,7 @@ void SharedMachine::Knock(Stage stage) {
   read_at_ = MonotonicTime::InfiniteFuture();
   held_.reset();
   // Callers that start together must not refuse each other. The first look is
-  // so early that a door that stands still is seen at the time-out.
+  // so early that a door that stands still is seen at the timeout.
   const MonotonicTime patient_until =
       std::max(watch_.until, now() + kDoorPatience);
   const bool is_hurried = limit_ != kExclusive && give_up_at() < patient_until;

@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Locks: distributed locks in the store that a URL names. A Locks object owns
-// its threads and its connection to the store. A lock is held as a *lease*,
-// which expires after a time to live (ttl) unless trivet renews it.
+// its threads and its connection to the store.
 //
 //   const auto locks = Locks::Open("redis://redis.internal");
 //   if (!locks.ok()) return locks.status();
@@ -118,7 +117,7 @@ struct LocksOptions {
   // ttl.
   absl::Duration stop_before = absl::Seconds(5);
 
-  // Receives an event when the client reconnects, follows a fail-over or skips
+  // Receives an event when the client reconnects, follows a failover or skips
   // a server. Set it only if you pass a URL to Open. If you open the backend
   // yourself, set `log` in the backend's options.
   ConnectionLog log = nullptr;
@@ -158,16 +157,19 @@ class TRIVET_EXPORT Locks {
   Locks(const Locks&) = delete;
   Locks& operator=(const Locks&) = delete;
 
-  // Waits up to `timeout` for `lock`. Fails like LockClient::LockAsync. After a
-  // time-out, the call spends up to one more second looking up the lock's
-  // holder, so that the error message can name the holder.
+  // Advanced: the usual call is RunLocked. Waits up to `timeout` for `lock`.
+  // Fails like LockClient::LockAsync. After a timeout, the call spends up to
+  // one more second looking up the lock's holder, so that the error message can
+  // name the holder.
   absl::StatusOr<Lease> Lock(std::string_view lock, absl::Duration timeout);
 
-  // Tries once to take `lock`. Returns nullopt if another lease holds the lock.
+  // Advanced: the usual call is RunLocked. Tries once to take `lock`. Returns
+  // nullopt if another lease holds the lock.
   absl::StatusOr<std::optional<Lease>> TryLock(std::string_view lock);
 
-  // Waits up to `timeout` to share `lock` with at most `limit` - 1 others.
-  // Fails like LockClient::LockSharedAsync.
+  // Advanced: the usual call is RunShared. Waits up to `timeout` to share
+  // `lock` with at most `limit` - 1 others. Fails like
+  // LockClient::LockSharedAsync.
   absl::StatusOr<Lease> LockShared(std::string_view lock,
                                    absl::Duration timeout,
                                    int limit = kSharedHoldersMax);
@@ -184,7 +186,8 @@ class TRIVET_EXPORT Locks {
   //
   // A call inside other work, on that work's thread, follows that work. Its
   // stop ends the wait with kCancelled, and asks `work` to stop. A call that
-  // begins after the stop may still clean up, until the outer lease is lost.
+  // begins after the stop may still clean up, until the outer lease is lost or
+  // RequestStop is called.
   absl::Status RunLocked(std::string_view lock, absl::Duration timeout,
                          Work work);
 

@@ -41,7 +41,7 @@ TRIVET_NAMESPACE_BEGIN
 TRIVET_EXPORT absl::StatusOr<std::unique_ptr<LockBackend>> OpenLockBackend(
     std::string_view url, Executor* executor);
 
-// Like OpenLockBackend, but also reports the store's reconnects and fail-overs
+// Like OpenLockBackend, but also reports the store's reconnects and failovers
 // to `log`.
 TRIVET_EXPORT absl::StatusOr<std::unique_ptr<LockBackend>>
 OpenLockBackendWithLog(std::string_view url, Executor* executor,

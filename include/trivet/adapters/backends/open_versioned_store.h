@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// OpenVersionedStore: opens a VersionedStore from a URL. A VersionedStore holds
-// registers, which are values that change only by compare-and-set.
+// OpenVersionedStore: opens a VersionedStore from a URL.
 //
 // The implementation is in src/facades/urls.
 
@@ -27,7 +26,7 @@ TRIVET_EXPORT absl::StatusOr<std::unique_ptr<VersionedStore>>
 OpenVersionedStore(std::string_view url);
 
 // Like OpenVersionedStore, but also reports the store's reconnects and
-// fail-overs to `log`.
+// failovers to `log`.
 TRIVET_EXPORT absl::StatusOr<std::unique_ptr<VersionedStore>>
 OpenVersionedStoreWithLog(std::string_view url, ConnectionLog log);
 

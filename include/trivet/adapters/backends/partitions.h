@@ -5,7 +5,7 @@
 // Each piece is called a partition. A process owns a partition while it holds
 // an ordinary lock for that partition, so a partition has a lock's guarantees.
 // Use Partitions if no data has to move between processes along with the work.
-// See src/manual/locks/partitions.md.
+// See src/manual/locks/elect-a-leader.md.
 //
 // Thread safety: thread-safe. Start, AwaitStop and the destructor block, so do
 // not call them on a thread of Locks::executor(). A forked child owns no

@@ -60,8 +60,8 @@ struct StoreType {
   // A letter, then letters, digits, '+', '-' and '.'. Case is ignored.
   std::string scheme;
 
-  // Opens the store's registers. A register is a value that changes only by
-  // compare-and-set. This function may be empty if the store has only locks.
+  // Opens the store's registers. This function may be empty if the store has
+  // only locks.
   std::function<absl::StatusOr<std::unique_ptr<VersionedStore>>(
       const StoreUrl& url)>
       open_registers;

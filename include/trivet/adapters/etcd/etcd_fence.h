@@ -1,10 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// EtcdFence: fenced writes to data stored in etcd. Each write carries the
-// fencing token of a lock's holder, and is refused if an earlier write had a
-// higher token. The highest token so far is stored at a key that you choose,
-// called the *fence*. The fence is checked and updated in the same transaction
-// as the data.
+// EtcdFence: fenced writes to data stored in etcd. The fence is a key that you
+// choose. It is checked and updated in the same transaction as the data.
 //
 //   const auto store = EtcdFence::Open(EtcdOptions());
 //   if (!store.ok()) return store.status();

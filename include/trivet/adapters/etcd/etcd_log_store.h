@@ -10,7 +10,7 @@
 //
 // Records have at most 1,280 KiB, and every append is durable. Callbacks run on
 // the log's thread, and must not block or destroy the log. The destructor
-// completes the queued appends. See src/manual/transactions/own-resource.md.
+// completes the queued appends. See src/manual/transactions/across-services.md.
 //
 // Thread safety: thread-safe. In a forked child, every call of the log fails.
 

@@ -70,7 +70,7 @@ struct EtcdOptions {
   std::function<absl::StatusOr<std::string>()> password_function = nullptr;
 
   // Optional. Receives an event when the client reconnects, switches servers
-  // after a fail-over, or skips a server that it cannot use.
+  // after a failover, or skips a server that it cannot use.
   ConnectionLog log = nullptr;
 
   // How a lock's name becomes a key. Only EtcdLockBackend uses this option.

@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// RedisFenceLua: checks fencing tokens for data stored in Redis. It admits a
-// write unless an earlier write had a higher token, as FencingGate does. The
-// highest token so far is stored at a key that you choose, called the *fence*.
-// The fence is updated in the same Lua script as the data.
+// RedisFenceLua: checks fencing tokens for data stored in Redis, as FencingGate
+// does. The fence is a key that you choose. It is updated in the same Lua
+// script as the data.
 //
 //   const std::string script = std::string(RedisFenceLua()) + R"lua(
 //     local refused = trivet_admit(KEYS[1], ARGV[1], ARGV[2])

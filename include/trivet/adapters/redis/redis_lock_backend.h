@@ -18,7 +18,7 @@
 // They increase as long as Redis keeps its data, including across restarts. If
 // Redis loses all data, they still increase unless the server's clock has gone
 // back. If Redis loses recent writes, as in a
-// fail-over or a restart from a snapshot, it can grant a lock that is still
+// failover or a restart from a snapshot, it can grant a lock that is still
 // held. The new token is larger, so a fence that has seen it rejects the
 // earlier holder's writes.
 //

@@ -106,20 +106,20 @@ struct RedisOptions {
   // Even with the default of 0, under Sentinel and in a cluster, trivet waits
   // until each write has reached all replicas that could become master. If a
   // replica does not respond for about 1 to 3 s, trivet stops waiting for it. A
-  // fail-over to that replica could give a lock two holders, so
+  // failover to that replica could give a lock two holders, so
   // SafetyWarnings() reports the replica. On a single server, trivet by default
   // waits for no replica.
   //
   // If `min_replicas` is 1 to 64, a grant or renewal must also reach that many
   // replicas, as counted by Redis's WAIT, or it fails with kUnavailable. So no
   // lock is granted or renewed while fewer replicas are connected. To ensure
-  // that a fail-over cannot give a lock two holders, set `min_replicas` to the
+  // that a failover cannot give a lock two holders, set `min_replicas` to the
   // number of replicas of each master, including replicas that cannot become
   // master.
   int min_replicas = 0;
 
   // Optional. Receives an event when the client reconnects, switches servers
-  // after a fail-over, or skips a server that it cannot use.
+  // after a failover, or skips a server that it cannot use.
   ConnectionLog log = nullptr;
 
   // A prefix that is put before "trivet:" in all keys and channels. For

@@ -1,10 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// ZooKeeperFence: fenced writes to data stored in ZooKeeper. Each write carries
-// the fencing token of a lock's holder, and is refused if an earlier write had
-// a higher token. The highest token so far is stored at a path that you choose,
-// called the *fence*. The fence is checked and updated in the same transaction
-// as the data.
+// ZooKeeperFence: fenced writes to data stored in ZooKeeper. The fence is a
+// path that you choose. It is checked and updated in the same transaction as
+// the data.
 //
 //   const auto store = ZooKeeperFence::Open(ZooKeeperOptions());
 //   if (!store.ok()) return store.status();

@@ -48,10 +48,10 @@ struct ZooKeeperOptions {
 
   // If ZooKeeper gets no heartbeat for this long, it ends the client's session,
   // and with it all of the client's leases. A lease's ttl may be at most half
-  // of this time-out, because the session must outlast the lease; see
-  // src/adapters/zookeeper/DESIGN.md. The time-out must be 100 ms to 1 h, and
+  // of this timeout, because the session must outlast the lease; see
+  // src/adapters/zookeeper/DESIGN.md. The timeout must be 100 ms to 1 h, and
   // should be at least four times the server's tickTime. The server clamps the
-  // time-out to its own range, which is 4 s to 40 s by default.
+  // timeout to its own range, which is 4 s to 40 s by default.
   absl::Duration session_timeout = absl::Seconds(30);
 
   bool tls = false;   // Enables TLS, with no fallback to plain text.
@@ -76,7 +76,7 @@ struct ZooKeeperOptions {
   std::function<absl::StatusOr<std::string>()> password_function = nullptr;
 
   // Optional. Receives an event when the client reconnects, switches servers
-  // after a fail-over, or skips a server that it cannot use.
+  // after a failover, or skips a server that it cannot use.
   ConnectionLog log = nullptr;
 
   ZooKeeperLayout layout = ZooKeeperLayout::kTrivet;
