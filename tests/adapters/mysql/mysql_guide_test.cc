@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The transfer of src/manual/stores/mysql-transactions.md.
+// The transfer in "On MySQL" of src/manual/transactions/across-databases.md.
 
 #include <mysql.h>
 
