@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# Prometheus rules for the metrics of trivet::prometheus; see metrics.md.
+# Prometheus rules for the metrics of trivet::prometheus; see logging.md.
 # Each `runbook` is a page of trivet's manual, below src/manual.
 groups:
   - name: trivet
