@@ -5,13 +5,7 @@
 // releases delete each other's expired rows, so the times for which rows are
 // kept are part of the stored format.
 //
-// The rows are those of the decision table, in which one database of each
-// transaction, its *commit point*, stores the commit or abort. A *span* is a
-// group of one process's transactions. The process writes a *begin row* when a
-// span starts, and an *end row* when it has ended; see commit_spans.h. A
-// *branch* is one database's part of a transaction. In a *fail-over*, a replica
-// replaces a database's server. If the replica was lagging, the database loses
-// its latest writes.
+// DESIGN.md defines the terms.
 
 #ifndef TRIVET_SRC_DATABASES_ASSUMPTIONS_H_
 #define TRIVET_SRC_DATABASES_ASSUMPTIONS_H_
@@ -33,7 +27,7 @@ namespace internal {
 // The end row of a span stays this long. After that, the decision table has no
 // row of the span and no row of the span's commits. That matters if a restore
 // brings back a prepared branch of such a commit, and the commit point has also
-// had a fail-over since the commit. Recovery then assumes that the fail-over
+// had a failover since the commit. Recovery then assumes that the failover
 // has lost the missing rows, and wrongly rolls the branch back.
 inline constexpr std::chrono::seconds kDecisionRetention =
     std::chrono::hours(24);
@@ -47,10 +41,9 @@ inline constexpr std::chrono::seconds kLongRetention =
 static_assert(kLongRetention > std::chrono::hours(31 * 24),
               "a monthly job must find the rows of its last run");
 
-// A commit is *finished* once all of its branches have committed. Its row then
-// stays this long after its span has ended.
+// The row of a finished commit stays this long after its span has ended.
 //
-// The row is kept because a fail-over of a branch's database can undo the
+// The row is kept because a failover of a branch's database can undo the
 // branch's commit. If that happens after the row is deleted, recovery cannot
 // help. If the branch is prepared again on the new server, an operator must
 // decide whether it commits. If the new server never received the branch, the
@@ -65,7 +58,7 @@ inline constexpr int64_t kForgottenAgeSeconds =
     (kDecisionRetention - kForgottenRetention).count();
 
 // While a database is unreachable, a process stops deleting decision rows for
-// up to this long. The outage may end in a fail-over, after which finished
+// up to this long. The outage may end in a failover, after which finished
 // branches can be prepared again. Recovery needs the decision rows to finish
 // those branches. After a longer outage, the rows may have been deleted.
 inline constexpr std::chrono::hours kExpiryPauseMax(1);
@@ -80,10 +73,9 @@ inline constexpr std::chrono::hours kIdleSpanLength(1);
 static_assert(2 * kIdleSpanLength < kDecisionRetention,
               "a span's begin row must outlast the span");
 
-// A resource, such as PostgresResource, stores a *request key* for each request
-// that commits, so that it can recognize a retry. ExpiryClock decides when
-// those keys expire. It follows the database's clock, but at a limited rate,
-// because the database's clock may jump ahead.
+// ExpiryClock decides when a resource's request keys expire. It follows the
+// database's clock, but at a limited rate, because the database's clock may
+// jump ahead.
 //
 // ExpiryClock runs faster than real time by at most this fraction. At each
 // start of a process, it can also jump ahead by this fraction of the time for

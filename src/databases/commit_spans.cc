@@ -1,15 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A *branch* is one database's part of a transaction. One of the databases, the
-// *commit point*, stores the transaction's *decision row*: a *commit row* or an
-// *abort row*. *Recovery* reads these rows to finish interrupted transactions.
-// A row's *retention* is the time until the row is deleted.
-//
-// A *span* is a group of one process's transactions. The process writes a
-// *begin row* to the commit point when a span starts, and an *end row* when the
-// span has ended. If a transaction has no decision row, recovery treats it as
-// aborted if its span has a begin row but no end row. Tend is called
-// periodically, and replaces the current span with a new span.
+// Tend is called periodically, and replaces the current span with a new span.
 
 #include "src/databases/commit_spans.h"
 
@@ -231,8 +222,7 @@ absl::Status CommitSpans::EndEarlier(Database* commit_point) {
   return status;
 }
 
-// Returns the span's aborted transactions whose rollbacks are *durable*, that
-// is, on disk.
+// Returns the span's aborted transactions whose rollbacks are durable.
 //
 // ConfirmRollbacks confirms a rollback once the same database has prepared a
 // later branch, because a prepare flushes the database's log to disk. That

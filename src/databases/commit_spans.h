@@ -3,11 +3,6 @@
 // CommitSpans: writes the rows from which recovery learns whether a transaction
 // without a decision row has aborted.
 //
-// A *branch* is one database's part of a transaction. A transaction's decision
-// is a row in the decision table of one of its databases, the *commit point*.
-// That row is a *commit row* or an *abort row*. *Recovery* finishes the
-// transactions that a crash or an outage has interrupted.
-//
 // A *span* is a group of transactions that one process begins within less than
 // a minute. Each transaction's id names its span. The process writes a *begin
 // row* to the decision table when a span starts, and an *end row* when the span
@@ -79,10 +74,10 @@ class TRIVET_EXPORT CommitSpans {
   // Records how a transaction has ended. `id` is the result of Enter.
   void Leave(Database* commit_point, const TxnId& id, CommitEnding ending);
 
-  // ConfirmRollbacks records which rollbacks are *durable*, that is, on disk.
-  // If a database crashes before a rollback is durable, the branch comes back
-  // as prepared. Recovery then needs the transaction's abort row. So an abort
-  // row is deleted early only if the transaction's rollbacks are durable.
+  // ConfirmRollbacks records which rollbacks are durable. If a database crashes
+  // before a rollback is durable, the branch comes back as prepared. Recovery
+  // then needs the transaction's abort row. So an abort row is deleted early
+  // only if the transaction's rollbacks are durable.
   //
   // To tell that a rollback is durable, this class relies on a later prepare,
   // because each prepare flushes the database's log to disk. A rollback counts
@@ -157,7 +152,7 @@ class TRIVET_EXPORT CommitSpans {
   std::string Stem(Database* commit_point) const;
   // Returns the current span of `commit_point`. Returns null if there is no
   // current span, or if the span was due for replacement before `due_min`. Also
-  // returns null if the span's stem differs from `stem`, as after a fail-over
+  // returns null if the span's stem differs from `stem`, as after a failover
   // of the commit point.
   Span* Find(Database* commit_point, const std::string& stem,
              RecoveryTime due_min) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);

@@ -1,9 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-//
-// A *probe* is a request, sent from a separate thread, that tests whether one
-// database answers. The probes serve *recovery*, which finishes interrupted
-// transactions. Recovery skips the databases that are down, so that they do not
-// delay its work on the other databases.
 
 #include "src/databases/database_probes.h"
 

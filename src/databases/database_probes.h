@@ -3,10 +3,9 @@
 // DatabaseProbes: checks in parallel which databases answer. A *probe* is one
 // request to one database, sent from a separate thread.
 //
-// The probes serve recovery, which finishes interrupted transactions in one
-// database after another. Without the probes, a database that does not answer
-// would block recovery until a time-out. Meanwhile, the prepared transactions
-// in the other databases would keep their row locks.
+// Recovery visits one database after another. Without the probes, a database
+// that does not answer would block recovery until a timeout. Meanwhile, the
+// prepared transactions in the other databases would keep their row locks.
 //
 // Thread safety: thread-compatible.
 

@@ -3,9 +3,8 @@
 // DatabaseSet: the databases of one Databases object. It finds them by the ids
 // that appear in transaction ids and decision rows.
 //
-// Each transaction's id names the *decision table* that stores the
-// transaction's commit or abort; see decision_format.h. One database can have
-// several decision tables, for example in different schemas.
+// Each transaction's id names its decision table; see decision_format.h. One
+// database can have several decision tables, for example in different schemas.
 //
 // Thread safety: thread-safe.
 

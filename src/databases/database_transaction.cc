@@ -1,13 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// DatabaseTransaction's two-phase commit. A *member* is a database that has
-// joined the transaction, with its *branch*: its part of the transaction. One
-// member is chosen as the *commit point*. The other members prepare, and each
-// returns a *receipt* that identifies its prepared branch. The commit point
-// then commits its branch together with a *decision row*, which it inserts into
-// its decision table. Finally, the prepared branches commit. If a step is
-// interrupted, *recovery* later finishes the prepared branches as the decision
-// row says.
+// DatabaseTransaction's two-phase commit; see DESIGN.md. A *member* is a
+// database that has joined the transaction, with its branch.
 
 #include <algorithm>
 #include <cstddef>

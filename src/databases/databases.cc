@@ -1,11 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Databases, and its thread that runs *recovery*. Recovery periodically
-// finishes the transactions that a crash or an outage has interrupted.
-//
-// A *branch* is one database's part of a transaction. One of the databases, the
-// *commit point*, stores the commit or abort as a *decision row* in its
-// decision table.
+// Databases, and its thread that runs recovery.
 
 #include "trivet/adapters/databases/databases.h"
 

@@ -1,10 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Databases::Impl: the state that a process's DatabaseTransactions share, and
-// the thread that runs *recovery*, which finishes interrupted transactions. A
-// *branch* is one database's part of a transaction. A transaction's *commit
-// point* is the database whose *decision table* stores the transaction's commit
-// or abort.
+// the thread that runs recovery.
 //
 // Thread safety: thread-safe.
 

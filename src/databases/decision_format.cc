@@ -24,7 +24,7 @@ TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 // A transaction id includes the random id of its process. It may also include a
-// Database::generation, which rises with each fail-over. In that case it omits
+// Database::generation, which rises with each failover. In that case it omits
 // this many leading digits of the random id, so that the transaction id does
 // not become longer.
 constexpr size_t kDroppedDigits = 14;

@@ -1,12 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The formats of the two strings that a DatabaseTransaction stores: its id and
-// its *parts*. Both are stored in a row of the decision table of one database,
-// the *commit point*. A row without parts is an *abort row*.
+// its *parts*. Both are stored in a row of the commit point's decision table. A
+// row without parts is an abort row.
 //
-// The parts list the transaction's prepared branches. A *branch* is one
-// database's part of the transaction. Its *receipt* is a string by which that
-// database can tell later whether the branch has committed.
+// The parts list the transaction's prepared branches, with their receipts.
 //
 //   id     TABLE#PROCESS/0.SEQUENCE
 //   parts  1 DATABASE=RECEIPT DATABASE=RECEIPT ...
@@ -21,13 +19,12 @@
 //
 // In versions 1 and 2, PROCESS is a random id of 32 hexadecimal digits. In
 // version 3, PROCESS consists of the commit point's generation in hexadecimal,
-// a dot, and the last 18 digits of the random id. The *generation* is a number
-// that rises with each fail-over.
+// a dot, and the last 18 digits of the random id.
 //
 // In version 4, either form of PROCESS is followed by a hyphen and the number
-// of the transaction's *span*. A span is a group of one process's transactions;
-// see commit_spans.h. The start and the end of a span are recorded as abort
-// rows, with the ids TABLE#PROCESS-begin/0.1 and TABLE#PROCESS-end/0.1.
+// of the transaction's span; see commit_spans.h. The start and the end of a
+// span are recorded as abort rows, with the ids TABLE#PROCESS-begin/0.1 and
+// TABLE#PROCESS-end/0.1.
 //
 // If recovery finds that DATABASE has lost its branch of a commit, it records
 // the loss as an abort row with the id TABLE#PROCESS-lost.DATABASE/0.SEQUENCE.

@@ -1,12 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // A transaction's decision is a row in the decision table that its id names. If
-// that row is missing, RuleOn uses two more facts.
-//
-// The first is the state of the transaction's *span*, a group of one process's
-// transactions. The process writes a *begin row* to the table before the span's
-// first transaction, and an *end row* after its last. The second is the
-// *generation* of the table's database, which rises with each fail-over.
+// that row is missing, RuleOn uses the rows of the transaction's span, and the
+// generation of the table's database.
 
 #include "src/databases/decision_rule.h"
 
@@ -30,8 +26,8 @@ Ruling RuleOn(const Evidence& evidence) {
   if (evidence.may_have_expired) return Ruling::kRowsLost;
   if (evidence.span != Evidence::kNoRows) return Ruling::kAbort;
   // The span's begin row was written, but is missing now. If the generation has
-  // changed, assume that a fail-over has lost the begin row. A commit would
-  // have been written after the begin row, so the fail-over has lost any commit
+  // changed, assume that a failover has lost the begin row. A commit would
+  // have been written after the begin row, so the failover has lost any commit
   // too. The transaction therefore counts as aborted.
   return evidence.generation_now == evidence.generation_then ? Ruling::kRowsLost
                                                              : Ruling::kAbort;

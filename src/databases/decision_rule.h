@@ -3,11 +3,9 @@
 // RuleOn: derives a transaction's decision from the rows of a decision table.
 // All other code calls this function to interpret those rows.
 //
-// The table is in the transaction's *commit point*, the database that stores
-// its decision. A missing row usually means an abort, but the row may also have
-// been deleted or lost. To tell these cases apart, each process groups its
-// transactions into *spans*. It writes a *begin row* when a span starts, and an
-// *end row* when the span has ended; see commit_spans.h.
+// A missing row usually means an abort, but the row may also have been deleted
+// or lost. The rows of the transaction's span tell these cases apart; see
+// commit_spans.h.
 
 #ifndef TRIVET_SRC_DATABASES_DECISION_RULE_H_
 #define TRIVET_SRC_DATABASES_DECISION_RULE_H_
@@ -35,7 +33,7 @@ struct Evidence {
   Span span = kNoSpan;
 
   // The commit point's Database::generation when the transaction began, and its
-  // present generation. The generation rises with each fail-over, and is 0 if
+  // present generation. The generation rises with each failover, and is 0 if
   // it is unknown.
   uint64_t generation_then = 0;
   uint64_t generation_now = 0;

@@ -1,13 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-//
-// One of a transaction's databases, its *commit point*, stores the decision as
-// a *commit row* or an *abort row*. To *settle* a transaction is to read its
-// row, after inserting an abort row if it has none.
-//
-// A missing row may also have been deleted or lost, so RuleOn first checks
-// whether an abort is safe. It uses the rows of the transaction's *span*, which
-// is a group of one process's transactions. The process writes a *begin row*
-// when a span starts, and an *end row* when the span has ended.
 
 #include "src/databases/decisions.h"
 

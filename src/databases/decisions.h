@@ -1,11 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Reads and writes the decisions of any number of transactions, in batches. One
-// of a transaction's databases, its *commit point*, stores the decision as a
-// *commit row* or an *abort row* in its decision table. To *settle* a
-// transaction is to read its row, after inserting an abort row if it has none.
-// If a transaction has no row, RuleOn in decision_rule.h says whether it is
-// safe to abort the transaction.
+// Reads and writes the decisions of any number of transactions, in batches. To
+// *settle* a transaction is to read its row, after inserting an abort row if it
+// has none. If a transaction has no row, RuleOn in decision_rule.h says whether
+// it is safe to abort the transaction.
 
 #ifndef TRIVET_SRC_DATABASES_DECISIONS_H_
 #define TRIVET_SRC_DATABASES_DECISIONS_H_

@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // ExpiryClock: the clock that decides when PostgresResource and SqliteResource
-// delete the rows that record their past commits. Those rows are the request
-// keys, by which a resource recognizes a retry, and the markers of
-// sql_markers.h. Such a row expires once it is older than the *retention*.
+// delete their request keys and markers. Such a row expires once it is older
+// than the retention.
 //
 // ExpiryClock follows the database's clock, but at a limited rate, because a
 // jump of the database's clock would otherwise expire every row at once.

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Inventory: lists where trivet has stored the state of transactions in one
-// database. That state is in *decision tables*, which have the commits and
-// aborts of DatabaseTransactions, and in the logs of coordinators and
-// participants. The command `trivet txn` uses the list to find transactions.
+// database. That state is in decision tables, and in the logs of coordinators
+// and participants. The command `trivet txn` uses the list to find
+// transactions.
 
 #ifndef TRIVET_SRC_DATABASES_INVENTORY_H_
 #define TRIVET_SRC_DATABASES_INVENTORY_H_

@@ -1,9 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-//
-// Each commit has a row in the decision table of one of its databases. The row
-// has a *receipt* for each database that had prepared the transaction. With its
-// receipt, a database can check whether it still has the transaction's changes.
-// ReceiptAudit has the databases check the receipts in all rows.
 
 #include "src/databases/receipt_audit.h"
 

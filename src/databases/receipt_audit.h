@@ -1,12 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // ReceiptAudit: finds transactions that have committed everywhere, but whose
-// changes one database has since lost, as in a fail-over to a lagging replica.
-//
-// A *branch* is one database's part of a transaction. Each commit has a *commit
-// row* in the decision table of one of its databases. That row has a *receipt*
-// for each prepared branch. A receipt is a string by which the branch's
-// database can tell whether the branch has committed.
+// changes one database has since lost, as in a failover to a lagging replica.
 //
 // A *pass* of the audit checks the receipts in all commit rows that have not
 // been deleted yet. A new pass starts whenever this object sees a database's

@@ -1,16 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Recovery finishes interrupted transactions. A *branch* is one database's part
-// of a transaction. One of the databases, the *commit point*, stores the
-// transaction's *decision row* in its decision table. The decision row of a
-// commit, its *commit row*, is marked as finished once all branches have
-// committed. Only then can the row expire.
-//
-// Each *run* of recovery begins with a *survey*, which lists the prepared
-// branches and the unfinished commit rows. A *job* is the run's work on one
-// transaction. The run ends with the *audit*, which looks for *lost* branches.
-// A branch is lost if its transaction has committed, but its database no longer
-// has its changes.
+// A *job* is the work of one run of recovery on one transaction.
 
 #include "src/databases/recovery.h"
 

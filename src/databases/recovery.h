@@ -4,15 +4,10 @@
 // unfinished, and this process's own transactions in which a step has failed.
 // Any number of processes may run recovery at any time.
 //
-// A *branch* is one database's part of a transaction. One of the databases, the
-// *commit point*, stores the transaction's commit or abort as a *decision row*.
-//
 // One *run* of recovery first takes a Survey, which lists the unfinished
 // transactions. For each transaction that has waited long enough, the run reads
 // the decision from the commit point. It then commits or rolls back the
-// prepared branches. Finally, the *audit* (see ReceiptAudit) looks for *lost*
-// branches. A branch is lost if its transaction has committed, but its database
-// no longer has its changes.
+// prepared branches. Finally, the ReceiptAudit looks for lost branches.
 //
 // Thread safety: thread-compatible.
 

@@ -70,9 +70,9 @@ std::vector<Problem> ProblemsOf(const DatabasesStatus& status,
          {},
          status.health.code()});
   }
-  // Add a Problem for each branch (one database's part of a transaction) that
-  // is unfinished. This does not flood the log: of the Problems with the same
-  // name and database, ProblemLog logs only the first.
+  // Add a Problem for each unfinished branch. This does not flood the log: of
+  // the Problems with the same name and database, ProblemLog logs only the
+  // first.
   for (const UnfinishedPart& branch : status.unfinished) {
     const bool is_mixed = branch.state == UnfinishedPart::kMixed;
     problems.push_back(

@@ -1,8 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-//
-// ResourceDatabase lets a Resource take part in a DatabaseTransaction. The
-// *work* is the string that tells the resource what to change. If a crash
-// interrupts a transaction, *recovery* later finishes it through Finish.
 
 #include "trivet/adapters/databases/resource_database.h"
 

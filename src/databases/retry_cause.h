@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Payloads for the absl::Status with which a branch fails. A branch is one
-// database's part of a transaction. The payloads tell whether a retry of the
-// transaction may succeed, and whether the branch may have been prepared.
+// Payloads for the absl::Status with which a branch fails. The payloads tell
+// whether a retry of the transaction may succeed, and whether the branch may
+// have been prepared.
 
 #ifndef TRIVET_SRC_DATABASES_RETRY_CAUSE_H_
 #define TRIVET_SRC_DATABASES_RETRY_CAUSE_H_

@@ -1,10 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-//
-// A *marker* is a row of trivet_marker that records one commit of a
-// participant. trivet_tally has a count of the participant's older commits, for
-// each coordinator. In an *audit*, the participant compares both with the
-// coordinator's count of commits, to notice that its database has lost a
-// commit.
 
 #include "src/databases/sql_markers.h"
 

@@ -5,20 +5,16 @@
 // *audit*, the participant compares these rows with a coordinator's count of
 // commits. The rows are in three tables, in PostgreSQL or SQLite.
 //
-// trivet_marker has the *markers*. A marker is a row with a transaction's id,
-// which commits together with the participant's changes.
+// trivet_marker has the markers.
 //
 // trivet_tally has a row for each coordinator. That row has a transaction
 // number, the *horizon*, and the count of the commits below the horizon. That
 // count replaces the markers below the horizon, so only those markers may be
 // deleted.
 //
-// trivet_term shows whether markers were written. A *term* is the time during
-// which one process serves as the participant. Each term has a number, its
-// *epoch*, which is higher than the epoch of the term before. A term writes
-// markers only if it begins with Resource::FenceWithMarkers, rather than
-// Resource::Fence. trivet_term has the epoch of the last term that began with
-// FenceWithMarkers.
+// trivet_term shows whether markers were written. A term writes markers only if
+// it begins with Resource::FenceWithMarkers, rather than Resource::Fence.
+// trivet_term has the epoch of the last term that began with FenceWithMarkers.
 //
 // Thread safety: thread-compatible.
 

@@ -1,10 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The votes and errors that PostgresResource and SqliteResource share. A *vote*
-// is a resource's answer when it is asked to prepare its *branch*, which is its
-// part of a transaction. A no vote is a *refusal* if a retry would not help.
-// All retries of a request have the same *request key*, which the resource
-// stores so that the request commits only once.
+// The votes and errors that PostgresResource and SqliteResource share.
 
 #ifndef TRIVET_SRC_DATABASES_SQL_VOTES_H_
 #define TRIVET_SRC_DATABASES_SQL_VOTES_H_
@@ -29,8 +25,7 @@ template <typename T>
 using ResourceDone = absl::AnyInvocable<void(T) &&>;
 
 // A resource deletes its expired request keys and markers in batches of this
-// size, so that branches can run between the batches. A *marker* is a row that
-// records a branch's commit; see sql_markers.h.
+// size, so that branches can run between the batches.
 inline constexpr int kKeysPerSweep = 1000;
 
 inline absl::Status CheckKeyRetention(absl::Duration retention) {
@@ -71,7 +66,7 @@ inline Vote VoteAgainst(Vote::Obstacle obstacle, std::string reason) {
 
 // The vote for a branch that has waited in the resource's queue for longer than
 // `patience`. If the branch began now, its transaction would probably time out,
-// and the branch would hold row locks until the time-out.
+// and the branch would hold row locks until the timeout.
 inline Vote VoteOverloaded(absl::Duration patience) {
   return VoteAgainst(
       Vote::kOverload,
@@ -133,10 +128,10 @@ inline absl::Status NotMarking() {
 inline std::string ParticipantOf(const std::string& database) {
   return "the ResourceDatabase " + database;
 }
-// A resource stores a number, its *epoch*. A Participant raises the epoch when
-// it starts, to lock out earlier processes. In a DatabaseTransaction, the epoch
-// always has this value. No process needs to be locked out there, because all
-// processes read a transaction's decision from the same database row.
+// A Participant raises its resource's epoch when it starts, to lock out earlier
+// processes. In a DatabaseTransaction, the epoch always has this value. No
+// process needs to be locked out there, because all processes read a
+// transaction's decision from the same database row.
 inline constexpr Epoch kDatabaseEpoch = 1;
 
 }  // namespace internal

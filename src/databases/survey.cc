@@ -1,14 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A survey lists the transactions that *recovery* must finish, because a crash
-// or an outage has interrupted them. A *branch* is one database's part of a
-// transaction. A committed transaction has a *commit row* in the *decision
-// table* of one of its databases. The row is marked as finished once all
-// branches have committed.
-//
-// A *scan* reads each database's prepared branches and unfinished commit rows.
-// A *sighting* is what a scan has seen of one transaction. A transaction is
-// *due* once it has waited so long that recovery should finish it.
+// A *sighting* is what a scan has seen of one transaction.
 
 #include "src/databases/survey.h"
 

@@ -3,10 +3,6 @@
 // Survey: lists the unfinished transactions in all databases, for recovery. It
 // writes nothing.
 //
-// A *branch* is one database's part of a transaction. A committed transaction
-// has a *commit row* in the *decision table* of one of its databases. That row
-// is marked as finished once all branches have committed.
-//
 // A *scan* reads each database's prepared branches and unfinished commit rows.
 // A transaction is *due* once recovery should finish it. That is the case if
 // one of its branches has been prepared for the duration `patience`, or if two
@@ -51,7 +47,7 @@ struct Sighting {
   // decision_format.h.
   std::string parts;
   bool is_due = false;
-  // The databases that have lost their branch of this commit, as in a fail-over
+  // The databases that have lost their branch of this commit, as in a failover
   // to a lagging replica. Maps each database's id to the error that shows the
   // loss. The next scan keeps these entries, because the database may later be
   // unable to show the loss.

@@ -94,7 +94,7 @@ class MysqlBranch final : public DatabaseBranch {
     if (state_ == State::kPrepared) query_.HangUp();
     if (state_ == State::kPrepared) return;
     RollBack().IgnoreError();  // Commit has asked for it, if it was called.
-    // If this fails, the connection is broken or keeps the shorter time-outs.
+    // If this fails, the connection is broken or keeps the shorter timeouts.
     if (has_limits_)
       query_.Run(absl::StrCat(kRestoreWaits,
                               has_autocommit_ ? "" : ", autocommit = 0"));

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What a PrimaryWatch needs to know of MySQL. The servers record no fail-over
+// What a PrimaryWatch needs to know of MySQL. The servers record no failover
 // that an ordinary user can read, so trivet_primary names the server that
 // trivet last wrote to, and replicates with the data. The first client of
 // another server begins a generation. Without rights on that table, generations

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// MysqlQuery: runs statements on a connection of libmariadb, within a time-out.
+// MysqlQuery: runs statements on a connection of libmariadb, within a timeout.
 // The connection may be the user's, so no statement relies on its settings.
 //
 // Thread safety: thread-compatible.
@@ -61,7 +61,7 @@ struct MysqlReply {
   uint64_t insert_id = 0;
 };
 
-// While it exists, this thread waits for `connection` only until the time-out.
+// While it exists, this thread waits for `connection` only until the timeout.
 // libmariadb then closes the connection.
 class MysqlDeadline {
  public:
@@ -70,10 +70,10 @@ class MysqlDeadline {
   MysqlDeadline(const MysqlDeadline&) = delete;
   MysqlDeadline& operator=(const MysqlDeadline&) = delete;
 
-  // For a login, which is a series of requests: each gets the whole time-out.
+  // For a login, which is a series of requests: each gets the whole timeout.
   void ApplyToEachReply() { is_for_each_reply_ = true; }
 
-  // Like MysqlReply::FailureOf, but names a time-out.
+  // Like MysqlReply::FailureOf, but names a timeout.
   MysqlReply Failure() const;
   bool has_passed() const { return has_passed_; }
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Blocking queries with a time-out, on any libpq connection.
+// Blocking queries with a timeout, on any libpq connection.
 
 #ifndef TRIVET_SRC_ADAPTERS_POSTGRES_POSTGRES_QUERY_H_
 #define TRIVET_SRC_ADAPTERS_POSTGRES_POSTGRES_QUERY_H_
@@ -73,7 +73,7 @@ class PostgresQuery {
 
   void Send(const std::string& sql);
 
-  // After the time-out, shuts the socket down: the connection is then bad.
+  // After the timeout, shuts the socket down: the connection is then bad.
   QueryReply Await();
   QueryReply AwaitAllRows();  // Not only those of the last result.
 
@@ -87,7 +87,7 @@ class PostgresQuery {
     return Await();
   }
 
-  // Runs each statement as a transaction of its own, with its own time-out.
+  // Runs each statement as a transaction of its own, with its own timeout.
   // Returns the replies up to the first that is `lost`; close the connection
   // then.
   std::vector<QueryReply> RunEach(const std::vector<std::string>& statements,
@@ -98,7 +98,7 @@ class PostgresQuery {
   QueryReply RunWith(absl::FunctionRef<int(PGconn*)> send,
                      absl::FunctionRef<void(const PGresult*)> read);
 
-  // Like Await, but passes all rows to `read`. The time-out starts now.
+  // Like Await, but passes all rows to `read`. The timeout starts now.
   QueryReply AwaitWith(absl::FunctionRef<void(const PGresult*)> read);
 
   // Ends the connection's transaction, if it has one.

@@ -108,7 +108,7 @@ bool SqliteWorker::HandleBusy(int times) {
       absl::Milliseconds(1 << std::min(times, 3)), busy_timeout_ - waited_);
   if (wait <= absl::ZeroDuration()) return false;
   waited_ += wait;
-  // Its time-out is relative. Those of Abseil end at a time of day, which
+  // Its timeout is relative. Those of Abseil end at a time of day, which
   // libfaketime can move years away.
   const timespec span = absl::ToTimespec(wait);
   syscall(SYS_futex, &closing_, FUTEX_WAIT_PRIVATE, 0, &span, nullptr, 0);

@@ -3,16 +3,7 @@
 // Database and DatabaseBranch: what a DatabaseTransaction needs from a store.
 // Use PostgresDatabase, MysqlDatabase, SqliteDatabase or ResourceDatabase, or
 // implement both classes for another kind of database. src/databases/DESIGN.md
-// explains the protocol.
-//
-// Each database's part of a transaction is a *branch*. One database of a
-// transaction is its *commit point*. The commit point stores the decision,
-// commit or abort, as a row in its *decision table*. The other databases
-// prepare their branches. Each prepared branch has a *receipt*: a string by
-// which its database can tell later whether the branch has committed.
-//
-// A commit is *finished* once all of its branches have committed. *Recovery*
-// completes the transactions that a crash or an outage has interrupted.
+// explains the protocol and its terms.
 //
 // Database ids and receipts are stored in the decision table, and may contain
 // only letters, digits, '.', '_' and '-'. Every method may block, but only for
@@ -160,7 +151,7 @@ class TRIVET_EXPORT Database {
   // Forget allows the rows of `txns` to be deleted, and may delete them at
   // once. The built-in databases keep the rows for another minute, and delete
   // them at the next Expire. During that minute, recovery can still commit a
-  // branch that a fail-over to a lagging replica has returned to the prepared
+  // branch that a failover to a lagging replica has returned to the prepared
   // state.
   //
   // Expire deletes the rows of aborts and of finished commits after a day or
@@ -177,7 +168,7 @@ class TRIVET_EXPORT Database {
   // branch.
   virtual absl::Status KeepDecision(const TxnId& txn);
 
-  // The *generation* is a number that rises with each fail-over of this
+  // The *generation* is a number that rises with each failover of this
   // database, or 0 if it is unknown. Transaction ids record it, so that a
   // former primary cannot abort the transactions of the new primary.
   // generation() returns the latest known value without I/O. ReadGeneration()
@@ -235,15 +226,14 @@ class TRIVET_EXPORT Database {
   // (kLong) for over a day. Recovery asks this about a bookkeeping row that a
   // process wrote before a series of commits, to learn how old those commits
   // are. A missing decision row normally means an abort. After a day it no
-  // longer does, because a process of release 0.8 deletes the row of a finished
-  // commit at that age.
+  // longer does, because an older release deletes the row of a finished commit
+  // at that age.
   virtual absl::StatusOr<bool> HasRowOutlivedADay(const TxnId& txn);
 
-  // --- Commits that a fail-over has lost -------------------------------------
-  // A committed branch is *lost* if its database has neither the prepared
-  // branch nor its changes. The following methods let recovery notice a loss
-  // after the commit was marked as finished. If you do not override them,
-  // recovery notices a loss only before that.
+  // --- Commits that a failover has lost --------------------------------------
+  // The following methods let recovery notice a lost branch after the commit
+  // was marked as finished. If you do not override them, recovery notices a
+  // loss only before that.
 
   // Called on a commit point, to page through the rows of its commits in a
   // fixed order. Returns the next few thousand rows, finished or not, except

@@ -1,16 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // DatabaseTransaction: one atomic commit over several databases, on your own
-// connections and with ordinary statements. Each database's part of the
-// transaction is a *branch*. One of the databases, the *commit point*, stores
-// the decision to commit as a row in its *decision table*. So you run no
-// coordinator and no log.
+// connections and with ordinary statements. One of the databases stores the
+// decision, so you run no coordinator and no log.
 //
 //   Databases all({east_db.get(), west_db.get()});  // Once for the process.
 //
 //   DatabaseTransaction txn(&all);
-//   if (absl::Status s = east_db->Begin(east, &txn); !s.ok()) return s;
-//   if (absl::Status s = west_db->Begin(west, &txn); !s.ok()) return s;
+//   absl::Status s = txn.BeginAll({east_db->On(east), west_db->On(west)});
+//   if (!s.ok()) return s;
 //   // Run any statements. An early return rolls back both.
 //   return txn.CommitOrError();
 //
@@ -41,8 +39,7 @@
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 
-// The options of recovery, which finishes the transactions that a crash or an
-// outage has interrupted.
+// The options of recovery.
 struct DatabasesOptions {
   // The time between two runs of recovery, at least 1 ms. Recovery also runs
   // when the Databases is created, and when a prepared branch becomes older
@@ -98,7 +95,9 @@ struct DatabaseCounters {
   uint64_t commits = 0;
   uint64_t aborts = 0;
   uint64_t unknown_outcomes = 0;
-  uint64_t recovered = 0;  // Transactions that recovery finished.
+  // Transactions that recovery finished. They can include the latest commits of
+  // another live process, so a rise does not prove a crash.
+  uint64_t recovered = 0;
 };
 
 // All databases that may take part, and a thread that finishes the transactions
@@ -124,10 +123,9 @@ class TRIVET_EXPORT Databases {
   // If the transaction has not committed, this call aborts it. Returns nullopt
   // while the transaction's commit point is unreachable.
   //
-  // Call it within a month of the commit, or within a day if any process still
-  // runs release 0.8. Do not call it for a transaction whose outcome was known.
-  // The row with that transaction's decision may already be deleted, and a
-  // commit may be reported as an abort. Errors:
+  // Call it within a month of the commit. Do not call it for a transaction
+  // whose outcome was known. The row with that transaction's decision may
+  // already be deleted, and a commit may be reported as an abort. Errors:
   //   kInvalidArgument     The commit point is not one of these databases.
   //   kUnauthenticated     The password is rejected. Ask again later.
   //   kNotFound            Commit has already reported the decision.
@@ -160,7 +158,8 @@ class TRIVET_EXPORT Databases {
   std::vector<std::string> Stuck() const;
 
   // Returns the findings of the latest run of recovery as one snapshot, with a
-  // cause for each unfinished branch.
+  // cause for each unfinished branch. It can list another service's branches as
+  // kUnapplied, if that service shares a commit point with this one.
   DatabasesStatus Status() const;
 
   DatabaseCounters Counters() const;
@@ -208,9 +207,9 @@ class TRIVET_EXPORT DatabaseTransaction {
   // those errors means that the transaction has been rolled back.
   absl::Status CommitOrError();
 
-  // Like CommitOrError, but returns the whole Outcome. The status is OK even
-  // after a rollback, so check Outcome::decision or Outcome::ToStatus. The
-  // decision is one of:
+  // Advanced: the usual call is CommitOrError. Commit returns the whole
+  // Outcome. The status is OK even after a rollback, so check Outcome::decision
+  // or Outcome::ToStatus. The decision is one of:
   //   kCommit  The changes are visible in every database, unless
   //            Outcome::reason names a database that recovery must finish.
   //   kAbort   Outcome::retry_cause tells whether to run the transaction again.

@@ -43,10 +43,9 @@ class TRIVET_EXPORT ResourceDatabase : public Database {
   ResourceDatabase(const std::string& name, Resource* resource,
                    absl::Duration timeout = absl::Seconds(5));
 
-  // Adds this resource to `txn`. `work` has the bytes that tell the resource
-  // what to change. When `txn` commits, the resource prepares and applies the
-  // work. Fails like DatabaseTransaction::Join, and with kInvalidArgument if
-  // `work` is too long.
+  // Adds this resource to `txn`. When `txn` commits, the resource prepares and
+  // applies the work. Fails like DatabaseTransaction::Join, and with
+  // kInvalidArgument if `work` is too long.
   absl::Status Add(std::string work, DatabaseTransaction* txn);
 
   const std::string& id() const override { return id_; }

@@ -1,9 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // SqlSession: the open transaction in which PostgresResource and SqliteResource
-// run your functions. These two classes are called *resources* below. Each runs
-// one participant's part of a distributed transaction, called a *branch*. See
-// src/manual/transactions/across-services.md.
+// run your functions. See src/manual/transactions/across-services.md.
 //
 //   const SqlWork withdraw = [](SqlSession& sql, const std::string& cents)
 //       -> absl::StatusOr<std::string> {

@@ -6,11 +6,9 @@
 //       FileVersionedStore::Open("/var/lib/shop/locks");
 //   CasLockBackend backend(&executor, store->get());
 //
-// The store holds *registers*: keys whose value has a version, and changes only
-// by compare-and-set. CasLockBackend builds leases on registers. Use this store
-// for leases that are shared within one process and must survive its restart.
-// Only one process can have the store open, so it cannot provide locks between
-// processes.
+// Use this store for leases that are shared within one process and must survive
+// its restart. Only one process can have the store open, so it cannot provide
+// locks between processes.
 //
 // The store keeps all registers in memory and appends every write to a
 // FileLogStore. It compacts that log when most of the log's records are

@@ -4,13 +4,6 @@
 // take part in a DatabaseTransaction. See trivet/adapters/databases/databases.h
 // and src/manual/stores/mysql.md.
 //
-// A DatabaseTransaction commits in several databases atomically. One database,
-// the *commit point*, stores the decision to commit. Each other database
-// prepares its part of the transaction, called a *branch*, and commits the
-// branch after the decision. A MySQL database can be the commit point or hold a
-// branch. *Recovery* is trivet's work to finish the branches that a crash or an
-// outage has left prepared.
-//
 // Check the result of each of your statements. A failed statement does not
 // abort the transaction, so Commit would still commit the other statements.
 // Only InnoDB tables roll back.
@@ -58,6 +51,8 @@ class TRIVET_EXPORT MysqlDatabase : public Database {
   static absl::StatusOr<std::unique_ptr<MysqlDatabase>> OpenLazily(
       const MysqlOptions& options);
 
+  // Advanced: the usual call is DatabaseTransaction::BeginAll, with On.
+  //
   // Begins an XA transaction on your `connection` and adds it to `txn`. The
   // connection must come from libmariadb and lead to the server that was passed
   // to Open. If you set an isolation level, do so before this call.

@@ -15,10 +15,10 @@
 // no particular order. A ttl is 1 ms to 1 year.
 //
 // Fencing tokens increase with each new holder (FenceStrength::kMonotonic). A
-// fail-over to a lagging replica can lose a grant, so that two clients hold the
+// failover to a lagging replica can lose a grant, so that two clients hold the
 // lock. Tokens are derived from the server's clock. The tokens still increase
-// after such a fail-over, provided that the two servers' clocks differ by less
-// than the duration of the fail-over. Leases also expire by the server's clock,
+// after such a failover, provided that the two servers' clocks differ by less
+// than the duration of the failover. Leases also expire by the server's clock,
 // so do not set that clock forward while leases are held. See
 // src/manual/stores/mysql.md.
 //

@@ -62,7 +62,7 @@ struct MysqlOptions {
   bool wait_for_server = false;
 
   // Optional. Receives an event when the client reconnects, switches servers
-  // after a fail-over, or skips a server that it cannot use.
+  // after a failover, or skips a server that it cannot use.
   ConnectionLog log = nullptr;
 
   // If false, the client accepts any certificate that the authority in

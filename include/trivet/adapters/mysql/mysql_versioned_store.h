@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// MysqlVersionedStore: a VersionedStore (a key-value store with
-// compare-and-set) that keeps each key in a row of the table trivet_register.
-// ShardNode keeps its shared state in such a store.
+// MysqlVersionedStore: a VersionedStore that keeps each key in a row of the
+// table trivet_register. ShardNode keeps its shared state in such a store.
 //
 // A key's versions are derived from the server's clock in microseconds, so they
 // keep increasing even if a row is deleted and written again. A server that

@@ -3,12 +3,6 @@
 // PostgresDatabase: lets a PostgreSQL database, version 13 or newer, take part
 // in a DatabaseTransaction. See trivet/adapters/databases/databases.h.
 //
-// A DatabaseTransaction commits in several databases atomically. One database,
-// the *commit point*, stores the decision to commit. Each other database
-// prepares its part of the transaction, and commits that part after the
-// decision. *Recovery* is trivet's work to finish the parts that a crash or an
-// outage has left prepared.
-//
 // The server needs max_prepared_transactions above 0, unless this database is
 // the commit point. A commit point needs the following table in
 // PostgresOptions.schema, and its user needs SELECT, INSERT, UPDATE and DELETE
@@ -21,8 +15,12 @@
 // If the server does not answer one of trivet's statements within
 // PostgresOptions.answer_timeout, trivet shuts that connection down. Do not
 // reuse the connections of a transaction that you retry. Deferred constraints
-// are checked during the commit, within the same time-out. If those checks are
+// are checked during the commit, within the same timeout. If those checks are
 // slow, run SET CONSTRAINTS ALL IMMEDIATE before Commit.
+//
+// trivet keeps prepared statements named trivet_... in your sessions. If a
+// pooler or DISCARD ALL removes one, the server logs an error, the commit goes
+// on, and trivet stops using them.
 //
 // Thread safety: thread-safe.
 
@@ -59,13 +57,15 @@ class TRIVET_EXPORT PostgresDatabase : public Database {
   static absl::StatusOr<std::unique_ptr<PostgresDatabase>> OpenLazily(
       const PostgresOptions& options);
 
+  // Advanced: the usual call is DatabaseTransaction::BeginAll, with On.
+  //
   // Begins a transaction on your `connection` and adds it to `txn`. Do not
   // commit that transaction yourself.
   //
   // Begin sets a lock_timeout of about 5 s, which ends deadlocks across
   // databases, and an idle_in_transaction_session_timeout of 60 s. A shorter
-  // time-out that is already set on the connection stays in effect. You can
-  // change both time-outs with SET LOCAL.
+  // timeout that is already set on the connection stays in effect. You can
+  // change both timeouts with SET LOCAL.
   //
   // Fails like DatabaseTransaction::Join, and with:
   //   kFailedPrecondition  The connection already has an open transaction, or
@@ -75,10 +75,13 @@ class TRIVET_EXPORT PostgresDatabase : public Database {
   //                        a synchronous standby.
   virtual absl::Status Begin(pg_conn* connection, DatabaseTransaction* txn) = 0;
 
+  // Advanced: the usual call is DatabaseTransaction::BeginAll, with On.
+  //
   // Like Begin, but takes over the transaction that is already open on
-  // `connection`, and sets no time-outs. If Adopt fails, you must roll that
+  // `connection`, and sets no timeouts. If Adopt fails, you must roll that
   // transaction back yourself. Adopt may run a query, so set the isolation
-  // level before you call it.
+  // level before you call it. Do not roll back to a savepoint from before
+  // Adopt.
   virtual absl::Status Adopt(pg_conn* connection, DatabaseTransaction* txn) = 0;
 
   // Returns a function that calls Begin with `connection`. Pass it to

@@ -42,7 +42,7 @@
 //
 // You run the COMMIT yourself. If the COMMIT's wait for a synchronous standby
 // is cancelled, PostgreSQL only sends a warning, and reports success. A
-// fail-over may then lose both the token and the data.
+// failover may then lose both the token and the data.
 //
 // Thread safety: the same as for the connection.
 

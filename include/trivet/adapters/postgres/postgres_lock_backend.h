@@ -18,10 +18,10 @@
 //
 // Fencing tokens increase with each new holder (FenceStrength::kMonotonic). A
 // grant is reported only after it is on disk, and has reached the standbys that
-// synchronous_standby_names requires. A fail-over to a lagging standby can lose
+// synchronous_standby_names requires. A failover to a lagging standby can lose
 // a grant, so that two clients hold the lock. Tokens are derived from the
-// server's clock. They still increase after such a fail-over, provided that the
-// two servers' clocks differ by less than the duration of the fail-over.
+// server's clock. They still increase after such a failover, provided that the
+// two servers' clocks differ by less than the duration of the failover.
 //
 // Leases expire by the server's wall clock. Do not set that clock forward while
 // leases are held. Setting it back, or failing over to a server with another
@@ -50,6 +50,8 @@
 //   kUnimplemented       The table has an unexpected definition.
 //   kFailedPrecondition  The table is unlogged, or the call was made in a
 //                        forked child.
+// A missing database ends a wait for a lock at once. So does the SQLSTATE
+// 55000, which is reported as kFailedPrecondition.
 //
 // Thread safety: thread-safe. Callbacks run on the backend's thread or inside
 // the call, with no mutex held. They must not block or destroy the backend.

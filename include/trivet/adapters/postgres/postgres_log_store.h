@@ -2,15 +2,14 @@
 //
 // A LogStore in PostgreSQL, for the recovery log of a coordinator or
 // participant of two-phase commit. The log is on a server, so a standby process
-// on another machine can take it over. A process becomes the only writer of a
-// log by *claiming* it with LogStore::Claim.
+// on another machine can take it over.
 //
 //   absl::StatusOr<std::unique_ptr<LogStore>> shared =
 //       OpenPostgresLog(PostgresOptions(), "bank");
 //
 // Records have at most 1,280 KiB, and every append is durable. Callbacks run on
 // the log's thread, and must not block or destroy the log. The destructor
-// completes the queued appends. See src/manual/transactions/own-resource.md.
+// completes the queued appends. See src/manual/transactions/across-services.md.
 //
 // Thread safety: thread-safe. In a forked child, every call of the log fails.
 

@@ -25,8 +25,12 @@ struct PostgresOptions {
   //
   // The server's certificate and host name are verified (sslmode=verify-full),
   // unless the server is at a loopback address or a Unix socket, or this string
-  // sets another sslmode. The environment variable PGSSLMODE cannot weaken the
-  // verification.
+  // sets another sslmode. Neither PGSSLMODE nor a service file can weaken the
+  // verification. As in JDBC, ssl=true means sslmode=verify-full.
+  //
+  // An attempt to connect is limited by connect_timeout, or else by
+  // `answer_timeout`. Errors omit libpq's messages about an invalid string,
+  // because those can quote the password.
   std::string connection;
 
   // The schema of trivet's tables. All clients of a lock must use the same
@@ -50,7 +54,7 @@ struct PostgresOptions {
   std::function<absl::StatusOr<std::string>()> password_function = nullptr;
 
   // Optional. Receives an event when the client reconnects, switches servers
-  // after a fail-over, or skips a server that it cannot use.
+  // after a failover, or skips a server that it cannot use.
   ConnectionLog log = nullptr;
 
   // These two options affect only locks. By default, the lock backend opens a

@@ -1,24 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // PostgresResource: a Resource in PostgreSQL, for which you supply one function
-// that runs ordinary SQL. A Resource is the data that a participant of
-// two-phase commit changes. A *branch* is the participant's part of one
-// transaction.
+// that runs ordinary SQL.
 //
 // For each branch, the resource runs your function in a transaction at READ
 // COMMITTED, and then prepares that transaction. The prepared transaction keeps
 // its row locks until the coordinator's decision arrives.
 //
-// The class implements these optional features of Resource (see
-// src/manual/transactions/across-services.md):
-// * Fencing: a process cannot change the data once a successor has replaced it
-//   as the participant.
-// * Identity: the participant notices if the data and its log do not belong
-//   together.
-// * Markers: each branch commits an extra row, its *marker*. The participant
-//   counts the markers to notice a lost commit.
-// * Request keys: all retries of a request have the same name, its *request
-//   key*, so that the request takes effect only once.
+// The class implements fencing, identity, markers and request keys; see
+// Resource and src/manual/transactions/across-services.md.
 //
 // The server needs max_prepared_transactions > 0. The connection must be
 // direct, not through a pooler, because fencing relies on an advisory lock that
@@ -47,7 +37,7 @@
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 
-// The concurrency, time-outs and key retention of a PostgresResource.
+// The concurrency, timeouts and key retention of a PostgresResource.
 struct PostgresResourceOptions {
   // How many branches run your function at once, 1 to 256. With 1, all
   // participants run their branches in the same order, which the coordinator
@@ -65,7 +55,7 @@ struct PostgresResourceOptions {
   // src/manual/transactions/across-services.md. 2 ms to 1 h.
   absl::Duration lock_timeout = absl::Seconds(1);
 
-  // The time-out for each of your statements, and for a branch's wait for a
+  // The timeout for each of your statements, and for a branch's wait for a
   // free connection. A branch with a request key waits only half as long for a
   // connection. 1 ms to 1 h.
   absl::Duration statement_timeout = absl::Seconds(5);

@@ -3,15 +3,12 @@
 // SqliteDatabase: lets a SQLite file take part in a DatabaseTransaction. See
 // trivet/adapters/databases/databases.h.
 //
-// A DatabaseTransaction commits in several databases atomically. One database,
-// the *commit point*, stores the decision to commit. Each other database must
-// prepare its part of the transaction. SQLite cannot prepare, so a SQLite file
-// is always the commit point, and a transaction can include only one such file.
-// Changes to attached files are not covered by the atomic commit.
+// SQLite cannot prepare, so a SQLite file is always the commit point, and a
+// transaction can include only one such file. Changes to attached files are not
+// covered by the atomic commit.
 //
-// *Recovery* is trivet's work to finish the transactions that a crash or an
-// outage has interrupted. Recovery writes to the file through a connection of
-// its own, so give your connections a busy timeout.
+// Recovery writes to the file through a connection of its own, so give your
+// connections a busy timeout.
 //
 // Thread safety: thread-safe.
 
@@ -46,6 +43,8 @@ class TRIVET_EXPORT SqliteDatabase : public Database {
   static absl::StatusOr<std::unique_ptr<SqliteDatabase>> OpenUnchanged(
       const std::string& path);
 
+  // Advanced: the usual call is DatabaseTransaction::BeginAll, with On.
+  //
   // Runs BEGIN IMMEDIATE on your `connection` and adds it to `txn`. Do not run
   // COMMIT on the connection yourself. Sets PRAGMA synchronous = EXTRA on the
   // connection, and does not reset the PRAGMA afterwards. If recovery needs the

@@ -1,9 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // SqliteResource: a Resource in a SQLite file, for which you supply three
-// functions that run SQL. A Resource is the data that a participant of
-// two-phase commit changes. A *branch* is the participant's part of one
-// transaction.
+// functions that run SQL.
 //
 // SQLite cannot keep a transaction prepared, so a branch works in two steps.
 // Before the participant votes, your function `reserve` sets aside what the
@@ -12,16 +10,8 @@
 // abort. Each successful `reserve` is followed by exactly one successful
 // `confirm` or `cancel`, even after a crash.
 //
-// The class implements these optional features of Resource (see
-// src/manual/transactions/across-services.md):
-// * Fencing: a process cannot change the data once a successor has replaced it
-//   as the participant.
-// * Identity: the participant notices if the data and its log do not belong
-//   together.
-// * Markers: each branch commits an extra row, its *marker*. The participant
-//   counts the markers to notice a lost commit.
-// * Request keys: all retries of a request have the same name, its *request
-//   key*, so that the request takes effect only once.
+// The class implements fencing, identity, markers and request keys; see
+// Resource and src/manual/transactions/across-services.md.
 //
 // Your three functions and all callbacks run on one thread of the resource. Up
 // to 256 queued calls share one SQLite transaction and one disk sync. Each file
@@ -60,8 +50,8 @@ struct SqliteResourceOptions {
   // Transact for a migration that must run only once, such as ADD COLUMN.
   std::string schema;
 
-  // Receives the branch's *work*, the bytes that say what the branch changes.
-  // Checks the work, and sets aside everything that `confirm` will need.
+  // Checks the branch's work, and sets aside everything that `confirm` will
+  // need.
   SqlWork reserve;
 
   // `confirm` uses up the reservation after a commit, and `cancel` gives it

@@ -24,7 +24,7 @@ namespace internal {
 namespace {
 
 struct BranchLimit {
-  // SHOW gives a number with a unit from "ms" to "d", or "0" for no time-out.
+  // SHOW gives a number with a unit from "ms" to "d", or "0" for no timeout.
   bool IsMetBy(const std::string& shown) const {
     absl::Duration time;
     return absl::ParseDuration(absl::StrReplaceAll(shown, {{"min", "m"}}),

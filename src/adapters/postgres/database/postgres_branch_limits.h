@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Limits a branch's time-outs, and keeps those that are shorter already.
+// Limits a branch's timeouts, and keeps those that are shorter already.
 //
 // A conditional SET needs a query, after which the caller could not set the
 // isolation level. So Begin assumes what it found on this connection the last
@@ -28,11 +28,11 @@ namespace internal {
 // Thread-safe.
 class PostgresBranchLimits {
  public:
-  using Kept = std::bitset<2>;  // The time-outs that need no limit.
+  using Kept = std::bitset<2>;  // The timeouts that need no limit.
 
   Kept Guess(const PGconn* connection);
 
-  // Shows each time-out, and limits those that are not kept.
+  // Shows each timeout, and limits those that are not kept.
   static std::string Sql(Kept guess);
 
   // `shown` has the results of Sql. Returns the statements that correct a wrong

@@ -93,7 +93,7 @@ class FinishBatch {
     return running;
   }
 
-  // Otherwise a fail-over could revive a branch after its row is deleted.
+  // Otherwise a failover could revive a branch after its row is deleted.
   void AwaitStandbys() {
     Indexes commits;
     for (size_t i = 0; i < branches_.size(); ++i) {

@@ -142,7 +142,7 @@ absl::Status PostgresOwnConnection::FollowAddress(bool is_urgent) {
   return absl::OkStatus();
 }
 
-// At a silent server, the time-outs of all waiting threads would add up.
+// At a silent server, the timeouts of all waiting threads would add up.
 absl::Status PostgresOwnConnection::FailureSince(MonotonicTime asked_at) const {
   return connection_->handle() == nullptr && asked_at < failed_try_began_
              ? failure_
@@ -275,7 +275,7 @@ absl::StatusOr<PostgresTarget::Connection> PostgresOwnConnection::Connect() {
   const QueryReply reply =
       PostgresQuery(connection->get(), target_.answer_timeout).Run(kIdentify);
   if (!reply.status.ok()) return ErrorOf(reply);
-  // A list of hosts names the database also after a fail-over.
+  // A list of hosts names the database also after a failover.
   const bool has_list = absl::StrContains(target_.name, ',');
   const PostgresIdentity found =
       IdentityIn(reply, connection->get(),

@@ -4,7 +4,7 @@
 //
 // Times are microseconds on the server's clock. The column `clock` identifies
 // the server run that wrote `until`, because the clock may differ after a
-// fail-over or restart.
+// failover or restart.
 
 #ifndef TRIVET_SRC_ADAPTERS_POSTGRES_LOCKS_POSTGRES_SQL_H_
 #define TRIVET_SRC_ADAPTERS_POSTGRES_LOCKS_POSTGRES_SQL_H_

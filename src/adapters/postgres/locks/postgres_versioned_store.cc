@@ -73,7 +73,7 @@ class PostgresVersionedStore::Impl : public internal::ForkGuard {
   }
 
   // PostgreSQL shows a commit that its synchronous standbys lack if a restart
-  // or a cancellation has ended the wait for them. A fail-over would then take
+  // or a cancellation has ended the wait for them. A failover would then take
   // back what the caller has read.
   void Get(const std::string& key, Done<VersionedValue> done) {
     client_.Run(
