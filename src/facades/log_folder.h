@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Opens the file log of a role (a coordinator or a participant), in a folder
-// that has one log for each role.
+// Opens the file log of a role, in a folder that has one log for each role.
 
 #ifndef TRIVET_SRC_FACADES_LOG_FOLDER_H_
 #define TRIVET_SRC_FACADES_LOG_FOLDER_H_

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Two formats that an elected role (a coordinator or participant) shares with
-// the command `trivet txn`: the name of the lock for the role's election, and
-// the record that states where the role's log and data are.
+// Two formats that an elected role shares with the command `trivet txn`: the
+// name of the lock for the role's election, and the record that states where
+// the role's log and data are.
 
 #ifndef TRIVET_SRC_FACADES_ROLE_FORMAT_H_
 #define TRIVET_SRC_FACADES_ROLE_FORMAT_H_

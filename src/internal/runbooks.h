@@ -2,7 +2,7 @@
 //
 // The names of the pages in src/manual/runbooks. An error or a log event that
 // means one of those incidents ends with " (runbook: NAME)". An ordinary error,
-// such as a time-out under contention, names no runbook.
+// such as a timeout under contention, names no runbook.
 
 #ifndef TRIVET_SRC_INTERNAL_RUNBOOKS_H_
 #define TRIVET_SRC_INTERNAL_RUNBOOKS_H_

@@ -58,7 +58,7 @@ std::optional<T> BlockUpTo(absl::Duration timeout, Start start) {
   return pending.Wait(timeout);
 }
 
-// The same without a time-out.
+// The same without a timeout.
 template <typename T, typename Start>
 T Block(Start start) {
   // NOLINTNEXTLINE(bugprone-unchecked-optional-access): it cannot time out.

@@ -3,8 +3,8 @@
 // AnswerTimeout: how long a connection may be silent while a request is
 // pending.
 //
-// A renewal cannot wait for the configured time-out, so it shortens it for a
-// while. If the connection then fails, its successor gets the whole time-out
+// A renewal cannot wait for the configured timeout, so it shortens it for a
+// while. If the connection then fails, its successor gets the whole timeout
 // again: the server may be slow, and would otherwise never get to answer.
 //
 // Thread safety: thread-compatible.

@@ -13,7 +13,7 @@
 // next one by 250 ms at most. Addresses that failed recently start last. If a
 // look-up is slow or fails, the round uses that name's previous addresses.
 // A server that accepts the connection but is silent for 250 ms is postponed:
-// it gets the whole time-out, but only after the others. Pauses grow from 10 ms
+// it gets the whole timeout, but only after the others. Pauses grow from 10 ms
 // to 2 s, with jitter.
 //
 // Thread safety: thread-compatible.
@@ -147,7 +147,7 @@ class TRIVET_EXPORT Dialer {
   const absl::Status& status() const { return status_; }
 
   // Whether that round failed because every address refused it, or did not
-  // exist; and not by a time-out or for lack of credentials.
+  // exist; and not by a timeout or for lack of credentials.
   bool was_refused() const { return was_refused_; }
 
   absl::Status Named(const absl::Status& error) const;

@@ -119,7 +119,7 @@ class Transfer {
     Set(CURLOPT_CA_CACHE_TIMEOUT, 0L);
     Set(CURLOPT_SSL_SESSIONID_CACHE, 0L);
     if (target.ignores_proxy) Set(CURLOPT_PROXY, "");
-    // After a time-out, HTTP/2 would keep using the silent connection.
+    // After a timeout, HTTP/2 would keep using the silent connection.
     Set(CURLOPT_HTTP_VERSION, long{CURL_HTTP_VERSION_1_1});
     Set(CURLOPT_MAXAGE_CONN, kIdleSecondsMax);
     Set(CURLOPT_QUICK_EXIT, 1L);  // Does not wait for a stuck name look-up.

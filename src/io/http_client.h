@@ -31,7 +31,7 @@ namespace internal {
 
 // What all clients of one store share.
 struct HttpTarget {
-  // Checks the files and the time-out, and moves `log` to the background.
+  // Checks the files and the timeout, and moves `log` to the background.
   // `options` names the struct in the message.
   absl::Status Prepare(const std::string& options);
 

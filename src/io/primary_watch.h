@@ -8,7 +8,7 @@
 // addresses are looked at again, in the background. A server that is silent for
 // 1 s is left out.
 //
-// Each fail-over begins a generation, which the servers replicate. A server is
+// Each failover begins a generation, which the servers replicate. A server is
 // refused if it lacks the latest generation that this process has seen, or if
 // another server accepts writes. The exception is a former primary that returns
 // after this process has seen its successor serve alone: it has no clients

@@ -27,7 +27,7 @@ struct ConnectionEvent {
     // The client has connected for the first time, or has reconnected to the
     // same server.
     kConnected,
-    // The client has moved to another server, as in a fail-over.
+    // The client has moved to another server, as in a failover.
     kServerChanged,
     kConnectionLost,
     // The client has passed over a server that is unreachable, does not answer,

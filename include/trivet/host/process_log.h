@@ -44,7 +44,7 @@ TRIVET_EXPORT void RedirectProcessLog(
     LogEvent::Level level = LogEvent::Level::kWarning);
 
 // Waits for up to a second until all events are written, and returns false on
-// time-out. exit() flushes the log automatically. Call this function before
+// timeout. exit() flushes the log automatically. Call this function before
 // _exit() or abort().
 TRIVET_EXPORT bool FlushProcessLog();
 

@@ -7,9 +7,9 @@
 // its capacity. Otherwise the unit goes to the first node after the owner in
 // HashRing::Walk(key) that is below its capacity.
 //
-// A node's *points* are its positions on the ring. A node without points gets
-// no work. Let m be the total load including the new unit, w the node's weight,
-// and W the total weight of the nodes that have points:
+// A node without points gets no work. Let m be the total load including the new
+// unit, w the node's weight, and W the total weight of the nodes that have
+// points:
 //
 //   capacity = ceil((1 + epsilon) x m x w / W)
 //

@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Diff lists the ranges of tokens that change owner between two rings. A token
-// is a key's hash, which is its position on the ring. For each range, Diff
-// returns a *transfer*, which names the node to copy from and the node to copy
-// to.
+// Diff lists the ranges of tokens that change owner between two rings. For each
+// range, Diff returns a *transfer*, which names the node to copy from and the
+// node to copy to.
 //
 // Use it to plan data movement. For example, when node c joins:
 //

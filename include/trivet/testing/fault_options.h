@@ -2,8 +2,7 @@
 //
 // FaultOptions: the faults that a Simulation injects. Each kind of fault,
 // called a *class*, has its own field and is off by default. A field such as
-// pause_max limits how long each fault of its class (here `pause`) lasts. An
-// *envelope* is a message that a Transport carries.
+// pause_max limits how long each fault of its class (here `pause`) lasts.
 //
 //   FaultOptions faults;
 //   faults.envelope_loss = 0.01;
@@ -18,8 +17,8 @@
 //
 // Classes marked "scenario-defined" affect things that Simulation does not
 // model, such as disk sectors or a lock service. They take effect only if your
-// test (the *scenario*) models that thing itself, and passes the field to
-// SimHost::Strikes as the probability.
+// scenario models that thing itself, and passes the field to SimHost::Strikes
+// as the probability.
 //
 // Thread safety: thread-compatible value type.
 

@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // History: the result of one simulation run. HistoryOptions selects the run;
-// equal options give equal histories. A *scenario* is your test function, which
-// sets up a Simulation and runs it; see sim_main.h.
+// equal options give equal histories.
 //
 //   HistoryOptions --> your scenario --> Simulation --> History
 //     seed                                                violations
@@ -53,10 +52,10 @@ struct FaultFilter {
 
 // Receives the scripts of a history. A *script* records one transaction
 // coordinator or participant, from its start to its end. It lists each input of
-// that object's state machine, and the actions (*effects*) with which the
-// machine responds. The argument `script` is the script's name, such as
-// "007_till_on_desk" for the coordinator or participant "till" on the host
-// "desk". The name is usable as a file name.
+// that object's state machine, and the effects with which the machine responds.
+// The argument `script` is the script's name, such as "007_till_on_desk" for
+// the coordinator or participant "till" on the host "desk". The name is usable
+// as a file name.
 //
 // The sink should append `text` to the named script. The sink gets each input
 // before the state machine handles it, so even an input that crashes the

@@ -3,11 +3,7 @@
 // LogChecker: checks that a LogStore loses no durable record, and accepts
 // appends only from its latest writer.
 //
-// A process becomes the writer by calling LogStore::Claim. Each such *claim*
-// has a number, its *epoch*, which the writer then passes with each append. A
-// claim also *visits* the log's records: it passes each record to a callback,
-// the *visitor*. A *forced* append must be durable when it succeeds. Trim
-// allows the log to discard old records, which are then called *trimmed*.
+// host/log_store.h explains claims, epochs, forced appends and trimming.
 //
 // One checker observes one log. Wrap the LogStore of every host that writes the
 // log in a CheckedLog:

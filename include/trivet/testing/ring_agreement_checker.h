@@ -2,8 +2,7 @@
 //
 // RingAgreementChecker: checks that hosts whose hash rings have the same
 // members agree on the owner of every key, regardless of the order of
-// membership changes. A *token* is a key's hash, which is its position on the
-// ring.
+// membership changes.
 //
 //   RingAgreementChecker agreement(&violations);
 //   // whenever a host begins to use a ring:

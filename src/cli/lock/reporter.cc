@@ -61,7 +61,7 @@ Reporter::~Reporter() {
   if (!status_.ok()) return;
   const internal::MutexLock lock(&queue_->mu);
   queue_->closed = true;
-  // Under libfaketime, Abseil's own time-outs end at once.
+  // Under libfaketime, Abseil's own timeouts end at once.
   const auto end = std::chrono::steady_clock::now() + std::chrono::seconds(1);
   while (!queue_->mu.AwaitWithTimeout(absl::Condition(&queue_->drained),
                                       absl::Milliseconds(100))) {

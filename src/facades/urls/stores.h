@@ -3,11 +3,6 @@
 // The table of stores, with one row for each kind of store. It maps a URL's
 // scheme to the functions that open locks, registers, logs and databases in
 // that store.
-//
-// A *register* is a value that changes only by compare-and-set. A *log* belongs
-// to a *role*, which is a coordinator or a participant of two-phase commit.
-// `trivet txn` is the command with which operators inspect and repair
-// transactions.
 
 #ifndef TRIVET_SRC_FACADES_URLS_STORES_H_
 #define TRIVET_SRC_FACADES_URLS_STORES_H_

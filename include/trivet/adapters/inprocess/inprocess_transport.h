@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// InProcessTransport: a Transport between roles in the same process. A *role*
-// is a named coordinator or participant of two-phase commit. An *envelope* is a
-// message from one role to another.
+// InProcessTransport: a Transport between roles in the same process.
 //
 //   InProcessTransport net(&executor);
 //   net.Register("shard-a",
@@ -50,7 +48,8 @@ class TRIVET_EXPORT InProcessTransport : public Transport {
 
   // Stops delivery to `role` and waits until calls of the role's receiver on
   // other threads have returned. So do not hold a mutex that the receiver needs
-  // while you call Unregister. The receiver itself may call Unregister. The
+  // while you call Unregister. The receiver itself may call Unregister, but two
+  // receivers deadlock if they unregister each other on two threads. The
   // receiver's captures may be destroyed shortly after Unregister returns, on
   // the thread of the last delivery.
   void Unregister(std::string_view role);

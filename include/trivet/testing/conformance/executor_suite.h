@@ -2,10 +2,9 @@
 //
 // ExecutorSuite: tests each clause of the contract in host/executor.h.
 //
-// Each test is called a *promise*; see promise.h. To run the promises on your
-// executor, derive a class from ExecutorSubject. That class's optional methods
-// are called *hooks*. The table lists the promises for each clause. Parentheses
-// name the hook or condition that a promise needs.
+// To run the promises on your executor, derive a class from ExecutorSubject;
+// see promise.h. The table lists the promises for each clause. Parentheses name
+// the hook or condition that a promise needs.
 //
 //   Now       NowNeverDecreases, NowIgnoresTheTimeOfDay,
 //             NowAdvancesAtTheRealRate, NowAdvancesInsideATask (real time only)

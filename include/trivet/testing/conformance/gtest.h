@@ -1,17 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Registers each promise of a conformance suite as a GoogleTest test. A promise
-// is the test of one clause of a contract; see promise.h. This is the only
-// trivet header that needs GoogleTest, which you link yourself.
+// Registers each promise of a conformance suite as a GoogleTest test. This is
+// the only trivet header that needs GoogleTest, which you link yourself.
 //
 //   TRIVET_TEST_CONFORMANCE(MyExecutor, ExecutorSuite,
 //                           [] { return std::make_unique<MySubject>(); });
 //
 // The macro defines the test MyExecutor_ExecutorSuite.NowNeverDecreases, and so
-// on for each promise. Its third argument creates the *subject*, your object
-// that wraps the implementation under test. If a promise cannot be checked, its
-// test is skipped, and the message gives the reason, such as an optional method
-// that the subject lacks.
+// on for each promise. Its third argument creates the subject; see promise.h.
+// If a promise cannot be checked, its test is skipped, and the message gives
+// the reason, such as an optional method that the subject lacks.
 //
 // A fourth argument may list the promises that you expect to fail, each with a
 // reason. If such a promise fails, its test is reported as skipped:

@@ -2,10 +2,9 @@
 //
 // LockBackendSuite: tests each clause of the contract in lock/lock_backend.h.
 //
-// Each test is called a *promise*; see promise.h. To run the promises on your
-// backend, derive a class from LockBackendSubject. That class's optional
-// methods are called *hooks*. The table lists the promises for each clause.
-// Parentheses name the hook or condition that a promise needs.
+// To run the promises on your backend, derive a class from LockBackendSubject;
+// see promise.h. The table lists the promises for each clause. Parentheses name
+// the hook or condition that a promise needs.
 //
 //   Exclusive    Exclusive, ExclusiveAfterRelease, Ends,
 //                ARaceHasOneWinner (hook: rival),

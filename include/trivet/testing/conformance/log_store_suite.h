@@ -2,9 +2,8 @@
 //
 // LogStoreSuite: tests each clause of the contract in host/log_store.h.
 //
-// Each test is called a *promise*; see promise.h. To run the promises on your
-// log, derive a class from LogStoreSubject. That class's optional methods are
-// called *hooks*. The table lists the promises for each clause.
+// To run the promises on your log, derive a class from LogStoreSubject; see
+// promise.h. The table lists the promises for each clause.
 //
 //   Prefix      PrefixKeepsWhatWasForced, PrefixKeepsWhatCameBeforeAForcedOne,
 //               PrefixOfWhatWasAppended*, PrefixKeepsWhatSharedASync*

@@ -2,9 +2,8 @@
 //
 // ResourceSuite: tests each clause of the contract in txn/resource.h.
 //
-// Each test is called a *promise*; see promise.h. To run the promises on your
-// resource, derive a class from ResourceSubject. That class's optional methods
-// are called *hooks*. The table lists the promises for each clause.
+// To run the promises on your resource, derive a class from ResourceSubject;
+// see promise.h. The table lists the promises for each clause.
 //
 //   Done          EveryCallIsAnsweredOnce, DoneMayCallTheResource,
 //                 NothingIsOwedAfterItsEnd*

@@ -2,11 +2,9 @@
 //
 // TransportSuite: tests each clause of the contract in host/transport.h.
 //
-// Each test is called a *promise*; see promise.h. To run the promises on your
-// transport, derive a class from TransportSubject. That class's optional
-// methods are called *hooks*. The table lists the promises for each clause.
-// Parentheses name the hook or condition that a promise needs. An *envelope* is
-// one message, and a *role* is the name to which it is addressed.
+// To run the promises on your transport, derive a class from TransportSubject;
+// see promise.h. The table lists the promises for each clause. Parentheses name
+// the hook or condition that a promise needs.
 //
 //   Send: one attempt    CarriesToTheRole, CarriesManyAtOnce
 //   Returns at once      SendNeverRunsAReceiver,

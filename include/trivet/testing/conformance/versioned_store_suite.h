@@ -3,10 +3,9 @@
 // VersionedStoreSuite: tests each clause of the contract in
 // host/versioned_store.h.
 //
-// Each test is called a *promise*; see promise.h. To run the promises on your
-// store, derive a class from VersionedStoreSubject. That class's optional
-// methods are called *hooks*. The table lists the promises for each clause.
-// Parentheses name the hook or condition that a promise needs.
+// To run the promises on your store, derive a class from VersionedStoreSubject;
+// see promise.h. The table lists the promises for each clause. Parentheses name
+// the hook or condition that a promise needs.
 //
 //   Version 0       NeverWrittenIsVersionZeroAndEmpty
 //   Linearizable    AWriteIsReadByWhoeverAsksAfterIt, ARaceHasOneWinner,
