@@ -129,7 +129,7 @@ demo() {
   quietly build/demo.log with_huge_pages cmake --build build/demo-shop -j "$jobs"
   sh examples/06_shop/demo.sh build/demo-shop
   printf '\n%s\n%s\n' \
-    'Next: copy examples/06_shop to start a service of your own, or read the guide in' \
+    'Next: copy examples/10_three_processes to start a service, or read the guide in' \
     'src/manual/transactions/across-services.md. src/manual/index.md has all pages.'
 }
 

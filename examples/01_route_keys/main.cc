@@ -31,8 +31,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/types/span.h"
-#include "trivet/ring/hash_ring.h"
-#include "trivet/ring/ring_diff.h"
+#include "trivet/ring.h"
 
 using trivet::HashRing;
 using trivet::RangeTransfer;

@@ -14,10 +14,8 @@
 #include "absl/strings/str_split.h"
 #include "absl/time/time.h"
 #include "shop.h"
-#include "trivet/adapters/databases/sql_session.h"
-#include "trivet/adapters/sqlite/sqlite_resource.h"
-#include "trivet/ring/hash_ring.h"
-#include "trivet/txn/transaction.h"
+#include "trivet/ring.h"
+#include "trivet/service.h"
 
 namespace shop {
 namespace {

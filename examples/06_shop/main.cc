@@ -20,7 +20,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "shop.h"
-#include "trivet/ring/hash_ring.h"
+#include "trivet/ring.h"
 
 namespace shop {
 namespace {

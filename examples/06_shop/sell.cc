@@ -18,12 +18,9 @@
 #include "absl/time/clock.h"
 #include "absl/time/time.h"
 #include "shop.h"
-#include "trivet/adapters/backends/locks.h"
-#include "trivet/adapters/elected/elected.h"
-#include "trivet/adapters/inprocess/inprocess_transport.h"
-#include "trivet/adapters/thread/thread_executor.h"
+#include "trivet/locks.h"
+#include "trivet/service.h"
 #include "trivet/txn/participant_machine.h"
-#include "trivet/txn/transaction.h"
 
 namespace shop {
 namespace {

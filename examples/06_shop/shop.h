@@ -19,9 +19,8 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
-#include "trivet/adapters/sqlite/sqlite_resource.h"
-#include "trivet/ring/hash_ring.h"
-#include "trivet/txn/transaction.h"
+#include "trivet/ring.h"
+#include "trivet/service.h"
 
 namespace shop {
 
