@@ -15,6 +15,16 @@ from selenium.webdriver.chrome.service import Service
 from selenium.webdriver.common.by import By
 from selenium.webdriver.support.ui import WebDriverWait
 
+# Returns the first row of each table that reaches beyond its column of text. It
+# measures the row, because the theme lets a table scroll inside a box that fits.
+WIDE_TABLES = """
+const right = element => element.getBoundingClientRect().right;
+return [...document.querySelectorAll("table:not([class]), table.markdownTable")]
+  .map(table => table.rows[0])
+  .filter(row => row && right(row) > right(row.closest("article, body")) + 1)
+  .map(row => row.innerText);
+"""
+
 
 class QuietHandler(http.server.SimpleHTTPRequestHandler):
     def log_message(self, *_: object) -> None:
@@ -58,6 +68,21 @@ def check_search_for_code(browser: webdriver.Chrome, site: str) -> None:
         wait.until(lambda _: browser.find_element(By.CSS_SELECTOR, result))
 
 
+def check_tables_fit(browser: webdriver.Chrome, site: str, folder: Path) -> None:
+    pages = [
+        page.relative_to(folder).as_posix()
+        for page in sorted(folder.rglob("*.html"))
+        if "<table>" in page.read_text("utf-8")
+    ]
+    assert "concepts/guarantees.html" in pages
+    too_wide = []
+    for page in [*pages, "api/index.html"]:
+        browser.get(f"{site}/{page}")
+        assert browser.execute_script("return window.innerWidth") <= 1400
+        too_wide += [f"{page}: {row}" for row in browser.execute_script(WIDE_TABLES)]
+    assert not too_wide, f"tables that overflow at 1,400 pixels: {too_wide}"
+
+
 def check_reference(folder: Path) -> None:
     for page in folder.glob("*/*.html"):
         for name in re.findall(r'href="\.\./([^"#]+)', page.read_text("utf-8")):
@@ -93,7 +118,8 @@ def main() -> None:
             site = f"http://127.0.0.1:{server.server_port}"
             check_search(browser, site)
             check_search_for_code(browser, site)
-    print("the site's search and its links work")
+            check_tables_fit(browser, site, Path(sys.argv[1]))
+    print("the site's search and its links work, and its tables fit")
 
 
 if __name__ == "__main__":
