@@ -115,7 +115,6 @@ class Server {
 
   // The lock lets one node work at a time. The request key makes each second
   // count at most once, even if a holder is paused beyond its lease.
-  // [job]
   void RunJobEverySecond() {
     trivet::Executor* const loop = host_->executor();
     loop->PostAt(loop->Now() + absl::Seconds(1),
@@ -130,7 +129,6 @@ class Server {
                      const Host::Results&) {});
         });
   }
-  // [/job]
 
   void Stop() {
     host_->StopAsync(absl::Seconds(5), [this](const absl::Status& status) {

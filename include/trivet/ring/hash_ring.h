@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// HashRing maps keys to nodes by consistent hashing.
+// HashRing maps keys to nodes by consistent hashing. To divide work among
+// processes that come and go, the usual way is Partitions.
 //
 // A consistent-hash ring places several points ("virtual nodes") per node on a
 // circle of 64-bit tokens. A key's token is the hash of the key. The key
@@ -20,14 +21,13 @@
 //   const RingNode& home = ring->Lookup("user:42");
 //   for (const RingNode& node : ring->Walk("user:42")) Try(node);  // In order.
 //
-// The placement, which is the rule that puts nodes and keys on the circle,
-// never changes; tests/golden/placement_v1.tsv records its expected results.
-// Equal members and options give the same owners in every process, with every
-// compiler, byte order and release of trivet. The order in which members were
-// added does not matter. A node's points depend only on that node, so changing
-// one node never moves a key between two other nodes. You can instead choose a
-// placement that matches another program, such as nginx. Those placements have
-// weaker guarantees; see placement.h.
+// The placement never changes; tests/golden/placement_v1.tsv records its
+// expected results. Equal members and options give the same owners in every
+// process, with every compiler, byte order and release of trivet. The order in
+// which members were added does not matter. A node's points depend only on that
+// node, so changing one node never moves a key between two other nodes. You can
+// instead choose a placement that matches another program, such as nginx. Those
+// placements have weaker guarantees; see placement.h.
 //
 // Thread safety: immutable; any number of threads may read one copy.
 // Source: Karger et al., "Consistent Hashing and Random Trees", STOC 1997.

@@ -8,7 +8,7 @@
 //   LockClientOptions options;
 //   options.observer = metrics.get();
 //
-// src/manual/operate/metrics.md lists the metrics.
+// src/manual/operate/logging.md lists the metrics.
 
 #ifndef TRIVET_ADAPTERS_PROMETHEUS_LOCK_METRICS_H_
 #define TRIVET_ADAPTERS_PROMETHEUS_LOCK_METRICS_H_

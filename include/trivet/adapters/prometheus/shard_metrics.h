@@ -5,7 +5,7 @@
 //   const auto metrics = NewShardMetrics({{"sessions", &shard_node}});
 //   // Pass it to prometheus::Exposer::RegisterCollectable.
 //
-// src/manual/operate/metrics.md lists the metrics.
+// src/manual/operate/logging.md lists the metrics.
 
 #ifndef TRIVET_ADAPTERS_PROMETHEUS_SHARD_METRICS_H_
 #define TRIVET_ADAPTERS_PROMETHEUS_SHARD_METRICS_H_

@@ -8,7 +8,7 @@
 //   const auto metrics = NewTxnMetrics(sources);
 //   // Pass it to prometheus::Exposer::RegisterCollectable.
 //
-// src/manual/operate/metrics.md lists the metrics.
+// src/manual/operate/logging.md lists the metrics.
 
 #ifndef TRIVET_ADAPTERS_PROMETHEUS_TXN_METRICS_H_
 #define TRIVET_ADAPTERS_PROMETHEUS_TXN_METRICS_H_
