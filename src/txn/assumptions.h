@@ -2,7 +2,7 @@
 //
 // The constants on which the safety of transactions across services depends,
 // each with what breaks beyond it. Times matter only after a log was restored.
-// Otherwise a time-out only aborts an undecided transaction, or repeats a
+// Otherwise a timeout only aborts an undecided transaction, or repeats a
 // message. Request keys expire in the resource; see
 // src/databases/assumptions.h.
 

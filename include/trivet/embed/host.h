@@ -6,11 +6,6 @@
 // that wakes your event loop. See src/manual/transactions/own-server.md and
 // examples/15_own_server.
 //
-// A *row* is one of your entries in the node's KeyValueStore. A *branch* is one
-// node's part of a transaction, and reads or changes that node's rows. A
-// *request* is your call to commit a set of branches. All retries of a request
-// share its *key*, so that the request takes effect only once.
-//
 // HostOptions::send and each `done` callback run inside Poll, and may call or
 // destroy the Host. If one of them throws, the exception propagates out of
 // Poll, and no other work is lost. Open and the destructor are the only methods
@@ -87,6 +82,10 @@ struct HostOptions {
   // nodes, locks are available while a majority of them runs. The limits of
   // QuorumLockBackend then apply; for example, the locks have no usable fencing
   // tokens. If the list is empty, do not call locks().
+  //
+  // A released lock is deleted from the stores within about two minutes, so
+  // each order or user may have its own lock. A crashed holder's expired lock
+  // stays until it is used again. A cron job's record is never deleted.
   std::vector<std::string> lock_nodes;
 
   // The options of the Host's parts. If `coordinator`, `participant` or `locks`
@@ -149,6 +148,8 @@ class TRIVET_EXPORT Host {
 
   // Commits all `branches` or none, and retries until `timeout`. Each branch
   // must name a different node, and the results are in the order of `branches`.
+  // Unlike a coordinator's RunOnceAsync, this call reports a refusal as an
+  // error.
   //
   // A `key` takes effect at most once on each node that a branch names. If you
   // repeat the request with the same branches, through any Host, it changes
@@ -165,9 +166,10 @@ class TRIVET_EXPORT Host {
   void RunOnceAsync(std::string key, std::vector<Branch> branches,
                     absl::Duration timeout, Done<Results> done);
 
-  // Like RunOnceAsync, but takes the key as part of `options`. `options.trace`
-  // may have up to 1,008 bytes. If a node refuses the request, `done` gets an
-  // Outcome that describes the refusal, and not an error.
+  // Advanced: like the usual RunOnceAsync, but takes the key as part of
+  // `options`. `options.trace` may have up to 1,008 bytes. If a node refuses
+  // the request, `done` gets an Outcome that describes the refusal, and not an
+  // error.
   void RunOnceWithAsync(RunOptions options, std::vector<Branch> branches,
                         absl::Duration timeout,
                         Done<absl::StatusOr<Outcome>> done);

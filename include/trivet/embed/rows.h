@@ -3,9 +3,8 @@
 // Rows: a transaction's view of a KeyValueStore. A row is one key, whether or
 // not it has a value.
 //
-// A transaction across nodes has one *branch* on each of them, which your
-// RowWork callback runs. A *local transaction* uses only one store, and your
-// LocalWork callback runs it. Both kinds of callback get a Rows.
+// Your RowWork callback gets a Rows to run a branch. Your LocalWork callback
+// gets one to run a *local transaction*, which uses only one store.
 //
 // Transactions are serializable. A branch locks each row that it reads or
 // writes until the transaction commits or aborts. These locks survive a crash.

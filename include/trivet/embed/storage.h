@@ -1,14 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Storage: provides LogStores, Resources and a VersionedStore on top of one
-// KeyValueStore. These objects call the store on one shared thread, *the
+// Advanced: Storage provides LogStores, Resources and a VersionedStore on top
+// of one KeyValueStore. These objects call the store on one shared thread, *the
 // store's thread*, and one sync can cover the writes of several objects. Use
-// Storage to set up coordinators, participants or locks yourself. If you use a
-// Host, you do not need a Storage.
+// Storage to set up coordinators, participants or locks yourself. The usual
+// class is Host, which needs no Storage.
 //
-// A *row* is one of your entries in the store. A *branch* is the part of a
-// distributed transaction that one Resource runs. A branch locks the rows that
-// it uses.
+// A role that you open yourself cannot exchange messages with a Host. It stops
+// after a failed write, and you must open it again.
 //
 // If a write to the store fails, all calls of these objects fail with
 // kUnavailable until trivet has repeated that write successfully. If an append
@@ -88,16 +87,16 @@ class TRIVET_EXPORT Storage {
   // pass it to the functions of trivet/txn/repair.h.
   std::unique_ptr<Resource> NewResource(std::string name, RowWork work);
 
-  // Returns a VersionedStore, whose entries are called *registers*. All objects
-  // that this method returns access the same registers, which are separate from
-  // the rows. A read of a register fills in VersionedValue::age.
+  // Returns a VersionedStore. All objects that this method returns access the
+  // same registers, which are separate from the rows. A read of a register
+  // fills in VersionedValue::age.
   std::unique_ptr<VersionedStore> NewRegisters();
 
-  // Runs `work` as a *local transaction*, which uses only this store. The
-  // transaction waits up to `timeout` for locked rows. Outside of a branch, use
-  // a local transaction for every access to the rows that branches use. A
-  // direct write to the store would ignore the row locks, and a direct read can
-  // miss a commit that has already been reported to a caller.
+  // Runs `work` as a local transaction. The transaction waits up to `timeout`
+  // for locked rows. Outside of a branch, use a local transaction for every
+  // access to the rows that branches use. A direct write to the store would
+  // ignore the row locks, and a direct read can miss a commit that has already
+  // been reported to a caller.
   //
   // Transact is the blocking form. It fails with kFailedPrecondition if you
   // call it on the store's thread.

@@ -2,12 +2,10 @@
 //
 // The inputs and the result of an audit, which detects lost commits.
 //
-// A participant's *resource* is the data that its transactions change. With
-// each commit, the resource stores a *marker*: a row with the transaction's id.
-// An audit compares the number of markers with the number of commits in the
-// coordinator's log. A difference means that the data or the log was restored
-// to an earlier state, or that an operator has committed or rolled back the
-// participant's part of a transaction directly in the database.
+// An audit compares the number of a resource's markers with the number of
+// commits in the coordinator's log. A difference means that the data or the log
+// was restored to an earlier state, or that an operator has committed or rolled
+// back a branch directly in the database.
 //
 // src/txn/DESIGN.md has the rules, under "Markers and audits".
 //
@@ -50,7 +48,7 @@ struct AuditRequest {
   // participant for any transaction below this number.
   TxnNumber horizon;
   // The coordinator's statement. It is nullopt if the coordinator does not
-  // answer, or runs trivet 0.7 or older.
+  // answer, or runs a release without audits.
   std::optional<CommitStatement> statement;
   // The committed transactions for which Resource::Apply has returned
   // kDataLoss. That error means that the resource found neither the prepared

@@ -1,11 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Coordinator: runs two-phase commits. See
-// src/manual/transactions/own-resource.md for a guide.
-//
-// The *host* is the program that uses this class. It supplies the *host
-// interfaces*: an executor, a transport and a log. A *branch* is one
-// participant's part of a transaction.
+// Advanced: Coordinator runs two-phase commits on an executor, a transport and
+// a log that you supply. The usual call is ElectedCoordinator::RunOnceOrError,
+// in trivet/service.h. That class adds standbys, and reopens itself after a
+// failure. See src/manual/transactions/across-services.md.
 //
 //   auto coordinator =
 //       Coordinator::Open(&executor, &net, &log, "bank-1", {});
@@ -67,18 +65,21 @@ class TRIVET_EXPORT Coordinator {
  public:
   using RunDone = absl::AnyInvocable<void(absl::StatusOr<Outcome>) &&>;
 
-  // Claims `log`, replays it and resumes unfinished commits. To *claim* a log
-  // is to become its only writer, under a new and higher *epoch* number. Open
-  // blocks while it waits for the log. Does not own the pointer arguments,
-  // which must outlive the coordinator.
+  // Claims `log`, replays it and resumes unfinished commits. Open blocks while
+  // it waits for the log. Does not own the pointer arguments, which must
+  // outlive the coordinator.
   //
   // `name` is the coordinator's transport address, 1 to 479 bytes.
   //
-  // For fail-over, run standby processes with the same name and the same log,
-  // and elect one process with a lease. The elected process calls Open, and
-  // passes the fencing token of its lease as options.epoch. Once a standby has
-  // claimed the log, the log refuses the previous coordinator's appends. Safety
-  // therefore depends only on the log, not on the lease.
+  // For failover, use ElectedCoordinator. If you run your own election, give
+  // all candidates the same name and log, and call Open in the holder of a
+  // lease. Destroy the coordinator when the lease is lost or Health() fails.
+  // Safety depends only on the log, which refuses a former coordinator's
+  // appends.
+  //
+  // See CoordinatorOptions::epoch for when to pass the lease's fencing token.
+  // Without that option, a former holder's late Open stops the current
+  // coordinator, which you must then reopen.
   //
   // Open writes an id into an empty log. From then on, the log can be opened
   // only under `name`. Do not replace a lost log with an empty one while a
@@ -103,6 +104,8 @@ class TRIVET_EXPORT Coordinator {
   Coordinator(const Coordinator&) = delete;
   Coordinator& operator=(const Coordinator&) = delete;
 
+  // Advanced: the usual call is ElectedCoordinator::RunOnceOrError.
+  //
   // Runs one transaction and calls `done` on the executor. An abort or an
   // unknown decision is reported as an Outcome, not as an error. A commit is
   // reported once the decision is durable in the log, possibly before the
@@ -142,13 +145,14 @@ class TRIVET_EXPORT Coordinator {
     return RunAsync(std::move(branches), RunOptions(), token);
   }
 
-  // Runs `branches` as a transaction, and retries after conflicts, time-outs
-  // and overload. All tries carry the *request key* options.key, which ensures
+  // Advanced: the usual call is ElectedCoordinator::RunOnceOrError.
+  //
+  // Runs `branches` as a transaction, and retries after conflicts, timeouts
+  // and overload. All tries carry the request key options.key, which ensures
   // that at most one of them takes effect. options.prepare_timeout limits each
   // try.
   //
-  // The Outcome is either a commit or a *refusal*: a participant has rejected
-  // the work itself, so a retry would not help. Errors:
+  // The Outcome is either a commit or a refusal, so check it. Errors:
   //   kInvalidArgument    As for RunAsync, or the key is empty.
   //   kNotFound           Transport::CheckRoute has returned this code for a
   //                       participant.
@@ -173,10 +177,15 @@ class TRIVET_EXPORT Coordinator {
         });
   }
 
+  // Advanced: the usual call is ElectedCoordinator::RunOnceOrError.
+  //
   // Like RunAsync, but blocks until the outcome is available.
   // REQUIRES: executor->MayBlock().
   absl::StatusOr<Outcome> Run(std::vector<Branch> branches);
 
+  // Advanced: unlike the usual ElectedCoordinator::RunOnceOrError, this call
+  // has no request key and does not retry.
+  //
   // Like Run, but returns the Outcome::results of a commit. For any other
   // outcome, returns the error of Outcome::ToStatus. Unlike Run, it returns
   // kUnavailable if the coordinator has stopped or Drain was called.
@@ -215,14 +224,17 @@ class TRIVET_EXPORT Coordinator {
   // been reported and the participants have acknowledged every commit. If the
   // coordinator has stopped, Drain does not wait for acknowledgements. There is
   // no timeout.
+  //
+  // Drain the coordinator while its participants still run. Skipping Drain is
+  // safe, but prepared branches may then wait until the next Open.
   void Drain(absl::AnyInvocable<void() &&> done);
 
   // Returns OK, or the reason why the coordinator stopped permanently. The code
   // is kAborted if another process has claimed the log. The code is kDataLoss
   // if a participant has revealed that the coordinator's log has lost its
   // latest records, as after a restore from a backup. Any other code is an
-  // error of the log. A stopped coordinator sends nothing. To recover, destroy
-  // it and call Open again.
+  // error of the log, which may be only a failover of its store. A stopped
+  // coordinator sends nothing. To recover, destroy it and call Open again.
   absl::Status Health() const;
 
   // Calls `callback` on the executor once Health() is no longer OK. Destroying

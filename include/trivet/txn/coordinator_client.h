@@ -1,16 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// CoordinatorClient: sends transactions to a coordinator that runs in another
-// process. Several processes, the *candidates*, each have an ElectedCoordinator
-// with the same name, and one of them at a time is elected to serve. The client
-// finds the elected candidate.
+// CoordinatorClient: sends a front end's requests to an ElectedCoordinator in
+// another process. The client finds the elected candidate.
 //
-// The client is meant for *front ends*: processes that have no coordinator or
-// participant of their own. There may be any number of front ends. A front end
-// needs no listening port and no store, and takes no part in the election.
+// There may be any number of front ends. A front end needs no listening port
+// and no store, and takes no part in the election.
 //
 // For a client that uses gRPC, call OpenCoordinatorClient in
-// trivet/adapters/node/node.h. See src/manual/transactions/front-ends.md.
+// trivet/adapters/node/node.h. See src/manual/transactions/over-grpc.md.
 //
 // Thread safety: thread-safe. The client has no thread of its own. In a forked
 // child, every call fails.
@@ -64,12 +61,14 @@ class TRIVET_EXPORT CoordinatorClient {
   CoordinatorClient(const CoordinatorClient&) = delete;
   CoordinatorClient& operator=(const CoordinatorClient&) = delete;
 
+  // The usual call is RunOnceOrError. RunOnce and RunOnceWith are advanced:
+  // they return a refusal as an OK Outcome.
+  //
   // These methods block, and return the same results as the ElectedCoordinator
   // methods with the same names. They find the candidate that is currently
-  // serving, and keep looking for one during a fail-over. A time-out above 24 h
+  // serving, and keep looking for one during a failover. A timeout above 24 h
   // counts as 24 h.
   //
-  // `key` identifies a request, so that the request takes effect at most once.
   // A reported refusal (Outcome::is_refusal) is final: no earlier call of this
   // client with the same key can commit afterwards, even if the network has
   // delayed that call.
@@ -78,8 +77,7 @@ class TRIVET_EXPORT CoordinatorClient {
   //   kPermissionDenied  ElectedOptions::callers does not list this caller.
   //   kUnauthenticated   The caller's certificate lacks the caller's name. A
   //                      failed TLS handshake is retried like an outage.
-  //   kUnimplemented     All candidates run trivet 0.8, which does not support
-  //                      front ends.
+  //   kUnimplemented     All candidates run a release without front ends.
   absl::StatusOr<Outcome> RunOnce(const std::string& key,
                                   const std::vector<Branch>& branches,
                                   absl::Duration timeout);

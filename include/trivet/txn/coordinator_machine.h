@@ -1,13 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// CoordinatorMachine: the coordinator's half of presumed-abort two-phase
-// commit, as a state machine without I/O. The code that uses the machine, its
-// *driver*, passes it events and performs the *effects* that it returns, such
-// as messages to send and log records to write.
+// Advanced: CoordinatorMachine is the coordinator's half of presumed-abort
+// two-phase commit, as a state machine without I/O. Use it to write your own
+// driver; see txn_effects.h. The usual class is ElectedCoordinator.
 //
-// A *branch* is one participant's part of a transaction. An *epoch* is the
-// number under which a process has become the log's only writer, by calling
-// LogStore::Claim. CommitDecided and Ended are log records (txn_record.h).
+// CommitDecided and Ended are log records (txn_record.h).
 //
 // Each transaction has these states:
 //
@@ -78,7 +75,7 @@ TRIVET_NAMESPACE_BEGIN
 
 class EventLog;  // In trivet/host/event_log.h.
 
-// A coordinator's epoch, time-outs and limits.
+// A coordinator's epoch, timeouts and limits.
 struct TRIVET_EXPORT CoordinatorOptions {
   // The epoch at which to claim the log. nullopt means the last epoch plus one.
   //
@@ -169,7 +166,7 @@ class TRIVET_EXPORT CoordinatorMachine {
     TxnNumber number;
     std::optional<Decision> decision;  // nullopt if the decision is unknown.
     std::string reason;
-    // After a time-out: the participants whose votes were missing.
+    // After a timeout: the participants whose votes were missing.
     std::vector<PeerId> silent = {};
     std::vector<std::string> results = {};
     bool is_refusal = false;

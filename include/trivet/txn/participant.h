@@ -1,13 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Participant: lets one Resource, such as a database, take part in two-phase
-// commits. See src/manual/transactions/own-resource.md for a guide.
-//
-// The *host* is the program that uses this class. It supplies the *host
-// interfaces*: an executor, a transport, a log and the resource. A *branch* is
-// this participant's part of a transaction. The participant calls
-// Resource::Prepare to vote on a branch, and Resource::Apply to commit or roll
-// back the branch.
+// Advanced: Participant lets one Resource take part in two-phase commits, on an
+// executor, a transport and a log that you supply. The usual class is
+// ElectedParticipant, in trivet/service.h, which adds standbys and reopens
+// itself after a failure. See src/manual/transactions/own-resource.md.
 //
 //   auto shard = Participant::Open(&executor, &net, &log, &tables, "shard-a",
 //                                  {});
@@ -58,11 +54,9 @@ struct RoleAccess;
 
 class TRIVET_EXPORT Participant {
  public:
-  // Claims `log`, replays it and calls Resource::Fence. To *claim* a log is to
-  // become its only writer, under a new and higher *epoch* number. Fence
-  // likewise keeps earlier processes from changing the resource. The
-  // participant then asks the coordinators for the decisions that it lacks (see
-  // InDoubt), and repeats every Apply that may not have finished.
+  // Claims `log`, replays it and calls Resource::Fence. The participant then
+  // asks the coordinators for the decisions that it lacks (see InDoubt), and
+  // repeats every Apply that may not have finished.
   //
   // Open blocks while it waits for the log and for Resource::Fence. Does not
   // own the pointer arguments, which must outlive the participant. `name` is
@@ -112,8 +106,7 @@ class TRIVET_EXPORT Participant {
   // Receive never blocks, but it may run protocol steps on the calling thread.
   void Receive(Envelope envelope);
 
-  // InDoubt returns the transactions that are *in doubt*: this participant has
-  // voted yes on them, and has not learned the decision. Monitor this list,
+  // InDoubt returns the transactions that are in doubt. Monitor this list,
   // because each of these transactions keeps its locks in the resource until
   // the decision arrives.
   struct Doubt {

@@ -1,17 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// ParticipantMachine: the participant's half of presumed-abort two-phase
-// commit, as a state machine without I/O. The code that uses the machine, its
-// *driver*, passes it events and performs the *effects* that it returns:
-// messages, log writes and calls of the *resource*, which holds the data.
+// Advanced: ParticipantMachine is the participant's half of presumed-abort
+// two-phase commit, as a state machine without I/O. Use it to write your own
+// driver; see txn_effects.h. The usual class is ElectedParticipant.
 //
-// A *branch* is this participant's part of a transaction. Resource::Prepare
-// votes on a branch, and Resource::Apply commits it or rolls it back. The log
-// record Prepared stores a yes vote, and the record Resolved stores the
-// coordinator's decision.
-//
-// Each coordinator sends a *horizon*: the transaction number below which it
-// needs no further vote or ack from this participant.
+// txn_record.h describes the log records, and txn_message.h describes the
+// messages and the horizon.
 //
 // Each branch has these states:
 //
@@ -191,9 +185,8 @@ class TRIVET_EXPORT ParticipantMachine {
     // which the machine has no record.
     std::string work;
   };
-  // A call of Resource::Audit to make. An *audit* checks that neither the
-  // resource nor the coordinator's log has lost a commit; see audit.h. The
-  // machine emits this effect only if RoleIdentity::has_markers is true.
+  // A call of Resource::Audit to make; see audit.h. The machine emits this
+  // effect only if RoleIdentity::has_markers is true.
   struct Audit {
     PeerId coordinator{};
     AuditRequest request;
@@ -233,8 +226,7 @@ class TRIVET_EXPORT ParticipantMachine {
   void Step(MonotonicTime now, Event&& event, Effects* effects);
   MonotonicTime NextWakeup() const;
 
-  // A transaction that is *in doubt*: this participant has voted yes on it, and
-  // has not learned the decision.
+  // A transaction that is in doubt.
   struct Doubt {
     TxnKey txn;
     // The time of the vote. For a transaction that was recovered from the log,

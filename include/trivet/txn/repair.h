@@ -3,15 +3,9 @@
 // With these functions, an operator repairs two-phase commits that are stuck or
 // have lost data. The functions perform the same repairs as the `trivet txn`
 // command, but on any LogStore and Resource. See
-// src/manual/operate/lost-data.md and stuck-transactions.md for the steps.
+// src/manual/operate/stuck-transactions.md for the steps.
 //
 //   auto accepted = AcceptLoss({{"shard-a", &log, &tables}});
-//
-// A *role* is a coordinator or a participant. A *branch* is one participant's
-// part of a transaction, and its *work* describes the branch's changes. Some
-// resources store a *marker* with each commit: a row with the transaction's id.
-// An *audit* compares the markers with the coordinator's log to find lost
-// commits.
 //
 // Each function takes the roles whose logs and data this process can reach. One
 // role is enough. If you pass several roles, the function checks their logs and

@@ -1,16 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Resource: the data that a transaction changes, such as tables, files or
-// balances. The program that uses trivet, the *host*, implements this interface
-// and passes it to Participant::Open. See
-// src/manual/transactions/own-resource.md and examples/03_transfer_money.
+// balances. Implement this interface, and pass it to ElectedParticipant::Start.
+// See src/manual/transactions/own-resource.md and examples/03_transfer_money.
 //
-// A *branch* is one resource's part of a transaction. Its *work* is a string
-// that tells the resource what to change. A *standby* is a process that is
-// ready to take over as the same participant.
-//
-// You must implement ListPrepared, Prepare and Apply. The other methods are
-// optional.
+// You must implement ListPrepared, Prepare and Apply. Also implement
+// PrepareOnce, or every request with a key is refused, which includes all
+// requests of an ElectedCoordinator. The other methods are optional.
 //
 //   participant                     resource
 //        | -- Prepare(id, work) ------> |   reserve, persist, sync
@@ -107,10 +103,9 @@ class TRIVET_EXPORT Resource {
   // Fence, a process that has been replaced but is still running goes on
   // preparing and applying at the same time as its successor.
   //
-  // `epoch` is a number that rises each time a process opens the participant's
-  // log. Participant::Open calls Fence once it has become the log's only
-  // writer, and before it calls any method that takes a `done`. Fence may
-  // block.
+  // `epoch` is the epoch of the participant's log. Participant::Open calls
+  // Fence once it has become the log's only writer, and before it calls any
+  // method that takes a `done`. Fence may block.
   //
   // Fence must store `epoch` durably with the data, unless the stored epoch is
   // at least as large. It must also remember `epoch` in this object. Every
@@ -131,11 +126,10 @@ class TRIVET_EXPORT Resource {
     return absl::UnimplementedError("the resource does not implement Fence");
   }
 
-  // Replaces Prepare for a transaction with a *request key* (RunOptions::key).
-  // All retries of a request carry the same key, and at most one of them may
-  // take effect. Store the key, the work and Vote::result atomically with the
-  // commit. Vote as follows, where "as a refusal" means with Vote::is_refusal
-  // set, and kOtherWork and kKeyInProgress are values for Vote::reason:
+  // Replaces Prepare for a transaction with a request key (RunOptions::key).
+  // Store the key, the work and Vote::result atomically with the commit. Vote
+  // as follows, where "as a refusal" means with Vote::is_refusal set, and
+  // kOtherWork and kKeyInProgress are values for Vote::reason:
   //   The key has committed with this work   kReadOnly, with the stored result
   //   The key has committed with other work  kNo, as a refusal, with kOtherWork
   //   Another id is prepared with the key    kNo, with kKeyInProgress
@@ -238,11 +232,10 @@ class TRIVET_EXPORT Resource {
   // FenceWithMarkers does all that Fence does, and turns markers on. If it
   // returns kUnimplemented, Participant::Open calls Fence instead.
   //
-  // A *marker* is a row with a branch's transaction id. From this call on, each
-  // branch must commit its marker together with its changes. Apply must then be
-  // able to commit a prepared branch even if `work` is empty. Apply must fail
-  // with kDataLoss if it is asked to commit an id that has neither a prepared
-  // branch nor a marker.
+  // From this call on, each branch must commit a marker with its id together
+  // with its changes. Apply must then be able to commit a prepared branch even
+  // if `work` is empty. Apply must fail with kDataLoss if it is asked to commit
+  // an id that has neither a prepared branch nor a marker.
   //
   // If the participant's previous process wrote no markers, Audit must skip the
   // earlier branches, because their commits would seem lost. `waivers`

@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// RoleStatus: the branches that a role has not finished, and why. A *role* is a
-// Coordinator or a Participant. A *branch* is one participant's part of a
-// transaction. A *standby* is a process that is ready to take over a role.
+// RoleStatus: the branches that a role has not finished, and why.
 //
 // A role retries a stuck branch forever, and its Health() stays OK meanwhile.
 // To notice stuck branches, alert on their age, not on Health().

@@ -1,9 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The value types that the coordinators and participants of two-phase commits
-// share. A *branch* is one participant's part of a transaction, and its *work*
-// is a string that says what to change. The participant passes the work to its
-// *resource* (resource.h), which holds the data and votes on the branch.
+// share. src/manual/concepts/two-phase-commit.md explains the terms.
 //
 //   TxnId id = outcome.id;                 // "bank-1#9f3c/3.17"
 //   if (outcome.decision == Decision::kCommit) Ship(id.ToString());
@@ -95,7 +93,7 @@ struct Branch {
   std::string work;
 };
 
-// The time-out, the request key and the trace of one transaction.
+// The timeout, the request key and the trace of one transaction.
 struct RunOptions {
   // Overrides CoordinatorOptions::prepare_timeout for this transaction.
   std::optional<absl::Duration> prepare_timeout;
@@ -115,16 +113,14 @@ struct RunOptions {
   // participant's Resource::FindKey. If all participants have the key, the
   // Outcome is a commit with the stored results. If any participant lacks the
   // key, the Outcome is an abort with `is_refusal` set and the reason
-  // kKeyNotFound. A participant that runs trivet 0.7 or older does not answer a
-  // look-up.
+  // kKeyNotFound.
   bool is_look_up = false;
   static constexpr char kKeyNotFound[] = "the key has not committed";
 
   // Any text that helps to follow the request, such as a W3C traceparent. The
   // trace is passed on to TxnObserver, SqlSession::context and TraceOfBranch.
   // It is neither stored nor compared, so a request may be repeated with the
-  // same key and a different trace. A participant that runs trivet 0.8 or older
-  // ignores the trace.
+  // same key and a different trace.
   static constexpr size_t kTraceBytesMax = 1024;
   std::string trace = {};
 };
@@ -139,8 +135,7 @@ struct Vote {
   // The size limits of `reason`, which is truncated if it is longer. The limit
   // is kRefusalBytesMax for a refusal (see `is_refusal`), and kReasonBytesMax
   // for any other vote. If a refusal's reason was truncated, it ends with a
-  // note that says so. A coordinator or participant that runs trivet 0.8
-  // truncates every reason at kReasonBytesMax.
+  // note that says so.
   static constexpr size_t kReasonBytesMax = 256;
   static constexpr size_t kRefusalBytesMax = 16384;
 
@@ -204,7 +199,8 @@ enum class RetryCause {
 };
 
 // The result of a transaction. It commits only if every participant voted yes
-// or read-only.
+// or read-only. If you get an Outcome, check it: the call's OK status does not
+// mean a commit.
 struct TRIVET_EXPORT Outcome {
   // Returns OK only for a commit. Otherwise the error's message has the reason,
   // and its code says what to do:
@@ -250,14 +246,15 @@ struct TRIVET_EXPORT Outcome {
   // Whether an earlier transaction with the same request key has committed, so
   // that this transaction changed nothing. If this Outcome is a commit, the
   // earlier transaction had the same branches. If this Outcome is a refusal,
-  // the earlier transaction had other work or other participants.
+  // the earlier transaction had other work or other participants. The earlier
+  // transaction can be a try of the same call, whose result was lost in a
+  // failover.
   bool key_has_committed = false;
   // The Vote::obstacle of the no vote from `no_voter`.
   Vote::Obstacle obstacle = Vote::kNoObstacle;
-  // The Vote::refusal_code of the no vote from `no_voter`. It is always
-  // kFailedPrecondition if the coordinator or that participant runs trivet 0.8.
+  // The Vote::refusal_code of the no vote from `no_voter`.
   absl::StatusCode refusal_code = absl::StatusCode::kFailedPrecondition;
-  // After a time-out: the participants whose votes were missing.
+  // After a timeout: the participants whose votes were missing.
   std::vector<std::string> silent = {};
 };
 

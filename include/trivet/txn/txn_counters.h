@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// TxnCounters: counts of the messages, log writes and outcomes of a *role*,
-// that is, of a Coordinator or a Participant. The counts begin when the role is
-// opened. Poll the role's Counters() to monitor it.
+// TxnCounters: counts of the messages, log writes and outcomes of a Coordinator
+// or a Participant. The counts begin when the role is opened. Poll the role's
+// Counters() to monitor it.
 //
 // Thread safety: a plain value, and so thread-compatible.
 
@@ -17,8 +17,8 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 
 struct TxnCounters {
-  // Network traffic. An *envelope* is the unit that the transport sends. It can
-  // carry several protocol messages for the same peer.
+  // Network traffic. An envelope can carry several protocol messages for the
+  // same peer.
   uint64_t envelopes_sent = 0;
   uint64_t messages_sent = 0;
   uint64_t envelopes_received = 0;

@@ -6,9 +6,8 @@
 // and log records to write.
 //
 // Effects are independent of each other. If a message depends on a durable
-// record, the machine emits it only after that record's Appended event. The
-// code that passes events to a machine and performs its effects is called a
-// *driver*. A driver has to follow only one rule:
+// record, the machine emits it only after that record's Appended event. A
+// driver has to follow only one rule:
 //
 //   The effects of a step may be performed in any order, or lost in a crash.
 //   Only log writes must keep the order of their LogWrite::ticket, both within
@@ -67,9 +66,8 @@ struct LoggedRecord {
   TxnRecord record;
 };
 
-// One participant's part of a transaction that a machine has not finished. It
-// is like UnfinishedBranch, but has PeerIds in place of names, and a start time
-// in place of an age.
+// A branch that a machine has not finished. It is like UnfinishedBranch, but
+// has PeerIds in place of names, and a start time in place of an age.
 struct PendingBranch {
   TxnKey txn;
   UnfinishedBranch::State state = UnfinishedBranch::kInDoubt;

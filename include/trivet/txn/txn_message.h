@@ -11,17 +11,15 @@
 //        | <----------------- HorizonRequest - |   (no recent horizon)
 //        | -- HorizonNotice -----------------> |
 //
-// A participant is *in doubt* if it has voted yes and lacks the decision. The
-// *horizon* is the transaction number below which a participant may forget its
-// finished transactions; see PrepareRequest. An *audit* is a participant's
-// check that no commit was lost; see audit.h.
+// The *horizon* is the transaction number below which a participant may forget
+// its finished transactions; see PrepareRequest.
 //
 // HorizonRequest and HorizonNotice have a second use, in the opposite
-// direction. After a restart or a fail-over, a coordinator sends a
-// HorizonRequest to ask a participant for an audit. The participant replies
-// with a HorizonNotice once the audit has passed. In this use, both messages
-// carry the first transaction number of the restarted coordinator. trivet 0.8
-// ignores both messages in this use.
+// direction. After a restart or a failover, a coordinator sends a
+// HorizonRequest to ask a participant for an audit (audit.h). The participant
+// replies with a HorizonNotice once the audit has passed. In this use, both
+// messages carry the first transaction number of the restarted coordinator.
+// trivet 0.8 ignores both messages in this use.
 //
 // The protocol (src/txn/DESIGN.md) tolerates lost, duplicated, delayed and
 // reordered messages.

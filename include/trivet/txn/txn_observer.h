@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // TxnObserver: callbacks that report the progress of each two-phase commit, for
-// tracing and timing. Pass an observer in the options of a *role*, that is, of
-// a coordinator or a participant.
+// tracing and timing. Pass an observer in the options of a coordinator or a
+// participant.
 //
 //   struct SlowVotes : TxnObserver {
 //     void OnVote(const ObservedTxn& txn, std::string_view,

@@ -1,13 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The log records from which the coordinator and the participants of a
-// two-phase commit recover after a crash. Each of these *roles* has its own
-// log.
+// two-phase commit recover after a crash. Each role has its own log.
 //
 // The table shows when each record is written. A *forced* record is synced to
-// disk before the role goes on, and a *lazy* record is not. A *horizon* is the
-// transaction number below which a participant may forget its finished
-// transactions. A participant's *resource* holds its data.
+// disk before the role goes on, and a *lazy* record is not. txn_message.h
+// describes the horizon.
 //
 //   coordinator   LogIdentity    forced, first in a new log, always retained
 //                 CommitDecided  forced, before any DecisionNotice(kCommit)
@@ -34,8 +32,8 @@
 //                                decision from Participant::Verdicts
 //
 // The coordinator never logs an abort: a transaction without a record counts as
-// aborted. No record is needed for the *epoch*, the number that rises each time
-// a process opens the log, because LogStore::Claim stores the epoch durably.
+// aborted. No record is needed for the epoch, because LogStore::Claim stores
+// the epoch durably.
 //
 // Replay must tolerate duplicate records, and a log whose oldest records are
 // missing. Both are results of compaction, which appends copies of the records

@@ -231,7 +231,7 @@ std::shared_ptr<grpc::Channel> GrpcSettings::NewChannel(
   grpc::ChannelArguments arguments;
   for (const auto& [name, value] : KeepAliveArguments(options_.dead_after))
     arguments.SetInt(name, value);
-  // Despite its name, this is the time-out of one attempt to connect.
+  // Despite its name, this is the timeout of one attempt to connect.
   arguments.SetInt(GRPC_ARG_MIN_RECONNECT_BACKOFF_MS,
                    Milliseconds(options_.dead_after));
   // A shared subchannel would bring gRPC's own backoff, of up to two minutes.

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A Node runs *roles* on one executor and one gRPC transport. A role is a
-// coordinator or a participant of two-phase commit, and has a name and a log.
+// A Node runs roles on one executor and one gRPC transport.
 
 #include "trivet/adapters/node/node.h"
 

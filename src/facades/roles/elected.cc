@@ -1,11 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// ElectedCoordinator and ElectedParticipant. A *role* is a coordinator or a
-// participant of two-phase commit. Each process that starts a role is a
-// *candidate*, and one candidate at a time is elected to *serve* the role.
+// ElectedCoordinator and ElectedParticipant.
 //
-// A *term* is one period in which a candidate serves. Each term opens a new
-// Coordinator or Participant on the role's log.
+// Each term opens a new Coordinator or Participant on the role's log.
 
 #include "trivet/adapters/elected/elected.h"
 

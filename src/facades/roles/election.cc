@@ -1,12 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A *role* is a coordinator or a participant of two-phase commit, and has a log
-// in a store. Election competes for a role on behalf of one process, the
-// *candidate*. The candidates compete for a lease, or else for the file lock of
-// the log.
+// Election competes for a role on behalf of one candidate. The candidates
+// compete for a lease, or else for the file lock of the log.
 //
-// The winner calls Attempt, which opens the log and runs a *term*: one period
-// of serving the role. A candidate that waits for its turn is a *standby*.
+// The winner calls Attempt, which opens the log and runs a term.
 
 #include "src/facades/roles/election.h"
 

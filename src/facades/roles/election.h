@@ -1,10 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Election: the thread that competes for a role (a coordinator or participant)
-// on behalf of one candidate process. Whenever the candidate wins, Election
-// runs a *term*, which is one period of serving the role. A candidate that
-// waits for its turn is a *standby*. Election also tracks the candidate's
-// health.
+// Election: the thread that competes for a role on behalf of one candidate
+// process. Whenever the candidate wins, Election runs a term. Election also
+// tracks the candidate's health.
 //
 // The candidates compete for a lease. If the store has no leases, they compete
 // for the file lock of the role's log. The election is *over* once this

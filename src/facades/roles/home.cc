@@ -1,9 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The *home* of a coordinator or participant is the stored location of its log
-// and, for a participant, of its data. A process compares the home with the
-// locations that it uses, to notice that it was started on a copy, such as a
-// restored backup.
+// A process compares its role's home (see home.h) with the locations that it
+// uses, to notice that it was started on a copy, such as a restored backup.
 
 #include "src/facades/roles/home.h"
 

@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// HomeLog: records the *home* of an elected coordinator or participant (a
-// role). The home is the location of the role's log and, for a participant, of
-// its data.
+// HomeLog: records the *home* of an elected role. The home is the location of
+// the role's log and, for a participant, of its data.
 //
 // The home lets a process notice that it was started on a copy, such as a
 // restored backup. A copy has the same contents as its original, so only the

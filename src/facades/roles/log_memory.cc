@@ -3,9 +3,6 @@
 // LogMemory remembers the last durable record that this process has seen in a
 // coordinator's log. If the log later lacks that record, the log is *outdated*:
 // it was reverted to an earlier state, for example from a backup.
-//
-// Each process that becomes the log's writer gets a higher *epoch*. A
-// transaction number consists of that epoch and a sequence number.
 
 #include "src/facades/roles/log_memory.h"
 

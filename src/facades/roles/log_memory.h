@@ -5,9 +5,6 @@
 // reverted to an earlier state, for example from a backup. Such a log is called
 // *outdated*, and may lack commits.
 //
-// A process *claims* a log, with LogStore::Claim, to read it and become its
-// only writer.
-//
 // Thread safety: thread-safe.
 
 #ifndef TRIVET_SRC_FACADES_ROLES_LOG_MEMORY_H_

@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// RoleEvents: logs the events and problems of one candidate, which is a process
-// that competes for an elected role. A *term* is one period in which the
-// candidate serves the role. The same RoleEvents object is used for all terms,
-// so a problem that ends one term after another is logged only once.
+// RoleEvents: logs the events and problems of one candidate. The same
+// RoleEvents object is used for all terms, so a problem that ends one term
+// after another is logged only once.
 //
 // Thread safety: thread-safe.
 

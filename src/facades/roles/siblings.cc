@@ -1,9 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A *candidate* competes with other processes to serve as a named coordinator
-// or participant. It is a *standby* while another candidate is elected. Each
-// candidate that uses an InProcessTransport has a Sibling in a process-wide
-// list, so that these candidates can see each other's state.
+// Each candidate that uses an InProcessTransport has a Sibling in a
+// process-wide list, so that these candidates can see each other's state.
 
 #include "src/facades/roles/siblings.h"
 

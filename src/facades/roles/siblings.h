@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Sibling: lets the candidates that share an InProcessTransport see each other.
-// A *role* is a coordinator or a participant. A *candidate* is one process's
-// entry in the election for a role.
 //
 // An InProcessTransport reaches no other process. If two processes each won
 // some of the roles, neither process could serve a request. So all roles move

@@ -1,14 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Terms: runs the terms of one candidate. A *role* is a Coordinator or a
-// Participant, and a *candidate* is a process that competes to serve it. A
-// *term* begins when the candidate is elected: Terms opens the role, and serves
-// until something ends the term. The elected candidate is the *leader*, and the
-// others are *standbys*.
+// Terms: runs the terms of one candidate. When the candidate is elected, Terms
+// opens the role, and serves until something ends the term. The elected
+// candidate is the *leader*.
 //
-// Opening the role *claims* its log: the process stores a higher number, its
-// *epoch*, in the log. The log then refuses writes from the earlier leaders,
-// which are called *deposed*.
+// Opening the role claims its log, which deposes the earlier leaders.
 //
 // Thread safety: Run and Check must not overlap; the other methods are
 // thread-safe.

@@ -30,7 +30,7 @@ namespace internal {
 // a later one is larger.
 using Stamp = std::pair<uint64_t, uint64_t>;
 
-// A longer time-out is shortened to this.
+// A longer timeout is shortened to this.
 inline constexpr absl::Duration kCallTimeoutMax = absl::Hours(24);
 
 struct RemoteCall {

@@ -192,7 +192,7 @@ void RequestMachine::BeginRound(Request* request) {
   effects_->check_links = true;
 }
 
-// RQ-3: a try would lock rows at the other participants until its time-out. A
+// RQ-3: a try would lock rows at the other participants until its timeout. A
 // look-up locks none, and also makes the transport connect again.
 void RequestMachine::ProbeOrQueue(Request* request) {
   const absl::Duration left = request->deadline - now_;

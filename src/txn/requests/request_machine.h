@@ -41,7 +41,7 @@ namespace internal {
 
 class TRIVET_EXPORT RequestMachine {
  public:
-  // Lets a try's own time-out arrive, which names the missing voters.
+  // Lets a try's own timeout arrive, which names the missing voters.
   static constexpr absl::Duration kGrace = absl::Milliseconds(100);
 
   struct Submitted {

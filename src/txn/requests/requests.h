@@ -42,7 +42,7 @@ class TRIVET_EXPORT Requests {
     // Calls its argument if a coordinator is open, and returns whether it did.
     std::function<bool(absl::FunctionRef<void(Coordinator&)>)> with;
 
-    // Optional: adds what the owner knows to the `cause` of a time-out.
+    // Optional: adds what the owner knows to the `cause` of a timeout.
     std::function<std::string(const std::vector<Branch>&,
                               const std::string& cause)>
         explain = nullptr;

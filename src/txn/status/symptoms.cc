@@ -121,7 +121,7 @@ void Symptoms::NoteOwnVote(Vote* vote, size_t request, MonotonicTime now) {
 }
 
 std::string Symptoms::FailuresText(MonotonicTime now) const {
-  // A failure that takes a time-out repeats only slowly. Rarer ones are apart.
+  // A failure that takes a timeout repeats only slowly. Rarer ones are apart.
   const absl::Duration span = failures_.last - failures_.first;
   const bool is_steady = failures_.count >= kFailuresForWarning ||
                          (failures_.count > 1 && span >= kLately / 2 &&
@@ -190,7 +190,7 @@ void Symptoms::Warn(MonotonicTime now, RoleReport* report) const {
   }
   for (const auto& [participant, streak] : silent_) {
     if (streak.count < kSilencesForWarning || !streak.IsRecent(now)) continue;
-    // Short time-outs also end while a live participant waits for a row.
+    // Short timeouts also end while a live participant waits for a row.
     const auto heard = heard_.find(participant);
     if (heard != heard_.end() &&
         streak.last - heard->second.at < kShortestSilence &&

@@ -2,23 +2,18 @@
 //
 // ElectedCoordinator and ElectedParticipant: a coordinator or a participant of
 // two-phase commit that is elected among several processes, and is reopened
-// after failures. A coordinator or participant is called a *role*. Each role
-// has a name and a durable log. A participant also has a *resource*, which is
-// the data that it changes.
+// after failures. src/manual/concepts/two-phase-commit.md explains the terms.
 //
 // Start the role in each process that may run it, with the same name and store.
-// Each of these processes is a *candidate*. The candidate that gets the role's
-// lease opens the role's log and serves. The time for which it serves is a
-// *term*. The other candidates are *standbys*.
+// The candidate that gets the role's lease opens the role's log and serves.
 //
 // If the serving candidate loses the lease or a write fails, it closes the
 // role, releases the lease and tries to get the lease again. After kDataLoss it
 // stops for good.
 //
-// Safety does not depend on the lease. Each term has a higher number, its
-// *epoch*, than the terms before it. The log and the resource (see
-// Resource::Fence) refuse writes from an earlier epoch. See
-// src/manual/transactions/across-services.md.
+// Safety does not depend on the lease. Each term has a higher epoch than the
+// terms before it. The log and the resource (see Resource::Fence) refuse writes
+// from an earlier epoch. See src/manual/transactions/across-services.md.
 //
 // Thread safety: thread-safe. Each candidate opens its role on a thread of its
 // own. In a forked child, every call fails or does nothing.
@@ -74,11 +69,11 @@ struct RoleStore;
 // With a Node, pass node->executor() and node->transport().
 //
 // The transport is an InProcessTransport, a GrpcTransport, or your own class
-// with the methods Register(role, receiver) and Unregister(role). The role
-// calls these methods on its own thread. A receiver is the function to which
-// the transport passes a role's envelopes, which are batches of messages. If
-// the transport calls a receiver after Unregister, the receiver drops the
-// envelope.
+// with the methods Register(role, receiver) and Unregister(role). These methods
+// are not virtual in Transport, so pass a pointer to your own class. The role
+// calls them on its own thread. Pass each incoming envelope to the receiver of
+// the role Envelope::to. If the transport calls a receiver after Unregister,
+// the receiver drops the envelope.
 struct RoleNetwork {
   using Receiver = absl::AnyInvocable<void(Envelope) const>;
   using CallDone = absl::AnyInvocable<void(std::string reply) &&>;
@@ -215,10 +210,9 @@ struct ElectedOptions {
       const std::string& name, bool create)>;
   OpenLog open_log = nullptr;
 
-  // For a coordinator: the names of the front ends that may call it. A front
-  // end is a process that sends requests through a CoordinatorClient. By
-  // default no front end may call. A listed front end can run any work at any
-  // participant.
+  // For a coordinator: the names of the front ends that may call it through a
+  // CoordinatorClient. By default no front end may call. A listed front end can
+  // run any work at any participant.
   std::vector<std::string> callers = {};
 };
 
@@ -313,12 +307,12 @@ class TRIVET_EXPORT ElectedCoordinator final : public ElectedRole {
       CoordinatorOptions options = {},
       std::function<void(const TxnId&)> on_untold = nullptr);
 
-  // Runs `branches` as one transaction, until the transaction commits or a
-  // participant refuses it. A branch is one participant's part of the
-  // transaction. `key` is the request key: all attempts with the same key
-  // commit at most once; see RunOptions.
+  // Advanced: the usual call is RunOnceOrError.
   //
-  // RunOnce retries after time-outs and across terms. On a standby, it waits
+  // Runs `branches` as one transaction, until the transaction commits or a
+  // participant refuses it. `key` is the request key; see RunOptions::key.
+  //
+  // RunOnce retries after timeouts and across terms. On a standby, it waits
   // until this candidate is elected. The Outcome is either a commit with its
   // results or a refusal, so an OK status does not mean that the request has
   // committed.
@@ -345,17 +339,17 @@ class TRIVET_EXPORT ElectedCoordinator final : public ElectedRole {
                                   const std::vector<Branch>& branches,
                                   absl::Duration timeout);
 
-  // Like RunOnce, but succeeds only if the request has committed. Returns the
-  // results in the order of `branches`. A refusal is reported as
-  // kFailedPrecondition, or as kAlreadyExists if the key has committed with
-  // other branches.
+  // The usual way to run a request. It is like RunOnce, but succeeds only if
+  // the request has committed. Returns the results in the order of `branches`.
+  // A refusal is reported as kFailedPrecondition, or as kAlreadyExists if the
+  // key has committed with other branches.
   absl::StatusOr<std::vector<std::string>> RunOnceOrError(
       const std::string& key, const std::vector<Branch>& branches,
       absl::Duration timeout);
 
-  // Like RunOnce and RunOnceOrError, but these methods take the request key and
-  // the tracing context from `options`. `options.prepare_timeout` limits each
-  // attempt.
+  // Advanced: like RunOnce and the usual RunOnceOrError, but these methods take
+  // the request key and the tracing context from `options`.
+  // `options.prepare_timeout` limits each attempt.
   absl::StatusOr<Outcome> RunOnceWith(const RunOptions& options,
                                       const std::vector<Branch>& branches,
                                       absl::Duration timeout);
@@ -374,9 +368,12 @@ class TRIVET_EXPORT ElectedCoordinator final : public ElectedRole {
       const std::string& key, const std::string& participant,
       absl::Duration timeout);
 
+  // Advanced: outside an event loop, the usual call is RunOnceOrError.
+  //
   // Like RunOnceWith and LookUp, but they return immediately, and call `done`
-  // on the executor. To get a future or an awaitable, pass a completion token
-  // in place of `done`; see trivet/host/completion.h.
+  // on the executor. A refusal is an OK Outcome, so check it. To get a future
+  // or an awaitable, pass a completion token in place of `done`; see
+  // trivet/host/completion.h.
   void RunOnceAsync(RunOptions options, std::vector<Branch> branches,
                     absl::Duration timeout, Coordinator::RunDone done);
   template <typename Token, typename = typename Token::IsCompletionToken>

@@ -2,10 +2,6 @@
 //
 // GrpcTransport: a Transport between processes, over gRPC with mutual TLS.
 //
-// A *role* is a named coordinator or participant of two-phase commit. An
-// *envelope* is a message from one role to another. A role can have *standbys*:
-// further processes that take the role over if its process fails.
-//
 //   GrpcTransportOptions options;
 //   options.listen = "0.0.0.0:7000";
 //   options.peers = {{"bank", "bank-1:7000,bank-2:7000"}};
@@ -14,7 +10,7 @@
 //   (*network)->Register("shard-a",
 //                        [&](Envelope e) { shard_a.Receive(std::move(e)); });
 //
-// The class Node sets up a GrpcTransport together with threads and logs. See
+// The class Node sets up a GrpcTransport together with threads. See
 // src/manual/transactions/over-grpc.md for certificates and failures.
 //
 // Thread safety: thread-safe. In a forked child, the inherited transport does

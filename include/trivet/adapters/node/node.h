@@ -1,20 +1,23 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Node: everything a process needs to take part in transactions with other
-// processes: threads, the network, and a log for each role. A role is a
-// coordinator or a participant.
+// Node: the threads and the gRPC network of a process that takes part in
+// transactions. Start an ElectedCoordinator or ElectedParticipant on it, and
+// destroy those roles before the node.
 //
 //   NodeOptions options;
-//   options.directory = "/var/lib/bank";
 //   options.net.listen = "127.0.0.1:7000";
 //   options.net.peers = {{"shard-a", "127.0.0.1:7001"},
 //                        {"shard-b", "127.0.0.1:7002"}};
-//   auto process = Node::Open(options);
-//   auto coordinator = (*process)->AddCoordinator("bank");
-//   auto results =
-//       (*coordinator)->RunOrError({{"shard-a", debit}, {"shard-b", credit}});
+//   auto process = Node::Open(options).value();
+//   RoleNetwork network(process->executor(), process->transport());
+//   ElectedOptions where = {"file:///var/lib/bank", /*create=*/true};
+//   auto bank = ElectedCoordinator::Start(network, "bank", where).value();
+//   auto results = bank->RunOnceOrError(
+//       "order-17", {{"shard-a", debit}, {"shard-b", credit}},
+//       absl::Seconds(30));
 //
-// See src/manual/transactions/over-grpc.md and examples/10_three_processes.
+// Include trivet/service.h for the elected roles. See
+// src/manual/transactions/over-grpc.md and examples/10_three_processes.
 //
 // Thread safety: thread-safe. Its methods block, so do not call them on a
 // thread of the node's executor. In a forked child, the only valid use of the
@@ -52,8 +55,9 @@ TRIVET_NAMESPACE_BEGIN
 
 // A node's logs, network and threads.
 struct NodeOptions {
-  // Each role's log is in DIRECTORY/ROLE. You may leave this field empty if you
-  // pass a log to each call of AddParticipant and AddCoordinator.
+  // AddParticipant and AddCoordinator keep each role's log in DIRECTORY/ROLE,
+  // unless you pass them a log. Elected roles ignore `directory`, `create_logs`
+  // and `logs`.
   std::string directory;
 
   // If true, missing logs are created. `directory` is created too, but its
@@ -73,11 +77,16 @@ class TRIVET_EXPORT Node {
   // ThreadExecutor::Create and GrpcTransport::Create.
   static absl::StatusOr<std::unique_ptr<Node>> Open(NodeOptions options);
 
-  // Removes all roles. Their unfinished transactions resume at the next start.
+  // Removes all added roles. Their unfinished transactions resume at the next
+  // start.
   ~Node();
   Node(const Node&) = delete;
   Node& operator=(const Node&) = delete;
 
+  // Kept for compatibility: the usual calls are ElectedParticipant::Start and
+  // ElectedCoordinator::Start. An added role has no election. If it stops with
+  // an error other than kDataLoss, Remove it and add it again.
+  //
   // Recovers the role `name` from its log, and connects the role to the
   // transport. The node owns the role. `resource` must outlive the role. Fails
   // like the role's Open and FileLogStore::Open, or with:
@@ -91,6 +100,9 @@ class TRIVET_EXPORT Node {
   absl::StatusOr<Coordinator*> AddCoordinator(
       const std::string& name, const CoordinatorOptions& options = {});
 
+  // Kept for compatibility: the usual calls are the elected roles' Start and
+  // StartOnOwnLog.
+  //
   // Like the methods above, but the role uses your `log`, which must outlive
   // the role. For example, pass a log in PostgreSQL or etcd that the role
   // shares with standby processes. If a participant has standbys, its
@@ -109,17 +121,18 @@ class TRIVET_EXPORT Node {
   // Remove, other threads may call the node, but must not call the role.
   void Remove(const std::string& name);
 
-  // Lets the roles finish their transactions before a shutdown. First the
+  // Lets the added roles finish their transactions before a shutdown. First the
   // coordinators refuse new transactions and finish their current ones. Then
-  // the participants vote no on new work and finish their current work.
+  // the participants vote no on new work and finish their current work. Drain
+  // the coordinators' processes before the participants' processes.
   //
   // Waits up to `patience` in total. Returns true if all roles have finished
   // and Health is OK. Otherwise each role's Status() lists its unfinished work.
   // To serve again, remove the roles and add them again.
   bool Drain(absl::Duration patience);
 
-  // Returns OK, or the error of a role that has stopped. The message names that
-  // role.
+  // Returns OK, or the error of an added role that has stopped. The message
+  // names that role. An elected role has its own Health.
   absl::Status Health() const;
 
   Executor* executor() const;
@@ -132,8 +145,7 @@ class TRIVET_EXPORT Node {
 };
 
 // The options of OpenCoordinatorClient. They tell a front end how to reach an
-// elected coordinator over gRPC. A front end is a process that sends requests
-// to a coordinator in another process.
+// elected coordinator over gRPC.
 struct CoordinatorClientOptions {
   std::string coordinator;  // The role's name.
 
