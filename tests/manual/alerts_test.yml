@@ -55,6 +55,7 @@ tests:
     input_series:
       - {series: 'trivet_shards_safety_warnings{name="bad"}', values: 1+0x20}
       - {series: 'trivet_shards_safety_warnings{name="good"}', values: 0+0x20}
+      - {series: 'trivet_shards_safety_warnings{name="brief"}', values: 0+0x9 1 0+0x9}
     alert_rule_test:
       - eval_time: 10m
         alertname: TrivetShardsUnsafe

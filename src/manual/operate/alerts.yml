@@ -31,6 +31,7 @@ groups:
           runbook: runbooks/shard-last-copy-lost.md
       - alert: TrivetShardsUnsafe
         expr: trivet_shards_safety_warnings > 0
+        for: 5m
         labels: {severity: warning}
         annotations:
           summary: A node has an unsafe setting. Run trivet shards status.
