@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// LeaderElection: Advanced: elects one leader among the candidates for a role,
+// Advanced: LeaderElection elects one leader among the candidates for a role,
 // without a thread. The usual way is LockedWorker. The leader holds the lock
 // that has the election's name. A leader that loses the lock becomes a
 // candidate again.

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// LeaseMachine: Advanced: the lifecycle of one lease, as a pure state machine.
-// The usual call is Locks::RunLocked.
+// Advanced: LeaseMachine is the lifecycle of one lease, as a pure state
+// machine. The usual call is Locks::RunLocked.
 //
 // The machine does no I/O. Its *driver* passes events to Step, and carries out
 // the effects that Step returns. The main effects are requests to a

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// LeaseSet: Advanced: acquires several locks, all or none. For one lock, the
+// Advanced: LeaseSet acquires several locks, all or none. For one lock, the
 // usual call is Locks::RunLocked.
 //
 //   absl::StatusOr<LeaseSet> both =

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// LockClient: Advanced: distributed locks on your own executor and backend. The
-// usual call is Locks::RunLocked, in trivet/adapters/backends/locks.h.
+// Advanced: LockClient provides distributed locks on your own executor and
+// backend. The usual call is Locks::RunLocked, in
+// trivet/adapters/backends/locks.h.
 //
 //   auto locks = LockClient::Create(&executor, &backend, "worker-7", {});
 //   absl::StatusOr<Lease> lease =
@@ -63,8 +64,8 @@ TRIVET_NAMESPACE_BEGIN
 // The largest number of holders that a shared lock can have.
 inline constexpr int kSharedHoldersMax = 64;
 
-// Advanced: holds a lock until released, lost or destroyed. The usual way to
-// hold a lock is Locks::RunLocked. The lease is renewed automatically.
+// Advanced: Lease holds a lock until released, lost or destroyed. The usual way
+// to hold a lock is Locks::RunLocked. The lease is renewed automatically.
 // Move-only; a moved-from Lease holds nothing. Must not outlive its LockClient.
 class TRIVET_EXPORT Lease {
  public:
