@@ -53,7 +53,6 @@ absl::Status WriteReport(sqlite3* db, FencingToken token) {
 // [/fence]
 
 absl::Status RunJob(const std::string& url, sqlite3* db) {
-  // [take]
   const auto opened = Locks::Open(url);
   if (!opened.ok()) return opened.status();
   Locks& locks = **opened;
@@ -62,7 +61,6 @@ absl::Status RunJob(const std::string& url, sqlite3* db) {
     return held.Finished(WriteReport(db, held.fencing_token()));
   };
   return locks.RunLocked("report", absl::Seconds(30), work);
-  // [/take]
 }
 
 // [read]
@@ -77,10 +75,8 @@ absl::Status ReadReport(sqlite3* db, FencingToken token) {
 // [/read]
 
 absl::Status RunOneStep(const Lease& lease, sqlite3* db) {
-  // [check]
   if (absl::Status held = lease.CheckHeld(); !held.ok()) return held;
   return WriteReport(db, lease.fencing_token());
-  // [/check]
 }
 
 // One database holds both the locks and the report.
@@ -272,13 +268,11 @@ TEST_F(LockGuideTest, LostLeaseStopsTheWork) {
   options.client.lease.renew_after = absl::Milliseconds(50);
   const std::unique_ptr<Locks> renewing = Open(options);
   Lease lease = renewing->Lock("report", kTimeout).value();
-  // [lost]
   const auto lost = std::make_shared<absl::Notification>();
   lease.OnLost([lost](const absl::Status& why) {
     std::cerr << why << "\n";
     lost->Notify();
   });
-  // [/lost]
   EXPECT_EQ(RunOneStep(lease, db), absl::OkStatus());
 
   // The store loses the lease, so it refuses the next renewal.
@@ -301,10 +295,8 @@ TEST_F(LockGuideTest, TtlBoundsTheValidity) {
 }
 
 TEST_F(LockGuideTest, LockAllHoldsEveryLock) {
-  // [several]
   const absl::StatusOr<LeaseSet> accounts =
       LockAll(locks.client(), {"account/7", "account/3"}, absl::Seconds(30));
-  // [/several]
   ASSERT_EQ(accounts.status(), absl::OkStatus());
   for (const char* const name : {"account/3", "account/7"}) {
     EXPECT_GT(accounts->fencing_token(name).value, 0U);

@@ -37,7 +37,7 @@ struct Disk {
   virtual absl::Status Delete(ShardId shard) = 0;  // OK if missing.
 };
 
-// Your RPCs, with a time-out. On the node `to`, each calls the function of the
+// Your RPCs, with a timeout. On the node `to`, each calls the function of the
 // same name in this guide.
 struct Network {
   virtual ~Network() = default;

@@ -54,7 +54,6 @@ class Subject : public testing::ShardHostSubject {
 
 class Gateways final : public Subject {
  public:
-  // [subject]
   bool SetWire(Wire wire) override {
     wire_ = std::move(wire);
     return true;
@@ -83,7 +82,6 @@ class Gateways final : public Subject {
         *leader.node, 0, key,
         [&](const std::string&) { return std::to_string(value); });
   }
-  // [/subject]
 
   void Put(const std::string& id, const std::string& key,
            uint64_t value) override {

@@ -23,7 +23,7 @@ absl::Status Exec(MYSQL* connection, const char* sql) {
     case 1020:  // The row has changed since it was read.
     case 1205:  // A lock wait has timed out.
     case 1213:  // A deadlock.
-    case 1290:  // The server is read-only, as in a fail-over.
+    case 1290:  // The server is read-only, as in a failover.
     case 1053:  // From here on, the connection has ended.
     case 1927:
     case 2006:

@@ -49,7 +49,7 @@ void StoreChanger::Finish() {
   Pass(absl::Seconds(8));  // A node that has missed the recovery stops now.
 }
 
-// Keeps out of the cases that guarantees.md lists: each node must have had
+// Keeps out of the cases that DESIGN.md lists: each node must have had
 // the time to learn that the snapshot is old.
 bool StoreChanger::AwaitAgeOf(const Snapshot& snapshot) {
   const auto old = internal::DecodeShardTable(snapshot.table);
