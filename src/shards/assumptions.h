@@ -4,11 +4,6 @@
 // can go wrong if the limit is exceeded. The limits matter only after a node, a
 // disk or the table was lost or restored. DESIGN.md explains the terms and the
 // rules S1, S2 and so on.
-//
-// The table is the value in the shared store that assigns shards to nodes. Each
-// node saves the table on its own disk, in the node's record. A node that finds
-// the stored table lost or outdated raises an alarm, which stops all nodes. In
-// a recovery, an operator's command then rebuilds the table from the records.
 
 #ifndef TRIVET_SRC_SHARDS_ASSUMPTIONS_H_
 #define TRIVET_SRC_SHARDS_ASSUMPTIONS_H_
@@ -44,11 +39,6 @@ inline absl::Duration DeathNoticeTime(const ShardOptions& options) {
   return 3 * options.ttl + options.give_up_after + options.poll;
 }
 
-// A shard's epoch is a number that rises whenever its list of copies changes.
-// Each node publishes its floor, which is the highest epoch in the table that
-// the node has saved. A stored table whose epochs are all below a node's floor
-// is outdated.
-//
 // A node that has not been reading the table regularly checks the stored table
 // against the floors of at most this many other nodes (S34). If only unchecked
 // nodes have saved a later table, the node can act on an outdated table.

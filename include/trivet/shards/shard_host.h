@@ -2,11 +2,6 @@
 //
 // ShardHost: the part of your service that stores and copies shards. A
 // ShardNode calls it. See src/manual/shards/build-a-service.md for a guide.
-//
-// Each shard is stored on one or more nodes, and one node's data of a shard is
-// called a *copy*. One of those nodes is the shard's *leader*, which serves the
-// shard's requests. A *move* transfers the shard from its leader to a node that
-// gets a new copy.
 
 #ifndef TRIVET_SHARDS_SHARD_HOST_H_
 #define TRIVET_SHARDS_SHARD_HOST_H_
@@ -72,18 +67,16 @@ class TRIVET_EXPORT ShardHost {
   // Replaces the shard's data on the node `to` with this node's data. If
   // SendAhead has already sent a part of the data, Send needs to send only the
   // rest. The receiver must pass `stamp` to ShardNode::Admit. The shard's
-  // writes are paused until you call `done`, so give the transfer a time-out.
-  // The default sends nothing, which suits caches and data in a shared
-  // database.
+  // writes are paused until you call `done`, so give the transfer a timeout.
+  // The default sends nothing, which suits ShardOptions::Stateless.
   virtual void Send(const ShardStamp& stamp, std::string to, Done done);
 
   // Deletes this node's data of the shard, if it has any.
   virtual void Drop(ShardId shard, Done done) = 0;
 
   // Optional: asks the node `to` to call ShardNode::Heard(version). The message
-  // may be lost. `version` is a version of the table, which lists the nodes and
-  // each shard's copies. If you do not implement Tell, shards move more slowly,
-  // because nodes then notice a new table only when they poll.
+  // may be lost. Without Tell, nodes notice a new table only when they poll, so
+  // moves and planned stops take longer.
   virtual void Tell(std::string to, uint64_t version);
 
   // Optional: sends one piece of the shard to the node `to` while writes go on,

@@ -1,11 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The state of a sharded service, for operators and monitoring.
-//
-// Each shard has one or more *copies*, each on a different node. A copy is
-// *live* if its node has not been declared dead. One node with a copy *leads*
-// the shard, which means that it serves the shard's requests. The *host* is a
-// node's ShardHost.
 
 #ifndef TRIVET_SHARDS_SHARD_REPORT_H_
 #define TRIVET_SHARDS_SHARD_REPORT_H_
@@ -24,7 +19,7 @@
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 
-// A summary of the table, which lists the nodes and each shard's copies.
+// A summary of the table.
 struct ShardReport {
   // A node that the table lists. `copies` is the number of shards of which it
   // has a copy, and `leads` is the number of shards that it leads.
@@ -94,10 +89,9 @@ struct ShardReport {
   // The shards with several copies in one zone, although another zone has room.
   // ShardRouter::Report leaves this list and the nodes' zones empty.
   std::vector<ShardId> crowded = {};
-  // The cause of the cluster's *alarm*, or empty if there is no alarm. A node
-  // raises an alarm if it finds that the table was lost or restored. The
-  // cluster then stops, and waits for ShardRouter::Recover. During an alarm,
-  // the fields above may be wrong or empty.
+  // The cause of the alarm, or empty if there is none. During an alarm, the
+  // cluster waits for ShardRouter::Recover, and the fields above may be wrong
+  // or empty.
   std::string alarm = {};
   // The nodes that have reacted to the alarm by reporting what their disks
   // hold. These nodes are ready for the recovery.

@@ -1,22 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-//
-// The state machine of one shard on one node. The comments use these terms:
-//
-//   table   The value in the shared store that lists the nodes and each shard's
-//           copies. A shard's entry is its *row*.
-//   epoch   A number in the row. It rises whenever the shard's copies change or
-//           a move is cancelled, and the node then opens the shard again.
-//   host    The application's ShardHost. Open, Send and SendAhead are its
-//           methods. A *partial Open* leaves out one follower, to test whether
-//           that follower makes Open fail.
-//   gate    The ShardGate, which admits or refuses the shard's requests.
-//   move    The shard's leader sends the shard to another node, the *receiver*.
-//           The leader then *offers* the shard by adding the receiver to the
-//           row. A receiver that replaces the leader *takes* the shard with a
-//           second write of the table.
-//   strike  The removal of dead nodes' copies from the row.
-//
-// Labels such as S1 name the rules in src/shards/DESIGN.md.
 
 #include "src/shards/node/copy_machine.h"
 

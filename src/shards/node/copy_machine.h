@@ -1,19 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// CopyMachine: the state of one shard on one node. The machine decides when the
-// node calls its host, which is the application's ShardHost, for the shard. It
-// also decides which requests the shard's ShardGate admits, and how the node
-// changes the shard's *row*, its entry in the table. Labels such as S1 name the
-// rules in src/shards/DESIGN.md.
+// CopyMachine: the state of one shard on one node. It decides when the node
+// calls its host, which requests the ShardGate admits, and how the node changes
+// the shard's row.
 //
-// Each admitted write holds a *pass* (ShardNode::Pass) until it ends. In a
-// *move*, the shard's leader sends the shard to another node, the *receiver*.
-// The leader then *offers* the shard, by adding the receiver to the row. If the
-// receiver is to replace the leader, the receiver must then *take* the shard
-// with its own write of the table.
-//
-// A shard gets a new *epoch* whenever its list of copies changes. An open copy
-// then returns to kClosed and is opened again.
+// In each new epoch, an open copy returns to kClosed and is opened again.
 //
 //                                             kSendingAhead
 //                                                  | ^
@@ -72,9 +63,8 @@ class TRIVET_EXPORT CopyMachine {
   // before its reply arrives.
   void BeforeWrite(const StepContext& context, const ShardTable& next);
 
-  // Whether this node delays the *strike*, which is the removal of the dead
-  // nodes' copies from the shard's row. It does so if too few nodes are live to
-  // replace those copies (S58).
+  // Whether this node delays the strike because too few nodes are live to
+  // replace the dead copies (S58).
   bool DelaysStrike(const ShardOptions& options, const ShardTable& table,
                     MonotonicTime now) const;
   // Whether this node delays the strike for as long as it doubts its network,
@@ -86,8 +76,7 @@ class TRIVET_EXPORT CopyMachine {
     return phase_ == Phase::kIdle && access_ == ShardAccess::kElsewhere;
   }
   bool is_opening() const { return phase_ == Phase::kOpening; }
-  // A *partial Open* is an Open that leaves out one follower, to test whether
-  // that follower makes Open fail. See PartialOpens.
+  // See PartialOpens.
   bool is_partial() const { return partial_.is_partial(); }
   bool is_sending() const { return phase_ == Phase::kSending; }
   bool HaveAllPartialOpensFailed(const ShardRow& row) const {

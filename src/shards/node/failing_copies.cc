@@ -1,10 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-//
-// Tracks the nodes on which writes keep failing, for the shards that this node
-// leads. This node *evicts* such a node: it removes that node's copies from the
-// *table*, the shared list of each shard's copies. If too few copies would
-// remain, Replace moves the failing copies to other nodes instead. A *peer* is
-// any node other than this node.
 
 #include "src/shards/node/failing_copies.h"
 

@@ -5,9 +5,6 @@
 // ShardNode::NoteWrite. A node counts as failing if more than a quarter of its
 // writes fail. Requiring all writes to fail would miss a slow disk, on which
 // some retries still succeed.
-//
-// The leader *evicts* a node that keeps failing: it removes that node's copies
-// from the table. A *peer* is any node other than this node.
 
 #ifndef TRIVET_SRC_SHARDS_NODE_FAILING_COPIES_H_
 #define TRIVET_SRC_SHARDS_NODE_FAILING_COPIES_H_

@@ -3,11 +3,10 @@
 // FalseDeaths: notices that the nodes of a cluster use different lock stores by
 // mistake.
 //
-// One node, the *keeper*, declares a node dead once it has found that the node
-// has no lease. In a *false death*, this node is declared dead although it
-// holds its lease. Repeated false deaths show that the keeper looks for the
-// lease in a different lock store. A single false death does not prove that,
-// because the right lock store may have lost the lease.
+// In a false death, the keeper declares this node dead although the node holds
+// its lease. Repeated false deaths show that the keeper uses a different lock
+// store. A single one does not, because the right store may have lost the
+// lease.
 //
 // Thread safety: thread-compatible.
 

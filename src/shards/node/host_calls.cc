@@ -1,12 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-//
-// Tracks a node's calls of the application's ShardHost, such as Open and
-// SendAhead, and remembers the calls that fail or hang.
-//
-// The application holds a *pass* (ShardNode::Pass) during each write to a
-// shard. Before the node can move the shard to another node, it must wait until
-// all those passes have ended. That wait can hang just as a call can, so it is
-// tracked like a call.
 
 #include "src/shards/node/host_calls.h"
 

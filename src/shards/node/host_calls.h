@@ -3,9 +3,8 @@
 // HostCalls: counts a node's calls of its ShardHost, and remembers the calls
 // that fail or hang.
 //
-// Before a shard can move, the node must wait until the application has
-// destroyed the shard's *passes* (ShardNode::Pass). That wait can hang in the
-// application's code just as a call can, so it is tracked like a call.
+// The wait for a shard's passes can hang in the application's code too, so it
+// is tracked like a call.
 
 #ifndef TRIVET_SRC_SHARDS_NODE_HOST_CALLS_H_
 #define TRIVET_SRC_SHARDS_NODE_HOST_CALLS_H_

@@ -2,10 +2,8 @@
 //
 // Membership: tracks whether this process is a member of the cluster.
 //
-// The cluster's *table* has an entry for each node. To join, a process takes
-// its node's lease, and writes a new *session* into that entry. A session is a
-// number that identifies one period of membership. The process is a member
-// while the table shows the session that it wrote under its current lease.
+// The process is a member while the table shows the session that it wrote under
+// its current lease.
 //
 //   kNew -> kFirstEntry -> kMember -> kGivingWay
 //                           ^   |        |

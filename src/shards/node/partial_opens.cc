@@ -1,10 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-//
-// Finds the follower that makes ShardHost::Open fail on a shard's leader. Once
-// Open has been failing for the time EvictionDelay, the leader calls it without
-// one follower, for each follower in turn. Such a call is a *partial Open*. If
-// a partial Open succeeds, the follower that was left out loses its copy. If
-// all fail, the leader may hand the lead to a follower.
 
 #include "src/shards/node/partial_opens.h"
 

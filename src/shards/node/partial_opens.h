@@ -1,14 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // PartialOpens: finds the follower that makes ShardHost::Open fail on a shard's
-// leader. The *followers* are the other nodes with a copy of the shard. The
-// leader's Open may contact them, so a faulty follower can make it fail.
+// leader.
 //
-// An error of Open does not say which node has caused it. So once Open has been
-// failing for long enough, the leader calls it again without one follower, for
-// each follower in turn. Such a call is a partial Open. If a partial Open
-// succeeds, the follower that was left out is at fault. The leader then removes
-// that follower's copy, or moves the copy to another node. If no partial Open
+// Once Open has failed for EvictionDelay, the leader leaves out each follower
+// in turn. If such an Open succeeds, the omitted follower is at fault. If none
 // succeeds, the leader itself is the likely cause.
 
 #ifndef TRIVET_SRC_SHARDS_NODE_PARTIAL_OPENS_H_

@@ -1,13 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// ShardEffects: the actions that a ShardMachine asks its driver to perform. The
-// driver is the code in shard_node.cc that does the machine's I/O. It performs
-// the actions in the order of the fields.
-//
-// Each shard has a *gate* (ShardGate), which admits or refuses the shard's
-// requests. An admitted write holds a *pass* (ShardNode::Pass) until it ends. A
-// *register* is a key of a VersionedStore. The *table* is the register that
-// lists the nodes and each shard's copies.
+// ShardEffects: the actions that a ShardMachine asks its driver to perform, in
+// the order of the fields.
 
 #ifndef TRIVET_SRC_SHARDS_NODE_SHARD_EFFECTS_H_
 #define TRIVET_SRC_SHARDS_NODE_SHARD_EFFECTS_H_
@@ -92,8 +86,7 @@ struct ShardEffects {
     std::optional<Write> write = std::nullopt;  // Empty for a read.
     bool is_local = false;  // The key is in ShardOptions::local.
   };
-  // Maps sessions to node ids. A session is a number that identifies one period
-  // in which a node is a member of the cluster.
+  // Maps sessions to node ids.
   using Sessions = std::map<uint64_t, std::string>;
 
   void Clear() { *this = {}; }

@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // ShardGate: admits or refuses the requests for one shard, and counts the
-// passes. A *pass* (ShardNode::Pass) stands for an admitted write that has not
-// ended yet. The node's ShardMachine sets which requests the gate admits.
-// Requests use only the gate, so they never wait for the machine.
+// passes. The node's ShardMachine sets which requests the gate admits. Requests
+// use only the gate, so they never wait for the machine.
 //
 // Thread safety: thread-safe.
 

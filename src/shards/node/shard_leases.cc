@@ -1,14 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-//
-// Acquires and watches the leases that a node needs. Each node holds the lock
-// TABLE/node/ID while it runs. One node, the *keeper*, also holds the lock
-// TABLE/keeper, and declares other nodes dead. `ttl` is the time after which a
-// lease expires unless it is renewed.
-//
-// A node *watches* another node by requesting that node's lock. If the lock is
-// granted, the watched node has lost its lease. In a large cluster, the watcher
-// first lists the held leases, and requests only the locks that are missing
-// from that list.
 
 #include "src/shards/node/shard_leases.h"
 

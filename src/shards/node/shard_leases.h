@@ -1,17 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // ShardLeases: acquires and watches the leases that a node needs, and reports
-// their changes as events of the ShardMachine. Nodes use two kinds of locks,
-// in whose names TABLE is ShardOptions::table:
+// their changes as events of the ShardMachine. Each node holds the lock
+// TABLE/node/ID, and the keeper also holds TABLE/keeper.
 //
-//   TABLE/node/ID   Held by the node with that id while it runs.
-//   TABLE/keeper    Held by the *keeper*, the one node that plans the moves of
-//                   shards and declares other nodes dead.
-//
-// The keeper *watches* another node's lease by requesting that node's lock. If
-// the lock is granted, the watched node has lost its lease. A *session* is one
-// period of a node's membership in the cluster. The grant proves that the
-// session that the keeper saw before its request has ended.
+// The keeper watches another node's lease by requesting that node's lock. A
+// grant proves that the session that the keeper saw before its request has
+// ended.
 //
 // In a large cluster, only a few nodes wait for the keeper's lock at a time. In
 // such a cluster the keeper also does not request every node's lock. It lists

@@ -1,20 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-//
-// One node's protocol, as a state machine that does no I/O. The comments use
-// these terms:
-//
-//   register  A key in a store, written by compare-and-set.
-//   table     The register that lists the nodes, and has a *row* with the
-//             copies of each shard.
-//   session   A number that a node writes into the table to *join* it, after
-//             taking its lease. The node is then a *member*. Ending the session
-//             marks the node as dead.
-//   keeper    The one node that plans the moves of shards and declares other
-//             nodes dead. It holds a second lease for that role.
-//   status    The register in which a node publishes warnings for operators.
-//   drain     To move all shards off a node, by giving it the weight 0.
-//
-// Labels such as S1 name the rules in src/shards/DESIGN.md.
 
 #include "src/shards/node/shard_machine.h"
 

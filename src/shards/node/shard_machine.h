@@ -3,21 +3,13 @@
 // ShardMachine: one node's protocol, as a state machine that does no I/O, reads
 // no clock and has no thread.
 //
-// The nodes share a *table*, which lists the nodes and each shard's copies. To
-// join, a node takes its lease, and writes a new *session* into the table. A
-// session is a number that identifies one period of membership. One node at a
-// time is the *keeper*, which plans the moves of shards and declares nodes
-// dead. A node is *drained* if it has the weight 0, so that its shards move
-// away. A *register* is a key of a VersionedStore, and the *host* is the
-// application's ShardHost.
-//
 // The machine's CopyMachines and its ShardKeeper decide how to change the
 // table, and its TableExchange schedules the table's reads and writes. Its
 // RestoreChecks look for signs that the store or the node's disk was lost or
 // restored. The node uses a table, and joins it, only if those checks allow it.
 //
-// shard_machine_report.cc has the methods that describe the state. Labels such
-// as S1 name the rules in src/shards/DESIGN.md.
+// shard_machine_report.cc has the methods that describe the state.
+// src/shards/DESIGN.md has the terms, and the rules such as S1.
 
 #ifndef TRIVET_SRC_SHARDS_NODE_SHARD_MACHINE_H_
 #define TRIVET_SRC_SHARDS_NODE_SHARD_MACHINE_H_

@@ -1,9 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The methods of ShardMachine that describe a node's state to the application
-// and to operators. The *table* is the value in the shared store that lists the
-// nodes and each shard's copies. A node is a *member* while it holds its lease
-// and has joined the table.
+// and to operators.
 
 #include <algorithm>
 #include <cstddef>

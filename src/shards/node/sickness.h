@@ -1,16 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Sickness: diagnoses whether this node cannot serve although it holds its
-// lease, as when its disk hangs or its network is down (S55). It also decides
-// whether the node may *give way*, and for how long the node then stays *away*.
-// To give way, a node marks itself as dead in the cluster's table, so that the
-// other nodes take over its shards. A wrong diagnosis therefore causes needless
-// moves of shards, but loses no acknowledged write.
-//
-// A *peer* is any other node. Open is ShardHost::Open. A *partial Open* is a
-// leader's Open that leaves out one follower, to test whether that follower
-// makes Open fail. A node's *session* is one period of its membership in the
-// cluster. Labels such as S1 name the rules in src/shards/DESIGN.md.
+// lease (S55). It also decides whether the node may give way, and how long it
+// stays away. See "A sick node" in src/shards/DESIGN.md.
 
 #ifndef TRIVET_SRC_SHARDS_NODE_SICKNESS_H_
 #define TRIVET_SRC_SHARDS_NODE_SICKNESS_H_
@@ -57,12 +49,13 @@ class TRIVET_EXPORT Sickness {
   // of the table.
   bool Diagnose(const StepContext& context, const FailingCopies& writes,
                 const Evictions& evictions, absl::Duration disk_silence);
-  // Whether the latest diagnosis found that the node reaches no peer, but must
-  // not give way (S60). Such a node stays in the cluster, and only hands the
-  // lead of each of its shards to a follower (S62).
+  // Whether the latest diagnosis found that the node is cut off or evicted, but
+  // must not give way (S60). Such a node stays in the cluster, and only hands
+  // the lead of each of its shards to a follower (S62).
   bool is_stranded() const { return is_stranded_; }
-  // Whether the latest diagnosis found that the node may be cut off: its calls
-  // fail on a live peer, and no peer has received its data lately (S63).
+  // Whether the latest diagnosis found that the node may be cut off: its writes
+  // fail on a live peer and succeed on none, or it has delivered nothing since
+  // an early return (S63).
   bool doubts_network() const { return doubts_network_; }
 
   // The remaining methods are for a node that gives way.

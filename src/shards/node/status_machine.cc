@@ -1,9 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Maintains this node's *status*, a value in the shared store that has the
-// node's warnings for operators. The machine reads and updates the status once
-// per ShardOptions::poll.
-//
 // A *twin* is a second process that was started with this node's id, and that
 // waits for the node's lease. A twin makes itself known by regularly raising a
 // heartbeat count in the status, NodeStatus::twin_beats.

@@ -1,11 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// StatusMachine: maintains this node's status *register*, the key
-// TABLE/status/ID in the shared store. The register has the node's notes for
-// operators, and two facts that must outlast a restart. The first is whether
-// the node is *drained*, which means that its shards must move away. The second
-// is the count of *short runs*: how many of the node's latest processes in a
-// row ran only briefly. That count reveals a crash loop.
+// StatusMachine: maintains TABLE/status/ID. That register has the node's notes
+// for operators, and two facts that must outlast a restart: whether the node is
+// drained, and how many of its processes in a row ran only briefly (S28).
 //
 // Every ShardOptions::poll, the machine runs a *round*: it reads the register,
 // and writes the register if the value has to change. The safety of the shards'

@@ -2,9 +2,6 @@
 //
 // StepContext: the inputs and outputs of one step of a ShardMachine. The
 // machine passes it to each of its parts.
-//
-// The *table* lists the nodes and each shard's copies. A *leftover* is a copy
-// that a node has on its disk, but that the table no longer lists.
 
 #ifndef TRIVET_SRC_SHARDS_NODE_STEP_CONTEXT_H_
 #define TRIVET_SRC_SHARDS_NODE_STEP_CONTEXT_H_

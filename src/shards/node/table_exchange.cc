@@ -1,7 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-//
-// Schedules a node's reads and writes of the *table*, the value in the shared
-// store that lists the nodes and each shard's copies.
 
 #include "src/shards/node/table_exchange.h"
 

@@ -4,9 +4,7 @@
 // most one read and one write are pending. It decides when a request is sent
 // and repeated. The ShardMachine interprets the results.
 //
-// The *table* is the value in the shared store that lists the nodes and each
-// shard's copies. Each read of the table first fetches the *head*, a second
-// value that identifies the cluster (see ClusterHead).
+// Each read of the table first fetches the head.
 
 #ifndef TRIVET_SRC_SHARDS_NODE_TABLE_EXCHANGE_H_
 #define TRIVET_SRC_SHARDS_NODE_TABLE_EXCHANGE_H_

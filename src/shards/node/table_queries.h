@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Pure functions that compute what a node needs to know about a ShardTable,
-// which lists the nodes and each shard's copies. In a *move*, a shard's leader
-// sends the shard to another node.
+// Pure functions that compute what a node needs to know about a ShardTable.
 
 #ifndef TRIVET_SRC_SHARDS_NODE_TABLE_QUERIES_H_
 #define TRIVET_SRC_SHARDS_NODE_TABLE_QUERIES_H_

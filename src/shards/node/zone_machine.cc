@@ -1,10 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-//
-// Publishes this node's zone, and reads the other nodes' zones. A *zone* is a
-// group of nodes that can fail together. All zones are kept in one value in the
-// shared store, the *register*, which has an entry for each node. The *table*
-// is another value, which lists the cluster's present nodes. A node writes its
-// entry before it joins the table.
 
 #include "src/shards/node/zone_machine.h"
 

@@ -1,15 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// ZoneMachine: publishes this node's zone, and reads the other nodes' zones for
-// the planner of moves. A *zone* is a group of nodes that can fail together.
-// The zones are kept in one *register*, the key TABLE/zones in the shared
-// store. The safety of the shards' data does not depend on the register, so its
+// ZoneMachine: publishes this node's zone in TABLE/zones, and reads the other
+// nodes' zones for the planner. Safety does not depend on that register, so its
 // errors do not stop the node.
 //
-// A node joins the cluster by writing a new number, its *session*, into the
-// cluster's table. It publishes its zone before that write. So once a new
-// session appears in the table, a read of the register finds the zone of the
-// new node.
+// A node publishes its zone before it enters. So once a new session appears in
+// the table, a read of the register finds that node's zone.
 
 #ifndef TRIVET_SRC_SHARDS_NODE_ZONE_MACHINE_H_
 #define TRIVET_SRC_SHARDS_NODE_ZONE_MACHINE_H_

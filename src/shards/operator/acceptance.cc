@@ -1,18 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-//
-// Plans `trivet shards accept`, with which an operator lets lost shards restart
-// from what remains on one node's disk. The comments use these terms:
-//
-//   table    The value in the shared store that lists the nodes and each
-//            shard's copies. A shard's entry is its *row*.
-//   lost     A shard is lost if all its listed copies are on dead nodes.
-//   epoch    A number that rises whenever a shard's list of copies changes.
-//   answer   The value in the store in which a node reports the copies on its
-//            disk.
-//   status   The value in the store that has a node's warnings for operators.
-//   drained  A node is drained if it was told to hand over all its shards.
-//
-// Labels such as S1 name the rules in src/shards/DESIGN.md.
 
 #include "src/shards/operator/acceptance.h"
 
@@ -45,8 +31,7 @@ namespace internal {
 namespace {
 
 // Whether the node's status says that the node cannot join because its disk is
-// a backup. Newer nodes also report this in their answer. A node of release 0.7
-// does not report on its disk in that way, so its status is the only evidence.
+// a backup. For a node that writes no answer, this is the only evidence.
 bool WaitsWithBackup(const NodeStatus& status) {
   return std::any_of(status.notes.begin(), status.notes.end(),
                      [](const NodeStatus::Note& note) {

@@ -1,12 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Plans `trivet shards accept`. A shard is lost if all its listed copies are on
-// dead nodes. With this command, an operator lets lost shards restart from what
-// remains on one node's disk, even if that disk is outdated.
+// Plans `trivet shards accept`, which restarts lost shards from what remains on
+// one node's disk, even if that disk is outdated.
 //
-// The plan chooses the best remaining copy of each lost shard. It learns of the
-// copies from each node's answer, which is the register TABLE/answer/ID. See
-// the rules S18, S48 and S56 in DESIGN.md.
+// The plan chooses the best copy of each lost shard from the nodes' answers
+// (S18, S48, S56).
 
 #ifndef TRIVET_SRC_SHARDS_OPERATOR_ACCEPTANCE_H_
 #define TRIVET_SRC_SHARDS_OPERATOR_ACCEPTANCE_H_

@@ -1,10 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-//
-// Reads a cluster's state from the store, for the operator's commands. The
-// *table* lists the nodes and each shard's copies. The *head* is a second
-// value, which has the cluster's id. A node's *floor* says how recent the table
-// is that the node has saved on its disk. A stored table that is older than any
-// node's floor is outdated.
 
 #include "src/shards/operator/cluster_view.h"
 

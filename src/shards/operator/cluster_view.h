@@ -4,11 +4,6 @@
 // has read them from the store. The registers are the shard table, the head,
 // and four registers for each node.
 //
-// The head has the cluster's id. It also has the alarm, if a node has stopped
-// the cluster because the table was lost or outdated. A node's floor is the
-// highest epoch in the table that the node has saved on its disk. A node's
-// answer has the facts that the node publishes for operators.
-//
 // Thread safety: a view is never shared. Each call passes it from one callback
 // to the next.
 

@@ -1,11 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-//
-// Implements the operator's commands of ShardRouter, by reading and writing
-// registers. A *register* is a key in the shared store, written by
-// compare-and-set. The *table* is the register that lists the nodes, and has a
-// *row* with the copies of each shard. A row's *epoch* is a number that rises
-// whenever those copies change. Each node also has a *status register*, in
-// which an operator can order the node to be *drained* of all its shards.
 
 #include "src/shards/operator/operator_calls.h"
 
@@ -141,10 +134,10 @@ void OperatorCalls::AcceptDisk(const std::string& id, Done done) const {
         if (plan->table.has_value())
           table.push_back(
               {calls.name, view->version, EncodeShardTable(*plan->table)});
-        // Accept the disk by setting a flag in the node's *mark*, a counter in
-        // the store. A node increments its mark regularly, but not while it
-        // waits with an outdated disk. So if this write conflicts, the node has
-        // meanwhile returned with its latest disk, and the command must fail.
+        // Accept the disk by setting a flag in the node's stored mark. A node
+        // increments its mark regularly, but not while it waits with an
+        // outdated disk. So if this write conflicts, the node has meanwhile
+        // returned with its latest disk, and the command must fail.
         std::vector<RegisterWrite> mark;
         if (plan->needs_mark) {
           DiskCounter accepted = view->Node(id).mark;

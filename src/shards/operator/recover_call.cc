@@ -2,12 +2,6 @@
 //
 // Performs the reads and writes of a recovery, which rebuilds a lost or
 // outdated shard table. recovery.h decides what to write.
-//
-// A node that has noticed the fault has raised an alarm in the register
-// TABLE/head, the head. The alarm stops all nodes. Each node answers the alarm
-// by publishing what its disk holds, and by adding its id to the head. A
-// recovery raises a new alarm, and waits for the answers. It then writes the
-// new table, repairs the nodes' registers, and ends the alarm.
 
 #include <algorithm>
 #include <cstdint>

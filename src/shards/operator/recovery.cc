@@ -1,23 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-//
-// Plans a recovery, which rebuilds a shard table that was lost or restored from
-// a backup. The comments use these terms:
-//
-//   row     One shard's entry in a table. It lists the nodes with a copy.
-//   epoch   A number that rises whenever a shard's list of copies changes.
-//   clock   The highest epoch in a table.
-//   record  The latest table that a node has saved on its disk, with a list of
-//           the copies on that disk.
-//   floor   The clock of a node's saved table, as noted in the store.
-//   mark    A counter that a running node regularly increments, first on its
-//           disk and then in the store. A disk with a lower mark than the store
-//           is outdated.
-//   head    The value in the store that has the cluster's id and the alarm.
-//   alarm   The signal that stops all nodes until the recovery has ended.
-//   answer  The record and the disk's mark, which a node publishes in the store
-//           during an alarm.
-//
-// Labels such as S1 name the rules in src/shards/DESIGN.md.
 
 #include "src/shards/operator/recovery.h"
 

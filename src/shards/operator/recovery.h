@@ -1,18 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Plans a recovery, which rebuilds a shard table that was lost or restored from
-// a backup. DESIGN.md explains the rules, under "Recovery". The comments use
-// these terms:
-//
-//   alarm   An entry in the register TABLE/head, the head. It stops all nodes.
-//   record  The latest table that a node has saved on its disk, and the list
-//           of the copies on that disk.
-//   mark    A counter that a node regularly increments, first on its disk and
-//           then in the store. A disk with a lower mark is outdated.
-//   answer  The record and the disk's mark, which a node publishes in the
-//           store during an alarm.
-//   clock   The highest epoch in a table.
-//   floor   The clock of a node's saved table, as noted in the store.
+// Plans a recovery. See "Marks and recovery" in DESIGN.md.
 
 #ifndef TRIVET_SRC_SHARDS_OPERATOR_RECOVERY_H_
 #define TRIVET_SRC_SHARDS_OPERATOR_RECOVERY_H_

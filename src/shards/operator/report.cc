@@ -1,9 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-//
-// Builds the report that `trivet shards status` shows. Its main sources are the
-// *table*, which lists the nodes and each shard's copies, and each node's
-// *status*. A status is a value in the store, into which the node's process
-// writes warnings for operators, called *notes*.
 
 #include "src/shards/operator/report.h"
 

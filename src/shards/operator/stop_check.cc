@@ -1,13 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Checks that a node can be stopped, by proving that its *peers*, the other
-// nodes with copies of its shards, still have those copies. The shard table
-// alone is no proof, because a peer that has just died is still listed as live.
-//
-// A running node with a current disk regularly increments a counter in the
-// store, its *mark*. So the check reads the store until each peer's mark has
-// risen. The result of one such read is a *view*. A shard's *epoch* is a number
-// that rises whenever its list of copies changes.
+// The check reads a ClusterView repeatedly, until the mark of each peer that
+// shares a shard with the node has risen.
 
 #include "src/shards/operator/stop_check.h"
 

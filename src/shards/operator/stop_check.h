@@ -4,9 +4,8 @@
 // data. The shard table alone is no proof, because a node that was killed and
 // wiped a moment ago is still live in the table.
 //
-// A running node with a current disk regularly increments a counter in the
-// store, its mark. So the check waits until the marks of the other nodes, the
-// peers, have risen.
+// Only a running node with a current disk raises its mark, so the check waits
+// until the peers' marks have risen (S49).
 
 #ifndef TRIVET_SRC_SHARDS_OPERATOR_STOP_CHECK_H_
 #define TRIVET_SRC_SHARDS_OPERATOR_STOP_CHECK_H_

@@ -1,8 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-//
-// Remembers which node held each shard's missing copy. For the time
-// ShardOptions::rebuild_after, the planner of moves waits for that former
-// holder to return, instead of rebuilding the copy on another node.
 
 #include "src/shards/planner/absences.h"
 

@@ -1,15 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-//
-// Declares nodes dead, and plans the moves of shards. Every node observes the
-// shard table through a ShardKeeper, but only one node, the *keeper*, also acts
-// on it. The comments use these terms:
-//
-//   steady  A node is steady once it has been up for long enough. Normally only
-//           steady nodes get copies of shards.
-//   evict   A shard's leader evicts a copy, by removing it from the table, if
-//           writes to that copy keep failing.
-//   move    A shard's leader, the *sender*, copies the shard to another node,
-//           the *receiver*. A move that has failed is avoided for some time.
 
 #include "src/shards/planner/keeper.h"
 

@@ -1,14 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // ShardKeeper: declares nodes dead, and plans the moves of shards. Every node
-// has a ShardKeeper that observes the table. Only the node that holds a special
-// lease, called the keeper, also changes the table through it. Two keepers at
-// once do no harm, because each change is a compare-and-set.
-//
-// A node gets a new session number each time it joins the table. The node is
-// steady once it has been up for long enough, and only steady nodes get copies
-// for the sake of balance. A copy is evicted if the shard's leader removes it
-// because writes to it keep failing.
+// observes the table through a ShardKeeper, but only the keeper acts on it.
 
 #ifndef TRIVET_SRC_SHARDS_PLANNER_KEEPER_H_
 #define TRIVET_SRC_SHARDS_PLANNER_KEEPER_H_

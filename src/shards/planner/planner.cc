@@ -1,19 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Chooses which copies of shards move next. The comments use these terms:
-//
-//   row     One shard's entry in the shard table. It lists the shard's copies.
-//   quota   The number of copies that a node should have for its weight. A node
-//           with the weight 0 is being *drained* of all its copies.
-//   excess  A node's number of copies minus its quota.
-//   steady  A node is steady once it has been up for long enough.
-//   taker   A node that may receive copies: it is live and steady, and has a
-//           weight above 0.
-//   move    Puts a copy on the node `to`, the *receiver*, and removes the copy
-//           on the node `instead`. A move that *rebuilds* a missing copy has no
-//           `instead`.
-//   zone    A group of nodes that can fail together.
-//   plan    One run of the planner. The caller runs it again and again.
+// A taker is a node that may receive copies: it is live and steady, and has a
+// weight above 0. A node's excess is its number of copies minus its quota.
 
 #include "src/shards/planner/planner.h"
 

@@ -3,10 +3,6 @@
 // Chooses which copies of shards move next. Moves that rebuild missing copies
 // come first, then moves that spread copies over zones, and then moves that
 // balance the nodes.
-//
-// A node's quota is the number of copies that it should have for its weight. A
-// hash ring chooses the receiver of a move among the nodes that are below their
-// quota. A node with the weight 0 is being drained: all its copies move away.
 
 #ifndef TRIVET_SRC_SHARDS_PLANNER_PLANNER_H_
 #define TRIVET_SRC_SHARDS_PLANNER_PLANNER_H_
@@ -30,9 +26,8 @@ namespace internal {
 inline constexpr size_t kEveryShard = SIZE_MAX;
 
 struct PlanInput {
-  // For each member, whether it is steady, which means that it has been up for
-  // long enough. Balancing gives no copies to an unsteady member. Balancing
-  // takes copies from an unsteady member only if that member is being drained.
+  // For each member, whether it is steady. Balancing gives no copies to an
+  // unsteady member, and takes copies from it only during a drain.
   std::vector<bool> steady;
   // The moves that have recently failed, and that the planner avoids. The key
   // identifies the sender and the receiver by their ShardMember::session. The

@@ -1,9 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-//
-// Computes each node's *quota*, the number of shard copies that the node should
-// have. The copies are divided by weight among the *takers*, which are the
-// nodes that may receive copies. A *zone* is a group of nodes that can fail
-// together, so no zone gets more copies of a shard than is unavoidable.
 
 #include "src/shards/planner/quotas.h"
 

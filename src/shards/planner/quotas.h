@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A node's quota is the number of copies that it should have. Quotas are
-// proportional to the weights, with two limits. No node has two copies of one
-// shard, and no zone has more copies of a shard than is unavoidable.
+// Divides the copies by weight among the nodes that may receive copies, with
+// two limits. No node has two copies of one shard, and no zone has more copies
+// of a shard than is unavoidable.
 
 #ifndef TRIVET_SRC_SHARDS_PLANNER_QUOTAS_H_
 #define TRIVET_SRC_SHARDS_PLANNER_QUOTAS_H_

@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Zones: tells which members of one shard table share a zone. A zone is a group
-// of nodes that can fail together, such as a rack. A member without a zone
-// counts as a zone of its own.
+// Zones: tells which members of one shard table share a zone. A member without
+// a zone counts as a zone of its own.
 
 #ifndef TRIVET_SRC_SHARDS_PLANNER_ZONES_H_
 #define TRIVET_SRC_SHARDS_PLANNER_ZONES_H_

@@ -1,10 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-//
-// Maintains a node's *answer*: the value in the shared store in which the node
-// tells the operator's commands what its disk holds. In one *round*, the
-// machine reads the facts that it needs from the disk, and then updates the
-// stored answer. One such fact is the disk's *date*, the time at which the disk
-// was last in use.
 
 #include "src/shards/restore/answer_machine.h"
 

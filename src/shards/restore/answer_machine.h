@@ -5,11 +5,6 @@
 // this node knows. The machine writes the answer whenever the Question passed
 // to Advance changes.
 //
-// An alarm stops all nodes when the shard table is lost or outdated. The node's
-// disk has three values that an answer may include. The mark is a counter that
-// reveals an outdated disk. The date says when the disk was last used. The
-// record has the node's latest table, and lists the copies on the disk.
-//
 //   when                       the answer has             for the command
 //   always                     the node's options         `set-copies`
 //   shards have no live copy,  the list of the copies     `accept`

@@ -1,21 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-//
-// Checks that a node runs on the disk that it used last, and not on an empty
-// disk or a backup. The comments use these terms:
-//
-//   mark      A counter that the node regularly increments, first on its disk
-//             (`local_`) and then in the shared store (`shared_`).
-//   register  The key in the shared store that holds this node's mark.
-//   series    A random id within a mark. Two marks can be compared only if they
-//             have the same series.
-//   round     One cycle of reading, comparing and incrementing both marks.
-//   behind    A disk is behind if its data is outdated, as a lower mark shows.
-//             An operator can *accept* such a disk, which lets the node use it
-//             anyway.
-//   table     The value in the shared store that lists the nodes and each
-//             shard's copies.
-//
-// Labels such as S1 name the rules in src/shards/DESIGN.md.
 
 #include "src/shards/restore/counter_machine.h"
 

@@ -1,10 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// CounterMachine: proves that a node's disk is the one that the node used last.
-// The node keeps a counter, its mark, both on that disk and in the register
-// TABLE/disk/ID in the shared store. A disk is behind if its mark is lower than
-// the register's mark, as on an empty disk, a backup or a clone. An operator
-// can accept such a disk, which allows the node to use it anyway.
+// CounterMachine: compares the mark on a node's disk with the mark in
+// TABLE/disk/ID, to prove that the disk is the one that the node used last.
 //
 // While the node holds its lease, it compares and increments both marks in
 // rounds:

@@ -1,8 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-//
-// Reads the floors of several nodes from the store, and keeps the highest. A
-// node's *floor* says how recent the shard table is that the node has saved on
-// its disk. A stored table that is older than any node's floor is outdated.
 
 #include "src/shards/restore/floor_machine.h"
 

@@ -1,9 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // FloorMachine: reads the floors of several nodes from the store, a few at a
-// time, and keeps the highest floor. A node's floor is the highest shard epoch
-// in the table that the node has saved on its disk. A table whose epochs are
-// all below some node's floor is therefore outdated.
+// time, and keeps the highest floor.
 
 #ifndef TRIVET_SRC_SHARDS_RESTORE_FLOOR_MACHINE_H_
 #define TRIVET_SRC_SHARDS_RESTORE_FLOOR_MACHINE_H_

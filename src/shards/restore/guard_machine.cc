@@ -1,20 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-//
-// Decides whether a node may trust the shard table that it has read, or whether
-// the table was lost or restored from a backup. The comments use these terms:
-//
-//   head      The value TABLE/head in the store, which has the cluster's id.
-//   alarm     An entry in the head that stops all nodes. A node raises the
-//             alarm if it cannot trust the table.
-//   record    The latest table that a node has saved on its disk, with a list
-//             of the copies on that disk.
-//   floor     A number in the store that says how recent a node's saved table
-//             is. A stored table that is older than a floor is outdated.
-//   answer    The record that a node publishes in the store during an alarm.
-//   recovery  An operator's command that builds a new table from the answers,
-//             and ends the alarm.
-//
-// Labels such as S1 name the rules in src/shards/DESIGN.md.
 
 #include "src/shards/restore/guard_machine.h"
 

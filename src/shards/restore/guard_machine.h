@@ -2,18 +2,7 @@
 //
 // GuardMachine: decides whether a node may trust the shard table that it has
 // read, or whether the table was lost or restored from a backup. See the rules
-// S32 to S36 in DESIGN.md. The comments use these terms:
-//
-//   head      The register TABLE/head, which has the cluster's id and state.
-//   alarm     An entry in the head that stops all nodes. A node raises the
-//             alarm if it cannot trust the table.
-//   record    The latest table that a node has saved on its disk, and the list
-//             of the copies on that disk.
-//   floor     The highest epoch in a node's saved table. The node publishes it
-//             in the store, so that other nodes can recognize an older table.
-//   answer    A node answers an alarm by publishing its record.
-//   recovery  An operator's command that builds a new table from the answers,
-//             and ends the alarm.
+// S32 to S36 in DESIGN.md.
 //
 // GuardMachine creates the head, and raises the alarm. It also adds the node's
 // id to two lists in the head: the nodes that have stored a disk mark (see
@@ -79,8 +68,8 @@ class TRIVET_EXPORT GuardMachine {
   bool RaiseAlarm(const std::string& cause);
 
   // A node is headless if the store denies it the right to read the head. Such
-  // a node keeps no record, like a node of release 0.7. REQUIRES: `is_headless`
-  // is false if knows_cluster() is true.
+  // a node keeps no record. REQUIRES: `is_headless` is false if knows_cluster()
+  // is true.
   void SetHeadless(bool is_headless) { is_headless_ = is_headless; }
   bool is_headless() const { return is_headless_; }
   bool knows_cluster() const {

@@ -1,15 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-//
-// Saves the shard table on a node's disk, so that a lost or outdated table in
-// the shared store can be detected and rebuilt. The comments use these terms:
-//
-//   row     One shard's entry in the table.
-//   epoch   A number that rises whenever a shard's list of copies changes.
-//   clock   The highest epoch in a table.
-//   record  The value on the disk. It has the latest table, the list of the
-//           disk's copies, and the id of the process that saved it.
-//   floor   The node's value in the shared store. It has the clock of the saved
-//           table, and lists the processes that have saved records.
 
 #include "src/shards/restore/record_machine.h"
 

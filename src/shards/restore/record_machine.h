@@ -4,10 +4,6 @@
 // in the shared store. Both serve to detect and rebuild a shard table that was
 // lost or restored from a backup.
 //
-// The record has the latest table that the node has acted on, and lists the
-// copies on the disk. A table's clock is its highest epoch. The floor has the
-// clock of the record's table, and lists the processes that have saved records.
-//
 //   step          action                    next step
 //   kReadCounter  read the DiskCounter,     kReadRecord
 //                 which names the disk's
@@ -22,8 +18,7 @@
 //   kWriteFloor   raise the floor           kWriteRecord
 //   kWriteRecord  write the record          kIdle
 //
-// The record is outdated if the node's previous process did not maintain it, as
-// in release 0.7.
+// The record is outdated if the node's previous process did not maintain it.
 //
 // An error of the disk stops the node. An error in reading or writing the floor
 // leads to kIdle.

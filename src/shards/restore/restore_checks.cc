@@ -1,18 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-//
-// Runs the checks that detect whether the shared store or a node's disk has
-// gone back in time, for example to a backup. The comments use these terms:
-//
-//   table  The value in the shared store that lists the nodes and each shard's
-//          copies.
-//   head   The value TABLE/head in the store, which has the cluster's id.
-//   alarm  An entry in the head that stops all nodes until an operator has
-//          rebuilt the table.
-//   mark   A counter that a running node regularly increments, first on its
-//          disk and then in the store. A disk with a lower mark than the store
-//          is outdated.
-//
-// Labels such as S1 name the rules in src/shards/DESIGN.md.
 
 #include "src/shards/restore/restore_checks.h"
 

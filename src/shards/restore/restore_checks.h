@@ -5,11 +5,7 @@
 // folder, and combines their results into a Clearance. If a method returns an
 // error instead of a Clearance, the node stops permanently.
 //
-// The head is the register TABLE/head. It has the cluster's id, and may have an
-// alarm, which stops all nodes. The node's mark is a counter that it keeps both
-// on its disk and in the store. The node's record is the latest shard table
-// that it has saved on its disk. A `grant` is a number that identifies one
-// lease of the node.
+// A `grant` is a number that identifies one lease of the node.
 
 #ifndef TRIVET_SRC_SHARDS_RESTORE_RESTORE_CHECKS_H_
 #define TRIVET_SRC_SHARDS_RESTORE_RESTORE_CHECKS_H_

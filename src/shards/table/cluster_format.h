@@ -1,13 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The stored values with which a cluster detects that its shard table was lost
-// or restored from a backup, and rebuilds the table. A node that detects this
-// raises an alarm, which stops all nodes. Each node then publishes what its
-// disk holds, in an answer. In a recovery, an operator's command builds a new
-// table from the answers. A table's clock is the highest epoch of its shards.
+// The stored values with which a cluster detects a lost or restored table, and
+// rebuilds it.
 //
-// DESIGN.md has the details under "Recovery". All formats are version 1
-// (tests/golden/shard_cluster_v1.txt).
+// DESIGN.md has the details under "Marks and recovery". All formats are version
+// 1 (tests/golden/shard_cluster_v1.txt).
 //
 //   head    "TVH1" | u64 cluster | u64 era | u64 alarm | cause
 //                  | answered | marked | crc

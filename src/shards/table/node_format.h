@@ -57,8 +57,7 @@ struct DiskCounter {
   bool must_yield = false;
 };
 
-// Whether `session` belongs to `process`. A session is a number that changes
-// each time a node joins the table. A process is identified by its first
+// Whether `session` belongs to `process`. A process is identified by its first
 // session, and its later sessions count up from that number.
 inline bool IsSessionOf(uint64_t process, uint64_t session) {
   return process != 0 && session - process <= UINT32_MAX;

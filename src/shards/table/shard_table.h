@@ -4,14 +4,6 @@
 // change that nodes may make to the table. Each change depends only on the
 // table and on facts that stay true, so the change is still correct if its
 // compare-and-set arrives late. The rules S1, S2 and so on are in DESIGN.md.
-//
-// The table has a member for each node, and a row for each shard. A row's epoch
-// is a number that rises whenever the shard's copies change. The keeper is the
-// one node that declares other nodes dead and plans moves.
-//
-// In a move, a shard's leader sends the shard to another node, the receiver. If
-// the receiver is to replace the leader, the leader then stops serving and
-// offers the shard. The receiver takes the offer by making itself the leader.
 
 #ifndef TRIVET_SRC_SHARDS_TABLE_SHARD_TABLE_H_
 #define TRIVET_SRC_SHARDS_TABLE_SHARD_TABLE_H_

@@ -2,10 +2,8 @@
 //
 // ShardHostSuite: tests a ShardHost that copies data between nodes.
 //
-// Each test is called a *promise*; see promise.h. To run the promises on your
-// ShardHost, derive a class from ShardHostSubject. That class's optional
-// methods are called *hooks*. The table lists the promises for each method of
-// ShardHost, and for shards with three copies.
+// To run the suite on your ShardHost, derive a class from ShardHostSubject.
+// These are its promises (see promise.h):
 //
 //   Open       OpenKeepsTheData
 //   Send       SendReplaces, SendOfNothingClears, LateOrderIsRefused,
