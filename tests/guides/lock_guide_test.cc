@@ -53,6 +53,7 @@ absl::Status WriteReport(sqlite3* db, FencingToken token) {
 // [/fence]
 
 absl::Status RunJob(const std::string& url, sqlite3* db) {
+  // [take]
   const auto opened = Locks::Open(url);
   if (!opened.ok()) return opened.status();
   Locks& locks = **opened;
@@ -61,6 +62,7 @@ absl::Status RunJob(const std::string& url, sqlite3* db) {
     return held.Finished(WriteReport(db, held.fencing_token()));
   };
   return locks.RunLocked("report", absl::Seconds(30), work);
+  // [/take]
 }
 
 // [read]
