@@ -40,11 +40,10 @@ void ShardKeeper::Observe(const ShardOptions& options, MonotonicTime now,
   // already running, the members count as steady at once.
   const bool are_established = nodes_.empty() && !table.rows[0].copies.empty();
   const MonotonicTime long_ago = now - kForgetAfterSteadyTimes * options.steady;
-  std::map<std::string, History> known;
   const size_t live_before = std::exchange(live_nodes_, 0);
   for (const ShardMember& member : table.members) {
     if (member.session != 0) ++live_nodes_;
-    History& node = known[member.id] = nodes_[member.id];
+    History& node = nodes_[member.id];
     // A stateless node with the weight 0 was asked to give up its shards, so
     // its next restart is no sign of a fault. Reset its count of starts, so
     // that this restart does not double its time to become steady.
@@ -75,10 +74,13 @@ void ShardKeeper::Observe(const ShardOptions& options, MonotonicTime now,
       node.steady_at = std::max(node.steady_at, node.trusted_at);
     }
   }
-  for (const auto& [id, node] : nodes_) {
-    if (node.started > long_ago) known.emplace(id, node);
+  if (nodes_.size() > table.members.size()) {
+    for (auto at = nodes_.begin(); at != nodes_.end();) {
+      const bool is_gone =
+          at->second.started <= long_ago && table.Find(at->first) == kNoMember;
+      at = is_gone ? nodes_.erase(at) : std::next(at);
+    }
   }
-  nodes_ = std::move(known);
   for (auto at = avoided_.begin(); at != avoided_.end();)
     at = at->second.until <= now ? avoided_.erase(at) : std::next(at);
   ObserveMoves(now + options.avoid_for, table);

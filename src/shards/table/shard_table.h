@@ -42,7 +42,10 @@ struct ShardRow {
   using Copies = absl::InlinedVector<MemberIndex, kReplicasMax + 1>;
 
   bool Has(MemberIndex member) const {
-    return std::find(copies.begin(), copies.end(), member) != copies.end();
+    // Unlike std::find, this loop is short enough to be inlined.
+    bool has = false;
+    for (const MemberIndex copy : copies) has = has || copy == member;
+    return has;
   }
   MemberIndex leader() const { return copies.empty() ? kNoMember : copies[0]; }
   bool is_moving() const { return to != kNoMember; }

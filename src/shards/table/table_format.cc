@@ -2,9 +2,9 @@
 
 #include "src/shards/table/table_format.h"
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
-#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -30,8 +30,7 @@ namespace {
 constexpr std::string_view kTableMagic = "TVS1";
 constexpr uint64_t kEpochMax = INT64_MAX;
 
-ShardRow ReadRow(const ShardTable& table, ByteReader* reader) {
-  ShardRow row;
+void ReadRow(const ShardTable& table, ByteReader* reader, ShardRow& row) {
   row.epoch = reader->Varint();
   const auto head = ReadBelow<size_t>(uint64_t{2} * (kReplicasMax + 2), reader);
   while (row.copies.size() < head / 2) {
@@ -51,7 +50,6 @@ ShardRow ReadRow(const ShardTable& table, ByteReader* reader) {
   if (row.epoch > kEpochMax ||
       row.copies.size() > table.replicas + (row.is_offered() ? 1 : 0))
     reader->Fail();
-  return row;
 }
 
 }  // namespace
@@ -92,15 +90,17 @@ absl::StatusOr<ShardTable> DecodeShardTable(const VersionedValue& stored) {
   table.replicas = ReadBelow<uint32_t>(kReplicasMax + 1, &reader);
   table.begin_anew = ReadBelow<bool>(2, &reader);
   table.members.resize(ReadBelow<size_t>(kNoMember, &reader));
-  std::set<std::string_view> ids = {""};
+  std::vector<std::string_view> ids = {""};
   for (ShardMember& member : table.members) {
     member.id = reader.Bytes(kMemberIdSizeMax);
     member.weight = ReadBelow<uint32_t>(uint64_t{1} << 32, &reader);
     member.session = reader.U64();
-    if (!ids.insert(member.id).second) reader.Fail();
+    ids.emplace_back(member.id);
   }
+  std::sort(ids.begin(), ids.end());
+  if (std::adjacent_find(ids.begin(), ids.end()) != ids.end()) reader.Fail();
   table.rows.resize(ReadBelow<size_t>(kShardsMax + 1, &reader));
-  for (ShardRow& row : table.rows) row = ReadRow(table, &reader);
+  for (ShardRow& row : table.rows) ReadRow(table, &reader, row);
   table.SetStored(stored.version);
   if (reader.Finished() && table.replicas > 0 && !table.rows.empty())
     return table;
