@@ -45,7 +45,14 @@ void Evictions::Observe(const ShardTable& before, const ShardTable& after,
     const ShardRow& old = before.rows[shard];
     const ShardRow& row = after.rows[shard];
     if (old.age() == row.age()) continue;
-    if (!old.Has(was) && row.Has(me)) return leaders_.clear();
+    // Two evicted nodes must not pass the lead back and forth for ever.
+    const bool was_passed_here = old.leader() != was && row.leader() == me &&
+                                 row.copies.size() == old.copies.size();
+    if (was_passed_here || (!old.Has(was) && row.Has(me)))
+      return leaders_.clear();
+    // Moves also fail for harmless reasons, so they only confirm an eviction.
+    if (old.to == was && !row.Has(me) && !leaders_.empty())
+      leaders_.insert(before.members[old.leader()].id);
     if (!old.Has(was) || old.leader() == was || old.instead == was ||
         WillHave(row, me))
       continue;

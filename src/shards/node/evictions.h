@@ -25,7 +25,8 @@ class Evictions {
   void Observe(const ShardTable& before, const ShardTable& after,
                const std::string& id, const NodeZones& zones);
 
-  // Counts those leaders, since the node last entered or received a copy.
+  // Counts those leaders, since the node entered or last got a copy or a lead.
+  // After the first eviction, a leader whose move to the node fails counts too.
   size_t leaders() const { return leaders_.size(); }
 
  private:

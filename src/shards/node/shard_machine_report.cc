@@ -346,10 +346,12 @@ std::vector<NodeStatus::Note> ShardMachine::Notes() const {
     if (!leases_.is_keeper || notes.size() > kWaitNotesMax) break;
     notes.push_back(
         {kAwaitsNote,
-         absl::StrCat("lets ", CountText(wait.first, "shard"), " wait for ",
-                      Quoted(id), " for ", AgeText(wait.second - now_),
-                      " more, as rebuild_after says; to end that, start a node "
-                      "with this id, with any disk")});
+         absl::StrCat(
+             "lets ", CountText(wait.first, "shard"), " wait for ", Quoted(id),
+             " for ", AgeText(wait.second - now_),
+             " more, as rebuild_after says; if that node runs, read its "
+             "log. Otherwise, to end the wait, start a node "
+             "with this id, with any disk")});
   }
   size_t errors = 0;
   for (const ShardHostError& error : HostErrors()) {

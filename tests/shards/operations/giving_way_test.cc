@@ -24,10 +24,10 @@ struct ShardGivingWayTest : ShardOperationsTest {
   }
 
   // Node a can still call its peers, but has no reason to.
-  void ExpectDeafNodeToGiveWay() {
+  void ExpectDeafNodeToGiveWay(int limit = 30) {
     machines['a'].is_deaf = true;
     for (int second = 0; Write(2) < kKeys; ++second, Wait(absl::Seconds(1)))
-      ASSERT_LT(second, 30) << Notes();
+      ASSERT_LT(second, limit) << Notes();
   }
 
   void ExpectMembersFor(int seconds, std::string_view names) {
@@ -72,6 +72,30 @@ TEST_F(ShardGivingWayTest, AnUnreachableLeaderLeavesShardsThatLackACopy) {
   Kill("e");
   Fill(3);
   ExpectDeafNodeToGiveWay();
+}
+
+// At first, c is the only other leader.
+TEST_F(ShardGivingWayTest, ALeaderThatBecomesUnreachableDuringADeployGivesWay) {
+  Found("abc", 2);
+  Stop('b');
+  Kill("b");
+  Settle("ac");
+  Start("b");
+  ExpectHealth('b', "OK");
+  ExpectDeafNodeToGiveWay(/*limit=*/100);
+}
+
+TEST_F(ShardGivingWayTest, TwoUnreachableNodesDoNotKeepTheTableBusy) {
+  Found("abcdef", 3);
+  Kill("f");
+  Fill(3);
+  machines['a'].is_deaf = machines['b'].is_deaf = true;
+  for (int second = 0; second < 60; ++second, Wait(absl::Seconds(1))) {
+    Write(2);
+    ASSERT_LT(stores["store"].values["shards"].version, 300U);
+  }
+  machines['a'].is_deaf = machines['b'].is_deaf = false;
+  Fill(4);
 }
 
 TEST_F(ShardGivingWayTest, S64_OneLeaderDeposesNoNode) {
