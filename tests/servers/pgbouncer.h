@@ -22,6 +22,8 @@ class PgBouncer {
     std::ofstream(folder_.Sub("ini"))
         << "[databases]\n* = host=127.0.0.1 user=" << user
         << " port=" << server_port
+        << "\nalias = host=127.0.0.1 dbname=postgres user=" << user
+        << " port=" << server_port
         << "\n[pgbouncer]\nlisten_addr = 127.0.0.1\nlisten_port = " << port_
         << "\nunix_socket_dir =\nauth_type = any\npool_mode = transaction\n"
         << "default_pool_size = 3\nserver_round_robin = 1\n";

@@ -62,10 +62,13 @@ std::string ServerOf(const PGconn* connection) {
 
 PostgresIdentity IdentityIn(const QueryReply& reply, const PGconn* connection,
                             const std::string& server) {
+  // Behind a pooler, only an alias may tell two databases apart.
+  const std::string alias = PQdb(connection);
   return {reply.Value(0),
           reply.Value(1),
           reply.Value(2),
-          absl::StrCat(reply.Value(3), " (", server, ")"),
+          absl::StrCat(reply.Value(3), " (", server,
+                       alias == reply.Value(3) ? "" : "/" + alias, ")"),
           reply.Value(4) == "t",
           reply.Value(5) != absl::StrCat(PQbackendPID(connection))};
 }

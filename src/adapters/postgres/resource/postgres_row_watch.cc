@@ -349,7 +349,7 @@ std::vector<std::string> PostgresRowWatch::Warnings() const {
                      waits.count == 1 ? " request has waited for "
                                       : " requests have waited for up to ",
                      absl::ToInt64Seconds(waits.longest), "s, until ",
-                     waits.is_slow ? "the SQL is faster or the limit higher"
+                     waits.is_slow ? "the SQL is faster or the timeouts longer"
                                    : "that transaction ends"));
   }
   return warnings;

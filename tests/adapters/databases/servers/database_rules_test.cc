@@ -274,6 +274,13 @@ TEST_F(DatabaseRulesTest, ADeadlockAcrossDatabasesEnds) {
             "0");
 }
 
+TEST_F(DatabaseRulesTest, MessagesNameAPoolersAlias) {
+  const PgBouncer pool(east.port(), "app");
+  const auto database =
+      PostgresDatabase::Open({UrlOf(pool.port()) + " dbname=alias"}).value();
+  EXPECT_THAT(database->display_name(), ::testing::EndsWith("/alias)"));
+}
+
 TEST_F(DatabaseRulesTest, WorksBehindAPooler) {
   const PgBouncer east_pool(east.port(), "app");
   const PgBouncer west_pool(west.port(), "app");
