@@ -77,8 +77,9 @@ TEST(HostProblemsTest, OneCauseGivesOneWarningInTheUsersTerms) {
     const HostStatus status = nodes[node].Status();
     for (const auto& role : {status.coordinator, status.participant})
       text += absl::StrJoin(role.warnings, "\n") + role.obstacle.ToString();
-    EXPECT_THAT(text, ::testing::Not(::testing::ContainsRegex(
-                          "leader|LogStore|[Rr]esource|runbook")));
+    for (const char* word :
+         {"leader", "LogStore", "Resource", "resource", "runbook"})
+      EXPECT_THAT(text, ::testing::Not(HasSubstr(word)));
     nodes.store(node).Set(TestStore::kNone);
   }
   nodes.RunUntil([&] {

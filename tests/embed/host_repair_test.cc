@@ -72,8 +72,10 @@ class HostRepairTest : public ::testing::Test {
     repaired_ += node;
     EXPECT_THAT(nodes_[node].Health().ToString(),
                 ::testing::HasSubstr("StoppedHost"));
-    EXPECT_THAT(nodes_[node].Health().ToString() + nodes_.warnings.Text(),
-                ::testing::Not(::testing::ContainsRegex("trivet txn|runbook")));
+    for (const char* word : {"trivet txn", "runbook"}) {
+      EXPECT_THAT(nodes_[node].Health().ToString() + nodes_.warnings.Text(),
+                  ::testing::Not(::testing::HasSubstr(word)));
+    }
     nodes_.Close(node);
     ASSERT_EQ(Accept(&nodes_.store(node), node).status(), absl::OkStatus())
         << repaired_ << nodes_.warnings.Text();
