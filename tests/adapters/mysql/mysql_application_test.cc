@@ -103,7 +103,7 @@ TEST_P(MysqlApplicationTest, AUserWithoutTheDecisionsIsABranchOrCommitsAlone) {
   ASSERT_EQ(Bank(*this).Move(MysqlRole::kCommitPoint).value().reason, "");
   MysqlSession(mysql).Must(
       "REVOKE ALL ON shop.* FROM app; GRANT ALL ON account TO app; " +
-      SqlAfter("src/manual/stores/mysql.md", "is only ever a branch"));
+      SqlAfter("src/manual/stores/mysql.md", "needs fewer rights"));
   CrashBefore("XA COMMIT");
   Bank bank(*this);
   EXPECT_EQ(bank.all.Recover(), absl::OkStatus());

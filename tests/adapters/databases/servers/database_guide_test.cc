@@ -116,7 +116,7 @@ struct RestorePointTest : TwoServers {
 
   void MakeRestorePoint(absl::FunctionRef<void()> between_servers) const {
     Session lock(east);
-    ASSERT_EQ(lock.Run(Step("First, in every commit point")), "");
+    ASSERT_EQ(lock.Run(Step("First, take this lock")), "");
     Session(east).Run(Step("Then, on every server"));
     between_servers();
     Session(west).Run(Step("Then, on every server"));
@@ -168,7 +168,7 @@ TEST_F(RestorePointTest, ATransactionBetweenTwoServersAborts) {
 
 // Otherwise west would decide, and its table is not locked.
 TEST_F(RestorePointTest, ItsLockDoesNotMoveTheCommitPoint) {
-  ASSERT_EQ(Session(west).Run(Step("The first commit checks it")), "");
+  ASSERT_EQ(Session(west).Run(Step("The first commit checks")), "");
   Service service = New();
   MakeRestorePoint([&] {
     EXPECT_EQ(service.Move().status().code(), absl::StatusCode::kUnavailable);
