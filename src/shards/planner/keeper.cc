@@ -74,7 +74,8 @@ void ShardKeeper::Observe(const ShardOptions& options, MonotonicTime now,
       node.steady_at = std::max(node.steady_at, node.trusted_at);
     }
   }
-  if (nodes_.size() > table.members.size()) {
+  // This search is quadratic, so the many tables of moves skip it.
+  if (live_nodes_ != live_before && nodes_.size() > table.members.size()) {
     for (auto at = nodes_.begin(); at != nodes_.end();) {
       const bool is_gone =
           at->second.started <= long_ago && table.Find(at->first) == kNoMember;
