@@ -37,7 +37,8 @@ void Sickness::OnDelivered() {
 }
 
 void Sickness::OnEarlyReturn() {
-  has_returned_early_ = symptom_ != Symptom::kDisk;
+  has_returned_early_ =
+      symptom_ != Symptom::kDisk && symptom_ != Symptom::kStopping;
 }
 
 void Sickness::OnOpenDone(MonotonicTime now, ShardId shard, bool leads,
