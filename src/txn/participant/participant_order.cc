@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "absl/time/time.h"
 #include "src/txn/participant/local_branch.h"
 #include "src/txn/participant/participant_state.h"
 #include "src/txn/vote_cause.h"
@@ -50,8 +51,10 @@ void ParticipantState::RunQueue(
       const LocalBranch* const earlier =
           Find({request.txn.coordinator, request.after.back()});
       if (earlier == nullptr || !earlier->answer || earlier->IsDone()) continue;
-      // One commit that always fails must not stop all requests.
-      queue_at_ = earlier->since + options_.inquire_min;
+      // One commit that always fails must not stop all requests. If the wait
+      // were shorter than a usual commit, no refusal would ever be final.
+      queue_at_ = earlier->since +
+                  std::max(options_.inquire_min, absl::Milliseconds(500));
       if (now_ < queue_at_) return;
       branch->order.may_miss_commit = true;
       if (!earlier->apply_error.ok())
