@@ -195,7 +195,7 @@ std::vector<std::string> ShardMachine::SafetyWarnings() const {
   std::vector<std::string> warnings;
   for (const NodeStatus::Note& note : UnsafeOptions())
     warnings.push_back(Quoted(id_) + " " + note.text);
-  // An outage of the store is no matter of safety, and Health reports it.
+  // An outage of the store is no matter of safety, and Problems reports it.
   const auto lasts = [](const absl::Status& error) {
     return !error.ok() && !absl::IsUnavailable(error) &&
            !absl::IsDeadlineExceeded(error);
@@ -224,6 +224,9 @@ std::vector<Problem> ShardMachine::Problems() const {
                                                           : 2 * kProblemPoll;
     problems.push_back(
         {"unhealthy", LogText(health), "", grace, health.code()});
+  } else if (!status_.error().ok()) {
+    problems.push_back(
+        {"status_failing", LogText(status_.error()), "", settled});
   }
   AddSafetyWarnings(SafetyWarnings(), &problems);
   if (const size_t shards = Counters().read_only; shards > 0)

@@ -6,6 +6,7 @@
 #include "absl/time/time.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "src/shards/table/node_format.h"
 #include "tests/shards/operations/cluster.h"
 #include "tests/support/recorded_log.h"
 #include "trivet/shards/shard_host.h"
@@ -85,6 +86,15 @@ TEST_F(ShardEventsTest, AnOutageOfTheStoreIsNoSafetyWarning) {
   stores["store"].write_error = absl::UnavailableError("restarting");
   Wait(absl::Minutes(1));
   EXPECT_THAT(events.Names(), ElementsAre("shards.unhealthy"));
+}
+
+TEST_F(ShardEventsTest, LogsAnOutageOfTheStatusRegisterAlone) {
+  stores["store"].fails_write = [](const auto& key, const auto& /*value*/) {
+    return key == internal::StatusKey("shards", "a");
+  };
+  Begin("a", 1);
+  Wait(absl::Minutes(5));
+  EXPECT_THAT(events.Names(), ElementsAre("shards.status_failing"));
 }
 
 TEST_F(ShardEventsTest, LogsASafetyWarningAndAStop) {
