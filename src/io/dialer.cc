@@ -347,7 +347,9 @@ void Dialer::Established() {
 void Dialer::Rejected(const absl::Status& why, MonotonicTime now) {
   Candidate& winner = candidates_[winner_];
   LogSkipped(NameOf(winner), why, &winner.logged_error);
-  PassOver(hosts_.size() == 1 ? why : WithContext(NameOf(winner), why), now);
+  // The caller sees this error only once the other servers have failed too.
+  const std::string context = "no server is usable; " + NameOf(winner);
+  PassOver(hosts_.size() == 1 ? why : WithContext(context, why), now);
 }
 
 void Dialer::Refused(const absl::Status& why, MonotonicTime now) {

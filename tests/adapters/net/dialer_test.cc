@@ -123,8 +123,9 @@ TEST_F(DialerTest, ARoundFailsOnlyWhenAllEndpointsAreRejected) {
     EXPECT_EQ(AtEvent(), winner);
     dialer_->Rejected(down_, now_);
   }
-  EXPECT_EQ(dialer_->status().message(),
-            absl::StrCat("store: 127.0.0.1:", port_, ": down"));
+  EXPECT_EQ(
+      dialer_->status().message(),
+      absl::StrCat("store: no server is usable; 127.0.0.1:", port_, ": down"));
 }
 
 TEST_F(DialerTest, AWrongPasswordEndsTheRound) {
