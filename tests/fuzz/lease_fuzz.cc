@@ -146,7 +146,8 @@ class World {
       return Step(LeaseMachine::Renewed{id, reply});
     }
     const bool was_over = IsOver();
-    const size_t releases = releases_;
+    // The same step may repeat an earlier release that has failed.
+    const size_t releases = releases_ + (machine_.NextWakeup() <= now_ ? 1 : 0);
     Step(LeaseMachine::Acquired{id, reply});
     // L5: nobody wants it any more.
     if (grant != nullptr && was_over) FUZZ_CHECK(releases_ == releases + 1);
