@@ -8,6 +8,7 @@
 #include <map>
 #include <string>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_split.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
@@ -91,7 +92,7 @@ TEST_F(ShardGuideTest, RemovesANodeAndTakesItBack) {
   Audit();
 }
 
-TEST_F(ShardGuideTest, RecoversOnAnEmptyStore) {
+TEST_F(ShardGuideTest, MovesToAnotherStore) {
   for (const char* const id : {"a", "b", "c"}) Start(id);
   Settle();
   WriteAll();
@@ -99,6 +100,23 @@ TEST_F(ShardGuideTest, RecoversOnAnEmptyStore) {
     gateway.Send(SIGTERM);
     EXPECT_EQ(gateway.Status(), 0) << gateway.said();
   }
+  ChangeStore("sqlite://" + folder + "other");
+  for (const char* const id : {"a", "b", "c"}) Start(id);
+  Eventually([&] {
+    Process status({TRIVET_TOOL, "shards", "status", url, "--table", folder});
+    return status.Status() == 0 &&
+           absl::StrContains(status.said(), "have answered: a b c");
+  });
+  Tool("`trivet shards recover URL --wait --keep-newest`");
+  Audit();
+}
+
+TEST_F(ShardGuideTest, RecoversOnAnEmptyStore) {
+  for (const char* const id : {"a", "b", "c"}) Start(id);
+  Settle();
+  WriteAll();
+  Audit();
+  running.clear();
   ChangeStore("sqlite://" + folder + "other");
   Runbook book = Open("shard-table-lost");
   for (const char* const id : {"a", "b", "c"}) Start(id);
