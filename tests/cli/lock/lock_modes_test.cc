@@ -198,16 +198,17 @@ TEST_F(LockModesTest, TheHelpNamesTheLimitOfReaders) {
 }
 
 TEST_F(LockModesTest, BreakSparesAWaitingWriter) {
-  const auto reader = Hold({"--ttl", "1h", "-s", "a#shared"});
-  const auto writer = Start({"run", "--ttl", "1h", "a#shared", "true"});
+  const auto reader = Hold({"--ttl", "15s", "-s", "a#shared"});
+  const auto writer = Start({"run", "--ttl", "90s", "a#shared", "sh", "-c",
+                             "echo began; exec sleep 1000"});
   const auto status = [&] { return Lock({"status", "a#shared"}); };
   const std::string unbroken_writer = absl::StrCat(":", writer->pid(), "\n");
   ASSERT_TRUE(
       Eventually([&] { return absl::StrContains(status(), unbroken_writer); }));
   Lock({"break", "--yes", "a#shared"});
-  const std::string after = status();
-  EXPECT_THAT(after, HasSubstr(absl::StrCat(":", reader->pid(), " (broken)")));
-  EXPECT_THAT(after, HasSubstr(unbroken_writer));
+  EXPECT_EQ(reader->Status(), 76);
+  writer->AwaitSaying("began");
+  EXPECT_THAT(Lock({"list", "--json"}), HasSubstr("\"broken\": false"));
 }
 
 }  // namespace
