@@ -59,6 +59,10 @@ std::string ReadOnlyText(size_t shards, size_t min_copies) {
                       "repair a node whose calls fail");
 }
 
+bool IsStoreOutage(const absl::Status& error) {
+  return absl::IsUnavailable(error) || absl::IsDeadlineExceeded(error);
+}
+
 }  // namespace
 
 absl::Status ShardMachine::Health() const {
@@ -196,16 +200,12 @@ std::vector<std::string> ShardMachine::SafetyWarnings() const {
   for (const NodeStatus::Note& note : UnsafeOptions())
     warnings.push_back(Quoted(id_) + " " + note.text);
   // An outage of the store is no matter of safety, and Problems reports it.
-  const auto lasts = [](const absl::Status& error) {
-    return !error.ok() && !absl::IsUnavailable(error) &&
-           !absl::IsDeadlineExceeded(error);
-  };
-  if (lasts(status_.error())) {
+  if (!status_.error().ok() && !IsStoreOutage(status_.error())) {
     warnings.push_back(absl::StrCat(
         Quoted(id_), " cannot report its status or notice a drain: ",
         OfRegister(StatusKey(options_.table, id_), status_.error()).message()));
   }
-  if (lasts(zones_.error()))
+  if (!zones_.error().ok() && !IsStoreOutage(zones_.error()))
     warnings.push_back(Quoted(id_) + " " + ZonesErrorText());
   return warnings;
 }
@@ -224,9 +224,11 @@ std::vector<Problem> ShardMachine::Problems() const {
                                                           : 2 * kProblemPoll;
     problems.push_back(
         {"unhealthy", LogText(health), "", grace, health.code()});
-  } else if (!status_.error().ok()) {
+  } else if (IsStoreOutage(status_.error())) {
     problems.push_back(
         {"status_failing", LogText(status_.error()), "", settled});
+  } else if (IsStoreOutage(zones_.error())) {
+    problems.push_back({"zones_failing", LogText(zones_.error()), "", settled});
   }
   AddSafetyWarnings(SafetyWarnings(), &problems);
   if (const size_t shards = Counters().read_only; shards > 0)

@@ -97,6 +97,25 @@ TEST_F(ShardEventsTest, LogsAnOutageOfTheStatusRegisterAlone) {
   EXPECT_THAT(events.Names(), ElementsAre("shards.status_failing"));
 }
 
+TEST_F(ShardEventsTest, LogsAnOutageOfTheZonesRegisterAlone) {
+  options.spread_over_zones = true;
+  machines['a'].zone = "east";
+  stores["store"].fails_write = [](const auto& key, const auto& /*value*/) {
+    return key == internal::ZonesKey("shards");
+  };
+  Begin("a", 1);
+  Wait(absl::Minutes(5));
+  EXPECT_THAT(events.Names(), ElementsAre("shards.zones_failing"));
+}
+
+TEST_F(ShardEventsTest, ADamagedStatusRegisterIsLoggedUnderOneName) {
+  Begin("a", 1);
+  auto& status = stores["store"].values[internal::StatusKey("shards", "a")];
+  status = {"damage", status.version + 1};
+  Wait(absl::Minutes(5));
+  EXPECT_THAT(events.Names(), ElementsAre("shards.safety_warning"));
+}
+
 TEST_F(ShardEventsTest, LogsASafetyWarningAndAStop) {
   Begin("ab", 2);
   EXPECT_THAT(events.Names(),
