@@ -9,6 +9,7 @@
 #include <grpc/grpc.h>
 #include <grpc/impl/codegen/gpr_types.h>
 #include <grpc/impl/codegen/grpc_types.h>
+#include <grpcpp/support/server_callback.h>
 
 #include <cstddef>
 
@@ -34,4 +35,15 @@ grpc_event grpc_completion_queue_next(grpc_completion_queue* cq,
   if (event.type == GRPC_OP_COMPLETE && event.tag != nullptr)
     __tsan_acquire(event.tag);
   return event;
+}
+
+// When a call is cancelled, libgrpc++ itself may drop the last reference to it.
+// This repeats the acquire of that decrement.
+void grpc::internal::ServerCallbackCall::ScheduleOnDone(bool inline_ondone) {
+  static const auto real =
+      reinterpret_cast<void (*)(ServerCallbackCall*, bool)>(
+          dlsym(RTLD_NEXT,
+                "_ZN4grpc8internal18ServerCallbackCall14ScheduleOnDoneEb"));
+  __tsan_acquire(&callbacks_outstanding_);
+  real(this, inline_ondone);
 }
