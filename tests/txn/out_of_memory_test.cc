@@ -38,6 +38,7 @@
 #include "absl/time/time.h"
 #include "gtest/gtest.h"
 #include "src/lock/cas/cas_register.h"
+#include "tests/support/manual_executor.h"
 #include "tests/support/real_time.h"
 #include "tests/support/temp_dir.h"
 #include "trivet/adapters/file/file_log_store.h"
@@ -453,6 +454,17 @@ TEST_F(OutOfMemory, EndsTheProcessAndLeavesNoVerdictUnreported) {
         EXPECT_EQ(host.Run("after", "after"), Decision::kCommit);
       });
   EXPECT_GT(allocations, 100);
+}
+
+TEST_F(OutOfMemory, UnregisteringNeedsNoMemory) {
+  ManualExecutor executor;
+  InProcessTransport net(&executor);
+  const std::string role(100, 'r');
+  net.Register(role, [](const Envelope&) {});
+  const int64_t before = allocations_left;
+  net.Unregister(role);
+  net.Unregister("absent");
+  EXPECT_EQ(allocations_left.load(), before);
 }
 
 // Wins an election.

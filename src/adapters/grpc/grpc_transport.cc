@@ -7,6 +7,7 @@
 #include <atomic>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <set>
@@ -106,10 +107,10 @@ class GrpcTransport::Impl : public internal::ForkGuard {
     served_.insert(std::move(role));
   }
 
-  void Unregister(const std::string& role) {
+  void Unregister(std::string_view role) {
     {
       const MutexLock lock(&mu_);
-      served_.erase(role);
+      if (auto at = served_.find(role); at != served_.end()) served_.erase(at);
     }
     local_.Unregister(role);
   }
@@ -247,7 +248,7 @@ class GrpcTransport::Impl : public internal::ForkGuard {
 
   std::set<std::string> Served() const {
     const MutexLock lock(&mu_);
-    return served_;
+    return {served_.begin(), served_.end()};
   }
 
   PeerList PeersOf(const std::string& role) const {
@@ -303,7 +304,7 @@ class GrpcTransport::Impl : public internal::ForkGuard {
   std::unique_ptr<grpc::Server> server_ ABSL_GUARDED_BY(control_mu_);
 
   mutable absl::Mutex mu_;
-  std::set<std::string> served_ ABSL_GUARDED_BY(mu_);
+  std::set<std::string, std::less<>> served_ ABSL_GUARDED_BY(mu_);
   // Roles that were ever registered or given this transport's address. One that
   // is not served is only down, for example between Remove and Add.
   std::set<std::string> own_roles_ ABSL_GUARDED_BY(mu_);
@@ -343,7 +344,7 @@ void GrpcTransport::Register(std::string role, Receiver receiver) {
 }
 
 void GrpcTransport::Unregister(std::string_view role) {
-  if (!impl_->IsForked()) impl_->Unregister(std::string(role));
+  if (!impl_->IsForked()) impl_->Unregister(role);
 }
 
 void GrpcTransport::RouteCalls(const std::string& role, CallHandler handler) {

@@ -26,12 +26,27 @@ class InProcessTransport::Impl {
  public:
   explicit Impl(Executor* executor) : executor_(executor) {}
 
+  // A port is closed without the lock, which a running delivery may need.
   void Register(std::string role, Receiver receiver) {
-    Replace(std::move(role), std::make_shared<Port>(std::move(receiver)));
+    auto port = std::make_shared<Port>(std::move(receiver));
+    {
+      const internal::PlainLock lock(&mu_);
+      port.swap(ports_[std::move(role)]);
+    }
+    if (port != nullptr) port->gate.Close();
   }
 
+  // Allocates nothing. After a std::bad_alloc, a destructor that calls this
+  // would destroy roles that still receive.
   void Unregister(std::string_view role) {
-    Replace(std::string(role), nullptr);
+    std::shared_ptr<Port> port;
+    {
+      const internal::PlainLock lock(&mu_);
+      const auto at = ports_.find(role);
+      if (at == ports_.end()) return;
+      port = std::move(ports_.extract(at).mapped());
+    }
+    port->gate.Close();
   }
 
   void UnregisterAll();
@@ -60,28 +75,12 @@ class InProcessTransport::Impl {
 
   void Deliver(Envelope envelope);
 
-  // Closes the old port of `role` without the lock, which a running delivery
-  // may need.
-  void Replace(std::string role, std::shared_ptr<Port> port);
-
   Executor* const executor_;
   internal::PlainMutex mu_;
   std::map<std::string, std::shared_ptr<Port>, std::less<>> ports_
       ABSL_GUARDED_BY(mu_);
   std::map<Pair, Line> lines_ ABSL_GUARDED_BY(mu_);
 };
-
-void InProcessTransport::Impl::Replace(std::string role,
-                                       std::shared_ptr<Port> port) {
-  std::shared_ptr<Port> old;
-  {
-    const internal::PlainLock lock(&mu_);
-    const auto at = ports_.try_emplace(std::move(role)).first;
-    old = std::exchange(at->second, std::move(port));
-    if (at->second == nullptr) ports_.erase(at);
-  }
-  if (old != nullptr) old->gate.Close();
-}
 
 void InProcessTransport::Impl::UnregisterAll() {
   std::map<std::string, std::shared_ptr<Port>, std::less<>> ports;
