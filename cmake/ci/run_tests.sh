@@ -39,10 +39,10 @@ run_tests_in_memory() (
   run_tests "$@"
 )
 
-# late_tests NAME: prints the number and name of each test of the last run that
-# skipped a case because the machine stalled.
+# late_tests NAME: prints the name of each test of the last run that skipped a
+# case because the machine stalled.
 late_tests() {
-  awk '/^[0-9]+\/[0-9]+ Test: / { test = $1 + 0 " " $3 }
+  awk 'sub(/^[0-9]+\/[0-9]+ Test: /, "") { test = $0 }
        /a step was delayed by .*, too much to test leases/ && !seen[test]++ {
          print test
        }' "build/$1/Testing/Temporary/LastTest.log"
@@ -52,12 +52,13 @@ late_tests() {
 # expired during a stall, so it skips itself. It then runs alone, and must give
 # a verdict. A test that has failed is never run again.
 settle_late_tests() {
-  numbers=$(late_tests "$1" | awk '{ printf ",%s", $1 }')
-  [ -n "$numbers" ] || return 0
+  # Selects by name, because a test's number depends on ctest's -E.
+  late=$(late_tests "$1" | sed 's/[^[:alnum:]_]/\\&/g' | paste -sd '|')
+  [ -n "$late" ] || return 0
   say "running alone the tests that skipped themselves for lateness"
-  ctest --test-dir "build/$1" -I "0,0,0$numbers" -j 1 --output-on-failure \
+  ctest --test-dir "build/$1" -R "^($late)\$" -j 1 --output-on-failure \
     --no-tests=error --no-label-summary
-  twice=$(late_tests "$1" | cut -d ' ' -f 2 | paste -sd ' ')
+  twice=$(late_tests "$1" | paste -sd ' ')
   [ -z "$twice" ] || fail "skipped for lateness twice, and so not checked:" \
     "$twice; see build/$1/Testing/Temporary/LastTest.log"
 }

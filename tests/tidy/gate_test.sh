@@ -89,8 +89,9 @@ expect 1 "" "dev.sh: --budget: 'x' is not a number of minutes" check --budget x
 # Each run of the test `lease` takes its result from the next line of ../results.
 mkdir build/late
 cat >build/late/CTestTestfile.cmake <<CMAKE
+add_test(excluded false)
 add_test(other sh -c "echo other >>$work/ran")
-add_test(lease sh "$work/lease.sh")
+add_test("lease (*)" sh "$work/lease.sh")
 CMAKE
 cat >../lease.sh <<'SCRIPT'
 cd "$(dirname "$0")"
@@ -104,12 +105,14 @@ results() {
   printf '%s\n' "$@" >../results
   rm -rf build/late/Testing  # Its costs would change the order.
 }
+# With -E, ctest numbers the remaining tests differently.
+set -- stage run_tests late late -E excluded
 results late passes
-expect 0 "other lease lease" "*" stage run_tests late late
+expect 0 "other lease lease" "*" "$@"
 results late late
-expect 1 "other lease lease" "*lateness twice*: lease;*" stage run_tests late late
+expect 1 "other lease lease" "*lateness twice*: lease (?);*" "$@"
 results late fails
-expect 8 "other lease lease" "*" stage run_tests late late
+expect 8 "other lease lease" "*" "$@"
 results fails passes
-expect 8 "other lease" "*" stage run_tests late late
+expect 8 "other lease" "*" "$@"
 echo passed
