@@ -6,7 +6,7 @@ trivet_compile_options(lock_cost)
 target_include_directories(lock_cost PRIVATE ${PROJECT_SOURCE_DIR})
 target_link_libraries(lock_cost PRIVATE trivet::lock trivet::memory trivet::thread
                                         trivet::backends trivet_test_servers
-                                        absl::synchronization absl::time)
+                                        absl::time)
 
 # trivet_lock_cost(STORE CLIENT): its contests, beside its client library.
 function(trivet_lock_cost store client)

@@ -14,10 +14,10 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "absl/synchronization/blocking_counter.h"
-#include "absl/synchronization/notification.h"
 #include "absl/time/clock.h"
 #include "absl/time/time.h"
+#include "src/internal/notification.h"
+#include "tests/support/countdown.h"
 #include "trivet/host/monotonic_time.h"
 #include "trivet/lock/lock_backend.h"
 
@@ -32,7 +32,7 @@ constexpr absl::Duration kTtl = absl::Seconds(20);
 // One lock that is acquired and released again and again.
 class Turns {
  public:
-  Turns(LockBackend* backend, int lock, int times, absl::BlockingCounter* ended)
+  Turns(LockBackend* backend, int lock, int times, Countdown* ended)
       : backend_(backend),
         key_{LockName(lock), "bench-" + std::to_string(lock), "bench"},
         left_(times),
@@ -65,7 +65,7 @@ class Turns {
   LockBackend* const backend_;
   const LeaseKey key_;
   int left_;
-  absl::BlockingCounter* const ended_;
+  Countdown* const ended_;
 };
 
 // Has a lock handed over, once.
@@ -75,7 +75,7 @@ class HandedOver {
       : holder_(holder), waiter_(waiter) {}
 
   absl::Duration Time() {
-    absl::Notification taken;
+    internal::Notification taken;
     holder_->Acquire(first_, kTtl, MonotonicTime::InfiniteFuture(),
                      [&](absl::StatusOr<std::optional<LeaseGrant>> grant) {
                        if (!grant.ok()) Fail(grant.status());
@@ -85,7 +85,7 @@ class HandedOver {
     Ask();
     waits_.WaitForNotification();
     Settle();
-    absl::Notification released[2];
+    internal::Notification released[2];
     const absl::Time begin = absl::Now();
     Release(holder_, first_, &released[0]);
     had_.WaitForNotification();
@@ -97,7 +97,7 @@ class HandedOver {
 
  private:
   static void Release(LockBackend* backend, const LeaseKey& key,
-                      absl::Notification* done) {
+                      internal::Notification* done) {
     backend->Release(key, MonotonicTime::InfiniteFuture(),
                      [done](absl::StatusOr<bool> released) {
                        if (!released.ok()) Fail(released.status());
@@ -123,8 +123,8 @@ class HandedOver {
   LockBackend* const waiter_;
   const LeaseKey first_ = {LockName(0), "first", "bench"};
   const LeaseKey second_ = {LockName(0), "second", "bench"};
-  absl::Notification waits_;
-  absl::Notification had_;
+  internal::Notification waits_;
+  internal::Notification had_;
   absl::Time had_at_;
 };
 
@@ -182,7 +182,7 @@ std::string LockName(int i) { return "bench/" + std::to_string(i); }
 Contest::Side AcquireAndRelease(LockBackend* backend) {
   return [backend](int in_flight, int times) {
     return TimeOf([&] {
-      absl::BlockingCounter ended(in_flight);
+      Countdown ended(in_flight);
       std::vector<Turns> turns;
       turns.reserve(static_cast<size_t>(in_flight));
       for (int i = 0; i < in_flight; ++i) {

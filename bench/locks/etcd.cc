@@ -16,13 +16,13 @@
 #include <utility>
 #include <vector>
 
-#include "absl/synchronization/blocking_counter.h"
-#include "absl/synchronization/notification.h"
 #include "absl/time/time.h"
 #include "bench/locks/stores.h"
 #include "etcd_messages.pb.h"
 #include "src/adapters/etcd/etcd_queue.h"
+#include "src/internal/notification.h"
 #include "tests/servers/etcd_server.h"
+#include "tests/support/countdown.h"
 #include "trivet/adapters/etcd/etcd_lock_backend.h"
 #include "trivet/adapters/etcd/etcd_options.h"
 
@@ -70,7 +70,7 @@ class Grpc {
                                   grpc::InsecureChannelCredentials())) {
     LeaseGrantRequest request;
     request.set_ttl(3600);
-    absl::Notification granted;
+    internal::Notification granted;
     Ask("/etcdserverpb.Lease/LeaseGrant", request,
         [&](const grpc::ByteBuffer& bytes) {
           lease_ = Read<LeaseGrantResponse>(bytes).id();
@@ -150,7 +150,7 @@ class Grpc {
     grpc::ClientContext context_;
     grpc::ByteBuffer request_;
     grpc::ByteBuffer answer_;
-    absl::Notification over_;
+    internal::Notification over_;
   };
 
  private:
@@ -187,7 +187,7 @@ using Step = void (Grpc::*)(const std::string& lock, Grpc::Then then);
 
 // Takes a lock and gives it back, so many times.
 void TakeTurns(Grpc* raw, Step take, Step give, const std::string& lock,
-               int times, absl::BlockingCounter* ended) {
+               int times, Countdown* ended) {
   if (times == 0) {
     ended->DecrementCount();
     return;
@@ -200,10 +200,10 @@ void TakeTurns(Grpc* raw, Step take, Step give, const std::string& lock,
 
 absl::Duration RawHandOver(Grpc* holder, Grpc* waiter) {
   const std::string lock = "raw";
-  absl::Notification held;
-  absl::Notification watching;
-  absl::Notification had;
-  absl::Notification left;
+  internal::Notification held;
+  internal::Notification watching;
+  internal::Notification had;
+  internal::Notification left;
   holder->Acquire(lock, [&] { held.Notify(); });
   held.WaitForNotification();
   bool first = true;  // Its own acquisition is an event too.
@@ -248,7 +248,7 @@ std::vector<Contest> EtcdContests() {
   const auto theirs = [etcd](Step take, Step give) -> Contest::Side {
     return [=](int in_flight, int times) {
       return TimeOf([&] {
-        absl::BlockingCounter ended(in_flight);
+        Countdown ended(in_flight);
         for (int i = 0; i < in_flight; ++i) {
           TakeTurns(etcd->raw.get(), take, give, LockName(i), times / in_flight,
                     &ended);

@@ -10,10 +10,10 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "absl/synchronization/notification.h"
 #include "absl/time/time.h"
 #include "bench/locks/contest.h"
 #include "bench/memory.h"
+#include "src/internal/notification.h"
 #include "trivet/adapters/memory/memory_lock_backend.h"
 #include "trivet/adapters/thread/thread_executor.h"
 #include "trivet/host/monotonic_time.h"
@@ -51,7 +51,7 @@ class Turns {
 
   LockClient& locks_;
   int left_;
-  absl::Notification ended_;
+  internal::Notification ended_;
 };
 
 // A lease whose requests are answered at once.

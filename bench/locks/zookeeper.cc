@@ -8,11 +8,11 @@
 #include <memory>
 #include <string>
 
-#include "absl/synchronization/blocking_counter.h"
-#include "absl/synchronization/notification.h"
 #include "absl/time/time.h"
 #include "bench/locks/stores.h"
+#include "src/internal/notification.h"
 #include "tests/servers/zookeeper_servers.h"
+#include "tests/support/countdown.h"
 #include "trivet/adapters/zookeeper/zookeeper_lock_backend.h"
 #include "trivet/adapters/zookeeper/zookeeper_options.h"
 
@@ -33,7 +33,7 @@ class RawTurns {
   RawTurns(zhandle_t* handle, std::string line)
       : handle_(handle), line_(std::move(line)) {}
 
-  void Begin(int times, absl::BlockingCounter* ended) {
+  void Begin(int times, Countdown* ended) {
     left_ = times;
     ended_ = ended;
     Next();
@@ -72,7 +72,7 @@ class RawTurns {
   const std::string line_;
   std::string place_;
   int left_ = 0;
-  absl::BlockingCounter* ended_ = nullptr;
+  Countdown* ended_ = nullptr;
 };
 
 class RawClient {
@@ -93,7 +93,7 @@ class RawClient {
   void Make(const std::string& path) const {
     struct Answer {
       int code = 0;
-      absl::Notification here;
+      internal::Notification here;
     } answer;
     Must(zoo_acreate(
         handle_, path.c_str(), "", 0, &ZOO_OPEN_ACL_UNSAFE, ZOO_PERSISTENT,
@@ -114,7 +114,7 @@ class RawClient {
       turns_.emplace_back(handle_, line);
     }
     return TimeOf([&] {
-      absl::BlockingCounter ended(in_flight);
+      Countdown ended(in_flight);
       for (int i = 0; i < in_flight; ++i) {
         turns_[static_cast<size_t>(i)].Begin(times / in_flight, &ended);
       }
@@ -131,8 +131,8 @@ class RawClient {
 absl::Duration RawHandOver(zhandle_t* holder, zhandle_t* waiter) {
   struct State {
     zhandle_t* waiter;
-    absl::Notification watched;
-    absl::Notification had;
+    internal::Notification watched;
+    internal::Notification had;
   } state = {waiter, {}, {}};
   Must(zoo_awget(
       waiter, "/raw/place",

@@ -7,6 +7,7 @@ if(CMAKE_SOURCE_DIR STREQUAL CMAKE_CURRENT_SOURCE_DIR)
   add_subdirectory(../.. trivet EXCLUDE_FROM_ALL)
 endif()
 
+include_directories(../..)
 add_executable(txn_throughput throughput.cc)
 target_link_libraries(txn_throughput PRIVATE trivet::txn trivet::file
                                              trivet::inprocess trivet::thread)

@@ -10,12 +10,12 @@
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
-#include "absl/synchronization/notification.h"
 #include "absl/time/clock.h"
 #include "absl/time/time.h"
 #include "grpcpp/generic/async_generic_service.h"
 #include "grpcpp/generic/generic_stub.h"
 #include "grpcpp/grpcpp.h"
+#include "src/internal/notification.h"
 
 namespace {
 
@@ -73,7 +73,7 @@ class Pinger final
   int left_ = 0;
   absl::Time begin_;
   absl::Time end_;
-  absl::Notification done_;
+  trivet::internal::Notification done_;
 };
 
 }  // namespace

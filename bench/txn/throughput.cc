@@ -30,8 +30,8 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
-#include "absl/synchronization/notification.h"
 #include "absl/time/clock.h"
+#include "src/internal/notification.h"
 #include "trivet/adapters/file/file_log_store.h"
 #include "trivet/adapters/inprocess/inprocess_transport.h"
 #include "trivet/adapters/thread/thread_executor.h"
@@ -102,7 +102,7 @@ void Drive(const Load& load, Coordinator* coordinator) {
   Require(coordinator->Run({{"a", work}, {"b", work}}).ok(), "cannot start");
   std::atomic<int> unstarted{load.count};
   int unfinished = load.count;  // Callbacks run one at a time.
-  absl::Notification finished;
+  internal::Notification finished;
   const std::function<void()> start = [&] {
     if (unstarted-- <= 0) return;
     coordinator->RunAsync(

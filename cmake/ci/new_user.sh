@@ -21,12 +21,19 @@ timed() {
 
 timed demo 'sh cmake/dev.sh demo'
 timed test 'sh cmake/dev.sh test'
+timed repeats 'sh cmake/dev.sh stage repeat_with_threads'
 sh cmake/dev.sh deps bench
 timed lookup_bench 'cmake -B build; cmake --build build -j 2 --target lookup_bench
   build/bench/lookup_bench --benchmark_filter=trivet/key/hot/nodes:100/ | grep " ns "'
 timed cmake 'cmake --build build -j 2; ctest --test-dir build --no-tests=error'
 for command in 'test --tools' install package; do
   timed "$command" "sh cmake/dev.sh $command"
+done
+
+# gRPC's inline mutexes report their destruction; see src/io/grpc_mutexes.h.
+for component in etcd grpc; do
+  nm -Cu "build/release/src/adapters/$component/libtrivet_$component.a" |
+    grep -E 'absl::.*Mutex::(Dtor|~Mutex)'
 done
 
 sudo apt-get install -y -qq ./build/release/trivet_*.deb

@@ -3,7 +3,6 @@
 // The headers that most tests include. CI parses them once for clang-tidy, and
 // once for the test programs of each build.
 
-#include <condition_variable>
 #include <filesystem>
 #include <fstream>
 #include <future>

@@ -113,6 +113,8 @@ tsan() {
   export TSAN_OPTIONS="suppressions='$PWD/cmake/ci/tsan.supp' \
 log_path='$reports/race' atexit_sleep_ms=0 die_after_fork=0"
   trap 'find "$reports" -type f -exec cat {} +' EXIT
+  TSAN_OPTIONS="$TSAN_OPTIONS log_path=stdout" build/tsan/tests/internal/planted_inversion |
+    grep -q lock-order-inversion || fail "ThreadSanitizer misses a planted inversion"
   run_tests tsan tsan -L threads -LE "servers|long" -E '^(ring|file)_test$' -j $((jobs + 1))
   # The other cases of these two programs take minutes, and have one thread.
   for program in ring/ring_test adapters/file/file_test; do

@@ -93,6 +93,13 @@ bare_debian() {
     "$(sed -n 's/^elapsed: //p' "build/$1.log" | paste -sd ' ')"
 }
 
+# Follows `dev.sh test`, because one run can miss a fault that depends on the
+# order of threads, or on the reuse of addresses.
+repeat_with_threads() {
+  run_tests detector test -R /DeadlockDetectorTest -j 2
+  run_tests repeats test -L quick -L threads -j $((4 * jobs)) --repeat until-fail:8
+}
+
 # try_toolchain NAME CMAKE-ARGUMENT...
 try_toolchain() {
   build "$@" -DTRIVET_WERROR=ON -DTRIVET_BATCH_TESTS=ON \

@@ -16,6 +16,7 @@
 
 #include <cstdlib>
 #include <filesystem>
+#include <future>
 #include <iostream>
 #include <map>
 #include <memory>
@@ -27,7 +28,6 @@
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "absl/synchronization/notification.h"
 #include "stream_transport.h"
 #include "trivet/adapters/file/file_log_store.h"
 #include "trivet/adapters/thread/thread_executor.h"
@@ -154,9 +154,10 @@ int RunShop(int socket, const std::filesystem::path& directory) {
     committed += is_commit ? 1 : 0;
   }
 
-  absl::Notification drained;  // The stocks have heard of it all.
-  shop->Drain([&] { drained.Notify(); });
-  drained.WaitForNotification();
+  std::promise<void> drained;  // The stocks have heard of it all.
+  const std::future<void> heard = drained.get_future();
+  shop->Drain([done = std::move(drained)]() mutable { done.set_value(); });
+  heard.wait();
   net.Stop();
   return committed == 2 ? 0 : 1;
 }

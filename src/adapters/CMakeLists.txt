@@ -52,6 +52,24 @@ function(trivet_protoc sources name)
   set(${sources} ${outputs} PARENT_SCOPE)
 endfunction()
 
+# trivet_report_grpc_mutexes(TARGET): for a target that includes gRPC's headers;
+# see io/grpc_mutexes.h. An older abseil needs no help. One that was built with
+# NDEBUG has no detector, and may lack the function that the header calls.
+function(trivet_report_grpc_mutexes target)
+  if(TRIVET_OWN_ABSEIL OR (absl_VERSION AND absl_VERSION VERSION_LESS 20240116))
+    return()
+  endif()
+  include(CheckCXXSourceCompiles)
+  set(header ${PROJECT_SOURCE_DIR}/src/io/grpc_mutexes.h)
+  set(CMAKE_REQUIRED_LIBRARIES absl::synchronization)
+  set(CMAKE_REQUIRED_QUIET ON)
+  check_cxx_source_compiles("#include \"${header}\"\nint main() { absl::Mutex mu; }"
+                            TRIVET_ABSEIL_TRACKS_MUTEXES)
+  if(TRIVET_ABSEIL_TRACKS_MUTEXES)
+    target_compile_options(${target} PRIVATE "SHELL:-include \"${header}\"")
+  endif()
+endfunction()
+
 # trivet_client_adapter(NAME MODULE TARGETS DEBIAN)
 # Adds an adapter if its client library is available. TARGETS are the
 # library's CMake targets; DEBIAN lists the packages that provide them.

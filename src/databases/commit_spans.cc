@@ -13,12 +13,11 @@
 
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
-#include "absl/synchronization/mutex.h"
 #include "src/databases/assumptions.h"
 #include "src/databases/decision_format.h"
 #include "src/databases/decisions.h"
 #include "src/databases/recovery_clock.h"
-#include "src/internal/mutex_lock.h"
+#include "src/internal/mutex.h"
 #include "src/internal/status.h"
 #include "trivet/adapters/databases/database.h"
 #include "trivet/txn/transaction.h"
@@ -45,7 +44,7 @@ TxnId CommitSpans::Enter(Database* commit_point, RecoveryTime now) {
     {
       const MutexLock lock(&mu_);
       Current& current = current_[commit_point];
-      mu_.Await(absl::Condition(&current.is_known));
+      mu_.Await(WhenSet(&current.is_known));
       // A span still accepts transactions after it is due for replacement,
       // because Tend may replace it late.
       if (Span* const span = Find(commit_point, stem, now - kIdleSpanLength)) {

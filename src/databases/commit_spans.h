@@ -35,8 +35,8 @@
 #include "absl/base/thread_annotations.h"
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
-#include "absl/synchronization/mutex.h"
 #include "src/databases/recovery_clock.h"
+#include "src/internal/mutex.h"
 #include "trivet/adapters/databases/database.h"
 #include "trivet/config.h"
 #include "trivet/txn/transaction.h"
@@ -166,7 +166,7 @@ class TRIVET_EXPORT CommitSpans {
   Span* Remove(const TxnId& id) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
 
   const std::string process_;
-  absl::Mutex mu_;
+  Mutex mu_;
   uint64_t count_ ABSL_GUARDED_BY(mu_) = 0;
   uint64_t sequence_ ABSL_GUARDED_BY(mu_) = 0;
   std::set<TxnId> in_progress_ ABSL_GUARDED_BY(mu_);

@@ -5,10 +5,9 @@
 #include <algorithm>
 
 #include "absl/status/status.h"
-#include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
 #include "src/databases/retry_cause.h"
-#include "src/internal/mutex_lock.h"
+#include "src/internal/mutex.h"
 #include "trivet/adapters/databases/database.h"
 #include "trivet/txn/transaction.h"
 
@@ -53,8 +52,7 @@ bool DatabaseProbes::HaveAllEnded() const {
 
 DatabaseProbes::Answers DatabaseProbes::Await(absl::Duration timeout) {
   const MutexLock lock(&mu_);
-  mu_.AwaitWithTimeout(absl::Condition(this, &DatabaseProbes::HaveAllEnded),
-                       timeout);
+  mu_.AwaitWithTimeout(When(this, &DatabaseProbes::HaveAllEnded), timeout);
   Answers answers;
   for (const auto& [database, probe] : probes_) {
     if (!probe.outage.ok()) {

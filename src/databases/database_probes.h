@@ -15,10 +15,10 @@
 #include <map>
 
 #include "absl/status/status.h"
-#include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
 #include "src/databases/database_set.h"
 #include "src/databases/survey.h"
+#include "src/internal/mutex.h"
 #include "src/io/background_thread.h"
 #include "trivet/adapters/databases/database.h"
 #include "trivet/config.h"
@@ -62,7 +62,7 @@ class DatabaseProbes {
   bool HaveAllEnded() const;
 
   DatabaseSet& databases_;
-  absl::Mutex mu_;  // Guards `is_running` and `outage` of each Probe.
+  Mutex mu_;  // Guards `is_running` and `outage` of each Probe.
   std::map<const Database*, Probe> probes_;
 };
 

@@ -11,7 +11,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "src/databases/decision_format.h"
-#include "src/internal/mutex_lock.h"
+#include "src/internal/mutex.h"
 #include "src/internal/quoted.h"
 #include "trivet/adapters/databases/database.h"
 #include "trivet/txn/transaction.h"

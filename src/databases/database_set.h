@@ -17,8 +17,8 @@
 
 #include "absl/base/thread_annotations.h"
 #include "absl/status/status.h"
-#include "absl/synchronization/mutex.h"
 #include "src/databases/shared_call.h"
+#include "src/internal/mutex.h"
 #include "trivet/adapters/databases/database.h"
 #include "trivet/config.h"
 #include "trivet/txn/transaction.h"
@@ -75,7 +75,7 @@ class DatabaseSet {
   // call of Database::EnsureId or Database::CheckDecisionTable. This map needs
   // no lock, because its keys never change.
   std::map<const Database*, Checks> checks_;
-  absl::Mutex mu_;
+  Mutex mu_;
   std::map<std::string, Database*> admitted_ ABSL_GUARDED_BY(mu_);  // By id.
 };
 

@@ -14,7 +14,6 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
-#include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
 #include "src/databases/commit_spans.h"
 #include "src/databases/database_probes.h"
@@ -30,8 +29,7 @@
 #include "src/internal/default_log.h"
 #include "src/internal/fork_generation.h"
 #include "src/internal/invariant.h"
-#include "src/internal/mutex_lock.h"
-#include "src/internal/plain_mutex.h"
+#include "src/internal/mutex.h"
 #include "src/internal/problem_log.h"
 #include "src/internal/quoted.h"
 #include "trivet/adapters/databases/database.h"
@@ -158,16 +156,16 @@ void Databases::Impl::Run(absl::Duration interval) {
       outages = AwaitProbes(&probes);
       Recover(outages).IgnoreError();  // Health reports the error.
       ended = Now();
-      const internal::PlainLock lock(&recovery_mu_);
+      const internal::MutexLock lock(&recovery_mu_);
       pause = std::max(std::min(interval, kPauseMin),
                        std::min(interval, recovery_.survey().next_due()) -
                            absl::FromChrono(ended - began));
     } else {
-      const internal::PlainLock lock(&recovery_mu_);
+      const internal::MutexLock lock(&recovery_mu_);
       MarkCommits(outages);
     }
     const internal::MutexLock lock(&mu_);
-    if (mu_.AwaitWithTimeout(absl::Condition(&stopping_), step)) return;
+    if (mu_.AwaitWithTimeout(internal::WhenSet(&stopping_), step)) return;
   }
 }
 
@@ -183,7 +181,7 @@ internal::Outages Databases::Impl::AwaitProbes(
   while (true) {
     auto answers = probes->Await(kPromptAnswer);
     if (answers.is_complete) return std::move(answers.outages);
-    const internal::PlainLock running(&recovery_mu_);
+    const internal::MutexLock running(&recovery_mu_);
     const uint64_t recovered = recovery_.FinishPrepared(
         answers.outages,
         [this](const TxnId& id) { return spans_.IsInProgress(id); });
@@ -199,7 +197,7 @@ void Databases::Impl::MarkCommits(const internal::Outages& outages) {
 }
 
 absl::Status Databases::Impl::Recover(const internal::Outages& outages) {
-  const internal::PlainLock running(&recovery_mu_);
+  const internal::MutexLock running(&recovery_mu_);
   MarkCommits(outages);
   const internal::CommitSpans::Prepares prepares = spans_.prepares();
   bool is_cut_short = false;
@@ -273,7 +271,7 @@ internal::DatabaseRecovery::Findings Databases::Impl::findings() {
   {
     const internal::MutexLock lock(&mu_);
     if (waits)
-      mu_.AwaitWithTimeout(absl::Condition(&has_recovered_), kFirstAnswer);
+      mu_.AwaitWithTimeout(internal::WhenSet(&has_recovered_), kFirstAnswer);
     if (has_recovered_) return findings_;
   }
   return {{CheckAllHaveAnswered(), {}}, {}, {}, {}};

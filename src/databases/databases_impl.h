@@ -16,7 +16,6 @@
 
 #include "absl/base/thread_annotations.h"
 #include "absl/status/status.h"
-#include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
 #include "src/databases/commit_spans.h"
 #include "src/databases/database_probes.h"
@@ -25,7 +24,7 @@
 #include "src/databases/recovery_clock.h"
 #include "src/databases/survey.h"
 #include "src/internal/fork_generation.h"
-#include "src/internal/plain_mutex.h"
+#include "src/internal/mutex.h"
 #include "src/internal/problem_log.h"
 #include "src/io/background_thread.h"
 #include "trivet/adapters/databases/database.h"
@@ -83,11 +82,11 @@ class Databases::Impl : public internal::ForkGuard {
   // Keeps MarkCommits from overlapping with a run of recovery. MarkCommits
   // marks the decision rows of this process's commits as finished. A run that
   // had already read those rows would still treat the commits as unfinished.
-  internal::PlainMutex recovery_mu_;
+  internal::Mutex recovery_mu_;
   internal::DatabaseRecovery recovery_ ABSL_GUARDED_BY(recovery_mu_);
   internal::ProblemLog log_ ABSL_GUARDED_BY(recovery_mu_);
 
-  absl::Mutex mu_;
+  internal::Mutex mu_;
   std::set<const Database*> unfit_ ABSL_GUARDED_BY(mu_);
   std::set<TxnId> unknown_ ABSL_GUARDED_BY(mu_);
   // This process's transactions that may still have prepared branches. Each

@@ -22,7 +22,7 @@
 #include "absl/time/time.h"
 #include "src/databases/assumptions.h"
 #include "src/databases/sql_markers.h"
-#include "src/internal/plain_mutex.h"
+#include "src/internal/mutex.h"
 #include "trivet/config.h"
 
 namespace trivet {
@@ -56,7 +56,7 @@ class ExpiryClock {
  private:
   absl::Time Advance(absl::Time in_database, Steady::time_point now,
                      std::optional<absl::Time> stored) {
-    const PlainLock lock(&mu_);
+    const MutexLock lock(&mu_);
     absl::Time limit = absl::InfiniteFuture();
     if (time_.has_value()) {
       limit =
@@ -69,7 +69,7 @@ class ExpiryClock {
   }
 
   const absl::Duration retention_;
-  PlainMutex mu_;
+  Mutex mu_;
   std::optional<absl::Time> time_ ABSL_GUARDED_BY(mu_);
   Steady::time_point read_at_ ABSL_GUARDED_BY(mu_);
 };

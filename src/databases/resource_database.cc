@@ -14,12 +14,11 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/escaping.h"
 #include "absl/strings/strip.h"
-#include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
 #include "src/databases/decision_format.h"
 #include "src/databases/retry_cause.h"
 #include "src/internal/argument_checks.h"
-#include "src/internal/mutex_lock.h"
+#include "src/internal/mutex.h"
 #include "src/internal/status.h"
 #include "src/internal/wait.h"
 #include "trivet/adapters/databases/database.h"
@@ -97,7 +96,7 @@ class ResourceDatabase::Calls : public std::enable_shared_from_this<Calls> {
 
   Resource* const resource_;
   const absl::Duration timeout_;
-  absl::Mutex mu_;
+  internal::Mutex mu_;
   std::set<TxnId> running_ ABSL_GUARDED_BY(mu_);
 };
 

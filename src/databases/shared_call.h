@@ -10,13 +10,12 @@
 #ifndef TRIVET_SRC_DATABASES_SHARED_CALL_H_
 #define TRIVET_SRC_DATABASES_SHARED_CALL_H_
 
-#include <condition_variable>
 #include <cstdint>
 
 #include "absl/base/thread_annotations.h"
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
-#include "src/internal/plain_mutex.h"
+#include "src/internal/mutex.h"
 #include "trivet/config.h"
 
 namespace trivet {
@@ -45,7 +44,7 @@ class SharedCall {
   absl::Status Share(absl::FunctionRef<absl::Status()> call,
                      bool takes_earlier_success) {
     {
-      const PlainLock lock(&mu_);
+      const MutexLock lock(&mu_);
       const uint64_t ended_before = ended_;
       const uint64_t begun_before = begun_;
       while (true) {
@@ -53,20 +52,21 @@ class SharedCall {
                                                             : begun_before))
           return result_;
         if (ended_ == begun_) break;
-        lock.Wait(&has_ended_);
+        const uint64_t running = begun_;
+        mu_.Await([this, running]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) {
+          return ended_ >= running;
+        });
       }
       ++begun_;
     }
     absl::Status result = call();
-    const PlainLock lock(&mu_);
+    const MutexLock lock(&mu_);
     result_ = result;
     ++ended_;
-    has_ended_.notify_all();
     return result;
   }
 
-  PlainMutex mu_;
-  std::condition_variable has_ended_;
+  Mutex mu_;
   uint64_t begun_ ABSL_GUARDED_BY(mu_) = 0;
   uint64_t ended_ ABSL_GUARDED_BY(mu_) = 0;
   // The result of the last call that has ended.

@@ -29,4 +29,4 @@ trivet_library(
   TOP_HEADERS embed.h
   PUBLIC_DEPS trivet::lock trivet::txn
   PRIVATE_DEPS trivet::quorum trivet::thread absl::cleanup absl::cord
-               absl::flat_hash_map absl::strings absl::synchronization)
+               absl::flat_hash_map absl::strings)

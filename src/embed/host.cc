@@ -32,7 +32,7 @@
 #include "src/internal/argument_checks.h"
 #include "src/internal/default_log.h"
 #include "src/internal/invariant.h"
-#include "src/internal/plain_mutex.h"
+#include "src/internal/mutex.h"
 #include "src/internal/problem_log.h"
 #include "src/txn/requests/requests.h"
 #include "src/txn/requests/results.h"
@@ -99,7 +99,7 @@ class Host::Impl {
     return [this, reply = std::move(done)](T result) mutable {
       if (reply == nullptr) return;
       {
-        const internal::PlainLock lock(&mu_);
+        const internal::MutexLock lock(&mu_);
         answers_.emplace_back(
             [call = std::move(reply), value = std::move(result)]() mutable {
               std::move(call)(std::move(value));
@@ -128,7 +128,7 @@ class Host::Impl {
   // Each member uses only earlier ones, except in tasks of the executor.
   std::unique_ptr<HostProblems> problems_;
   std::unique_ptr<PolledExecutor> executor_;
-  internal::PlainMutex mu_;
+  internal::Mutex mu_;
   std::deque<Executor::Task> answers_ ABSL_GUARDED_BY(mu_);
   std::vector<Done<absl::Status>> stops_ ABSL_GUARDED_BY(mu_);  // Null if done.
   std::atomic<bool> is_stopping_{false};
@@ -268,7 +268,7 @@ void Host::Impl::RunLastAnswers() {
   do {
     size_t stops = 0;
     {
-      const internal::PlainLock lock(&mu_);
+      const internal::MutexLock lock(&mu_);
       stops = stops_.size();
     }
     for (size_t i = 0; i < stops; ++i)
@@ -279,7 +279,7 @@ void Host::Impl::RunLastAnswers() {
 bool Host::Impl::RunAnswer() {
   Executor::Task answer;
   {
-    const internal::PlainLock lock(&mu_);
+    const internal::MutexLock lock(&mu_);
     if (answers_.empty()) return false;
     answer = std::move(answers_.front());
     answers_.pop_front();
@@ -335,7 +335,7 @@ void Host::Impl::Transact(LocalWork work, absl::Duration timeout,
 void Host::Impl::Stop(absl::Duration timeout, Done<absl::Status> done) {
   size_t stop = 0;
   {
-    const internal::PlainLock lock(&mu_);
+    const internal::MutexLock lock(&mu_);
     stop = stops_.size();
     stops_.push_back(std::move(done));
   }
@@ -368,7 +368,7 @@ void Host::Impl::Stop(absl::Duration timeout, Done<absl::Status> done) {
 // It looks twice, because a release may be on its way from the client.
 void Host::Impl::AwaitReleases(size_t stop, bool was_idle) {
   {
-    const internal::PlainLock lock(&mu_);
+    const internal::MutexLock lock(&mu_);
     if (stops_[stop] == nullptr) return;
   }
   const bool is_idle = locks_.DescribeUnreleased().empty();
@@ -385,7 +385,7 @@ void Host::Impl::AwaitReleases(size_t stop, bool was_idle) {
 void Host::Impl::EndStop(size_t stop, absl::Status result) {
   Done<absl::Status> done;
   {
-    const internal::PlainLock lock(&mu_);
+    const internal::MutexLock lock(&mu_);
     done = std::exchange(stops_[stop], nullptr);
   }
   if (done != nullptr) std::move(done)(std::move(result));

@@ -20,7 +20,7 @@
 #include "src/internal/backoff.h"
 #include "src/internal/guarded.h"
 #include "src/internal/invariant.h"
-#include "src/internal/plain_mutex.h"
+#include "src/internal/mutex.h"
 #include "src/internal/problem_log.h"
 #include "src/internal/random.h"
 #include "src/internal/wait.h"
@@ -67,9 +67,8 @@ void Journal::Stop() {
 }
 
 void Journal::Post(Job job) {
-  const internal::PlainLock lock(&mu_);
+  const internal::MutexLock lock(&mu_);
   jobs_.push_back(std::move(job));
-  if (jobs_.size() == 1) posted_.notify_one();
 }
 
 void Journal::AwaitJobs() {
@@ -88,17 +87,17 @@ absl::Status Journal::CheckMayBlock() const {
 }
 
 absl::Status Journal::Health() const {
-  const internal::PlainLock lock(&mu_);
+  const internal::MutexLock lock(&mu_);
   return health_;
 }
 
 absl::Status Journal::HealthOfReads() const {
-  const internal::PlainLock lock(&mu_);
+  const internal::MutexLock lock(&mu_);
   return health_of_reads_;
 }
 
 absl::Status Journal::CheckProgress(absl::Duration limit) const {
-  const internal::PlainLock lock(&mu_);
+  const internal::MutexLock lock(&mu_);
   const absl::Duration age = internal::SystemNow() - step_began_;
   if (step_ == nullptr || age < limit) return absl::OkStatus();
   return absl::UnavailableError(absl::StrCat(
@@ -107,7 +106,7 @@ absl::Status Journal::CheckProgress(absl::Duration limit) const {
 }
 
 void Journal::BeginStep(const char* step) {
-  const internal::PlainLock lock(&mu_);
+  const internal::MutexLock lock(&mu_);
   step_ = step;
   step_began_ = internal::SystemNow();
 }
@@ -186,12 +185,11 @@ void Journal::Loop() {
 bool Journal::RunJobs(MonotonicTime wait_until) {
   std::vector<Job> jobs;
   {
-    const internal::PlainLock lock(&mu_);
-    const absl::Duration left =
-        std::min(wait_until - internal::SystemNow(), absl::Hours(1));
+    const internal::MutexLock lock(&mu_);
     step_ = nullptr;
-    if (jobs_.empty() && left > absl::ZeroDuration())
-      lock.Wait(&posted_, absl::ToChronoNanoseconds(left));
+    mu_.AwaitWithTimeout(
+        [this]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) { return !jobs_.empty(); },
+        wait_until - internal::SystemNow());
     jobs.swap(jobs_);
   }
   for (Job& job : jobs) {
@@ -230,7 +228,7 @@ void Journal::Sync() {
   }
   LogProblems();
   {
-    const internal::PlainLock lock(&mu_);
+    const internal::MutexLock lock(&mu_);
     health_ = error_;
   }
   if (on_health_ != nullptr) on_health_();
@@ -261,7 +259,7 @@ bool Journal::RepeatFailedRead() {
                                 }).status());
   }
   if (status.ok()) overlay_.unreadable.reset();
-  const internal::PlainLock lock(&mu_);
+  const internal::MutexLock lock(&mu_);
   health_of_reads_ = status;
   return !status.ok();
 }

@@ -10,7 +10,6 @@
 #define TRIVET_SRC_EMBED_JOURNAL_H_
 
 #include <atomic>
-#include <condition_variable>
 #include <cstdint>
 #include <functional>
 #include <optional>
@@ -24,7 +23,7 @@
 #include "absl/status/status.h"
 #include "absl/time/time.h"
 #include "src/embed/edit.h"
-#include "src/internal/plain_mutex.h"
+#include "src/internal/mutex.h"
 #include "src/internal/problem_log.h"
 #include "src/internal/wait.h"
 #include "src/io/background_thread.h"
@@ -144,8 +143,7 @@ class Journal {
   const std::function<MonotonicTime()> after_jobs_;
   std::atomic<uint64_t> syncs_{0};
 
-  mutable internal::PlainMutex mu_;
-  std::condition_variable posted_;
+  mutable internal::Mutex mu_;
   std::vector<Job> jobs_ ABSL_GUARDED_BY(mu_);
   absl::Status health_ ABSL_GUARDED_BY(mu_);  // A copy of error_.
   absl::Status health_of_reads_ ABSL_GUARDED_BY(mu_);

@@ -17,7 +17,7 @@
 #include "src/embed/edit.h"
 #include "src/embed/row_locks.h"
 #include "src/embed/row_session.h"
-#include "src/internal/plain_mutex.h"
+#include "src/internal/mutex.h"
 #include "trivet/embed/rows.h"
 #include "trivet/host/monotonic_time.h"
 #include "trivet/txn/transaction.h"
@@ -80,7 +80,7 @@ void LocalTransactions::Start(LocalWork work, absl::Duration timeout,
   Call call = {internal::SystemNow() + timeout, std::move(done)};
   if (is_closing_)
     return Answer(std::move(call), absl::CancelledError(Closing().message()));
-  const internal::PlainLock lock(&mu_);
+  const internal::MutexLock lock(&mu_);
   auto request = std::make_unique<Request>(this, ++last_id_, std::move(work));
   request->owner = static_cast<const CoreUser*>(this);
   request->deadline = call.deadline;
@@ -98,7 +98,7 @@ void LocalTransactions::EndOverdue(const absl::Status& cause) {
   const MonotonicTime now = internal::SystemNow();
   std::vector<Call> overdue;
   {
-    const internal::PlainLock lock(&mu_);
+    const internal::MutexLock lock(&mu_);
     for (auto next = calls_.begin(); next != calls_.end();) {
       const auto it = next++;
       if (it->second.deadline > now || it->second.phase == Phase::kRunning)
@@ -112,7 +112,7 @@ void LocalTransactions::EndOverdue(const absl::Status& cause) {
 }
 
 bool LocalTransactions::SetPhase(uint64_t id, Phase phase) {
-  const internal::PlainLock lock(&mu_);
+  const internal::MutexLock lock(&mu_);
   const auto found = calls_.find(id);
   if (found != calls_.end()) found->second.phase = phase;
   return found != calls_.end();
@@ -122,7 +122,7 @@ void LocalTransactions::Finish(uint64_t id,
                                absl::StatusOr<std::string> result) {
   Call call;
   {
-    const internal::PlainLock lock(&mu_);
+    const internal::MutexLock lock(&mu_);
     if (auto entry = calls_.extract(id)) call = std::move(entry.mapped());
   }
   Answer(std::move(call), std::move(result));

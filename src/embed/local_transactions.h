@@ -20,7 +20,7 @@
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "src/embed/core.h"
-#include "src/internal/plain_mutex.h"
+#include "src/internal/mutex.h"
 #include "trivet/config.h"
 #include "trivet/embed/rows.h"
 #include "trivet/host/monotonic_time.h"
@@ -64,7 +64,7 @@ class LocalTransactions : private CoreUser {
   void Finish(uint64_t id, absl::StatusOr<std::string> result);
 
   std::atomic<bool> has_ended_overdue_{false};
-  internal::PlainMutex mu_;
+  internal::Mutex mu_;
   uint64_t last_id_ ABSL_GUARDED_BY(mu_) = 0;
   std::map<uint64_t, Call> calls_ ABSL_GUARDED_BY(mu_);  // Unanswered.
 };

@@ -12,7 +12,7 @@
 #include "src/embed/fields.h"
 #include "src/embed/frame.h"
 #include "src/embed/router.h"
-#include "src/internal/plain_mutex.h"
+#include "src/internal/mutex.h"
 #include "src/internal/quoted.h"
 
 namespace trivet {
@@ -49,7 +49,7 @@ bool LockLists::Receive(const Frame& frame) {
   const std::optional<std::string> list = ListIn(frame);
   bool is_new = false;
   {
-    const internal::PlainLock lock(&mu_);
+    const internal::MutexLock lock(&mu_);
     is_new = peers_.count(frame.from) == 0;
     Peer& peer = peers_[frame.from];
     peer.silent_seconds = 0;
@@ -68,7 +68,7 @@ bool LockLists::Receive(const Frame& frame) {
 void LockLists::AskAgain() {
   std::vector<std::string> nodes;
   {
-    const internal::PlainLock lock(&mu_);
+    const internal::MutexLock lock(&mu_);
     for (const auto& [node, peer] : peers_) {
       if (peer.list != own_) nodes.push_back(node);
     }
@@ -86,7 +86,7 @@ void LockLists::Ask(const std::string& node) {
 }
 
 absl::Status LockLists::Check() const {
-  const internal::PlainLock lock(&mu_);
+  const internal::MutexLock lock(&mu_);
   for (const auto& entry : peers_) {
     const std::optional<std::string>& list = entry.second.list;
     if (!list.has_value() || *list == own_) continue;

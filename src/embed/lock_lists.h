@@ -17,7 +17,7 @@
 #include "absl/status/status.h"
 #include "src/embed/frame.h"
 #include "src/embed/router.h"
-#include "src/internal/plain_mutex.h"
+#include "src/internal/mutex.h"
 #include "trivet/config.h"
 
 namespace trivet {
@@ -48,7 +48,7 @@ class LockLists {
 
   Router* const router_;
   const std::string own_;
-  mutable internal::PlainMutex mu_;
+  mutable internal::Mutex mu_;
   std::map<std::string, Peer> peers_ ABSL_GUARDED_BY(mu_);
 };
 

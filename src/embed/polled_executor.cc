@@ -16,7 +16,7 @@
 #include "absl/status/statusor.h"
 #include "src/adapters/thread/system_clock.h"
 #include "src/internal/call_gate.h"
-#include "src/internal/plain_mutex.h"
+#include "src/internal/mutex.h"
 #include "src/internal/status.h"
 #include "src/io/wake_pipe.h"
 #include "trivet/adapters/thread/thread_executor.h"
@@ -46,7 +46,7 @@ class PolledExecutor::Impl {
     gate_.Close();
     timers_ = nullptr;
     std::deque<Task> dropped;  // Their destructors may post.
-    const internal::PlainLock lock(&mu_);
+    const internal::MutexLock lock(&mu_);
     dropped.swap(ready_);
   }
 
@@ -55,7 +55,7 @@ class PolledExecutor::Impl {
     if (!entered) return;
     bool must_wake = false;
     {
-      const internal::PlainLock lock(&mu_);
+      const internal::MutexLock lock(&mu_);
       ready_.push_back(std::move(task));
       must_wake = state_ == kIdle;
       if (must_wake) state_ = kWoken;
@@ -76,7 +76,7 @@ class PolledExecutor::Impl {
     const internal::CallGate::Scope entered(&gate_);
     if (!entered) return;
     {
-      const internal::PlainLock lock(&mu_);
+      const internal::MutexLock lock(&mu_);
       if (std::exchange(state_, kPolling) == kPolling) return;
     }
     const absl::Cleanup end = [this] { EndPoll(); };
@@ -97,7 +97,7 @@ class PolledExecutor::Impl {
   enum State { kIdle, kWoken, kPolling };
 
   Task Take() {
-    const internal::PlainLock lock(&mu_);
+    const internal::MutexLock lock(&mu_);
     if (ready_.empty()) return nullptr;
     Task task = std::move(ready_.front());
     ready_.pop_front();
@@ -106,7 +106,7 @@ class PolledExecutor::Impl {
 
   void EndPoll() {
     {
-      const internal::PlainLock lock(&mu_);
+      const internal::MutexLock lock(&mu_);
       state_ = ready_.empty() ? kIdle : kWoken;
       if (state_ == kIdle) return;
     }
@@ -119,7 +119,7 @@ class PolledExecutor::Impl {
   internal::WakePipe pipe_;
   internal::CallGate gate_;
   std::atomic<std::thread::id> poller_{std::this_thread::get_id()};
-  internal::PlainMutex mu_;
+  internal::Mutex mu_;
   std::deque<Task> ready_ ABSL_GUARDED_BY(mu_);
   State state_ ABSL_GUARDED_BY(mu_) = kIdle;
   std::unique_ptr<ThreadExecutor> timers_;

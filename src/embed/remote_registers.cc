@@ -15,7 +15,7 @@
 #include "src/embed/fields.h"
 #include "src/embed/frame.h"
 #include "src/embed/stored_registers.h"
-#include "src/internal/plain_mutex.h"
+#include "src/internal/mutex.h"
 #include "src/internal/quoted.h"
 #include "src/internal/random.h"
 #include "src/internal/status.h"
@@ -75,7 +75,7 @@ void RemoteRegisters::Ask(RegisterRequest request, Done<VersionedValue> done) {
   const MonotonicTime now = executor_->Now();
   bool is_silent = false;
   {
-    const internal::PlainLock lock(&mu_);
+    const internal::MutexLock lock(&mu_);
     request.id = ++last_id_;
     ++unfinished_;
     pending_[request.id] = std::move(done);
@@ -90,7 +90,7 @@ void RemoteRegisters::SendUntilAnswered(uint64_t id, std::string payload,
                                         absl::Duration wait,
                                         absl::Duration last_wait) {
   {
-    const internal::PlainLock lock(&mu_);
+    const internal::MutexLock lock(&mu_);
     if (pending_.count(id) == 0) return;
     silent_since_ = std::min(silent_since_, executor_->Now());
   }
@@ -112,7 +112,7 @@ bool RemoteRegisters::Receive(std::string_view payload) {
       reply->code > static_cast<uint64_t>(absl::StatusCode::kUnauthenticated))
     return false;
   {
-    const internal::PlainLock lock(&mu_);
+    const internal::MutexLock lock(&mu_);
     silent_since_ = MonotonicTime::InfiniteFuture();
   }
   if (reply->code != 0) {
@@ -129,7 +129,7 @@ void RemoteRegisters::Finish(uint64_t id,
                              absl::StatusOr<VersionedValue> result) {
   Done<VersionedValue> done;
   {
-    const internal::PlainLock lock(&mu_);
+    const internal::MutexLock lock(&mu_);
     const auto found = pending_.find(id);
     if (found == pending_.end()) return;
     done = std::move(found->second);
@@ -139,13 +139,13 @@ void RemoteRegisters::Finish(uint64_t id,
     result = internal::WithContext("node " + internal::Quoted(node_),
                                    result.status());
   std::move(done)(std::move(result));
-  const internal::PlainLock lock(&mu_);
+  const internal::MutexLock lock(&mu_);
   --unfinished_;
 }
 
 bool RemoteRegisters::IsBusy() {
   const MonotonicTime now = executor_->Now();
-  const internal::PlainLock lock(&mu_);
+  const internal::MutexLock lock(&mu_);
   return unfinished_ > 0 && silent_since_ >= now - kLongSilence;
 }
 

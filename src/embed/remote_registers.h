@@ -24,7 +24,7 @@
 #include "absl/time/time.h"
 #include "src/embed/frame.h"
 #include "src/embed/stored_registers.h"
-#include "src/internal/plain_mutex.h"
+#include "src/internal/mutex.h"
 #include "trivet/config.h"
 #include "trivet/host/executor.h"
 #include "trivet/host/monotonic_time.h"
@@ -59,7 +59,7 @@ class RemoteRegisters final : public VersionedStore {
   Executor* const executor_;
   const std::string node_;
   const SendPayload send_;
-  internal::PlainMutex mu_;
+  internal::Mutex mu_;
   uint64_t last_id_ ABSL_GUARDED_BY(mu_);
   // Unlike pending_, it includes a callback, which may make the next call.
   int unfinished_ ABSL_GUARDED_BY(mu_) = 0;

@@ -18,7 +18,7 @@
 #include "src/embed/edit.h"
 #include "src/embed/journal.h"
 #include "src/embed/layout.h"
-#include "src/internal/plain_mutex.h"
+#include "src/internal/mutex.h"
 #include "trivet/config.h"
 
 namespace trivet {
@@ -33,7 +33,7 @@ class RetiredNodes {
       const std::string table = KeyOfRetired("");
       edit.Scan(table, EndOf(table),
                 [&](const std::string& key, const std::string&) {
-                  const internal::PlainLock lock(&mu_);
+                  const internal::MutexLock lock(&mu_);
                   nodes_.insert(key.substr(table.size()));
                   return true;
                 });
@@ -42,13 +42,13 @@ class RetiredNodes {
   }
 
   bool Has(const std::string& node) const {
-    const internal::PlainLock lock(&mu_);
+    const internal::MutexLock lock(&mu_);
     return nodes_.count(node) > 0;
   }
 
   // A node that was retired by mistake must be able to finish its transactions.
   void NoteFrameFrom(const std::string& node) {
-    const internal::PlainLock lock(&mu_);
+    const internal::MutexLock lock(&mu_);
     if (nodes_.erase(node) == 0) return;
     journal_->Post([journal = journal_, key = KeyOfRetired(node)] {
       Edit edit = journal->Begin();
@@ -59,7 +59,7 @@ class RetiredNodes {
 
  private:
   Journal* journal_ = nullptr;
-  mutable internal::PlainMutex mu_;
+  mutable internal::Mutex mu_;
   std::set<std::string> nodes_ ABSL_GUARDED_BY(mu_);
 };
 

@@ -17,7 +17,7 @@
 #include "src/embed/fields.h"
 #include "src/embed/frame.h"
 #include "src/embed/host_stores.h"
-#include "src/internal/plain_mutex.h"
+#include "src/internal/mutex.h"
 #include "src/internal/quoted.h"
 #include "trivet/host/event_log.h"
 #include "trivet/host/executor.h"
@@ -89,7 +89,7 @@ bool Router::Deliver(std::string_view bytes) {
 }
 
 bool Router::Drop(const std::string& why) {
-  const internal::PlainLock lock(&mu_);
+  const internal::MutexLock lock(&mu_);
   log_.Note(executor_->Now(), LogEvent::Level::kWarning, "bad_message",
             "a message was dropped: " + why);
   return false;

@@ -23,7 +23,7 @@
 #include "src/embed/frame.h"
 #include "src/embed/retired_nodes.h"
 #include "src/embed/silent_nodes.h"
-#include "src/internal/plain_mutex.h"
+#include "src/internal/mutex.h"
 #include "src/internal/problem_log.h"
 #include "trivet/config.h"
 #include "trivet/host/event_log.h"
@@ -65,7 +65,7 @@ class Router final : public Transport {
   std::atomic<uint64_t> stamp_{0};
   SilentNodes silent_{executor_};
   RetiredNodes retired_;
-  internal::PlainMutex mu_;
+  internal::Mutex mu_;
   internal::ProblemLog log_ ABSL_GUARDED_BY(mu_);
 };
 

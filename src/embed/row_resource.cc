@@ -29,7 +29,7 @@
 #include "src/embed/stored_markers.h"
 #include "src/internal/argument_checks.h"
 #include "src/internal/crc32c.h"
-#include "src/internal/plain_mutex.h"
+#include "src/internal/mutex.h"
 #include "src/internal/quoted.h"
 #include "src/internal/random.h"
 #include "src/txn/audit/tally.h"
@@ -175,7 +175,7 @@ class RowResource final : public Resource, private CoreUser {
   }
 
   std::vector<std::string> SafetyWarnings() const override {
-    const internal::PlainLock lock(&mu_);
+    const internal::MutexLock lock(&mu_);
     if (sweep_warning_.empty()) return {};
     return {sweep_warning_};
   }
@@ -306,7 +306,7 @@ class RowResource final : public Resource, private CoreUser {
               if (!has_more.value_or(false)) is_sweeping_ = false;
               // The journal reports a failing write, and also its end.
               if (!core_->journal().Health().ok()) return;
-              const internal::PlainLock lock(&mu_);
+              const internal::MutexLock lock(&mu_);
               sweep_warning_ = internal::SweepWarning(has_more.status());
             }));
   }
@@ -317,7 +317,7 @@ class RowResource final : public Resource, private CoreUser {
   std::atomic<Epoch> epoch_{0};
   std::atomic<bool> is_sweeping_{false};
   std::string swept_;  // For the journal's thread.
-  mutable internal::PlainMutex mu_;
+  mutable internal::Mutex mu_;
   std::string sweep_warning_ ABSL_GUARDED_BY(mu_);
 };
 

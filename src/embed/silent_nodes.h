@@ -19,7 +19,7 @@
 #include "absl/base/thread_annotations.h"
 #include "absl/status/status.h"
 #include "absl/time/time.h"
-#include "src/internal/plain_mutex.h"
+#include "src/internal/mutex.h"
 #include "trivet/config.h"
 #include "trivet/host/executor.h"
 #include "trivet/host/monotonic_time.h"
@@ -36,20 +36,20 @@ class SilentNodes final : public Transport {
   // Only notes that the coordinator has sent to a participant.
   void Send(Envelope envelope) override {
     constexpr size_t kNodesMax = 1024;  // Requests may name unknown nodes.
-    const internal::PlainLock lock(&mu_);
+    const internal::MutexLock lock(&mu_);
     if (asked_at_.size() >= kNodesMax) asked_at_.clear();
     asked_at_.try_emplace(std::move(envelope.to), executor_->Now());
   }
 
   void NoteAnswer(const std::string& node) {
-    const internal::PlainLock lock(&mu_);
+    const internal::MutexLock lock(&mu_);
     asked_at_.erase(node);
   }
 
   TransportStatus Diagnose() const override {
     const MonotonicTime limit = executor_->Now() - absl::Seconds(2);
     TransportStatus status;
-    const internal::PlainLock lock(&mu_);
+    const internal::MutexLock lock(&mu_);
     for (const auto& [node, asked_at] : asked_at_) {
       if (asked_at > limit) continue;
       TransportStatus::Link& link = status.links.emplace_back();
@@ -61,7 +61,7 @@ class SilentNodes final : public Transport {
 
  private:
   const Executor* const executor_;
-  mutable internal::PlainMutex mu_;
+  mutable internal::Mutex mu_;
   std::map<std::string, MonotonicTime> asked_at_ ABSL_GUARDED_BY(mu_);
 };
 

@@ -19,7 +19,7 @@
 #include "src/embed/edit.h"
 #include "src/embed/journal.h"
 #include "src/embed/layout.h"
-#include "src/internal/plain_mutex.h"
+#include "src/internal/mutex.h"
 #include "src/internal/quoted.h"
 #include "trivet/host/log_store.h"
 
@@ -57,7 +57,7 @@ class KeyValueLog final : public LogStore, private CoreUser {
     });
     if (!status.ok()) return status;
     {
-      const internal::PlainLock lock(&mu_);
+      const internal::MutexLock lock(&mu_);
       tenure_ = std::make_shared<Tenure>();
     }
     for (size_t i = 0; i < records.size() && status.ok(); ++i)
@@ -106,7 +106,7 @@ class KeyValueLog final : public LogStore, private CoreUser {
   void Add(Epoch epoch, std::vector<std::string> records, Edit::Urgency urgency,
            AppendDone done) {
     if (is_closing_) return std::move(done)(Closing());
-    const internal::PlainLock lock(&mu_);
+    const internal::MutexLock lock(&mu_);
     core_->journal().Run(
         [this, epoch, urgency, tenure = tenure_, turn = tenure_->issued++,
          all = std::move(records)](
@@ -148,7 +148,7 @@ class KeyValueLog final : public LogStore, private CoreUser {
   }
 
   const std::string name_;
-  internal::PlainMutex mu_;
+  internal::Mutex mu_;
   std::shared_ptr<Tenure> tenure_ ABSL_GUARDED_BY(mu_) =
       std::make_shared<Tenure>();
 };

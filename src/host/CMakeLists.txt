@@ -4,6 +4,8 @@
 if(WIN32)
   set(random_library bcrypt)
 endif()
+# trivet does not use absl::synchronization. Programs that rely on getting it
+# from here must keep linking.
 trivet_library(
   NAME host
   SOURCES event_log.cc monotonic_time.cc ../internal/crc32c.cc ../internal/random.cc

@@ -18,15 +18,13 @@
 #define TRIVET_SRC_INTERNAL_CALL_GATE_H_
 
 #include <atomic>
-#include <condition_variable>
-#include <cstddef>
 #include <memory>
 #include <thread>
 #include <utility>
 #include <vector>
 
 #include "absl/base/thread_annotations.h"
-#include "src/internal/plain_mutex.h"
+#include "src/internal/mutex.h"
 #include "trivet/config.h"
 
 namespace trivet {
@@ -77,11 +75,8 @@ class TRIVET_EXPORT CallGate {
   bool IsOpen() const { return open_.load(std::memory_order_acquire); }
 
  private:
-  size_t CallsOnOtherThreads() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
-
   std::atomic<bool> open_{true};
-  PlainMutex mu_;
-  std::condition_variable left_;
+  Mutex mu_;
   std::vector<std::thread::id> callers_ ABSL_GUARDED_BY(mu_);
 };
 

@@ -10,7 +10,6 @@
 #include <cstdint>
 
 #include "absl/status/status.h"
-#include "absl/synchronization/mutex.h"
 #include "src/internal/invariant.h"
 
 namespace trivet {
@@ -27,12 +26,7 @@ namespace {
 
 std::atomic<uint64_t> generation{0};
 
-void CountChild() {
-  generation.fetch_add(1, std::memory_order_relaxed);
-  // Debian builds abseil with its deadlock detector. A thread of the parent may
-  // have held the detector's lock, which every absl::Mutex would then wait for.
-  absl::SetMutexDeadlockDetectionMode(absl::OnDeadlockCycle::kIgnore);
-}
+void CountChild() { generation.fetch_add(1, std::memory_order_relaxed); }
 
 }  // namespace
 

@@ -43,7 +43,7 @@
 #include "absl/time/time.h"
 #include "src/internal/call_gate.h"
 #include "src/internal/fork_generation.h"
-#include "src/internal/plain_mutex.h"
+#include "src/internal/mutex.h"
 #include "trivet/config.h"
 #include "trivet/host/executor.h"
 #include "trivet/host/monotonic_time.h"
@@ -69,7 +69,7 @@ class Pump : public std::enable_shared_from_this<Pump<Machine>>,
   void Enqueue(Event event) {
     if (!IsOpen()) return;
     {
-      const PlainLock lock(&mu_);
+      const MutexLock lock(&mu_);
       queue_.push_back(std::move(event));
       if (pumping_) return;
       pumping_ = true;
@@ -88,7 +88,7 @@ class Pump : public std::enable_shared_from_this<Pump<Machine>>,
   void EnqueueAll(std::vector<Item> items, ToEvent to_event) {
     if (items.empty() || !IsOpen()) return;
     {
-      const PlainLock lock(&mu_);
+      const MutexLock lock(&mu_);
       for (Item& item : items) queue_.emplace_back(to_event(std::move(item)));
       if (pumping_) return;
       pumping_ = true;
@@ -104,7 +104,7 @@ class Pump : public std::enable_shared_from_this<Pump<Machine>>,
     std::vector<Event> events;
     std::shared_ptr<void> work;  // Until the last callback has run.
     {
-      const PlainLock lock(&mu_);
+      const MutexLock lock(&mu_);
       events.swap(queue_);
       work.swap(work_);
     }
@@ -138,7 +138,7 @@ class Pump : public std::enable_shared_from_this<Pump<Machine>>,
   // a call destroys the driver.
   void CallBack(Callback callback) {
     {
-      const PlainLock lock(&mu_);
+      const MutexLock lock(&mu_);
       callbacks_.push_back(std::move(callback));
       if (performing_ || !ClaimCallbackTask()) return;
     }
@@ -164,7 +164,7 @@ class Pump : public std::enable_shared_from_this<Pump<Machine>>,
   // user code or a host interface.
   template <typename Reader>
   auto Inspect(Reader reader) const {
-    const PlainLock lock(&machine_mu_);
+    const MutexLock lock(&machine_mu_);
     return reader(machine_);
   }
 
@@ -214,7 +214,7 @@ class Pump : public std::enable_shared_from_this<Pump<Machine>>,
       effects_.Clear();
       if (!TakeEvents()) break;
       {
-        const PlainLock lock(&machine_mu_);
+        const MutexLock lock(&machine_mu_);
         steps += StepBatch(now);
         wakeup = ReserveTimer();
         busy_.store(IsBusy(machine_), std::memory_order_relaxed);
@@ -234,7 +234,7 @@ class Pump : public std::enable_shared_from_this<Pump<Machine>>,
       taken_.clear();
       next_ = 0;
     }
-    const PlainLock lock(&mu_);
+    const MutexLock lock(&mu_);
     if (taken_.empty()) taken_.swap(queue_);
     pumping_ = performing_ = !taken_.empty();
     return pumping_;
@@ -251,7 +251,7 @@ class Pump : public std::enable_shared_from_this<Pump<Machine>>,
 
   // Returns whether the caller must call PostCallbacks.
   bool EndPerform() {
-    const PlainLock lock(&mu_);
+    const MutexLock lock(&mu_);
     performing_ = false;
     return !callbacks_.empty() && ClaimCallbackTask();
   }
@@ -283,7 +283,7 @@ class Pump : public std::enable_shared_from_this<Pump<Machine>>,
   void OnTimer(MonotonicTime when) {
     if (!IsOpen()) return;
     {
-      const PlainLock lock(&machine_mu_);
+      const MutexLock lock(&machine_mu_);
       armed_.erase(std::remove(armed_.begin(), armed_.end(), when),
                    armed_.end());
     }
@@ -312,7 +312,7 @@ class Pump : public std::enable_shared_from_this<Pump<Machine>>,
   // If the queue is empty, returns null and marks the callback task as
   // finished.
   Callback NextCallback() {
-    const PlainLock lock(&mu_);
+    const MutexLock lock(&mu_);
     if (callbacks_.empty()) {
       calling_ = false;
       return nullptr;
@@ -340,11 +340,11 @@ class Pump : public std::enable_shared_from_this<Pump<Machine>>,
   std::vector<Event> taken_;
   size_t next_ = 0;  // In taken_.
 
-  mutable PlainMutex machine_mu_;
+  mutable Mutex machine_mu_;
   Machine machine_ ABSL_GUARDED_BY(machine_mu_);
   std::vector<MonotonicTime> armed_ ABSL_GUARDED_BY(machine_mu_);
 
-  PlainMutex mu_;  // Separate, so that Enqueue does not wait for a step.
+  Mutex mu_;  // Separate, so that Enqueue does not wait for a step.
   std::vector<Event> queue_ ABSL_GUARDED_BY(mu_);
   std::deque<Callback> callbacks_ ABSL_GUARDED_BY(mu_);
   bool pumping_ ABSL_GUARDED_BY(mu_) = false;     // There is a runner.

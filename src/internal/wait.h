@@ -9,10 +9,9 @@
 #include <optional>
 #include <utility>
 
-#include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
 #include "src/internal/invariant.h"
-#include "src/internal/mutex_lock.h"
+#include "src/internal/mutex.h"
 #include "trivet/config.h"
 #include "trivet/host/executor.h"
 
@@ -35,14 +34,13 @@ class PendingResult {
   // Returns nullopt after `timeout`.
   std::optional<T> Wait(absl::Duration timeout) const {
     const MutexLock lock(&state_->mu);
-    state_->mu.AwaitWithTimeout(
-        absl::Condition(state_.get(), &State::HasResult), timeout);
+    state_->mu.AwaitWithTimeout(When(state_.get(), &State::HasResult), timeout);
     return std::move(state_->result);
   }
 
  private:
   struct State {
-    absl::Mutex mu;
+    Mutex mu;
     std::optional<T> result;
     bool HasResult() const { return result.has_value(); }
   };

@@ -21,8 +21,7 @@
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "absl/synchronization/mutex.h"
-#include "src/internal/mutex_lock.h"
+#include "src/internal/mutex.h"
 #include "src/internal/progress_counter.h"
 #include "src/io/background_thread.h"
 #include "trivet/config.h"
@@ -84,7 +83,7 @@ class BackgroundCall {
       if (event >= 0) eventfd_write(event, 1);
     }
 
-    absl::Mutex mu;
+    Mutex mu;
     int event = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);  // -1 once abandoned.
     std::optional<Result> result;
   };

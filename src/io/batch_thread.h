@@ -12,7 +12,6 @@
 
 #include <algorithm>
 #include <chrono>
-#include <condition_variable>
 #include <cstddef>
 #include <iterator>
 #include <limits>
@@ -22,7 +21,8 @@
 #include "absl/base/thread_annotations.h"
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
-#include "src/internal/plain_mutex.h"
+#include "absl/time/time.h"
+#include "src/internal/mutex.h"
 #include "src/io/background_thread.h"
 #include "trivet/config.h"
 
@@ -60,14 +60,14 @@ class BatchThread {
 
   // An item that is pushed after the thread has ended is never handled.
   void Push(Item item, Haste haste = Haste::kUrgent) {
-    const PlainLock lock(&mu_);
+    const MutexLock lock(&mu_);
     Add(std::move(item), haste);
   }
 
   // Drops `item` if Stop was called. Use this where a callback may push the
   // next item for ever, which would keep Stop from returning.
   void PushUnlessStopping(Item item, Haste haste = Haste::kUrgent) {
-    const PlainLock lock(&mu_);
+    const MutexLock lock(&mu_);
     if (stopping_) return;  // The caller's frame destroys `item`, unlocked.
     Add(std::move(item), haste);
   }
@@ -76,10 +76,9 @@ class BatchThread {
   // REQUIRES: !IsCurrent().
   void Stop() {
     {
-      const PlainLock lock(&mu_);
+      const MutexLock lock(&mu_);
       stopping_ = true;
       haste_ = Haste::kUrgent;
-      wake_.notify_one();
     }
     thread_.Join();
   }
@@ -89,27 +88,25 @@ class BatchThread {
 
  private:
   void Add(Item item, Haste haste) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) {
-    const bool wakes = queue_.empty() || haste > haste_;
     queue_.push_back(std::move(item));
     haste_ = std::max(haste_, haste);
-    if (wakes) wake_.notify_one();
   }
 
   // Waits for items. Returns false once Stop was called and none is left.
   bool Take(std::vector<Item>* batch) {
-    const PlainLock lock(&mu_);
-    while (queue_.empty() && !stopping_) lock.Wait(&wake_);
+    const MutexLock lock(&mu_);
+    mu_.Await([this]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) {
+      return !queue_.empty() || stopping_;
+    });
     if (haste_ == Haste::kLazy && !stopping_) {
-      lock.WaitUpTo(&wake_, std::chrono::milliseconds(250),
-                    [this]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) {
-                      return haste_ != Haste::kLazy;
-                    });
+      mu_.AwaitWithTimeout([this]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(
+                               mu_) { return haste_ != Haste::kLazy; },
+                           absl::Milliseconds(250));
     }
     if (haste_ == Haste::kPatient && !stopping_) {
-      lock.WaitUpTo(&wake_, patience_,
-                    [this]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) {
-                      return haste_ == Haste::kUrgent;
-                    });
+      mu_.AwaitWithTimeout([this]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(
+                               mu_) { return haste_ == Haste::kUrgent; },
+                           absl::FromChrono(patience_));
     }
     haste_ = Haste::kIndifferent;
     if (queue_.size() <= batch_size_max_) {
@@ -125,8 +122,7 @@ class BatchThread {
 
   const size_t batch_size_max_;
   const std::chrono::milliseconds patience_;
-  PlainMutex mu_;
-  std::condition_variable wake_;
+  Mutex mu_;
   std::vector<Item> queue_ ABSL_GUARDED_BY(mu_);
   Haste haste_ ABSL_GUARDED_BY(mu_) = Haste::kIndifferent;
   bool stopping_ ABSL_GUARDED_BY(mu_) = false;

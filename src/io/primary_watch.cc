@@ -20,7 +20,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "src/internal/fork_generation.h"
-#include "src/internal/plain_mutex.h"
+#include "src/internal/mutex.h"
 #include "src/io/assumptions.h"
 #include "src/io/dialer.h"
 #include "src/io/poll_loop.h"
@@ -38,7 +38,7 @@ class PrimaryWatch::Generations {
     struct Registry {
       ForkGuard owner;
       Registry* parents = nullptr;  // It stays reachable, and is never used.
-      PlainMutex mu;
+      Mutex mu;
       std::map<std::string, std::weak_ptr<Generations>> all;
     };
     static std::atomic<Registry*> current{nullptr};
@@ -49,7 +49,7 @@ class PrimaryWatch::Generations {
       if (current.compare_exchange_strong(registry, fresh.get()))
         registry = fresh.release();
     }
-    const PlainLock lock(&registry->mu);
+    const MutexLock lock(&registry->mu);
     std::shared_ptr<Generations> shared = registry->all[servers].lock();
     if (shared == nullptr)
       registry->all[servers] = shared = MakeForkSafe<Generations>();
@@ -57,25 +57,25 @@ class PrimaryWatch::Generations {
   }
 
   ServerView Of(const std::string& family) {
-    const PlainLock lock(&mu_);
+    const MutexLock lock(&mu_);
     return by_family_[family];
   }
   void See(const ServerView& view) {
-    const PlainLock lock(&mu_);
+    const MutexLock lock(&mu_);
     ServerView& latest = by_family_[view.family];
     if (view.generation > latest.generation) latest = view;
   }
   // A replica may lag within the reign of one primary, and that primary may be
   // restored from a backup.
   bool HasPassed(const ServerView& view) {
-    const PlainLock lock(&mu_);
+    const MutexLock lock(&mu_);
     const ServerView& latest = by_family_[view.family];
     return view.generation > 0 && view.generation < latest.generation &&
            view.primary != latest.primary && view.self != latest.primary;
   }
 
  private:
-  PlainMutex mu_;
+  Mutex mu_;
   std::map<std::string, ServerView> by_family_ ABSL_GUARDED_BY(mu_);
 };
 
@@ -93,21 +93,21 @@ PrimaryWatch::PrimaryWatch(absl::Duration answer_timeout, std::string way_back,
       latest_(Generations::For(servers)) {}
 
 absl::Status PrimaryWatch::Check(const ServerView& own) {
-  const PlainLock lock(&mu_);
+  const MutexLock lock(&mu_);
   return Judge(own);
 }
 
 absl::Status PrimaryWatch::Admit(const ServerView& own, const Probes& others) {
   Looks looks;
   {
-    const PlainLock lock(&mu_);
+    const MutexLock lock(&mu_);
     looks = Start(others);
   }
   for (const auto& [name, look] : looks) {
     while (!look->result().has_value())
       PollLoop::Block({look->fd(), POLLIN, MonotonicTime::InfiniteFuture()});
   }
-  const PlainLock lock(&mu_);
+  const MutexLock lock(&mu_);
   recheck_at_ = PollLoop::Now() + kPrimaryRecheckEvery;
   Collect(looks);
   See(own);
@@ -115,7 +115,7 @@ absl::Status PrimaryWatch::Admit(const ServerView& own, const Probes& others) {
 }
 
 std::string PrimaryWatch::FirstUnseen(const Probes& servers) {
-  const PlainLock lock(&mu_);
+  const MutexLock lock(&mu_);
   for (const Probe& server : servers) {
     if (seen_.count(server.name) == 0) return server.name;
   }
@@ -123,7 +123,7 @@ std::string PrimaryWatch::FirstUnseen(const Probes& servers) {
 }
 
 void PrimaryWatch::Note(const ServerView& own) {
-  const PlainLock lock(&mu_);
+  const MutexLock lock(&mu_);
   See(own);
 }
 
@@ -133,7 +133,7 @@ uint64_t PrimaryWatch::LatestGeneration(const std::string& family) {
 
 absl::Status PrimaryWatch::Recheck(const ServerView& own, MonotonicTime now,
                                    absl::FunctionRef<Probes()> all) {
-  const PlainLock lock(&mu_);
+  const MutexLock lock(&mu_);
   if (rechecks_.empty() && now >= recheck_at_) {
     recheck_at_ = now + kPrimaryRecheckEvery;
     silent_.clear();
@@ -151,7 +151,7 @@ absl::Status PrimaryWatch::Recheck(const ServerView& own, MonotonicTime now,
 absl::Status PrimaryWatch::RecheckAddress(const ServerView& own,
                                           const Probe& address) {
   absl::StatusOr<ServerView> view = address.look(timeout_);
-  const PlainLock lock(&mu_);
+  const MutexLock lock(&mu_);
   if (view.ok()) See(*view);
   return Judge(own);
 }

@@ -33,7 +33,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
-#include "src/internal/plain_mutex.h"
+#include "src/internal/mutex.h"
 #include "src/io/background_call.h"
 #include "trivet/config.h"
 #include "trivet/host/monotonic_time.h"
@@ -109,7 +109,7 @@ class TRIVET_EXPORT PrimaryWatch {
   const std::string way_back_;
   const std::shared_ptr<Generations> latest_;
   std::atomic<bool> admits_frozen_{false};
-  PlainMutex mu_;
+  Mutex mu_;
   std::map<std::string, ServerView> seen_ ABSL_GUARDED_BY(mu_);  // By name.
   std::string served_alone_
       ABSL_GUARDED_BY(mu_);  // The latest `self` that did.

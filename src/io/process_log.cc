@@ -3,8 +3,6 @@
 #include "trivet/host/process_log.h"
 
 #include <atomic>
-#include <chrono>
-#include <condition_variable>
 #include <cstddef>
 #include <cstdlib>
 #include <deque>
@@ -19,7 +17,7 @@
 #include "absl/time/clock.h"
 #include "absl/time/time.h"
 #include "src/internal/fork_generation.h"
-#include "src/internal/plain_mutex.h"
+#include "src/internal/mutex.h"
 #include "src/internal/quoted.h"
 #include "src/io/background_thread.h"
 #include "src/io/standard_error.h"
@@ -29,7 +27,7 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace {
 
-using internal::PlainLock;
+using internal::MutexLock;
 using Level = LogEvent::Level;
 
 // Null for stderr. It is outside of the queue, so a forked child keeps it.
@@ -51,7 +49,7 @@ class LogQueue : private internal::ForkGuard {
   explicit LogQueue(const LogQueue* parent) : parent_(parent) {}
 
   void Push(const LogEvent& event) {
-    const PlainLock lock(&mu_);
+    const MutexLock lock(&mu_);
     // Half of the queue is kept free for warnings and errors.
     if (lines_.size() >=
         kWaitingMax / (event.level < Level::kWarning ? 2 : 1)) {
@@ -67,17 +65,19 @@ class LogQueue : private internal::ForkGuard {
   }
 
   bool Flush() {
-    const PlainLock lock(&mu_);
+    const MutexLock lock(&mu_);
     StartWriter();
-    lock.WaitUpTo(
-        &changed_, std::chrono::seconds(1),
-        [this]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) { return !has_writer_; });
+    mu_.AwaitWithTimeout(
+        [this]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) { return !has_writer_; },
+        absl::Seconds(1));
     return !has_writer_ && lines_.empty();
   }
 
   void AwaitReturnOf(const EventLog::Callback* callback) {
-    const PlainLock lock(&mu_);
-    while (calling_ == callback) lock.Wait(&changed_);
+    const MutexLock lock(&mu_);
+    mu_.Await([this, callback]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) {
+      return calling_ != callback;
+    });
   }
 
  private:
@@ -105,9 +105,8 @@ class LogQueue : private internal::ForkGuard {
     Line line;
     const EventLog::Callback* callback = nullptr;
     {
-      const PlainLock lock(&mu_);
+      const MutexLock lock(&mu_);
       calling_ = nullptr;
-      changed_.notify_all();
       if (dropped_ > 0 && lines_.size() < kWaitingMax / 4) {
         lines_.push_back({absl::Now(),
                           {Level::kWarning, "log", "events_dropped",
@@ -133,8 +132,7 @@ class LogQueue : private internal::ForkGuard {
   }
 
   [[maybe_unused]] const LogQueue* const parent_;  // For leak checkers.
-  internal::PlainMutex mu_;
-  std::condition_variable changed_;
+  internal::Mutex mu_;
   std::deque<Line> lines_ ABSL_GUARDED_BY(mu_);
   size_t dropped_ ABSL_GUARDED_BY(mu_) = 0;
   const EventLog::Callback* calling_ ABSL_GUARDED_BY(mu_) = nullptr;

@@ -31,4 +31,4 @@ trivet_library(
           shared/shared_names.cc
   PUBLIC_DEPS trivet::host absl::any_invocable
               absl::status absl::statusor absl::time
-  PRIVATE_DEPS absl::cord absl::flat_hash_map absl::strings absl::synchronization)
+  PRIVATE_DEPS absl::cord absl::flat_hash_map absl::strings)

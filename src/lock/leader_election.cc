@@ -13,13 +13,12 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
-#include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
 #include "src/internal/backoff.h"
 #include "src/internal/call_gate.h"
 #include "src/internal/fork_generation.h"
 #include "src/internal/invariant.h"
-#include "src/internal/mutex_lock.h"
+#include "src/internal/mutex.h"
 #include "src/internal/status.h"
 #include "src/lock/lock_client_impl.h"  // IWYU pragma: keep
 #include "trivet/host/executor.h"
@@ -61,7 +60,7 @@ class LeaderElection::Impl
   LeaderEvents& events_;
   internal::CallGate gate_;
 
-  mutable absl::Mutex mu_;
+  mutable internal::Mutex mu_;
   bool campaigning_ ABSL_GUARDED_BY(mu_) = false;
   uint64_t attempt_ ABSL_GUARDED_BY(mu_) = 0;  // Detects stale callbacks.
   LockClient::Waiting waiting_ ABSL_GUARDED_BY(mu_);

@@ -11,7 +11,7 @@
 #include "absl/status/status.h"
 #include "absl/time/time.h"
 #include "src/internal/invariant.h"
-#include "src/internal/plain_mutex.h"
+#include "src/internal/mutex.h"
 #include "src/internal/quoted.h"
 #include "src/internal/status.h"
 #include "src/internal/wait.h"
@@ -76,13 +76,13 @@ absl::Status Lease::Session::WithLockName(const absl::Status& status) const {
 
 FencingToken Lease::Session::token() const {
   if (IsForked()) return FencingToken();  // Every gate refuses token 0.
-  const internal::PlainLock lock(&mu_);
+  const internal::MutexLock lock(&mu_);
   return token_;
 }
 
 int Lease::Session::slot() const {
   if (IsForked()) return internal::kNoSlot;
-  const internal::PlainLock lock(&mu_);
+  const internal::MutexLock lock(&mu_);
   return slot_;
 }
 
@@ -94,7 +94,7 @@ absl::Status Lease::Session::CheckHeld() const {
   }
   MonotonicTime valid_until;
   {
-    const internal::PlainLock lock(&mu_);
+    const internal::MutexLock lock(&mu_);
     if (!end_reason_.ok()) return WithLockName(end_reason_);
     valid_until = valid_until_;
   }
@@ -106,7 +106,7 @@ absl::Duration Lease::Session::ValidFor() const {
   if (IsForked()) return absl::ZeroDuration();
   MonotonicTime valid_until;
   {
-    const internal::PlainLock lock(&mu_);
+    const internal::MutexLock lock(&mu_);
     valid_until = valid_until_;
   }
   // After the lease has ended, the executor may no longer exist.
@@ -127,7 +127,7 @@ void Lease::Session::OnLost(LostDone on_lost) {
   const auto client = client_.lock();
   absl::Status why;
   {
-    const internal::PlainLock lock(&mu_);
+    const internal::MutexLock lock(&mu_);
     if (!lost_) {
       // The swap destroys the previous callback outside the mutex.
       if (end_reason_.ok()) std::swap(on_lost_, on_lost);
@@ -148,7 +148,7 @@ void Lease::Session::Release(ReleaseDone done) {
   const auto client = OpenClient();
   bool finished;
   {
-    const internal::PlainLock lock(&mu_);
+    const internal::MutexLock lock(&mu_);
     finished = finished_;
     if (!finished) {
       released_ = true;
@@ -182,7 +182,7 @@ void Lease::Session::MarkDone(std::string failure, ReleaseDone done) {
     return std::move(done)(IsForked() ? CheckHeld() : ClosedError());
   absl::Status ended;
   {
-    const internal::PlainLock lock(&mu_);
+    const internal::MutexLock lock(&mu_);
     ended = end_reason_;
     if (ended.ok()) markings_.push_back(std::exchange(done, nullptr));
   }
@@ -219,7 +219,7 @@ void Lease::Session::Cancel() {
 }
 
 LockClient::LockDone Lease::Session::TakeCaller() {
-  const internal::PlainLock lock(&mu_);
+  const internal::MutexLock lock(&mu_);
   return std::exchange(acquired_, nullptr);
 }
 
@@ -231,7 +231,7 @@ Lease::Session::Callback Lease::Session::Refuse(const absl::Status& error) {
 
 void Lease::Session::PassCallerTo(Session* contender) {
   LockClient::LockDone done = TakeCaller();
-  const internal::PlainLock lock(&contender->mu_);
+  const internal::MutexLock lock(&contender->mu_);
   TRIVET_INVARIANT(contender->acquired_ == nullptr, "Q1");
   contender->acquired_ = std::move(done);
 }
@@ -240,7 +240,7 @@ std::vector<Lease::Session::Callback> Lease::Session::Apply(
     const LeaseTable::Change& change) {
   std::vector<Callback> callbacks;
   LostDone unneeded;  // Destroyed after the mutex is unlocked.
-  const internal::PlainLock lock(&mu_);
+  const internal::MutexLock lock(&mu_);
   switch (change.state) {
     case LeaseState::kAcquiring:
     case LeaseState::kWaiting:
@@ -297,7 +297,7 @@ std::vector<Lease::Session::Callback> Lease::Session::Apply(
 std::vector<Lease::Session::Callback> Lease::Session::OnMarkedDone(
     const absl::Status& status) {
   std::vector<Callback> callbacks;
-  const internal::PlainLock lock(&mu_);
+  const internal::MutexLock lock(&mu_);
   for (ReleaseDone& marking : std::exchange(markings_, {}))
     callbacks.push_back(BindStatus(std::move(marking), WithLockName(status)));
   return callbacks;
@@ -313,7 +313,7 @@ void Lease::Session::Orphan() {
   LostDone unneeded;
   std::vector<ReleaseDone> releases;
   {
-    const internal::PlainLock lock(&mu_);
+    const internal::MutexLock lock(&mu_);
     finished_ = true;
     valid_until_ = MonotonicTime::InfinitePast();
     if (end_reason_.ok()) {

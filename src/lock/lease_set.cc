@@ -14,10 +14,9 @@
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
 #include "src/internal/argument_checks.h"
-#include "src/internal/mutex_lock.h"
+#include "src/internal/mutex.h"
 #include "src/lock/lock_client_impl.h"  // IWYU pragma: keep
 #include "src/lock/running_work.h"
 #include "trivet/host/monotonic_time.h"
@@ -66,7 +65,7 @@ class LockAllCall : public std::enable_shared_from_this<LockAllCall> {
   LockAllDone done_;
   std::vector<Lease> leases_;
 
-  absl::Mutex mu_;
+  internal::Mutex mu_;
   size_t current_ ABSL_GUARDED_BY(mu_) = 0;  // Index into locks_.
   LockClient::Waiting waiting_ ABSL_GUARDED_BY(mu_);
   absl::Status stopped_ ABSL_GUARDED_BY(mu_);  // OK until Stop is called.
@@ -242,7 +241,7 @@ namespace {
 
 // Calls `done` with the first error after `left` calls, and ignores later ones.
 struct CountdownCallback {
-  absl::Mutex mu;
+  internal::Mutex mu;
   size_t left ABSL_GUARDED_BY(mu) = 1;
   absl::Status first_error ABSL_GUARDED_BY(mu);
   absl::AnyInvocable<void(absl::Status) &&> done ABSL_GUARDED_BY(mu);

@@ -20,7 +20,7 @@
 #include "src/internal/crc32c.h"
 #include "src/internal/fork_generation.h"
 #include "src/internal/invariant.h"
-#include "src/internal/plain_mutex.h"
+#include "src/internal/mutex.h"
 #include "src/internal/problem_log.h"
 #include "src/internal/pump.h"
 #include "src/internal/random.h"
@@ -175,7 +175,7 @@ std::shared_ptr<Lease::Session> LockClient::Impl::Open(
   LeaseKey key{std::string(lock), internal::UniqueId(), owner_};
   std::shared_ptr<Lease::Session> session;
   {
-    const internal::PlainLock guard(&sessions_mu_);
+    const internal::MutexLock guard(&sessions_mu_);
     session = std::make_shared<Lease::Session>(
         self, executor(), ++last_session_, std::move(key), std::move(done));
     sessions_.emplace(session->id, session);
@@ -259,7 +259,7 @@ void LockClient::Impl::Perform(LockQueues::Effects& effects) {
   }
   for (const LeaseTable::SessionId id : effects.removed) {
     std::shared_ptr<Lease::Session> last;  // Destroyed unlocked.
-    const internal::PlainLock lock(&sessions_mu_);
+    const internal::MutexLock lock(&sessions_mu_);
     const auto found = sessions_.find(id);
     last = std::move(found->second);
     sessions_.erase(found);
@@ -315,7 +315,7 @@ void LockClient::Impl::Send(const LeaseTable::Request& request) {
 }
 
 std::shared_ptr<Lease::Session> LockClient::Impl::Find(Lease::Session::Id id) {
-  const internal::PlainLock lock(&sessions_mu_);
+  const internal::MutexLock lock(&sessions_mu_);
   const auto found = sessions_.find(id);
   TRIVET_INVARIANT(found != sessions_.end(),
                    "a session is removed only when finished");
@@ -324,7 +324,7 @@ std::shared_ptr<Lease::Session> LockClient::Impl::Find(Lease::Session::Id id) {
 
 std::vector<std::shared_ptr<Lease::Session>> LockClient::Impl::AllSessions() {
   std::vector<std::shared_ptr<Lease::Session>> all;
-  const internal::PlainLock lock(&sessions_mu_);
+  const internal::MutexLock lock(&sessions_mu_);
   all.reserve(sessions_.size());
   for (const auto& [id, session] : sessions_) all.push_back(session);
   return all;

@@ -28,7 +28,7 @@
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "src/internal/fork_generation.h"
-#include "src/internal/plain_mutex.h"
+#include "src/internal/mutex.h"
 #include "src/internal/pump.h"
 #include "src/lock/client_log.h"
 #include "src/lock/jobs/once_machine.h"
@@ -105,7 +105,7 @@ class Lease::Session : public std::enable_shared_from_this<Lease::Session>,
   const std::weak_ptr<LockClient::Impl> client_;
   const Executor* const executor_;
 
-  mutable internal::PlainMutex mu_;
+  mutable internal::Mutex mu_;
   MonotonicTime valid_until_ ABSL_GUARDED_BY(mu_) =
       MonotonicTime::InfinitePast();
   FencingToken token_ ABSL_GUARDED_BY(mu_);
@@ -190,7 +190,7 @@ class LockClient::Impl final : public internal::Pump<internal::LockQueues> {
   std::atomic<bool> cancels_waits_{false};
   std::atomic<bool> has_shut_down_{false};
 
-  internal::PlainMutex sessions_mu_;
+  internal::Mutex sessions_mu_;
   Lease::Session::Id last_session_ ABSL_GUARDED_BY(sessions_mu_) = 0;
   std::map<Lease::Session::Id, std::shared_ptr<Lease::Session>> sessions_
       ABSL_GUARDED_BY(sessions_mu_);

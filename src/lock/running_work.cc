@@ -13,7 +13,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "src/internal/fork_generation.h"
-#include "src/internal/plain_mutex.h"
+#include "src/internal/mutex.h"
 #include "src/internal/quoted.h"
 #include "trivet/lock/lock_client.h"
 
@@ -23,7 +23,7 @@ namespace internal {
 
 // It is not thread-local, because work on a fiber may end on another thread.
 struct RunningWork::Registry : ForkGuard {
-  PlainMutex mu;
+  Mutex mu;
   Entries entries ABSL_GUARDED_BY(mu);
   const Registry* of_parent = nullptr;  // So that no leak is reported.
 };
@@ -46,20 +46,20 @@ RunningWork::RunningWork(LockClient* client, const Lease* lease, Mode mode,
       mode_(mode),
       stop_(std::move(stop)),
       registry_(RegistryOfProcess()) {
-  const PlainLock guard(&registry_->mu);
+  const MutexLock guard(&registry_->mu);
   entry_ = registry_->entries.emplace(std::this_thread::get_id(), this);
 }
 
 RunningWork::~RunningWork() {
   if (registry_->IsForked()) return;
-  const PlainLock guard(&registry_->mu);
+  const MutexLock guard(&registry_->mu);
   registry_->entries.erase(entry_);
 }
 
 const RunningWork* RunningWork::Find(LockClient* client,
                                      std::string_view lock) {
   Registry* const registry = RegistryOfProcess();
-  const PlainLock guard(&registry->mu);
+  const MutexLock guard(&registry->mu);
   auto [first, at] = registry->entries.equal_range(std::this_thread::get_id());
   while (at != first) {
     const RunningWork* const work = (--at)->second;
@@ -71,7 +71,7 @@ const RunningWork* RunningWork::Find(LockClient* client,
 
 std::shared_ptr<WorkStop> RunningWork::Innermost() {
   Registry* const registry = RegistryOfProcess();
-  const PlainLock guard(&registry->mu);
+  const MutexLock guard(&registry->mu);
   auto [first, end] = registry->entries.equal_range(std::this_thread::get_id());
   return first == end ? nullptr : (--end)->second->stop_;
 }

@@ -30,9 +30,8 @@
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "absl/synchronization/mutex.h"
 #include "src/internal/invariant.h"
-#include "src/internal/mutex_lock.h"
+#include "src/internal/mutex.h"
 #include "src/ring/rep_pool.h"
 #include "src/ring/ring_rep.h"
 #include "trivet/ring/hash_ring.h"
@@ -131,7 +130,7 @@ class SharedRing::Impl {
   alignas(ABSL_CACHELINE_SIZE) std::atomic<uint64_t> head_{0};
   alignas(ABSL_CACHELINE_SIZE) std::atomic<uint64_t> version_{0};
 
-  alignas(ABSL_CACHELINE_SIZE) absl::Mutex mu_;
+  alignas(ABSL_CACHELINE_SIZE) internal::Mutex mu_;
   size_t current_ ABSL_GUARDED_BY(mu_) = 0;
   std::shared_ptr<RepPool> pool_ ABSL_GUARDED_BY(mu_);
   std::array<Slot, kSlots> slots_;

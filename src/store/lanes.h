@@ -32,7 +32,7 @@
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "src/internal/fork_generation.h"
-#include "src/internal/plain_mutex.h"
+#include "src/internal/mutex.h"
 #include "src/internal/progress_counter.h"
 #include "src/io/batch_thread.h"
 #include "trivet/config.h"
@@ -67,7 +67,7 @@ class Lanes : public ForkGuard {
   // Waits for the current calls, and fails the others with kUnavailable.
   ~Lanes() {
     {
-      const PlainLock lock(&mu_);
+      const MutexLock lock(&mu_);
       signals_.is_closing = true;
     }
     for (Lane& lane : lanes_) {
@@ -79,7 +79,7 @@ class Lanes : public ForkGuard {
   // Starts the lane of `key` ahead of its first call. kResourceExhausted: the
   // system has no thread left.
   absl::Status Start(std::string_view key) {
-    const PlainLock lock(&mu_);
+    const MutexLock lock(&mu_);
     return StartLane(&LaneOf(key));
   }
 
@@ -140,7 +140,7 @@ class Lanes : public ForkGuard {
     if (IsForked()) return std::move(done)(CheckNotForked());
     absl::Status started;
     {
-      const PlainLock lock(&mu_);
+      const MutexLock lock(&mu_);
       started = StartLane(&lane);
       if (started.ok())
         return lane.thread.Push(Wrap(&lane, std::move(call), std::move(done)));
@@ -187,7 +187,7 @@ class Lanes : public ForkGuard {
   const size_t count_;  // Of the ordinary lanes.
   const size_t spare_count_;
   ProgressCounter progress_;
-  PlainMutex mu_;  // Orders each Push before the destructor's.
+  Mutex mu_;  // Orders each Push before the destructor's.
   LaneSignals signals_;
   std::vector<Lane> lanes_;
 };

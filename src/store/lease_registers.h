@@ -19,7 +19,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
-#include "src/internal/plain_mutex.h"
+#include "src/internal/mutex.h"
 #include "src/io/http_client.h"
 #include "src/store/lanes.h"
 #include "src/store/merged_reads.h"
@@ -37,11 +37,11 @@ class LeaseRegisters final : public VersionedStore {
       : owner_(std::move(lanes)) {}
 
   void BeginRenewal(const std::string& key, absl::Duration timeout) {
-    const PlainLock lock(&mu_);
+    const MutexLock lock(&mu_);
     renewals_.emplace(key, timeout);
   }
   void EndRenewal(const std::string& key) {
-    const PlainLock lock(&mu_);
+    const MutexLock lock(&mu_);
     renewals_.erase(renewals_.find(key));
   }
 
@@ -78,7 +78,7 @@ class LeaseRegisters final : public VersionedStore {
 
  private:
   std::optional<absl::Duration> RenewalOf(const std::string& key) {
-    const PlainLock lock(&mu_);
+    const MutexLock lock(&mu_);
     const auto found = renewals_.find(key);
     if (found == renewals_.end()) return std::nullopt;
     return found->second;
@@ -96,7 +96,7 @@ class LeaseRegisters final : public VersionedStore {
         std::move(done));
   }
 
-  PlainMutex mu_;
+  Mutex mu_;
   std::multimap<std::string, absl::Duration> renewals_ ABSL_GUARDED_BY(mu_);
   MergedReads<VersionedValue> reads_;
   MergedReads<absl::Time> clock_reads_;

@@ -20,7 +20,7 @@
 #include "absl/base/thread_annotations.h"
 #include "absl/functional/any_invocable.h"
 #include "absl/status/statusor.h"
-#include "src/internal/plain_mutex.h"
+#include "src/internal/mutex.h"
 #include "src/store/lanes.h"
 #include "trivet/config.h"
 
@@ -39,7 +39,7 @@ class MergedReads {
            Done done) {
     std::shared_ptr<Callers> callers;
     {
-      const PlainLock lock(&mu_);
+      const MutexLock lock(&mu_);
       std::shared_ptr<Callers>& open = open_[key];
       if (open != nullptr) return open->push_back(std::move(done));
       callers = open = std::make_shared<Callers>();
@@ -59,7 +59,7 @@ class MergedReads {
 
   // Later reads of `key` keep their place behind a write that is added now.
   void OnWrite(const std::string& key) {
-    const PlainLock lock(&mu_);
+    const MutexLock lock(&mu_);
     open_.erase(key);
   }
 
@@ -67,13 +67,13 @@ class MergedReads {
   using Callers = std::vector<Done>;
 
   void Close(const std::string& key, const Callers* callers) {
-    const PlainLock lock(&mu_);
+    const MutexLock lock(&mu_);
     const auto found = open_.find(key);
     if (found != open_.end() && found->second.get() == callers)
       open_.erase(found);
   }
 
-  PlainMutex mu_;
+  Mutex mu_;
   std::map<std::string, std::shared_ptr<Callers>> open_ ABSL_GUARDED_BY(mu_);
 };
 

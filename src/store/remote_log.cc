@@ -18,11 +18,10 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
-#include "absl/synchronization/mutex.h"
 #include "absl/types/span.h"
 #include "src/internal/argument_checks.h"
 #include "src/internal/fork_generation.h"
-#include "src/internal/mutex_lock.h"
+#include "src/internal/mutex.h"
 #include "src/internal/status.h"
 #include "src/io/batch_thread.h"
 #include "src/store/log_table.h"
@@ -249,7 +248,7 @@ class RemoteLog final : public PlacedLog, ForkGuard {
       for (QueuedAppend& append : appends) std::move(append.done)(append.last);
     }
 
-    absl::Mutex writer_mu;
+    Mutex writer_mu;
     std::unique_ptr<TableWriter> writer ABSL_PT_GUARDED_BY(writer_mu);
     // Long enough for a lone client's next branch to arrive and be prepared.
     BatchThread<Operation> thread{std::numeric_limits<size_t>::max(),

@@ -78,7 +78,7 @@ trivet_library(
   SOURCES ${sources}
   PUBLIC_DEPS trivet::host ${modules} absl::any_invocable absl::function_ref
               absl::status absl::statusor absl::time
-  PRIVATE_DEPS absl::core_headers absl::memory absl::strings absl::synchronization)
+  PRIVATE_DEPS absl::core_headers absl::memory absl::strings)
 if(TARGET trivet_txn)
   target_compile_definitions(trivet_testkit PRIVATE TRIVET_HAS_TXN)
 endif()

@@ -50,4 +50,4 @@ trivet_library(
   PUBLIC_DEPS trivet::host absl::any_invocable absl::btree absl::flat_hash_map
               absl::flat_hash_set absl::function_ref absl::hash absl::inlined_vector
               absl::span absl::status
-              absl::statusor absl::strings absl::synchronization absl::time)
+              absl::statusor absl::strings absl::time)

@@ -14,7 +14,7 @@
 #include <utility>
 
 #include "absl/base/thread_annotations.h"
-#include "src/internal/plain_mutex.h"
+#include "src/internal/mutex.h"
 #include "src/txn/peer_table.h"
 #include "trivet/config.h"
 #include "trivet/txn/transaction.h"
@@ -29,31 +29,31 @@ class SharedPeers {
   explicit SharedPeers(PeerTable table) : table_(std::move(table)) {}
 
   PeerId Intern(std::string_view name) {
-    const PlainLock lock(&mu_);
+    const MutexLock lock(&mu_);
     return table_.Intern(name);
   }
   std::optional<PeerId> InternBounded(std::string_view name) {
-    const PlainLock lock(&mu_);
+    const MutexLock lock(&mu_);
     return table_.InternBounded(name);
   }
   std::optional<PeerId> Find(std::string_view name) const {
-    const PlainLock lock(&mu_);
+    const MutexLock lock(&mu_);
     return table_.Find(name);
   }
   TxnId IdOf(const TxnKey& txn) const {
-    const PlainLock lock(&mu_);
+    const MutexLock lock(&mu_);
     return {table_.Name(txn.coordinator), txn.number};
   }
 
   // Calls `use` with the table, under the mutex.
   template <typename Use>
   auto Read(Use use) const {
-    const PlainLock lock(&mu_);
+    const MutexLock lock(&mu_);
     return use(table_);
   }
 
  private:
-  mutable PlainMutex mu_;
+  mutable Mutex mu_;
   PeerTable table_ ABSL_GUARDED_BY(mu_);
 };
 

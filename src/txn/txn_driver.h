@@ -24,7 +24,7 @@
 #include "absl/time/time.h"
 #include "src/internal/backoff.h"
 #include "src/internal/crc32c.h"
-#include "src/internal/plain_mutex.h"
+#include "src/internal/mutex.h"
 #include "src/internal/problem_log.h"
 #include "src/internal/pump.h"
 #include "src/internal/quoted.h"
@@ -94,26 +94,26 @@ class TxnDriver : public Pump<Machine> {
           "this coordinator or participant was opened before fork(); open a "
           "new one with its own log in the child");
     }
-    const PlainLock lock(&mu_);
+    const MutexLock lock(&mu_);
     return health_;
   }
   void OnStop(absl::AnyInvocable<void() &&> callback) {
     if (this->IsForked()) return;
     {
-      const PlainLock lock(&mu_);
+      const MutexLock lock(&mu_);
       if (health_.ok()) return on_stop_.push_back(std::move(callback));
     }
     this->CallBack(std::move(callback));
   }
   TxnCounters Counters() const {
     if (this->IsForked()) return {};
-    const PlainLock lock(&mu_);
+    const MutexLock lock(&mu_);
     return counters_;
   }
 
   // After Drain: whether its callback has run or is about to.
   bool HasDrained() const {
-    const PlainLock lock(&mu_);
+    const MutexLock lock(&mu_);
     return drains_.empty();
   }
 
@@ -160,7 +160,7 @@ class TxnDriver : public Pump<Machine> {
 
   void Count(uint64_t TxnCounters::*counter, size_t by = 1) {
     if (by == 0) return;
-    const PlainLock lock(&mu_);
+    const MutexLock lock(&mu_);
     counters_.*counter += by;
   }
 
@@ -196,7 +196,7 @@ class TxnDriver : public Pump<Machine> {
     LogStop(problem_log_, why);  // First: a host may exit once it sees `why`.
     std::vector<absl::AnyInvocable<void() &&>> callbacks;
     {
-      const PlainLock lock(&mu_);
+      const MutexLock lock(&mu_);
       health_ = why;
       callbacks.swap(on_stop_);
     }
@@ -206,7 +206,7 @@ class TxnDriver : public Pump<Machine> {
   // Keeps `done` until the role's Perform calls CompleteDrains.
   void AwaitDrained(absl::AnyInvocable<void() &&> done) {
     {
-      const PlainLock lock(&mu_);
+      const MutexLock lock(&mu_);
       if (this->IsOpen()) drains_.push_back(std::exchange(done, nullptr));
     }
     if (done != nullptr) return this->CallBack(std::move(done));
@@ -215,7 +215,7 @@ class TxnDriver : public Pump<Machine> {
   void CompleteDrains() {
     std::vector<absl::AnyInvocable<void() &&>> drains;
     {
-      const PlainLock lock(&mu_);
+      const MutexLock lock(&mu_);
       drains.swap(drains_);
     }
     for (auto& done : drains) this->CallBack(std::move(done));
@@ -308,7 +308,7 @@ class TxnDriver : public Pump<Machine> {
       forced += write.durability == Durability::kForced ? 1 : 0;
     }
     {
-      const PlainLock lock(&mu_);
+      const MutexLock lock(&mu_);
       ++counters_.appends;
       counters_.records_forced += forced;
       counters_.records_lazy += writes.size() - forced;
@@ -319,7 +319,7 @@ class TxnDriver : public Pump<Machine> {
   void Send(const std::vector<Outgoing>& messages) {
     const size_t envelopes =
         mailer_.Send(messages, peers_, [this] { return this->IsOpen(); });
-    const PlainLock lock(&mu_);
+    const MutexLock lock(&mu_);
     counters_.envelopes_sent += envelopes;
     counters_.messages_sent += messages.size();
   }
@@ -336,7 +336,7 @@ class TxnDriver : public Pump<Machine> {
   ProblemLog problem_log_;    // This and the next: changed only by callbacks.
   TxnTracker tracker_;
 
-  mutable PlainMutex mu_;
+  mutable Mutex mu_;
   absl::Status health_ ABSL_GUARDED_BY(mu_);
   std::vector<absl::AnyInvocable<void() &&>> on_stop_ ABSL_GUARDED_BY(mu_);
   std::vector<absl::AnyInvocable<void() &&>> drains_ ABSL_GUARDED_BY(mu_);

@@ -19,9 +19,9 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "absl/synchronization/notification.h"
 #include "absl/time/time.h"
 #include "gtest/gtest.h"
+#include "src/internal/notification.h"
 #include "tests/support/real_time.h"
 #include "tests/support/temp_dir.h"
 #include "trivet/locks.h"
@@ -270,7 +270,7 @@ TEST_F(LockGuideTest, LostLeaseStopsTheWork) {
   options.client.lease.renew_after = absl::Milliseconds(50);
   const std::unique_ptr<Locks> renewing = Open(options);
   Lease lease = renewing->Lock("report", kTimeout).value();
-  const auto lost = std::make_shared<absl::Notification>();
+  const auto lost = std::make_shared<internal::Notification>();
   lease.OnLost([lost](const absl::Status& why) {
     std::cerr << why << "\n";
     lost->Notify();
@@ -311,7 +311,7 @@ struct Scheduler : LeaderEvents {
   void OnDeposed(absl::Status why) override { error = std::move(why); }
   void OnCampaignFailed(absl::Status why) override { error = std::move(why); }
 
-  absl::Notification elected;
+  internal::Notification elected;
   absl::Status error;
 };
 

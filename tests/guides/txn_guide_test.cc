@@ -11,9 +11,9 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "absl/synchronization/notification.h"
 #include "absl/time/time.h"
 #include "gtest/gtest.h"
+#include "src/internal/notification.h"
 #include "tests/guides/account.h"
 #include "tests/support/temp_dir.h"
 #include "trivet/adapters/file/file_log_store.h"
@@ -83,7 +83,8 @@ struct TxnGuideTest : ::testing::Test {
     net.Unregister("bank");
     bank.reset();
     bank_log.reset();
-    absl::Notification flushed;  // Queued envelopes must not reach bob later.
+    internal::Notification
+        flushed;  // Queued envelopes must not reach bob later.
     executor->Post([&] { flushed.Notify(); });
     flushed.WaitForNotification();
     return outcome.id;
@@ -202,7 +203,7 @@ TEST_F(TxnGuideTest, OperatorResolvesAnInDoubtTransaction) {
 
   Route("bob", bob.get());
   ReopenBank();
-  absl::Notification acknowledged;
+  internal::Notification acknowledged;
   bank->Drain([&] { acknowledged.Notify(); });
   acknowledged.WaitForNotification();
   EXPECT_EQ(bob->Verdicts().at(0).answer, Decision::kCommit);
@@ -222,7 +223,7 @@ TEST_F(TxnGuideTest, DrainFinishesRunningTransactions) {
                  [&](const absl::StatusOr<Outcome>& outcome) {
                    if (outcome.ok()) decision = outcome->decision;
                  });
-  absl::Notification drained;  // Must outlive the coordinator.
+  internal::Notification drained;  // Must outlive the coordinator.
   bank->Drain([&] { drained.Notify(); });
   const bool clean = drained.WaitForNotificationWithTimeout(absl::Seconds(30));
   net.Unregister("bank");

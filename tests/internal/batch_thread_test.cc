@@ -9,9 +9,9 @@
 #include <vector>
 
 #include "absl/status/status.h"
-#include "absl/synchronization/notification.h"
 #include "absl/time/time.h"
 #include "gtest/gtest.h"
+#include "src/internal/notification.h"
 
 namespace trivet {
 namespace internal {
@@ -32,7 +32,7 @@ TEST(BatchThread, BatchesKeepTheOrderAndTheSizeLimit) {
 
 TEST(BatchThread, APatientItemWaitsForAnUrgentOneOrForStop) {
   Batches batches;
-  absl::Notification handled;
+  Notification handled;
   BatchThread<int> thread(10, /*patience=*/std::chrono::hours(1));
   const absl::Status started = thread.Start([&](const std::vector<int>* batch) {
     batches.push_back(*batch);
@@ -50,7 +50,7 @@ TEST(BatchThread, APatientItemWaitsForAnUrgentOneOrForStop) {
 }
 
 TEST(BatchThread, APatientItemGoesAloneInTheEnd) {
-  absl::Notification handled;
+  Notification handled;
   BatchThread<int> thread;
   ASSERT_TRUE(thread.Start([&](std::vector<int>*) { handled.Notify(); }).ok());
   thread.Push(1, Haste::kPatient);
@@ -71,7 +71,7 @@ TEST(BatchThread, StopHandlesWhatTheHandlerPushes) {
 }
 
 TEST(BatchThread, PushUnlessStoppingLetsStopEndAnEndlessChain) {
-  absl::Notification chained;
+  Notification chained;
   BatchThread<int> thread;
   const absl::Status started = thread.Start([&](const std::vector<int>* batch) {
     if (batch->back() == 1 && !chained.HasBeenNotified()) chained.Notify();

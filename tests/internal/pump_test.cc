@@ -18,10 +18,10 @@
 #include <variant>
 #include <vector>
 
-#include "absl/synchronization/notification.h"
 #include "absl/time/time.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "src/internal/notification.h"
 #include "tests/support/manual_executor.h"
 #include "trivet/host/executor.h"
 #include "trivet/host/monotonic_time.h"
@@ -400,7 +400,7 @@ TEST(PumpCloseTest, WhatPerformCallsBackIsCalledWhateverPostDoes) {
 TEST(PumpCloseTest, WaitsForAPerformOnAnotherThread) {
   ManualExecutor executor;
   const auto pump = NewPump(&executor);
-  absl::Notification inside;
+  internal::Notification inside;
   std::atomic<bool> left{false};
   pump->perform = [&](ToyMachine::Effects&) {
     inside.Notify();
@@ -417,7 +417,7 @@ TEST(PumpCloseTest, WaitsForAPerformOnAnotherThread) {
 TEST(PumpCloseTest, WaitsForACallbackOnAnotherThread) {
   ManualExecutor executor;
   const auto pump = NewPump(&executor);
-  absl::Notification inside;
+  internal::Notification inside;
   std::atomic<bool> left{false};
   pump->CallBack([&] {
     inside.Notify();

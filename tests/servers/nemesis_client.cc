@@ -12,10 +12,10 @@
 
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
-#include "absl/synchronization/barrier.h"
 #include "absl/time/time.h"
 #include "src/internal/backoff.h"
 #include "tests/servers/nemesis.h"
+#include "tests/support/countdown.h"
 #include "tests/support/real_time.h"
 #include "trivet/adapters/thread/thread_executor.h"
 #include "trivet/host/monotonic_time.h"
@@ -95,7 +95,6 @@ class Client {
   // sometimes without a look at whether it still holds it, as who is stopped
   // between the two does.
   bool Use(uint8_t lock, Lease lease) {
-    Event lost;
     const auto reported = std::make_shared<Event>();
     lease.OnLost([reported](absl::Status) { reported->Notify(); });
     const FencingToken token = lease.fencing_token();
@@ -135,10 +134,8 @@ class Client {
   }
 
   void Turn(absl::Duration duration) {
-    auto* const all = new absl::Barrier(kThreads + 1);
-    const auto meet = [all] {
-      if (all->Block()) delete all;  // The last to leave.
-    };
+    const auto all = std::make_shared<Countdown>(kThreads + 1);
+    const auto meet = [all] { all->ArriveAndWait(); };
     const MonotonicTime when = executor_->Now() + duration;
     for (int i = 0; i < kThreads; ++i) executor_->PostAt(when, meet);
     meet();

@@ -26,10 +26,9 @@
 
 #include "absl/base/thread_annotations.h"
 #include "absl/functional/function_ref.h"
-#include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
 #include "src/internal/invariant.h"
-#include "src/internal/mutex_lock.h"
+#include "src/internal/mutex.h"
 #include "trivet/host/executor.h"
 #include "trivet/host/monotonic_time.h"
 
@@ -124,7 +123,7 @@ class ManualExecutor final : public Executor {
     return true;
   }
 
-  mutable absl::Mutex mu_;
+  mutable internal::Mutex mu_;
   MonotonicTime now_ ABSL_GUARDED_BY(mu_);
   std::map<Turn, Task> tasks_ ABSL_GUARDED_BY(mu_);
   uint64_t next_ ABSL_GUARDED_BY(mu_) = 0;

@@ -24,8 +24,7 @@
 #include "absl/base/thread_annotations.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "absl/synchronization/mutex.h"
-#include "src/internal/mutex_lock.h"
+#include "src/internal/mutex.h"
 #include "trivet/host/log_store.h"
 
 namespace trivet {
@@ -189,7 +188,7 @@ class MemoryLogStore : public LogStore {
     durable_ = next_ - 1;
   }
 
-  mutable absl::Mutex mu_;
+  mutable internal::Mutex mu_;
   Epoch epoch_ ABSL_GUARDED_BY(mu_) = 0;
   std::deque<Entry> entries_ ABSL_GUARDED_BY(mu_);
   LogIndex next_ ABSL_GUARDED_BY(mu_) = 1;

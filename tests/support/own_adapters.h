@@ -14,7 +14,7 @@
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "src/internal/plain_mutex.h"
+#include "src/internal/mutex.h"
 #include "tests/support/memory_log_store.h"
 #include "trivet/host/executor.h"
 #include "trivet/host/log_store.h"
@@ -58,7 +58,7 @@ class OneRow : public Resource {
     });
   }
   absl::Status Fence(const std::string& /*participant*/, Epoch epoch) override {
-    const internal::PlainLock lock(&mu_);
+    const internal::MutexLock lock(&mu_);
     if (epoch <= epoch_) return absl::AbortedError("stale epoch");
     epoch_ = epoch;
     return absl::OkStatus();
@@ -91,7 +91,7 @@ class OneRow : public Resource {
   }
 
   std::optional<std::string> ResultOf(const std::string& key) {
-    const internal::PlainLock lock(&mu_);
+    const internal::MutexLock lock(&mu_);
     if (results_.count(key) == 0) return std::nullopt;
     return results_.at(key);
   }
@@ -102,7 +102,7 @@ class OneRow : public Resource {
  private:
   template <typename Call>
   auto Locked(Call call) -> decltype(call()) {
-    const internal::PlainLock lock(&mu_);
+    const internal::MutexLock lock(&mu_);
     return call();
   }
 
@@ -127,7 +127,7 @@ class OneRow : public Resource {
     return vote;
   }
 
-  internal::PlainMutex mu_;
+  internal::Mutex mu_;
   Epoch epoch_ = 0;
   bool is_held_ = false;
   TxnContext holder_;

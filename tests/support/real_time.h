@@ -23,11 +23,10 @@
 
 #include "absl/base/thread_annotations.h"
 #include "absl/functional/function_ref.h"
-#include "absl/synchronization/mutex.h"
 #include "absl/time/clock.h"
 #include "absl/time/time.h"
 #include "gtest/gtest.h"
-#include "src/internal/mutex_lock.h"
+#include "src/internal/mutex.h"
 
 namespace trivet {
 
@@ -47,17 +46,14 @@ class SharedState {
   bool WaitFor(absl::FunctionRef<bool()> goal,
                absl::Duration patience = kPatience) {
     internal::MutexLock lock(&mu_);
-    const bool reached = mu_.AwaitWithTimeout(
-        absl::Condition(
-            +[](absl::FunctionRef<bool()>* g) { return (*g)(); }, &goal),
-        patience);
+    const bool reached = mu_.AwaitWithTimeout(goal, patience);
     EXPECT_TRUE(reached) << "waited in vain for "
                          << absl::FormatDuration(patience);
     return reached;
   }
 
  private:
-  absl::Mutex mu_;
+  internal::Mutex mu_;
 };
 
 // Polls the state of another process that sends no event for it. False, and the

@@ -232,6 +232,30 @@ Violations CheckForbiddenWords(const Source& source) {
   return violations;
 }
 
+// src/internal/mutex.h has the reason. Public headers, examples and tests that
+// act as a user cannot include that header, so they may use std::mutex.
+Violations CheckLocking(const Source& source) {
+  static const std::set<std::string> exempt = {
+      "src/internal/mutex.h", "src/internal/sleeper.h", "src/io/grpc_mutexes.h",
+      "tests/adapters/backends/deadlock_detector_test.cc"};
+  if (!source.IsCpp() || exempt.count(source.path) > 0) return {};
+  const std::string why = "lock with src/internal/mutex.h";
+  std::vector<std::string> words = {
+      R"(\babsl::(\w*Mutex\w*|CondVar|Notification|Barrier|BlockingCounter)\b)"};
+  if (source.IsBelow("src")) {
+    words.push_back(R"(\bstd::(\w*mutex|condition_variable\w*)\b)");
+    words.push_back(R"(\bpthread_(mutex|rwlock|cond)_t\b)");
+  }
+  Violations violations = FindWords(source, source.code, words, why);
+  for (const Include& include : source.includes) {
+    if (StartsWith(include.name, "absl/synchronization/")) {
+      violations.push_back(
+          {source.path, include.line, "includes " + include.name + ": " + why});
+    }
+  }
+  return violations;
+}
+
 Violations CheckVocabulary(const Source& source) {
   if (!source.IsPublicHeader()) return {};
   return FindWords(
@@ -256,6 +280,7 @@ const std::vector<FileRule>& FileRules() {
       {"RoomsEnterOnlyWhomTheyMay", CheckIncludes},
       {"MachinesArePure", CheckMachines},
       {"ForbiddenWordsAreAbsent", CheckForbiddenWords},
+      {"ThereIsOneWayToLock", CheckLocking},
       {"PublicHeadersSpeakStdVocabulary", CheckVocabulary},
       {"TestsDoNotSleep", CheckTestsDoNotSleep},
   };

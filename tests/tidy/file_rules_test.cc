@@ -105,6 +105,21 @@ const Planted kPlanted[] = {
      "// We never throw, nor absl::Now().\nF(\"throw\"); asleep(1);\n", ""},
     {"ForbiddenWordsAreAbsent", "tests/lock/a.cc", "throw 1;\n", ""},
 
+    // Locking.
+    {"ThereIsOneWayToLock", "src/lock/a.cc", "absl::Mutex mu;\n",
+     "'absl::Mutex'"},
+    {"ThereIsOneWayToLock", "examples/a/main.cc", "absl::Notification n;\n",
+     "'absl::Notification'"},
+    {"ThereIsOneWayToLock", "src/io/a.cc",
+     "absl::SetMutexDeadlockDetectionMode(mode);\n", "DetectionMode'"},
+    {"ThereIsOneWayToLock", "tests/lock/a.cc",
+     "#include \"absl/synchronization/barrier.h\"\n", "barrier.h"},
+    {"ThereIsOneWayToLock", "src/lock/a.cc", "std::shared_mutex mu;\n",
+     "'std::shared_mutex'"},
+    {"ThereIsOneWayToLock", "src/lock/a.cc",
+     "internal::Mutex mu;  // Not absl::Mutex.\n", ""},
+    {"ThereIsOneWayToLock", "examples/a/main.cc", "std::mutex mu;\n", ""},
+
     // Vocabulary.
     {"PublicHeadersSpeakStdVocabulary", "include/trivet/lock/a.h",
      "void F(absl::string_view);\n", "'absl::string_view'"},

@@ -26,6 +26,7 @@ const std::vector<FileRule>& FileRules();
 Violations CheckIncludes(const Source& source);
 Violations CheckMachines(const Source& source);
 Violations CheckForbiddenWords(const Source& source);
+Violations CheckLocking(const Source& source);
 Violations CheckVocabulary(const Source& source);
 Violations CheckTestsDoNotSleep(const Source& source);
 

@@ -24,9 +24,8 @@
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "absl/synchronization/mutex.h"
 #include "gtest/gtest.h"
-#include "src/internal/mutex_lock.h"
+#include "src/internal/mutex.h"
 #include "tests/support/manual_executor.h"
 #include "tests/support/memory_log_store.h"
 #include "trivet/host/executor.h"
@@ -82,7 +81,7 @@ class TestNet final : public Transport {
  private:
   Executor* const executor_;
   const Delivery delivery_;
-  absl::Mutex mu_;
+  internal::Mutex mu_;
   std::map<std::string, std::function<void(Envelope)>> receivers_;
 };
 

@@ -20,11 +20,10 @@
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
-#include "src/internal/mutex_lock.h"
+#include "src/internal/mutex.h"
 #include "tests/support/memory_log_store.h"
 #include "tests/support/real_time.h"
 #include "trivet/adapters/file/file_log_store.h"
@@ -92,10 +91,7 @@ class Account final : public Resource {
   bool WaitUntilSettled() {
     internal::MutexLock lock(&mu_);
     return mu_.AwaitWithTimeout(
-        absl::Condition(
-            +[](std::map<TxnId, int>* prepared) { return prepared->empty(); },
-            &prepared_),
-        kPatience);
+        [prepared = &prepared_] { return prepared->empty(); }, kPatience);
   }
   int balance() {
     internal::MutexLock lock(&mu_);
@@ -108,7 +104,7 @@ class Account final : public Resource {
 
  private:
   Executor* const executor_;
-  absl::Mutex mu_;
+  internal::Mutex mu_;
   std::map<TxnId, int> prepared_ ABSL_GUARDED_BY(mu_);
   std::set<TxnId> committed_ ABSL_GUARDED_BY(mu_);
   int balance_ ABSL_GUARDED_BY(mu_) = 0;

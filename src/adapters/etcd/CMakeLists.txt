@@ -21,4 +21,5 @@ trivet_library(
   HEADERS adapters/etcd
   PUBLIC_DEPS trivet::lock
   PRIVATE_DEPS absl::strings gRPC::grpc++ protobuf::libprotobuf ${tls_deps})
+trivet_report_grpc_mutexes(trivet_etcd)
 target_include_directories(trivet_etcd SYSTEM PRIVATE ${CMAKE_CURRENT_BINARY_DIR})

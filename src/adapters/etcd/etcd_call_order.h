@@ -16,9 +16,8 @@
 
 #include "absl/base/thread_annotations.h"
 #include "absl/functional/any_invocable.h"
-#include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
-#include "src/internal/mutex_lock.h"
+#include "src/internal/mutex.h"
 #include "trivet/config.h"
 
 namespace trivet {
@@ -65,8 +64,9 @@ class EtcdCallOrder {
   // Waits up to `timeout` until no Release is held back.
   void Drain(absl::Duration timeout) {
     const MutexLock lock(&mu_);
-    const auto is_zero = [](int* count) { return *count == 0; };
-    mu_.AwaitWithTimeout(absl::Condition(+is_zero, &held_back_), timeout);
+    mu_.AwaitWithTimeout(
+        [this]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) { return held_back_ == 0; },
+        timeout);
   }
 
  private:
@@ -75,7 +75,7 @@ class EtcdCallOrder {
     std::vector<Release> releases;
   };
 
-  absl::Mutex mu_;
+  Mutex mu_;
   std::map<std::string, Entry> entries_ ABSL_GUARDED_BY(mu_);
   int held_back_ ABSL_GUARDED_BY(mu_) = 0;
 };

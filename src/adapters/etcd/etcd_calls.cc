@@ -25,9 +25,8 @@
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
-#include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
-#include "src/internal/mutex_lock.h"
+#include "src/internal/mutex.h"
 #include "src/io/dialer.h"
 #include "src/io/endpoint.h"
 
@@ -214,7 +213,7 @@ class EtcdCalls::StreamCall final : public Call {
 
   OnMessage on_message_;
   Tag write_tag_{this, true};
-  absl::Mutex mu_;
+  Mutex mu_;
   State state_ = State::kStarting;  // Set by the queue's thread, under mu_.
   bool writing_ ABSL_GUARDED_BY(mu_) = false;
   std::deque<std::string> unsent_ ABSL_GUARDED_BY(mu_) = {request_.bytes};
@@ -239,8 +238,9 @@ void EtcdCalls::Stop() {
     for (const auto& [number, call] : calls_) {
       if (!call->is_unary()) call->Cancel();
     }
-    const auto is_empty = [](Calls* calls) { return calls->empty(); };
-    mu_.AwaitWithTimeout(absl::Condition(+is_empty, &calls_), kShutdownTimeout);
+    mu_.AwaitWithTimeout(
+        [this]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) { return calls_.empty(); },
+        kShutdownTimeout);
     for (const auto& [number, call] : calls_) call->Cancel();
   }
   thread_.Join();

@@ -23,8 +23,8 @@
 #include "absl/base/thread_annotations.h"
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
-#include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
+#include "src/internal/mutex.h"
 #include "src/io/background_thread.h"
 #include "src/io/dialer.h"
 #include "src/io/endpoint.h"
@@ -107,7 +107,7 @@ class EtcdCalls {
 
   grpc::CompletionQueue queue_;
   BackgroundThread thread_;
-  absl::Mutex mu_;
+  Mutex mu_;
   bool stopped_ ABSL_GUARDED_BY(mu_) = false;
   uint64_t last_number_ ABSL_GUARDED_BY(mu_) = 0;
   Calls calls_ ABSL_GUARDED_BY(mu_);  // In flight.

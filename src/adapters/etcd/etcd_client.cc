@@ -23,7 +23,7 @@
 #include "src/adapters/etcd/etcd_settings.h"
 #include "src/adapters/etcd/etcd_watches.h"
 #include "src/internal/fork_generation.h"
-#include "src/internal/mutex_lock.h"
+#include "src/internal/mutex.h"
 #include "src/internal/status.h"
 #include "src/io/background_log.h"
 #include "src/io/credentials.h"

@@ -29,12 +29,12 @@
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
 #include "etcd_messages.pb.h"
 #include "src/adapters/etcd/etcd_calls.h"
 #include "src/adapters/etcd/etcd_connector.h"
 #include "src/adapters/etcd/etcd_watches.h"
+#include "src/internal/mutex.h"
 #include "src/internal/wait.h"
 #include "trivet/adapters/etcd/etcd_options.h"
 #include "trivet/config.h"
@@ -144,7 +144,7 @@ class EtcdClient {
                    const grpc::Status& status, const std::string& bytes);
 
   const EtcdOptions options_;
-  absl::Mutex mu_;
+  Mutex mu_;
   bool needs_login_ ABSL_GUARDED_BY(mu_) = !options_.username.empty();
   std::string token_
       ABSL_GUARDED_BY(mu_);  // Empty while authentication is off.

@@ -23,7 +23,7 @@
 #include "src/adapters/etcd/etcd_calls.h"
 #include "src/adapters/etcd/etcd_errors.h"
 #include "src/adapters/etcd/etcd_settings.h"
-#include "src/internal/mutex_lock.h"
+#include "src/internal/mutex.h"
 #include "src/internal/status.h"
 #include "src/io/credentials.h"
 #include "src/io/dialer.h"

@@ -23,10 +23,10 @@
 #include "absl/base/thread_annotations.h"
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
-#include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
 #include "src/adapters/etcd/etcd_calls.h"
 #include "src/adapters/etcd/etcd_cluster_choice.h"
+#include "src/internal/mutex.h"
 #include "src/io/answer_timeout.h"
 #include "src/io/dialer.h"
 #include "src/io/endpoint.h"
@@ -90,7 +90,7 @@ class EtcdConnector final : public PollLoop::Client {
   const EtcdOptions& options_;
   EtcdCalls* const calls_;
 
-  absl::Mutex mu_;
+  Mutex mu_;
   Dialer dialer_ ABSL_GUARDED_BY(mu_);
   std::shared_ptr<EtcdConnection> connection_ ABSL_GUARDED_BY(mu_);
   std::shared_ptr<EtcdConnection> probed_

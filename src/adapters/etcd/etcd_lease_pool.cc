@@ -11,12 +11,11 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
 #include "etcd_messages.pb.h"
 #include "src/adapters/etcd/etcd_client.h"
 #include "src/internal/crc32c.h"
-#include "src/internal/mutex_lock.h"
+#include "src/internal/mutex.h"
 #include "src/internal/random.h"
 #include "src/io/poll_loop.h"
 #include "src/store/assumptions.h"
@@ -84,7 +83,7 @@ struct EtcdLeasePool::Search {
   absl::Duration ttl;
   MonotonicTime now;
   Done done;
-  absl::Mutex mu;  // For the fields below, until the last answer.
+  Mutex mu;  // For the fields below, until the last answer.
   int64_t answers = 0;
   EtcdLease longest;
   int64_t unused = 0;

@@ -34,9 +34,9 @@
 #include "absl/base/thread_annotations.h"
 #include "absl/functional/any_invocable.h"
 #include "absl/status/statusor.h"
-#include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
 #include "src/adapters/etcd/etcd_client.h"
+#include "src/internal/mutex.h"
 #include "trivet/config.h"
 #include "trivet/host/monotonic_time.h"
 
@@ -95,7 +95,7 @@ class EtcdLeasePool {
                    absl::Duration length);
 
   EtcdClient* const client_;
-  absl::Mutex mu_;
+  Mutex mu_;
   std::map<absl::Duration, Bucket> buckets_ ABSL_GUARDED_BY(mu_);
   EtcdLease latest_of_jobs_ ABSL_GUARDED_BY(mu_);
 };

@@ -12,7 +12,7 @@
 #include "etcd_messages.pb.h"
 #include "src/adapters/etcd/etcd_client.h"
 #include "src/adapters/etcd/etcd_queue.h"
-#include "src/internal/mutex_lock.h"
+#include "src/internal/mutex.h"
 #include "src/io/poll_loop.h"
 
 namespace trivet {

@@ -23,10 +23,10 @@
 
 #include "absl/base/thread_annotations.h"
 #include "absl/functional/any_invocable.h"
-#include "absl/synchronization/mutex.h"
 #include "etcd_messages.pb.h"
 #include "src/adapters/etcd/etcd_client.h"
 #include "src/adapters/etcd/etcd_queue.h"
+#include "src/internal/mutex.h"
 #include "trivet/config.h"
 #include "trivet/host/monotonic_time.h"
 
@@ -74,7 +74,7 @@ class EtcdNotifications {
   Waiter* Find(const Wait& wait) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
 
   EtcdClient* const client_;
-  absl::Mutex mu_;
+  Mutex mu_;
   uint64_t last_number_ ABSL_GUARDED_BY(mu_) = 0;
   std::unordered_map<std::string, Waiter> waiters_
       ABSL_GUARDED_BY(mu_);  // By entry key.

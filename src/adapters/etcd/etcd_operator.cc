@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <cstdint>
 #include <memory>
-#include <mutex>
 #include <optional>
 #include <set>
 #include <string>
@@ -19,6 +18,7 @@
 #include "etcd_messages.pb.h"
 #include "src/adapters/etcd/etcd_client.h"
 #include "src/adapters/etcd/etcd_queue.h"
+#include "src/internal/mutex.h"
 #include "src/lock/backend_checks.h"
 #include "trivet/lock/fencing_token.h"
 #include "trivet/lock/lock_backend.h"
@@ -76,20 +76,19 @@ struct EtcdListing : std::enable_shared_from_this<EtcdListing> {
   }
 
   void ReadHolder(const absl::Status& last) {
-    std::unique_lock guard(mu);
-    error.Update(last);
-    if (locks.empty() || !error.ok()) {
-      if (--lanes > 0) return;
-      guard.unlock();
-      if (!error.ok()) return std::move(done)(error);
-      std::sort(held.begin(), held.end(),
-                [](const HeldLease& a, const HeldLease& b) {
-                  return a.lock < b.lock;
-                });
-      return std::move(done)(std::move(held));
+    std::string lock;
+    bool is_last_lane = false;
+    {
+      const internal::MutexLock guard(&mu);
+      error.Update(last);
+      if (locks.empty() || !error.ok()) {
+        if (--lanes > 0) return;
+        is_last_lane = true;
+      } else {
+        lock = std::move(locks.extract(locks.begin()).value());
+      }
     }
-    const std::string lock = std::move(locks.extract(locks.begin()).value());
-    guard.unlock();
+    if (is_last_lane) return Finish();
     const EtcdQueue queue(keys, lock);
     client->Send<RangeResponse>(
         EtcdClient::kRange, queue.First(),
@@ -102,6 +101,14 @@ struct EtcdListing : std::enable_shared_from_this<EtcdListing> {
         });
   }
 
+  void Finish() {
+    if (!error.ok()) return std::move(done)(error);
+    std::sort(
+        held.begin(), held.end(),
+        [](const HeldLease& a, const HeldLease& b) { return a.lock < b.lock; });
+    std::move(done)(std::move(held));
+  }
+
   void ReadTime(HeldLease lease, int64_t id) {
     trivet_etcd::LeaseTimeToLiveRequest request;
     request.set_id(id);
@@ -112,7 +119,7 @@ struct EtcdListing : std::enable_shared_from_this<EtcdListing> {
           if (time.ok()) {
             lease.holder.remaining =
                 absl::Seconds(std::max<int64_t>(time->ttl(), 0));
-            const std::lock_guard guard(self->mu);
+            const MutexLock guard(&self->mu);
             self->held.push_back(std::move(lease));
           }
           self->ReadHolder(time.status());
@@ -126,7 +133,7 @@ struct EtcdListing : std::enable_shared_from_this<EtcdListing> {
   LockBackend::Done<std::vector<HeldLease>> done;
   ListLimit limit;
 
-  std::mutex mu;  // Guards the rest while the lanes run.
+  Mutex mu;  // Guards the rest while the lanes run.
   int lanes = 0;
   absl::Status error;
   std::set<std::string> locks;

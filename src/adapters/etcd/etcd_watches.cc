@@ -11,7 +11,7 @@
 #include "absl/time/time.h"
 #include "etcd_messages.pb.h"
 #include "src/adapters/etcd/etcd_calls.h"
-#include "src/internal/mutex_lock.h"
+#include "src/internal/mutex.h"
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN

@@ -22,9 +22,9 @@
 
 #include "absl/base/thread_annotations.h"
 #include "absl/functional/any_invocable.h"
-#include "absl/synchronization/mutex.h"
 #include "etcd_messages.pb.h"
 #include "src/adapters/etcd/etcd_calls.h"
+#include "src/internal/mutex.h"
 #include "trivet/config.h"
 
 namespace trivet {
@@ -68,7 +68,7 @@ class EtcdWatches {
   void CancelAtServer(const Stream& stream, int64_t id);
 
   EtcdCalls* const calls_;
-  absl::Mutex mu_;
+  Mutex mu_;
   uint64_t last_handle_ ABSL_GUARDED_BY(mu_) = 0;
   std::shared_ptr<Stream> current_ ABSL_GUARDED_BY(mu_);
   std::map<uint64_t, Entry> entries_ ABSL_GUARDED_BY(mu_);  // By handle.

@@ -3,7 +3,6 @@
 #include "trivet/adapters/file/file_log_store.h"
 
 #include <algorithm>
-#include <condition_variable>
 #include <cstddef>
 #include <memory>
 #include <optional>
@@ -22,7 +21,7 @@
 #include "src/adapters/file/log_writer.h"
 #include "src/internal/argument_checks.h"
 #include "src/internal/invariant.h"
-#include "src/internal/plain_mutex.h"
+#include "src/internal/mutex.h"
 #include "src/io/batch_thread.h"
 #include "trivet/host/log_store.h"
 
@@ -86,7 +85,7 @@ class FileLogStore::Impl {
   size_t record_size_max() const { return log_.record_size_max(); }
 
   FileLogStats stats() const {
-    const internal::PlainLock lock(&mu_);
+    const internal::MutexLock lock(&mu_);
     return stats_;
   }
 
@@ -114,8 +113,7 @@ class FileLogStore::Impl {
 
   const std::string id_;
 
-  mutable internal::PlainMutex mu_;
-  std::condition_variable claimed_;
+  mutable internal::Mutex mu_;
   FileLogStats stats_ ABSL_GUARDED_BY(mu_);
 
   // Changed only by the writer thread.
@@ -132,8 +130,8 @@ absl::StatusOr<Epoch> FileLogStore::Impl::Claim(Epoch wanted, Visitor visit) {
   call.wanted = wanted;
   writer_.Push(&call);
   {
-    const internal::PlainLock lock(&mu_);
-    while (!call.result.has_value()) lock.Wait(&claimed_);
+    const internal::MutexLock lock(&mu_);
+    mu_.Await([&call] { return call.result.has_value(); });
   }
   if (!call.result->ok()) return call.result->status();
   const LogFiles::Retained& retained = **call.result;
@@ -165,9 +163,8 @@ void FileLogStore::Impl::Execute(std::vector<Operation>* operations) {
 void FileLogStore::Impl::Execute(ClaimCall* claim) {
   absl::StatusOr<LogFiles::Retained> result = log_.Claim(claim->wanted);
   PublishStats();
-  const internal::PlainLock lock(&mu_);
+  const internal::MutexLock lock(&mu_);
   claim->result = std::move(result);
-  claimed_.notify_all();
 }
 
 // One write, one sync if anything is forced, then the callbacks.
@@ -186,7 +183,7 @@ void FileLogStore::Impl::Write(const std::vector<AppendCall*>& appends) {
 }
 
 void FileLogStore::Impl::PublishStats() {
-  const internal::PlainLock lock(&mu_);
+  const internal::MutexLock lock(&mu_);
   stats_ = log_.stats();
 }
 

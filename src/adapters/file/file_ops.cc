@@ -14,9 +14,11 @@
 #include <cstddef>
 #include <cstdint>
 #include <cstdio>
-#include <mutex>
 #include <string>
 #include <vector>
+
+#include "absl/base/thread_annotations.h"
+#include "src/internal/mutex.h"
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
@@ -31,11 +33,12 @@ constexpr int kFlagsAlways = O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK;
 class LockedFiles {
  public:
   LockedFiles() {
-    pthread_atfork([] { Get().mu_.lock(); }, [] { Get().mu_.unlock(); },
-                   [] {
+    pthread_atfork([]() ABSL_NO_THREAD_SAFETY_ANALYSIS { Get().mu_.Lock(); },
+                   []() ABSL_NO_THREAD_SAFETY_ANALYSIS { Get().mu_.Unlock(); },
+                   []() ABSL_NO_THREAD_SAFETY_ANALYSIS {
                      for (const int file : Get().files_) close(file);
                      Get().files_.clear();
-                     Get().mu_.unlock();
+                     Get().mu_.Unlock();
                    });
   }
 
@@ -46,7 +49,7 @@ class LockedFiles {
 
   // Holds mu_ throughout, so that a fork cannot copy an untracked descriptor.
   int Open(int directory, const char* name, int flags) {
-    const std::lock_guard<std::mutex> lock(mu_);
+    const MutexLock lock(&mu_);
     const int file = openat(directory, name, flags, 0600);
     if (file < 0) return -errno;
     if (flock(file, LOCK_EX | LOCK_NB) != 0) {
@@ -61,13 +64,13 @@ class LockedFiles {
   // Closes any file, locked or not. Holds mu_ throughout, because a fork
   // between erase and close would leave the lock with the child.
   int Close(int file) {
-    const std::lock_guard<std::mutex> lock(mu_);
+    const MutexLock lock(&mu_);
     files_.erase(std::remove(files_.begin(), files_.end(), file), files_.end());
     return close(file) == 0 ? 0 : -errno;
   }
 
  private:
-  std::mutex mu_;
+  Mutex mu_;
   std::vector<int> files_;
 };
 

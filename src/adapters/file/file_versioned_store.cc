@@ -16,14 +16,13 @@
 #include "absl/base/thread_annotations.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "absl/synchronization/mutex.h"
 #include "src/adapters/file/file_log_factory.h"
 #include "src/adapters/file/file_ops.h"
 #include "src/adapters/file/folder_watch.h"
 #include "src/adapters/file/log_files.h"
 #include "src/adapters/file/register_record.h"
 #include "src/internal/argument_checks.h"
-#include "src/internal/mutex_lock.h"
+#include "src/internal/mutex.h"
 #include "src/internal/shard_mark_key.h"
 #include "trivet/adapters/file/file_log_store.h"
 #include "trivet/host/log_store.h"
@@ -110,7 +109,7 @@ class FileVersionedStore::Impl {
 
   // Held while appending, so that the log's order matches the order in memory.
   // The log never calls back inside Append.
-  absl::Mutex mu_;
+  internal::Mutex mu_;
   std::map<std::string, VersionedValue, std::less<>> registers_
       ABSL_GUARDED_BY(mu_);
   size_t live_bytes_ ABSL_GUARDED_BY(mu_) = 0;

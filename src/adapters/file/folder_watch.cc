@@ -15,7 +15,7 @@
 
 #include "absl/status/status.h"
 #include "absl/strings/match.h"
-#include "src/internal/mutex_lock.h"
+#include "src/internal/mutex.h"
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN

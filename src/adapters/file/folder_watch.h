@@ -18,7 +18,7 @@
 
 #include "absl/base/thread_annotations.h"
 #include "absl/status/status.h"
-#include "absl/synchronization/mutex.h"
+#include "src/internal/mutex.h"
 #include "trivet/config.h"
 
 namespace trivet {
@@ -42,7 +42,7 @@ class FolderWatch {
   std::string lock_path_;
   struct stat lock_ = {};
   std::unique_ptr<DIR, int (*)(DIR*)> directory_{nullptr, closedir};
-  absl::Mutex mu_;
+  Mutex mu_;
   std::map<std::string, ino_t> files_ ABSL_GUARDED_BY(mu_);
 };
 

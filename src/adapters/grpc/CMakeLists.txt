@@ -16,6 +16,7 @@ trivet_library(
   PUBLIC_DEPS trivet::inprocess
   PRIVATE_DEPS absl::cleanup absl::strings gRPC::grpc++ protobuf::libprotobuf
                ${tls_deps})
+trivet_report_grpc_mutexes(trivet_grpc)
 target_include_directories(trivet_grpc SYSTEM PRIVATE ${CMAKE_CURRENT_BINARY_DIR})
 if(TRIVET_INSTALL)
   install(FILES coordinator.proto DESTINATION ${CMAKE_INSTALL_DATAROOTDIR}/trivet)

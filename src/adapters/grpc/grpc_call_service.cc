@@ -11,11 +11,10 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "absl/synchronization/mutex.h"
 #include "coordinator.pb.h"
 #include "src/adapters/grpc/grpc_bytes.h"
 #include "src/adapters/grpc/grpc_service.h"
-#include "src/internal/mutex_lock.h"
+#include "src/internal/mutex.h"
 #include "src/internal/quoted.h"
 #include "trivet/adapters/grpc/grpc_transport.h"
 
@@ -116,7 +115,7 @@ void GrpcCallService::Close() {
   }
   for (const auto& call : calls) call->End(ReceiverStopping());
   const MutexLock lock(&mu_);
-  mu_.Await(absl::Condition(this, &GrpcCallService::HasNoCalls));
+  mu_.Await(When(this, &GrpcCallService::HasNoCalls));
 }
 
 void GrpcCallService::Reopen() {

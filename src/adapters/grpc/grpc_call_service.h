@@ -16,9 +16,9 @@
 #include <string>
 
 #include "absl/base/thread_annotations.h"
-#include "absl/synchronization/mutex.h"
 #include "coordinator.grpc.pb.h"
 #include "src/adapters/grpc/grpc_settings.h"
+#include "src/internal/mutex.h"
 #include "trivet/adapters/grpc/grpc_transport.h"
 #include "trivet/config.h"
 
@@ -55,7 +55,7 @@ class GrpcCallService final
   }
 
   const GrpcSettings& settings_;
-  absl::Mutex mu_;
+  Mutex mu_;
   bool closed_ ABSL_GUARDED_BY(mu_) = false;
   std::map<std::string, GrpcTransport::CallHandler> handlers_
       ABSL_GUARDED_BY(mu_);

@@ -17,13 +17,12 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/match.h"
-#include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
 #include "coordinator.pb.h"
 #include "src/adapters/grpc/grpc_bytes.h"
 #include "src/adapters/grpc/grpc_settings.h"
 #include "src/internal/fork_generation.h"
-#include "src/internal/mutex_lock.h"
+#include "src/internal/mutex.h"
 #include "src/io/native_thread.h"
 #include "src/io/poll_loop.h"
 #include "trivet/adapters/grpc/grpc_transport.h"
@@ -53,7 +52,7 @@ class GrpcCallerImpl final : public GrpcCaller {
     }
     for (const auto& rpc : open) rpc->context.TryCancel();
     const MutexLock lock(&mu_);
-    mu_.Await(absl::Condition(this, &GrpcCallerImpl::HasNoOpenCalls));
+    mu_.Await(When(this, &GrpcCallerImpl::HasNoOpenCalls));
   }
 
   absl::Status Start() {
@@ -188,12 +187,12 @@ class GrpcCallerImpl final : public GrpcCaller {
   const std::string caller_;
   std::string caller_field_;
 
-  absl::Mutex links_mu_;
+  Mutex links_mu_;
   std::map<std::string, Link> links_ ABSL_GUARDED_BY(links_mu_);
   MonotonicTime check_files_at_ ABSL_GUARDED_BY(links_mu_) =
       MonotonicTime::InfinitePast();
 
-  absl::Mutex mu_;
+  Mutex mu_;
   RpcList open_ ABSL_GUARDED_BY(mu_);
   RpcList ended_ ABSL_GUARDED_BY(mu_);
 };

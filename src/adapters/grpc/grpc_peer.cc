@@ -12,12 +12,11 @@
 
 #include "absl/status/status.h"
 #include "absl/strings/match.h"
-#include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
 #include "src/adapters/grpc/full_sockets.h"
 #include "src/adapters/grpc/grpc_settings.h"
 #include "src/internal/backoff.h"
-#include "src/internal/mutex_lock.h"
+#include "src/internal/mutex.h"
 #include "src/internal/random.h"
 #include "src/io/native_thread.h"
 #include "transport.grpc.pb.h"
@@ -157,7 +156,7 @@ void GrpcPeer::Stop() {
   }
   if (stream != nullptr) stream->Cancel();
   const MutexLock lock(&mu_);
-  const absl::Condition has_ended(this, &GrpcPeer::HasNoStream);
+  const auto has_ended = When(this, &GrpcPeer::HasNoStream);
   while (!mu_.AwaitWithTimeout(has_ended, absl::Milliseconds(250))) {
     if (!unix_path_.empty()) ShutDownFullSocketsTo(unix_path_);
   }

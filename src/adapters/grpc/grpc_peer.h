@@ -24,9 +24,9 @@
 
 #include "absl/base/thread_annotations.h"
 #include "absl/status/status.h"
-#include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
 #include "src/adapters/grpc/grpc_settings.h"
+#include "src/internal/mutex.h"
 #include "trivet/adapters/grpc/grpc_transport.h"
 #include "trivet/config.h"
 #include "trivet/host/executor.h"
@@ -79,7 +79,7 @@ class GrpcPeer : public std::enable_shared_from_this<GrpcPeer> {
   const absl::Status validity_;
   const std::string unix_path_;  // Empty for TCP.
 
-  mutable absl::Mutex mu_;
+  mutable Mutex mu_;
   GrpcPeerState state_ ABSL_GUARDED_BY(mu_);
   absl::Status error_ ABSL_GUARDED_BY(mu_);  // Of the last stream.
   std::deque<Queued> queue_ ABSL_GUARDED_BY(mu_);

@@ -18,9 +18,8 @@
 #include "absl/base/thread_annotations.h"
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_replace.h"
-#include "absl/synchronization/mutex.h"
 #include "src/adapters/grpc/grpc_settings.h"
-#include "src/internal/mutex_lock.h"
+#include "src/internal/mutex.h"
 #include "transport.pb.h"
 #include "trivet/adapters/grpc/grpc_transport.h"
 #include "trivet/host/transport.h"
@@ -98,7 +97,7 @@ class GrpcService::Stream final
   static constexpr size_t kAheadMax = size_t{64} << 10;
   size_t ahead_ = 0;
 
-  absl::Mutex mu_;
+  Mutex mu_;
   int starting_ ABSL_GUARDED_BY(mu_) = 0;
   std::optional<grpc::Status> end_ ABSL_GUARDED_BY(mu_);
 };
@@ -201,7 +200,7 @@ void GrpcService::Close() {
   }
   for (const auto& stream : streams) stream->End(ReceiverStopping());
   const MutexLock lock(&mu_);
-  mu_.Await(absl::Condition(this, &GrpcService::HasNoStreams));
+  mu_.Await(When(this, &GrpcService::HasNoStreams));
 }
 
 void GrpcService::Reopen() {

@@ -18,8 +18,8 @@
 #include <utility>
 
 #include "absl/base/thread_annotations.h"
-#include "absl/synchronization/mutex.h"
 #include "src/adapters/grpc/grpc_settings.h"
+#include "src/internal/mutex.h"
 #include "transport.grpc.pb.h"
 #include "trivet/adapters/grpc/grpc_transport.h"
 #include "trivet/config.h"
@@ -75,7 +75,7 @@ class GrpcService final
   const GrpcSettings& settings_;
   const std::function<bool(Envelope)> deliver_;
 
-  mutable absl::Mutex mu_;
+  mutable Mutex mu_;
   bool closed_ ABSL_GUARDED_BY(mu_) = false;
   std::set<std::shared_ptr<Stream>> streams_ ABSL_GUARDED_BY(mu_);
   GrpcTransportCounters counters_ ABSL_GUARDED_BY(mu_);

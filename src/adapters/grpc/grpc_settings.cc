@@ -25,7 +25,7 @@
 #include "src/adapters/grpc/listen_check.h"
 #include "src/adapters/grpc/own_certificate.h"
 #include "src/internal/argument_checks.h"
-#include "src/internal/mutex_lock.h"
+#include "src/internal/mutex.h"
 #include "src/internal/quoted.h"
 #include "src/io/credentials.h"
 #include "src/io/endpoint.h"

@@ -21,8 +21,8 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
-#include "absl/synchronization/mutex.h"
 #include "src/adapters/grpc/own_certificate.h"
+#include "src/internal/mutex.h"
 #include "trivet/adapters/grpc/grpc_transport.h"
 #include "trivet/config.h"
 #include "trivet/host/transport.h"
@@ -83,7 +83,7 @@ class GrpcSettings {
   absl::Status Unfit(absl::string_view fault) const;
 
   const GrpcTransportOptions options_;
-  mutable absl::Mutex mu_;
+  mutable Mutex mu_;
   Certificate certificate_ ABSL_GUARDED_BY(mu_) =
       std::make_shared<OwnCertificate>();
 };

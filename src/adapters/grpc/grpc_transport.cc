@@ -21,7 +21,6 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "absl/synchronization/mutex.h"
 #include "src/adapters/grpc/grpc_call_service.h"
 #include "src/adapters/grpc/grpc_peer.h"
 #include "src/adapters/grpc/grpc_service.h"
@@ -29,7 +28,7 @@
 #include "src/adapters/grpc/listen_check.h"
 #include "src/adapters/grpc/pem_watcher.h"
 #include "src/internal/fork_generation.h"
-#include "src/internal/mutex_lock.h"
+#include "src/internal/mutex.h"
 #include "src/internal/quoted.h"
 #include "src/io/native_thread.h"
 #include "trivet/adapters/inprocess/inprocess_transport.h"
@@ -299,11 +298,11 @@ class GrpcTransport::Impl : public internal::ForkGuard {
   std::atomic<uint64_t> no_address_{0};
   std::atomic<uint64_t> too_large_{0};
 
-  absl::Mutex control_mu_;  // Serializes the methods that wait for gRPC.
+  internal::Mutex control_mu_;  // Serializes the methods that wait for gRPC.
   std::string listen_ ABSL_GUARDED_BY(control_mu_);
   std::unique_ptr<grpc::Server> server_ ABSL_GUARDED_BY(control_mu_);
 
-  mutable absl::Mutex mu_;
+  mutable internal::Mutex mu_;
   std::set<std::string, std::less<>> served_ ABSL_GUARDED_BY(mu_);
   // Roles that were ever registered or given this transport's address. One that
   // is not served is only down, for example between Remove and Add.

@@ -14,8 +14,8 @@
 #include <utility>
 
 #include "absl/status/status.h"
-#include "absl/synchronization/notification.h"
 #include "absl/time/time.h"
+#include "src/internal/notification.h"
 #include "src/io/background_thread.h"
 #include "trivet/config.h"
 
@@ -43,7 +43,7 @@ class PemWatcher {
  private:
   static constexpr absl::Duration kInterval = absl::Seconds(2);
 
-  absl::Notification stop_;
+  Notification stop_;
   std::once_flag stopped_;
   BackgroundThread thread_;
 };

@@ -13,7 +13,7 @@
 
 #include "absl/base/thread_annotations.h"
 #include "src/internal/call_gate.h"
-#include "src/internal/plain_mutex.h"
+#include "src/internal/mutex.h"
 #include "trivet/host/executor.h"
 #include "trivet/host/transport.h"
 
@@ -30,7 +30,7 @@ class InProcessTransport::Impl {
   void Register(std::string role, Receiver receiver) {
     auto port = std::make_shared<Port>(std::move(receiver));
     {
-      const internal::PlainLock lock(&mu_);
+      const internal::MutexLock lock(&mu_);
       port.swap(ports_[std::move(role)]);
     }
     if (port != nullptr) port->gate.Close();
@@ -41,7 +41,7 @@ class InProcessTransport::Impl {
   void Unregister(std::string_view role) {
     std::shared_ptr<Port> port;
     {
-      const internal::PlainLock lock(&mu_);
+      const internal::MutexLock lock(&mu_);
       const auto at = ports_.find(role);
       if (at == ports_.end()) return;
       port = std::move(ports_.extract(at).mapped());
@@ -76,7 +76,7 @@ class InProcessTransport::Impl {
   void Deliver(Envelope envelope);
 
   Executor* const executor_;
-  internal::PlainMutex mu_;
+  internal::Mutex mu_;
   std::map<std::string, std::shared_ptr<Port>, std::less<>> ports_
       ABSL_GUARDED_BY(mu_);
   std::map<Pair, Line> lines_ ABSL_GUARDED_BY(mu_);
@@ -85,7 +85,7 @@ class InProcessTransport::Impl {
 void InProcessTransport::Impl::UnregisterAll() {
   std::map<std::string, std::shared_ptr<Port>, std::less<>> ports;
   {
-    const internal::PlainLock lock(&mu_);
+    const internal::MutexLock lock(&mu_);
     ports.swap(ports_);
   }
   for (const auto& [role, port] : ports) port->gate.Close();
@@ -94,7 +94,7 @@ void InProcessTransport::Impl::UnregisterAll() {
 InProcessTransport::Impl::Pair InProcessTransport::Impl::Push(
     Envelope envelope) {
   Pair pair(envelope.from, envelope.to);
-  const internal::PlainLock lock(&mu_);
+  const internal::MutexLock lock(&mu_);
   lines_[pair].envelopes.push_back(std::move(envelope));
   return pair;
 }
@@ -103,7 +103,7 @@ void InProcessTransport::Impl::DeliverNext(const Pair& pair) {
   for (bool is_first = true;; is_first = false) {
     Envelope next;
     {
-      const internal::PlainLock lock(&mu_);
+      const internal::MutexLock lock(&mu_);
       Line& line = lines_[pair];
       // The thread that is delivering takes this envelope too.
       if (is_first && ++line.due > 1) return;
@@ -121,7 +121,7 @@ void InProcessTransport::Impl::DeliverNext(const Pair& pair) {
 void InProcessTransport::Impl::Deliver(Envelope envelope) {
   std::shared_ptr<Port> port;
   {
-    const internal::PlainLock lock(&mu_);
+    const internal::MutexLock lock(&mu_);
     const auto found = ports_.find(envelope.to);
     if (found != ports_.end()) port = found->second;
   }

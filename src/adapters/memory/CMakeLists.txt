@@ -4,4 +4,4 @@ trivet_library(
   SOURCES memory_lock_backend.cc
   HEADERS adapters/memory
   PUBLIC_DEPS trivet::lock absl::any_invocable absl::time
-  PRIVATE_DEPS absl::status absl::synchronization)
+  PRIVATE_DEPS absl::status)

@@ -18,10 +18,9 @@
 #include "absl/base/thread_annotations.h"
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
-#include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
 #include "src/internal/call_gate.h"
-#include "src/internal/mutex_lock.h"
+#include "src/internal/mutex.h"
 #include "src/lock/backend_checks.h"
 #include "trivet/host/executor.h"
 #include "trivet/host/monotonic_time.h"
@@ -113,7 +112,7 @@ class MemoryLockBackend::Impl
   Executor* const executor_;
   internal::CallGate gate_;
 
-  absl::Mutex mu_;
+  internal::Mutex mu_;
   std::unordered_map<std::string, Lock> locks_ ABSL_GUARDED_BY(mu_);
   std::vector<Lock*> by_ordinal_ ABSL_GUARDED_BY(mu_);
   // The next expiry and the ordinal of each lock that has waiters.

@@ -15,7 +15,7 @@
 #include "src/adapters/mysql/mysql_connection.h"
 #include "src/adapters/mysql/mysql_lease_batch.h"
 #include "src/adapters/mysql/mysql_lease_sql.h"
-#include "src/internal/plain_mutex.h"
+#include "src/internal/mutex.h"
 #include "trivet/lock/lock_backend.h"
 
 namespace trivet {
@@ -32,7 +32,7 @@ void MysqlLeaseQueue::Add(MysqlLeaseRequest request) {
   if (IsForked()) return std::move(request.done)(CheckNotForked());
   Line* line = nullptr;
   {
-    const PlainLock lock(&mu_);
+    const MutexLock lock(&mu_);
     line = LineOf(request);
     line->waiting.push_back(std::move(request));
   }
@@ -57,7 +57,7 @@ MysqlLeaseQueue::Line* MysqlLeaseQueue::LineOf(
 
 void MysqlLeaseQueue::Schedule(Line* line) {
   {
-    const PlainLock lock(&mu_);
+    const MutexLock lock(&mu_);
     if (line->waiting.empty() || std::exchange(line->is_scheduled, true))
       return;
   }
@@ -78,7 +78,7 @@ void MysqlLeaseQueue::Schedule(Line* line) {
 }
 
 void MysqlLeaseQueue::Take(Line* line, MysqlLeaseBatch* batch) {
-  const PlainLock lock(&mu_);
+  const MutexLock lock(&mu_);
   line->is_scheduled = false;
   while (!line->waiting.empty() && batch->HasRoomFor(line->waiting.front())) {
     batch->Add(std::move(line->waiting.front()));
@@ -90,7 +90,7 @@ void MysqlLeaseQueue::Finish(Line* line, MysqlLeaseBatch* batch) {
   NoteBlockedLocks(*batch);
   std::vector<MysqlLeaseRequest> again = batch->Finish();
   {
-    const PlainLock lock(&mu_);
+    const MutexLock lock(&mu_);
     line->waiting.insert(line->waiting.begin(),
                          std::make_move_iterator(again.begin()),
                          std::make_move_iterator(again.end()));
@@ -99,7 +99,7 @@ void MysqlLeaseQueue::Finish(Line* line, MysqlLeaseBatch* batch) {
 }
 
 void MysqlLeaseQueue::NoteBlockedLocks(const MysqlLeaseBatch& batch) {
-  const PlainLock lock(&mu_);
+  const MutexLock lock(&mu_);
   if (batch.status().ok()) {
     for (const MysqlLeaseRequest& request : batch.requests())
       blocked_locks_.erase(request.lock);
@@ -113,7 +113,7 @@ void MysqlLeaseQueue::NoteBlockedLocks(const MysqlLeaseBatch& batch) {
 void MysqlLeaseQueue::FailAll(Line* line, const absl::Status& error) {
   std::deque<MysqlLeaseRequest> all;
   {
-    const PlainLock lock(&mu_);
+    const MutexLock lock(&mu_);
     line->is_scheduled = false;
     all.swap(line->waiting);
   }

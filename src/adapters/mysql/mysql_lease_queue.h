@@ -27,7 +27,7 @@
 #include "src/adapters/mysql/mysql_lease_batch.h"
 #include "src/adapters/mysql/mysql_target.h"
 #include "src/internal/fork_generation.h"
-#include "src/internal/plain_mutex.h"
+#include "src/internal/mutex.h"
 #include "trivet/config.h"
 #include "trivet/lock/lock_backend.h"
 
@@ -64,7 +64,7 @@ class MysqlLeaseQueue : public ForkGuard {
   void NoteBlockedLocks(const MysqlLeaseBatch& batch);
   void FailAll(Line* line, const absl::Status& error);
 
-  PlainMutex mu_;
+  Mutex mu_;
   Line ordinary_;
   Line renewals_;
   Line blocked_;

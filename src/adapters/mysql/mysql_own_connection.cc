@@ -27,7 +27,7 @@
 #include "src/adapters/mysql/mysql_tables.h"
 #include "src/adapters/mysql/mysql_target.h"
 #include "src/internal/crc32c.h"
-#include "src/internal/plain_mutex.h"
+#include "src/internal/mutex.h"
 #include "src/internal/quoted.h"
 #include "src/internal/random.h"
 #include "src/internal/status.h"
@@ -191,7 +191,7 @@ absl::Status MysqlOwnConnection::CheckDurable() const {
 }
 
 bool MysqlOwnConnection::IsAt(const std::string& instance) {
-  const PlainLock lock(&mu_);
+  const MutexLock lock(&mu_);
   return !is_replaced_ && !has_lost_write_ && instance == view_.instance &&
          target_->watch->Check(view_).ok();
 }
@@ -206,7 +206,7 @@ absl::Status MysqlOwnConnection::CheckPeer(const std::string& instance) {
     return answer;
   });
   if (!reply.status.ok()) return reply.status;
-  const PlainLock lock(&mu_);
+  const MutexLock lock(&mu_);
   if (instance == view_.instance) return absl::OkStatus();
   return absl::FailedPreconditionError(
       "the connection leads to another server than the address of "
@@ -220,7 +220,7 @@ MysqlReply MysqlOwnConnection::InLane(
   const auto run = [this, call](MysqlConnection& mysql) -> Result {
     MysqlReply reply = call(mysql);
     if (reply.is_lost) return reply.status;
-    const PlainLock lock(&mu_);
+    const MutexLock lock(&mu_);
     view_ = mysql.view();
     generation_ = view_.generation;
     return reply;

@@ -22,7 +22,7 @@
 #include "src/adapters/mysql/mysql_tables.h"
 #include "src/adapters/mysql/mysql_target.h"
 #include "src/databases/shared_call.h"
-#include "src/internal/plain_mutex.h"
+#include "src/internal/mutex.h"
 #include "src/io/primary_watch.h"
 #include "trivet/config.h"
 
@@ -111,7 +111,7 @@ class MysqlOwnConnection {
   std::atomic<bool> is_durable_{true};
   std::atomic<uint64_t> generation_{0};
   SharedCall sync_;
-  PlainMutex mu_;
+  Mutex mu_;
   ServerView view_ ABSL_GUARDED_BY(mu_);  // Of the last answer.
   const std::shared_ptr<MysqlLanes> lane_;
 };

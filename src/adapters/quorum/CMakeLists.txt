@@ -4,4 +4,4 @@ trivet_library(
   SOURCES quorum_lock_backend.cc
   HEADERS adapters/quorum
   PUBLIC_DEPS trivet::lock absl::statusor absl::time
-  PRIVATE_DEPS absl::status absl::strings absl::synchronization)
+  PRIVATE_DEPS absl::status absl::strings)

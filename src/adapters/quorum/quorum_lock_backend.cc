@@ -17,12 +17,11 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
-#include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
 #include "src/adapters/quorum/tie_break.h"
 #include "src/internal/call_gate.h"
 #include "src/internal/fork_generation.h"
-#include "src/internal/mutex_lock.h"
+#include "src/internal/mutex.h"
 #include "src/internal/random.h"
 #include "src/internal/status.h"
 #include "src/lock/backend_checks.h"
@@ -172,7 +171,7 @@ class QuorumLockBackend::Impl
   internal::CallGate gate_;
   std::atomic<bool> is_connected_{false};
 
-  absl::Mutex mu_;  // Also guards the fields of Round and Call.
+  internal::Mutex mu_;  // Also guards the fields of Round and Call.
   std::map<Name, RoundPtr> rounds_ ABSL_GUARDED_BY(mu_);
   size_t rounds_max_ ABSL_GUARDED_BY(mu_) = kRoundsMin;
   std::map<std::pair<MonotonicTime, uint64_t>, CallPtr> waiting_

@@ -24,7 +24,7 @@
 #include "src/adapters/redis/redis_reply.h"
 #include "src/adapters/redis/redis_scripts.h"
 #include "src/adapters/redis/redis_settings.h"
-#include "src/internal/mutex_lock.h"
+#include "src/internal/mutex.h"
 #include "src/internal/progress_counter.h"
 #include "src/io/dialer.h"
 #include "src/io/endpoint.h"

@@ -31,7 +31,6 @@
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
 #include "src/adapters/redis/redis_confirmations.h"
 #include "src/adapters/redis/redis_connection.h"
@@ -39,6 +38,7 @@
 #include "src/adapters/redis/redis_reply.h"
 #include "src/adapters/redis/redis_scripts.h"
 #include "src/adapters/redis/redis_settings.h"
+#include "src/internal/mutex.h"
 #include "src/internal/progress_counter.h"
 #include "src/io/endpoint.h"
 #include "src/io/poll_loop.h"
@@ -133,7 +133,7 @@ class RedisClient final : public PollLoop::Client {
   const absl::Duration check_interval_;
   const std::function<void()> ask_discovery_;
   ProgressCounter progress_;
-  absl::Mutex mu_;
+  Mutex mu_;
   bool wanted_ ABSL_GUARDED_BY(mu_) = !in_cluster_;
   absl::Status closed_ ABSL_GUARDED_BY(mu_);
   RedisConnection connection_ ABSL_GUARDED_BY(mu_);

@@ -23,7 +23,7 @@
 #include "src/adapters/redis/redis_reply.h"
 #include "src/adapters/redis/redis_settings.h"
 #include "src/adapters/redis/redis_topology.h"
-#include "src/internal/mutex_lock.h"
+#include "src/internal/mutex.h"
 #include "src/internal/status.h"
 #include "src/io/dialer.h"
 #include "src/io/endpoint.h"

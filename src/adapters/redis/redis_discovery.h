@@ -31,13 +31,13 @@
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
 #include "src/adapters/redis/redis_choice.h"
 #include "src/adapters/redis/redis_client.h"
 #include "src/adapters/redis/redis_replicas.h"
 #include "src/adapters/redis/redis_settings.h"
 #include "src/adapters/redis/redis_topology.h"
+#include "src/internal/mutex.h"
 #include "src/io/poll_loop.h"
 #include "trivet/adapters/redis/redis_options.h"
 #include "trivet/config.h"
@@ -101,7 +101,7 @@ class RedisDiscovery final : public PollLoop::Client {
   PollLoop* const loop_;
   std::atomic<bool> urgent_{false};
   std::atomic<bool> has_failure_{false};  // Since the latest round began.
-  absl::Mutex mu_;
+  Mutex mu_;
   std::vector<std::string> warnings_ ABSL_GUARDED_BY(mu_);
 
   // Used only by the loop's thread.

@@ -19,7 +19,7 @@
 #include "src/adapters/redis/redis_connection.h"
 #include "src/adapters/redis/redis_reply.h"
 #include "src/adapters/redis/redis_settings.h"
-#include "src/internal/mutex_lock.h"
+#include "src/internal/mutex.h"
 #include "src/internal/strings.h"
 #include "src/io/poll_loop.h"
 #include "src/store/waiters.h"

@@ -25,11 +25,11 @@
 #include <string_view>
 
 #include "absl/base/thread_annotations.h"
-#include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
 #include "src/adapters/redis/redis_connection.h"
 #include "src/adapters/redis/redis_reply.h"
 #include "src/adapters/redis/redis_settings.h"
+#include "src/internal/mutex.h"
 #include "src/io/poll_loop.h"
 #include "src/store/waiters.h"
 #include "trivet/adapters/redis/redis_options.h"
@@ -98,7 +98,7 @@ class RedisNotifications final : public PollLoop::Client {
   const RedisOptions& options_;
   PollLoop* const loop_;
   const std::string prefix_;
-  absl::Mutex mu_;
+  Mutex mu_;
   // Null until Follow.
   std::unique_ptr<RedisConnection> connection_ ABSL_GUARDED_BY(mu_);
   size_t pending_ ABSL_GUARDED_BY(mu_) = 0;  // Commands awaiting a reply.

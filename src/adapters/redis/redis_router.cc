@@ -26,7 +26,7 @@
 #include "src/adapters/redis/redis_scripts.h"
 #include "src/adapters/redis/redis_settings.h"
 #include "src/adapters/redis/redis_topology.h"
-#include "src/internal/mutex_lock.h"
+#include "src/internal/mutex.h"
 #include "src/internal/status.h"
 #include "src/io/endpoint.h"
 #include "src/io/poll_loop.h"

@@ -30,13 +30,13 @@
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
 #include "src/adapters/redis/redis_client.h"
 #include "src/adapters/redis/redis_discovery.h"
 #include "src/adapters/redis/redis_scripts.h"
 #include "src/adapters/redis/redis_settings.h"
 #include "src/adapters/redis/redis_topology.h"
+#include "src/internal/mutex.h"
 #include "src/internal/progress_counter.h"
 #include "src/io/endpoint.h"
 #include "src/io/poll_loop.h"
@@ -117,7 +117,7 @@ class RedisRouter {
   ProgressCounter progress_;
   std::atomic<bool> has_failure_{false};  // Since the last topology.
 
-  absl::Mutex mu_;
+  Mutex mu_;
   RedisTopology topology_ ABSL_GUARDED_BY(mu_);
   std::map<int, Endpoint> moved_ ABSL_GUARDED_BY(mu_);  // Newer than topology_.
   std::map<std::string, Node> nodes_ ABSL_GUARDED_BY(mu_);

@@ -21,12 +21,11 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
-#include "absl/synchronization/mutex.h"
 #include "absl/time/clock.h"
 #include "absl/time/time.h"
 #include "src/adapters/s3/aws_profile.h"
 #include "src/adapters/s3/shell_output.h"
-#include "src/internal/mutex_lock.h"
+#include "src/internal/mutex.h"
 #include "src/internal/progress_counter.h"
 #include "src/internal/quoted.h"
 #include "src/internal/status.h"
@@ -175,7 +174,7 @@ class CredentialCache {
   const std::string source_;
   const Fetch fetch_;
   Flag is_cancelled_{false};
-  absl::Mutex mu_;
+  Mutex mu_;
   std::unique_ptr<Call> call_ ABSL_GUARDED_BY(mu_);
   S3Credentials credentials_ ABSL_GUARDED_BY(mu_);
   absl::Status error_ ABSL_GUARDED_BY(mu_);  // Once they are no longer valid.

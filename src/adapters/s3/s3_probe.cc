@@ -10,7 +10,7 @@
 #include "absl/strings/str_replace.h"
 #include "absl/time/time.h"
 #include "src/adapters/s3/s3_requests.h"
-#include "src/internal/mutex_lock.h"
+#include "src/internal/mutex.h"
 #include "src/internal/random.h"
 #include "src/io/background_thread.h"
 #include "src/io/http_client.h"

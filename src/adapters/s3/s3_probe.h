@@ -18,8 +18,8 @@
 #include "absl/base/thread_annotations.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
+#include "src/internal/mutex.h"
 #include "src/io/http_client.h"
 #include "trivet/adapters/s3/s3_options.h"
 #include "trivet/config.h"
@@ -61,7 +61,7 @@ class S3Probe {
   absl::StatusOr<HttpReply> Touch(HttpClient& http,
                                   const S3Options& options) const;
 
-  absl::Mutex mu_;
+  Mutex mu_;
   std::optional<absl::Status> verdict_ ABSL_GUARDED_BY(mu_);
   std::atomic<bool> drops_quotes_{false};
   std::atomic<int64_t> date_lead_seconds_{0};

@@ -15,10 +15,11 @@
 #include <iterator>
 #include <map>
 #include <memory>
-#include <mutex>
 #include <string>
 
+#include "absl/base/thread_annotations.h"
 #include "src/internal/invariant.h"
+#include "src/internal/mutex.h"
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
@@ -48,7 +49,7 @@ class DescriptorPool {
   }
 
   int Take(const std::string& path, int flags, mode_t mode) {
-    const std::lock_guard<std::mutex> lock(mu_);
+    const MutexLock lock(&mu_);
     struct stat file {};
     if (lstat(path.c_str(), &file) == 0) {
       for (auto& [fd, entry] : entries_) {
@@ -66,7 +67,7 @@ class DescriptorPool {
   }
 
   void Return(int fd) {
-    const std::lock_guard<std::mutex> lock(mu_);
+    const MutexLock lock(&mu_);
     SetRangeLock(fd, F_UNLCK, 0, 0);
     entries_[fd].in_use = false;
     for (auto at = entries_.begin(); at != entries_.end();) {
@@ -77,7 +78,8 @@ class DescriptorPool {
     }
   }
 
-  std::unique_lock<std::mutex> DelayForks() { return std::unique_lock(mu_); }
+  // A fork waits while this mutex is held.
+  Mutex* fork_mutex() { return &mu_; }
 
  private:
   struct Entry {
@@ -96,9 +98,10 @@ class DescriptorPool {
   };
 
   DescriptorPool() {
-    const int error =
-        pthread_atfork([] { Get().mu_.lock(); }, [] { Get().mu_.unlock(); },
-                       [] { Get().CloseInChild(); });
+    const int error = pthread_atfork(
+        []() ABSL_NO_THREAD_SAFETY_ANALYSIS { Get().mu_.Lock(); },
+        []() ABSL_NO_THREAD_SAFETY_ANALYSIS { Get().mu_.Unlock(); },
+        [] { Get().CloseInChild(); });
     TRIVET_INVARIANT(error == 0, "pthread_atfork(3) succeeds");
   }
 
@@ -111,15 +114,15 @@ class DescriptorPool {
   }
 
   // A child's copies would keep the locks of a killed parent alive.
-  void CloseInChild() {
+  void CloseInChild() ABSL_NO_THREAD_SAFETY_ANALYSIS {
     for (const auto& [fd, entry] : entries_) {
       if (entry.IsOpenAs(fd)) close(fd);
     }
     entries_.clear();
-    mu_.unlock();
+    mu_.Unlock();
   }
 
-  std::mutex mu_;  // Unlike absl::Mutex, a forked child can unlock it.
+  Mutex mu_;
   std::map<int, Entry> entries_;
 };
 
@@ -177,7 +180,7 @@ int LockDescriptor::LockOfOthers(off_t offset) const {
 }
 
 char* LockDescriptor::Map(off_t offset, size_t size) const {
-  const auto no_fork = DescriptorPool::Get().DelayForks();
+  const MutexLock no_fork(DescriptorPool::Get().fork_mutex());
   void* const map =
       mmap(nullptr, size, PROT_READ | PROT_WRITE, MAP_SHARED, fd_, offset);
   if (map == MAP_FAILED) return nullptr;

@@ -2,13 +2,8 @@
 
 #include "src/adapters/sqlite/worker.h"
 
-#include <linux/futex.h>
-#include <sys/syscall.h>
-#include <unistd.h>
-
 #include <algorithm>
 #include <cstddef>
-#include <ctime>
 #include <memory>
 #include <string>
 #include <utility>
@@ -90,8 +85,7 @@ absl::StatusOr<std::shared_ptr<SqliteWorker>> SqliteWorker::Open(
 }
 
 void SqliteWorker::Stop() {
-  closing_ = 1;
-  syscall(SYS_futex, &closing_, FUTEX_WAKE_PRIVATE, 1, nullptr, nullptr, 0);
+  closing_.Notify();
   thread_.Stop();
 }
 
@@ -108,11 +102,7 @@ bool SqliteWorker::HandleBusy(int times) {
       absl::Milliseconds(1 << std::min(times, 3)), busy_timeout_ - waited_);
   if (wait <= absl::ZeroDuration()) return false;
   waited_ += wait;
-  // Its timeout is relative. Those of Abseil end at a time of day, which
-  // libfaketime can move years away.
-  const timespec span = absl::ToTimespec(wait);
-  syscall(SYS_futex, &closing_, FUTEX_WAIT_PRIVATE, 0, &span, nullptr, 0);
-  return closing_ == 0;
+  return !closing_.WaitForNotificationWithTimeout(wait);
 }
 
 // Runs all requests in one transaction. If a statement fails, the batch is

@@ -10,7 +10,6 @@
 #ifndef TRIVET_SRC_ADAPTERS_SQLITE_WORKER_H_
 #define TRIVET_SRC_ADAPTERS_SQLITE_WORKER_H_
 
-#include <atomic>
 #include <cstdint>
 #include <memory>
 #include <string>
@@ -24,6 +23,7 @@
 #include "absl/time/time.h"
 #include "src/adapters/sqlite/connection.h"
 #include "src/internal/fork_generation.h"
+#include "src/internal/notification.h"
 #include "src/io/batch_thread.h"
 #include "trivet/adapters/sqlite/sqlite_options.h"
 #include "trivet/config.h"
@@ -103,7 +103,7 @@ class SqliteWorker : public ForkGuard {
   absl::Duration waited_;  // In the current busy wait.
   std::unique_ptr<SqliteConnection> database_;
   std::vector<std::string> warnings_;
-  std::atomic<uint32_t> closing_{0};  // A futex.
+  Notification closing_;
   BatchThread<Request> thread_;
 };
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// PollingAlarm: the methods of TimerfdAlarm on a condition variable, for
+// PollingAlarm: the methods of TimerfdAlarm on a timed wait, for
 // Windows and macOS.
 //
 // A timed wait does not count the time that the machine was suspended. So the
@@ -10,7 +10,6 @@
 #define TRIVET_SRC_ADAPTERS_THREAD_POLLING_ALARM_H_
 
 #include <algorithm>
-#include <condition_variable>
 #include <utility>
 
 #include "absl/base/thread_annotations.h"
@@ -18,7 +17,7 @@
 #include "absl/status/status.h"
 #include "absl/time/time.h"
 #include "src/adapters/thread/system_clock.h"
-#include "src/internal/plain_mutex.h"
+#include "src/internal/mutex.h"
 #include "trivet/config.h"
 #include "trivet/host/monotonic_time.h"
 
@@ -37,28 +36,26 @@ class PollingAlarm {
   static absl::Status Open() { return absl::OkStatus(); }
 
   void Set(MonotonicTime when) {
-    const PlainLock lock(&mu_);
+    const MutexLock lock(&mu_);
     when_ = when;
-    changed_.notify_one();
   }
 
   void Wait() {
-    const PlainLock lock(&mu_);
+    const MutexLock lock(&mu_);
     for (MonotonicTime now = now_(); now < when_; now = now_()) {
-      if (when_ == MonotonicTime::InfiniteFuture()) {
-        lock.Wait(&changed_);
-      } else {
-        lock.Wait(&changed_,
-                  absl::ToChronoNanoseconds(std::min(when_ - now, kStep)));
-      }
+      const MonotonicTime planned = when_;
+      const bool is_set = planned != MonotonicTime::InfiniteFuture();
+      mu_.AwaitWithTimeout(
+          [this, planned]()
+              ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) { return when_ != planned; },
+          is_set ? std::min(planned - now, kStep) : absl::InfiniteDuration());
     }
     when_ = MonotonicTime::InfiniteFuture();
   }
 
  private:
   absl::AnyInvocable<MonotonicTime()> now_;
-  PlainMutex mu_;
-  std::condition_variable changed_;
+  Mutex mu_;
   MonotonicTime when_ ABSL_GUARDED_BY(mu_) = MonotonicTime::InfiniteFuture();
 };
 

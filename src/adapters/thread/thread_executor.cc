@@ -3,7 +3,6 @@
 #include "trivet/adapters/thread/thread_executor.h"
 
 #include <algorithm>
-#include <condition_variable>
 #include <cstddef>
 #include <cstdint>
 #include <deque>
@@ -18,7 +17,7 @@
 #include "src/adapters/thread/system_clock.h"
 #include "src/internal/argument_checks.h"
 #include "src/internal/invariant.h"
-#include "src/internal/plain_mutex.h"
+#include "src/internal/mutex.h"
 #include "src/internal/status.h"
 #include "src/io/background_thread.h"
 #include "trivet/host/executor.h"
@@ -73,8 +72,7 @@ class ThreadExecutor::Impl {
 
   static thread_local const Impl* executor_of_this_thread;
 
-  internal::PlainMutex mu_;
-  std::condition_variable wake_;
+  internal::Mutex mu_;
   bool stopping_ ABSL_GUARDED_BY(mu_) = false;
   std::deque<Task> ready_ ABSL_GUARDED_BY(mu_);
   std::vector<Timer> timers_ ABSL_GUARDED_BY(mu_);  // A heap by Later.
@@ -99,9 +97,8 @@ void ThreadExecutor::Impl::Stop() {
   TRIVET_INVARIANT(!OnOwnThread(),
                    "REQUIRES: not destroyed by one of its own tasks");
   {
-    const internal::PlainLock lock(&mu_);
+    const internal::MutexLock lock(&mu_);
     stopping_ = true;
-    wake_.notify_all();
   }
   if (!threads_.empty()) alarm_.Set(MonotonicTime::InfinitePast());
   for (internal::BackgroundThread& thread : threads_) thread.Join();
@@ -109,20 +106,19 @@ void ThreadExecutor::Impl::Stop() {
   // Destroys the tasks outside the mutex, because their destructors may post.
   std::deque<Task> ready;
   std::vector<Timer> timers;
-  const internal::PlainLock lock(&mu_);
+  const internal::MutexLock lock(&mu_);
   ready.swap(ready_);
   timers.swap(timers_);
 }
 
 void ThreadExecutor::Impl::Post(Task task) {
-  const internal::PlainLock lock(&mu_);
+  const internal::MutexLock lock(&mu_);
   if (stopping_) return;  // The caller's frame destroys the task, unlocked.
   ready_.push_back(std::move(task));
-  wake_.notify_one();
 }
 
 void ThreadExecutor::Impl::PostAt(MonotonicTime when, Task task) {
-  const internal::PlainLock lock(&mu_);
+  const internal::MutexLock lock(&mu_);
   if (stopping_) return;
   timers_.push_back({when, timers_posted_++, std::move(task)});
   std::push_heap(timers_.begin(), timers_.end(), Later);
@@ -133,14 +129,13 @@ void ThreadExecutor::Impl::PostAt(MonotonicTime when, Task task) {
 void ThreadExecutor::Impl::RunTimers() {
   while (true) {
     alarm_.Wait();
-    const internal::PlainLock lock(&mu_);
+    const internal::MutexLock lock(&mu_);
     if (stopping_) return;
     const MonotonicTime now = internal::SystemNow();
     while (!timers_.empty() && timers_.front().when <= now) {
       std::pop_heap(timers_.begin(), timers_.end(), Later);
       ready_.push_back(std::move(timers_.back().task));
       timers_.pop_back();
-      wake_.notify_one();
     }
     if (!timers_.empty()) alarm_.Set(timers_.front().when);
   }
@@ -151,8 +146,10 @@ void ThreadExecutor::Impl::RunWorker() {
   while (true) {
     Task task;
     {
-      const internal::PlainLock lock(&mu_);
-      while (ready_.empty() && !stopping_) lock.Wait(&wake_);
+      const internal::MutexLock lock(&mu_);
+      mu_.Await([this]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) {
+        return !ready_.empty() || stopping_;
+      });
       if (stopping_) return;
       task = std::move(ready_.front());
       ready_.pop_front();

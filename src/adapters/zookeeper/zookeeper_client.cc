@@ -11,12 +11,11 @@
 
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
-#include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
 #include "src/adapters/zookeeper/zookeeper_connection.h"
 #include "src/adapters/zookeeper/zookeeper_leases.h"
 #include "src/adapters/zookeeper/zookeeper_request.h"
-#include "src/internal/mutex_lock.h"
+#include "src/internal/mutex.h"
 #include "src/internal/status.h"
 #include "src/io/poll_loop.h"
 #include "trivet/adapters/zookeeper/zookeeper_options.h"
@@ -77,8 +76,7 @@ std::vector<ZooKeeperResponse> ZooKeeperClient::Call(
     }
   });
   const MutexLock lock(&mu_);
-  const auto is_zero = [](size_t* count) { return *count == 0; };
-  mu_.Await(absl::Condition(+is_zero, &missing));
+  mu_.Await([&missing] { return missing == 0; });
   --calls_;
   return responses;
 }

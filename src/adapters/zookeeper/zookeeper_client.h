@@ -28,12 +28,12 @@
 #include "absl/functional/any_invocable.h"
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
-#include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
 #include "src/adapters/zookeeper/session_life.h"
 #include "src/adapters/zookeeper/zookeeper_connection.h"
 #include "src/adapters/zookeeper/zookeeper_leases.h"
 #include "src/adapters/zookeeper/zookeeper_request.h"
+#include "src/internal/mutex.h"
 #include "src/io/poll_loop.h"
 #include "trivet/adapters/zookeeper/zookeeper_options.h"
 #include "trivet/config.h"
@@ -92,7 +92,7 @@ class ZooKeeperClient final : public PollLoop::Client {
   const ZooKeeperOptions options_;
   PollLoop loop_;
 
-  absl::Mutex mu_;
+  Mutex mu_;
   absl::Status closed_ ABSL_GUARDED_BY(mu_);
   ZooKeeperLeases leases_ ABSL_GUARDED_BY(mu_);
   ZooKeeperConnection connection_ ABSL_GUARDED_BY(mu_);

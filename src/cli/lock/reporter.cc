@@ -4,7 +4,6 @@
 
 #include <unistd.h>
 
-#include <chrono>
 #include <cstddef>
 #include <memory>
 #include <string>
@@ -12,9 +11,8 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
-#include "src/internal/mutex_lock.h"
+#include "src/internal/mutex.h"
 #include "trivet/lock/lock_backend.h"
 
 namespace trivet {
@@ -37,13 +35,13 @@ struct Reporter::Queue {
   // Waits for text. Returns "" once the queue is closed and empty.
   std::string Take() {
     const internal::MutexLock lock(&mu);
-    mu.Await(absl::Condition(this, &Queue::IsReady));
+    mu.Await(internal::When(this, &Queue::IsReady));
     drained = text.empty();
     return std::exchange(text, "");
   }
   bool IsReady() const { return closed || !text.empty(); }
 
-  absl::Mutex mu;
+  internal::Mutex mu;
   std::string text;
   bool closed = false;
   bool drained = false;
@@ -61,14 +59,9 @@ Reporter::~Reporter() {
   if (!status_.ok()) return;
   const internal::MutexLock lock(&queue_->mu);
   queue_->closed = true;
-  // Under libfaketime, Abseil's own timeouts end at once.
-  const auto end = std::chrono::steady_clock::now() + std::chrono::seconds(1);
-  while (!queue_->mu.AwaitWithTimeout(absl::Condition(&queue_->drained),
-                                      absl::Milliseconds(100))) {
-    if (std::chrono::steady_clock::now() < end) continue;
+  if (!queue_->mu.AwaitWithTimeout(internal::WhenSet(&queue_->drained),
+                                   absl::Seconds(1)))
     thread_.Detach();
-    break;
-  }
 }
 
 void Reporter::Print(const std::string& message) {

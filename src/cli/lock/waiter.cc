@@ -16,9 +16,8 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
-#include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
-#include "src/internal/mutex_lock.h"
+#include "src/internal/mutex.h"
 #include "src/lock/inspect_all.h"
 #include "src/lock/jobs/job_names.h"
 #include "trivet/host/monotonic_time.h"
@@ -44,7 +43,7 @@ template <typename T, typename Start>
 std::optional<T> Waiter::Await(absl::Duration timeout, Start start,
                                absl::FunctionRef<void()> poll) {
   struct Result {
-    absl::Mutex mu;
+    internal::Mutex mu;
     std::optional<T> value ABSL_GUARDED_BY(mu);
   };
   const auto result = std::make_shared<Result>();  // May outlive this call.

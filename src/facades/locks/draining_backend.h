@@ -32,10 +32,9 @@
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "absl/synchronization/mutex.h"
-#include "absl/synchronization/notification.h"
 #include "absl/time/time.h"
-#include "src/internal/mutex_lock.h"
+#include "src/internal/mutex.h"
+#include "src/internal/notification.h"
 #include "src/internal/quoted.h"
 #include "trivet/config.h"
 #include "trivet/host/event_log.h"
@@ -184,7 +183,7 @@ class DrainingBackend final : public LockBackend {
 
   void AwaitNextRepeat() {
     constexpr absl::Duration kPause = absl::Milliseconds(250);
-    const auto due = std::make_shared<absl::Notification>();
+    const auto due = std::make_shared<Notification>();
     executor_->PostAt(executor_->Now() + kPause, [due] { due->Notify(); });
     due->WaitForNotification();
   }
@@ -205,9 +204,7 @@ class DrainingBackend final : public LockBackend {
       const int seconds = MayBeQueued() ? 3 : 1;
       seen = answers_;
       const uint64_t progress = backend_->Progress();
-      if (mu_.AwaitWithTimeout(absl::Condition(&has_answer),
-                               absl::Seconds(seconds)))
-        continue;
+      if (mu_.AwaitWithTimeout(has_answer, absl::Seconds(seconds))) continue;
       slow =
           backend_->Progress() == progress ? kSlowSecondsMax : slow + seconds;
     }
@@ -260,7 +257,7 @@ class DrainingBackend final : public LockBackend {
   std::atomic<bool> is_closed_{false};
   // The number of Acquire and Release requests sent.
   std::atomic<uint64_t> requests_{0};
-  absl::Mutex mu_;
+  Mutex mu_;
   uint64_t answers_ ABSL_GUARDED_BY(mu_) = 0;
   std::deque<Failure> failures_ ABSL_GUARDED_BY(mu_);
   const std::unique_ptr<LockBackend>

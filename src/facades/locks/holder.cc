@@ -14,7 +14,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
-#include "src/internal/plain_mutex.h"
+#include "src/internal/mutex.h"
 #include "src/internal/quoted.h"
 #include "src/internal/runbooks.h"
 #include "src/internal/wait.h"
@@ -95,7 +95,7 @@ absl::Status HolderNames::AddTo(const absl::Status& error,
   constexpr absl::Duration kShareFor = absl::Seconds(5);
   if (!absl::IsDeadlineExceeded(error)) return error;
   {
-    const PlainLock guard(&mu_);
+    const MutexLock guard(&mu_);
     if (const auto now = executor.Now(); now >= forget_at_) {
       recent_.clear();
       forget_at_ = now + kShareFor;
@@ -108,7 +108,7 @@ absl::Status HolderNames::AddTo(const absl::Status& error,
     }
   }
   const std::string holders = ReadHolders(lock, backend, executor);
-  const PlainLock guard(&mu_);
+  const MutexLock guard(&mu_);
   recent_[std::string(lock)] = holders;
   return absl::DeadlineExceededError(
       WithRunbookLast(absl::StrCat(error.message(), holders)));

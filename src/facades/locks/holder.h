@@ -13,7 +13,7 @@
 
 #include "absl/base/thread_annotations.h"
 #include "absl/status/status.h"
-#include "src/internal/plain_mutex.h"
+#include "src/internal/mutex.h"
 #include "trivet/config.h"
 #include "trivet/host/executor.h"
 #include "trivet/host/monotonic_time.h"
@@ -40,7 +40,7 @@ class TRIVET_EXPORT HolderNames {
                      const Executor& executor);
 
  private:
-  PlainMutex mu_;
+  Mutex mu_;
   MonotonicTime forget_at_ ABSL_GUARDED_BY(mu_) = MonotonicTime::InfinitePast();
   // The latest description of each lock's holders.
   std::map<std::string, std::string> recent_ ABSL_GUARDED_BY(mu_);

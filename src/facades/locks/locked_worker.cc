@@ -12,13 +12,12 @@
 #include "absl/base/thread_annotations.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "absl/synchronization/mutex.h"
-#include "absl/synchronization/notification.h"
 #include "absl/time/time.h"
 #include "src/facades/locks/stop_state.h"
 #include "src/internal/fork_generation.h"
 #include "src/internal/invariant.h"
-#include "src/internal/mutex_lock.h"
+#include "src/internal/mutex.h"
+#include "src/internal/notification.h"
 #include "src/internal/problem_log.h"
 #include "src/internal/quoted.h"
 #include "src/internal/wait.h"
@@ -136,16 +135,16 @@ class LockedWorker::Impl : public internal::ForkGuard {
     }
     const internal::MutexLock guard(&mu_);
     status_ = result;
-    mu_.AwaitWithTimeout(absl::Condition(&stopping_), pause_);
+    mu_.AwaitWithTimeout(internal::WhenSet(&stopping_), pause_);
   }
 
   Locks* const locks_;
   const std::string lock_;
   const std::function<absl::Status(const HeldLock&)> work_;
   const absl::Duration pause_;
-  absl::Notification ended_;
+  internal::Notification ended_;
 
-  absl::Mutex mu_;
+  internal::Mutex mu_;
   bool stopping_ ABSL_GUARDED_BY(mu_) = false;
   absl::Status status_ ABSL_GUARDED_BY(mu_);
   LockClient::Waiting waiting_ ABSL_GUARDED_BY(mu_);

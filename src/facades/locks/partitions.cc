@@ -23,14 +23,13 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
-#include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
 #include "src/facades/locks/partition_format.h"
 #include "src/facades/locks/process_slots.h"
 #include "src/facades/locks/stop_listener.h"
 #include "src/internal/argument_checks.h"
 #include "src/internal/fork_generation.h"
-#include "src/internal/mutex_lock.h"
+#include "src/internal/mutex.h"
 #include "src/internal/problem_log.h"
 #include "src/internal/quoted.h"
 #include "src/internal/status.h"
@@ -74,7 +73,7 @@ class Partitions::Impl : public internal::ForkGuard {
   void AwaitStop() {
     if (IsForked()) return;
     const internal::MutexLock lock(&mu_);
-    mu_.Await(absl::Condition(&stopping_));
+    mu_.Await(internal::WhenSet(&stopping_));
   }
 
   absl::Status Health() {
@@ -122,7 +121,7 @@ class Partitions::Impl : public internal::ForkGuard {
       status.Update(ErrorOfWorkers());
       const internal::MutexLock lock(&mu_);
       health_ = status;
-      if (mu_.AwaitWithTimeout(absl::Condition(&stopping_), next - Now()))
+      if (mu_.AwaitWithTimeout(internal::WhenSet(&stopping_), next - Now()))
         break;
       next = Now() + kPoll;
     }
@@ -309,7 +308,7 @@ class Partitions::Impl : public internal::ForkGuard {
   const std::shared_ptr<std::atomic<bool>> is_watching_ =
       std::make_shared<std::atomic<bool>>(false);
 
-  absl::Mutex mu_;
+  internal::Mutex mu_;
   bool stopping_ ABSL_GUARDED_BY(mu_) = false;
   absl::Status health_ ABSL_GUARDED_BY(mu_);
   // For each partition whose work keeps failing, the times of the first and the

@@ -11,7 +11,7 @@
 
 #include "absl/status/status.h"
 #include "src/facades/locks/stop_state.h"
-#include "src/internal/mutex_lock.h"
+#include "src/internal/mutex.h"
 #include "trivet/lock/lock_client.h"
 
 namespace trivet {

@@ -22,8 +22,8 @@
 
 #include "absl/base/thread_annotations.h"
 #include "absl/status/status.h"
-#include "absl/synchronization/mutex.h"
 #include "src/facades/locks/stop_state.h"
+#include "src/internal/mutex.h"
 #include "src/io/background_thread.h"
 #include "trivet/config.h"
 #include "trivet/lock/lock_client.h"
@@ -63,7 +63,7 @@ class Shutdown {
   static_assert(std::atomic<bool>::is_always_lock_free);
   std::atomic<bool> requested_{false};
   sem_t wake_{};
-  absl::Mutex mu_;
+  Mutex mu_;
   std::set<std::shared_ptr<StopState>> running_ ABSL_GUARDED_BY(mu_);
   std::set<const std::function<void()>*> listeners_ ABSL_GUARDED_BY(mu_);
   BackgroundThread thread_;

@@ -13,10 +13,9 @@
 
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
-#include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
 #include "src/internal/call_gate.h"
-#include "src/internal/mutex_lock.h"
+#include "src/internal/mutex.h"
 #include "trivet/host/monotonic_time.h"
 #include "trivet/lock/lock_client.h"
 
@@ -182,7 +181,7 @@ bool StopState::WaitFor(absl::Duration duration) {
   StartWatching();
   {
     const MutexLock lock(&mu_);
-    mu_.AwaitWithTimeout(absl::Condition(&requested_), duration);
+    mu_.AwaitWithTimeout(WhenSet(&requested_), duration);
   }
   return Poll();
 }

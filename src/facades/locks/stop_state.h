@@ -21,10 +21,10 @@
 #include "absl/base/thread_annotations.h"
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
-#include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
 #include "src/internal/call_gate.h"
 #include "src/internal/fork_generation.h"
+#include "src/internal/mutex.h"
 #include "src/lock/running_work.h"
 #include "trivet/config.h"
 #include "trivet/host/executor.h"
@@ -91,7 +91,7 @@ class TRIVET_EXPORT StopState final
   std::atomic<bool> is_seen_{false};  // The work has learned of its stop.
   std::atomic<bool> is_clean_up_{false};
 
-  absl::Mutex mu_;
+  Mutex mu_;
   const Lease* lease_ ABSL_GUARDED_BY(mu_) = nullptr;
   absl::Duration margin_ ABSL_GUARDED_BY(mu_);
   bool requested_ ABSL_GUARDED_BY(mu_) = false;

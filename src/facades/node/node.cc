@@ -15,13 +15,12 @@
 #include "absl/base/thread_annotations.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
 #include "src/facades/log_folder.h"
 #include "src/internal/call_gate.h"
 #include "src/internal/default_log.h"
 #include "src/internal/fork_generation.h"
-#include "src/internal/mutex_lock.h"
+#include "src/internal/mutex.h"
 #include "src/internal/quoted.h"
 #include "src/internal/status.h"
 #include "trivet/adapters/file/file_log_store.h"
@@ -82,7 +81,8 @@ class NodeRole : public std::enable_shared_from_this<NodeRole> {
   // the role was removed first.
   bool AwaitDrain(absl::Duration patience) {
     const MutexLock lock(&mu_);
-    return mu_.AwaitWithTimeout(absl::Condition(&has_drain_ended_), patience) &&
+    return mu_.AwaitWithTimeout(internal::WhenSet(&has_drain_ended_),
+                                patience) &&
            is_drained_;
   }
 
@@ -118,7 +118,7 @@ class NodeRole : public std::enable_shared_from_this<NodeRole> {
 
   internal::CallGate gate_;
   std::atomic<bool> is_draining_{false};
-  absl::Mutex mu_;
+  internal::Mutex mu_;
   bool has_drain_ended_ ABSL_GUARDED_BY(mu_) = false;
   bool is_drained_ ABSL_GUARDED_BY(mu_) = false;
 };
@@ -187,7 +187,6 @@ class Node::Impl : public internal::ForkGuard {
     role->Destroy();
     const MutexLock lock(&mu_);
     roles_.erase(name);
-    removed_.SignalAll();
   }
 
   Roles roles() const {
@@ -203,22 +202,20 @@ class Node::Impl : public internal::ForkGuard {
   // the task that has called this method.
   void AwaitRemoval(const std::string& name)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) {
-    while (executor_->MayBlock()) {
+    if (!executor_->MayBlock()) return;
+    const std::thread::id self = std::this_thread::get_id();
+    mu_.Await([&]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) {
       const auto found = roles_.find(name);
-      if (found == roles_.end() ||
-          found->second->remover == std::thread::id() ||
-          found->second->remover == std::this_thread::get_id()) {
-        return;
-      }
-      removed_.Wait(&mu_);
-    }
+      return found == roles_.end() ||
+             found->second->remover == std::thread::id() ||
+             found->second->remover == self;
+    });
   }
 
   const NodeOptions options_;
   const std::unique_ptr<Executor> executor_;
   const std::unique_ptr<GrpcTransport> transport_;
-  mutable absl::Mutex mu_;
-  absl::CondVar removed_;
+  mutable internal::Mutex mu_;
   Roles roles_ ABSL_GUARDED_BY(mu_);
 };
 

@@ -9,9 +9,8 @@
 #define TRIVET_SRC_FACADES_ROLES_ALARM_H_
 
 #include "absl/base/thread_annotations.h"
-#include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
-#include "src/internal/mutex_lock.h"
+#include "src/internal/mutex.h"
 #include "trivet/config.h"
 
 namespace trivet {
@@ -29,12 +28,12 @@ class Alarm {
   // since the last Wait.
   void Wait(absl::Duration timeout) {
     const MutexLock lock(&mu_);
-    mu_.AwaitWithTimeout(absl::Condition(&has_rung_), timeout);
+    mu_.AwaitWithTimeout(WhenSet(&has_rung_), timeout);
     has_rung_ = false;
   }
 
  private:
-  absl::Mutex mu_;
+  Mutex mu_;
   bool has_rung_ ABSL_GUARDED_BY(mu_) = false;
 };
 

@@ -23,7 +23,7 @@
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
 #include "src/facades/roles/election.h"
-#include "src/internal/plain_mutex.h"
+#include "src/internal/mutex.h"
 #include "src/internal/quoted.h"
 #include "src/txn/calls/call_desk.h"
 #include "src/txn/calls/call_format.h"
@@ -40,7 +40,7 @@ class CallIntake {
       : name_(std::move(name)), election_(*election) {}
 
   void BeginTerm(std::shared_ptr<CallDesk> desk) {
-    const PlainLock lock(&mu_);
+    const MutexLock lock(&mu_);
     desk_.swap(desk);
   }
 
@@ -65,7 +65,7 @@ class CallIntake {
   }
 
   std::shared_ptr<CallDesk> CurrentDesk() {
-    const PlainLock lock(&mu_);
+    const MutexLock lock(&mu_);
     return desk_;
   }
 
@@ -89,7 +89,7 @@ class CallIntake {
 
   const std::string name_;
   const Election& election_;
-  PlainMutex mu_;
+  Mutex mu_;
   std::shared_ptr<CallDesk> desk_ ABSL_GUARDED_BY(mu_);
 };
 

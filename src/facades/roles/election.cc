@@ -17,12 +17,11 @@
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
 #include "src/facades/locks/stop_listener.h"
 #include "src/facades/role_format.h"
 #include "src/internal/call_gate.h"
-#include "src/internal/mutex_lock.h"
+#include "src/internal/mutex.h"
 #include "src/internal/problem_log.h"
 #include "src/internal/quoted.h"
 #include "src/internal/status.h"
@@ -182,7 +181,7 @@ void Election::CompeteForLease(Locks* locks) {
   while (true) {
     RunCheck();
     const MutexLock lock(&mu_);
-    mu_.AwaitWithTimeout(absl::Condition(this, &Election::IsCheckDue),
+    mu_.AwaitWithTimeout(When(this, &Election::IsCheckDue),
                          options_.lease_ttl / kChecksPerLease);
     if (phase_ == Phase::kEnded) phase_ = Phase::kWaiting;
     if (IsOver()) break;
@@ -193,12 +192,14 @@ void Election::CompeteForLease(Locks* locks) {
 
 void Election::RunCheck() {
   if (!Sleep(absl::ZeroDuration())) return;
-  const std::unique_lock between_attempts(attempt_mu_, std::try_to_lock);
-  if (!between_attempts.owns_lock()) return;
+  if (!attempt_mu_.TryLock()) return;
   absl::Status status = check_();
   if (absl::IsDataLoss(status)) End(status);
-  const MutexLock lock(&mu_);
-  unfit_ = std::move(status);
+  {
+    const MutexLock lock(&mu_);
+    unfit_ = std::move(status);
+  }
+  attempt_mu_.Unlock();
 }
 
 void Election::RefuseAsStandby(
@@ -227,10 +228,10 @@ absl::Status Election::Attempt(const HeldLock* lease) {
     if (IsOver()) return end_;
     phase_ = Phase::kOpening;
   }
-  std::unique_lock no_check(attempt_mu_);
+  attempt_mu_.Lock();
   const auto log = store_.log->Open(name_, /*create=*/false);
   absl::Status status = log.ok() ? term_(*log, lease) : log.status();
-  no_check.unlock();
+  attempt_mu_.Unlock();
   // kDataLoss means that this candidate's log or data is lost, outdated or a
   // copy. So stop competing for good. Another attempt cannot succeed, and would
   // only keep the lease from the candidates that have the right log and data.
@@ -341,8 +342,7 @@ void Election::AddProblem(std::vector<Problem>* problems) const {
 
 bool Election::Sleep(absl::Duration duration) const {
   const MutexLock lock(&mu_);
-  return !mu_.AwaitWithTimeout(absl::Condition(this, &Election::IsOver),
-                               duration);
+  return !mu_.AwaitWithTimeout(When(this, &Election::IsOver), duration);
 }
 
 // Returns why this candidate cannot serve, or OK if it serves or is a healthy
@@ -368,8 +368,7 @@ bool Election::IsStandby() const {
 
 absl::Status Election::AwaitServing(absl::Duration timeout) const {
   const MutexLock lock(&mu_);
-  if (mu_.AwaitWithTimeout(absl::Condition(this, &Election::IsSettled),
-                           timeout))
+  if (mu_.AwaitWithTimeout(When(this, &Election::IsSettled), timeout))
     return end_;
   absl::Status obstacle = Obstacle();
   obstacle.Update(absl::UnavailableError("it stands by for another candidate"));

@@ -23,12 +23,12 @@
 #include "absl/base/thread_annotations.h"
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
-#include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
 #include "src/facades/roles/alarm.h"
 #include "src/facades/roles/role_events.h"
 #include "src/facades/roles/role_log.h"
 #include "src/internal/call_gate.h"
+#include "src/internal/mutex.h"
 #include "src/internal/problem_log.h"
 #include "src/io/background_thread.h"
 #include "src/txn/log_writer.h"
@@ -181,9 +181,9 @@ class Election {
   std::unique_ptr<Locks> own_locks_;
   Locks* locks_ = nullptr;  // Null if the election uses the log's file lock.
 
-  std::mutex attempt_mu_;  // Keeps RunCheck and Attempt from overlapping.
+  Mutex attempt_mu_;  // Keeps RunCheck and Attempt from overlapping.
 
-  mutable absl::Mutex mu_;
+  mutable Mutex mu_;
   absl::Status end_ ABSL_GUARDED_BY(mu_);  // Why the election is over.
   Phase phase_ ABSL_GUARDED_BY(mu_) = Phase::kWaiting;
   // In kServing, the term's trouble. Otherwise why the latest Attempt does not

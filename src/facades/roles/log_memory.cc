@@ -15,7 +15,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "src/internal/mutex_lock.h"
+#include "src/internal/mutex.h"
 #include "src/txn/below_horizon.h"
 #include "src/txn/codec.h"
 #include "src/txn/log_writer.h"

@@ -16,7 +16,7 @@
 
 #include "absl/base/thread_annotations.h"
 #include "absl/status/status.h"
-#include "absl/synchronization/mutex.h"
+#include "src/internal/mutex.h"
 #include "src/txn/log_writer.h"
 #include "trivet/config.h"
 #include "trivet/host/log_store.h"
@@ -53,7 +53,7 @@ class LogMemory : public std::enable_shared_from_this<LogMemory> {
   Record last() const;
   void Remember(Record record);
 
-  mutable absl::Mutex mu_;
+  mutable Mutex mu_;
   Record last_ ABSL_GUARDED_BY(mu_);
 };
 

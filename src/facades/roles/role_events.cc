@@ -8,7 +8,7 @@
 #include "absl/status/status.h"
 #include "absl/time/time.h"
 #include "src/internal/call_gate.h"
-#include "src/internal/plain_mutex.h"
+#include "src/internal/mutex.h"
 #include "src/internal/problem_log.h"
 #include "src/internal/quoted.h"
 #include "src/txn/status/role_problems.h"
@@ -41,7 +41,7 @@ void RoleEvents::PollAfter(absl::Duration delay) {
     const CallGate::Scope open(&self->gate_);
     if (!open) return;
     if (const auto problems = self->find_()) {
-      const PlainLock lock(&self->mu_);
+      const MutexLock lock(&self->mu_);
       self->log_.Update(self->executor_->Now(), *problems);
       // Poll less often while there are no problems, so that the timer rarely
       // wakes an idle process.
@@ -52,13 +52,13 @@ void RoleEvents::PollAfter(absl::Duration delay) {
 
 void RoleEvents::Close() {
   gate_.Close();
-  const PlainLock lock(&mu_);
+  const MutexLock lock(&mu_);
   log_.Flush();
 }
 
 void RoleEvents::Note(LogEvent::Level level, const std::string& name,
                       std::string message) {
-  const PlainLock lock(&mu_);
+  const MutexLock lock(&mu_);
   log_.Note(executor_->Now(), level, name, std::move(message));
 }
 

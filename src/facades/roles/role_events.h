@@ -19,7 +19,7 @@
 #include "absl/time/time.h"
 #include "src/internal/call_gate.h"
 #include "src/internal/fork_generation.h"
-#include "src/internal/plain_mutex.h"
+#include "src/internal/mutex.h"
 #include "src/internal/problem_log.h"
 #include "trivet/config.h"
 #include "trivet/host/event_log.h"
@@ -62,7 +62,7 @@ class RoleEvents : public std::enable_shared_from_this<RoleEvents>,
   Finder find_;
   CallGate gate_;
   // Guards the calls of those methods of `log_` that are not thread-safe.
-  PlainMutex mu_;
+  Mutex mu_;
   ProblemLog log_;
 };
 

@@ -7,7 +7,6 @@
 
 #include <atomic>
 #include <memory>
-#include <mutex>
 #include <set>
 #include <string>
 #include <utility>
@@ -17,6 +16,7 @@
 #include "absl/time/time.h"
 #include "src/facades/roles/election.h"
 #include "src/internal/fork_generation.h"
+#include "src/internal/mutex.h"
 #include "src/internal/quoted.h"
 #include "trivet/host/transport.h"
 
@@ -26,7 +26,7 @@ namespace internal {
 namespace {
 
 struct SiblingList : ForkGuard {
-  std::mutex mu;
+  Mutex mu;
   std::set<const Sibling*> all;
 };
 
@@ -50,19 +50,19 @@ Sibling::Sibling(const Transport* transport, std::string name,
       is_coordinator_(is_coordinator),
       election_(*election) {
   SiblingList& list = ThisProcessesSiblings();
-  const std::lock_guard lock(list.mu);
+  const MutexLock lock(&list.mu);
   list.all.insert(this);
 }
 
 Sibling::~Sibling() {
   SiblingList& list = ThisProcessesSiblings();
-  const std::lock_guard lock(list.mu);
+  const MutexLock lock(&list.mu);
   list.all.erase(this);
 }
 
 absl::Status Sibling::CheckCoordinatorIsHere(const Transport* transport) {
   SiblingList& list = ThisProcessesSiblings();
-  const std::lock_guard lock(list.mu);
+  const MutexLock lock(&list.mu);
   const Sibling* first = nullptr;
   // The loop sets `first` to the coordinator whose name sorts first.
   // `stands_by` tells whether all of this process's candidates for that
@@ -89,7 +89,7 @@ absl::Status Sibling::CheckCoordinatorIsHere(const Transport* transport) {
 absl::Status Sibling::HealthOf(const Transport* transport,
                                const std::string& name) {
   SiblingList& list = ThisProcessesSiblings();
-  const std::lock_guard lock(list.mu);
+  const MutexLock lock(&list.mu);
   absl::Status health;
   for (const Sibling* one : list.all) {
     if (one->transport_ != transport || one->name_ != name) continue;

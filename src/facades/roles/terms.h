@@ -24,11 +24,11 @@
 #include <vector>
 
 #include "absl/base/thread_annotations.h"
+#include "absl/cleanup/cleanup.h"
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
-#include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
 #include "src/facades/roles/alarm.h"
 #include "src/facades/roles/election.h"
@@ -39,7 +39,7 @@
 #include "src/facades/roles/role_log.h"
 #include "src/facades/roles/siblings.h"
 #include "src/internal/call_gate.h"
-#include "src/internal/mutex_lock.h"
+#include "src/internal/mutex.h"
 #include "src/internal/problem_log.h"
 #include "src/internal/runbooks.h"
 #include "src/internal/status.h"
@@ -162,7 +162,7 @@ class TermsOf final : public Terms {
   void SkipDrain() override { skips_drain_ = true; }
 
   TxnCounters Counters() const override {
-    const ReaderMutexLock lock(&role_mu_);
+    const MutexLock lock(&role_mu_);
     return role_ == nullptr ? earlier_ : Sum(earlier_, role_->Counters());
   }
 
@@ -196,10 +196,21 @@ class TermsOf final : public Terms {
 
   bool is_drained() const override { return is_drained_; }
 
+  // Several threads may use the role at once, and `use` may call With again.
   bool With(absl::FunctionRef<void(Role&)> use) const {
-    const ReaderMutexLock lock(&role_mu_);
-    if (role_ != nullptr) use(*role_);
-    return role_ != nullptr;
+    Role* role = nullptr;
+    {
+      const MutexLock lock(&role_mu_);
+      if (!admits_users_) return false;
+      role = role_;
+      ++users_;
+    }
+    const absl::Cleanup leave = [this] {
+      const MutexLock lock(&role_mu_);
+      --users_;
+    };
+    use(*role);
+    return true;
   }
 
  private:
@@ -428,8 +439,13 @@ class TermsOf final : public Terms {
 
   void Publish(Role* role) {
     const MutexLock lock(&role_mu_);
+    admits_users_ = false;
+    role_mu_.Await([this]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(role_mu_) {
+      return users_ == 0;
+    });
     if (role_ != nullptr) earlier_ = Sum(earlier_, role_->Counters());
     role_ = role;
+    admits_users_ = role != nullptr;
   }
 
   MonotonicTime Now() const { return network_.executor->Now(); }
@@ -452,8 +468,10 @@ class TermsOf final : public Terms {
   // once. It becomes true when CheckLog has verified the log after that term.
   bool is_log_verified_ = true;
 
-  mutable absl::Mutex role_mu_;
+  mutable Mutex role_mu_;
   Role* role_ ABSL_GUARDED_BY(role_mu_) = nullptr;
+  bool admits_users_ ABSL_GUARDED_BY(role_mu_) = false;
+  mutable int users_ ABSL_GUARDED_BY(role_mu_) = 0;  // Calls inside With.
   // The counters, summed over the terms that have ended.
   TxnCounters earlier_ ABSL_GUARDED_BY(role_mu_);
 };

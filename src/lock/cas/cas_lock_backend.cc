@@ -16,10 +16,9 @@
 #include "absl/base/thread_annotations.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
 #include "src/internal/call_gate.h"
-#include "src/internal/mutex_lock.h"
+#include "src/internal/mutex.h"
 #include "src/internal/status.h"
 #include "src/lock/backend_checks.h"
 #include "src/lock/cas/cas_observation.h"
@@ -136,7 +135,7 @@ class CasLockBackend::Impl
 
   std::atomic<uint64_t> last_read_{0};
 
-  absl::Mutex mu_;
+  internal::Mutex mu_;
   internal::CasWatches watches_ ABSL_GUARDED_BY(mu_);
   uint64_t last_call_ ABSL_GUARDED_BY(mu_) = 0;
   std::map<uint64_t, CallPtr> calls_ ABSL_GUARDED_BY(mu_);

@@ -21,7 +21,7 @@
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
 #include "src/internal/invariant.h"
-#include "src/internal/plain_mutex.h"
+#include "src/internal/mutex.h"
 #include "src/shards/node/shard_effects.h"
 #include "trivet/config.h"
 #include "trivet/shards/shard_host.h"
@@ -41,7 +41,7 @@ class ShardGate {
   void SetAccess(ShardAccess access, std::string refusal,
                  OnDrained on_drained) {
     {
-      const PlainLock lock(&mu_);
+      const MutexLock lock(&mu_);
       if (!refusal.empty()) refusal_ = std::move(refusal);
       access_ = access;
       on_drained_ = std::move(on_drained);
@@ -52,7 +52,7 @@ class ShardGate {
 
   // REQUIRES: no pass exists.
   void StartEpoch(uint64_t epoch, std::vector<std::string> others) {
-    const PlainLock lock(&mu_);
+    const MutexLock lock(&mu_);
     stamp_.epoch = epoch;
     stamp_.order = 0;
     others_ = std::move(others);
@@ -87,7 +87,7 @@ class ShardGate {
   }
 
   absl::Status Admit(const ShardStamp& stamp) {
-    const PlainLock lock(&mu_);
+    const MutexLock lock(&mu_);
     if (stamp.epoch < stamp_.epoch) return Stale();  // S10
     if (stamp.epoch > stamp_.epoch || access_ != ShardAccess::kAdmit)
       return NotReady();
@@ -102,7 +102,7 @@ class ShardGate {
     if (--passes_ > 0 || access_ == ShardAccess::kWrite) return;
     OnDrained on_drained;
     {
-      const PlainLock lock(&mu_);
+      const MutexLock lock(&mu_);
       if (passes_ > 0 || on_drained_ == nullptr) return;
       on_drained = std::exchange(on_drained_, nullptr);
     }
@@ -112,7 +112,7 @@ class ShardGate {
   // Returns the shard's current stamp. If `advance` is true, first increments
   // ShardStamp::order, which only the shard's leader may do.
   ShardStamp Stamp(bool advance) {
-    const PlainLock lock(&mu_);
+    const MutexLock lock(&mu_);
     if (advance) ++stamp_.order;
     return stamp_;
   }
@@ -130,7 +130,7 @@ class ShardGate {
     if (access == ShardAccess::kNone || access == ShardAccess::kRead)
       return NotReady();
     if (access == ShardAccess::kLost || access == ShardAccess::kTooFewCopies) {
-      const PlainLock lock(&mu_);
+      const MutexLock lock(&mu_);
       return absl::UnavailableError(refusal_);
     }
     return absl::FailedPreconditionError(absl::StrCat(
@@ -149,7 +149,7 @@ class ShardGate {
   std::atomic<ShardAccess> access_{ShardAccess::kElsewhere};
   std::atomic<uint32_t> passes_{0};
   std::atomic<bool> first_has_failed_{false};
-  mutable PlainMutex mu_;
+  mutable Mutex mu_;
   std::string refusal_ ABSL_GUARDED_BY(mu_);
   OnDrained on_drained_ ABSL_GUARDED_BY(mu_);
   ShardStamp stamp_;  // The latest stamp that was issued or admitted.

@@ -11,7 +11,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
-#include "src/internal/plain_mutex.h"
+#include "src/internal/mutex.h"
 #include "src/internal/random.h"
 #include "src/internal/status.h"
 #include "src/lock/lease_timing.h"
@@ -32,7 +32,7 @@ absl::Status ShardLeases::Start(LockBackend* backend, Report report) {
   auto client = LockClient::Create(executor_, backend, id_, options);
   if (!client.ok()) return client.status();
   {
-    const PlainLock lock(&mu_);
+    const MutexLock lock(&mu_);
     client_ = *std::move(client);
     backend_ = backend;
     report_ = std::move(report);
@@ -46,7 +46,7 @@ void ShardLeases::Stop() {
   // the mutex is released. The client's destructor runs callbacks that take the
   // mutex.
   std::unique_ptr<LockClient> client;
-  const PlainLock lock(&mu_);
+  const MutexLock lock(&mu_);
   node_.lease.reset();
   keeper_.lease.reset();
   client.swap(client_);
@@ -55,7 +55,7 @@ void ShardLeases::Stop() {
 // Runs six times in each ttl. Reports the renewals of the leases to the
 // ShardMachine, and repeats lock requests that failed.
 void ShardLeases::Tick() {
-  const PlainLock lock(&mu_);
+  const MutexLock lock(&mu_);
   if (client_ == nullptr) return;
   Update();
   const MonotonicTime now = executor_->Now();
@@ -85,7 +85,7 @@ void ShardLeases::Tick() {
 
 void ShardLeases::OnListed(
     const absl::StatusOr<std::vector<HeldLease>>& leases) {
-  const PlainLock lock(&mu_);
+  const MutexLock lock(&mu_);
   is_listing_ = false;
   if (client_ == nullptr) return;
   if (!leases.ok()) {
@@ -144,7 +144,7 @@ void ShardLeases::Hold(const std::string& name, absl::Duration wait,
   request->is_bounded = wait != absl::InfiniteDuration();
   request->waiting = client_->LockAsync(
       name, wait, [this, request](absl::StatusOr<Lease> lease) {
-        const PlainLock lock(&mu_);
+        const MutexLock lock(&mu_);
         request->waiting.reset();
         if (!request->is_bounded || lease.ok() || IsPermanent(lease.status()))
           state_.error = lease.status();
@@ -155,7 +155,7 @@ void ShardLeases::Hold(const std::string& name, absl::Duration wait,
         }
         request->lease.emplace(*std::move(lease))
             .OnLost([this](const absl::Status&) {
-              const PlainLock relock(&mu_);
+              const MutexLock relock(&mu_);
               if (client_ != nullptr) Update();
             });
         Update();
@@ -163,7 +163,7 @@ void ShardLeases::Hold(const std::string& name, absl::Duration wait,
 }
 
 void ShardLeases::Watch(const ShardEffects::Sessions& sessions) {
-  const PlainLock lock(&mu_);
+  const MutexLock lock(&mu_);
   if (client_ == nullptr) return;
   for (auto& [session, request] : std::exchange(watches_, {})) {
     if (sessions.count(session) > 0 &&
@@ -187,7 +187,7 @@ void ShardLeases::StartWatches(const std::set<std::string>& held,
     // once. The watched node needs that lock when it restarts.
     request.waiting = client_->LockAsync(
         name, wait, [this, session = key](const absl::StatusOr<Lease>& lease) {
-          const PlainLock lock(&mu_);
+          const MutexLock lock(&mu_);
           const auto watch = watches_.find(session);
           if (client_ == nullptr || watch == watches_.end()) return;
           if (lease.ok())

@@ -33,7 +33,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
-#include "src/internal/plain_mutex.h"
+#include "src/internal/mutex.h"
 #include "src/shards/node/shard_effects.h"
 #include "src/shards/node/shard_machine.h"
 #include "trivet/config.h"
@@ -98,7 +98,7 @@ class ShardLeases : public std::enable_shared_from_this<ShardLeases> {
   const EventLog* const event_log_;
   std::atomic<size_t> members_{0};
 
-  PlainMutex mu_;
+  Mutex mu_;
   LockBackend* backend_ ABSL_GUARDED_BY(mu_) = nullptr;
   bool can_list_ ABSL_GUARDED_BY(mu_) = true;
   bool is_listing_ ABSL_GUARDED_BY(mu_) = false;

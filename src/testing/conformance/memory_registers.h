@@ -13,7 +13,7 @@
 #include "absl/base/thread_annotations.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "src/internal/plain_mutex.h"
+#include "src/internal/mutex.h"
 #include "trivet/config.h"
 #include "trivet/host/versioned_store.h"
 
@@ -31,7 +31,7 @@ class MemoryRegisters : public VersionedStore {
                      Done<uint64_t> done) override {
     absl::StatusOr<uint64_t> result = absl::AbortedError("another version");
     {
-      const PlainLock lock(&mu_);
+      const MutexLock lock(&mu_);
       if (values_[key].version == expected) {
         values_[key] = {std::move(value), expected + 1};
         result = expected + 1;
@@ -41,12 +41,12 @@ class MemoryRegisters : public VersionedStore {
   }
 
   VersionedValue Load(const std::string& key) {
-    const PlainLock lock(&mu_);
+    const MutexLock lock(&mu_);
     return values_[key];
   }
 
  private:
-  PlainMutex mu_;
+  Mutex mu_;
   std::map<std::string, VersionedValue> values_ ABSL_GUARDED_BY(mu_);
 };
 

@@ -8,16 +8,15 @@
 
 #include "absl/functional/any_invocable.h"
 #include "absl/functional/function_ref.h"
-#include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
-#include "src/internal/mutex_lock.h"
+#include "src/internal/mutex.h"
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace testing {
 
 struct Pace::State {
-  absl::Mutex mu;
+  internal::Mutex mu;
   absl::Duration patience;
   absl::AnyInvocable<void(absl::Duration)> run;  // nullptr: real time.
 };
@@ -48,10 +47,7 @@ bool Pace::AwaitFor(absl::Duration patience,
                     absl::FunctionRef<bool()> goal) const {
   if (!is_virtual()) {
     const internal::MutexLock lock(&state_->mu);
-    return state_->mu.AwaitWithTimeout(
-        absl::Condition(
-            +[](absl::FunctionRef<bool()>* g) { return (*g)(); }, &goal),
-        patience);
+    return state_->mu.AwaitWithTimeout(goal, patience);
   }
   // Double the step: an early goal is overshot by at most about a factor of
   // two, and a timeout takes few steps.

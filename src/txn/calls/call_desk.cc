@@ -11,7 +11,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
-#include "src/internal/plain_mutex.h"
+#include "src/internal/mutex.h"
 #include "src/txn/calls/call_format.h"
 #include "src/txn/status/role_problems.h"
 #include "src/txn/vote_cause.h"
@@ -53,7 +53,7 @@ void CallDesk::Serve(RemoteCall call, Done done) {
     return;
   }
   {
-    const PlainLock lock(&mu_);
+    const MutexLock lock(&mu_);
     const auto [line, is_first] = waiting_.try_emplace(copy.call.options.key);
     if (!is_first) return line->second.push_back(std::move(copy));  // FE-1
   }
@@ -91,7 +91,7 @@ bool CallDesk::Start(Copy* copy) {
   RemoteReply reply = {RemoteReply::kNotServing,
                        absl::UnavailableError("it is between two terms")};
   if (is_open) {
-    const PlainLock lock(&mu_);
+    const MutexLock lock(&mu_);
     reply = {RemoteReply::kNewStamp,
              absl::UnavailableError("the call's stamp is outdated"),
              NewStamp()};
@@ -108,7 +108,7 @@ void CallDesk::Answer(Copy* copy, absl::StatusOr<Outcome> result) {
   const RemoteReply::Kind kind = KindOfResult(result);
   RemoteReply reply = {kind, std::move(result)};
   {
-    const PlainLock lock(&mu_);
+    const MutexLock lock(&mu_);
     reply.stamp = NewStamp();
     if (kind == RemoteReply::kRefused && !options.is_look_up) {
       refusals_.erase(std::exchange(refused_at_[options.key], last_stamp_));
@@ -119,7 +119,7 @@ void CallDesk::Answer(Copy* copy, absl::StatusOr<Outcome> result) {
 }
 
 bool CallDesk::TakeNext(const std::string& key, Copy* next) {
-  const PlainLock lock(&mu_);
+  const MutexLock lock(&mu_);
   std::deque<Copy>& line = waiting_[key];
   if (line.empty()) {
     waiting_.erase(key);
@@ -132,7 +132,7 @@ bool CallDesk::TakeNext(const std::string& key, Copy* next) {
 
 bool CallDesk::IsStale(const RemoteCall& call) {
   const auto [epoch, stamp] = call.stamp;
-  const PlainLock lock(&mu_);
+  const MutexLock lock(&mu_);
   const uint64_t now = NewStamp().second;
   if (epoch != epoch_) return true;                                // FE-2
   if (stamp > now || now - stamp > kStampLifeMicros) return true;  // FE-3

@@ -24,7 +24,7 @@
 #include "absl/functional/any_invocable.h"
 #include "absl/functional/function_ref.h"
 #include "absl/status/statusor.h"
-#include "src/internal/plain_mutex.h"
+#include "src/internal/mutex.h"
 #include "src/txn/calls/call_format.h"
 #include "trivet/config.h"
 #include "trivet/host/executor.h"
@@ -71,7 +71,7 @@ class TRIVET_EXPORT CallDesk : public std::enable_shared_from_this<CallDesk> {
   const With with_;
   const MonotonicTime began_;
 
-  PlainMutex mu_;
+  Mutex mu_;
   uint64_t last_stamp_ ABSL_GUARDED_BY(mu_) = 0;  // Microseconds since began_.
   // By key, while a copy with that key runs.
   std::map<std::string, std::deque<Copy>> waiting_ ABSL_GUARDED_BY(mu_);

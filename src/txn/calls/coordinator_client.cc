@@ -3,7 +3,6 @@
 #include "trivet/txn/coordinator_client.h"
 
 #include <chrono>
-#include <condition_variable>
 #include <cstddef>
 #include <memory>
 #include <optional>
@@ -17,7 +16,7 @@
 #include "absl/time/time.h"
 #include "src/internal/argument_checks.h"
 #include "src/internal/fork_generation.h"
-#include "src/internal/plain_mutex.h"
+#include "src/internal/mutex.h"
 #include "src/internal/random.h"
 #include "src/txn/calls/call_format.h"
 #include "src/txn/calls/call_machine.h"
@@ -55,7 +54,7 @@ class CoordinatorClient::Impl : public internal::ForkGuard {
     while (true) {
       std::optional<internal::CallMachine::Copy> copy;
       {
-        const internal::PlainLock lock(&mu_);
+        const internal::MutexLock lock(&mu_);
         if (!call.has_value())
           call.emplace(
               internal::RemoteCall{coordinator_, options, branches, timeout},
@@ -76,20 +75,19 @@ class CoordinatorClient::Impl : public internal::ForkGuard {
   class Inbox {
    public:
     void Add(size_t candidate, absl::StatusOr<std::string> reply) {
-      const internal::PlainLock lock(&mu_);
+      const internal::MutexLock lock(&mu_);
       replies_.emplace_back(candidate, std::move(reply));
-      has_reply_.notify_one();
     }
     Replies Await(absl::Duration timeout) {
-      const internal::PlainLock lock(&mu_);
-      if (replies_.empty() && timeout > absl::ZeroDuration())
-        lock.Wait(&has_reply_, absl::ToChronoNanoseconds(timeout));
+      const internal::MutexLock lock(&mu_);
+      mu_.AwaitWithTimeout([this]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(
+                               mu_) { return !replies_.empty(); },
+                           timeout);
       return std::exchange(replies_, {});
     }
 
    private:
-    internal::PlainMutex mu_;
-    std::condition_variable has_reply_;
+    internal::Mutex mu_;
     Replies replies_ ABSL_GUARDED_BY(mu_);
   };
 
@@ -111,7 +109,7 @@ class CoordinatorClient::Impl : public internal::ForkGuard {
   const std::string coordinator_;
   const std::vector<std::string> addresses_;
   const Carrier carry_;
-  internal::PlainMutex mu_;
+  internal::Mutex mu_;
   internal::KnownCandidates known_;  // The machines use it only under mu_.
 };
 

@@ -24,7 +24,7 @@
 #include "src/internal/argument_checks.h"
 #include "src/internal/fork_generation.h"
 #include "src/internal/invariant.h"
-#include "src/internal/plain_mutex.h"
+#include "src/internal/mutex.h"
 #include "src/internal/pump.h"
 #include "src/internal/quoted.h"
 #include "src/internal/status.h"
@@ -197,7 +197,7 @@ class Coordinator::Impl final : public internal::TxnDriver<CoordinatorMachine> {
   const CoordinatorOptions options_;
   internal::RequestEndings endings_;
 
-  internal::PlainMutex calls_mu_;
+  internal::Mutex calls_mu_;
   Calls calls_ ABSL_GUARDED_BY(calls_mu_);  // Awaiting their outcome.
   uint64_t next_call_ ABSL_GUARDED_BY(calls_mu_) = 1;
   bool draining_ ABSL_GUARDED_BY(calls_mu_) = false;
@@ -286,7 +286,7 @@ void Coordinator::Impl::RunAsync(std::vector<Branch> branches,
   }
   absl::Status refused;
   {
-    const internal::PlainLock lock(&calls_mu_);
+    const internal::MutexLock lock(&calls_mu_);
     if (!IsOpen()) {
       refused = absl::CancelledError("the coordinator is being destroyed");
     } else if (draining_) {
@@ -310,7 +310,7 @@ void Coordinator::Impl::RunOnceAsync(Coordinator* owner, RunOptions options,
   internal::Requests* requests = nullptr;
   absl::Status end;
   {
-    const internal::PlainLock lock(&calls_mu_);
+    const internal::MutexLock lock(&calls_mu_);
     if (requests_ == nullptr) {
       requests_ =
           std::make_unique<internal::Requests>(internal::Requests::Ports{
@@ -335,7 +335,7 @@ void Coordinator::Impl::RunOnceAsync(Coordinator* owner, RunOptions options,
 internal::Requests* Coordinator::Impl::EndRequests(const absl::Status& why) {
   internal::Requests* requests = nullptr;
   {
-    const internal::PlainLock lock(&calls_mu_);
+    const internal::MutexLock lock(&calls_mu_);
     end_of_requests_.Update(why);
     requests = requests_.get();
   }
@@ -419,7 +419,7 @@ void Coordinator::Impl::Drain(Callback done) {
   if (IsForked()) return std::move(done)();
   EndRequests(absl::CancelledError("the coordinator is draining"));
   {
-    const internal::PlainLock lock(&calls_mu_);
+    const internal::MutexLock lock(&calls_mu_);
     draining_ = true;
   }
   AwaitDrained(std::move(done));
@@ -444,7 +444,7 @@ void Coordinator::Impl::Perform(Effects& effects) {
 
 void Coordinator::Impl::Report(Effects& effects) {
   const auto take = [this](uint64_t call) {
-    const internal::PlainLock lock(&calls_mu_);
+    const internal::MutexLock lock(&calls_mu_);
     auto taken = calls_.extract(call);
     TRIVET_INVARIANT(!taken.empty(), "a call is answered once");
     return std::move(taken.mapped());
@@ -491,7 +491,7 @@ void Coordinator::Impl::AddSilent(PeerId participant, size_t request,
 
 void Coordinator::Impl::CheckDrained() {
   {
-    const internal::PlainLock lock(&calls_mu_);
+    const internal::MutexLock lock(&calls_mu_);
     if (!draining_ || !calls_.empty()) return;
   }
   // While draining, this count can only decrease.
@@ -510,7 +510,7 @@ void Coordinator::Impl::Shutdown() {
   EndObservations();
   Calls calls;
   {
-    const internal::PlainLock lock(&calls_mu_);
+    const internal::MutexLock lock(&calls_mu_);
     calls.swap(calls_);
   }
   for (auto& [number, call] : calls) {

@@ -13,7 +13,7 @@
 #include "absl/base/thread_annotations.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
-#include "src/internal/plain_mutex.h"
+#include "src/internal/mutex.h"
 #include "src/internal/problem_log.h"
 #include "src/txn/status/sum_counters.h"
 #include "trivet/config.h"
@@ -29,7 +29,7 @@ class RequestEndings {
   using Ending = uint64_t TxnCounters::*;
 
   void Count(Ending ending, MonotonicTime now) {
-    const PlainLock lock(&mu_);
+    const MutexLock lock(&mu_);
     ++(all_.*ending);
     if (now >= calm_at_) lately_ = {};
     ++(lately_.*ending);
@@ -39,12 +39,12 @@ class RequestEndings {
   }
 
   TxnCounters AddedTo(const TxnCounters& counters) const {
-    const PlainLock lock(&mu_);
+    const MutexLock lock(&mu_);
     return Sum(counters, all_);
   }
 
   void AddProblem(MonotonicTime now, std::vector<Problem>* problems) const {
-    const PlainLock lock(&mu_);
+    const MutexLock lock(&mu_);
     const uint64_t failed =
         lately_.requests_overloaded + lately_.requests_unanswered;
     if (now >= calm_at_ || failed < kFailuresForProblem) return;
@@ -62,7 +62,7 @@ class RequestEndings {
   static constexpr uint64_t kFailuresForProblem = 10;
   static constexpr absl::Duration kCalmAfter = absl::Seconds(30);
 
-  mutable PlainMutex mu_;
+  mutable Mutex mu_;
   TxnCounters all_ ABSL_GUARDED_BY(mu_);
   TxnCounters lately_ ABSL_GUARDED_BY(mu_);  // Since it was last calm.
   MonotonicTime calm_at_ ABSL_GUARDED_BY(mu_) = MonotonicTime::InfinitePast();

@@ -18,7 +18,7 @@
 #include "src/internal/argument_checks.h"
 #include "src/internal/crc32c.h"
 #include "src/internal/fork_generation.h"
-#include "src/internal/plain_mutex.h"
+#include "src/internal/mutex.h"
 #include "src/internal/pump.h"
 #include "src/internal/quoted.h"
 #include "src/internal/status.h"
@@ -99,7 +99,7 @@ class Requests::Impl final : public Pump<RequestMachine> {
   }
 
   const Ports ports_;
-  PlainMutex calls_mu_;
+  Mutex calls_mu_;
   Calls calls_ ABSL_GUARDED_BY(calls_mu_);
   uint64_t last_call_ ABSL_GUARDED_BY(calls_mu_) = 0;
 };
@@ -137,7 +137,7 @@ void Requests::Impl::Submit(Call call) {
         call.options.prepare_timeout.value_or(ports_.prepare_timeout);
     call.keeps_running = executor()->KeepRunning();
     {
-      const PlainLock lock(&calls_mu_);
+      const MutexLock lock(&calls_mu_);
       event.call = ++last_call_;
       calls_.emplace(event.call, std::move(call));
     }
@@ -151,7 +151,7 @@ void Requests::Impl::Shutdown() {
   Pump::Close();
   Calls calls;
   {
-    const PlainLock lock(&calls_mu_);
+    const MutexLock lock(&calls_mu_);
     calls.swap(calls_);
   }
   for (auto& [number, call] : calls) std::move(call.done)(Stopped());
@@ -183,7 +183,7 @@ void Requests::Impl::Perform(Effects& effects) {
 void Requests::Impl::Report(RequestMachine::Finished finished) {
   Calls::node_type taken;
   {
-    const PlainLock lock(&calls_mu_);
+    const MutexLock lock(&calls_mu_);
     taken = calls_.extract(finished.call);
   }
   if (taken.empty()) return;  // Shutdown has run on this thread.
@@ -230,7 +230,7 @@ void Requests::Impl::Start(const RequestMachine::Try& attempt) {
   RunOptions options;
   std::vector<Branch> branches;
   {
-    const PlainLock lock(&calls_mu_);
+    const MutexLock lock(&calls_mu_);
     const auto found = calls_.find(attempt.call);
     if (found == calls_.end()) return;  // It has ended in the same batch.
     options = found->second.options;

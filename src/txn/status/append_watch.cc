@@ -8,7 +8,7 @@
 
 #include "absl/status/status.h"
 #include "absl/time/time.h"
-#include "src/internal/plain_mutex.h"
+#include "src/internal/mutex.h"
 #include "src/internal/problem_log.h"
 #include "src/txn/log_writer.h"
 #include "src/txn/status/role_problems.h"
@@ -19,26 +19,26 @@ TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 uint64_t AppendWatch::Begin(MonotonicTime now) {
-  const PlainLock lock(&mu_);
+  const MutexLock lock(&mu_);
   begins_.push_back(now);
   return completed_ + begins_.size();
 }
 
 void AppendWatch::Complete(uint64_t append, bool is_ok) {
-  const PlainLock lock(&mu_);
+  const MutexLock lock(&mu_);
   // An error stops the role, whatever its order.
   if (++completed_ < append && is_ok) has_reordered_ = true;
   begins_.pop_front();
 }
 
 void AppendWatch::Drop() {
-  const PlainLock lock(&mu_);
+  const MutexLock lock(&mu_);
   has_dropped_ = true;
 }
 
 void AppendWatch::Warn(MonotonicTime now, RoleReport* report) const {
   constexpr absl::Duration kOverdue = absl::Seconds(10);
-  const PlainLock lock(&mu_);
+  const MutexLock lock(&mu_);
   Problem problem;
   if (has_dropped_) {
     problem = {"log_faulty",

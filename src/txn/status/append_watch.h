@@ -12,7 +12,7 @@
 #include <deque>
 
 #include "absl/base/thread_annotations.h"
-#include "src/internal/plain_mutex.h"
+#include "src/internal/mutex.h"
 #include "src/txn/status/role_problems.h"
 #include "trivet/config.h"
 #include "trivet/host/monotonic_time.h"
@@ -33,7 +33,7 @@ class TRIVET_EXPORT AppendWatch {
   void Warn(MonotonicTime now, RoleReport* report) const;
 
  private:
-  mutable PlainMutex mu_;
+  mutable Mutex mu_;
   uint64_t completed_ ABSL_GUARDED_BY(mu_) = 0;
   std::deque<MonotonicTime> begins_ ABSL_GUARDED_BY(mu_);  // Of the others.
   bool has_dropped_ ABSL_GUARDED_BY(mu_) = false;

@@ -13,7 +13,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
-#include "src/internal/plain_mutex.h"
+#include "src/internal/mutex.h"
 #include "src/internal/quoted.h"
 #include "src/internal/runbooks.h"
 #include "src/txn/peer_table.h"
@@ -62,7 +62,7 @@ bool Symptoms::Streak::IsRecent(MonotonicTime now) const {
 
 void Symptoms::NoteMessage(std::string_view address, std::string_view name,
                            MonotonicTime now) {
-  const PlainLock lock(&mu_);
+  const MutexLock lock(&mu_);
   auto found = heard_.find(address);
   if (found == heard_.end()) found = heard_.emplace(address, Heard()).first;
   found->second.name = name;
@@ -71,14 +71,14 @@ void Symptoms::NoteMessage(std::string_view address, std::string_view name,
 
 bool Symptoms::WasHeardLately(const std::string& address,
                               MonotonicTime now) const {
-  const PlainLock lock(&mu_);
+  const MutexLock lock(&mu_);
   const auto found = heard_.find(address);
   return found != heard_.end() && now - found->second.at < kLately;
 }
 
 std::optional<std::string> Symptoms::DescribeReplacement(
     const std::string& coordinator) const {
-  const PlainLock lock(&mu_);
+  const MutexLock lock(&mu_);
   const auto found = heard_.find(AddressOf(coordinator));
   if (found == heard_.end() || found->second.name == coordinator)
     return std::nullopt;
@@ -91,14 +91,14 @@ std::optional<std::string> Symptoms::DescribeReplacement(
 }
 
 bool Symptoms::HeardAnyoneLately(MonotonicTime now) const {
-  const PlainLock lock(&mu_);
+  const MutexLock lock(&mu_);
   return std::any_of(heard_.begin(), heard_.end(), [now](const auto& entry) {
     return now - entry.second.at < kLately;
   });
 }
 
 void Symptoms::NoteOwnVote(Vote* vote, size_t request, MonotonicTime now) {
-  const PlainLock lock(&mu_);
+  const MutexLock lock(&mu_);
   if (vote->kind != Vote::kNo || vote->is_refusal) {
     failures_ = {};
     return;
@@ -133,7 +133,7 @@ std::string Symptoms::FailuresText(MonotonicTime now) const {
 }
 
 std::optional<std::string> Symptoms::DescribeFailures(MonotonicTime now) const {
-  const PlainLock lock(&mu_);
+  const MutexLock lock(&mu_);
   const std::string text = FailuresText(now);
   // A failure has the time at which its branch arrived, and may take long.
   if (text.empty() || !failures_.HasSeveralRequests() ||
@@ -143,7 +143,7 @@ std::optional<std::string> Symptoms::DescribeFailures(MonotonicTime now) const {
 }
 
 std::vector<std::string> Symptoms::SilentParticipants(MonotonicTime now) const {
-  const PlainLock lock(&mu_);
+  const MutexLock lock(&mu_);
   std::vector<std::string> names;
   for (const auto& [participant, streak] : silent_) {
     if (streak.HasSeveralRequests() && streak.IsRecent(now))
@@ -154,12 +154,12 @@ std::vector<std::string> Symptoms::SilentParticipants(MonotonicTime now) const {
 
 void Symptoms::NoteSilence(const std::string& participant, size_t request,
                            MonotonicTime now) {
-  const PlainLock lock(&mu_);
+  const MutexLock lock(&mu_);
   silent_[participant].Add(now, request);
 }
 
 void Symptoms::NoteVoteOf(const std::string& participant) {
-  const PlainLock lock(&mu_);
+  const MutexLock lock(&mu_);
   silent_.erase(participant);
 }
 
@@ -167,7 +167,7 @@ void Symptoms::NoteInquiryForOtherLog(const std::string& participant,
                                       std::string_view other,
                                       const std::string& self,
                                       MonotonicTime now) {
-  const PlainLock lock(&mu_);
+  const MutexLock lock(&mu_);
   other_log_.Add(now);
   other_log_text_ = WithRunbook(
       runbook::kCoordinatorLogLost,
@@ -178,7 +178,7 @@ void Symptoms::NoteInquiryForOtherLog(const std::string& participant,
 }
 
 void Symptoms::Warn(MonotonicTime now, RoleReport* report) const {
-  const PlainLock lock(&mu_);
+  const MutexLock lock(&mu_);
   if (std::string text = FailuresText(now); !text.empty())
     report->Warn({kResourceFailing, std::move(text)}, last_failure_);
   if (overloads_.count >= kFailuresForWarning && overloads_.IsRecent(now)) {

@@ -19,7 +19,7 @@
 #include <vector>
 
 #include "absl/base/thread_annotations.h"
-#include "src/internal/plain_mutex.h"
+#include "src/internal/mutex.h"
 #include "src/txn/status/role_problems.h"
 #include "trivet/config.h"
 #include "trivet/host/monotonic_time.h"
@@ -86,7 +86,7 @@ class TRIVET_EXPORT Symptoms {
   std::string FailuresText(MonotonicTime now) const
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
 
-  mutable PlainMutex mu_;
+  mutable Mutex mu_;
   std::map<std::string, Heard, std::less<>> heard_ ABSL_GUARDED_BY(mu_);
   std::map<std::string, Streak> silent_ ABSL_GUARDED_BY(mu_);
   Streak failures_ ABSL_GUARDED_BY(mu_);

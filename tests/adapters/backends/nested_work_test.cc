@@ -6,11 +6,9 @@
 #include <utility>
 
 #include "absl/status/status.h"
-#include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
-#include "src/internal/mutex_lock.h"
 #include "tests/support/fork.h"
 #include "tests/support/real_time.h"
 #include "tests/support/switchable_backend.h"
@@ -220,15 +218,9 @@ TEST_F(FinishedWorkTest, HidesNoLostLease) {
   })));
 }
 
-// The hang itself is a rare race, so this checks that its cause is gone.
-TEST(ForkedLocksTest, AChildOpensItsOwnWithoutTheDeadlockDetector) {
+TEST(ForkedLocksTest, AChildOpensItsOwn) {
   ASSERT_TRUE(Locks::Open("memory:").ok());
   EXPECT_TRUE(InChild([] {
-    absl::Mutex mu;
-    {
-      const internal::MutexLock lock(&mu);
-      mu.AssertNotHeld();  // Only the detector would notice, and abort.
-    }
     return Locks::Open("memory:")
         .value()
         ->RunLocked("job", kPatience, NoWork)

@@ -7,9 +7,9 @@
 #include <vector>
 
 #include "absl/status/status.h"
-#include "absl/synchronization/barrier.h"
 #include "absl/time/time.h"
 #include "gtest/gtest.h"
+#include "tests/support/countdown.h"
 #include "tests/support/real_time.h"
 
 namespace trivet {
@@ -21,12 +21,12 @@ TEST(SharedCallTest, ThreadsShareASlowCallAndItsResult) {
   for (const absl::Status& result :
        {absl::OkStatus(), absl::UnavailableError("down")}) {
     internal::SharedCall shared;
-    absl::Barrier start(kThreads);
+    Countdown start(kThreads);
     std::atomic<int> calls{0};
     std::vector<std::future<absl::Status>> threads(kThreads);
     for (auto& thread : threads) {
       thread = std::async(std::launch::async, [&] {
-        start.Block();
+        start.ArriveAndWait();
         return shared.Run([&] {
           ++calls;
           LetTimePass(absl::Milliseconds(100));  // The round trip.

@@ -14,7 +14,7 @@
 #include "absl/time/time.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
-#include "src/internal/plain_mutex.h"
+#include "src/internal/mutex.h"
 #include "tests/support/manual_executor.h"
 #include "tests/support/memory_log_store.h"
 #include "tests/support/own_adapters.h"
@@ -60,7 +60,7 @@ struct OwnLogTest : ::testing::Test {
     options.open_log =
         [this](const std::string& name,
                bool create) -> absl::StatusOr<std::shared_ptr<LogStore>> {
-      const internal::PlainLock lock(&mu);
+      const internal::MutexLock lock(&mu);
       if (logs.count(name) == 0) {
         if (!create) return absl::NotFoundError("no such log");
         (logs[name] = std::make_shared<LoopLog>(&loop))->is_shared = true;
@@ -103,7 +103,7 @@ struct OwnLogTest : ::testing::Test {
   OwnNet transport{&loop};
   const RoleNetwork net{&loop, &transport};
   const std::unique_ptr<Locks> locks = Locks::Open("memory:").value();
-  internal::PlainMutex mu;
+  internal::Mutex mu;
   std::map<std::string, std::shared_ptr<LoopLog>> logs;
   OneRow row;
   ElectedOptions options;

@@ -13,8 +13,7 @@
 
 #include "absl/strings/cord.h"
 #include "absl/strings/string_view.h"
-#include "absl/synchronization/mutex.h"
-#include "src/internal/mutex_lock.h"
+#include "src/internal/mutex.h"
 
 namespace trivet {
 namespace {
@@ -303,9 +302,7 @@ int64_t MemoryDisk::Write(int file, const char* from, size_t size,
 int MemoryDisk::SyncData(int file) {
   internal::MutexLock lock(&mu_);
   ++data_syncs_;
-  while (hold_syncs_)
-    mu_.Await(absl::Condition(
-        +[](bool* hold) { return !*hold; }, &hold_syncs_));
+  mu_.Await([hold = &hold_syncs_] { return !*hold; });
   const int error = Enter(true);
   State::File& synced = FileOf(file);
   if (error == 0) {

@@ -29,8 +29,8 @@
 
 #include "absl/base/thread_annotations.h"
 #include "absl/strings/cord.h"
-#include "absl/synchronization/mutex.h"
 #include "src/adapters/file/file_ops.h"
+#include "src/internal/mutex.h"
 
 namespace trivet {
 
@@ -139,7 +139,7 @@ class MemoryDisk : public internal::FileOps {
   int NewFile(int directory, const std::string& name)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
 
-  mutable absl::Mutex mu_;
+  mutable internal::Mutex mu_;
   State state_ ABSL_GUARDED_BY(mu_);
   std::map<int, Descriptor> open_ ABSL_GUARDED_BY(mu_);
   int next_descriptor_ ABSL_GUARDED_BY(mu_) = 1000;

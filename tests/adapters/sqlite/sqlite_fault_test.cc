@@ -16,11 +16,10 @@
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
 #include "gtest/gtest.h"
 #include "src/adapters/sqlite/locks/sqlite_factory.h"
-#include "src/internal/mutex_lock.h"
+#include "src/internal/mutex.h"
 #include "tests/adapters/sqlite/sqlite_fixture.h"
 #include "tests/support/lease_calls.h"
 #include "tests/support/real_time.h"
@@ -135,7 +134,7 @@ class FailingFiles {
   bool was_heard_ = false;
   sqlite3_vfs* system_;
   sqlite3_vfs vfs_;
-  absl::Mutex mu_;
+  internal::Mutex mu_;
   // By those that they stand for: files are of several kinds.
   std::map<const Io*, Methods> methods_ ABSL_GUARDED_BY(mu_);
 };

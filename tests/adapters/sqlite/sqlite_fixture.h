@@ -14,12 +14,11 @@
 
 #include "absl/base/thread_annotations.h"
 #include "absl/status/statusor.h"
-#include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
 #include "gtest/gtest.h"
 #include "src/adapters/sqlite/locks/machine_clock.h"
 #include "src/adapters/sqlite/locks/sqlite_factory.h"
-#include "src/internal/mutex_lock.h"
+#include "src/internal/mutex.h"
 #include "tests/support/lease_calls.h"
 #include "trivet/adapters/sqlite/sqlite_lock_backend.h"
 #include "trivet/lock/lock_backend.h"
@@ -39,7 +38,7 @@ class Machine {
   }
 
  private:
-  mutable absl::Mutex mu_;
+  mutable internal::Mutex mu_;
   absl::Duration now_ ABSL_GUARDED_BY(mu_) = absl::Hours(1);
 };
 

@@ -102,8 +102,6 @@ TEST_P(FakeTimeTest, OnlyTheLatestWaiterRunsAfterAHungRun) {
     if (earlier == nullptr) continue;
     EXPECT_EQ(earlier->Status(), 75);
     EXPECT_THAT(earlier->said(), HasSubstr("this run is missed"));
-    // In a faked past, Abseil ends the wait for the holder's name at once.
-    if (GetParam().year == 2001) continue;
     EXPECT_THAT(earlier->said(), HasSubstr(absl::StrCat(":", hung->pid())));
   }
   hung->Send(SIGTERM);

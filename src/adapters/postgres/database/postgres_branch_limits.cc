@@ -15,7 +15,7 @@
 #include "absl/time/time.h"
 #include "src/adapters/postgres/postgres_query.h"
 #include "src/adapters/postgres/postgres_waits.h"
-#include "src/internal/plain_mutex.h"
+#include "src/internal/mutex.h"
 #include "src/internal/random.h"
 
 namespace trivet {
@@ -53,7 +53,7 @@ constexpr BranchLimit kBranchLimits[] = {
 
 PostgresBranchLimits::Kept PostgresBranchLimits::Guess(
     const PGconn* connection) {
-  const PlainLock lock(&mu_);
+  const MutexLock lock(&mu_);
   const auto found = kept_.find(connection);
   return found == kept_.end() ? Kept() : found->second;
 }
@@ -80,7 +80,7 @@ std::string PostgresBranchLimits::Correct(
   }
   if (kept == guess) return sql;
   constexpr size_t kConnectionsMax = 4096;
-  const PlainLock lock(&mu_);
+  const MutexLock lock(&mu_);
   if (kept_.size() >= kConnectionsMax) kept_.clear();
   kept_[connection] = kept;
   return sql;

@@ -18,7 +18,7 @@
 
 #include "absl/base/thread_annotations.h"
 #include "absl/time/time.h"
-#include "src/internal/plain_mutex.h"
+#include "src/internal/mutex.h"
 #include "trivet/config.h"
 
 namespace trivet {
@@ -41,7 +41,7 @@ class PostgresBranchLimits {
                       const std::vector<std::string>& shown);
 
  private:
-  PlainMutex mu_;
+  Mutex mu_;
   std::map<const PGconn*, Kept> kept_ ABSL_GUARDED_BY(mu_);
 };
 

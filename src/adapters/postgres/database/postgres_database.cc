@@ -19,7 +19,6 @@
 #include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
-#include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
 #include "src/adapters/postgres/database/postgres_branch.h"
 #include "src/adapters/postgres/database/postgres_branch_limits.h"
@@ -32,7 +31,7 @@
 #include "src/adapters/postgres/postgres_primary.h"
 #include "src/adapters/postgres/postgres_query.h"
 #include "src/adapters/postgres/postgres_target.h"
-#include "src/internal/mutex_lock.h"
+#include "src/internal/mutex.h"
 #include "trivet/adapters/databases/database.h"
 #include "trivet/adapters/databases/databases.h"
 #include "trivet/adapters/postgres/postgres_options.h"
@@ -217,7 +216,7 @@ class PostgresDatabaseImpl final : public PostgresDatabase {
   PostgresPlannedChecks checks_;
   const PostgresBranchSettings settings_{own_.get(), table_.name(), &limits_,
                                          &checks_};
-  absl::Mutex sessions_mu_;
+  Mutex sessions_mu_;
   std::set<std::string> sessions_ ABSL_GUARDED_BY(sessions_mu_);
 };
 

@@ -23,7 +23,7 @@
 #include "src/adapters/postgres/postgres_target.h"
 #include "src/adapters/postgres/postgres_waits.h"
 #include "src/internal/fork_generation.h"
-#include "src/internal/mutex_lock.h"
+#include "src/internal/mutex.h"
 #include "src/internal/quoted.h"
 #include "src/internal/status.h"
 #include "src/io/assumptions.h"

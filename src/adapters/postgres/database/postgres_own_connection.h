@@ -23,12 +23,12 @@
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "absl/synchronization/mutex.h"
 #include "src/adapters/postgres/postgres_blocking_connection.h"
 #include "src/adapters/postgres/postgres_query.h"
 #include "src/adapters/postgres/postgres_target.h"
 #include "src/databases/shared_call.h"
 #include "src/internal/fork_generation.h"
+#include "src/internal/mutex.h"
 #include "src/io/primary_watch.h"
 #include "trivet/config.h"
 #include "trivet/host/monotonic_time.h"
@@ -131,12 +131,12 @@ class PostgresOwnConnection : ForkGuard {
   std::atomic<bool> has_standbys_{false};
   std::atomic<bool> can_prepare_{false};
   std::atomic<uint64_t> moves_{0};
-  absl::Mutex view_mu_;  // Never held while a call blocks.
+  Mutex view_mu_;  // Never held while a call blocks.
   ServerView view_ ABSL_GUARDED_BY(view_mu_);
 
   SharedCall standbys_;
 
-  absl::Mutex mu_;
+  Mutex mu_;
   // The latest exchange that has left no connection.
   MonotonicTime failed_try_began_ ABSL_GUARDED_BY(mu_) =
       MonotonicTime::InfinitePast();

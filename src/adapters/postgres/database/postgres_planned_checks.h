@@ -21,7 +21,7 @@
 #include "absl/base/thread_annotations.h"
 #include "absl/strings/str_cat.h"
 #include "src/adapters/postgres/postgres_query.h"
-#include "src/internal/plain_mutex.h"
+#include "src/internal/mutex.h"
 #include "trivet/config.h"
 
 namespace trivet {
@@ -37,7 +37,7 @@ class PostgresPlannedChecks {
     if (PQtransactionStatus(query.connection()) != PQTRANS_INTRANS)
       return select;
     const size_t hash = std::hash<std::string>()(select);
-    const PlainLock lock(&mu_);
+    const MutexLock lock(&mu_);
     if (has_lost_plan_) return select;
     if (planned_.size() >= kPlansMax) planned_.clear();
     std::string execute = absl::StrCat("EXECUTE trivet_", hash);
@@ -51,13 +51,13 @@ class PostgresPlannedChecks {
   bool MustRepeat(const QueryReply& reply) {
     if (reply.tag != "SAVEPOINT") return false;
     if (reply.sqlstate != "26000") return reply.sqlstate == "42P05";
-    const PlainLock lock(&mu_);
+    const MutexLock lock(&mu_);
     has_lost_plan_ = true;
     return true;
   }
 
  private:
-  PlainMutex mu_;
+  Mutex mu_;
   // The connection, its server process, and the hash of the query.
   std::set<std::tuple<const void*, int, size_t>> planned_ ABSL_GUARDED_BY(mu_);
   bool has_lost_plan_ ABSL_GUARDED_BY(mu_) = false;

@@ -13,7 +13,7 @@
 #include "src/adapters/postgres/locks/postgres_connection.h"
 #include "src/adapters/postgres/postgres_result.h"
 #include "src/adapters/postgres/postgres_target.h"
-#include "src/internal/mutex_lock.h"
+#include "src/internal/mutex.h"
 #include "src/internal/status.h"
 #include "src/io/poll_loop.h"
 #include "trivet/host/monotonic_time.h"

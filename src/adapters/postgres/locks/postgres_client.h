@@ -31,11 +31,11 @@
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
 #include "src/adapters/postgres/locks/postgres_connection.h"
 #include "src/adapters/postgres/postgres_result.h"
 #include "src/adapters/postgres/postgres_target.h"
+#include "src/internal/mutex.h"
 #include "src/io/poll_loop.h"
 #include "trivet/config.h"
 
@@ -126,7 +126,7 @@ class PostgresClient final : public PollLoop::Client {
   PollLoop* const loop_;
   PostgresConnection connection_;  // Used only by the loop's thread.
   Observer observer_;
-  absl::Mutex mu_;
+  Mutex mu_;
   absl::Status error_ ABSL_GUARDED_BY(mu_);  // If not OK, fails all requests.
   absl::Duration limit_ ABSL_GUARDED_BY(mu_) =
       absl::InfiniteDuration();  // For the connection.

@@ -19,7 +19,7 @@
 #include "src/adapters/postgres/postgres_result.h"
 #include "src/adapters/postgres/postgres_target.h"
 #include "src/internal/crc32c.h"
-#include "src/internal/mutex_lock.h"
+#include "src/internal/mutex.h"
 #include "src/io/poll_loop.h"
 #include "src/store/reservation.h"
 #include "src/store/waiters.h"

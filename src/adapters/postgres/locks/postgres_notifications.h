@@ -28,13 +28,13 @@
 #include <vector>
 
 #include "absl/base/thread_annotations.h"
-#include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
 #include "src/adapters/postgres/locks/postgres_client.h"
 #include "src/adapters/postgres/locks/postgres_connection.h"
 #include "src/adapters/postgres/locks/postgres_sql.h"
 #include "src/adapters/postgres/postgres_result.h"
 #include "src/adapters/postgres/postgres_target.h"
+#include "src/internal/mutex.h"
 #include "src/io/poll_loop.h"
 #include "src/store/waiters.h"
 #include "trivet/config.h"
@@ -101,7 +101,7 @@ class PostgresNotifications final : public PollLoop::Client {
   std::vector<std::string> polled_locks_;  // In the current transaction.
   bool polls_in_turn_ = false;
 
-  absl::Mutex mu_;
+  Mutex mu_;
   Waiters<LockState> locks_ ABSL_GUARDED_BY(mu_);
 };
 

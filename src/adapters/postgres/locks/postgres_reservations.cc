@@ -9,7 +9,7 @@
 #include "absl/time/time.h"
 #include "src/adapters/postgres/locks/postgres_client.h"
 #include "src/adapters/postgres/postgres_result.h"
-#include "src/internal/mutex_lock.h"
+#include "src/internal/mutex.h"
 #include "src/io/poll_loop.h"
 #include "src/lock/backend_checks.h"
 #include "src/store/reservation.h"

@@ -15,11 +15,11 @@
 #include <utility>
 
 #include "absl/base/thread_annotations.h"
-#include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
 #include "src/adapters/postgres/locks/postgres_client.h"
 #include "src/adapters/postgres/locks/postgres_sql.h"
 #include "src/adapters/postgres/postgres_result.h"
+#include "src/internal/mutex.h"
 #include "trivet/config.h"
 #include "trivet/host/monotonic_time.h"
 #include "trivet/lock/lock_backend.h"
@@ -49,7 +49,7 @@ class PostgresReservations {
   const PostgresSql& sql_;
   PostgresClient* const client_;
 
-  absl::Mutex mu_;
+  Mutex mu_;
   // The lock and lease id of each waiter that may have a reservation.
   std::set<std::pair<std::string, std::string>> reservers_ ABSL_GUARDED_BY(mu_);
   MonotonicTime sweep_at_ ABSL_GUARDED_BY(mu_) = MonotonicTime::InfinitePast();

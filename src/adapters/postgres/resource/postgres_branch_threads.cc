@@ -15,7 +15,7 @@
 #include "src/adapters/postgres/resource/postgres_fenced_connection.h"
 #include "src/adapters/postgres/resource/postgres_resource_statements.h"
 #include "src/databases/sql_votes.h"
-#include "src/internal/plain_mutex.h"
+#include "src/internal/mutex.h"
 #include "src/internal/quoted.h"
 #include "src/io/poll_loop.h"
 #include "trivet/adapters/databases/sql_session.h"
@@ -53,10 +53,9 @@ PostgresBranchThreads::PostgresBranchThreads(PostgresTarget target,
 
 PostgresBranchThreads::~PostgresBranchThreads() {
   {
-    const PlainLock lock(&mu_);
+    const MutexLock lock(&mu_);
     stopping_ = true;
   }
-  for (Worker& worker : workers_) worker.wake.notify_one();
   threads_.clear();
 }
 
@@ -73,7 +72,7 @@ absl::Status PostgresBranchThreads::Start() {
 
 void PostgresBranchThreads::Prepare(TxnContext branch, std::string work,
                                     ResourceDone<Vote> done) {
-  const PlainLock lock(&mu_);
+  const MutexLock lock(&mu_);
   WidenWithTime();
   preparing_.push_back({std::move(branch), std::move(work), std::move(done),
                         PollLoop::Now(), ++arrivals_, term_});
@@ -88,7 +87,7 @@ void PostgresBranchThreads::RunBranch(QueuedBranch branch,
                   : statements.Prepare(branch.term, branch.context, branch.work,
                                        branch.may_wait);
   {
-    const PlainLock lock(&mu_);
+    const MutexLock lock(&mu_);
     is_aborted_.erase(branch.context.id);
   }
   std::move(branch.done)(std::move(vote));
@@ -105,7 +104,7 @@ void PostgresBranchThreads::Apply(const TxnId& id, Decision decision,
 }
 
 void PostgresBranchThreads::PostJob(Kind kind, Call call) {
-  const PlainLock lock(&mu_);
+  const MutexLock lock(&mu_);
   finishing_.push_back({kind, ++arrivals_, std::move(call), term_});
   if (kind == kCommit) commits_.insert(arrivals_);
   Dispatch();
@@ -114,7 +113,7 @@ void PostgresBranchThreads::PostJob(Kind kind, Call call) {
 void PostgresBranchThreads::Interrupt(const TxnId& id) {
   std::optional<QueuedBranch> dropped;
   {
-    const PlainLock lock(&mu_);
+    const MutexLock lock(&mu_);
     if (const auto running = is_aborted_.find(id);
         running != is_aborted_.end()) {
       running->second = true;  // The watch sees it at its next look.
@@ -132,14 +131,14 @@ void PostgresBranchThreads::Interrupt(const TxnId& id) {
 }
 
 bool PostgresBranchThreads::IsAborted(const TxnId& id) {
-  const PlainLock lock(&mu_);
+  const MutexLock lock(&mu_);
   const auto running = is_aborted_.find(id);
   return running != is_aborted_.end() && running->second;
 }
 
 absl::Status PostgresBranchThreads::SetTerm(absl::StatusOr<PostgresTerm> term) {
   if (!term.ok()) return term.status();
-  const PlainLock lock(&mu_);
+  const MutexLock lock(&mu_);
   if (term_.identity.epoch != 0 && term_.participant != term->participant &&
       (term_.is_database || term->is_database)) {
     return absl::FailedPreconditionError("this PostgresResource belongs to " +
@@ -158,12 +157,14 @@ void PostgresBranchThreads::Serve(Worker* worker) {
 
 std::optional<PostgresBranchThreads::Job> PostgresBranchThreads::AwaitJob(
     Worker* worker) {
-  const PlainLock lock(&mu_);
+  const MutexLock lock(&mu_);
   if (worker->job.has_value()) Finish(*worker->job);
   worker->job.reset();
   idle_.push_back(worker);
   Dispatch();
-  while (!stopping_ && !worker->job.has_value()) lock.Wait(&worker->wake);
+  mu_.Await([this, worker]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) {
+    return stopping_ || worker->job.has_value();
+  });
   if (stopping_) return std::nullopt;
   Job& job = *worker->job;
   return Job{job.kind, job.arrival, std::move(job.call), std::move(job.term)};
@@ -178,7 +179,6 @@ void PostgresBranchThreads::Dispatch() {
     worker->job = TakeJobFor(*worker);
     if (!worker->job.has_value()) continue;
     idle_.erase(idle_.begin() + static_cast<ptrdiff_t>(i));
-    worker->wake.notify_one();
   }
 }
 
@@ -230,13 +230,13 @@ bool PostgresBranchThreads::IsOverdue() const {
 }
 
 bool PostgresBranchThreads::HasQueue() {
-  const PlainLock lock(&mu_);
+  const MutexLock lock(&mu_);
   Dispatch();  // The watch's looks are the timer for kOverdueAfter.
   return IsOverdue() && static_cast<int>(is_aborted_.size()) >= width_;
 }
 
 void PostgresBranchThreads::Narrow() {
-  const PlainLock lock(&mu_);
+  const MutexLock lock(&mu_);
   width_ = std::max(1, width_ / 2);
   widen_at_ = PollLoop::Now() + kTimePerDoubling;
 }

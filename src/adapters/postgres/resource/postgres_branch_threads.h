@@ -18,7 +18,6 @@
 #ifndef TRIVET_SRC_ADAPTERS_POSTGRES_RESOURCE_POSTGRES_BRANCH_THREADS_H_
 #define TRIVET_SRC_ADAPTERS_POSTGRES_RESOURCE_POSTGRES_BRANCH_THREADS_H_
 
-#include <condition_variable>
 #include <cstdint>
 #include <deque>
 #include <map>
@@ -38,7 +37,7 @@
 #include "src/adapters/postgres/resource/postgres_row_watch.h"
 #include "src/databases/expiry_clock.h"
 #include "src/databases/sql_votes.h"
-#include "src/internal/plain_mutex.h"
+#include "src/internal/mutex.h"
 #include "src/io/background_thread.h"
 #include "trivet/adapters/databases/sql_session.h"
 #include "trivet/adapters/postgres/postgres_resource.h"
@@ -101,7 +100,6 @@ class PostgresBranchThreads {
   struct Worker {
     bool runs_branches = false;
     std::optional<Job> job;  // Guarded by mu_. It stays until it is finished.
-    std::condition_variable wake;
   };
 
   void PostJob(Kind kind, Call call);
@@ -124,7 +122,7 @@ class PostgresBranchThreads {
   const PostgresResourceOptions options_;
   ExpiryClock expiry_;
 
-  PlainMutex mu_;
+  Mutex mu_;
   PostgresTerm term_ ABSL_GUARDED_BY(mu_);
   bool stopping_ ABSL_GUARDED_BY(mu_) = false;
   uint64_t arrivals_ ABSL_GUARDED_BY(mu_) = 0;

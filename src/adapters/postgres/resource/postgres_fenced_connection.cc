@@ -22,7 +22,7 @@
 #include "src/adapters/postgres/resource/postgres_session.h"
 #include "src/databases/sql_markers.h"
 #include "src/databases/sql_votes.h"
-#include "src/internal/plain_mutex.h"
+#include "src/internal/mutex.h"
 #include "src/internal/random.h"
 #include "src/internal/status.h"
 #include "src/io/poll_loop.h"
@@ -358,7 +358,7 @@ void PostgresFencedConnection::ResetSettings() {
 void PostgresFencedConnection::Abandon() {
   connection_.Close();
   if (std::exchange(term_.identity.epoch, 0) == 0) return;
-  const PlainLock lock(&server_->mu);
+  const MutexLock lock(&server_->mu);
   server_->abandoned.insert(pid_);
 }
 
@@ -409,14 +409,14 @@ absl::Status PostgresFencedConnection::Join(const PostgresTerm& term) {
 absl::Status PostgresFencedConnection::EndAbandoned() {
   std::set<int> pids;
   {
-    const PlainLock lock(&server_->mu);
+    const MutexLock lock(&server_->mu);
     pids = server_->abandoned;
   }
   if (pids.empty()) return absl::OkStatus();
   absl::Status status = EndSessions(
       term_.participant, "pid IN (" + absl::StrJoin(pids, ", ") + ")");
   if (!status.ok()) return status;
-  const PlainLock lock(&server_->mu);
+  const MutexLock lock(&server_->mu);
   for (const int pid : pids) server_->abandoned.erase(pid);
   return status;
 }

@@ -38,7 +38,7 @@
 #include "src/adapters/postgres/postgres_blocking_connection.h"
 #include "src/adapters/postgres/postgres_query.h"
 #include "src/adapters/postgres/postgres_target.h"
-#include "src/internal/plain_mutex.h"
+#include "src/internal/mutex.h"
 #include "trivet/adapters/databases/sql_session.h"
 #include "trivet/config.h"
 #include "trivet/host/log_store.h"
@@ -74,7 +74,7 @@ struct PostgresServerState {
   // The server processes of lost connections. One may still run its last
   // statement, and a late PREPARE or ROLLBACK would hit a later try. So no call
   // begins before they have ended.
-  PlainMutex mu;
+  Mutex mu;
   std::set<int> abandoned ABSL_GUARDED_BY(mu);
 
   // Cleared once the user's function has run DEALLOCATE ALL.
@@ -83,7 +83,7 @@ struct PostgresServerState {
   enum Concern { kNoMarkers, kSweep, kForsaken };
   // An empty text ends the warning.
   void Warn(Concern concern, std::string text) {
-    const PlainLock lock(&mu);
+    const MutexLock lock(&mu);
     warnings[concern] = std::move(text);
   }
   std::map<Concern, std::string> warnings ABSL_GUARDED_BY(mu);

@@ -19,7 +19,7 @@
 #include "src/databases/sql_votes.h"
 #include "src/internal/argument_checks.h"
 #include "src/internal/fork_generation.h"
-#include "src/internal/plain_mutex.h"
+#include "src/internal/mutex.h"
 #include "trivet/adapters/databases/sql_session.h"
 #include "trivet/adapters/postgres/postgres_options.h"
 #include "trivet/host/log_store.h"
@@ -126,7 +126,7 @@ class PostgresResourceImpl final : public PostgresResource, ForkGuard {
     if (IsForked()) return {};
     std::vector<std::string> warnings = threads_->watch().Warnings();
     PostgresServerState* const server = threads_->server();
-    const PlainLock lock(&server->mu);
+    const MutexLock lock(&server->mu);
     for (const auto& [concern, text] : server->warnings) {
       if (!text.empty()) warnings.push_back(text);
     }

@@ -21,7 +21,7 @@
 #include "src/adapters/postgres/resource/postgres_fenced_connection.h"
 #include "src/adapters/postgres/resource/postgres_markers.h"
 #include "src/databases/sql_votes.h"
-#include "src/internal/plain_mutex.h"
+#include "src/internal/mutex.h"
 #include "src/internal/quoted.h"
 #include "src/io/poll_loop.h"
 #include "trivet/host/monotonic_time.h"
@@ -88,10 +88,9 @@ constexpr size_t kNameSizeMax = 100;
 
 PostgresRowWatch::~PostgresRowWatch() {
   {
-    const PlainLock lock(&mu_);
+    const MutexLock lock(&mu_);
     stopping_ = true;
   }
-  wake_.notify_one();
   thread_.Join();
 }
 
@@ -102,19 +101,19 @@ absl::Status PostgresRowWatch::Start() {
 void PostgresRowWatch::Begin(int pid, const PostgresTerm& term, const TxnId& id,
                              const std::string& key) {
   const MonotonicTime now = PollLoop::Now();
-  const PlainLock lock(&mu_);
+  const MutexLock lock(&mu_);
   if (term.identity.epoch > term_.identity.epoch) term_ = term;
   const MonotonicTime look_at = now + kFirstLook;
   running_.insert_or_assign(pid, Running{id, key, now, look_at});
   stays_until_ = look_at;
-  if (look_at < wakes_at_) wake_.notify_one();
+  wakes_at_ = std::min(wakes_at_, look_at);
 }
 
 std::optional<Vote> PostgresRowWatch::End(int pid, Ending ending) {
-  const PlainLock lock(&mu_);
+  const MutexLock lock(&mu_);
   const auto found = running_.find(pid);
   if (found == running_.end()) return std::nullopt;
-  while (found->second.is_cancelling) lock.Wait(&cancelled_);
+  mu_.Await([&found] { return !found->second.is_cancelling; });
   Running branch = std::move(found->second);
   running_.erase(found);
   if (branch.key.empty()) return std::move(branch.vote);
@@ -156,10 +155,9 @@ void PostgresRowWatch::Run() {
     const QueryReply reply = connection.Begin(
         term, absl::StrCat("SELECT pg_cancel_backend(unnest(ARRAY[",
                            absl::StrJoin(cancelled, ","), "]))"));
-    const PlainLock lock(&mu_);
+    const MutexLock lock(&mu_);
     if (!reply.status.ok()) NoteFailure(reply.status);
     for (const int pid : cancelled) running_.at(pid).is_cancelling = false;
-    cancelled_.notify_all();
   }
 }
 
@@ -171,7 +169,7 @@ void PostgresRowWatch::NoteFailure(absl::Status error) {
 // Returns false when the watch stops.
 bool PostgresRowWatch::AwaitDue(Branches* due, PostgresTerm* term) {
   due->clear();
-  const PlainLock lock(&mu_);
+  const MutexLock lock(&mu_);
   while (!stopping_) {
     const MonotonicTime now = PollLoop::Now();
     wakes_at_ =
@@ -182,11 +180,10 @@ bool PostgresRowWatch::AwaitDue(Branches* due, PostgresTerm* term) {
       wakes_at_ = std::min(wakes_at_, at);
     }
     if (!due->empty()) break;
-    if (wakes_at_ == MonotonicTime::InfiniteFuture()) {
-      lock.Wait(&wake_);
-    } else {
-      lock.Wait(&wake_, absl::ToChronoNanoseconds(wakes_at_ - now));
-    }
+    const MonotonicTime planned = wakes_at_;
+    mu_.AwaitWithTimeout([this, planned]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(
+                             mu_) { return stopping_ || wakes_at_ < planned; },
+                         planned - now);
   }
   *term = term_;
   return !stopping_;
@@ -208,7 +205,7 @@ std::map<int, PostgresRowWatch::Holder> PostgresRowWatch::Look(
                            "'{" + absl::StrJoin(pids, ",") + "}'"),
       {&kFindHolders});
   if (!reply.status.ok()) {
-    const PlainLock lock(&mu_);
+    const MutexLock lock(&mu_);
     NoteFailure(reply.status);
   }
   std::map<int, Holder> holders;
@@ -261,7 +258,7 @@ PostgresRowWatch::Holder PostgresRowWatch::HolderIn(
 // lock_timeout is probably why its transaction has timed out.
 bool PostgresRowWatch::GiveUpAborted(int pid, const TxnId& id) {
   const MonotonicTime now = PollLoop::Now();
-  const PlainLock lock(&mu_);
+  const MutexLock lock(&mu_);
   const auto found = running_.find(pid);
   if (found == running_.end() || found->second.id != id) return false;
   Running& branch = found->second;
@@ -280,7 +277,7 @@ bool PostgresRowWatch::GiveUpAborted(int pid, const TxnId& id) {
 bool PostgresRowWatch::Judge(int pid, const TxnId& id, Holder holder,
                              bool has_queue) {
   const MonotonicTime now = PollLoop::Now();
-  const PlainLock lock(&mu_);
+  const MutexLock lock(&mu_);
   const auto found = running_.find(pid);
   if (found == running_.end() || found->second.id != id) return false;
   Running& branch = found->second;
@@ -327,7 +324,7 @@ std::vector<std::string> PostgresRowWatch::Warnings() const {
   };
   std::map<std::string, Waits> by_holder;
   const MonotonicTime now = PollLoop::Now();
-  const PlainLock lock(&mu_);
+  const MutexLock lock(&mu_);
   for (const auto& [key, waiter] : waiters_) {
     if (now - waiter.seen_at > kWaiterLifetime) continue;
     Waits& waits = by_holder[waiter.holder.text];

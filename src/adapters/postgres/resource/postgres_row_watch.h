@@ -20,7 +20,6 @@
 #ifndef TRIVET_SRC_ADAPTERS_POSTGRES_RESOURCE_POSTGRES_ROW_WATCH_H_
 #define TRIVET_SRC_ADAPTERS_POSTGRES_RESOURCE_POSTGRES_ROW_WATCH_H_
 
-#include <condition_variable>
 #include <functional>
 #include <map>
 #include <optional>
@@ -32,7 +31,7 @@
 #include "absl/status/status.h"
 #include "absl/time/time.h"
 #include "src/adapters/postgres/resource/postgres_fenced_connection.h"
-#include "src/internal/plain_mutex.h"
+#include "src/internal/mutex.h"
 #include "src/io/background_thread.h"
 #include "trivet/config.h"
 #include "trivet/host/monotonic_time.h"
@@ -112,9 +111,7 @@ class PostgresRowWatch {
   const absl::Duration lock_timeout_;
   const Lane lane_;
 
-  mutable PlainMutex mu_;
-  std::condition_variable wake_;
-  std::condition_variable cancelled_;
+  mutable Mutex mu_;
   bool stopping_ ABSL_GUARDED_BY(mu_) = false;
   MonotonicTime wakes_at_ ABSL_GUARDED_BY(mu_);
   // Until then the thread keeps a timer, so that each of a series of short

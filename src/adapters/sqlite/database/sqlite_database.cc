@@ -20,7 +20,6 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_replace.h"
 #include "absl/strings/substitute.h"
-#include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
 #include "src/adapters/sqlite/connection.h"
 #include "src/adapters/sqlite/connection_count.h"
@@ -30,7 +29,7 @@
 #include "src/databases/retry_cause.h"
 #include "src/databases/row_retention.h"
 #include "src/internal/fork_generation.h"
-#include "src/internal/mutex_lock.h"
+#include "src/internal/mutex.h"
 #include "src/internal/quoted.h"
 #include "trivet/adapters/databases/database.h"
 #include "trivet/adapters/databases/databases.h"
@@ -118,7 +117,7 @@ class DeferredSql {
   }
 
  private:
-  absl::Mutex mu_;
+  Mutex mu_;
   std::string sql_ ABSL_GUARDED_BY(mu_);
 };
 
@@ -136,14 +135,14 @@ class WritePriority {
   }
   void Yield() {
     const MutexLock lock(&mu_);
-    mu_.AwaitWithTimeout(absl::Condition(this, &WritePriority::IsFree),
+    mu_.AwaitWithTimeout(When(this, &WritePriority::IsFree),
                          kPriorityBusyTimeout);
   }
 
  private:
   bool IsFree() const ABSL_SHARED_LOCKS_REQUIRED(mu_) { return claims_ == 0; }
 
-  absl::Mutex mu_;
+  Mutex mu_;
   int claims_ ABSL_GUARDED_BY(mu_) = 0;
 };
 
@@ -428,7 +427,7 @@ class SqliteDatabaseImpl final : public SqliteDatabase, ForkGuard {
   std::string table_id_;  // A copy of the file has another.
   DeferredSql deferred_;
   WritePriority priority_;
-  absl::Mutex own_mu_;
+  Mutex own_mu_;
   sqlite3* own_ = nullptr;
 };
 

@@ -6,10 +6,9 @@
 #include <utility>
 
 #include "absl/status/statusor.h"
-#include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
 #include "src/adapters/sqlite/connection.h"
-#include "src/internal/mutex_lock.h"
+#include "src/internal/mutex.h"
 #include "src/store/waiters.h"
 #include "trivet/lock/lock_backend.h"
 
@@ -46,7 +45,7 @@ void SqliteNotifications::Watch() {
   while (true) {
     waiters_->file().Wait(absl::Milliseconds(250));
     const MutexLock lock(&mu_);
-    mu_.Await(absl::Condition(this, &SqliteNotifications::HasWork));
+    mu_.Await(When(this, &SqliteNotifications::HasWork));
     if (stopped_) return;
     QueueCheck();
   }

@@ -10,10 +10,10 @@
 #define TRIVET_SRC_ADAPTERS_SQLITE_LOCKS_SQLITE_NOTIFICATIONS_H_
 
 #include "absl/base/thread_annotations.h"
-#include "absl/synchronization/mutex.h"
 #include "src/adapters/sqlite/locks/sqlite_leases.h"
 #include "src/adapters/sqlite/locks/waiter_table.h"
 #include "src/adapters/sqlite/worker.h"
+#include "src/internal/mutex.h"
 #include "src/io/background_thread.h"
 #include "src/store/waiters.h"
 #include "trivet/config.h"
@@ -54,7 +54,7 @@ class SqliteNotifications {
   WaiterTable* const waiters_;
   ReleaseHints due_;  // For the worker's thread; run after the commit.
 
-  absl::Mutex mu_;
+  Mutex mu_;
   Waiters<LockState> locks_ ABSL_GUARDED_BY(mu_);
   int checks_pending_ ABSL_GUARDED_BY(mu_) = 0;
   bool stopped_ ABSL_GUARDED_BY(mu_) = false;

@@ -14,7 +14,7 @@
 #include <map>
 
 #include "absl/base/thread_annotations.h"
-#include "src/internal/plain_mutex.h"
+#include "src/internal/mutex.h"
 #include "trivet/config.h"
 #include "trivet/txn/transaction.h"
 
@@ -26,21 +26,21 @@ class AbortedBranches {
  public:
   // Abort counts only between these two calls.
   void Add(const TxnId& id) {
-    const PlainLock lock(&mu_);
+    const MutexLock lock(&mu_);
     is_aborted_[id] = false;
   }
   void Remove(const TxnId& id) {
-    const PlainLock lock(&mu_);
+    const MutexLock lock(&mu_);
     is_aborted_.erase(id);
   }
 
   void Abort(const TxnId& id) {
-    const PlainLock lock(&mu_);
+    const MutexLock lock(&mu_);
     const auto found = is_aborted_.find(id);
     if (found != is_aborted_.end()) found->second = true;
   }
   bool IsAborted(const TxnId& id) const {
-    const PlainLock lock(&mu_);
+    const MutexLock lock(&mu_);
     const auto found = is_aborted_.find(id);
     return found != is_aborted_.end() && found->second;
   }
@@ -74,7 +74,7 @@ class AbortedBranches {
                             running.all->IsAborted(*running.id));
   }
 
-  mutable PlainMutex mu_;
+  mutable Mutex mu_;
   std::map<TxnId, bool> is_aborted_ ABSL_GUARDED_BY(mu_);
 };
 

@@ -16,7 +16,7 @@
 #include "absl/base/thread_annotations.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
-#include "src/internal/plain_mutex.h"
+#include "src/internal/mutex.h"
 #include "src/internal/quoted.h"
 #include "trivet/config.h"
 
@@ -35,7 +35,7 @@ class SlowRequests {
     const Clock::time_point now = Clock::now();
     const absl::Duration took = absl::FromChrono(now - began);
     if (took < limit_) return;
-    const PlainLock lock(&mu_);
+    const MutexLock lock(&mu_);
     for (auto at = slow_.begin(); at != slow_.end();)
       at = at->second.until <= now ? slow_.erase(at) : std::next(at);
     slow_[key] = {took, now + 4 * (now - began)};
@@ -43,14 +43,14 @@ class SlowRequests {
 
   // Says why the request must give way, or returns "".
   std::string WhyWait(const std::string& key) const {
-    const PlainLock lock(&mu_);
+    const MutexLock lock(&mu_);
     const auto found = slow_.find(key);
     return found == slow_.end() ? "" : TextOf(key, found->second);
   }
 
   // The same for any request.
   std::string Warning() const {
-    const PlainLock lock(&mu_);
+    const MutexLock lock(&mu_);
     for (const auto& [key, slow] : slow_) {
       if (std::string text = TextOf(key, slow); !text.empty()) return text;
     }
@@ -72,7 +72,7 @@ class SlowRequests {
   }
 
   const absl::Duration limit_;
-  mutable PlainMutex mu_;
+  mutable Mutex mu_;
   std::map<std::string, Slow> slow_ ABSL_GUARDED_BY(mu_);  // By key.
 };
 

@@ -40,7 +40,7 @@
 #include "src/internal/argument_checks.h"
 #include "src/internal/fork_generation.h"
 #include "src/internal/guarded.h"
-#include "src/internal/plain_mutex.h"
+#include "src/internal/mutex.h"
 #include "src/internal/quoted.h"
 #include "src/internal/random.h"
 #include "src/internal/status.h"
@@ -226,7 +226,7 @@ class SqliteResourceImpl final : public SqliteResource {
          reply = std::move(done)](absl::StatusOr<Vote> vote) mutable {
           if (!worker_->IsForked()) aborted_.Remove(id);
           if (!trace.empty() && vote.ok() && vote->kind == Vote::kYes) {
-            const PlainLock lock(&mu_);
+            const MutexLock lock(&mu_);
             traces_[id] = std::move(trace);
           }
           std::move(reply)(vote.ok() ? *std::move(vote)
@@ -282,7 +282,7 @@ class SqliteResourceImpl final : public SqliteResource {
         [this, id,
          reply = std::move(done)](const absl::StatusOr<bool>& applied) mutable {
           if (applied.ok()) {
-            const PlainLock lock(&mu_);
+            const MutexLock lock(&mu_);
             traces_.erase(id);
           }
           std::move(reply)(applied.status());
@@ -317,7 +317,7 @@ class SqliteResourceImpl final : public SqliteResource {
     if (worker_->IsForked()) return warnings;
     if (std::string slow = slow_.Warning(); !slow.empty())
       warnings.push_back(std::move(slow));
-    const PlainLock lock(&mu_);
+    const MutexLock lock(&mu_);
     if (!sweep_warning_.empty()) warnings.push_back(sweep_warning_);
     return warnings;
   }
@@ -344,7 +344,7 @@ class SqliteResourceImpl final : public SqliteResource {
           return true;
         });
     if (!fenced.ok()) return fenced.status();
-    const PlainLock lock(&mu_);
+    const MutexLock lock(&mu_);
     marking_for_ = waivers == nullptr ? "" : participant;
     traces_.clear();  // Another process may have finished their branches.
     epoch_ = epoch;
@@ -353,7 +353,7 @@ class SqliteResourceImpl final : public SqliteResource {
 
   // For a call whose epoch is the stored one.
   std::optional<SqlMarkers> MarkersIn(SqlSession& sql) const {
-    const PlainLock lock(&mu_);
+    const MutexLock lock(&mu_);
     if (marking_for_.empty()) return std::nullopt;
     return SqlMarkers(&sql, &SqliteDialect(), marking_for_);
   }
@@ -465,7 +465,7 @@ class SqliteResourceImpl final : public SqliteResource {
   }
 
   std::string TraceOf(const TxnId& id) const {
-    const PlainLock lock(&mu_);
+    const MutexLock lock(&mu_);
     const auto found = traces_.find(id);
     return found == traces_.end() ? "" : found->second;
   }
@@ -528,7 +528,7 @@ class SqliteResourceImpl final : public SqliteResource {
           return true;
         },
         [this](const absl::StatusOr<bool>& swept) {
-          const PlainLock lock(&mu_);
+          const MutexLock lock(&mu_);
           sweep_warning_ = SweepWarning(swept.status());
         });
   }
@@ -537,7 +537,7 @@ class SqliteResourceImpl final : public SqliteResource {
   ExpiryClock expiry_;
   SlowRequests slow_{kPatience};
   AbortedBranches aborted_;
-  mutable PlainMutex mu_;
+  mutable Mutex mu_;
   std::string marking_for_ ABSL_GUARDED_BY(mu_);  // Empty without markers.
   std::string sweep_warning_ ABSL_GUARDED_BY(mu_);
   std::map<TxnId, std::string> traces_ ABSL_GUARDED_BY(mu_);
