@@ -169,11 +169,13 @@ class Transfer {
     return size;
   }
 
+  // The pause follows the first byte, because libcurl 8 holds the headers back
+  // until it has some of the body.
   static size_t SendLate(char* to, size_t, size_t size, void* self) {
     Transfer& transfer = *static_cast<Transfer*>(self);
-    if (transfer.unsent_.size() == transfer.request_.body.size())
-      PollLoop::Pause(transfer.request_.body_delay);
-    size = transfer.unsent_.copy(to, size);
+    const size_t sent = transfer.request_.body.size() - transfer.unsent_.size();
+    if (sent == 1) PollLoop::Pause(transfer.request_.body_delay);
+    size = transfer.unsent_.copy(to, sent == 0 ? 1 : size);
     transfer.unsent_.remove_prefix(size);
     return size;
   }

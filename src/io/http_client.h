@@ -62,7 +62,7 @@ struct HttpRequest {
   std::string body = {};
   std::vector<std::string> headers = {};
 
-  absl::Duration body_delay = {};  // Between the headers and the body.
+  absl::Duration body_delay = {};  // After the first byte of the body.
 
   // If it becomes true, the request fails within a second.
   const std::atomic<bool>* is_cancelled = nullptr;
