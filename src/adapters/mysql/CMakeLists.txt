@@ -12,6 +12,7 @@ trivet_library(
           mysql_query.cc
           mysql_tables.cc
           mysql_target.cc
+          mysql_tls.cc
           mysql_versioned_store.cc
   TXN_SOURCES mysql_branch.cc mysql_database.cc mysql_own_connection.cc
               mysql_prepared.cc
@@ -20,3 +21,6 @@ trivet_library(
   PUBLIC_DEPS trivet::lock
   PRIVATE_DEPS absl::cord absl::strings libmariadb::libmariadb ${tls_deps}
                ${CMAKE_DL_LIBS})
+if(tls_deps)
+  target_compile_definitions(trivet_mysql PRIVATE TRIVET_HAS_OPENSSL)
+endif()

@@ -224,8 +224,10 @@ void MysqlConnection::Try(const Dialer::Winner& server) {
       login = deadline.Failure();
     is_slow = deadline.has_passed();
   }
-  if (login.error == CR_CONNECTION_ERROR) {  // Its text has a useless errno.
-    login.status = absl::UnavailableError("cannot connect to the server");
+  if (login.error == CR_CONNECTION_ERROR) {
+    // Its text has a useless errno, unless the server has refused before TLS.
+    if (!absl::StrContains(login.status.message(), "Received error packet"))
+      login.status = absl::UnavailableError("cannot connect to the server");
   } else if (login.error != CR_UNKNOWN_HOST) {
     // Later, the files may be in the middle of an update.
     const bool is_first = !target_->is_address_trusted.exchange(true);

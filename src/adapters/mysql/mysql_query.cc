@@ -18,12 +18,14 @@
 #include <vector>
 
 #include "absl/status/status.h"
+#include "absl/strings/ascii.h"
 #include "absl/strings/escaping.h"
 #include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "src/adapters/mysql/libmariadb.h"
+#include "src/adapters/mysql/mysql_tls.h"
 #include "src/internal/status.h"
 #include "src/internal/strings.h"
 #include "src/io/poll_loop.h"
@@ -88,13 +90,14 @@ absl::Status MysqlError(unsigned error, const std::string& text) {
       return Permanent(absl::UnavailableError(
           text + "; the reply is not from MySQL; check the address"));
     case CR_SSL_CONNECTION_ERROR:
-      if (absl::StrContains(text, "Validation of SSL server certificate")) {
+      if (absl::StrContains(text, "Validation of SSL server certificate") ||
+          absl::StrContains(text, kWrongMysqlHost)) {
         return Permanent(absl::UnavailableError(
             text +
-            "; it is not for this host name. For one that MySQL has "
-            "made itself, use ssl-mode=VERIFY_CA"));
+            "; the certificate is not for this host name. For one "
+            "that MySQL has made itself, use ssl-mode=VERIFY_CA"));
       }
-      if (absl::StrContains(text, "certificate") ||
+      if (absl::StrContains(absl::AsciiStrToLower(text), "certificate") ||
           absl::StrContains(text, "SSL is required"))
         return Permanent(absl::UnavailableError(text));
       [[fallthrough]];

@@ -5,9 +5,7 @@
 #include <mysql.h>
 
 #include <algorithm>
-#include <cstddef>
 #include <memory>
-#include <mutex>
 #include <string>
 
 #include "absl/status/status.h"
@@ -19,6 +17,7 @@
 #include "absl/time/time.h"
 #include "src/adapters/mysql/libmariadb.h"
 #include "src/adapters/mysql/mysql_query.h"
+#include "src/adapters/mysql/mysql_tls.h"
 #include "src/internal/argument_checks.h"
 #include "src/internal/fork_generation.h"
 #include "src/internal/quoted.h"
@@ -29,34 +28,11 @@
 #include "src/io/primary_watch.h"
 #include "trivet/adapters/mysql/mysql_options.h"
 
-// libmariadb exports it, but does not install its header.
-// NOLINTNEXTLINE(readability-identifier-naming)
-extern "C" int ma_pvio_register_callback(
-    my_bool adds, void (*callback)(int, MYSQL*, const unsigned char*, size_t));
-
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 namespace {
-
-thread_local MYSQL* skips_host_name = nullptr;
-
-// One option of libmariadb 3.3 both insists on TLS and checks the host name. It
-// checks the authority either way. So the option is cleared after the first
-// packet, which asks for TLS.
-void SkipHostNameOf(MYSQL* connection) {
-  static std::once_flag registered;
-  std::call_once(registered, [] {
-    ma_pvio_register_callback(
-        1, [](int is_write, MYSQL* mysql, const unsigned char*, size_t) {
-          if (is_write == 0 || mysql != skips_host_name) return;
-          const my_bool verifies = 0;
-          mysql_optionsv(mysql, MYSQL_OPT_SSL_VERIFY_SERVER_CERT, &verifies);
-        });
-  });
-  skips_host_name = connection;
-}
 
 absl::Status CheckMysqlOptions(const MysqlOptions& options) {
   const auto is_of_name = [](unsigned char c) {
@@ -90,10 +66,7 @@ absl::Status CheckMysqlOptions(const MysqlOptions& options) {
         "MysqlOptions.verify_host_name is cleared (ssl-mode=VERIFY_CA), so any "
         "public certificate would pass; set ca_file (ca=FILE)");
   }
-  if (Mariadb().get_client_version() / 100 == 303) return status;
-  return absl::UnimplementedError(
-      "verifying only the authority needs libmariadb 3.3; give the server a "
-      "certificate for its host name");
+  return status;
 }
 
 }  // namespace
@@ -103,6 +76,7 @@ absl::StatusOr<std::shared_ptr<const MysqlTarget>> MysqlTarget::Of(
   if (absl::Status valid = CheckMysqlOptions(options); !valid.ok())
     return valid;
   if (!Mariadb().status.ok()) return Mariadb().status;
+  if (absl::Status s = CheckMysqlCanVerify(options); !s.ok()) return s;
   auto target = std::make_shared<MysqlTarget>();
   target->options = options;
   target->use = use;
@@ -155,17 +129,15 @@ bool MysqlTarget::LogIn(MYSQL* mysql, const Endpoint& endpoint,
   }
   // libmariadb verifies the certificate against the host that it connects to.
   const std::string& host = options.tls ? endpoint.host : server.address;
-  if (!options.verify_host_name) SkipHostNameOf(mysql);
-  const bool is_connected =
-      Mariadb().real_connect(
-          mysql, endpoint.is_path ? nullptr : host.c_str(),
-          options.username.c_str(), server.credentials.password.c_str(),
-          options.database.c_str(), static_cast<unsigned>(endpoint.port),
-          endpoint.is_path ? endpoint.host.c_str() : nullptr,
-          CLIENT_FOUND_ROWS | CLIENT_MULTI_STATEMENTS |
-              CLIENT_REMEMBER_OPTIONS) != nullptr;
-  skips_host_name = nullptr;
-  return is_connected;
+  return ConnectVerified(mysql, options, [&] {
+    return Mariadb().real_connect(
+               mysql, endpoint.is_path ? nullptr : host.c_str(),
+               options.username.c_str(), server.credentials.password.c_str(),
+               options.database.c_str(), static_cast<unsigned>(endpoint.port),
+               endpoint.is_path ? endpoint.host.c_str() : nullptr,
+               CLIENT_FOUND_ROWS | CLIENT_MULTI_STATEMENTS |
+                   CLIENT_REMEMBER_OPTIONS) != nullptr;
+  });
 }
 
 }  // namespace internal

@@ -271,6 +271,13 @@ TEST_P(MysqlStoreTest, TlsVerifiesTheServerAndKeepsItsDeadline) {
   };
   EXPECT_TRUE(Says(ErrorOfWait(with_ca(secure.port())), Code::kUnavailable,
                    {"certificate"}));
+  // Without a file of authorities, only those of the system count.
+  for (const std::string host : {"127.0.0.1", kTestHost}) {
+    EXPECT_TRUE(
+        Says(ErrorOfWait(absl::StrCat("mysqls://app:secret@", host, ":",
+                                      secure.port(), "/shop?", own.substr(1))),
+             Code::kUnavailable, {"certificate"}));
+  }
   // No fall-back to plain text.
   EXPECT_TRUE(
       Says(ErrorOfWait(with_ca(server.port())), Code::kUnavailable, {"SSL"}));

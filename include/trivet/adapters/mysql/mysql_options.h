@@ -68,8 +68,11 @@ struct MysqlOptions {
   // If false, the client accepts any certificate that the authority in
   // `ca_file` has signed, whatever its host name. Set it to false for the
   // certificate that MySQL generates for itself. The value false requires
-  // `tls`, `ca_file` and libmariadb 3.3. With any other version of libmariadb,
-  // Open fails with kUnimplemented.
+  // `tls` and `ca_file`.
+  //
+  // libmariadb 3.4 or later should use the same OpenSSL as trivet, as on
+  // Debian. Otherwise Open fails with kUnimplemented for the value false, and
+  // for `tls` without `ca_file`. The host name is then not checked on loopback.
   bool verify_host_name = true;
 
   // If false, the client does not create the table trivet_lease, and requests
