@@ -133,6 +133,14 @@ TEST(RedisNonsenseTest, AnAnswerThatIsTooLongIsRefused) {
   EXPECT_THAT(std::string(status.message()), HasSubstr("more than 1048576"));
 }
 
+TEST(RedisNonsenseTest, ADeeplyNestedReplyIsRefused) {
+  std::string answer;
+  for (int depth = 0; depth < 262'000; ++depth) answer += "*1\r\n";
+  internal::RedisReader reader;
+  ASSERT_TRUE(reader.Feed(answer + ":1\r\n").ok());
+  EXPECT_FALSE(reader.Next().ok());
+}
+
 TEST(RedisNonsenseTest, ManyAnswersMayBeLongTogether) {
   internal::RedisReader reader;
   const std::string half = Text(std::string(size_t{1} << 19, 'x'));
