@@ -163,7 +163,8 @@ absl::Status ConnectError(const PGconn* connection) {
   for (const char* const words :
        {"certificate verify failed", "does not match host name",
         "root certificate file", "does not support SSL", "alert unknown ca",
-        "invalid sslmode", "definition of service"}) {
+        "invalid ssl", "weak sslmode", "invalid require_auth",
+        "authentication method requirement", "definition of service"}) {
     if (absl::StrContains(text, words)) return Permanent(error);
   }
   return error;
