@@ -134,7 +134,7 @@ void RowLocks::Cancel(const void* owner) {
 
 bool RowLocks::HoldsAny(const TouchedRows& rows) const {
   return std::any_of(rows.begin(), rows.end(), [this](const auto& row) {
-    return held_.contains(row.first);
+    return held_.count(row.first) > 0;
   });
 }
 

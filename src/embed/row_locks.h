@@ -15,10 +15,10 @@
 #include <string>
 #include <tuple>
 
-#include "absl/container/flat_hash_map.h"
 #include "absl/status/status.h"
 #include "absl/time/time.h"
 #include "src/embed/layout.h"
+#include "src/internal/hash_tables.h"
 #include "trivet/config.h"
 #include "trivet/host/monotonic_time.h"
 #include "trivet/txn/transaction.h"
@@ -102,8 +102,8 @@ class TRIVET_EXPORT RowLocks {
   bool KeepsWaiting(Waiter* waiter, MonotonicTime now);
   void SetReserved(Waiter* waiter, bool is_reserved);
 
-  absl::flat_hash_map<std::string, Holder> held_;
-  absl::flat_hash_map<std::string, std::set<Rank>> reserved_;
+  internal::HashMap<std::string, Holder> held_;
+  internal::HashMap<std::string, std::set<Rank>> reserved_;
   std::map<Rank, Waiter> waiters_;
   Rank newest_;
   uint64_t arrivals_ = 0;

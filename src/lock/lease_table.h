@@ -23,9 +23,9 @@
 #include <variant>
 #include <vector>
 
-#include "absl/container/flat_hash_map.h"
 #include "absl/status/status.h"
 #include "absl/time/time.h"
+#include "src/internal/hash_tables.h"
 #include "src/lock/jobs/once_machine.h"
 #include "src/lock/lease_group.h"
 #include "src/lock/observation.h"
@@ -184,7 +184,7 @@ class TRIVET_EXPORT LeaseTable {
   const LockBackend* backend_;
   uint64_t progress_ = 0;
   LockCounters counters_;
-  absl::flat_hash_map<SessionId, std::unique_ptr<Entry>> entries_;
+  HashMap<SessionId, std::unique_ptr<Entry>> entries_;
   std::vector<Entry*> wakeups_;
   LeaseMachine::Effects scratch_;
 };

@@ -38,8 +38,8 @@
 #include <utility>
 #include <vector>
 
-#include "absl/container/flat_hash_map.h"
 #include "absl/status/status.h"
+#include "src/internal/hash_tables.h"
 #include "src/lock/lease_table.h"
 #include "src/lock/observation.h"
 #include "trivet/config.h"
@@ -201,10 +201,10 @@ class LockQueues {
   LeaseOptions options_;
   LockBackendTraits traits_;
   LeaseTable table_;
-  absl::flat_hash_map<std::string_view, std::unique_ptr<Line>> lines_;
-  absl::flat_hash_map<SessionId, std::list<Caller>::iterator> callers_;
+  HashMap<std::string_view, std::unique_ptr<Line>> lines_;
+  HashMap<SessionId, std::list<Caller>::iterator> callers_;
   // Contenders, holders, and the releases that a line counts.
-  absl::flat_hash_map<SessionId, Line*> acquisitions_;
+  HashMap<SessionId, Line*> acquisitions_;
   std::map<Timer, Caller*> caller_timers_;
   std::map<Timer, Line*> line_timers_;
   std::vector<Line*> dirty_;

@@ -6,10 +6,10 @@
 #include <string>
 #include <unordered_set>
 
-#include "absl/container/flat_hash_set.h"
 #include "absl/status/status.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "src/internal/hash_tables.h"
 
 namespace trivet {
 namespace {
@@ -46,7 +46,7 @@ TEST(FencingToken, IsHashedByBothParts) {
   const FencingToken b{2, 1};
   EXPECT_NE(a, b);
   EXPECT_EQ((std::unordered_set<FencingToken>{a, b, a}.size()), 2);
-  EXPECT_EQ((absl::flat_hash_set<FencingToken>{a, b, a}.size()), 2);
+  EXPECT_EQ((internal::HashSet<FencingToken>{a, b, a}.size()), 2);
 }
 
 TEST(CheckFence, AdmitsTheFirstAndWhatIsNotLower) {

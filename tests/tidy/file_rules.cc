@@ -222,6 +222,9 @@ Violations CheckForbiddenWords(const Source& source) {
   if (!source.IsBelow("src/cli")) {
     words.push_back(R"(\bstd::(cout|cerr|clog)\b)");
   }
+  if (source.path != "src/internal/hash_tables.h") {
+    words.push_back(R"(\babsl::(flat|node)_hash_\w+)");
+  }
   words.push_back(R"(\bTRIVET_MUTANT\b)");
   Violations violations =
       FindWords(source, source.code, words, "not in the library");

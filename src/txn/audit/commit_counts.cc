@@ -9,10 +9,10 @@
 #include <variant>
 #include <vector>
 
-#include "absl/container/flat_hash_set.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/types/span.h"
+#include "src/internal/hash_tables.h"
 #include "src/txn/peer_table.h"
 #include "trivet/host/log_store.h"
 #include "trivet/txn/transaction.h"
@@ -38,7 +38,7 @@ CommitCounts::CommitCounts(absl::Span<const LoggedRecord> recovered) {
     origin_ = kSinceTheFirstRecord;
   LogIndex identity = 0;
   std::vector<const CommitDecided*> stored;
-  absl::flat_hash_set<TxnNumber> counted;
+  HashSet<TxnNumber> counted;
   for (const LoggedRecord& logged : recovered) {
     const auto* const commit = std::get_if<CommitDecided>(&logged.record);
     const auto* const ended = std::get_if<Ended>(&logged.record);

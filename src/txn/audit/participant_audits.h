@@ -33,10 +33,10 @@
 
 #include "absl/container/btree_map.h"
 #include "absl/container/btree_set.h"
-#include "absl/container/flat_hash_set.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "src/internal/backoff.h"
+#include "src/internal/hash_tables.h"
 #include "trivet/config.h"
 #include "trivet/host/monotonic_time.h"
 #include "trivet/txn/audit.h"
@@ -95,7 +95,7 @@ class ParticipantAudits {
   // The commits that replay has dropped. They are kept until a scan has passed.
   void AddPassedCommit(const TxnKey& txn);
   bool IsPassedCommit(const TxnKey& txn) const {
-    return passed_commits_.contains(txn);
+    return passed_commits_.count(txn) > 0;
   }
 
   // --- Audits (PA-42) -------------------------------------------------------
@@ -188,7 +188,7 @@ class ParticipantAudits {
   // No auditor is due before this time.
   MonotonicTime next_wakeup_ = MonotonicTime::InfiniteFuture();
   bool has_scanned_ = false;  // ListPrepared has succeeded in this term.
-  absl::flat_hash_set<TxnKey> passed_commits_;
+  HashSet<TxnKey> passed_commits_;
   absl::btree_set<TxnKey> waived_;  // The data no longer audits these verdicts.
 };
 

@@ -14,7 +14,6 @@
 
 #include "absl/base/thread_annotations.h"
 #include "absl/container/btree_map.h"
-#include "absl/container/flat_hash_set.h"
 #include "absl/functional/any_invocable.h"
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
@@ -23,6 +22,7 @@
 #include "absl/time/time.h"
 #include "src/internal/argument_checks.h"
 #include "src/internal/fork_generation.h"
+#include "src/internal/hash_tables.h"
 #include "src/internal/invariant.h"
 #include "src/internal/mutex.h"
 #include "src/internal/pump.h"
@@ -211,7 +211,7 @@ class Coordinator::Impl final : public internal::TxnDriver<CoordinatorMachine> {
 // Checks what the machine does not: names, the key and the timeout.
 absl::Status Coordinator::Impl::CheckArguments(
     const std::vector<Branch>& branches, const RunOptions& options) {
-  absl::flat_hash_set<std::string_view> participants(branches.size());
+  internal::HashSet<std::string_view> participants(branches.size());
   for (size_t i = 0; i < branches.size(); ++i) {
     const Branch& branch = branches[i];
     if (const absl::Status status = internal::CheckSize(

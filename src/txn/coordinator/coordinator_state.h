@@ -23,10 +23,10 @@
 #include <vector>
 
 #include "absl/container/btree_set.h"
-#include "absl/container/flat_hash_map.h"
 #include "absl/container/inlined_vector.h"
 #include "absl/status/status.h"
 #include "absl/types/span.h"
+#include "src/internal/hash_tables.h"
 #include "src/txn/assumptions.h"
 #include "src/txn/audit/commit_counts.h"
 #include "src/txn/coordinator/txn_table.h"
@@ -147,8 +147,8 @@ class CoordinatorState {
 
   const RoleIdentity self_;
   TxnTable<CoordinatorTxn> table_;
-  absl::flat_hash_map<PeerId, absl::btree_set<TxnNumber>> pins_;
-  absl::flat_hash_map<PeerId, absl::btree_set<TxnNumber>> unacked_;
+  HashMap<PeerId, absl::btree_set<TxnNumber>> pins_;
+  HashMap<PeerId, absl::btree_set<TxnNumber>> unacked_;
   TimerQueue<TxnNumber> timers_;
   CommitCounts counts_;  // Includes the commits whose record is in flight.
   LiveRecords<CoordinatorWriteTag> log_;

@@ -569,7 +569,7 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
     const bool holds_requests = audits_.awaits_scan();
     if (listed.prepared.ok()) {
       for (const TxnKey& txn : *listed.prepared) {
-        if (!finished_during_scan_.contains(txn)) OnListed(txn);
+        if (finished_during_scan_.count(txn) == 0) OnListed(txn);
       }
       audits_.OnScanPassed();
     }

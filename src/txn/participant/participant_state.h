@@ -22,11 +22,10 @@
 #include <vector>
 
 #include "absl/container/btree_set.h"
-#include "absl/container/flat_hash_map.h"
-#include "absl/container/flat_hash_set.h"
 #include "absl/time/time.h"
 #include "absl/types/span.h"
 #include "src/internal/backoff.h"
+#include "src/internal/hash_tables.h"
 #include "src/txn/audit/participant_audits.h"
 #include "src/txn/live_records.h"
 #include "src/txn/participant/local_branch.h"
@@ -160,7 +159,7 @@ class ParticipantState {
   const ParticipantOptions options_;
   SplitMix64 random_;
   ParticipantAudits audits_;
-  absl::flat_hash_map<TxnKey, std::unique_ptr<LocalBranch>> branches_;
+  HashMap<TxnKey, std::unique_ptr<LocalBranch>> branches_;
   Recycler<LocalBranch> recycler_;
   size_t in_flight_ = 0;          // Branches that are not kDone.
   std::map<PeerId, Peer> peers_;  // Ordered, with stable addresses.
@@ -169,7 +168,7 @@ class ParticipantState {
   uint64_t owner_ticket_ = 0;
 
   bool listing_ = false;  // ListPrepared is in progress.
-  absl::flat_hash_set<TxnKey> finished_during_scan_;
+  HashSet<TxnKey> finished_during_scan_;
 
   std::deque<PrepareRequest> queue_;
   // When its first request stops waiting.

@@ -14,9 +14,9 @@
 #include <string>
 #include <vector>
 
-#include "absl/container/flat_hash_map.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "src/internal/hash_tables.h"
 #include "trivet/adapters/databases/sql_session.h"
 #include "trivet/config.h"
 
@@ -60,7 +60,7 @@ class SqliteStatements {
   sqlite3* const connection_;
   const std::function<void(bool)> on_foreign_keys_;
   bool is_guarded_ = false;
-  absl::flat_hash_map<std::string, Statement> cache_;
+  HashMap<std::string, Statement> cache_;
 };
 
 class SqliteSession final : public SqlSession {
