@@ -2,29 +2,29 @@
 # Transactions and locks on a host's loop, network and key-value store.
 trivet_library(
   NAME embed
-  SOURCES branches.cc
-          core.cc
-          edit.cc
+  SOURCES core.cc
           host.cc
-          host_locks.cc
           host_problems.cc
           host_stores.cc
-          journal.cc
-          local_transactions.cc
-          lock_lists.cc
+          journal/edit.cc
+          journal/journal.cc
+          journal/store_check.cc
+          journal/stored_log.cc
+          locks/host_locks.cc
+          locks/lock_lists.cc
+          locks/remote_registers.cc
+          locks/stored_registers.cc
+          network/router.cc
           polled_executor.cc
-          remote_registers.cc
-          repair_access.cc
-          router.cc
-          row_locks.cc
-          row_resource.cc
-          row_session.cc
+          rows/branches.cc
+          rows/local_transactions.cc
+          rows/repair_access.cc
+          rows/row_locks.cc
+          rows/row_resource.cc
+          rows/row_session.cc
+          rows/stored_markers.cc
           stopped_host.cc
           storage.cc
-          store_check.cc
-          stored_log.cc
-          stored_markers.cc
-          stored_registers.cc
   HEADERS embed
   TOP_HEADERS embed.h
   PUBLIC_DEPS trivet::lock trivet::txn

@@ -10,7 +10,7 @@
 #include "absl/time/time.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
-#include "src/embed/layout.h"
+#include "src/embed/journal/layout.h"
 #include "tests/embed/cluster.h"
 #include "tests/support/real_time.h"
 #include "trivet/lock/lock_client.h"

@@ -2,7 +2,7 @@
 //
 // The order and the limits of waits, in virtual time.
 
-#include "src/embed/row_locks.h"
+#include "src/embed/rows/row_locks.h"
 
 #include <cstdint>
 #include <map>
@@ -14,7 +14,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "gtest/gtest.h"
-#include "src/embed/layout.h"
+#include "src/embed/journal/layout.h"
 #include "trivet/host/monotonic_time.h"
 
 namespace trivet {

@@ -1,0 +1,101 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "src/embed/journal/edit.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "absl/functional/function_ref.h"
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/str_cat.h"
+#include "src/embed/journal/layout.h"
+#include "src/internal/crc32c.h"
+#include "src/internal/guarded.h"
+#include "src/internal/problem_log.h"
+#include "src/internal/quoted.h"
+#include "trivet/embed/key_value_store.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace embed {
+
+absl::Status StoreError(const char* method, const absl::Status& error) {
+  if (error.ok()) return error;
+  return absl::UnavailableError(absl::StrCat(
+      "KeyValueStore::", method, " failed with ", internal::LogText(error)));
+}
+
+Edit::Value Edit::Get(const std::string& key) {
+  if (!ok()) return std::nullopt;
+  for (const KeyValueStore::Writes* layer :
+       {&writes_, &overlay_->cached, &overlay_->unwritten}) {
+    if (const auto found = layer->find(key); found != layer->end())
+      return found->second;
+  }
+  absl::StatusOr<Value> value =
+      internal::Guarded([&] { return overlay_->store->Get(key); });
+  status_ = StoreError("Get", value.status());
+  if (!value.ok()) {
+    overlay_->unreadable = key;
+    return std::nullopt;
+  }
+  if (IsCached(key)) overlay_->cached[key] = *value;
+  return *std::move(value);
+}
+
+void Edit::Scan(
+    std::string first, const std::string& end,
+    absl::FunctionRef<bool(const std::string&, const std::string&)> visit) {
+  constexpr size_t kPageMax = 256;
+  // The pages start small, because many scans stop at their first entry.
+  for (size_t limit = 8; ok() && first < end;
+       limit = std::min(4 * limit, kPageMax)) {
+    auto stored = internal::Guarded(
+        [&] { return overlay_->store->Scan(first, end, limit); });
+    status_ = StoreError("Scan", stored.status());
+    if (!stored.ok()) {
+      overlay_->unreadable = first;
+      return;
+    }
+    std::string next =
+        stored->size() < limit ? end : stored->back().first + '\0';
+    KeyValueStore::Writes page;
+    for (auto& [key, value] : *stored) page[std::move(key)] = std::move(value);
+    for (const KeyValueStore::Writes* layer :
+         {&overlay_->unwritten, &writes_}) {
+      for (auto it = layer->lower_bound(first);
+           it != layer->end() && it->first < next; ++it)
+        page[it->first] = it->second;
+    }
+    for (const auto& entry : page) {
+      const Value& value = entry.second;
+      if (value.has_value() && !visit(entry.first, *value)) return;
+    }
+    first = std::move(next);
+  }
+}
+
+// Names are never deleted, so the first free id ends the search.
+NameId Edit::IdOf(const std::string& name) {
+  for (NameId id = internal::Crc32c(name);; ++id) {
+    const std::string key = KeyOf(Table::kName, id);
+    const auto stored = Read<BytesEntry>(key);
+    if (!stored.has_value()) Write(key, BytesEntry{name});
+    if (!stored.has_value() || stored->bytes == name) return id;
+  }
+}
+
+void Edit::FailAsDamaged(const std::string& key) {
+  status_.Update(absl::DataLossError(
+      absl::StrCat("trivet's entry ", internal::Quoted(key),
+                   " is damaged or missing; check that no other code writes "
+                   "keys with that prefix, and restore the store")));
+}
+
+}  // namespace embed
+TRIVET_NAMESPACE_END
+}  // namespace trivet

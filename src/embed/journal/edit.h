@@ -1,0 +1,118 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Edit: the reads and writes of one job. The Journal keeps all of its writes or
+// none. After a failed read, all reads return nothing, so one check of ok() is
+// enough. Make that check before changing any state in memory.
+//
+// Thread safety: for the journal's thread.
+
+#ifndef TRIVET_SRC_EMBED_JOURNAL_EDIT_H_
+#define TRIVET_SRC_EMBED_JOURNAL_EDIT_H_
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "absl/functional/function_ref.h"
+#include "absl/status/status.h"
+#include "src/embed/journal/fields.h"
+#include "src/embed/journal/layout.h"
+#include "trivet/config.h"
+#include "trivet/embed/key_value_store.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace embed {
+
+// The store as jobs see it.
+struct Overlay {
+  KeyValueStore* store = nullptr;
+  KeyValueStore::Writes unwritten;
+  KeyValueStore::Writes cached;           // See IsCached.
+  std::optional<std::string> unreadable;  // Where a read has last failed.
+};
+
+// The code is always kUnavailable, because the roles act on kAborted and
+// kDataLoss.
+absl::Status StoreError(const char* method, const absl::Status& error);
+
+class Edit {
+ public:
+  using Value = KeyValueStore::Value;
+
+  // When the writes are synced, and when the job is answered.
+  enum Urgency {
+    kSyncNow,
+    kSyncSoon,  // The answer waits briefly for another job's sync.
+    kLazy,      // The answer waits only for the syncs of other jobs.
+    kEarly,     // Like kLazy, but the answer waits for nothing.
+  };
+
+  Edit(Overlay* overlay, uint64_t time, absl::Status status)
+      : overlay_(overlay), time_(time), status_(std::move(status)) {}
+
+  bool ok() const { return status_.ok(); }
+  const absl::Status& status() const { return status_; }
+  uint64_t time() const { return time_; }  // See ClockEntry.
+  void set_urgency(Urgency urgency) { urgency_ = urgency; }
+
+  Value Get(const std::string& key);
+  void Put(std::string key, Value value) {
+    writes_[std::move(key)] = std::move(value);
+  }
+
+  // Visits the entries from `first` up to but without `end`, while `visit`
+  // returns true. `visit` may write the key that it gets.
+  void Scan(
+      std::string first, const std::string& end,
+      absl::FunctionRef<bool(const std::string& key, const std::string& value)>
+          visit);
+
+  // The same for trivet's entries. A damaged one fails the edit.
+  template <typename T>
+  std::optional<T> Read(const std::string& key) {
+    const Value value = Get(key);
+    if (!value.has_value()) return std::nullopt;
+    return Decode<T>(key, *value);
+  }
+  template <typename T>
+  void Write(const std::string& key, const T& entry) {
+    Put(key, Seal(entry, key));
+  }
+  template <typename T, typename Visit>
+  void ReadRange(const std::string& first, const std::string& end,
+                 Visit visit) {
+    Scan(first, end, [&](const std::string& key, const std::string& value) {
+      std::optional<T> entry = Decode<T>(key, value);
+      return entry.has_value() && visit(key, *std::move(entry));
+    });
+  }
+
+  // Assigns an id if the name has none.
+  NameId IdOf(const std::string& name);
+
+  void FailAsDamaged(const std::string& key);
+
+ private:
+  friend class Journal;
+
+  template <typename T>
+  std::optional<T> Decode(const std::string& key, const std::string& value) {
+    std::optional<T> entry = Unseal<T>(value, key);
+    if (!entry.has_value()) FailAsDamaged(key);
+    return entry;
+  }
+
+  Overlay* overlay_;
+  uint64_t time_;
+  absl::Status status_;
+  Urgency urgency_ = kSyncNow;
+  KeyValueStore::Writes writes_;
+};
+
+}  // namespace embed
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_EMBED_JOURNAL_EDIT_H_

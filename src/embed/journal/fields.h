@@ -1,0 +1,115 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Seal and Unseal: the encoding of stored entries and of frames. A struct lists
+// its fields in a static method Fields. Numbers are varints, strings and lists
+// start with their size, and a CRC-32C ends the whole.
+
+#ifndef TRIVET_SRC_EMBED_JOURNAL_FIELDS_H_
+#define TRIVET_SRC_EMBED_JOURNAL_FIELDS_H_
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "src/internal/bytes.h"
+#include "src/internal/crc32c.h"
+#include "trivet/config.h"
+#include "trivet/txn/transaction.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace embed {
+
+class FieldWriter {
+ public:
+  explicit FieldWriter(std::string* out) : writer_(out) {}
+
+  template <typename... T>
+  void operator()(const T&... fields) {
+    (Write(fields), ...);
+  }
+
+ private:
+  void Write(uint64_t number) { writer_.Varint(number); }
+  void Write(bool flag) { writer_.U8(flag ? 1 : 0); }
+  void Write(const std::string& bytes) { writer_.Bytes(bytes); }
+  void Write(TxnNumber number) { (*this)(number.epoch, number.sequence); }
+  template <typename T>
+  void Write(const std::optional<T>& value) {
+    Write(value.has_value());
+    if (value.has_value()) Write(*value);
+  }
+  template <typename T>
+  void Write(const std::map<std::string, T>& entries) {
+    writer_.Varint(entries.size());
+    for (const auto& [key, value] : entries) (*this)(key, value);
+  }
+
+  internal::ByteWriter writer_;
+};
+
+class FieldReader {
+ public:
+  explicit FieldReader(std::string_view bytes) : reader_(bytes) {}
+
+  template <typename... T>
+  void operator()(T&... fields) {
+    (Read(fields), ...);
+  }
+  bool Finished() const { return reader_.Finished(); }
+
+ private:
+  void Read(uint64_t& number) { number = reader_.Varint(); }
+  void Read(bool& flag) { flag = reader_.U8() != 0; }
+  void Read(std::string& bytes) { bytes = reader_.Bytes(reader_.remaining()); }
+  void Read(TxnNumber& number) { (*this)(number.epoch, number.sequence); }
+  template <typename T>
+  void Read(std::optional<T>& value) {
+    value.reset();
+    if (reader_.U8() != 0) Read(value.emplace());
+  }
+  template <typename T>
+  void Read(std::map<std::string, T>& entries) {
+    for (uint64_t left = reader_.Varint(); left > 0 && reader_.ok(); --left) {
+      std::string key;
+      Read(key);
+      Read(entries[key]);
+    }
+  }
+
+  internal::ByteReader reader_;
+};
+
+// The checksum also covers `key`, so a value under the wrong key is damaged.
+template <typename T>
+std::string Seal(const T& value, std::string_view key = {}) {
+  std::string bytes;
+  FieldWriter writer(&bytes);
+  T::Fields(value, writer);
+  internal::ByteWriter(&bytes).U32(
+      internal::ExtendCrc32c(internal::Crc32c(key), bytes));
+  return bytes;
+}
+
+// Returns nullopt if `bytes` is damaged.
+template <typename T>
+std::optional<T> Unseal(std::string_view bytes, std::string_view key = {}) {
+  if (bytes.size() < 4) return std::nullopt;
+  const std::string_view body = bytes.substr(0, bytes.size() - 4);
+  if (internal::ByteReader(bytes.substr(body.size())).U32() !=
+      internal::ExtendCrc32c(internal::Crc32c(key), body))
+    return std::nullopt;
+  T value;
+  FieldReader reader(body);
+  T::Fields(value, reader);
+  if (!reader.Finished()) return std::nullopt;
+  return value;
+}
+
+}  // namespace embed
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_EMBED_JOURNAL_FIELDS_H_

@@ -1,0 +1,286 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "src/embed/journal/journal.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/strings/str_cat.h"
+#include "absl/time/time.h"
+#include "src/adapters/thread/system_clock.h"
+#include "src/embed/journal/edit.h"
+#include "src/embed/journal/fields.h"
+#include "src/embed/journal/layout.h"
+#include "src/internal/backoff.h"
+#include "src/internal/guarded.h"
+#include "src/internal/invariant.h"
+#include "src/internal/mutex.h"
+#include "src/internal/problem_log.h"
+#include "src/internal/random.h"
+#include "src/internal/wait.h"
+#include "trivet/embed/key_value_store.h"
+#include "trivet/host/event_log.h"
+#include "trivet/host/monotonic_time.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace embed {
+
+namespace {
+
+// How long writes wait for another job's sync.
+constexpr absl::Duration kSoonDelay = absl::Milliseconds(5);
+constexpr absl::Duration kLazyDelay = absl::Seconds(1);
+constexpr size_t kLazyWritesMax = 4096;
+
+// Jobs that arrive while others run join their sync, for this many rounds.
+constexpr int kRoundsMax = 4;
+
+constexpr absl::Duration kRewriteMin = absl::Milliseconds(10);
+constexpr absl::Duration kRewriteMax = absl::Seconds(1);
+
+constexpr char kJobStep[] = "KeyValueStore::Get, Scan or your callback";
+
+thread_local const Journal* journal_of_this_thread = nullptr;
+
+}  // namespace
+
+Journal::Journal(KeyValueStore* store, const EventLog* log,
+                 std::function<MonotonicTime()> after_jobs)
+    : after_jobs_(std::move(after_jobs)), log_(log, "embed", "") {
+  overlay_.store = store;
+}
+
+absl::Status Journal::Start() {
+  return thread_.Start([this] { Loop(); });
+}
+
+void Journal::Stop() {
+  Post([this] { is_stopping_ = true; });
+  thread_.Join();
+}
+
+void Journal::Post(Job job) {
+  const internal::MutexLock lock(&mu_);
+  jobs_.push_back(std::move(job));
+}
+
+void Journal::AwaitJobs() {
+  TRIVET_INVARIANT(CheckMayBlock().ok(),
+                   "REQUIRES: not destroyed on the store's thread");
+  internal::Block<absl::Status>([this](auto done) {
+    Run([](Edit&) { return absl::OkStatus(); }, std::move(done));
+  }).IgnoreError();
+}
+
+absl::Status Journal::CheckMayBlock() const {
+  if (journal_of_this_thread != this) return absl::OkStatus();
+  return absl::FailedPreconditionError(
+      "a blocking call on the store's thread would wait for itself; make it "
+      "outside of the store's callbacks");
+}
+
+absl::Status Journal::Health() const {
+  const internal::MutexLock lock(&mu_);
+  return health_;
+}
+
+absl::Status Journal::HealthOfReads() const {
+  const internal::MutexLock lock(&mu_);
+  return health_of_reads_;
+}
+
+absl::Status Journal::CheckProgress(absl::Duration limit) const {
+  const internal::MutexLock lock(&mu_);
+  const absl::Duration age = internal::SystemNow() - step_began_;
+  if (step_ == nullptr || age < limit) return absl::OkStatus();
+  return absl::UnavailableError(absl::StrCat(
+      "a call of ", step_, " has not returned for ", absl::ToInt64Seconds(age),
+      "s, so the store's transactions and locks wait; check its disk"));
+}
+
+void Journal::BeginStep(const char* step) {
+  const internal::MutexLock lock(&mu_);
+  step_ = step;
+  step_began_ = internal::SystemNow();
+}
+
+Edit Journal::Begin(Patience patience) {
+  return {&overlay_, Time(), Waits(patience) ? absl::OkStatus() : error_};
+}
+
+void Journal::Keep(Edit& edit) {
+  if (edit.writes_.empty()) return;
+  for (auto& [key, value] : std::exchange(edit.writes_, {})) {
+    if (IsCached(key)) overlay_.cached[key] = value;
+    overlay_.unwritten[key] = std::move(value);
+  }
+  if (!error_.ok()) return;  // The next try has its time.
+  const bool is_forced =
+      edit.urgency_ == Edit::kSyncNow || edit.urgency_ == Edit::kSyncSoon;
+  absl::Duration delay = is_forced ? kSoonDelay : kLazyDelay;
+  if (edit.urgency_ == Edit::kSyncNow ||
+      overlay_.unwritten.size() > kLazyWritesMax)
+    delay = absl::ZeroDuration();
+  owes_sync_ = owes_sync_ || is_forced;
+  sync_at_ = std::min(sync_at_, internal::SystemNow() + delay);
+}
+
+void Journal::Queue(const Edit& edit, Patience patience, Reply reply) {
+  if (!edit.ok() && error_.ok())
+    Warn("read_failed", internal::LogText(edit.status()));
+  if (edit.urgency_ == Edit::kEarly) {
+    early_.push_back(std::move(reply));
+  } else {
+    pending_.push_back({std::move(reply), patience});
+  }
+}
+
+void Journal::StartClock(uint64_t time) {
+  clock_origin_ = internal::SystemNow() - absl::Microseconds(time);
+}
+
+uint64_t Journal::Time() const {
+  if (!clock_origin_.has_value()) return 0;
+  return static_cast<uint64_t>(
+      absl::ToInt64Microseconds(internal::SystemNow() - *clock_origin_));
+}
+
+absl::Status Journal::BeginHosting(std::function<void()> on_health) {
+  on_health_ = std::move(on_health);
+  return first_error_;
+}
+
+void Journal::Warn(const std::string& name, std::string message) {
+  const MonotonicTime now = internal::SystemNow();
+  log_.Note(now, LogEvent::Level::kWarning, name, std::move(message));
+  log_at_ = std::min(log_at_, now + internal::kProblemPoll);
+}
+
+void Journal::Loop() {
+  journal_of_this_thread = this;
+  while (!is_stopping_) {
+    bool has_run = RunJobs(std::min({sync_at_, after_jobs_at_, log_at_}));
+    for (int round = 1; has_run && round < kRoundsMax; ++round)
+      has_run = RunJobs(MonotonicTime::InfinitePast());
+    const MonotonicTime now = internal::SystemNow();
+    if (now >= sync_at_) Sync();
+    if (now >= log_at_) LogProblems();
+    Answer();
+  }
+  on_health_ = nullptr;
+  do {
+    if (clock_origin_.has_value()) Sync();
+    Answer();
+  } while (RunJobs(MonotonicTime::InfinitePast()));
+  log_.Flush();
+}
+
+bool Journal::RunJobs(MonotonicTime wait_until) {
+  std::vector<Job> jobs;
+  {
+    const internal::MutexLock lock(&mu_);
+    step_ = nullptr;
+    mu_.AwaitWithTimeout(
+        [this]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) { return !jobs_.empty(); },
+        wait_until - internal::SystemNow());
+    jobs.swap(jobs_);
+  }
+  for (Job& job : jobs) {
+    BeginStep(kJobStep);
+    std::exchange(job, nullptr)();
+  }
+  BeginStep(kJobStep);
+  after_jobs_at_ = after_jobs_();
+  for (Reply& reply : std::exchange(early_, {}))
+    std::move(reply)(absl::OkStatus());
+  return !jobs.empty();
+}
+
+// E2: the overlay stays until a write of all of it has succeeded.
+void Journal::Sync() {
+  const std::string clock = KeyOf(Table::kClock);
+  overlay_.unwritten[clock] = Seal(ClockEntry{Time()}, clock);
+  ++syncs_;
+  const bool was_ok = error_.ok();
+  BeginStep("KeyValueStore::WriteAndSync");
+  error_ = StoreError("WriteAndSync", internal::Guarded([this] {
+                        return overlay_.store->WriteAndSync(overlay_.unwritten);
+                      }));
+  BeginStep(kJobStep);
+  owes_sync_ = false;
+  if (error_.ok()) {
+    overlay_.unwritten.clear();
+    sync_at_ = MonotonicTime::InfiniteFuture();
+    failures_ = 0;
+    if (was_ok) return;
+  } else {
+    first_error_.Update(error_);
+    sync_at_ = internal::SystemNow() +
+               internal::BackoffDelay(kRewriteMin, kRewriteMax, failures_++,
+                                      internal::RandomSeed());
+  }
+  LogProblems();
+  {
+    const internal::MutexLock lock(&mu_);
+    health_ = error_;
+  }
+  if (on_health_ != nullptr) on_health_();
+}
+
+void Journal::Answer() {
+  if (owes_sync_) return;  // E1
+  for (Pending& pending : std::exchange(pending_, {})) {
+    if (!error_.ok() && Waits(pending.patience)) {
+      pending_.push_back(std::move(pending));
+    } else {
+      std::exchange(pending.reply, nullptr)(error_);
+    }
+  }
+}
+
+// Returns whether it fails again. An unhealthy node may get no requests, so
+// their reads could not show its recovery.
+bool Journal::RepeatFailedRead() {
+  if (on_health_ == nullptr || !overlay_.unreadable.has_value()) return false;
+  const std::string key = *overlay_.unreadable;
+  KeyValueStore& store = *overlay_.store;
+  absl::Status status = StoreError(
+      "Get", internal::Guarded([&] { return store.Get(key); }).status());
+  if (status.ok() && IsOwnKey(key)) {
+    status = StoreError("Scan", internal::Guarded([&] {
+                                  return store.Scan(key, EndOf(key), 1);
+                                }).status());
+  }
+  if (status.ok()) overlay_.unreadable.reset();
+  const internal::MutexLock lock(&mu_);
+  health_of_reads_ = status;
+  return !status.ok();
+}
+
+void Journal::LogProblems() {
+  const bool is_unreadable = RepeatFailedRead();
+  std::vector<internal::Problem> problems;
+  if (!error_.ok()) {
+    problems.push_back(
+        {"store_failing",
+         absl::StrCat("the store's transactions and locks wait until it can "
+                      "write again; check its disk: ",
+                      error_.message())});
+  }
+  const MonotonicTime now = internal::SystemNow();
+  log_.Update(now, problems);
+  log_at_ = log_.HasPending() || is_unreadable
+                ? now + internal::kProblemPoll
+                : MonotonicTime::InfiniteFuture();
+}
+
+}  // namespace embed
+TRIVET_NAMESPACE_END
+}  // namespace trivet

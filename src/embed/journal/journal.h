@@ -1,0 +1,176 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Journal: the one thread that calls a KeyValueStore. It runs jobs against an
+// overlay, writes the overlay with one sync, and then answers them in order.
+// DESIGN.md has its rules, E1 to E3.
+//
+// Thread safety: thread-safe, except where noted.
+
+#ifndef TRIVET_SRC_EMBED_JOURNAL_JOURNAL_H_
+#define TRIVET_SRC_EMBED_JOURNAL_JOURNAL_H_
+
+#include <atomic>
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <string>
+#include <type_traits>
+#include <utility>
+#include <vector>
+
+#include "absl/base/thread_annotations.h"
+#include "absl/functional/any_invocable.h"
+#include "absl/status/status.h"
+#include "absl/time/time.h"
+#include "src/embed/journal/edit.h"
+#include "src/internal/mutex.h"
+#include "src/internal/problem_log.h"
+#include "src/internal/wait.h"
+#include "src/io/background_thread.h"
+#include "trivet/config.h"
+#include "trivet/embed/key_value_store.h"
+#include "trivet/host/event_log.h"
+#include "trivet/host/monotonic_time.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace embed {
+
+class Journal {
+ public:
+  using Job = absl::AnyInvocable<void() &&>;
+
+  // What becomes of a job while the store's writes fail.
+  enum Patience { kFails, kWaitsIfHosted };
+
+  // `after_jobs` runs after each round of jobs, and at the time that it has
+  // last returned.
+  Journal(KeyValueStore* store, const EventLog* log,
+          std::function<MonotonicTime()> after_jobs);
+
+  absl::Status Start();
+
+  // Runs the remaining jobs, tries one more write, and answers them all.
+  void Stop();
+
+  void Post(Job job);
+
+  // Runs `operation`, which takes an Edit& and returns a Status or StatusOr.
+  // An error discards its writes. `done` gets that result or the store's error.
+  template <typename Operation, typename Done>
+  void Run(Operation operation, Done done, Patience patience = kFails) {
+    Post([this, run = std::move(operation), reply = std::move(done),
+          patience]() mutable {
+      using Result = std::invoke_result_t<Operation&, Edit&>;
+      Edit edit = Begin(patience);
+      Result result = edit.ok() ? run(edit) : Result(edit.status());
+      End(edit, std::move(result), std::move(reply), patience);
+    });
+  }
+
+  // The blocking form. It first repeats a write that has failed.
+  template <typename Operation>
+  auto Call(Operation operation) {
+    using Result = std::invoke_result_t<Operation&, Edit&>;
+    if (const absl::Status status = CheckMayBlock(); !status.ok())
+      return Result(status);
+    Post([this] {
+      if (!error_.ok()) Sync();
+    });
+    return internal::Block<Result>(
+        [&](auto done) { Run(std::move(operation), std::move(done)); });
+  }
+
+  // Waits until the earlier jobs are answered, except those that wait for a
+  // failing store.
+  void AwaitJobs();
+
+  absl::Status CheckMayBlock() const;
+  absl::Status Health() const;
+  absl::Status HealthOfReads() const;  // Always OK without BeginHosting.
+  // Fails if the thread has been in one job or sync for `limit`.
+  absl::Status CheckProgress(absl::Duration limit = absl::Seconds(5)) const;
+  uint64_t syncs() const { return syncs_; }
+
+  // The rest is for jobs.
+
+  // The two halves of Run. An Edit without End has no effect.
+  Edit Begin(Patience patience = kFails);
+  template <typename Result, typename Done>
+  void End(Edit& edit, Result result, Done done, Patience patience = kFails) {
+    if (!edit.ok()) result = edit.status();
+    if (result.ok()) Keep(edit);
+    Queue(edit, patience,
+          [kept = std::move(result),
+           reply = std::move(done)](const absl::Status& written) mutable {
+            if (!written.ok()) kept = written;
+            std::move(reply)(std::move(kept));
+          });
+  }
+
+  // Takes the writes of `edit`, also while the store fails.
+  void Keep(Edit& edit);
+
+  // Continues the stored clock, and writes it with every sync from now on.
+  void StartClock(uint64_t time);
+
+  // Makes kWaitsIfHosted wait, and reports each change of Health. Fails if a
+  // write has ever failed, because a role may have stopped then.
+  absl::Status BeginHosting(std::function<void()> on_health);
+
+  void Warn(const std::string& name, std::string message);
+
+ private:
+  using Reply = absl::AnyInvocable<void(const absl::Status& written) &&>;
+  struct Pending {
+    Reply reply;
+    Patience patience;
+  };
+
+  void Loop();
+  void BeginStep(const char* step);
+  bool RunJobs(MonotonicTime wait_until);
+  void Queue(const Edit& edit, Patience patience, Reply reply);
+  void Sync();
+  void Answer();
+  void LogProblems();
+  bool RepeatFailedRead();
+  bool Waits(Patience patience) const {
+    return patience == kWaitsIfHosted && on_health_ != nullptr;
+  }
+  uint64_t Time() const;
+
+  const std::function<MonotonicTime()> after_jobs_;
+  std::atomic<uint64_t> syncs_{0};
+
+  mutable internal::Mutex mu_;
+  std::vector<Job> jobs_ ABSL_GUARDED_BY(mu_);
+  absl::Status health_ ABSL_GUARDED_BY(mu_);  // A copy of error_.
+  absl::Status health_of_reads_ ABSL_GUARDED_BY(mu_);
+  const char* step_ ABSL_GUARDED_BY(mu_) = nullptr;  // Null while it waits.
+  MonotonicTime step_began_ ABSL_GUARDED_BY(mu_);
+
+  // Only the thread uses these.
+  Overlay overlay_;
+  std::vector<Reply> early_;
+  std::vector<Pending> pending_;
+  bool owes_sync_ = false;  // The pending answers wait for it.
+  MonotonicTime sync_at_ = MonotonicTime::InfiniteFuture();
+  MonotonicTime after_jobs_at_ = MonotonicTime::InfiniteFuture();
+  MonotonicTime log_at_ = MonotonicTime::InfiniteFuture();
+  std::optional<MonotonicTime> clock_origin_;
+  absl::Status error_;  // Of the last write.
+  absl::Status first_error_;
+  uint32_t failures_ = 0;  // In a row.
+  bool is_stopping_ = false;
+  std::function<void()> on_health_;
+  internal::ProblemLog log_;
+
+  internal::BackgroundThread thread_;
+};
+
+}  // namespace embed
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_EMBED_JOURNAL_JOURNAL_H_

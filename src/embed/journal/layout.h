@@ -1,0 +1,213 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The keys and values that trivet keeps in a KeyValueStore. This is a stored
+// format; DESIGN.md describes it, under "Layout".
+
+#ifndef TRIVET_SRC_EMBED_JOURNAL_LAYOUT_H_
+#define TRIVET_SRC_EMBED_JOURNAL_LAYOUT_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "src/internal/bytes.h"
+#include "trivet/config.h"
+#include "trivet/embed/key_value_store.h"
+#include "trivet/host/log_store.h"
+#include "trivet/txn/transaction.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace embed {
+
+inline constexpr char kLayoutVersion[] = "1";
+
+enum class Table : char {
+  kBranch = 'b',
+  kClock = 'c',
+  kKeyByAge = 'e',
+  kFormat = 'f',
+  kHost = 'h',
+  kRequestKey = 'k',
+  kLogHead = 'l',
+  kMarkers = 'm',
+  kName = 'n',
+  kProbe = 'p',
+  kRecord = 'r',
+  kTerm = 's',
+  kTally = 't',
+  kRegister = 'v',
+  kFloor = 'w',
+  kRetired = 'x',
+};
+
+// Stands for the name of a role in keys, which keeps them short.
+using NameId = uint32_t;
+
+// The numbers are big-endian, so that keys sort by them.
+template <typename... Numbers>
+std::string KeyOf(Table table, Numbers... numbers) {
+  std::string key(KeyValueStore::kReservedPrefix);
+  key.push_back(static_cast<char>(table));
+  ((void)key.append(internal::ToBigEndian(numbers, sizeof(numbers))), ...);
+  return key;
+}
+
+// Returns the first key after all that start with `prefix`, an own key.
+inline std::string EndOf(std::string prefix) {
+  while (prefix.back() == '\xFF') prefix.pop_back();
+  prefix.back() = static_cast<char>(static_cast<uint8_t>(prefix.back()) + 1);
+  return prefix;
+}
+
+inline std::string KeyOfRetired(const std::string& node) {
+  return KeyOf(Table::kRetired) + node;
+}
+
+inline bool IsOwnKey(std::string_view key) {
+  constexpr std::string_view kPrefix = KeyValueStore::kReservedPrefix;
+  return key.substr(0, kPrefix.size()) == kPrefix;
+}
+
+// These tables have a few entries for each role, and nearly every call reads
+// them.
+inline bool IsCached(std::string_view key) {
+  constexpr size_t kAt = KeyValueStore::kReservedPrefix.size();
+  if (key.size() <= kAt || !IsOwnKey(key)) return false;
+  const auto table = static_cast<Table>(key[kAt]);
+  return table == Table::kName || table == Table::kLogHead ||
+         table == Table::kTerm || table == Table::kTally;
+}
+
+// A name or a log's record.
+struct BytesEntry {
+  std::string bytes;
+
+  template <typename Self, typename Visit>
+  static void Fields(Self& self, Visit& visit) {
+    visit(self.bytes);
+  }
+};
+
+// The microseconds for which the store has been open. All stored times are on
+// this clock.
+struct ClockEntry {
+  uint64_t time = 0;
+
+  template <typename Self, typename Visit>
+  static void Fields(Self& self, Visit& visit) {
+    visit(self.time);
+  }
+};
+
+struct LogHeadEntry {
+  Epoch epoch = 0;
+  LogIndex first = 1;
+  LogIndex last = 0;
+
+  template <typename Self, typename Visit>
+  static void Fields(Self& self, Visit& visit) {
+    visit(self.epoch, self.first, self.last);
+  }
+};
+
+// The identity and fence of a resource.
+struct TermEntry {
+  std::string id;
+  Epoch epoch = 0;
+  bool has_markers = false;
+  std::optional<std::string> database;  // See Resource::JoinDatabases.
+
+  template <typename Self, typename Visit>
+  static void Fields(Self& self, Visit& visit) {
+    visit(self.id, self.epoch, self.has_markers, self.database);
+  }
+};
+
+// The rows that a transaction has touched, each with its write if it has one.
+using TouchedRows = std::map<std::string, std::optional<KeyValueStore::Value>>;
+
+struct BranchEntry {
+  TxnId id;
+  std::string key;
+  std::string work;
+  std::string result;
+  TouchedRows rows;
+
+  template <typename Self, typename Visit>
+  static void Fields(Self& self, Visit& visit) {
+    visit(self.id.coordinator, self.id.number, self.key, self.work, self.result,
+          self.rows);
+  }
+};
+
+struct RequestEntry {
+  std::string work;
+  std::string result;
+
+  template <typename Self, typename Visit>
+  static void Fields(Self& self, Visit& visit) {
+    visit(self.work, self.result);
+  }
+};
+
+// The markers of 64 consecutive numbers, one bit each.
+struct MarkersEntry {
+  static constexpr uint64_t kNumbers = 64;
+  TxnNumber first;
+  uint64_t marked = 0;
+  uint64_t lost = 0;  // Those of `marked` that stand for an accepted loss.
+  uint64_t time = 0;  // Of the latest.
+
+  template <typename Self, typename Visit>
+  static void Fields(Self& self, Visit& visit) {
+    visit(self.first, self.marked, self.lost, self.time);
+  }
+};
+
+// See Tally in src/txn/audit/tally.h.
+struct TallyEntry {
+  std::string coordinator;
+  TxnNumber horizon;
+  std::optional<uint64_t> count;  // In two's complement.
+  TxnNumber origin;
+  std::string finding;
+
+  template <typename Self, typename Visit>
+  static void Fields(Self& self, Visit& visit) {
+    visit(self.coordinator, self.horizon, self.count, self.origin,
+          self.finding);
+  }
+};
+
+// The highest version of a deleted register.
+struct FloorEntry {
+  uint64_t version = 0;
+
+  template <typename Self, typename Visit>
+  static void Fields(Self& self, Visit& visit) {
+    visit(self.version);
+  }
+};
+
+struct RegisterEntry {
+  std::string key;
+  std::string value;
+  uint64_t version = 0;
+  uint64_t time = 0;
+  uint64_t request = 0;  // The remote request that wrote it, or 0.
+
+  template <typename Self, typename Visit>
+  static void Fields(Self& self, Visit& visit) {
+    visit(self.key, self.value, self.version, self.time, self.request);
+  }
+};
+
+}  // namespace embed
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_EMBED_JOURNAL_LAYOUT_H_

@@ -1,0 +1,147 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "src/embed/journal/store_check.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+
+#include "absl/status/status.h"
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "src/embed/assumptions.h"
+#include "src/embed/journal/edit.h"
+#include "src/embed/journal/layout.h"
+#include "src/internal/guarded.h"
+#include "src/internal/quoted.h"
+#include "src/internal/status.h"
+#include "trivet/embed/key_value_store.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace embed {
+
+namespace {
+
+absl::Status Breach(const std::string& rule) {
+  return absl::FailedPreconditionError(
+      "the KeyValueStore breaks its contract: " + rule);
+}
+
+absl::Status CheckLayout(KeyValueStore* store) {
+  const auto stored = store->Get(KeyOf(Table::kFormat));
+  if (absl::IsNotFound(stored.status()))
+    return Breach(
+        "Get must return nullopt for a missing key, and not an error");
+  if (!stored.ok()) return StoreError("Get", stored.status());
+  if (const KeyValueStore::Value& version = *stored) {
+    if (*version == kLayoutVersion) return absl::OkStatus();
+    if (version->empty())
+      return Breach("Get must return nullopt for a missing key, and not \"\"");
+    return absl::UnimplementedError(
+        absl::StrCat("the store has layout ", internal::Quoted(*version),
+                     ", and this trivet reads only layout ", kLayoutVersion,
+                     "; use a newer trivet"));
+  }
+  const std::string prefix(KeyValueStore::kReservedPrefix);
+  const auto others = store->Scan(prefix, EndOf(prefix), 1);
+  if (!others.ok()) return StoreError("Scan", others.status());
+  if (others->empty() || !IsOwnKey(others->front().first))
+    return absl::OkStatus();
+  return absl::DataLossError(
+      absl::StrCat("the store has the reserved key ",
+                   internal::Quoted(others->front().first),
+                   " but no layout version; move that key if it is yours, or "
+                   "restore the store"));
+}
+
+absl::Status CheckReads(KeyValueStore* store,
+                        const KeyValueStore::Entries& all) {
+  for (const auto& [key, value] : all) {
+    const auto got = store->Get(key);
+    if (!got.ok()) return StoreError("Get", got.status());
+    if (*got != value)
+      return Breach(
+          "Get must return what was written last, also for an empty value, "
+          "zero "
+          "bytes, or a key of KeySizeMax() bytes");
+  }
+  const auto expect = [&](const std::string& first, const std::string& end,
+                          size_t limit, const KeyValueStore::Entries& wanted,
+                          const char* rule) {
+    const auto got = store->Scan(first, end, limit);
+    if (!got.ok()) return StoreError("Scan", got.status());
+    return *got == wanted ? absl::OkStatus() : Breach(rule);
+  };
+  const std::string table = KeyOf(Table::kProbe);
+  absl::Status status =
+      expect(all[1].first, all[2].first, all.size(), {all[1]},
+             "Scan must include `first`, and stop before `end`");
+  status.Update(expect(table, EndOf(table), all.size(), all,
+                       "Scan must start at the next key if `first` is missing, "
+                       "and order keys as memcmp does"));
+  status.Update(expect(table, EndOf(table), 2, {all[0], all[1]},
+                       "Scan must stop after `limit` entries"));
+  return status;
+}
+
+absl::Status Probe(KeyValueStore* store) {
+  constexpr size_t kProbedSizeMax = 4096;
+  std::string longest = KeyOf(Table::kProbe, uint8_t{0xFF});
+  longest.resize(std::min(store->KeySizeMax(), kProbedSizeMax), 'x');
+  const KeyValueStore::Entries all = {
+      {KeyOf(Table::kProbe, uint16_t{1}), ""},
+      {KeyOf(Table::kProbe, uint16_t{2}), std::string("\0\xFF", 2)},
+      {KeyOf(Table::kProbe, uint8_t{0x7F}), "a"},
+      {KeyOf(Table::kProbe, uint8_t{0x80}), "b"},
+      {longest, "c"}};
+  KeyValueStore::Writes writes = {{KeyOf(Table::kFormat), kLayoutVersion},
+                                  {KeyOf(Table::kProbe), std::nullopt}};
+  // A crash may have left the longest key of another KeySizeMax.
+  const std::string tail = KeyOf(Table::kProbe, uint8_t{0xFF});
+  const auto left = store->Scan(tail, EndOf(tail), 1);
+  if (!left.ok()) return StoreError("Scan", left.status());
+  if (!left->empty() && absl::StartsWith(left->front().first, tail))
+    writes[left->front().first] = std::nullopt;
+  for (const auto& [key, value] : all) writes[key] = value;
+  writes[longest] = "an earlier value";
+  absl::Status status = store->WriteAndSync(writes);
+  if (status.ok()) status = store->WriteAndSync({all.back()});
+  if (!status.ok()) {
+    return internal::WithContext(
+        absl::StrCat("writing an empty value and a key of ", longest.size(),
+                     " bytes, and deleting a missing key"),
+        StoreError("WriteAndSync", status));
+  }
+  status = CheckReads(store, all);
+  for (const auto& [key, value] : all) writes[key] = std::nullopt;
+  status.Update(StoreError("WriteAndSync", store->WriteAndSync(writes)));
+  if (!status.ok()) return status;
+  const auto deleted = store->Get(longest);
+  if (!deleted.ok()) return StoreError("Get", deleted.status());
+  return deleted->has_value()
+             ? Breach("WriteAndSync must delete a key whose value is nullopt")
+             : absl::OkStatus();
+}
+
+}  // namespace
+
+absl::Status CheckStore(KeyValueStore* store) {
+  absl::Status status = internal::Guarded([store] {
+    if (store->KeySizeMax() < kOwnKeySizeMax) {
+      return Breach(absl::StrCat("KeySizeMax() is ", store->KeySizeMax(),
+                                 "; it must be at least ", kOwnKeySizeMax));
+    }
+    const absl::Status layout = CheckLayout(store);
+    return layout.ok() ? Probe(store) : layout;
+  });
+  if (!absl::IsInternal(status)) return status;
+  return absl::UnavailableError(
+      absl::StrCat("KeyValueStore: ", status.message()));
+}
+
+}  // namespace embed
+TRIVET_NAMESPACE_END
+}  // namespace trivet

@@ -1,0 +1,26 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// CheckStore: tests a KeyValueStore before trivet relies on it.
+
+#ifndef TRIVET_SRC_EMBED_JOURNAL_STORE_CHECK_H_
+#define TRIVET_SRC_EMBED_JOURNAL_STORE_CHECK_H_
+
+#include "absl/status/status.h"
+#include "trivet/config.h"
+#include "trivet/embed/key_value_store.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace embed {
+
+// Checks the layout's version, and stores it in a new store. Then writes, reads
+// and deletes a few entries. That shows the usual mistakes of an adapter,
+// except a missing sync or a write that is not atomic. It also makes all
+// earlier writes durable. Fails like Storage::Open.
+absl::Status CheckStore(KeyValueStore* store);
+
+}  // namespace embed
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_EMBED_JOURNAL_STORE_CHECK_H_

@@ -1,0 +1,25 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// A LogStore in a KeyValueStore: one head, and one entry for each record.
+
+#ifndef TRIVET_SRC_EMBED_JOURNAL_STORED_LOG_H_
+#define TRIVET_SRC_EMBED_JOURNAL_STORED_LOG_H_
+
+#include <memory>
+#include <string>
+
+#include "src/embed/core.h"
+#include "trivet/config.h"
+#include "trivet/host/log_store.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace embed {
+
+std::unique_ptr<LogStore> MakeLog(std::shared_ptr<Core> core, std::string name);
+
+}  // namespace embed
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_EMBED_JOURNAL_STORED_LOG_H_

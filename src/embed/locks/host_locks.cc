@@ -1,0 +1,134 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "src/embed/locks/host_locks.h"
+
+#include <algorithm>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/time/time.h"
+#include "src/embed/host_stores.h"
+#include "src/embed/locks/lock_lists.h"
+#include "src/embed/network/frame.h"
+#include "src/embed/network/router.h"
+#include "src/internal/quoted.h"
+#include "trivet/adapters/quorum/quorum_lock_backend.h"
+#include "trivet/embed/host.h"
+#include "trivet/host/executor.h"
+#include "trivet/host/monotonic_time.h"
+#include "trivet/lock/lock_backend.h"
+#include "trivet/lock/lock_backend_wrapper.h"
+#include "trivet/lock/lock_client.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace embed {
+
+namespace {
+
+// Grants and renews nothing while a node has other lock nodes.
+class CheckedBackend final : public LockBackendWrapper {
+ public:
+  using Grant = std::optional<LeaseGrant>;
+
+  CheckedBackend(LockBackend* backend, const LockLists* lists)
+      : LockBackendWrapper(backend), lists_(lists) {}
+
+  void Acquire(const LeaseKey& key, absl::Duration ttl, MonotonicTime deadline,
+               Done<Grant> done) override {
+    const absl::Status status = lists_->Check();
+    if (!status.ok()) return std::move(done)(status);
+    // At a start, the other lists arrive during the first request.
+    LockBackendWrapper::Acquire(
+        key, ttl, deadline,
+        [lists = lists_,
+         reply = std::move(done)](const absl::StatusOr<Grant>& grant) mutable {
+          const absl::Status later = lists->Check();
+          std::move(reply)(later.ok() ? grant : later);
+        });
+  }
+
+  void Renew(const LeaseKey& key, absl::Duration ttl, MonotonicTime deadline,
+             Done<Grant> done) override {
+    const absl::Status status = lists_->Check();
+    if (!status.ok()) return std::move(done)(status);
+    target()->Renew(key, ttl, deadline, std::move(done));
+  }
+
+ private:
+  const LockLists* const lists_;
+};
+
+}  // namespace
+
+absl::Status HostLocks::CheckNodes(const std::vector<std::string>& nodes) {
+  if (nodes.size() == 2) {
+    return absl::InvalidArgumentError(
+        "lock_nodes has 2 names; it must have 1, or at least 3, because a "
+        "majority of 2 needs both");
+  }
+  for (const std::string& node : nodes) {
+    absl::Status status = CheckNodeName("lock_nodes[]", node);
+    if (!status.ok()) return status;
+    if (std::count(nodes.begin(), nodes.end(), node) > 1) {
+      return absl::InvalidArgumentError("lock_nodes has " +
+                                        internal::Quoted(node) +
+                                        " twice; list each node once");
+    }
+  }
+  return absl::OkStatus();
+}
+
+absl::Status HostLocks::Open(Executor* executor, Router* router,
+                             const HostOptions& options) {
+  std::vector<LockBackend*> backends;
+  std::vector<std::string> nodes = options.lock_nodes;
+  std::sort(nodes.begin(), nodes.end());  // The order breaks a quorum's ties.
+  for (const std::string& node : nodes) {
+    const auto added = registers_.try_emplace(
+        node, executor, node, [router, to = node](std::string payload) {
+          router->SendFrame(Frame::kRegisterRequest, to, std::move(payload));
+        });
+    backends.push_back(&members_.emplace_back(executor, &added.first->second));
+  }
+  if (backends.empty()) return absl::OkStatus();
+  if (backends.size() > 1) {
+    auto quorum = QuorumLockBackend::Create(executor, backends);
+    if (!quorum.ok()) return quorum.status();
+    quorum_ = *std::move(quorum);
+  }
+  lists_ = std::make_unique<LockLists>(router, nodes);
+  checked_ = std::make_unique<CheckedBackend>(
+      quorum_ != nullptr ? quorum_.get() : backends[0], lists_.get());
+  auto client =
+      LockClient::Create(executor, checked_.get(), options.name, options.locks);
+  if (!client.ok()) return client.status();
+  owned_client_ = *std::move(client);
+  client_ = owned_client_.get();
+  return absl::OkStatus();
+}
+
+std::string HostLocks::DescribeUnreleased() {
+  if (client_ != nullptr && client_->Counters().held() > 0)
+    return "a Lease is still held; destroy each one before StopAsync ends";
+  for (auto& [node, registers] : registers_) {
+    if (registers.IsBusy())
+      return "lock node " + internal::Quoted(node) + " has not answered";
+  }
+  return "";
+}
+
+// An earlier process of this node may have had other lock nodes.
+bool HostLocks::Receive(const Frame& frame) {
+  const auto found = registers_.find(frame.from);
+  return found == registers_.end() || found->second.Receive(frame.payload);
+}
+
+}  // namespace embed
+TRIVET_NAMESPACE_END
+}  // namespace trivet

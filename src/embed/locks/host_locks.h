@@ -1,0 +1,70 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// HostLocks: a Host's LockClient, on the registers of its lock nodes.
+//
+// Thread safety: thread-safe between Open and Close.
+
+#ifndef TRIVET_SRC_EMBED_LOCKS_HOST_LOCKS_H_
+#define TRIVET_SRC_EMBED_LOCKS_HOST_LOCKS_H_
+
+#include <deque>
+#include <map>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "src/embed/locks/lock_lists.h"
+#include "src/embed/locks/remote_registers.h"
+#include "src/embed/network/frame.h"
+#include "src/embed/network/router.h"
+#include "trivet/adapters/quorum/quorum_lock_backend.h"
+#include "trivet/config.h"
+#include "trivet/embed/host.h"
+#include "trivet/host/executor.h"
+#include "trivet/lock/cas_lock_backend.h"
+#include "trivet/lock/lock_backend.h"
+#include "trivet/lock/lock_client.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace embed {
+
+class HostLocks {
+ public:
+  static absl::Status CheckNodes(const std::vector<std::string>& nodes);
+
+  absl::Status Open(Executor* executor, Router* router,
+                    const HostOptions& options);
+
+  // Runs the client's pending callbacks, which may still use client().
+  void Close() {
+    owned_client_ = nullptr;
+    client_ = nullptr;
+  }
+
+  LockClient* client() const { return client_; }  // Null without lock nodes.
+
+  LockLists* lists() const { return lists_.get(); }  // Null without lock nodes.
+
+  // Handles a RegisterReply. Returns false if it is unreadable.
+  bool Receive(const Frame& frame);
+
+  // Says what would stay locked if the node ended now. Empty if nothing would.
+  std::string DescribeUnreleased();
+
+ private:
+  std::unique_ptr<LockLists> lists_;
+  std::map<std::string, RemoteRegisters> registers_;
+  std::deque<CasLockBackend> members_;
+  std::unique_ptr<QuorumLockBackend> quorum_;
+  std::unique_ptr<LockBackend> checked_;
+  std::unique_ptr<LockClient> owned_client_;
+  LockClient* client_ = nullptr;
+};
+
+}  // namespace embed
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_EMBED_LOCKS_HOST_LOCKS_H_

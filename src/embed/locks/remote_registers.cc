@@ -1,0 +1,175 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "src/embed/locks/remote_registers.h"
+
+#include <algorithm>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/time/time.h"
+#include "src/embed/journal/fields.h"
+#include "src/embed/locks/stored_registers.h"
+#include "src/embed/network/frame.h"
+#include "src/internal/mutex.h"
+#include "src/internal/quoted.h"
+#include "src/internal/random.h"
+#include "src/internal/status.h"
+#include "trivet/host/executor.h"
+#include "trivet/host/monotonic_time.h"
+#include "trivet/host/versioned_store.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace embed {
+
+namespace {
+
+// The wait for an answer doubles with each copy of a request.
+constexpr absl::Duration kFirstAnswerWait = absl::Milliseconds(200);
+constexpr absl::Duration kLastAnswerWait = absl::Milliseconds(6400);
+
+// A request to a node that has been silent for this long gets only one wait.
+constexpr absl::Duration kLongSilence = absl::Seconds(2);
+
+std::string EncodeReply(uint64_t id,
+                        const absl::StatusOr<VersionedValue>& result) {
+  if (!result.ok()) {
+    return Seal(RegisterReply{id, static_cast<uint64_t>(result.status().code()),
+                              std::string(result.status().message())});
+  }
+  return Seal(RegisterReply{
+      id, 0, result->value, result->version,
+      static_cast<uint64_t>(absl::ToInt64Microseconds(result->age))});
+}
+
+}  // namespace
+
+// The random start keeps the answers to an earlier process from matching.
+RemoteRegisters::RemoteRegisters(Executor* executor, std::string node,
+                                 SendPayload send)
+    : executor_(executor),
+      node_(std::move(node)),
+      send_(std::move(send)),
+      last_id_(internal::RandomSeed() / 2) {}
+
+void RemoteRegisters::Get(std::string key, Done<VersionedValue> done) {
+  Ask({0, std::move(key), std::nullopt, ""}, std::move(done));
+}
+
+void RemoteRegisters::CompareAndSet(std::string key, uint64_t expected_version,
+                                    std::string value, Done<uint64_t> done) {
+  Ask({0, std::move(key), expected_version, std::move(value)},
+      [reply = std::move(done)](
+          const absl::StatusOr<VersionedValue>& written) mutable {
+        if (!written.ok()) return std::move(reply)(written.status());
+        std::move(reply)(written->version);
+      });
+}
+
+void RemoteRegisters::Ask(RegisterRequest request, Done<VersionedValue> done) {
+  const MonotonicTime now = executor_->Now();
+  bool is_silent = false;
+  {
+    const internal::MutexLock lock(&mu_);
+    request.id = ++last_id_;
+    ++unfinished_;
+    pending_[request.id] = std::move(done);
+    silent_since_ = std::min(silent_since_, now);
+    is_silent = now - silent_since_ > kLongSilence;
+  }
+  SendUntilAnswered(request.id, Seal(request), kFirstAnswerWait,
+                    is_silent ? kFirstAnswerWait : kLastAnswerWait);
+}
+
+void RemoteRegisters::SendUntilAnswered(uint64_t id, std::string payload,
+                                        absl::Duration wait,
+                                        absl::Duration last_wait) {
+  {
+    const internal::MutexLock lock(&mu_);
+    if (pending_.count(id) == 0) return;
+    silent_since_ = std::min(silent_since_, executor_->Now());
+  }
+  if (wait > last_wait) {
+    return Finish(
+        id, absl::UnavailableError(
+                "it does not answer; check that it runs and is reachable"));
+  }
+  send_(payload);
+  executor_->PostAt(executor_->Now() + wait,
+                    [this, id, copy = std::move(payload), wait, last_wait] {
+                      SendUntilAnswered(id, copy, 2 * wait, last_wait);
+                    });
+}
+
+bool RemoteRegisters::Receive(std::string_view payload) {
+  std::optional<RegisterReply> reply = Unseal<RegisterReply>(payload);
+  if (!reply.has_value() ||
+      reply->code > static_cast<uint64_t>(absl::StatusCode::kUnauthenticated))
+    return false;
+  {
+    const internal::MutexLock lock(&mu_);
+    silent_since_ = MonotonicTime::InfiniteFuture();
+  }
+  if (reply->code != 0) {
+    Finish(reply->id, absl::Status(static_cast<absl::StatusCode>(reply->code),
+                                   reply->value));
+  } else {
+    Finish(reply->id, VersionedValue{std::move(reply->value), reply->version,
+                                     absl::Microseconds(reply->age)});
+  }
+  return true;
+}
+
+void RemoteRegisters::Finish(uint64_t id,
+                             absl::StatusOr<VersionedValue> result) {
+  Done<VersionedValue> done;
+  {
+    const internal::MutexLock lock(&mu_);
+    const auto found = pending_.find(id);
+    if (found == pending_.end()) return;
+    done = std::move(found->second);
+    pending_.erase(found);
+  }
+  if (!result.ok())
+    result = internal::WithContext("node " + internal::Quoted(node_),
+                                   result.status());
+  std::move(done)(std::move(result));
+  const internal::MutexLock lock(&mu_);
+  --unfinished_;
+}
+
+bool RemoteRegisters::IsBusy() {
+  const MonotonicTime now = executor_->Now();
+  const internal::MutexLock lock(&mu_);
+  return unfinished_ > 0 && silent_since_ >= now - kLongSilence;
+}
+
+bool ServeRegisters(StoredRegisters* registers, std::string_view payload,
+                    SendPayload reply) {
+  std::optional<RegisterRequest> request = Unseal<RegisterRequest>(payload);
+  if (!request.has_value()) return false;
+  auto answer = [id = request->id, send = std::move(reply)](
+                    const absl::StatusOr<VersionedValue>& result) {
+    send(EncodeReply(id, result));
+  };
+  if (const std::optional<uint64_t> expected = request->expected_version) {
+    registers->Set(request->id, std::move(request->key), *expected,
+                   std::move(request->value),
+                   [answer](const absl::StatusOr<uint64_t>& version) {
+                     if (!version.ok()) return answer(version.status());
+                     answer(VersionedValue{"", *version});
+                   });
+  } else {
+    registers->Get(std::move(request->key), std::move(answer));
+  }
+  return true;
+}
+
+}  // namespace embed
+TRIVET_NAMESPACE_END
+}  // namespace trivet

@@ -1,0 +1,80 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// RemoteRegisters: the registers of one node, reached through frames.
+//
+// It serves only CasLockBackend, because it is weaker than a VersionedStore in
+// one case. If a write is repeated after a later one, and the first
+// answer is lost, that write reports kAborted although it has happened. The
+// backend reads the register again after kAborted.
+//
+// Thread safety: thread-safe. No task of the executor may run after it is
+// destroyed. It drops the callbacks that are pending then.
+
+#ifndef TRIVET_SRC_EMBED_LOCKS_REMOTE_REGISTERS_H_
+#define TRIVET_SRC_EMBED_LOCKS_REMOTE_REGISTERS_H_
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <string>
+#include <string_view>
+
+#include "absl/base/thread_annotations.h"
+#include "absl/status/statusor.h"
+#include "absl/time/time.h"
+#include "src/embed/locks/stored_registers.h"
+#include "src/embed/network/frame.h"
+#include "src/internal/mutex.h"
+#include "trivet/config.h"
+#include "trivet/host/executor.h"
+#include "trivet/host/monotonic_time.h"
+#include "trivet/host/versioned_store.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace embed {
+
+using SendPayload = std::function<void(std::string payload)>;
+
+class RemoteRegisters final : public VersionedStore {
+ public:
+  RemoteRegisters(Executor* executor, std::string node, SendPayload send);
+
+  void Get(std::string key, Done<VersionedValue> done) override;
+  void CompareAndSet(std::string key, uint64_t expected_version,
+                     std::string value, Done<uint64_t> done) override;
+
+  // Returns false if `payload` is not a RegisterReply.
+  bool Receive(std::string_view payload);
+
+  // Whether a call is unfinished, and the node has not been silent for long.
+  bool IsBusy();
+
+ private:
+  void Ask(RegisterRequest request, Done<VersionedValue> done);
+  void SendUntilAnswered(uint64_t id, std::string payload, absl::Duration wait,
+                         absl::Duration last_wait);
+  void Finish(uint64_t id, absl::StatusOr<VersionedValue> result);
+
+  Executor* const executor_;
+  const std::string node_;
+  const SendPayload send_;
+  internal::Mutex mu_;
+  uint64_t last_id_ ABSL_GUARDED_BY(mu_);
+  // Unlike pending_, it includes a callback, which may make the next call.
+  int unfinished_ ABSL_GUARDED_BY(mu_) = 0;
+  // The first request since the last answer.
+  MonotonicTime silent_since_ ABSL_GUARDED_BY(mu_) =
+      MonotonicTime::InfiniteFuture();
+  std::map<uint64_t, Done<VersionedValue>> pending_ ABSL_GUARDED_BY(mu_);
+};
+
+// The other end. Returns false if `payload` is not a RegisterRequest.
+bool ServeRegisters(StoredRegisters* registers, std::string_view payload,
+                    SendPayload reply);
+
+}  // namespace embed
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_EMBED_LOCKS_REMOTE_REGISTERS_H_

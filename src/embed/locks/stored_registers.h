@@ -1,0 +1,52 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// StoredRegisters: a VersionedStore in a KeyValueStore.
+//
+// Thread safety: thread-safe.
+
+#ifndef TRIVET_SRC_EMBED_LOCKS_STORED_REGISTERS_H_
+#define TRIVET_SRC_EMBED_LOCKS_STORED_REGISTERS_H_
+
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <utility>
+
+#include "absl/time/time.h"
+#include "src/embed/core.h"
+#include "trivet/config.h"
+#include "trivet/host/versioned_store.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace embed {
+
+class StoredRegisters final : public VersionedStore, private CoreUser {
+ public:
+  explicit StoredRegisters(std::shared_ptr<Core> core)
+      : CoreUser(std::move(core)) {}
+  ~StoredRegisters() override { Close(); }
+
+  void Get(std::string key, Done<VersionedValue> done) override;
+  void CompareAndSet(std::string key, uint64_t expected_version,
+                     std::string value, Done<uint64_t> done) override {
+    Set(0, std::move(key), expected_version, std::move(value), std::move(done));
+  }
+
+  // CompareAndSet for another node. If the network repeats `request`, the copy
+  // gets the same answer until the register is written again.
+  void Set(uint64_t request, std::string key, uint64_t expected_version,
+           std::string value, Done<uint64_t> done);
+
+  // Starts to delete the registers of locks that have been free for `age`.
+  void DeleteFreeLocks(absl::Duration age);
+
+ private:
+  void DeleteFreeLocksFrom(std::string first, absl::Duration age);
+};
+
+}  // namespace embed
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_EMBED_LOCKS_STORED_REGISTERS_H_

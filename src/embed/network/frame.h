@@ -1,0 +1,77 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The messages between Hosts. This is a wire format; DESIGN.md describes it,
+// under "Frames".
+
+#ifndef TRIVET_SRC_EMBED_NETWORK_FRAME_H_
+#define TRIVET_SRC_EMBED_NETWORK_FRAME_H_
+
+#include <cstdint>
+#include <optional>
+#include <string>
+
+#include "trivet/config.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace embed {
+
+inline constexpr char kCoordinatorSuffix[] = ".coordinator";
+
+inline std::string CoordinatorOf(const std::string& node) {
+  return node + kCoordinatorSuffix;
+}
+
+struct Frame {
+  // A later format adds kinds, which this release drops.
+  static constexpr uint64_t kToParticipant = 1;
+  static constexpr uint64_t kToCoordinator = 2;
+  static constexpr uint64_t kRegisterRequest = 3;
+  static constexpr uint64_t kRegisterReply = 4;
+
+  uint64_t kind = 0;
+  uint64_t stamp = 0;  // The sender's logical time.
+  std::string from;    // This and the next are names of nodes.
+  std::string to;
+  std::string payload;
+
+  template <typename Self, typename Visit>
+  static void Fields(Self& self, Visit& visit) {
+    visit(self.kind, self.stamp, self.from, self.to, self.payload);
+  }
+};
+
+// A request or reply with this id has its sender's lock nodes as `value`.
+inline constexpr uint64_t kLockListId = 0;
+inline constexpr char kLockListKey[] = "lock_nodes";
+
+struct RegisterRequest {
+  uint64_t id = 0;
+  std::string key;
+  std::optional<uint64_t> expected_version;  // Missing for a read.
+  std::string value;
+
+  template <typename Self, typename Visit>
+  static void Fields(Self& self, Visit& visit) {
+    visit(self.id, self.key, self.expected_version, self.value);
+  }
+};
+
+struct RegisterReply {
+  uint64_t id = 0;
+  uint64_t code = 0;  // An absl::StatusCode.
+  std::string value;  // Or the message of an error.
+  uint64_t version = 0;
+  uint64_t age = 0;  // In microseconds.
+
+  template <typename Self, typename Visit>
+  static void Fields(Self& self, Visit& visit) {
+    visit(self.id, self.code, self.value, self.version, self.age);
+  }
+};
+
+}  // namespace embed
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_EMBED_NETWORK_FRAME_H_

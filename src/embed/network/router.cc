@@ -1,0 +1,100 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "src/embed/network/router.h"
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "absl/status/status.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/strip.h"
+#include "src/embed/host_stores.h"
+#include "src/embed/journal/fields.h"
+#include "src/embed/network/frame.h"
+#include "src/internal/mutex.h"
+#include "src/internal/quoted.h"
+#include "trivet/host/event_log.h"
+#include "trivet/host/executor.h"
+#include "trivet/host/transport.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace embed {
+
+Router::Router(Executor* executor, std::string node, SendBytes send,
+               std::function<bool(Frame)> receive, const EventLog* log)
+    : executor_(executor),
+      node_(std::move(node)),
+      send_(std::make_shared<SendBytes>(std::move(send))),
+      receive_(std::move(receive)),
+      log_(log, "embed", "node " + internal::Quoted(node_)) {}
+
+void Router::Send(Envelope envelope) {
+  SendFrame(
+      envelope.from == node_ ? Frame::kToCoordinator : Frame::kToParticipant,
+      std::string(absl::StripSuffix(envelope.to, kCoordinatorSuffix)),
+      std::move(envelope.payload));
+}
+
+absl::Status Router::CheckRoute(const std::string& from, const std::string& to,
+                                size_t /*payload_size*/) const {
+  if (retired_.Has(to)) {
+    return absl::InvalidArgumentError(
+        "node " + internal::Quoted(to) +
+        " was retired; choose a new name for a new node");
+  }
+  return from == node_ ? absl::OkStatus()
+                       : CheckNodeName("a branch's node", to);
+}
+
+void Router::SendFrame(uint64_t kind, std::string to, std::string payload) {
+  executor_->Post([this, send = send_,
+                   frame = Frame{kind, stamp_, node_, std::move(to),
+                                 std::move(payload)}]() mutable {
+    if (frame.to == node_) {
+      receive_(std::move(frame));
+    } else if (!retired_.Has(frame.to)) {
+      if (frame.kind == Frame::kToParticipant) silent_.Send({"", frame.to, ""});
+      (*send)(frame.to, Seal(frame));
+    }
+  });
+}
+
+bool Router::Deliver(std::string_view bytes) {
+  std::optional<Frame> frame = Unseal<Frame>(bytes);
+  if (!frame.has_value()) {
+    return Drop(absl::StrCat(
+        "its ", bytes.size(),
+        " bytes are damaged; pass Deliver exactly the bytes of one `send`"));
+  }
+  if (frame->to != node_) {
+    return Drop(absl::StrCat("it is for node ", internal::Quoted(frame->to),
+                             "; check the addresses that node ",
+                             internal::Quoted(frame->from), " has"));
+  }
+  retired_.NoteFrameFrom(frame->from);
+  if (frame->kind == Frame::kToCoordinator) silent_.NoteAnswer(frame->from);
+  uint64_t own = stamp_;
+  while (own < frame->stamp &&
+         !stamp_.compare_exchange_weak(own, frame->stamp)) {
+  }
+  return receive_(*std::move(frame)) ||
+         Drop("a newer trivet has sent it; upgrade this node");
+}
+
+bool Router::Drop(const std::string& why) {
+  const internal::MutexLock lock(&mu_);
+  log_.Note(executor_->Now(), LogEvent::Level::kWarning, "bad_message",
+            "a message was dropped: " + why);
+  return false;
+}
+
+}  // namespace embed
+TRIVET_NAMESPACE_END
+}  // namespace trivet

@@ -1,0 +1,76 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Router: a Host's Transport. It wraps payloads in frames, and hands them to
+// the user's `send` inside Poll, or back to the Host. It also keeps the logical
+// clock that frames carry.
+//
+// Thread safety: thread-safe. No task of the executor may run after it is
+// destroyed.
+
+#ifndef TRIVET_SRC_EMBED_NETWORK_ROUTER_H_
+#define TRIVET_SRC_EMBED_NETWORK_ROUTER_H_
+
+#include <atomic>
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <string>
+#include <string_view>
+
+#include "absl/base/thread_annotations.h"
+#include "absl/status/status.h"
+#include "src/embed/network/frame.h"
+#include "src/embed/network/retired_nodes.h"
+#include "src/embed/network/silent_nodes.h"
+#include "src/internal/mutex.h"
+#include "src/internal/problem_log.h"
+#include "trivet/config.h"
+#include "trivet/host/event_log.h"
+#include "trivet/host/executor.h"
+#include "trivet/host/transport.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace embed {
+
+class Router final : public Transport {
+ public:
+  using SendBytes = std::function<void(const std::string&, std::string)>;
+
+  // `receive` returns false for a frame that it cannot read.
+  Router(Executor* executor, std::string node, SendBytes send,
+         std::function<bool(Frame)> receive, const EventLog* log);
+
+  void Send(Envelope envelope) override;
+  absl::Status CheckRoute(const std::string& from, const std::string& to,
+                          size_t payload_size) const override;
+
+  void SendFrame(uint64_t kind, std::string to, std::string payload);
+  bool Deliver(std::string_view bytes);
+
+  // Returns a time after that of each request that this node has heard of.
+  uint64_t NewStamp() { return ++stamp_; }
+
+  const SilentNodes& silent_nodes() const { return silent_; }
+  RetiredNodes& retired_nodes() { return retired_; }
+
+ private:
+  bool Drop(const std::string& why);
+
+  Executor* const executor_;
+  const std::string node_;
+  const std::shared_ptr<SendBytes> send_;  // It may destroy the Host.
+  const std::function<bool(Frame)> receive_;
+  std::atomic<uint64_t> stamp_{0};
+  SilentNodes silent_{executor_};
+  RetiredNodes retired_;
+  internal::Mutex mu_;
+  internal::ProblemLog log_ ABSL_GUARDED_BY(mu_);
+};
+
+}  // namespace embed
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_EMBED_NETWORK_ROUTER_H_

@@ -1,0 +1,72 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// SilentNodes: tells Requests which nodes are probably down. It then probes
+// them before a try locks rows on other nodes.
+//
+// An abort needs no answer, so an idle node can count as silent. That costs one
+// probe. The roles would report it as an error, so they do not get this view.
+//
+// Thread safety: thread-safe.
+
+#ifndef TRIVET_SRC_EMBED_NETWORK_SILENT_NODES_H_
+#define TRIVET_SRC_EMBED_NETWORK_SILENT_NODES_H_
+
+#include <cstddef>
+#include <map>
+#include <string>
+#include <utility>
+
+#include "absl/base/thread_annotations.h"
+#include "absl/status/status.h"
+#include "absl/time/time.h"
+#include "src/internal/mutex.h"
+#include "trivet/config.h"
+#include "trivet/host/executor.h"
+#include "trivet/host/monotonic_time.h"
+#include "trivet/host/transport.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace embed {
+
+class SilentNodes final : public Transport {
+ public:
+  explicit SilentNodes(const Executor* executor) : executor_(executor) {}
+
+  // Only notes that the coordinator has sent to a participant.
+  void Send(Envelope envelope) override {
+    constexpr size_t kNodesMax = 1024;  // Requests may name unknown nodes.
+    const internal::MutexLock lock(&mu_);
+    if (asked_at_.size() >= kNodesMax) asked_at_.clear();
+    asked_at_.try_emplace(std::move(envelope.to), executor_->Now());
+  }
+
+  void NoteAnswer(const std::string& node) {
+    const internal::MutexLock lock(&mu_);
+    asked_at_.erase(node);
+  }
+
+  TransportStatus Diagnose() const override {
+    const MonotonicTime limit = executor_->Now() - absl::Seconds(2);
+    TransportStatus status;
+    const internal::MutexLock lock(&mu_);
+    for (const auto& [node, asked_at] : asked_at_) {
+      if (asked_at > limit) continue;
+      TransportStatus::Link& link = status.links.emplace_back();
+      link.role = node;
+      link.error = absl::UnavailableError("the node does not answer");
+    }
+    return status;
+  }
+
+ private:
+  const Executor* const executor_;
+  mutable internal::Mutex mu_;
+  std::map<std::string, MonotonicTime> asked_at_ ABSL_GUARDED_BY(mu_);
+};
+
+}  // namespace embed
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_EMBED_NETWORK_SILENT_NODES_H_

@@ -1,0 +1,62 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Branches: the prepared branches of all resources in a store. It keeps their
+// entries, their copies in memory and their row locks in step.
+//
+// Thread safety: for the journal's thread.
+
+#ifndef TRIVET_SRC_EMBED_ROWS_BRANCHES_H_
+#define TRIVET_SRC_EMBED_ROWS_BRANCHES_H_
+
+#include <map>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "src/embed/journal/edit.h"
+#include "src/embed/journal/layout.h"
+#include "src/embed/rows/row_locks.h"
+#include "trivet/config.h"
+#include "trivet/txn/transaction.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace embed {
+
+class Branches {
+ public:
+  explicit Branches(RowLocks* locks) : locks_(locks) {}
+
+  void Load(Edit* edit);
+
+  // The pointers are valid until Remove.
+  const BranchEntry* Find(NameId resource, const TxnId& id) const;
+  std::vector<const BranchEntry*> List(NameId resource) const;
+  bool HasKey(NameId resource, const std::string& key) const {
+    return keys_.count({resource, key}) > 0;
+  }
+
+  // These change memory, so the caller must keep `edit` afterwards. Add does
+  // nothing if `edit` fails. Remove reads nothing.
+  void Add(NameId resource, BranchEntry branch, const Rank& rank, Edit* edit);
+  void Remove(NameId resource, const TxnId& id, Decision decision, Edit* edit);
+
+ private:
+  struct Stored {
+    std::string key;
+    BranchEntry branch;
+  };
+
+  void Remember(NameId resource, Stored stored, const Rank& rank);
+
+  RowLocks* const locks_;
+  std::map<std::pair<NameId, TxnId>, Stored> branches_;
+  std::set<std::pair<NameId, std::string>> keys_;
+};
+
+}  // namespace embed
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_EMBED_ROWS_BRANCHES_H_

@@ -1,0 +1,76 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// LocalTransactions: runs transactions on one store. Each takes effect within
+// one job, so it waits for row locks but takes none.
+//
+// Thread safety: thread-safe.
+
+#ifndef TRIVET_SRC_EMBED_ROWS_LOCAL_TRANSACTIONS_H_
+#define TRIVET_SRC_EMBED_ROWS_LOCAL_TRANSACTIONS_H_
+
+#include <atomic>
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <string>
+#include <utility>
+
+#include "absl/base/thread_annotations.h"
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/time/time.h"
+#include "src/embed/core.h"
+#include "src/internal/mutex.h"
+#include "trivet/config.h"
+#include "trivet/embed/rows.h"
+#include "trivet/host/monotonic_time.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace embed {
+
+class LocalTransactions : private CoreUser {
+ public:
+  explicit LocalTransactions(std::shared_ptr<Core> core)
+      : CoreUser(std::move(core)) {}
+  ~LocalTransactions() { Close(); }
+
+  // See Storage::TransactAsync.
+  void Start(LocalWork work, absl::Duration timeout, LocalDone done);
+
+  // Answers the calls whose timeout has passed, with `cause`. It is for a store
+  // that hangs. A call whose work is running stays, because that work may refer
+  // to the caller's variables.
+  void EndOverdue(const absl::Status& cause);
+
+  // Whether EndOverdue has answered a call since its `cause` was last OK.
+  bool has_ended_overdue() const { return has_ended_overdue_; }
+
+  using CoreUser::Close;
+  const std::shared_ptr<Core>& core() const { return core_; }
+
+ private:
+  class Request;
+  enum class Phase { kUnchanged, kRunning, kWritten };
+  struct Call {
+    MonotonicTime deadline;
+    LocalDone done;
+    Phase phase = Phase::kUnchanged;
+  };
+
+  // Returns false if the call has been answered.
+  bool SetPhase(uint64_t id, Phase phase);
+  static void Answer(Call call, absl::StatusOr<std::string> result);
+  void Finish(uint64_t id, absl::StatusOr<std::string> result);
+
+  std::atomic<bool> has_ended_overdue_{false};
+  internal::Mutex mu_;
+  uint64_t last_id_ ABSL_GUARDED_BY(mu_) = 0;
+  std::map<uint64_t, Call> calls_ ABSL_GUARDED_BY(mu_);  // Unanswered.
+};
+
+}  // namespace embed
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_EMBED_ROWS_LOCAL_TRANSACTIONS_H_

@@ -1,0 +1,27 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The data of a resource in a KeyValueStore, as the repairs see it.
+
+#ifndef TRIVET_SRC_EMBED_ROWS_REPAIR_ACCESS_H_
+#define TRIVET_SRC_EMBED_ROWS_REPAIR_ACCESS_H_
+
+#include <memory>
+#include <string>
+
+#include "src/embed/core.h"
+#include "trivet/config.h"
+#include "trivet/txn/resource.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace embed {
+
+Resource::RepairAccess MakeRepairAccess(std::shared_ptr<Core> core,
+                                        std::string resource,
+                                        std::string participant);
+
+}  // namespace embed
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_EMBED_ROWS_REPAIR_ACCESS_H_

@@ -1,0 +1,66 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// RequestKeys: the committed request keys of one resource, within one Edit.
+//
+// Thread safety: for the journal's thread.
+
+#ifndef TRIVET_SRC_EMBED_ROWS_REQUEST_KEYS_H_
+#define TRIVET_SRC_EMBED_ROWS_REQUEST_KEYS_H_
+
+#include <algorithm>
+#include <cstdint>
+#include <optional>
+#include <string>
+
+#include "src/embed/journal/edit.h"
+#include "src/embed/journal/layout.h"
+#include "trivet/config.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace embed {
+
+class RequestKeys {
+ public:
+  RequestKeys(Edit* edit, NameId resource) : edit_(edit), resource_(resource) {}
+
+  std::optional<RequestEntry> Find(const std::string& key) {
+    return edit_->Read<RequestEntry>(KeyFor(key));
+  }
+
+  void Add(const BranchEntry& branch) {
+    edit_->Write(KeyFor(branch.key), RequestEntry{branch.work, branch.result});
+    edit_->Put(KeyOf(Table::kKeyByAge, resource_, edit_->time()) + branch.key,
+               "");
+  }
+
+  // Deletes up to `limit` keys from before `cutoff`, and returns whether there
+  // may be more. `swept` is the last entry that was deleted. Starting there
+  // spares a store such as RocksDB the walk over its deleted entries.
+  bool DeleteExpired(uint64_t cutoff, int limit, std::string* swept) {
+    const std::string end = KeyOf(Table::kKeyByAge, resource_, cutoff);
+    edit_->Scan(std::max(*swept, KeyOf(Table::kKeyByAge, resource_)), end,
+                [&](const std::string& key, const std::string&) {
+                  if (key.size() > end.size())
+                    edit_->Put(KeyFor(key.substr(end.size())), std::nullopt);
+                  edit_->Put(key, std::nullopt);
+                  *swept = key;
+                  return --limit > 0;
+                });
+    return limit == 0;
+  }
+
+ private:
+  std::string KeyFor(const std::string& key) const {
+    return KeyOf(Table::kRequestKey, resource_) + key;
+  }
+
+  Edit* const edit_;
+  const NameId resource_;
+};
+
+}  // namespace embed
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_EMBED_ROWS_REQUEST_KEYS_H_

@@ -1,0 +1,177 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "src/embed/rows/row_locks.h"
+
+#include <algorithm>
+#include <memory>
+#include <set>
+#include <string>
+#include <utility>
+
+#include "absl/status/status.h"
+#include "absl/strings/str_cat.h"
+#include "absl/time/time.h"
+#include "src/embed/journal/layout.h"
+#include "src/internal/invariant.h"
+#include "src/internal/quoted.h"
+#include "trivet/host/monotonic_time.h"
+#include "trivet/txn/transaction.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace embed {
+
+namespace {
+
+// A branch that has held its rows for this long probably waits for a dead node.
+// Waiting for it would keep rows locked on other nodes. A live branch may hold
+// one row for seconds while it is queued for another.
+constexpr absl::Duration kStuckAfter = absl::Seconds(4);
+
+// A wait for a younger branch may be a deadlock. It ends after this many times
+// the usual hold.
+constexpr int kHoldsUntilDeadlock = 3;
+constexpr absl::Duration kUsualHoldMin = absl::Microseconds(500);
+
+}  // namespace
+
+void RowLocks::Submit(std::unique_ptr<RowRequest> request) {
+  if (!request->is_branch) request->rank = newest_;
+  request->rank.arrival = ++arrivals_;
+  newest_ = std::max(newest_, request->rank);
+  if (request->Try()) return;
+  Waiter& waiter = waiters_[request->rank];
+  waiter.request = std::move(request);
+  SetReserved(&waiter, true);
+  advance_at_ = MonotonicTime::InfinitePast();
+}
+
+// One pass is enough, because a waiter's end can free only younger ones.
+MonotonicTime RowLocks::Advance(MonotonicTime now) {
+  if (now < advance_at_) return advance_at_;
+  advance_at_ = MonotonicTime::InfiniteFuture();
+  for (auto it = waiters_.begin(); it != waiters_.end();) {
+    if (KeepsWaiting(&it->second, now)) {
+      ++it;
+    } else {
+      it = waiters_.erase(it);
+    }
+  }
+  return advance_at_;
+}
+
+bool RowLocks::KeepsWaiting(Waiter* waiter, MonotonicTime now) {
+  RowRequest& request = *waiter->request;
+  Obstacle obstacle = FindObstacle(request);
+  if (obstacle.row == nullptr) {
+    SetReserved(waiter, false);  // The work may touch other rows this time.
+    if (request.Try()) return false;
+    obstacle = FindObstacle(request);
+  }
+  const bool yields = now >= obstacle.yield_at;
+  const bool ends = now >= request.deadline || (yields && request.is_branch);
+  SetReserved(waiter, !yields && !ends);
+  if (ends) {
+    request.GiveUp(absl::DeadlineExceededError(absl::StrCat(
+        "row ", internal::Quoted(*obstacle.row),
+        obstacle.holder == nullptr ? " is reserved for an older transaction"
+                                   : " is locked until the decision of " +
+                                         obstacle.holder->ToString())));
+    return false;
+  }
+  advance_at_ = std::min(advance_at_, request.deadline);
+  if (!yields) advance_at_ = std::min(advance_at_, obstacle.yield_at);
+  return true;
+}
+
+RowLocks::Obstacle RowLocks::FindObstacle(const RowRequest& request) const {
+  Obstacle obstacle;
+  for (const auto& [row, write] : request.rows) {
+    if (const auto held = held_.find(row); held != held_.end()) {
+      const Holder& holder = held->second;
+      if (!request.is_branch && !write.has_value() && !holder.writes) continue;
+      MonotonicTime yield_at = holder.since + kStuckAfter;
+      if (request.rank < holder.rank)
+        yield_at = std::min(yield_at,
+                            holder.since + kHoldsUntilDeadlock * usual_hold_);
+      if (yield_at < obstacle.yield_at) obstacle = {&row, holder.id, yield_at};
+    } else if (request.is_branch && obstacle.row == nullptr) {
+      const auto reserved = reserved_.find(row);
+      if (reserved != reserved_.end() &&
+          *reserved->second.begin() < request.rank)
+        obstacle.row = &row;
+    }
+  }
+  return obstacle;
+}
+
+void RowLocks::SetReserved(Waiter* waiter, bool is_reserved) {
+  if (std::exchange(waiter->has_reserved, is_reserved) == is_reserved) return;
+  for (const auto& [row, write] : waiter->request->rows) {
+    std::set<Rank>& ranks = reserved_[row];
+    if (is_reserved) {
+      ranks.insert(waiter->request->rank);
+    } else {
+      ranks.erase(waiter->request->rank);
+      if (ranks.empty()) reserved_.erase(row);
+    }
+  }
+}
+
+void RowLocks::Cancel(const void* owner) {
+  for (auto it = waiters_.begin(); it != waiters_.end();) {
+    if (it->second.request->owner != owner) {
+      ++it;
+      continue;
+    }
+    SetReserved(&it->second, false);
+    it->second.request->GiveUp(
+        absl::CancelledError("the store was closed during the wait for a row"));
+    it = waiters_.erase(it);
+  }
+  advance_at_ = MonotonicTime::InfinitePast();
+}
+
+bool RowLocks::HoldsAny(const TouchedRows& rows) const {
+  return std::any_of(rows.begin(), rows.end(), [this](const auto& row) {
+    return held_.count(row.first) > 0;
+  });
+}
+
+const std::string* RowLocks::FindHeldBy(const TxnId& id,
+                                        const TouchedRows& rows) const {
+  for (const auto& [row, write] : rows) {
+    const auto held = held_.find(row);
+    if (held != held_.end() && *held->second.id == id) return &row;
+  }
+  return nullptr;
+}
+
+void RowLocks::Lock(const BranchEntry& branch, const Rank& rank,
+                    MonotonicTime now) {
+  for (const auto& [row, write] : branch.rows) {
+    const bool was_free =
+        held_.try_emplace(row, Holder{&branch.id, rank, now, write.has_value()})
+            .second;
+    TRIVET_INVARIANT(was_free, "E4: a row has at most one prepared branch");
+  }
+}
+
+void RowLocks::Unlock(const BranchEntry& branch, bool has_committed,
+                      MonotonicTime now) {
+  if (branch.rows.empty()) return;
+  if (has_committed) {
+    // This tracks the lower third. Deadlocks would raise a mean, and with it
+    // their own length.
+    const bool is_longer =
+        now - held_.at(branch.rows.begin()->first).since > usual_hold_;
+    usual_hold_ = std::clamp(usual_hold_ * (is_longer ? 1.1 : 0.83),
+                             kUsualHoldMin, kStuckAfter);
+  }
+  for (const auto& [row, write] : branch.rows) held_.erase(row);
+  advance_at_ = MonotonicTime::InfinitePast();
+}
+
+}  // namespace embed
+TRIVET_NAMESPACE_END
+}  // namespace trivet

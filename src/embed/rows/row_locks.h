@@ -1,0 +1,118 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// RowLocks: the rows that prepared branches hold, and the transactions that
+// wait for them. DESIGN.md has the rules, under "Row locks".
+//
+// Thread safety: for the journal's thread.
+
+#ifndef TRIVET_SRC_EMBED_ROWS_ROW_LOCKS_H_
+#define TRIVET_SRC_EMBED_ROWS_ROW_LOCKS_H_
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <set>
+#include <string>
+#include <tuple>
+
+#include "absl/status/status.h"
+#include "absl/time/time.h"
+#include "src/embed/journal/layout.h"
+#include "src/internal/hash_tables.h"
+#include "trivet/config.h"
+#include "trivet/host/monotonic_time.h"
+#include "trivet/txn/transaction.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace embed {
+
+// Orders transactions in the same way on every node. The older one is less.
+struct Rank {
+  uint64_t stamp = 0;  // See stamps.h. 0 without a Host.
+  TxnNumber number;
+  uint32_t coordinator = 0;  // A hash of its name.
+  uint64_t arrival = 0;
+
+  friend bool operator<(const Rank& a, const Rank& b) {
+    return std::tie(a.stamp, a.number, a.coordinator, a.arrival) <
+           std::tie(b.stamp, b.number, b.coordinator, b.arrival);
+  }
+};
+
+// A branch or a local transaction that has not been answered.
+struct RowRequest {
+  virtual ~RowRequest() = default;
+
+  // Runs the work, and sets `rows`. Returns false, and has no other effect, if
+  // RowLocks::IsBlocked.
+  virtual bool Try() = 0;
+  virtual void GiveUp(absl::Status why) = 0;
+
+  const void* owner = nullptr;  // For Cancel.
+  bool is_branch = false;
+  Rank rank;  // Submit sets that of a local transaction.
+  MonotonicTime deadline;
+  TouchedRows rows;
+};
+
+class TRIVET_EXPORT RowLocks {
+ public:
+  // Tries `request`, and keeps it if it must wait.
+  void Submit(std::unique_ptr<RowRequest> request);
+
+  // Tries or ends the requests that have waited enough. Returns when to call it
+  // again if nothing changes.
+  MonotonicTime Advance(MonotonicTime now);
+
+  void Cancel(const void* owner);
+
+  bool IsBlocked(const RowRequest& request) const {
+    return FindObstacle(request).row != nullptr;
+  }
+
+  bool HoldsAny(const TouchedRows& rows) const;
+
+  // Returns a row of `rows` that another branch of `id` holds, or null.
+  const std::string* FindHeldBy(const TxnId& id, const TouchedRows& rows) const;
+
+  // `branch` must stay at its address until Unlock.
+  void Lock(const BranchEntry& branch, const Rank& rank, MonotonicTime now);
+  void Unlock(const BranchEntry& branch, bool has_committed, MonotonicTime now);
+
+ private:
+  struct Holder {
+    const TxnId* id;
+    Rank rank;
+    MonotonicTime since;
+    bool writes;
+  };
+  struct Waiter {
+    std::unique_ptr<RowRequest> request;
+    bool has_reserved = false;
+  };
+  struct Obstacle {
+    const std::string* row = nullptr;  // Null if there is no obstacle.
+    const TxnId* holder = nullptr;     // Null if the row is only reserved.
+    // When the request stops standing in the way of others.
+    MonotonicTime yield_at = MonotonicTime::InfiniteFuture();
+  };
+
+  Obstacle FindObstacle(const RowRequest& request) const;
+  bool KeepsWaiting(Waiter* waiter, MonotonicTime now);
+  void SetReserved(Waiter* waiter, bool is_reserved);
+
+  internal::HashMap<std::string, Holder> held_;
+  internal::HashMap<std::string, std::set<Rank>> reserved_;
+  std::map<Rank, Waiter> waiters_;
+  Rank newest_;
+  uint64_t arrivals_ = 0;
+  absl::Duration usual_hold_ = absl::Milliseconds(5);
+  MonotonicTime advance_at_ = MonotonicTime::InfiniteFuture();
+};
+
+}  // namespace embed
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_EMBED_ROWS_ROW_LOCKS_H_

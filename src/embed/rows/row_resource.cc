@@ -1,0 +1,466 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "src/embed/rows/row_resource.h"
+
+#include <atomic>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/base/thread_annotations.h"
+#include "absl/functional/function_ref.h"
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/str_cat.h"
+#include "absl/time/time.h"
+#include "src/adapters/thread/system_clock.h"
+#include "src/databases/sql_votes.h"
+#include "src/embed/core.h"
+#include "src/embed/journal/edit.h"
+#include "src/embed/journal/layout.h"
+#include "src/embed/network/stamps.h"
+#include "src/embed/rows/repair_access.h"
+#include "src/embed/rows/request_keys.h"
+#include "src/embed/rows/row_locks.h"
+#include "src/embed/rows/row_session.h"
+#include "src/embed/rows/stored_markers.h"
+#include "src/internal/argument_checks.h"
+#include "src/internal/crc32c.h"
+#include "src/internal/mutex.h"
+#include "src/internal/quoted.h"
+#include "src/internal/random.h"
+#include "src/txn/audit/tally.h"
+#include "src/txn/peer_table.h"
+#include "trivet/embed/rows.h"
+#include "trivet/host/log_store.h"
+#include "trivet/txn/audit.h"
+#include "trivet/txn/resource.h"
+#include "trivet/txn/transaction.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace embed {
+
+namespace {
+
+using ::trivet::internal::ResourceDone;
+
+// Just below the default CoordinatorOptions::prepare_timeout.
+constexpr absl::Duration kRowWaitMax = absl::Milliseconds(4500);
+
+// Other jobs run between two batches of a sweep.
+constexpr int kSweepBatch = 256;
+
+absl::Status CheckRequestKey(const std::string& key) {
+  return internal::CheckSize("the request key", key, 0,
+                             RunOptions::kKeyBytesMax);
+}
+
+class RowResource final : public Resource, private CoreUser {
+ public:
+  RowResource(std::shared_ptr<Core> core, std::string name, RowWork work,
+              bool is_hosted)
+      : CoreUser(std::move(core)),
+        name_(std::move(name)),
+        work_(std::move(work)),
+        is_hosted_(is_hosted) {}
+  ~RowResource() override { Close(); }
+
+  absl::StatusOr<Identity> Identify(
+      const std::string& /*participant*/) override {
+    Identity identity;
+    absl::Status status = ChangeTerm([&](Edit&, Term& term) {
+      identity = {term.stored.id, term.stored.epoch, "", /*has_markers=*/true};
+      return CheckNoDatabase(term);
+    });
+    if (!status.ok()) return status;
+    return identity;
+  }
+
+  absl::Status Fence(const std::string& /*participant*/, Epoch epoch) override {
+    return BeginTerm(epoch, nullptr);
+  }
+
+  absl::Status FenceWithMarkers(const std::string& /*participant*/, Epoch epoch,
+                                const std::vector<TxnId>& waivers) override {
+    return BeginTerm(epoch, &waivers);
+  }
+
+  // The epoch stays 0, at which every object may make calls.
+  absl::Status JoinDatabases(const std::string& database) override {
+    return ChangeTerm([&](Edit&, Term& term) {
+      if (term.stored.epoch != 0) {
+        return absl::FailedPreconditionError(
+            "the resource " + internal::Quoted(name_) +
+            " serves a Participant; use another name");
+      }
+      if (term.stored.database.value_or(database) != database)
+        return CheckNoDatabase(term);
+      term.stored.database = database;
+      return absl::OkStatus();
+    });
+  }
+
+  void Prepare(const TxnId& id, std::string work,
+               ResourceDone<Vote> done) override {
+    PrepareOnce(id, "", std::move(work), std::move(done));
+  }
+  void PrepareOnce(const TxnId& id, std::string key, std::string work,
+                   ResourceDone<Vote> done) override;
+
+  void Apply(const TxnId& id, Decision decision, std::string /*work*/,
+             ResourceDone<absl::Status> done) override {
+    RunInTerm(
+        [this, id, decision](Edit& edit, const Term& term) {
+          if (is_hosted_) edit.set_urgency(Edit::kEarly);
+          absl::Status status = decision == Decision::kCommit
+                                    ? Commit(edit, term, id)
+                                    : absl::OkStatus();
+          if (status.ok())
+            core_->branches().Remove(term.resource, id, decision, &edit);
+          return status;
+        },
+        std::move(done));
+  }
+
+  void ListPrepared(
+      ResourceDone<absl::StatusOr<std::vector<TxnId>>> done) override {
+    if (!is_sweeping_.exchange(true)) Sweep();
+    RunInTerm(
+        [this](Edit&, const Term& term) -> absl::StatusOr<std::vector<TxnId>> {
+          std::vector<TxnId> ids;
+          for (const BranchEntry* branch :
+               core_->branches().List(term.resource))
+            ids.push_back(branch->id);
+          return ids;
+        },
+        std::move(done));
+  }
+
+  void FindKey(
+      std::string key,
+      ResourceDone<absl::StatusOr<std::optional<std::string>>> done) override {
+    RunInTerm(
+        [this, request = std::move(key)](Edit& edit, const Term& term)
+            -> absl::StatusOr<std::optional<std::string>> {
+          if (!CheckRequestKey(request).ok()) return std::nullopt;
+          if (core_->branches().HasKey(term.resource, request))
+            return internal::KeyInProgress();
+          auto found = RequestKeys(&edit, term.resource).Find(request);
+          if (!found.has_value()) return std::nullopt;
+          return std::move(found->result);
+        },
+        std::move(done));
+  }
+
+  void Audit(const std::string& coordinator, AuditRequest request,
+             ResourceDone<absl::StatusOr<AuditResult>> done) override {
+    RunInTerm(
+        [this, name = coordinator, asked = std::move(request)](
+            Edit& edit, const Term& term) -> absl::StatusOr<AuditResult> {
+          if (!term.stored.has_markers) return internal::NotMarking();
+          StoredMarkers markers = MarkersIn(edit, term);
+          if (is_hosted_) WarnIfReplaced(name, markers);
+          return internal::RunAudit(name, asked, markers.Of(name));
+        },
+        std::move(done));
+  }
+
+  absl::StatusOr<RepairAccess> OpenForRepair(
+      const std::string& participant) override {
+    return MakeRepairAccess(core_, name_, participant);
+  }
+
+  std::vector<std::string> SafetyWarnings() const override {
+    const internal::MutexLock lock(&mu_);
+    if (sweep_warning_.empty()) return {};
+    return {sweep_warning_};
+  }
+
+ private:
+  class Preparation;
+  struct Term {
+    NameId resource;
+    TermEntry stored;
+  };
+
+  Term TermIn(Edit& edit) const {
+    const NameId id = edit.IdOf(name_);
+    return {
+        id,
+        edit.Read<TermEntry>(KeyOf(Table::kTerm, id)).value_or(TermEntry())};
+  }
+
+  StoredMarkers MarkersIn(Edit& edit, const Term& term) const {
+    return {&edit, &core_->branches(), term.resource};
+  }
+
+  // A Host's coordinator gets a new log id only with an empty store. No audit
+  // finds that loss, because the counts were in the same store.
+  void WarnIfReplaced(const std::string& coordinator, StoredMarkers& markers) {
+    if (markers.Of(coordinator)->ReadTally().has_value()) return;
+    for (const std::string& known : markers.Coordinators()) {
+      if (known == coordinator ||
+          internal::AddressOf(known) != internal::AddressOf(coordinator))
+        continue;
+      return core_->journal().Warn(
+          "store_replaced",
+          absl::StrCat("the node of ",
+                       internal::Quoted(internal::AddressOf(known)),
+                       " now runs on another store, which lacks its earlier "
+                       "commits; choose a new name for a new node, or "
+                       "follow \"A lost or restored disk\" in the "
+                       "manual's transactions/own-server.md"));
+    }
+  }
+
+  static absl::Status CheckEpoch(const Edit& edit, const Term& term,
+                                 Epoch epoch) {
+    if (!edit.ok() || term.stored.epoch == epoch) return edit.status();
+    return epoch == 0 ? internal::NotFenced() : internal::Deposed();
+  }
+
+  absl::Status CheckNoDatabase(const Term& term) const {
+    if (!term.stored.database.has_value()) return absl::OkStatus();
+    return absl::FailedPreconditionError(absl::StrCat(
+        "the resource ", internal::Quoted(name_), " serves ",
+        internal::ParticipantOf(*term.stored.database), "; use another name"));
+  }
+
+  // The fence is atomic with `operation`, because both are in one job.
+  template <typename Operation, typename Result>
+  void RunInTerm(Operation operation, ResourceDone<Result> done) {
+    Run(
+        [this, epoch = epoch_.load(),
+         run = std::move(operation)](Edit& edit) -> Result {
+          const Term term = TermIn(edit);
+          absl::Status status = CheckEpoch(edit, term, epoch);
+          if (!status.ok()) return status;
+          return run(edit, term);
+        },
+        std::move(done));
+  }
+
+  absl::Status ChangeTerm(
+      absl::FunctionRef<absl::Status(Edit&, Term&)> change) {
+    return core_->journal().Call([&](Edit& edit) {
+      Term term = TermIn(edit);
+      if (term.stored.id.empty()) term.stored.id = internal::UniqueId();
+      absl::Status status = change(edit, term);
+      edit.Write(KeyOf(Table::kTerm, term.resource), term.stored);
+      return status;
+    });
+  }
+
+  // Without markers, `waivers` is null.
+  absl::Status BeginTerm(Epoch epoch, const std::vector<TxnId>* waivers) {
+    absl::Status fenced = ChangeTerm([&](Edit& edit, Term& term) {
+      const Epoch previous = std::exchange(term.stored.epoch, epoch);
+      if (previous >= epoch) return internal::Deposed();
+      term.stored.has_markers = waivers != nullptr;
+      absl::Status status = CheckNoDatabase(term);
+      if (!status.ok() || waivers == nullptr) return status;
+      return MarkersIn(edit, term).FollowTerm(previous, *waivers);
+    });
+    if (fenced.ok()) epoch_ = epoch;
+    return fenced;
+  }
+
+  absl::Status Commit(Edit& edit, const Term& term, const TxnId& id) const {
+    const BranchEntry* const branch = core_->branches().Find(term.resource, id);
+    if (term.stored.has_markers) {
+      StoredMarkers markers = MarkersIn(edit, term);
+      if (branch == nullptr)
+        return internal::CheckCommitted(id.number, markers.Of(id.coordinator));
+      markers.Of(id.coordinator)->AddMarker(id.number);
+    }
+    if (branch == nullptr) return absl::OkStatus();
+    WriteRows(branch->rows, &edit);
+    if (!branch->key.empty()) RequestKeys(&edit, term.resource).Add(*branch);
+    return edit.status();
+  }
+
+  // Deletes one batch of expired entries, and then starts the next.
+  void Sweep() {
+    RunInTerm(
+        [this](Edit& edit, const Term& term) {
+          const auto retention = static_cast<uint64_t>(
+              absl::ToInt64Microseconds(core_->key_retention()));
+          if (edit.time() <= retention) return false;
+          const uint64_t cutoff = edit.time() - retention;
+          edit.set_urgency(Edit::kLazy);
+          const bool has_more =
+              RequestKeys(&edit, term.resource)
+                  .DeleteExpired(cutoff, kSweepBatch, &swept_) ||
+              MarkersIn(edit, term).DeleteExpired(cutoff, kSweepBatch);
+          if (!edit.ok()) swept_.clear();
+          // Several batches then share a sync, and so keep up with the commits.
+          if (edit.ok() && has_more) Sweep();
+          return has_more;
+        },
+        ResourceDone<absl::StatusOr<bool>>(
+            [this](const absl::StatusOr<bool>& has_more) {
+              if (!has_more.value_or(false)) is_sweeping_ = false;
+              // The journal reports a failing write, and also its end.
+              if (!core_->journal().Health().ok()) return;
+              const internal::MutexLock lock(&mu_);
+              sweep_warning_ = internal::SweepWarning(has_more.status());
+            }));
+  }
+
+  const std::string name_;
+  const RowWork work_;
+  const bool is_hosted_;
+  std::atomic<Epoch> epoch_{0};
+  std::atomic<bool> is_sweeping_{false};
+  std::string swept_;  // For the journal's thread.
+  mutable internal::Mutex mu_;
+  std::string sweep_warning_ ABSL_GUARDED_BY(mu_);
+};
+
+// One call of PrepareOnce.
+class RowResource::Preparation final : public RowRequest {
+ public:
+  Preparation(RowResource* resource, TxnContext context, std::string work,
+              ResourceDone<Vote> done)
+      : resource_(*resource),
+        core_(*resource->core_),
+        epoch_(resource->epoch_),
+        context_(std::move(context)),
+        work_(std::move(work)),
+        done_(std::move(done)) {
+    owner = static_cast<const CoreUser*>(resource);
+    is_branch = true;
+    deadline = internal::SystemNow() + kRowWaitMax;
+    rank.number = context_.id.number;
+    rank.coordinator = internal::Crc32c(context_.id.coordinator);
+    if (resource->is_hosted_) rank.stamp = TakeStamp(&context_.trace);
+  }
+
+  bool Try() override {
+    Edit edit = core_.journal().Begin();
+    const Term term = resource_.TermIn(edit);
+    std::optional<Vote> vote = VoteWithoutWork(edit, term);
+    if (!vote.has_value()) vote = RunWork(edit, term);
+    has_waited_ = true;
+    if (!vote.has_value()) return false;
+    Answer(edit, *std::move(vote));
+    return true;
+  }
+
+  void GiveUp(absl::Status why) override {
+    Edit edit = core_.journal().Begin();
+    Answer(edit,
+           internal::VoteAgainst(Vote::kConflict, std::string(why.message())));
+  }
+
+ private:
+  std::optional<Vote> VoteWithoutWork(Edit& edit, const Term& term) const {
+    const TxnId& id = context_.id;
+    absl::Status status = CheckEpoch(edit, term, epoch_);
+    status.Update(CheckRequestKey(context_.key));
+    if (!status.ok()) return internal::VoteNo(status);
+    if (const BranchEntry* same = core_.branches().Find(term.resource, id))
+      return internal::VoteWith(Vote::kYes, same->result);
+    if (!context_.key.empty()) {
+      if (core_.branches().HasKey(term.resource, context_.key))
+        return internal::VoteAgainst(Vote::kConflict, kKeyInProgress);
+      if (auto first = RequestKeys(&edit, term.resource).Find(context_.key))
+        return internal::VoteRepeated(first->work == work_,
+                                      std::move(first->result));
+    }
+    if (term.stored.has_markers &&
+        internal::MayHaveCommitted(
+            id.number, resource_.MarkersIn(edit, term).Of(id.coordinator)))
+      return internal::VoteTooLate();
+    if (resource_.work_ == nullptr) {
+      return internal::VoteNo(absl::FailedPreconditionError(
+          internal::Quoted(resource_.name_) +
+          " has no RowWork, so it runs no branches"));
+    }
+    if (!context_.key.empty() && !has_waited_ &&
+        internal::SystemNow() > deadline)
+      return internal::VoteOverloaded(kRowWaitMax);
+    return std::nullopt;
+  }
+
+  // Returns nullopt if the branch must wait for a row.
+  std::optional<Vote> RunWork(Edit& edit, const Term& term) {
+    RowSession session(&core_, &edit, &context_, &rows);
+    absl::StatusOr<std::string> result =
+        session.Run([this](Rows& view) { return resource_.work_(view, work_); },
+                    absl::StatusCode::kFailedPrecondition);
+    if (edit.ok() && core_.locks().IsBlocked(*this)) {
+      const std::string* const own =
+          core_.locks().FindHeldBy(context_.id, rows);
+      if (own == nullptr) return std::nullopt;
+      result = absl::FailedPreconditionError(
+          "two branches of this transaction use row " + internal::Quoted(*own) +
+          " of one store; merge them");
+    }
+    session.LogException();
+    if (!result.ok()) return internal::VoteNo(result.status());
+    if (rows.empty() && context_.key.empty())
+      return internal::VoteWith(Vote::kReadOnly, *std::move(result));
+    core_.branches().Add(
+        term.resource,
+        {context_.id, context_.key, std::move(work_), *result, std::move(rows)},
+        rank, &edit);
+    if (edit.ok()) added_to_ = term.resource;
+    return internal::VoteWith(Vote::kYes, *std::move(result));
+  }
+
+  void Answer(Edit& edit, Vote vote) {
+    if (vote.obstacle == Vote::kConflict ||
+        (resource_.is_hosted_ && vote.kind == Vote::kYes))
+      edit.set_urgency(Edit::kEarly);
+    core_.journal().End(
+        edit, absl::StatusOr<Vote>(std::move(vote)),
+        [core = &core_, added_to = added_to_, id = std::move(context_.id),
+         done = std::move(done_)](absl::StatusOr<Vote> durable) mutable {
+          if (durable.ok()) return std::move(done)(*std::move(durable));
+          if (added_to.has_value()) {  // Nothing stays prepared after a no.
+            Edit undo = core->journal().Begin();
+            core->branches().Remove(*added_to, id, Decision::kAbort, &undo);
+            core->journal().Keep(undo);
+          }
+          std::move(done)(internal::VoteRetry(durable.status()));
+        });
+  }
+
+  const RowResource& resource_;
+  Core& core_;
+  const Epoch epoch_;
+  TxnContext context_;
+  std::string work_;
+  ResourceDone<Vote> done_;
+  bool has_waited_ = false;
+  std::optional<NameId> added_to_;
+};
+
+void RowResource::PrepareOnce(const TxnId& id, std::string key,
+                              std::string work, ResourceDone<Vote> done) {
+  if (is_closing_) return std::move(done)(internal::VoteRetry(Closing()));
+  core_->journal().Post(
+      [this, request = std::make_unique<Preparation>(
+                 this, TxnContext{id, std::move(key), TraceOfBranch(id)},
+                 std::move(work), std::move(done))]() mutable {
+        core_->locks().Submit(std::move(request));
+      });
+}
+
+}  // namespace
+
+std::unique_ptr<Resource> MakeResource(std::shared_ptr<Core> core,
+                                       std::string name, RowWork work,
+                                       bool is_hosted) {
+  return std::make_unique<RowResource>(std::move(core), std::move(name),
+                                       std::move(work), is_hosted);
+}
+
+}  // namespace embed
+TRIVET_NAMESPACE_END
+}  // namespace trivet

@@ -1,0 +1,66 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// RowSession: the Rows of one run of a callback. It records the rows that the
+// callback touches, and writes nothing.
+//
+// Thread safety: for the journal's thread.
+
+#ifndef TRIVET_SRC_EMBED_ROWS_ROW_SESSION_H_
+#define TRIVET_SRC_EMBED_ROWS_ROW_SESSION_H_
+
+#include <optional>
+#include <string>
+
+#include "absl/functional/function_ref.h"
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "src/embed/core.h"
+#include "src/embed/journal/edit.h"
+#include "src/embed/journal/layout.h"
+#include "trivet/config.h"
+#include "trivet/embed/rows.h"
+#include "trivet/txn/transaction.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace embed {
+
+class RowSession final : public Rows {
+ public:
+  RowSession(Core* core, Edit* edit, const TxnContext* context,
+             TouchedRows* rows)
+      : core_(core), edit_(edit), context_(context), rows_(rows) {}
+
+  // Replaces the touched rows. An exception gets the code `if_thrown`.
+  absl::StatusOr<std::string> Run(
+      absl::FunctionRef<absl::StatusOr<std::string>(Rows&)> work,
+      absl::StatusCode if_thrown);
+
+  // Call it if the result of Run counts. A run that has read a locked row may
+  // throw only because it lacks the holder's write.
+  void LogException() const;
+
+  std::optional<std::string> Get(const std::string& key) override;
+  void Put(const std::string& key, std::string value) override;
+  void Delete(const std::string& key) override;
+  const TxnContext& context() const override { return *context_; }
+
+ private:
+  bool Allows(const std::string& key);
+
+  Core* const core_;
+  Edit* const edit_;
+  const TxnContext* const context_;
+  TouchedRows* const rows_;
+  absl::Status bad_key_;
+  bool has_returned_ = false;
+};
+
+// Returns whether `rows` has any write.
+bool WriteRows(const TouchedRows& rows, Edit* edit);
+
+}  // namespace embed
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_EMBED_ROWS_ROW_SESSION_H_

@@ -1,0 +1,73 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// StoredMarkers: the markers and tallies of one resource, within one Edit. The
+// rules that use them are in src/txn/audit/tally.h.
+//
+// Thread safety: for the journal's thread.
+
+#ifndef TRIVET_SRC_EMBED_ROWS_STORED_MARKERS_H_
+#define TRIVET_SRC_EMBED_ROWS_STORED_MARKERS_H_
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "src/embed/journal/edit.h"
+#include "src/embed/journal/layout.h"
+#include "src/embed/rows/branches.h"
+#include "src/txn/audit/tally.h"
+#include "src/txn/repair/resource_data.h"
+#include "trivet/config.h"
+#include "trivet/host/log_store.h"
+#include "trivet/txn/transaction.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace embed {
+
+class StoredMarkers final : public internal::ParticipantMarkers,
+                            private internal::MarkerTables {
+ public:
+  StoredMarkers(Edit* edit, const Branches* branches, NameId resource)
+      : edit_(edit), branches_(branches), resource_(resource) {}
+
+  std::vector<std::string> Coordinators() override;
+  bool CoverTerm(Epoch epoch) override;
+  internal::MarkerTables* Of(const std::string& coordinator) override;
+  std::optional<Marker> FindMarker(const TxnId& id) override;
+
+  // Deletes up to `limit` entries that are below their tally's horizon and
+  // older than `cutoff`. Returns whether there may be more.
+  bool DeleteExpired(uint64_t cutoff, int limit);
+
+ private:
+  absl::Status status() const override { return edit_->status(); }
+  std::optional<internal::Tally> ReadTally() override;
+  void WriteTally(const internal::Tally& tally) override;
+  std::vector<TxnNumber> ListBranches() override;
+  int64_t CountMarkers(TxnNumber first, TxnNumber end,
+                       const std::vector<TxnNumber>& except) override;
+  bool HasMarker(TxnNumber number) override;
+  std::optional<TxnNumber> LastMarker() override;
+  void AddMarker(TxnNumber number) override { Mark(number, false); }
+  void AddMarkerOfLoss(TxnNumber number) override { Mark(number, true); }
+
+  void Mark(TxnNumber number, bool is_lost);
+  std::string KeyFor(TxnNumber number) const;
+  MarkersEntry EntryFor(TxnNumber number);
+  TxnNumber Horizon();
+
+  Edit* const edit_;
+  const Branches* const branches_;
+  const NameId resource_;
+  std::string coordinator_;
+  NameId coordinator_id_ = 0;
+};
+
+}  // namespace embed
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_EMBED_ROWS_STORED_MARKERS_H_
