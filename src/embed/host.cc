@@ -173,7 +173,7 @@ absl::Status Host::Impl::Open(KeyValueStore* store, HostOptions options) {
   registers_ = std::make_unique<StoredRegisters>(stores_->core);
   local_ = std::make_unique<LocalTransactions>(stores_->core);
   status = router_->retired_nodes().Load(&journal());
-  if (status.ok()) status = WithHostRemedy(OpenRoles(options));
+  if (status.ok()) status = OpenRoles(options);
   if (!status.ok()) return status;
   SweepLocks();
   Watch();
@@ -317,18 +317,14 @@ void Host::Impl::Run(RunOptions options, std::vector<Branch> branches,
   const absl::Status valid = internal::CheckSize(
       "trace", options.trace, 0, RunOptions::kTraceBytesMax - kStampDigits);
   if (!valid.ok()) return std::move(done)(valid);
-  requests_->RunDirectly(
-      std::move(options), std::move(branches), timeout,
-      [reply = std::move(done)](absl::StatusOr<Outcome> outcome) mutable {
-        if (!outcome.ok()) outcome = WithHostRemedy(outcome.status());
-        std::move(reply)(std::move(outcome));
-      });
+  requests_->RunDirectly(std::move(options), std::move(branches), timeout,
+                         std::move(done));
 }
 
 void Host::Impl::Transact(LocalWork work, absl::Duration timeout,
                           LocalDone done) {
   const absl::Status health = participant_->Health();
-  if (!health.ok()) return std::move(done)(WithHostRemedy(health));
+  if (!health.ok()) return std::move(done)(health);
   local_->Start(std::move(work), timeout, std::move(done));
 }
 
@@ -379,7 +375,7 @@ void Host::Impl::AwaitReleases(size_t stop, bool was_idle) {
   }
   absl::Status health = participant_->Health();
   health.Update(coordinator_->Health());
-  EndStop(stop, WithHostRemedy(health));
+  EndStop(stop, health);
 }
 
 void Host::Impl::EndStop(size_t stop, absl::Status result) {
@@ -399,7 +395,7 @@ absl::Status Host::Impl::Health() const {
   health.Update(seen.progress);
   if (is_stopping_) health.Update(HostStopping());
   health.Update(seen.lock_lists);
-  return WithHostRemedy(std::move(health));
+  return health;
 }
 
 HostStatus Host::Impl::Status() const {

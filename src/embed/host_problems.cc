@@ -11,10 +11,12 @@
 #include <vector>
 
 #include "absl/status/status.h"
-#include "absl/strings/str_replace.h"
+#include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
 #include "absl/time/time.h"
+#include "src/embed/loss_remedy.h"
 #include "src/embed/network/frame.h"
+#include "src/internal/event_names.h"
 #include "src/internal/problem_log.h"
 #include "src/internal/quoted.h"
 #include "src/internal/runbooks.h"
@@ -31,38 +33,25 @@ namespace embed {
 namespace {
 
 using ::trivet::internal::Problem;
+namespace event_name = ::trivet::internal::event_name;
 
 // A failing read shows only after a second, and a wait ends only some time
 // after the store has recovered.
 constexpr absl::Duration kSymptomGrace = absl::Seconds(2);
 
-std::string InHostTerms(std::string text) {
-  text = internal::WithoutRunbook(std::move(text));
-  for (const char* remedy : {". Put the current", ". If there is no better",
-                             "; check the location"}) {
-    const size_t at = text.find(remedy);
-    if (at == std::string::npos) continue;
-    text.resize(at);
-    text +=
-        ". If a new node has taken the name of an earlier one, choose a new "
-        "name. "
-        "Otherwise follow \"A lost or restored disk\" in the manual's "
-        "transactions/own-server.md, and repair with embed::StoppedHost";
-  }
-  return absl::StrReplaceAll(text, {{"the resource has", "this node has"},
-                                    {"Resource::Prepare", "this node"}});
-}
-
 // In a Host, only a store that fails or hangs causes these.
 bool IsOfStore(const Problem& problem) {
-  return problem.name == "log_stalled" || problem.name == "scan_failing" ||
-         problem.name == "audit_failing" || problem.name == "unapplied";
+  return problem.name == event_name::kLogStalled ||
+         problem.name == event_name::kScanFailing ||
+         problem.name == event_name::kAuditFailing ||
+         problem.name == event_name::kUnapplied;
 }
 
 // Returns "" if the problem is not a wait for a node.
 std::string AwaitedNode(const Problem& problem) {
-  if (problem.name != "peer_silent" && problem.name != "in_doubt" &&
-      problem.name != "unacknowledged")
+  if (problem.name != event_name::kPeerSilent &&
+      problem.name != event_name::kInDoubt &&
+      problem.name != event_name::kUnacknowledged)
     return "";
   return std::string(absl::StripSuffix(problem.key, kCoordinatorSuffix));
 }
@@ -75,30 +64,19 @@ std::string DescribeWaitFor(const std::string& node) {
 
 }  // namespace
 
-absl::Status WithHostRemedy(absl::Status status) {
-  if (!absl::IsDataLoss(status)) return status;
-  return absl::DataLossError(InHostTerms(std::string(status.message())));
-}
-
 RoleStatus StatusForHost(internal::RoleReport report) {
   RoleStatus& status = report.status;
   const std::vector<std::string> texts = std::exchange(status.warnings, {});
   for (size_t i = 0; i < texts.size(); ++i) {
     const Problem& problem = report.problems[i];
     const std::string node = AwaitedNode(problem);
-    if (problem.name == "log_stalled")
+    if (problem.name == event_name::kLogStalled)
       status.obstacle =
           absl::UnavailableError("the store does not write; see Health()");
     if (!IsOfStore(problem))
-      status.warnings.push_back(node.empty() ? InHostTerms(texts[i])
+      status.warnings.push_back(node.empty() ? texts[i]
                                              : DescribeWaitFor(node));
   }
-  const auto reword = [](absl::Status* error) {
-    *error = {error->code(), InHostTerms(std::string(error->message()))};
-  };
-  reword(&status.health);
-  reword(&status.obstacle);
-  for (UnfinishedBranch& branch : status.unfinished) reword(&branch.last_error);
   return std::move(status);
 }
 
@@ -112,16 +90,22 @@ HostProblems::HostProblems(HostOptions* options,
                        "node " + internal::Quoted(node_)),
       participant_log_(options->participant.event_log, "txn",
                        "node " + internal::Quoted(node_)) {
+  options->coordinator.loss_remedy = kLossRemedy;
+  options->participant.loss_remedy = kLossRemedy;
   for (const EventLog** log :
        {&options->coordinator.event_log, &options->participant.event_log}) {
     Filter(log, [](const LogEvent& event) {  // Update logs the other events.
-      return event.level < LogEvent::Level::kWarning || event.name == "stopped";
+      return event.level < LogEvent::Level::kWarning ||
+             event.name == event_name::kStopped;
     });
   }
-  Filter(&options->locks.event_log, [this](const LogEvent& event) {
-    if (event.name == "store_failing_ended")
+  Filter(&options->locks.event_log, [this](LogEvent& event) {
+    // The locks' runbooks are for stores with a server.
+    event.message = internal::WithoutRunbook(std::move(event.message));
+    if (event.name ==
+        absl::StrCat(event_name::kStoreFailing, event_name::kEnded))
       return has_logged_lock_store_.exchange(false);
-    if (event.name != "store_failing") return true;
+    if (event.name != event_name::kStoreFailing) return true;
     const Observation seen = observe_();
     if (!seen.store.ok() || !seen.progress.ok() || !seen.lock_lists.ok())
       return false;
@@ -131,13 +115,11 @@ HostProblems::HostProblems(HostOptions* options,
 }
 
 void HostProblems::Filter(const EventLog** log,
-                          std::function<bool(const LogEvent&)> passes) {
+                          std::function<bool(LogEvent&)> passes) {
   const EventLog* const target = *log;
   *log = &filters_.emplace_back(
       [target, test = std::move(passes)](LogEvent event) {
-        if (!test(event)) return;
-        event.message = InHostTerms(std::move(event.message));
-        target->Write(std::move(event));
+        if (test(event)) target->Write(std::move(event));
       },
       target->Accepts(LogEvent::Level::kDebug) ? LogEvent::Level::kDebug
                                                : LogEvent::Level::kInfo);
@@ -166,8 +148,8 @@ void HostProblems::Update(MonotonicTime now, internal::RoleReport coordinator,
     for (Problem& problem : report.TakeProblems()) {
       const std::string node = AwaitedNode(problem);
       if (IsOfStore(problem) || node == node_) continue;
-      const bool is_symptom =
-          problem.name != "mixed" && problem.name != "other_log";
+      const bool is_symptom = problem.name != event_name::kMixed &&
+                              problem.name != event_name::kOtherLog;
       if (!node.empty()) {
         reported_[node] = was_reported.count(node) > 0
                               ? was_reported.at(node)
@@ -176,8 +158,8 @@ void HostProblems::Update(MonotonicTime now, internal::RoleReport coordinator,
                  (!is_store_ok || was_explained.count(problem.name) > 0)) {
         explained_.insert(problem.name);
       } else {
-        problems[log].push_back({problem.name, InHostTerms(problem.message),
-                                 problem.key, kSymptomGrace, problem.code});
+        problems[log].push_back({problem.name, problem.message, problem.key,
+                                 kSymptomGrace, problem.code});
       }
     }
   };

@@ -31,9 +31,6 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace embed {
 
-// Replaces the remedy in a role's kDataLoss.
-absl::Status WithHostRemedy(absl::Status status);
-
 // Returns the report's status, in a Host's terms.
 RoleStatus StatusForHost(internal::RoleReport report);
 
@@ -45,8 +42,10 @@ class HostProblems {
     absl::Status lock_lists;
   };
 
-  // Puts filters in place of the logs of the roles and the locks. They call
-  // `observe` on any thread. REQUIRES: no event_log in `options` is null.
+  // Gives the roles a Host's remedy, and puts filters in place of their logs
+  // and
+  // that of the locks. The filters call `observe` on any thread.
+  // REQUIRES: no event_log in `options` is null.
   HostProblems(HostOptions* options, std::function<Observation()> observe);
 
   void Update(MonotonicTime now, internal::RoleReport coordinator,
@@ -55,8 +54,7 @@ class HostProblems {
  private:
   using Event = std::pair<std::string, internal::ProblemLog*>;  // Name and log.
 
-  void Filter(const EventLog** log,
-              std::function<bool(const LogEvent&)> passes);
+  void Filter(const EventLog** log, std::function<bool(LogEvent&)> passes);
 
   const std::string node_;
   const std::function<Observation()> observe_;

@@ -15,6 +15,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
+#include "src/internal/event_names.h"
 #include "src/internal/runbooks.h"
 #include "trivet/host/monotonic_time.h"
 
@@ -125,7 +126,7 @@ bool ProblemLog::OnAbsent(MonotonicTime now, const std::string& name,
   if (now - end < episode->calm) return false;
   episode->logged_codes = 0;
   episode->calm = std::clamp(kGrowth * episode->calm, kCalmMin, kCalmMax);
-  Write(episode->level, name + "_ended",
+  Write(episode->level, name + event_name::kEnded,
         absl::StrCat("over after ",
                      absl::FormatDuration(
                          absl::Ceil(end - episode->since, absl::Seconds(1))),

@@ -12,6 +12,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
 #include "absl/time/time.h"
+#include "src/internal/event_names.h"
 #include "src/internal/problem_log.h"
 #include "src/internal/quoted.h"
 #include "src/internal/runbooks.h"
@@ -117,7 +118,7 @@ void ClientLog::Update(MonotonicTime now,
     awaits_reply_ = true;
     // A reconnect fails one request, and its retry succeeds.
     problems.push_back(
-        {"store_failing",
+        {event_name::kStoreFailing,
          WithRunbook(runbook::kLockStoreDown,
                      "locks cannot be taken or renewed: " + LogText(failure_)),
          "", has_ended_call_ ? absl::ZeroDuration() : kProblemPoll,

@@ -25,16 +25,18 @@ namespace internal {
 // of the protocol, because the coordinator recognizes it (CO-27).
 inline constexpr char kBelowHorizon[] = "finished long ago";
 
-inline absl::Status OutdatedLogError(TxnNumber missing) {
-  return absl::DataLossError(WithRunbook(
+inline absl::Status OutdatedLogError(TxnNumber missing,
+                                     const char* own_remedy = nullptr) {
+  return absl::DataLossError(DescribeLoss(
       runbook::kCoordinatorLogRestored,
       absl::StrCat(
           "the coordinator's log has gone back in time, so it ends before the "
           "transaction number ",
           missing.epoch, ".", missing.sequence,
-          "; it was restored, copied or failed over, and may lack commits. Put "
-          "the current log back, or run `trivet txn accept` with the log and "
-          "the participants' databases, or call AcceptLoss")));
+          "; it was restored, copied or failed over, and may lack commits"),
+      ". Put the current log back, or run `trivet txn accept` with the log and "
+      "the participants' databases, or call AcceptLoss",
+      own_remedy));
 }
 
 // Returns the number in CO-28's record, unless a later one has accepted it.

@@ -60,8 +60,9 @@ struct TxnPorts {
   Transport* transport;
   LogStore* log;
   std::string address;
-  const EventLog* event_log;  // This and the next may be null.
+  const EventLog* event_log;  // This and the next two may be null.
   TxnObserver* observer;
+  const char* loss_remedy;
 };
 
 // Differs between roles and restarts, but is reproducible in a simulation.
@@ -146,6 +147,7 @@ class TxnDriver : public Pump<Machine> {
         transport_(ports.transport),
         address_(ports.address),
         peers_(std::move(table)),
+        symptoms_(ports.loss_remedy),
         log_writer_(ports.log, epoch),
         mailer_(ports.transport, ports.address, peers),
         problem_log_(ports.event_log, "txn", "role " + Quoted(ports.address)),

@@ -19,7 +19,7 @@
 #include "src/embed/network/frame.h"
 #include "src/embed/network/stamps.h"
 #include "src/lock/cas/cas_register.h"
-#include "tests/embed/cluster.h"
+#include "tests/embed/hosts.h"
 #include "tests/embed/opened_storage.h"
 #include "tests/embed/test_store.h"
 #include "tests/support/hex.h"
@@ -111,7 +111,7 @@ TEST_F(EmbedFormatTest, ANewerOrDamagedStoreIsRefusedAndUnchanged) {
 }
 
 TEST_F(EmbedFormatTest, ARetiredNodeStaysRetired) {
-  Cluster nodes;
+  Hosts nodes;
   nodes.store("a").Restore(GoldenPairs("entry", "embed_retired_v1"));
   nodes.OpenAll();
   EXPECT_THAT(nodes.Run("a", "k", {{"d", ""}}), HasSubstr("choose a new name"));
@@ -119,7 +119,7 @@ TEST_F(EmbedFormatTest, ARetiredNodeStaysRetired) {
 
 TEST_F(EmbedFormatTest, ListsOfLockNodesKeepTheirBytes) {
   std::set<std::string> sent;
-  Cluster nodes;
+  Hosts nodes;
   nodes.options.lock_nodes = {"c", "b", "a"};
   nodes.copies = [&](const auto&, const std::string& bytes) {
     sent.insert(bytes);

@@ -15,7 +15,7 @@
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "gtest/gtest.h"
-#include "tests/embed/cluster.h"
+#include "tests/embed/hosts.h"
 #include "trivet/embed.h"
 
 namespace trivet {
@@ -42,7 +42,7 @@ TEST(OwnServerGuideTest, ReachesAFirstCommit) {
   options.name = "a";
   options.work = Book;
   // [/options]
-  Cluster nodes;
+  Hosts nodes;
   nodes.options.work = options.work;
   nodes.OpenAll();
   Host* const host = &nodes[options.name];

@@ -11,7 +11,7 @@
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "src/embed/journal/layout.h"
-#include "tests/embed/cluster.h"
+#include "tests/embed/hosts.h"
 #include "tests/support/real_time.h"
 #include "trivet/lock/lock_client.h"
 
@@ -21,14 +21,14 @@ namespace {
 
 using ::testing::HasSubstr;
 
-absl::StatusOr<Lease> TakeLock(Cluster& nodes, const std::string& node,
+absl::StatusOr<Lease> TakeLock(Hosts& nodes, const std::string& node,
                                absl::Duration timeout) {
   Awaiter<absl::StatusOr<Lease>> lease;
   nodes[node].locks()->LockAsync("job", timeout, lease.Done());
   return nodes.Await(lease);
 }
 
-void GiveBack(Cluster& nodes, Lease lease) {
+void GiveBack(Hosts& nodes, Lease lease) {
   Awaiter<absl::Status> released;
   lease.ReleaseAsync(released.Done());
   EXPECT_EQ(nodes.Await(released), absl::OkStatus());
@@ -37,7 +37,7 @@ void GiveBack(Cluster& nodes, Lease lease) {
 TEST(HostLocksTest, AQuorumExcludesAndSurvivesTheLossOfAnyNode) {
   const std::string names[] = {"a", "b", "c", "a", "b"};
   for (int dead = 0; dead < 3; ++dead) {
-    Cluster nodes;
+    Hosts nodes;
     nodes.options.lock_nodes = {"a", "b", "c"};
     nodes.OpenAll();
     nodes.CutPower(names[dead]);
@@ -53,7 +53,7 @@ TEST(HostLocksTest, AQuorumExcludesAndSurvivesTheLossOfAnyNode) {
 }
 
 TEST(HostLocksTest, ACutOffHolderIsReplacedOnlyAfterItsLeaseHasEnded) {
-  Cluster nodes;
+  Hosts nodes;
   nodes.options.lock_nodes = {"a", "b", "c"};
   nodes.options.locks.lease.ttl = absl::Seconds(1);
   nodes.OpenAll();
@@ -64,7 +64,7 @@ TEST(HostLocksTest, ACutOffHolderIsReplacedOnlyAfterItsLeaseHasEnded) {
 }
 
 TEST(HostLocksTest, StopWaitsForLeasesAndTheirReleases) {
-  Cluster nodes;
+  Hosts nodes;
   nodes.options.lock_nodes = {"c"};
   nodes.options.locks.lease.ttl = absl::Hours(1);
   nodes.OpenAll();
@@ -85,7 +85,7 @@ TEST(HostLocksTest, StopWaitsForLeasesAndTheirReleases) {
 }
 
 TEST(HostLocksTest, ALostMessageDoesNotFailATry) {
-  Cluster nodes;
+  Hosts nodes;
   nodes.options.lock_nodes = {"c"};
   nodes.options.locks.lease.request_timeout = kPatience;
   nodes.options.locks.lease.ttl = kPatience;
@@ -98,7 +98,7 @@ TEST(HostLocksTest, ALostMessageDoesNotFailATry) {
 }
 
 TEST(HostLocksTest, E5_FreeLocksLeaveTheStoreAndTokensStillRise) {
-  Cluster nodes;
+  Hosts nodes;
   nodes.options.lock_nodes = {"c"};
   nodes.options.locks.lease.ttl = absl::Hours(1);
   nodes.options.storage.key_retention = absl::Seconds(1);
@@ -123,7 +123,7 @@ TEST(HostLocksTest, E5_FreeLocksLeaveTheStoreAndTokensStillRise) {
 }
 
 TEST(HostLocksTest, OneLockNodeGivesRisingTokensAndPeriods) {
-  Cluster nodes;
+  Hosts nodes;
   nodes.options.lock_nodes = {"c"};
   nodes.copies = [](const auto&, const auto&) { return 2; };
   nodes.OpenAll();
@@ -148,7 +148,7 @@ TEST(HostLocksTest, OneLockNodeGivesRisingTokensAndPeriods) {
 }
 
 TEST(HostLocksTest, DifferentListsStopLocksUntilTheyAgree) {
-  Cluster nodes;
+  Hosts nodes;
   nodes.options.lock_nodes = {"a", "b", "c"};
   nodes.options.locks.lease.ttl = absl::Seconds(2);
   nodes.OpenAll();
@@ -177,7 +177,7 @@ TEST(HostLocksTest, DifferentListsStopLocksUntilTheyAgree) {
 }
 
 TEST(HostLocksTest, ATransactionRevealsAnotherListUntilThatNodeIsGone) {
-  Cluster nodes;
+  Hosts nodes;
   for (const char* node : {"a", "b"}) {
     nodes.options.lock_nodes = {node};
     ASSERT_EQ(nodes.Open(node), absl::OkStatus());
@@ -191,7 +191,7 @@ TEST(HostLocksTest, ATransactionRevealsAnotherListUntilThatNodeIsGone) {
 
 // Such a node answers as trivet 0.9 does.
 TEST(HostLocksTest, ANodeWithoutAListAgrees) {
-  Cluster nodes;
+  Hosts nodes;
   ASSERT_EQ(nodes.Open("a"), absl::OkStatus());
   nodes.options.lock_nodes = {"a"};
   ASSERT_EQ(nodes.Open("b"), absl::OkStatus());

@@ -12,7 +12,7 @@
 #include "absl/time/time.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
-#include "tests/embed/cluster.h"
+#include "tests/embed/hosts.h"
 #include "tests/embed/test_store.h"
 #include "tests/support/real_time.h"
 #include "trivet/embed/host.h"
@@ -26,7 +26,7 @@ using ::testing::HasSubstr;
 using ::testing::StartsWith;
 
 TEST(HostProblemsTest, ATimeoutEndsALocalTransactionWhileTheStoreHangs) {
-  Cluster nodes;
+  Hosts nodes;
   nodes.OpenAll();
   const auto transact = [&](LocalWork work) {
     Awaiter<absl::StatusOr<std::string>> result;
@@ -45,10 +45,28 @@ TEST(HostProblemsTest, ATimeoutEndsALocalTransactionWhileTheStoreHangs) {
   EXPECT_EQ(nodes.Read("a", "x"), "1");
 }
 
+TEST(HostProblemsTest, TheWorksOwnErrorIsShownUnchanged) {
+  const std::string text =
+      "the resource has moved; check the location (runbook: ours)";
+  Hosts nodes;
+  nodes.options.work = [&](Rows&, const std::string&) {
+    return absl::UnavailableError(text);
+  };
+  nodes.OpenAll();
+  for (const char* key : {"k", "l", "m"}) nodes.Start("b", key, {{"a", ""}});
+  RoleStatus status;
+  nodes.RunUntil([&] {
+    status = nodes["a"].Status().participant;
+    return !status.obstacle.ok() && !status.warnings.empty();
+  });
+  EXPECT_THAT(status.warnings, ::testing::Contains(::testing::EndsWith(text)));
+  EXPECT_THAT(status.obstacle.ToString(), HasSubstr(text));
+}
+
 // The store of "a" hangs, that of "b" fails, and "c" waits for both nodes.
 TEST(HostProblemsTest, OneCauseGivesOneWarningInTheUsersTerms) {
   std::map<std::string, Warnings> logs;
-  Cluster nodes;
+  Hosts nodes;
   nodes.options.coordinator.prepare_timeout = absl::Seconds(1);
   for (const char* node : {"a", "b", "c"}) {
     nodes.options.storage.event_log = logs[node].log();

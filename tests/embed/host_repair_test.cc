@@ -12,7 +12,7 @@
 #include "absl/strings/match.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
-#include "tests/embed/cluster.h"
+#include "tests/embed/hosts.h"
 #include "tests/embed/test_store.h"
 #include "tests/support/real_time.h"
 #include "trivet/embed/key_value_store.h"
@@ -77,6 +77,10 @@ class HostRepairTest : public ::testing::Test {
                   ::testing::Not(::testing::HasSubstr(word)));
     }
     nodes_.Close(node);
+    if (const absl::Status again = nodes_.Open(node); !again.ok()) {
+      EXPECT_THAT(again.ToString(), ::testing::EndsWith("StoppedHost"));
+    }
+    nodes_.Close(node);
     ASSERT_EQ(Accept(&nodes_.store(node), node).status(), absl::OkStatus())
         << repaired_ << nodes_.warnings.Text();
     ASSERT_EQ(nodes_.Open(node), absl::OkStatus());
@@ -101,7 +105,7 @@ class HostRepairTest : public ::testing::Test {
     ASSERT_EQ(nodes_.Open(node), absl::OkStatus());
   }
 
-  Cluster nodes_;
+  Hosts nodes_;
   int keys_ = 0;
   std::string repaired_;
 };

@@ -21,7 +21,7 @@
 #include "gtest/gtest.h"
 #include "src/embed/journal/layout.h"
 #include "src/embed/network/stamps.h"
-#include "tests/embed/cluster.h"
+#include "tests/embed/hosts.h"
 #include "tests/embed/test_store.h"
 #include "tests/support/real_time.h"
 #include "trivet/embed/rows.h"
@@ -40,7 +40,7 @@ using ::testing::StartsWith;
 std::vector<Branch> Payment() { return {{"a", "x -1"}, {"b", "y 1"}}; }
 
 TEST(HostTest, ARequestTakesEffectOnceOnAnyNode) {
-  Cluster nodes;
+  Hosts nodes;
   nodes.OpenAll();
   for (const char* node : {"a", "b", "c"}) {
     EXPECT_EQ(nodes.Run(node, "k", Payment()), "-1;1;");
@@ -68,7 +68,7 @@ TEST(HostTest, AnOwnBranchNeedsNoNetworkAndSeesItsContext) {
     void OnBegin(const ObservedTxn& txn) override { trace = txn.trace; }
     std::string trace;
   } observer;
-  Cluster nodes;
+  Hosts nodes;
   nodes.options.participant.observer = &observer;
   nodes.options.send = [](const auto&, const auto&) { ADD_FAILURE(); };
   nodes.options.work = [](Rows& rows, const std::string& work) {
@@ -84,7 +84,7 @@ TEST(HostTest, AnOwnBranchNeedsNoNetworkAndSeesItsContext) {
 }
 
 TEST(HostTest, MistakesAreNamed) {
-  Cluster nodes;
+  Hosts nodes;
   EXPECT_THAT(nodes.Open("").ToString(), HasSubstr("HostOptions.name"));
   nodes.options.lock_nodes = {"a", "b"};
   EXPECT_THAT(nodes.Open("a").ToString(), HasSubstr("has 2 names"));
@@ -108,7 +108,7 @@ TEST(HostTest, MistakesAreNamed) {
 
 TEST(HostTest, OpenFailsCleanlyAtEachWriteAndThenSucceeds) {
   for (size_t writes = 0;; ++writes) {
-    Cluster nodes;
+    Hosts nodes;
     nodes.store("a").last_sync = writes;
     const absl::Status status = nodes.Open("a");
     if (status.ok()) break;
@@ -121,7 +121,7 @@ TEST(HostTest, OpenFailsCleanlyAtEachWriteAndThenSucceeds) {
 
 TEST(HostTest, E3_APowerCutAtEachSyncLosesNoCommit) {
   for (const char* victim : {"a", "b"}) {
-    Cluster nodes;
+    Hosts nodes;
     nodes.Hurry();
     nodes.OpenAll();
     for (size_t syncs = 0; syncs < 8; ++syncs) {
@@ -147,7 +147,7 @@ TEST(HostTest, E3_APowerCutAtEachSyncLosesNoCommit) {
 }
 
 TEST(HostTest, E2_WorkResumesWhenTheDiskDoes) {
-  Cluster nodes;
+  Hosts nodes;
   nodes.Hurry();
   nodes.OpenAll();
   int paid = 0;
@@ -170,7 +170,7 @@ TEST(HostTest, E2_WorkResumesWhenTheDiskDoes) {
 }
 
 TEST(HostTest, AKeyCountsOnEachNodeSeparately) {
-  Cluster nodes;
+  Hosts nodes;
   nodes.OpenAll();
   EXPECT_EQ(nodes.Run("a", "k", {{"a", "x 1"}}), "1;");
   EXPECT_EQ(nodes.Run("a", "k", {{"b", "x 2"}}), "2;");
@@ -179,7 +179,7 @@ TEST(HostTest, AKeyCountsOnEachNodeSeparately) {
 }
 
 TEST(HostTest, HealthShowsFailingReadsAndRecoversWithoutRequests) {
-  Cluster nodes;
+  Hosts nodes;
   nodes.OpenAll();
   nodes.store("a").fails_gets = true;
   EXPECT_THAT(nodes.Read("a", "x"), HasSubstr("bad sector"));
@@ -189,7 +189,7 @@ TEST(HostTest, HealthShowsFailingReadsAndRecoversWithoutRequests) {
 }
 
 TEST(HostTest, TheLoopRunsWhileTheDiskHangs) {
-  Cluster nodes;
+  Hosts nodes;
   nodes.OpenAll();
   nodes.store("a").Set(TestStore::kStalls);
   const auto pending = nodes.Start("a", "k", Payment());
@@ -203,7 +203,7 @@ TEST(HostTest, TheLoopRunsWhileTheDiskHangs) {
 }
 
 TEST(HostTest, ARequestForASilentNodeLocksNoRowElsewhere) {
-  Cluster nodes;
+  Hosts nodes;
   ASSERT_TRUE(nodes.Open("a").ok());
   nodes.Start("a", "first", {{"b", ""}});
   nodes.RunUntil([&] {
@@ -221,7 +221,7 @@ TEST(HostTest, ARequestForASilentNodeLocksNoRowElsewhere) {
 // Clients that each repeat a payment on the next node until it has committed.
 class Payers {
  public:
-  Payers(Cluster* nodes, int clients, int payments, int rows)
+  Payers(Hosts* nodes, int clients, int payments, int rows)
       : nodes_(*nodes), payments_(payments), rows_(rows) {
     for (; begun_ < clients; ++begun_) due_.push_back(begun_);
   }
@@ -254,7 +254,7 @@ class Payers {
         });
   }
 
-  Cluster& nodes_;
+  Hosts& nodes_;
   const int payments_;
   const int rows_;
   int begun_ = 0;
@@ -264,7 +264,7 @@ class Payers {
 };
 
 TEST(HostTest, HotRowsServe32ClientsWithoutAlarm) {
-  Cluster nodes;
+  Hosts nodes;
   nodes.OpenAll();
   Payers payers(&nodes, 32, 200, 1);
   payers.RunUntil(200);
@@ -276,7 +276,7 @@ TEST(HostTest, HotRowsServe32ClientsWithoutAlarm) {
 
 TEST(HostTest, EachTryHasANewStamp) {
   std::atomic<int> tries{0};
-  Cluster nodes;
+  Hosts nodes;
   nodes.options.work = [&](Rows&, const auto&) -> absl::StatusOr<std::string> {
     if (++tries == 1) return absl::AbortedError("again");
     return "";
@@ -294,7 +294,7 @@ TEST(HostTest, EachTryHasANewStamp) {
 TEST(HostTest, BalancesSurvivePowerCutsAndABadNetwork) {
   std::mt19937 random(
       static_cast<unsigned>(::testing::UnitTest::GetInstance()->random_seed()));
-  Cluster nodes;
+  Hosts nodes;
   nodes.Hurry();
   nodes.copies = [&](const auto&, const auto&) {
     return random() % 10 == 0 ? 2 * static_cast<int>(random() % 2) : 1;
@@ -311,7 +311,7 @@ TEST(HostTest, BalancesSurvivePowerCutsAndABadNetwork) {
 }
 
 TEST(HostTest, OtherThreadsMayCallAndAreAnsweredOnTheLoop) {
-  Cluster nodes;
+  Hosts nodes;
   nodes.OpenAll();
   Host& host = nodes["a"];
   int answers = 0;
@@ -336,7 +336,7 @@ TEST(HostTest, OtherThreadsMayCallAndAreAnsweredOnTheLoop) {
 }
 
 TEST(HostTest, StopLeavesNoRowLockedAndItsCallbackMayDestroyTheHost) {
-  Cluster nodes;
+  Hosts nodes;
   nodes.OpenAll();
   auto running = nodes.Start("a", "k", Payment());
   bool is_closed = false;
@@ -351,7 +351,7 @@ TEST(HostTest, StopLeavesNoRowLockedAndItsCallbackMayDestroyTheHost) {
 }
 
 TEST(HostTest, TheDestructorAnswersAllCallsAlsoTheirOwn) {
-  Cluster nodes;
+  Hosts nodes;
   nodes.options.coordinator.prepare_timeout = kPatience;
   nodes.OpenAll();
   Host& host = nodes["a"];
@@ -381,14 +381,14 @@ TEST(HostTest, TheDestructorAnswersAllCallsAlsoTheirOwn) {
 }
 
 TEST(HostTest, SendMayDestroyTheHost) {
-  Cluster nodes;
+  Hosts nodes;
   nodes.options.send = [&](const auto&, const auto&) { nodes.Close("a"); };
   nodes.OpenAll();
   EXPECT_THAT(nodes.Run("a", "k", Payment()), StartsWith("CANCELLED"));
 }
 
 TEST(HostTest, AnExceptionLeavesPollAndLosesNoWork) {
-  Cluster nodes;
+  Hosts nodes;
   ASSERT_TRUE(nodes.Open("a").ok());
   nodes["a"].RunOnceAsync("1", {{"a", "x 1"}}, kPatience, [](const auto&) {
     throw std::runtime_error("mine");

@@ -89,7 +89,7 @@ TEST_F(RoleStatusTest, ListsAPrepareThatNeverVotes) {
       b.role->Status().unfinished,
       ElementsAre(FieldsAre(
           ::testing::_, UnfinishedBranch::kUnapplied, "bank", 10 * minute,
-          absl::DeadlineExceededError("Resource::Prepare has not voted"))));
+          absl::DeadlineExceededError("preparing the branch has not ended"))));
   Release();
 }
 

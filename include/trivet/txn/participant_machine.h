@@ -114,6 +114,10 @@ struct TRIVET_EXPORT ParticipantOptions {
   const EventLog* event_log = nullptr;
   TxnObserver* observer = nullptr;
 
+  // Leave this null. An embed::Host sets it to a static text, which replaces
+  // the advice in the role's messages about lost data.
+  const char* loss_remedy = nullptr;
+
   // Returns kInvalidArgument if a field is invalid. The message names the
   // field, its value and the limit.
   absl::Status Validate() const;

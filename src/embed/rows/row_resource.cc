@@ -21,6 +21,7 @@
 #include "src/embed/core.h"
 #include "src/embed/journal/edit.h"
 #include "src/embed/journal/layout.h"
+#include "src/embed/loss_remedy.h"
 #include "src/embed/network/stamps.h"
 #include "src/embed/rows/repair_access.h"
 #include "src/embed/rows/request_keys.h"
@@ -208,12 +209,10 @@ class RowResource final : public Resource, private CoreUser {
         continue;
       return core_->journal().Warn(
           "store_replaced",
-          absl::StrCat("the node of ",
-                       internal::Quoted(internal::AddressOf(known)),
-                       " now runs on another store, which lacks its earlier "
-                       "commits; choose a new name for a new node, or "
-                       "follow \"A lost or restored disk\" in the "
-                       "manual's transactions/own-server.md"));
+          absl::StrCat(
+              "the node of ", internal::Quoted(internal::AddressOf(known)),
+              " now runs on another store, which lacks its earlier commits",
+              kLossRemedy));
     }
   }
 
@@ -263,7 +262,8 @@ class RowResource final : public Resource, private CoreUser {
       term.stored.has_markers = waivers != nullptr;
       absl::Status status = CheckNoDatabase(term);
       if (!status.ok() || waivers == nullptr) return status;
-      return MarkersIn(edit, term).FollowTerm(previous, *waivers);
+      return MarkersIn(edit, term)
+          .FollowTerm(previous, *waivers, is_hosted_ ? kLossRemedy : nullptr);
     });
     if (fenced.ok()) epoch_ = epoch;
     return fenced;

@@ -325,22 +325,25 @@ absl::StatusOr<std::string> ReviewFinding(const std::string& coordinator,
 }
 
 absl::Status CheckNoStoredLoss(const std::string& coordinator,
-                               MarkerTables* tables) {
+                               MarkerTables* tables, const char* own_remedy) {
   const absl::StatusOr<Difference> difference =
       CompareAgain(tables->ReadTally().value_or(Tally()), tables);
   if (!tables->status().ok()) return tables->status();
   if (!difference.ok() || !difference->IsInData()) return difference.status();
-  return ErrorOfFinding(Explain(coordinator, *difference));
+  return ErrorOfFinding(Explain(coordinator, *difference), own_remedy);
 }
 
-absl::Status ErrorOfFinding(const std::string& finding) {
-  return absl::DataLossError(WithRunbook(
+absl::Status ErrorOfFinding(const std::string& finding,
+                            const char* own_remedy) {
+  return absl::DataLossError(DescribeLoss(
       absl::StartsWith(finding, kLogOfCoordinator)
           ? runbook::kCoordinatorLogRestored
           : runbook::kParticipantDataLost,
-      finding + ". Put the current data or log back, or run `trivet txn "
-                "accept` with the logs and the databases, or call AcceptLoss; "
-                "then restart the participant"));
+      finding,
+      ". Put the current data or log back, or run `trivet txn "
+      "accept` with the logs and the databases, or call AcceptLoss; "
+      "then restart the participant",
+      own_remedy));
 }
 
 absl::StatusOr<Review> ReviewAgainstLogs(const std::string& coordinator,

@@ -84,10 +84,13 @@ TRIVET_EXPORT absl::StatusOr<std::string> ReviewFinding(
 
 // kDataLoss if the stored finding is one that only other data could cure.
 TRIVET_EXPORT absl::Status CheckNoStoredLoss(const std::string& coordinator,
-                                             MarkerTables* tables);
+                                             MarkerTables* tables,
+                                             const char* own_remedy);
 
 // The kDataLoss with which a participant stops after an audit has found a loss.
-TRIVET_EXPORT absl::Status ErrorOfFinding(const std::string& finding);
+// DescribeLoss explains `own_remedy`.
+TRIVET_EXPORT absl::Status ErrorOfFinding(const std::string& finding,
+                                          const char* own_remedy);
 
 // What the logs of a coordinator and a participant record of their commits.
 struct LoggedAccount {

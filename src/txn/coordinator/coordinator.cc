@@ -109,9 +109,11 @@ absl::Status CheckLogOwner(const std::vector<LoggedRecord>& records,
 // CO-28. Each Open raises the epoch, so without this record a few restarts
 // would pass the participants' horizons, and then presume abort for lost
 // commits.
-absl::Status CheckNotOutdated(const std::vector<LoggedRecord>& records) {
+absl::Status CheckNotOutdated(const std::vector<LoggedRecord>& records,
+                              const char* own_remedy) {
   const std::optional<TxnNumber> missing = internal::OutdatedAt(records);
-  return missing ? internal::OutdatedLogError(*missing) : absl::OkStatus();
+  return missing ? internal::OutdatedLogError(*missing, own_remedy)
+                 : absl::OkStatus();
 }
 
 // Returns the log id in `records`, or a new id if the log is empty.
@@ -560,7 +562,8 @@ absl::StatusOr<std::unique_ptr<Coordinator>> Coordinator::Open(
       !own.ok()) {
     return internal::LogReplayError(owner, own);
   }
-  if (const absl::Status current = CheckNotOutdated(claimed->records);
+  if (const absl::Status current =
+          CheckNotOutdated(claimed->records, options.loss_remedy);
       !current.ok()) {
     return internal::LogReplayError(owner, current);
   }
@@ -579,7 +582,8 @@ absl::StatusOr<std::unique_ptr<Coordinator>> Coordinator::Open(
   }
   auto impl = internal::MakeForkSafe<Impl>(
       internal::TxnPorts{executor, transport, log, std::move(name),
-                         options.event_log, options.observer},
+                         options.event_log, options.observer,
+                         options.loss_remedy},
       std::move(self), std::move(table), options, std::move(machine),
       std::move(hook));
   impl->Start();

@@ -386,7 +386,7 @@ class CoordinatorMachine::Impl : private internal::CoordinatorState {
     }
     if (tag->kind == CoordinatorWriteTag::kLogIdentity) OnIdentityDurable();
     if (tag->kind == CoordinatorWriteTag::kOutdated) {  // CO-28
-      Stop(internal::OutdatedLogError(tag->number));
+      Stop(internal::OutdatedLogError(tag->number, options_.loss_remedy));
     }
     if (deciding != nullptr) OnDecisionDurable(tag->number, deciding);
   }

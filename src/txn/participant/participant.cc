@@ -18,6 +18,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
+#include "src/internal/event_names.h"
 #include "src/internal/fork_generation.h"
 #include "src/internal/problem_log.h"
 #include "src/internal/quoted.h"
@@ -242,7 +243,7 @@ RoleReport Participant::Impl::Describe() const {
   const absl::Status scan =
       Inspect([](const Machine& machine) { return machine.scan_error(); });
   if (!scan.ok()) {
-    report.Warn({"scan_failing",
+    report.Warn({internal::event_name::kScanFailing,
                  "branches orphaned by a crash stay prepared until "
                  "Resource::ListPrepared succeeds; it failed with " +
                      scan.ToString()});
@@ -258,14 +259,14 @@ void Participant::Impl::WarnOfAudits(RoleReport* report) const {
     const absl::Status& error = audit.result.status();
     if (!absl::IsDeadlineExceeded(error)) {
       report->Warn(
-          {"audit_failing",
+          {internal::event_name::kAuditFailing,
            absl::StrCat("lost commits go unnoticed until Resource::Audit "
                         "succeeds; it failed with ",
                         error.message())});
     } else if (internal::IsConnected(transport().Diagnose(), peer) &&
                !symptoms().DescribeReplacement(name).has_value()) {
       report->Warn(
-          {"peer_silent",
+          {internal::event_name::kPeerSilent,
            internal::WithRunbook(
                internal::runbook::kRequestStuck,
                absl::StrCat("coordinator ", internal::Quoted(peer),
@@ -461,7 +462,7 @@ std::unique_ptr<Participant> internal::ParticipantOpening::Start() {
   }
   auto impl = MakeForkSafe<Participant::Impl>(
       TxnPorts{executor_, transport_, log_, name_, options_.event_log,
-               options_.observer},
+               options_.observer, options_.loss_remedy},
       resource_, self_, resource_claim_->identity().has_markers,
       std::move(peers_), std::move(machine), std::move(hook));
   impl->Start();

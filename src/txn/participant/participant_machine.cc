@@ -121,7 +121,8 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
           branch.state() == State::kVoting) {
         if (now_ - branch.since >= options_.inquire_max) {
           add(UnfinishedBranch::kUnapplied,
-              absl::DeadlineExceededError("Resource::Prepare has not voted"));
+              absl::DeadlineExceededError(
+                  "preparing the branch has not ended"));
         } else if (branch.answer) {
           // An abort overtakes Prepare whenever another participant votes no.
           add(UnfinishedBranch::kUnapplied, {});
@@ -375,12 +376,13 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
   void Probe(const TxnKey& txn) {
     // PA-21: either the log was lost, or a successor voted. Only an append can
     // tell, so the owner's record is written again.
-    data_loss_ = absl::DataLossError(internal::WithRunbook(
+    data_loss_ = absl::DataLossError(internal::DescribeLoss(
         internal::runbook::kParticipantDataLost,
         absl::StrCat("transaction ", txn.number.epoch, ".", txn.number.sequence,
                      " was committed with this participant's vote, but its log "
-                     "has no record of it; the log was lost or replaced. Put "
-                     "the current log back, or call RestoreCommit")));
+                     "has no record of it; the log was lost or replaced"),
+        ". Put the current log back, or call RestoreCommit",
+        options_.loss_remedy));
     Write(Durability::kForced, owner_, {ParticipantWriteTag::kProbe, txn},
           nullptr);
   }
@@ -641,7 +643,8 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
       const TxnNumber seen = audited.result->seen;
       if (audits_.IsAheadOfStatement(coordinator, seen))
         Send(coordinator, HorizonRequest{coordinator, seen});
-      return Stop(internal::ErrorOfFinding(audited.result->finding));
+      return Stop(internal::ErrorOfFinding(audited.result->finding,
+                                           options_.loss_remedy));
     }
     const bool was_open = audits_.IsOpenTo(coordinator);
     for (const TxnKey& waived :

@@ -74,7 +74,8 @@ ResourceClaim::Step ParticipantOpening::Claim() {
                             options_.max_work_bytes + 1024);
   }
   if (!valid.ok()) return valid;
-  absl::StatusOr<ResourceClaim> begun = ResourceClaim::Begin(resource_, name_);
+  absl::StatusOr<ResourceClaim> begun =
+      ResourceClaim::Begin(resource_, name_, options_.loss_remedy);
   if (!begun.ok()) return begun.status();
   resource_claim_ = std::make_unique<ResourceClaim>(*std::move(begun));
   absl::StatusOr<ClaimedLog> claimed =

@@ -84,8 +84,10 @@ std::string DescribeMismatch(const LogOwner& owner,
 }
 
 absl::StatusOr<ResourceClaim> ResourceClaim::Begin(
-    Resource* resource, const std::string& participant) {
+    Resource* resource, const std::string& participant,
+    const char* own_remedy) {
   ResourceClaim claim(resource, participant);
+  claim.own_remedy_ = own_remedy;
   absl::Status status = claim.Identify();
   if (!status.ok() && !absl::IsUnimplemented(status)) return status;
   return claim;
@@ -108,9 +110,10 @@ ResourceClaim::Step ResourceClaim::Fence(const ClaimedLog& claimed,
   self->has_fence = !absl::IsUnimplemented(status);
   if (!self->has_fence) return std::nullopt;
   if (absl::IsDataLoss(status)) {
-    return WithRunbook(
-        runbook::kParticipantDataLost,
-        WithContext("participant " + Quoted(participant_), status));
+    status = WithContext("participant " + Quoted(participant_), status);
+    return own_remedy_ != nullptr
+               ? status
+               : WithRunbook(runbook::kParticipantDataLost, status);
   }
   if (!status.ok()) {
     return WithContext(
@@ -145,11 +148,12 @@ absl::Status ResourceClaim::Compare(const LogOwner& owner) {
   }
   const std::string mismatch = DescribeMismatch(owner, identity_);
   if (mismatch.empty()) return absl::OkStatus();
-  return absl::DataLossError(WithRunbook(
+  return absl::DataLossError(DescribeLoss(
       runbook::kParticipantDataLost,
-      absl::StrCat("participant ", Quoted(participant_), ": ", mismatch,
-                   ". If there is no better one, run `trivet txn accept` with "
-                   "the logs and the databases, or call AcceptLoss")));
+      absl::StrCat("participant ", Quoted(participant_), ": ", mismatch),
+      ". If there is no better one, run `trivet txn accept` with "
+      "the logs and the databases, or call AcceptLoss",
+      own_remedy_));
 }
 
 }  // namespace internal

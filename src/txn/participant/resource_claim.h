@@ -36,7 +36,8 @@ class ResourceClaim {
   // Reads the resource's identity. Call it before claiming the log: the claim
   // then finds the record of any epoch that it sees. Does not own `resource`.
   static absl::StatusOr<ResourceClaim> Begin(Resource* resource,
-                                             const std::string& participant);
+                                             const std::string& participant,
+                                             const char* own_remedy = nullptr);
 
   // Call these two in order. Each returns the record, if any, that must be
   // forced before the next step. `peers` has the names of `claimed`. Fence sets
@@ -57,7 +58,8 @@ class ResourceClaim {
 
   Resource* resource_;
   std::string participant_;
-  Resource::Identity identity_;  // Without an id if the resource has none.
+  const char* own_remedy_ = nullptr;  // See DescribeLoss.
+  Resource::Identity identity_;       // Without an id if the resource has none.
 };
 
 }  // namespace internal

@@ -53,10 +53,11 @@ class ParticipantMarkers {
   // For Resource::FenceWithMarkers, before the new epoch is stored. If the term
   // `previous` has written no markers, the counts of commits start again. That
   // would erase the evidence of a stored loss, so such a loss is returned.
-  absl::Status FollowTerm(Epoch previous, const std::vector<TxnId>& waivers) {
+  absl::Status FollowTerm(Epoch previous, const std::vector<TxnId>& waivers,
+                          const char* own_remedy = nullptr) {
     const std::vector<std::string> coordinators = Coordinators();
     for (const std::string& name : coordinators) {
-      absl::Status loss = CheckNoStoredLoss(name, Of(name));
+      absl::Status loss = CheckNoStoredLoss(name, Of(name), own_remedy);
       if (absl::IsDataLoss(loss)) return loss;
     }
     if (CoverTerm(previous)) return absl::OkStatus();

@@ -8,6 +8,7 @@
 
 #include "absl/status/status.h"
 #include "absl/time/time.h"
+#include "src/internal/event_names.h"
 #include "src/internal/mutex.h"
 #include "src/internal/problem_log.h"
 #include "src/txn/log_writer.h"
@@ -52,7 +53,7 @@ void AppendWatch::Warn(MonotonicTime now, RoleReport* report) const {
                "reopen the role"};
   } else if (!begins_.empty() && now - begins_.front() >= kOverdue) {
     problem = {
-        "log_stalled",
+        event_name::kLogStalled,
         "transactions wait, because " +
             std::string(AppendIsOverdue(now - begins_.front()).message())};
   } else {

@@ -11,6 +11,7 @@
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
+#include "src/internal/event_names.h"
 #include "src/internal/problem_log.h"
 #include "src/internal/quoted.h"
 #include "src/txn/peer_table.h"
@@ -141,7 +142,8 @@ void DescribePending(const std::vector<PendingBranch>& pending,
               : std::nullopt;
       if (replacement.has_value()) {
         route->second = absl::FailedPreconditionError(*replacement);
-        report->Warn({"other_log", "branches are in doubt: " + *replacement,
+        report->Warn({event_name::kOtherLog,
+                      "branches are in doubt: " + *replacement,
                       entry.id.coordinator});
       } else if (!IsConnected(network, entry.peer) ||
                  !symptoms.WasHeardLately(entry.peer, now)) {

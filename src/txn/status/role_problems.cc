@@ -2,7 +2,6 @@
 
 #include "src/txn/status/role_problems.h"
 
-#include <cstddef>
 #include <map>
 #include <string>
 #include <utility>
@@ -11,9 +10,11 @@
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
+#include "src/internal/event_names.h"
 #include "src/internal/problem_log.h"
 #include "src/internal/quoted.h"
 #include "src/internal/runbooks.h"
+#include "src/internal/sql_state.h"
 #include "trivet/host/event_log.h"
 #include "trivet/txn/role_status.h"
 
@@ -34,20 +35,22 @@ Problem ProblemOf(const UnfinishedBranch& branch, int count) {
   Problem problem;
   switch (branch.state) {
     case UnfinishedBranch::kInDoubt:
-      problem = {"in_doubt", "branches keep their locks until coordinator " +
-                                 peer + " answers"};
+      problem = {
+          event_name::kInDoubt,
+          "branches keep their locks until coordinator " + peer + " answers"};
       break;
     case UnfinishedBranch::kUnacknowledged:
-      problem = {"unacknowledged", "commits wait for participant " + peer};
+      problem = {event_name::kUnacknowledged,
+                 "commits wait for participant " + peer};
       break;
     case UnfinishedBranch::kUnapplied:
-      problem = {"unapplied",
+      problem = {event_name::kUnapplied,
                  "branches keep their locks until the resource finishes them"};
       cause =
           absl::StrCat(absl::StatusCodeToString(error.code()), " ", kWithheld);
       break;
     case UnfinishedBranch::kMixed:
-      problem = {"mixed",
+      problem = {event_name::kMixed,
                  "an operator and coordinator " + peer +
                      " have decided differently, so the data needs a repair"};
       problem.code = absl::StatusCode::kDataLoss;
@@ -61,14 +64,6 @@ Problem ProblemOf(const UnfinishedBranch& branch, int count) {
   if (branch.state != UnfinishedBranch::kMixed)
     problem.message = WithRunbook(runbook::kRequestStuck, problem.message);
   return problem;
-}
-
-// Returns "SQLSTATE 42703 " if the text ends in "(SQLSTATE 42703)", or else "".
-std::string SqlStateIn(const std::string& text) {
-  constexpr size_t kSize = sizeof("SQLSTATE 42703") - 1;
-  const size_t start = text.rfind("(SQLSTATE ");
-  if (start == std::string::npos || text.size() - start != kSize + 2) return "";
-  return text.substr(start + 1, kSize) + " ";
 }
 
 }  // namespace
@@ -101,7 +96,7 @@ void LogStop(const ProblemLog& log, const absl::Status& why) {
   // A deposed role has a successor.
   log.Write(absl::IsAborted(why) ? LogEvent::Level::kWarning
                                  : LogEvent::Level::kError,
-            "stopped", "it has stopped for good: " + LogText(why));
+            event_name::kStopped, "it has stopped for good: " + LogText(why));
 }
 
 }  // namespace internal

@@ -13,6 +13,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
+#include "src/internal/event_names.h"
 #include "src/internal/mutex.h"
 #include "src/internal/quoted.h"
 #include "src/internal/runbooks.h"
@@ -82,12 +83,13 @@ std::optional<std::string> Symptoms::DescribeReplacement(
   const auto found = heard_.find(AddressOf(coordinator));
   if (found == heard_.end() || found->second.name == coordinator)
     return std::nullopt;
-  return WithRunbook(
+  return DescribeLoss(
       runbook::kCoordinatorLogLost,
       absl::StrCat(
           "only the log of ", Whole(coordinator),
           " can decide, but that coordinator now runs on another log, as ",
-          Whole(found->second.name), kOtherLogRemedy));
+          Whole(found->second.name)),
+      kOtherLogRemedy, own_remedy_);
 }
 
 bool Symptoms::HeardAnyoneLately(MonotonicTime now) const {
@@ -127,7 +129,7 @@ std::string Symptoms::FailuresText(MonotonicTime now) const {
                          (failures_.count > 1 && span >= kLately / 2 &&
                           span / (failures_.count - 1) < kLongestFailure);
   if (!is_steady || !failures_.IsRecent(now)) return "";
-  return absl::StrCat("the resource has failed all ", failures_.count,
+  return absl::StrCat("this participant has failed all ", failures_.count,
                       " branches of the last ", Age(failures_.first, now),
                       "; repair the cause, which is: ");
 }
@@ -169,12 +171,13 @@ void Symptoms::NoteInquiryForOtherLog(const std::string& participant,
                                       MonotonicTime now) {
   const MutexLock lock(&mu_);
   other_log_.Add(now);
-  other_log_text_ = WithRunbook(
+  other_log_text_ = DescribeLoss(
       runbook::kCoordinatorLogLost,
       absl::StrCat("participant ", Whole(participant),
                    " awaits a decision from the log of ", Whole(other),
                    ", but this coordinator runs on another log, as ",
-                   Whole(self), kOtherLogRemedy));
+                   Whole(self)),
+      kOtherLogRemedy, own_remedy_);
 }
 
 void Symptoms::Warn(MonotonicTime now, RoleReport* report) const {
@@ -183,7 +186,7 @@ void Symptoms::Warn(MonotonicTime now, RoleReport* report) const {
     report->Warn({kResourceFailing, std::move(text)}, last_failure_);
   if (overloads_.count >= kFailuresForWarning && overloads_.IsRecent(now)) {
     report->Warn({"overloaded",
-                  absl::StrCat("the resource has turned ", overloads_.count,
+                  absl::StrCat("this participant has turned ", overloads_.count,
                                " branches away in the last ",
                                Age(overloads_.first, now), ": ")},
                  last_overload_);
@@ -197,7 +200,7 @@ void Symptoms::Warn(MonotonicTime now, RoleReport* report) const {
         streak.last - streak.first < kLately)
       continue;
     report->Warn(
-        {"peer_silent",
+        {event_name::kPeerSilent,
          WithRunbook(
              runbook::kRequestStuck,
              absl::StrCat(
@@ -207,7 +210,8 @@ void Symptoms::Warn(MonotonicTime now, RoleReport* report) const {
                  "one of its addresses, and is not stuck in its resource")),
          participant});
   }
-  if (other_log_.IsRecent(now)) report->Warn({"other_log", other_log_text_});
+  if (other_log_.IsRecent(now))
+    report->Warn({event_name::kOtherLog, other_log_text_});
 }
 
 }  // namespace internal

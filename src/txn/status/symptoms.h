@@ -31,6 +31,10 @@ namespace internal {
 
 class TRIVET_EXPORT Symptoms {
  public:
+  // DescribeLoss explains `own_remedy`.
+  explicit Symptoms(const char* own_remedy = nullptr)
+      : own_remedy_(own_remedy) {}
+
   // `name` is a participant's address, or a coordinator's full name.
   void NoteMessage(std::string_view address, std::string_view name,
                    MonotonicTime now);
@@ -86,6 +90,7 @@ class TRIVET_EXPORT Symptoms {
   std::string FailuresText(MonotonicTime now) const
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
 
+  const char* const own_remedy_;
   mutable Mutex mu_;
   std::map<std::string, Heard, std::less<>> heard_ ABSL_GUARDED_BY(mu_);
   std::map<std::string, Streak> silent_ ABSL_GUARDED_BY(mu_);

@@ -9,7 +9,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "gtest/gtest.h"
-#include "tests/embed/cluster.h"
+#include "tests/embed/hosts.h"
 #include "tests/servers/etcd_server.h"
 #include "tests/support/real_time.h"
 #include "trivet/adapters/etcd/etcd_lock_backend.h"
@@ -24,7 +24,7 @@ TEST(EtcdOnAHostTest, LocksRunOnTheLoopAndKeepTheirTokensWithoutAMember) {
   std::vector<std::string> endpoints;
   for (const int port : servers.ports())
     endpoints.push_back(absl::StrCat("127.0.0.1:", port));
-  embed::Cluster nodes;
+  embed::Hosts nodes;
   nodes.OpenAll();
   embed::Host* const host = &nodes["a"];
   // [etcd]

@@ -23,6 +23,7 @@
 #include "src/databases/retry_cause.h"
 #include "src/internal/quoted.h"
 #include "src/internal/random.h"
+#include "src/internal/sql_state.h"
 #include "src/internal/status.h"
 #include "src/io/poll_loop.h"
 #include "trivet/adapters/databases/database.h"
@@ -74,8 +75,8 @@ absl::Status StatementError(const QueryReply& reply) {
       absl::StartsWith(reply.sqlstate, "57"))
     cause = RetryCause::kUnavailable;
   return WithRetryCause(
-      absl::AbortedError(absl::StrCat(reply.status.message(), " (SQLSTATE ",
-                                      reply.sqlstate, ")")),
+      absl::AbortedError(
+          WithSqlState(std::string(reply.status.message()), reply.sqlstate)),
       cause);
 }
 

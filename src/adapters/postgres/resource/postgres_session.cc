@@ -20,6 +20,7 @@
 #include "absl/strings/strip.h"
 #include "src/adapters/postgres/postgres_query.h"
 #include "src/internal/quoted.h"
+#include "src/internal/sql_state.h"
 #include "trivet/adapters/databases/sql_session.h"
 
 namespace trivet {
@@ -129,7 +130,7 @@ absl::Status SessionErrorOf(const QueryReply& reply) {
   std::string message(reply.status.message());
   if (IsRefusal(kind)) return absl::FailedPreconditionError(message);
   // The log withholds the message, but shows this part.
-  if (!kind.empty()) message += " (SQLSTATE " + reply.sqlstate + ")";
+  if (!kind.empty()) message = internal::WithSqlState(message, reply.sqlstate);
   // Syntax, names and rights; an unsupported feature; wrong parameters.
   if (kind == "42" || kind == "0A" ||
       (kind == "08" && reply.sqlstate == "08P01"))

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Cluster: the Hosts "a", "b" and "c", whose loop is the test's thread.
+// Hosts: the Hosts "a", "b" and "c", whose loop is the test's thread.
 
-#ifndef TRIVET_TESTS_EMBED_CLUSTER_H_
-#define TRIVET_TESTS_EMBED_CLUSTER_H_
+#ifndef TRIVET_TESTS_EMBED_HOSTS_H_
+#define TRIVET_TESTS_EMBED_HOSTS_H_
 
 #include <algorithm>
 #include <chrono>
@@ -30,14 +30,14 @@
 namespace trivet {
 namespace embed {
 
-class Cluster {
+class Hosts {
  public:
   struct Node {
     TestStore store;
     std::unique_ptr<Host> host;
   };
 
-  Cluster() {
+  Hosts() {
     options.work = AddToRows;
     options.storage.event_log = warnings.log();
     options.wake = [this] {
@@ -169,4 +169,4 @@ class Cluster {
 }  // namespace embed
 }  // namespace trivet
 
-#endif  // TRIVET_TESTS_EMBED_CLUSTER_H_
+#endif  // TRIVET_TESTS_EMBED_HOSTS_H_

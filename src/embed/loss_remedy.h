@@ -1,0 +1,24 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The advice in a Host's messages about lost data. The roles' own advice names
+// the command-line tool, which cannot open a KeyValueStore.
+
+#ifndef TRIVET_SRC_EMBED_LOSS_REMEDY_H_
+#define TRIVET_SRC_EMBED_LOSS_REMEDY_H_
+
+#include "trivet/config.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace embed {
+
+inline constexpr char kLossRemedy[] =
+    ". If a new node has taken the name of an earlier one, choose a new name. "
+    "Otherwise follow \"A lost or restored disk\" in the manual's "
+    "transactions/own-server.md, and repair with embed::StoppedHost";
+
+}  // namespace embed
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_EMBED_LOSS_REMEDY_H_
