@@ -18,6 +18,7 @@ trivet_library(
           polled_executor.cc
           rows/branches.cc
           rows/local_transactions.cc
+          rows/one_write.cc
           rows/repair_access.cc
           rows/row_locks.cc
           rows/row_resource.cc

@@ -13,7 +13,6 @@
 #include <vector>
 
 #include "absl/base/thread_annotations.h"
-#include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
@@ -29,6 +28,7 @@
 #include "src/embed/network/router.h"
 #include "src/embed/network/stamps.h"
 #include "src/embed/rows/local_transactions.h"
+#include "src/embed/rows/one_write.h"
 #include "src/internal/argument_checks.h"
 #include "src/internal/default_log.h"
 #include "src/internal/invariant.h"
@@ -121,6 +121,7 @@ class Host::Impl {
   HostProblems::Observation Observe() const;
   bool RunAnswer();
   void RunLastAnswers();
+  void DrainRoles(size_t stop);
   void AwaitReleases(size_t stop, bool was_idle);
   void EndStop(size_t stop, absl::Status result);
   Journal& journal() const { return stores_->core->journal(); }
@@ -141,6 +142,7 @@ class Host::Impl {
   std::unique_ptr<LocalTransactions> local_;
   std::unique_ptr<Participant> participant_;
   std::unique_ptr<Coordinator> coordinator_;
+  std::unique_ptr<OneWrite> one_write_;
   std::unique_ptr<internal::Requests> requests_;
   HostLocks locks_;
 };
@@ -166,6 +168,12 @@ absl::Status Host::Impl::Open(KeyValueStore* store, HostOptions options) {
   absl::Status status = locks_.Open(executor_.get(), router_.get(), options);
   if (!status.ok()) return status;
 
+  if (options.work != nullptr) {  // The resource and OneWrite share its state.
+    options.work = [shared = std::make_shared<RowWork>(options.work)](
+                       Rows& rows, const std::string& work) {
+      return (*shared)(rows, work);
+    };
+  }
   auto stores =
       HostStores::Open(store, options.name, options.storage, options.work);
   if (!stores.ok()) return stores.status();
@@ -206,13 +214,14 @@ absl::Status Host::Impl::OpenRoles(const HostOptions& options) {
       name,
       options.coordinator.prepare_timeout,
       internal::RoleAccess::EndingsOf(*coordinator_),
-      [this](absl::FunctionRef<void(Coordinator&)> use) {
-        use(*coordinator_);
-        return true;
-      }};
-  ports.before_try = [this](RunOptions* run) {
-    if (!run->is_look_up)
-      run->trace = WithStamp(router_->NewStamp(), run->trace);
+      /*with=*/nullptr};
+  one_write_ = std::make_unique<OneWrite>(stores_->core, executor_.get(),
+                                          coordinator_.get(),
+                                          participant_.get(), options);
+  ports.run_try = [this](std::vector<Branch> branches, RunOptions run,
+                         Coordinator::RunDone done) {
+    if (!run.is_look_up) run.trace = WithStamp(router_->NewStamp(), run.trace);
+    one_write_->RunTry(std::move(branches), std::move(run), std::move(done));
   };
   requests_ = std::make_unique<internal::Requests>(std::move(ports));
   const auto end_requests = [this] {
@@ -258,6 +267,7 @@ HostProblems::Observation Host::Impl::Observe() const {
 void Host::Impl::Close() {
   is_stopping_ = true;
   requests_->Close();
+  one_write_->Close();
   local_->Close();
   RunLastAnswers();  // They may own leases.
   locks_.Close();
@@ -338,13 +348,7 @@ void Host::Impl::Stop(absl::Duration timeout, Done<absl::Status> done) {
   is_stopping_ = true;
   if (locks() != nullptr) locks()->CancelWaits();
   requests_->End(HostStopping());
-  // The participant drains last, because the coordinator's tries may need it.
-  coordinator_->Drain([this, stop] {
-    if (is_destroyed_) return;
-    participant_->Drain([this, stop] {
-      if (!is_destroyed_) AwaitReleases(stop, /*was_idle=*/locks() == nullptr);
-    });
-  });
+  one_write_->Drain([this, stop] { DrainRoles(stop); });
   executor_->PostAt(executor_->Now() + timeout, [this, stop, timeout] {
     const std::string unreleased = locks_.DescribeUnreleased();
     if (!unreleased.empty()) {
@@ -358,6 +362,16 @@ void Host::Impl::Stop(absl::Duration timeout, Done<absl::Status> done) {
         absl::DeadlineExceededError(absl::StrCat(
             "transactions are unfinished after ", absl::FormatDuration(timeout),
             "; Status() lists them, and the next Open finishes them")));
+  });
+}
+
+// The participant drains last, because the coordinator's tries may need it.
+void Host::Impl::DrainRoles(size_t stop) {
+  coordinator_->Drain([this, stop] {
+    if (is_destroyed_) return;
+    participant_->Drain([this, stop] {
+      if (!is_destroyed_) AwaitReleases(stop, /*was_idle=*/locks() == nullptr);
+    });
   });
 }
 

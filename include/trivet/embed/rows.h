@@ -9,8 +9,8 @@
 // Transactions are serializable. A branch locks each row that it reads or
 // writes until the transaction commits or aborts. These locks survive a crash.
 // A transaction that needs a locked row waits until the row is free, and its
-// callback then runs again from the start. A callback must therefore change
-// nothing but its Rows.
+// callback then runs again from the start. It may also run again after it
+// has returned an error. A callback must therefore change nothing but its Rows.
 //
 // Thread safety: callbacks run one at a time, on the thread that trivet uses
 // for all calls of the store. A slow callback delays all other work of that

@@ -28,10 +28,9 @@ class RequestKeys {
     return edit_->Read<RequestEntry>(KeyFor(key));
   }
 
-  void Add(const BranchEntry& branch) {
-    edit_->Write(KeyFor(branch.key), RequestEntry{branch.work, branch.result});
-    edit_->Put(KeyOf(Table::kKeyByAge, resource_, edit_->time()) + branch.key,
-               "");
+  void Add(const std::string& key, const RequestEntry& request) {
+    edit_->Write(KeyFor(key), request);
+    edit_->Put(KeyOf(Table::kKeyByAge, resource_, edit_->time()) + key, "");
   }
 
   // Deletes up to `limit` keys from before `cutoff`, and returns whether there

@@ -279,7 +279,9 @@ class RowResource final : public Resource, private CoreUser {
     }
     if (branch == nullptr) return absl::OkStatus();
     WriteRows(branch->rows, &edit);
-    if (!branch->key.empty()) RequestKeys(&edit, term.resource).Add(*branch);
+    if (!branch->key.empty())
+      RequestKeys(&edit, term.resource)
+          .Add(branch->key, {branch->work, branch->result});
     return edit.status();
   }
 

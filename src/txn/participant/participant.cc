@@ -77,6 +77,7 @@ Vote VoteOnLookUp(absl::StatusOr<std::optional<std::string>> found) {
 class Participant::Impl final : public internal::TxnDriver<ParticipantMachine> {
  public:
   using TxnDriver::peers;
+  using TxnDriver::symptoms;
   Impl(const internal::TxnPorts& ports, Resource* resource,
        const RoleIdentity& self, bool announces_markers, PeerTable table,
        Machine machine, internal::StepHook<Machine> hook)
@@ -505,6 +506,10 @@ RoleStatus Participant::Status() const { return impl_->Describe().status; }
 
 internal::RoleReport internal::RoleAccess::Of(const Participant& role) {
   return role.impl_->Describe();
+}
+
+void internal::RoleAccess::NoteCommitBeside(Participant& role) {
+  role.impl_->symptoms().ForgetFailures();
 }
 
 std::set<std::string> internal::RoleAccess::KnownTo(const Participant& role) {

@@ -239,13 +239,14 @@ void Requests::Impl::Start(const RequestMachine::Try& attempt) {
   if (attempt.probe.has_value()) branches.push_back({*attempt.probe, ""});
   options.prepare_timeout = attempt.timeout;
   options.is_look_up |= attempt.probe.has_value();
-  if (ports_.before_try != nullptr) ports_.before_try(&options);
   const auto answer = [weak = weak_from_this(), call = attempt.call,
                        serial =
                            attempt.serial](absl::StatusOr<Outcome> outcome) {
     if (const auto self = weak.lock())
       self->Enqueue(RequestMachine::Answered{call, serial, std::move(outcome)});
   };
+  if (ports_.run_try != nullptr)
+    return ports_.run_try(std::move(branches), std::move(options), answer);
   const bool has_begun = ports_.with([&](Coordinator& role) {
     role.RunAsync(std::move(branches), std::move(options), answer);
   });

@@ -53,8 +53,9 @@ class TRIVET_EXPORT Requests {
         check_standby = nullptr;
     absl::Duration standby_poll = absl::InfiniteDuration();
 
-    // Optional: adjusts the options of each try.
-    std::function<void(RunOptions*)> before_try = nullptr;
+    // Optional: runs each try, in place of Coordinator::RunAsync.
+    std::function<void(std::vector<Branch>, RunOptions, Coordinator::RunDone)>
+        run_try = nullptr;
   };
 
   explicit Requests(Ports ports);

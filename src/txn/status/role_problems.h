@@ -55,6 +55,9 @@ struct TRIVET_EXPORT RoleAccess {
   static Epoch EpochOf(const Coordinator& role);
   static RequestEndings* EndingsOf(Coordinator& role);
 
+  // Work has committed in the resource without a branch, so it is not failing.
+  static void NoteCommitBeside(Participant& role);
+
   // After Drain: whether its callback has run or is about to.
   static bool HasDrained(const Coordinator& role);
   static bool HasDrained(const Participant& role);

@@ -122,6 +122,11 @@ void Symptoms::NoteOwnVote(Vote* vote, size_t request, MonotonicTime now) {
   last_failure_ = vote->reason;
 }
 
+void Symptoms::ForgetFailures() {
+  const MutexLock lock(&mu_);
+  failures_ = {};
+}
+
 std::string Symptoms::FailuresText(MonotonicTime now) const {
   // A failure that takes a timeout repeats only slowly. Rarer ones are apart.
   const absl::Duration span = failures_.last - failures_.first;

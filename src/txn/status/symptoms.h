@@ -55,6 +55,7 @@ class TRIVET_EXPORT Symptoms {
   // For a participant.
   // Adds the earlier failures to a vote that blames the queue behind them.
   void NoteOwnVote(Vote* vote, size_t request, MonotonicTime now);
+  void ForgetFailures();
 
   // Says so if the resource has failed all branches, and one of them lately.
   std::optional<std::string> DescribeFailures(MonotonicTime now) const;

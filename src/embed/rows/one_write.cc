@@ -1,0 +1,209 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "src/embed/rows/one_write.h"
+
+#include <algorithm>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/time/time.h"
+#include "src/adapters/thread/system_clock.h"
+#include "src/embed/journal/edit.h"
+#include "src/embed/journal/journal.h"
+#include "src/embed/network/frame.h"
+#include "src/embed/network/stamps.h"
+#include "src/embed/rows/request_keys.h"
+#include "src/embed/rows/row_locks.h"
+#include "src/embed/rows/row_session.h"
+#include "src/internal/mutex.h"
+#include "src/internal/random.h"
+#include "src/txn/requests/request_endings.h"
+#include "src/txn/status/role_problems.h"
+#include "trivet/host/event_log.h"
+#include "trivet/txn/txn_counters.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace embed {
+
+namespace {
+
+// An observer and a debug log show each try's votes and decision.
+template <typename RoleOptions>
+bool IsTraced(const RoleOptions& role) {
+  return role.observer != nullptr ||
+         role.event_log->Accepts(LogEvent::Level::kDebug);
+}
+
+absl::Status ForTheCoordinator() { return absl::AbortedError(""); }
+
+}  // namespace
+
+class OneWrite::Request final : public RowRequest {
+ public:
+  Request(OneWrite* tries, Call call)
+      : tries_(tries), core_(*tries->core_), call_(std::move(call)) {
+    owner = static_cast<const CoreUser*>(tries);
+    // The other half is for the coordinator, whose vote names the locked row.
+    deadline = call_.end - (call_.end - internal::SystemNow()) / 2;
+  }
+
+  bool Try() override {
+    Edit edit = core_.journal().Begin();
+    std::optional<absl::StatusOr<std::string>> result = Commit(edit);
+    if (!result.has_value()) return false;
+    End(edit, *std::move(result));
+    return true;
+  }
+
+  void GiveUp(absl::Status why) override {
+    Edit edit = core_.journal().Begin();
+    End(edit, std::move(why));
+  }
+
+ private:
+  // RQ-2: a try that outlived its call could commit after the next call's
+  // refusal.
+  bool IsLate() const { return internal::SystemNow() >= call_.end; }
+
+  // Returns nullopt if the try must wait for a row.
+  std::optional<absl::StatusOr<std::string>> Commit(Edit& edit) {
+    const NameId resource = edit.IdOf(tries_->node_);
+    RequestKeys keys(&edit, resource);
+    const std::string& key = call_.options.key;
+    const std::string& work = call_.branches[0].work;
+    if (IsLate() || core_.branches().HasKey(resource, key) ||
+        keys.Find(key).has_value())
+      return ForTheCoordinator();
+    TxnContext context = {call_.id, key, call_.options.trace};
+    TakeStamp(&context.trace);
+    RowSession session(&core_, &edit, &context, &rows);
+    absl::StatusOr<std::string> result =
+        session.Run([&](Rows& view) { return tries_->work_(view, work); },
+                    absl::StatusCode::kFailedPrecondition);
+    if (edit.ok() && core_.locks().IsBlocked(*this)) return std::nullopt;
+    if (!result.ok() || work.size() + result->size() > tries_->bytes_max_ ||
+        IsLate())
+      return ForTheCoordinator();
+    WriteRows(rows, &edit);
+    keys.Add(key, {work, *result});
+    return result;
+  }
+
+  // A commit waits until a failed write has been repeated. So its answer may
+  // outlive `tries_`, which only a task of the executor may therefore use.
+  void End(Edit& edit, absl::StatusOr<std::string> result) {
+    if (!result.ok()) edit.set_urgency(Edit::kEarly);  // It reveals no data.
+    core_.journal().End(
+        edit, std::move(result),
+        [tries = tries_, executor = tries_->executor_,
+         call = std::move(call_)](absl::StatusOr<std::string> durable) mutable {
+          executor->Post([tries, ended = std::move(call),
+                          answer = std::move(durable)]() mutable {
+            tries->Finish(std::move(ended), std::move(answer));
+            tries->Leave();
+          });
+        },
+        Journal::kWaitsIfHosted);
+  }
+
+  OneWrite* const tries_;
+  Core& core_;
+  Call call_;
+};
+
+OneWrite::OneWrite(std::shared_ptr<Core> core, Executor* executor,
+                   Coordinator* coordinator, Participant* participant,
+                   const HostOptions& options)
+    : CoreUser(std::move(core)),
+      executor_(executor),
+      coordinator_(coordinator),
+      participant_(participant),
+      node_(options.name),
+      // No log has this id, so the tries' ids differ from the coordinator's.
+      id_name_(CoordinatorOf(node_) + "#" + internal::UniqueId()),
+      work_(IsTraced(options.coordinator) || IsTraced(options.participant)
+                ? nullptr
+                : options.work),
+      bytes_max_(std::min(options.coordinator.max_work_bytes,
+                          options.participant.max_work_bytes)),
+      running_max_(std::min(options.coordinator.max_in_flight,
+                            options.participant.max_in_flight)) {}
+
+void OneWrite::RunTry(std::vector<Branch> branches, RunOptions options,
+                      Coordinator::RunDone done) {
+  Call call = {std::move(branches), std::move(options), std::move(done)};
+  if (!Admit(&call)) {
+    return coordinator_->RunAsync(std::move(call.branches),
+                                  std::move(call.options),
+                                  std::move(call.done));
+  }
+  core_->journal().Post([this, request = std::make_unique<Request>(
+                                   this, std::move(call))]() mutable {
+    core_->locks().Submit(std::move(request));
+  });
+}
+
+bool OneWrite::Admit(Call* call) {
+  if (work_ == nullptr || call->options.is_look_up ||
+      call->branches.size() != 1 || call->branches[0].participant != node_ ||
+      call->branches[0].work.size() > bytes_max_ ||
+      !participant_->Health().ok() || !coordinator_->Health().ok())
+    return false;
+  const internal::MutexLock lock(&mu_);
+  if (is_draining_ || running_ >= running_max_) return false;
+  ++running_;
+  call->id = {id_name_, {1, ++sequence_}};
+  call->end = internal::SystemNow() +
+              call->options.prepare_timeout.value_or(absl::ZeroDuration());
+  return true;
+}
+
+void OneWrite::Finish(Call call, absl::StatusOr<std::string> result) {
+  const MonotonicTime now = internal::SystemNow();
+  if (!result.ok() && now < call.end) {
+    call.options.prepare_timeout = call.end - now;
+    return coordinator_->RunAsync(std::move(call.branches),
+                                  std::move(call.options),
+                                  std::move(call.done));
+  }
+  Outcome outcome;
+  outcome.id = std::move(call.id);
+  outcome.decision = result.ok() ? Decision::kCommit : Decision::kAbort;
+  if (result.ok()) {
+    outcome.results.push_back(*std::move(result));
+    internal::RoleAccess::NoteCommitBeside(*participant_);
+  } else {
+    outcome.reason = "this node's store or work was too slow";
+  }
+  internal::RoleAccess::EndingsOf(*coordinator_)
+      ->Count(result.ok() ? &TxnCounters::commits : &TxnCounters::aborts, now);
+  std::move(call.done)(std::move(outcome));
+}
+
+void OneWrite::Drain(Executor::Task done) {
+  {
+    const internal::MutexLock lock(&mu_);
+    is_draining_ = true;
+    if (running_ > 0) return drains_.push_back(std::move(done));
+  }
+  std::move(done)();
+}
+
+void OneWrite::Leave() {
+  std::vector<Executor::Task> drains;
+  {
+    const internal::MutexLock lock(&mu_);
+    if (--running_ == 0) drains.swap(drains_);
+  }
+  for (Executor::Task& done : drains) std::move(done)();
+}
+
+}  // namespace embed
+TRIVET_NAMESPACE_END
+}  // namespace trivet

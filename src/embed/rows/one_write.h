@@ -1,0 +1,90 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// OneWrite: commits a try whose only branch is on this node. One job writes its
+// rows and its request key, so it needs no vote, log record or row lock. A try
+// that does not simply succeed goes to the coordinator, which has the rules for
+// repeats, refusals and errors. DESIGN.md has more, under "Local requests".
+//
+// Thread safety: thread-safe.
+
+#ifndef TRIVET_SRC_EMBED_ROWS_ONE_WRITE_H_
+#define TRIVET_SRC_EMBED_ROWS_ONE_WRITE_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "absl/base/thread_annotations.h"
+#include "absl/status/statusor.h"
+#include "src/embed/core.h"
+#include "src/internal/mutex.h"
+#include "trivet/config.h"
+#include "trivet/embed/host.h"
+#include "trivet/embed/rows.h"
+#include "trivet/host/executor.h"
+#include "trivet/host/monotonic_time.h"
+#include "trivet/txn/coordinator.h"
+#include "trivet/txn/participant.h"
+#include "trivet/txn/transaction.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace embed {
+
+class OneWrite : private CoreUser {
+ public:
+  // `executor` must outlive `core`, and run no task after this object's end.
+  OneWrite(std::shared_ptr<Core> core, Executor* executor,
+           Coordinator* coordinator, Participant* participant,
+           const HostOptions& options);
+  ~OneWrite() { Close(); }
+
+  // Like Coordinator::RunAsync, for any try.
+  // REQUIRES: `options` has a valid key and a prepare_timeout.
+  void RunTry(std::vector<Branch> branches, RunOptions options,
+              Coordinator::RunDone done);
+
+  // Leaves new tries to the coordinator. Runs `done` once each earlier try has
+  // ended, or is the coordinator's.
+  void Drain(Executor::Task done);
+
+  using CoreUser::Close;
+
+ private:
+  class Request;
+  struct Call {
+    std::vector<Branch> branches;
+    RunOptions options;
+    Coordinator::RunDone done;
+    MonotonicTime end = {};
+    TxnId id = {};
+  };
+
+  // Returns false if the try is for the coordinator.
+  bool Admit(Call* call);
+  void Finish(Call call, absl::StatusOr<std::string> result);
+  void Leave();
+
+  Executor* const executor_;
+  Coordinator* const coordinator_;
+  Participant* const participant_;
+  const std::string node_;
+  const std::string id_name_;
+  const RowWork work_;  // Null if every try is for the coordinator.
+  const size_t bytes_max_;
+  const size_t running_max_;
+
+  internal::Mutex mu_;
+  uint64_t sequence_ ABSL_GUARDED_BY(mu_) = 0;
+  size_t running_ ABSL_GUARDED_BY(mu_) = 0;
+  bool is_draining_ ABSL_GUARDED_BY(mu_) = false;
+  std::vector<Executor::Task> drains_ ABSL_GUARDED_BY(mu_);
+};
+
+}  // namespace embed
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_EMBED_ROWS_ONE_WRITE_H_
