@@ -91,7 +91,7 @@ TEST_F(EtcdClusterTest, AWriteThatWasNeverSentGoesToTheNextMember) {
   };
   write_to_each("first");
   for (const int member : followers) {
-    const auto witness = EtcdFence::Open(At({port(member)})).value();
+    const auto witness = EtcdFence::Open(At(std::vector{port(member)})).value();
     ASSERT_EQ(witness->Read("first").status(), absl::OkStatus());
     server_.Kill(member);
     // By then gRPC has seen the ends of this member's connections.

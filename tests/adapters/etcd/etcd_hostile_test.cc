@@ -269,7 +269,7 @@ TEST(EtcdHostileTest, ALogIsReadInSmallerPiecesAfterATimeOut) {
     return FakeEtcd::Answer{{range.SerializeAsString()}, {}};
   });
   std::string records;
-  EXPECT_EQ(ReadEtcdLog(At({slow.port()}), "bank",
+  EXPECT_EQ(ReadEtcdLog(At(std::vector{slow.port()}), "bank",
                         [&](auto, auto record) {
                           records += record;
                           return absl::OkStatus();
