@@ -9,6 +9,9 @@
 #define TRIVET_VERIFIES_MYSQL
 #include <openssl/ssl.h>
 #include <openssl/x509v3.h>
+
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
 #endif
 
 #include <cstddef>
@@ -17,8 +20,6 @@
 
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
-#include "absl/strings/match.h"
-#include "absl/strings/str_cat.h"
 #include "src/adapters/mysql/libmariadb.h"
 #include "trivet/adapters/mysql/mysql_options.h"
 
@@ -132,9 +133,10 @@ bool ConnectVerified(MYSQL* mysql, const MysqlOptions& options,
   tls_login = nullptr;
   if (login.refusal.empty()) return is_connected;
   // libmariadb would report a lost connection.
+  const std::string text = "TLS/SSL error: " + login.refusal;
   NET& net = mysql->net;
   net.last_errno = CR_SSL_CONNECTION_ERROR;
-  net.last_error[login.refusal.copy(net.last_error, MYSQL_ERRMSG_SIZE - 1)] = 0;
+  net.last_error[text.copy(net.last_error, MYSQL_ERRMSG_SIZE - 1)] = 0;
   return false;
 }
 
