@@ -7,6 +7,7 @@
 #include <iterator>
 #include <thread>
 
+#include "absl/base/thread_annotations.h"
 #include "src/internal/invariant.h"
 #include "src/internal/mutex.h"
 

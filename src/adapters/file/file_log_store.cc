@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <cstddef>
 #include <memory>
-#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -93,7 +92,8 @@ class FileLogStore::Impl {
   // A claim that its caller waits for.
   struct ClaimCall {
     Epoch wanted = 0;
-    std::optional<absl::StatusOr<LogFiles::Retained>> result;
+    absl::StatusOr<LogFiles::Retained> result;
+    bool has_ended = false;
   };
 
   struct AppendCall {
@@ -131,10 +131,10 @@ absl::StatusOr<Epoch> FileLogStore::Impl::Claim(Epoch wanted, Visitor visit) {
   writer_.Push(&call);
   {
     const internal::MutexLock lock(&mu_);
-    mu_.Await([&call] { return call.result.has_value(); });
+    mu_.Await(internal::WhenSet(&call.has_ended));
   }
-  if (!call.result->ok()) return call.result->status();
-  const LogFiles::Retained& retained = **call.result;
+  if (!call.result.ok()) return call.result.status();
+  const LogFiles::Retained& retained = *call.result;
   absl::Status visited = retained.Visit(visit);
   if (!visited.ok()) return visited;
   return retained.segment.epoch;
@@ -165,6 +165,7 @@ void FileLogStore::Impl::Execute(ClaimCall* claim) {
   PublishStats();
   const internal::MutexLock lock(&mu_);
   claim->result = std::move(result);
+  claim->has_ended = true;
 }
 
 // One write, one sync if anything is forced, then the callbacks.

@@ -13,8 +13,10 @@
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "src/adapters/thread/system_clock.h"
+#include "src/embed/core.h"
 #include "src/embed/journal/edit.h"
 #include "src/embed/journal/journal.h"
+#include "src/embed/journal/layout.h"
 #include "src/embed/network/frame.h"
 #include "src/embed/network/stamps.h"
 #include "src/embed/rows/request_keys.h"
@@ -24,7 +26,10 @@
 #include "src/internal/random.h"
 #include "src/txn/requests/request_endings.h"
 #include "src/txn/status/role_problems.h"
+#include "trivet/embed/host.h"
+#include "trivet/embed/rows.h"
 #include "trivet/host/event_log.h"
+#include "trivet/txn/transaction.h"
 #include "trivet/txn/txn_counters.h"
 
 namespace trivet {
@@ -172,6 +177,8 @@ void OneWrite::Finish(Call call, absl::StatusOr<std::string> result) {
                                   std::move(call.options),
                                   std::move(call.done));
   }
+  internal::RoleAccess::EndingsOf(*coordinator_)
+      ->Count(result.ok() ? &TxnCounters::commits : &TxnCounters::aborts, now);
   Outcome outcome;
   outcome.id = std::move(call.id);
   outcome.decision = result.ok() ? Decision::kCommit : Decision::kAbort;
@@ -181,8 +188,6 @@ void OneWrite::Finish(Call call, absl::StatusOr<std::string> result) {
   } else {
     outcome.reason = "this node's store or work was too slow";
   }
-  internal::RoleAccess::EndingsOf(*coordinator_)
-      ->Count(result.ok() ? &TxnCounters::commits : &TxnCounters::aborts, now);
   std::move(call.done)(std::move(outcome));
 }
 

@@ -8,6 +8,7 @@
 #include <string>
 #include <utility>
 
+#include "absl/base/thread_annotations.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
@@ -165,7 +166,7 @@ std::optional<PostgresBranchThreads::Job> PostgresBranchThreads::AwaitJob(
   mu_.Await([this, worker]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) {
     return stopping_ || worker->job.has_value();
   });
-  if (stopping_) return std::nullopt;
+  if (stopping_ || !worker->job.has_value()) return std::nullopt;
   Job& job = *worker->job;
   return Job{job.kind, job.arrival, std::move(job.call), std::move(job.term)};
 }
