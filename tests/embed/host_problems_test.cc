@@ -17,6 +17,7 @@
 #include "tests/support/real_time.h"
 #include "trivet/embed/host.h"
 #include "trivet/embed/rows.h"
+#include "trivet/txn/role_status.h"
 
 namespace trivet {
 namespace embed {

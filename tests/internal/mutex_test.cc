@@ -3,6 +3,7 @@
 #include "src/internal/mutex.h"
 
 #include <chrono>
+#include <cstddef>
 #include <memory>
 #include <thread>
 #include <vector>
