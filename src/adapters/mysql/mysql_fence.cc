@@ -57,6 +57,15 @@ absl::Status Admit(MYSQL* connection, std::string_view resource,
     return absl::FailedPreconditionError(
         "there is no table trivet_fence; create it as shown in mysql_fence.h");
   }
+  // With snapshot isolation, MariaDB ends a transaction whose snapshot is older
+  // than the row. A former holder must still learn that a retry is useless.
+  if (reply.error == ER_CHECKREAD) {
+    const auto latest = query.Run(absl::Substitute(kReadFence, name));
+    if (latest.status.ok())
+      status =
+          CheckFence(FencingToken{latest.Number(0), latest.Number(1)}, token);
+    if (absl::IsFailedPrecondition(status)) return status;
+  }
   status = reply.status;
   // An error carries no flags, so the first check can miss a deadlock.
   status.Update(CheckInTransaction(connection));
