@@ -168,9 +168,9 @@ Violations CheckSnippets(const Tree& tree) {
 // file is compiled.
 Violations CheckHeadersUsed(const Tree& tree) {
   // Generated sources or command lines include these.
-  std::set<std::string> included = {"cmake/ci/precompiled.h",
-                                    "cmake/ci/precompiled_library.h",
-                                    "tests/header/snippet_context.h"};
+  std::set<std::string> included = {
+      "cmake/ci/precompiled.h", "cmake/ci/precompiled_library.h",
+      "src/io/grpc_mutexes.h", "tests/header/snippet_context.h"};
   for (const auto& entry : tree) {
     for (const Include& include : entry.second.includes) {
       included.insert(PathOfInclude(include.name));
