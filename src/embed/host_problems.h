@@ -43,8 +43,7 @@ class HostProblems {
   };
 
   // Gives the roles a Host's remedy, and puts filters in place of their logs
-  // and
-  // that of the locks. The filters call `observe` on any thread.
+  // and that of the locks. The filters call `observe` on any thread.
   // REQUIRES: no event_log in `options` is null.
   HostProblems(HostOptions* options, std::function<Observation()> observe);
 
