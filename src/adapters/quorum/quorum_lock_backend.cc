@@ -409,6 +409,9 @@ void QuorumLockBackend::Impl::Review(const CallPtr& call) {
       step = call->tie.Next(now, verdict.has_value(), &is_late_);
       if (step.gives_up) {
         round.not_before = now + call->tie.HoldOff();
+        // Contention alone is no failure of the store.
+        if (!verdict.has_value() && call->failed == 0)
+          verdict = Reply(std::nullopt);
         if (!verdict.has_value())
           verdict = UnknownOutcome(*call, "gave way to another contender");
       } else {

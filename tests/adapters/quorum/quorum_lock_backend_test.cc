@@ -247,7 +247,7 @@ TEST_F(QuorumLockBackendTest, TheLoserOfATieGivesWayDespiteASilentMember) {
   executor_.AdvanceBy(kTrip);
   AnswerAll({Refused(), Granted()});
   executor_.AdvanceBy(kPatience / 4 - kTrip);
-  EXPECT_TRUE(told->IsUnknown());
+  EXPECT_TRUE(told->IsRefusal());
   EXPECT_EQ(members_[1]->Count(Op::kRelease), 1);
   AnswerInside(Granted());
   const ToldPtr again = Acquire();
