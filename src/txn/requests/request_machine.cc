@@ -10,6 +10,7 @@
 #include <string>
 #include <utility>
 #include <variant>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
@@ -94,15 +95,23 @@ MonotonicTime RequestMachine::NextWakeup() const {
 // --- Events -----------------------------------------------------------------
 
 void RequestMachine::On(Submitted event) {
-  std::sort(event.participants.begin(), event.participants.end());
   Request& request = requests_[event.call];
   request.call = event.call;
-  request.lane = lanes_.try_emplace(std::move(event.participants)).first;
-  ++request.lane->second.requests;
+  request.lane = JoinLane(std::move(event.participants));
   request.deadline = event.deadline;
   request.half_time = now_ + (event.deadline - now_) / 2;
   request.per_try = event.per_try;
   BeginRound(&request);
+}
+
+// RQ-7
+void RequestMachine::On(Rerouted event) {
+  const auto found = requests_.find(event.call);
+  if (found == requests_.end()) return;
+  Request& request = found->second;
+  request.next_lane = std::move(event.participants);
+  request.round = 0;
+  if (request.stage != Stage::kTrying) Enter(&request, Stage::kPausing, now_);
 }
 
 void RequestMachine::On(Answered event) {
@@ -181,7 +190,21 @@ void RequestMachine::OnDue(Request* request) {
 
 // --- Stages -----------------------------------------------------------------
 
+RequestMachine::Lanes::iterator RequestMachine::JoinLane(
+    std::vector<std::string> participants) {
+  std::sort(participants.begin(), participants.end());
+  const auto lane = lanes_.try_emplace(std::move(participants)).first;
+  ++lane->second.requests;
+  return lane;
+}
+
 void RequestMachine::BeginRound(Request* request) {
+  if (const auto next = std::exchange(request->next_lane, std::nullopt)) {
+    if (!next->ok())
+      return Finish(request, Finished::kNotServed, next->status());
+    const auto old = std::exchange(request->lane, JoinLane(**next));
+    if (--old->second.requests == 0) lanes_.erase(old);
+  }
   if (!closed_.ok()) return Finish(request, Finished::kNotServed, closed_);
   if (now_ >= request->deadline) return Expire(request);
   if (!health_.ok())

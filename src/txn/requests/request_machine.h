@@ -50,6 +50,13 @@ class TRIVET_EXPORT RequestMachine {
     MonotonicTime deadline;
     absl::Duration per_try;
   };
+  // The later tries go to other participants. An error ends the request, unless
+  // its running try does.
+  using Participants = absl::StatusOr<std::vector<std::string>>;
+  struct Rerouted {
+    uint64_t call = 0;
+    Participants participants;
+  };
   // The result of a Try.
   struct Answered {
     uint64_t call = 0;
@@ -74,8 +81,9 @@ class TRIVET_EXPORT RequestMachine {
     absl::Status why;
   };
   struct Ticked {};
-  using Event = std::variant<Ticked, Submitted, Answered, LinksChecked,
-                             StandbyChecked, HealthChanged, Closed>;
+  using Event =
+      std::variant<Ticked, Submitted, Rerouted, Answered, LinksChecked,
+                   StandbyChecked, HealthChanged, Closed>;
 
   struct Try {
     uint64_t call = 0;
@@ -87,7 +95,7 @@ class TRIVET_EXPORT RequestMachine {
   struct Finished {
     enum Kind {
       kAnswer,      // `result` is the coordinator's final answer.
-      kNotServed,   // It is the error of Closed or StandbyChecked.
+      kNotServed,   // It is the error of Closed, Rerouted or StandbyChecked.
       kOverloaded,  // This and the next two: its message is the cause.
       kExpired,
       kDoubted,  // Its refusal depends on a commit that keeps failing.
@@ -135,6 +143,7 @@ class TRIVET_EXPORT RequestMachine {
   struct Request {
     uint64_t call = 0;
     Lanes::iterator lane;
+    std::optional<Participants> next_lane;
     MonotonicTime deadline;
     MonotonicTime half_time;
     absl::Duration per_try;
@@ -157,6 +166,7 @@ class TRIVET_EXPORT RequestMachine {
 
   void On(Ticked /*event*/) {}
   void On(Submitted event);
+  void On(Rerouted event);
   void On(Answered event);
   void On(const LinksChecked& event);
   void On(const StandbyChecked& event);
@@ -164,6 +174,7 @@ class TRIVET_EXPORT RequestMachine {
   void On(const Closed& event);
   void OnDue(Request* request);
 
+  Lanes::iterator JoinLane(std::vector<std::string> participants);
   void BeginRound(Request* request);
   void ProbeOrQueue(Request* request);
   void FailProbe(Request* request);

@@ -67,6 +67,7 @@ class Requests::Impl final : public Pump<RequestMachine> {
     absl::Duration timeout;
     Coordinator::RunDone done;
     bool is_direct = false;
+    Route route = nullptr;
     std::shared_ptr<void> keeps_running = nullptr;
   };
 
@@ -78,6 +79,7 @@ class Requests::Impl final : public Pump<RequestMachine> {
         ports_(std::move(ports)) {}
 
   void Submit(Call call);
+  void Reroute();
   void Shutdown();
   absl::Status NoOutcome(const std::string& key, absl::Duration timeout,
                          const std::string& cause) const;
@@ -85,6 +87,7 @@ class Requests::Impl final : public Pump<RequestMachine> {
  private:
   using Calls = std::map<uint64_t, Call>;
 
+  static RequestMachine::Participants RouteOf(Call* call);
   absl::Status Validate(const Call& call) const;
   void Perform(Effects& effects) override;
   void Report(RequestMachine::Finished finished);
@@ -130,20 +133,49 @@ void Requests::Impl::Submit(Call call) {
     if (absl::Status valid = Validate(call); !valid.ok())
       return Complete(std::move(call), std::move(valid));
     RequestMachine::Submitted event;
-    for (const Branch& branch : call.branches)
-      event.participants.push_back(branch.participant);
     event.deadline = executor()->Now() + call.timeout;
     event.per_try =
         call.options.prepare_timeout.value_or(ports_.prepare_timeout);
     call.keeps_running = executor()->KeepRunning();
+    RequestMachine::Participants routed;
     {
       const MutexLock lock(&calls_mu_);
       event.call = ++last_call_;
-      calls_.emplace(event.call, std::move(call));
+      routed =
+          RouteOf(&calls_.emplace(event.call, std::move(call)).first->second);
     }
+    if (!routed.ok())
+      return Report(
+          {event.call, RequestMachine::Finished::kNotServed, routed.status()});
+    event.participants = *std::move(routed);
     Enqueue(std::move(event));
   });
   if (!is_taken) std::move(call.done)(Stopped());
+}
+
+RequestMachine::Participants Requests::Impl::RouteOf(Call* call) {
+  if (call->route != nullptr) {
+    absl::StatusOr<std::vector<Branch>> branches = call->route();
+    if (!branches.ok()) return branches.status();
+    call->branches = *std::move(branches);
+  }
+  std::vector<std::string> names;
+  names.reserve(call->branches.size());
+  for (const Branch& branch : call->branches)
+    names.push_back(branch.participant);
+  return names;
+}
+
+void Requests::Impl::Reroute() {
+  std::vector<Event> events;
+  {
+    const MutexLock lock(&calls_mu_);
+    for (auto& [number, call] : calls_) {
+      if (call.route != nullptr)
+        events.emplace_back(RequestMachine::Rerouted{number, RouteOf(&call)});
+    }
+  }
+  EnqueueAll(std::move(events));
 }
 
 void Requests::Impl::Shutdown() {
@@ -160,10 +192,11 @@ void Requests::Impl::Shutdown() {
 absl::Status Requests::Impl::NoOutcome(const std::string& key,
                                        absl::Duration timeout,
                                        const std::string& cause) const {
-  return Named(absl::DeadlineExceededError(absl::StrCat(
-      "request ", Quoted(key), " has no outcome after ",
-      absl::FormatDuration(timeout), "; repeat it with the same key",
-      cause.empty() ? "" : "; last cause: ", cause)));
+  return Named(absl::DeadlineExceededError(
+      absl::StrCat("request ", Quoted(key), " has no outcome after ",
+                   absl::FormatDuration(timeout),
+                   key == kKeyOfRead ? "" : "; repeat it with the same key",
+                   cause.empty() ? "" : "; last cause: ", cause)));
 }
 
 void Requests::Impl::Perform(Effects& effects) {
@@ -275,11 +308,14 @@ void Requests::Run(RunOptions options, std::vector<Branch> branches,
 }
 
 void Requests::RunDirectly(RunOptions options, std::vector<Branch> branches,
-                           absl::Duration timeout, Coordinator::RunDone done) {
+                           absl::Duration timeout, Coordinator::RunDone done,
+                           Route route) {
   const std::shared_ptr<Impl> alive = impl_;
   alive->Submit({std::move(options), std::move(branches), timeout,
-                 std::move(done), /*is_direct=*/true});
+                 std::move(done), /*is_direct=*/true, std::move(route)});
 }
+
+void Requests::Reroute() { impl_->Reroute(); }
 
 absl::StatusOr<Outcome> Requests::Await(const RunOptions& options,
                                         std::vector<Branch> branches,

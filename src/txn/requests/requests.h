@@ -58,6 +58,13 @@ class TRIVET_EXPORT Requests {
         run_try = nullptr;
   };
 
+  // Returns a request's present branches, or the error that ends the request.
+  // It must not block, or call this object.
+  using Route = std::function<absl::StatusOr<std::vector<Branch>>()>;
+
+  // The key of a request that stores nothing. Its caller has chosen no key.
+  static constexpr char kKeyOfRead[] = "(read)";
+
   explicit Requests(Ports ports);
   ~Requests() { Close(); }
   Requests(const Requests&) = delete;
@@ -69,9 +76,13 @@ class TRIVET_EXPORT Requests {
            absl::Duration timeout, Coordinator::RunDone done);
 
   // Like Run, but `done` runs on any thread, or inside the call. It must only
-  // pass the result on.
+  // pass the result on. If `route` is set, its result replaces `branches`.
   void RunDirectly(RunOptions options, std::vector<Branch> branches,
-                   absl::Duration timeout, Coordinator::RunDone done);
+                   absl::Duration timeout, Coordinator::RunDone done,
+                   Route route = nullptr);
+
+  // Calls each request's `route` again, and ends its pause.
+  void Reroute();
 
   // Like Run, but blocks. It returns even if the executor no longer runs.
   absl::StatusOr<Outcome> Await(const RunOptions& options,
