@@ -94,6 +94,7 @@ nav:
       - runbooks/participant-data-lost.md
       - runbooks/role-moved.md
       - runbooks/participant-gone.md
+      - runbooks/own-server-disk-lost.md
       - runbooks/shard-node-down.md
       - runbooks/shard-table-lost.md
       - runbooks/shard-last-copy-lost.md

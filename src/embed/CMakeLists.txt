@@ -4,6 +4,7 @@ trivet_library(
   NAME embed
   SOURCES core.cc
           host.cc
+          host_node.cc
           host_problems.cc
           host_stores.cc
           journal/edit.cc

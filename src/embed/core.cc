@@ -3,6 +3,8 @@
 #include "src/embed/core.h"
 
 #include <memory>
+#include <optional>
+#include <utility>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
@@ -11,6 +13,7 @@
 #include "src/embed/journal/edit.h"
 #include "src/embed/journal/layout.h"
 #include "src/embed/journal/store_check.h"
+#include "src/embed/rows/row_rules.h"
 #include "src/internal/argument_checks.h"
 #include "src/internal/default_log.h"
 #include "trivet/embed/key_value_store.h"
@@ -21,23 +24,32 @@ TRIVET_NAMESPACE_BEGIN
 namespace embed {
 
 absl::StatusOr<std::shared_ptr<Core>> Core::Open(
-    KeyValueStore* store, const StorageOptions& options) {
+    KeyValueStore* store, const StorageOptions& options,
+    std::shared_ptr<RowRules> rules) {
   if (store == nullptr)
     return absl::InvalidArgumentError("the KeyValueStore is null");
   absl::Status status = internal::CheckFields(
       "StorageOptions", {internal::CheckKeyRetention(options.key_retention)});
   if (!status.ok()) return status;
   auto core = std::make_shared<Core>(store, internal::WithDefaultLog(options));
+  core->rules_ = std::move(rules);
   status = core->journal_.Start();
   if (!status.ok()) return status;
   status = core->journal_.Call([&](Edit& edit) {
-    if (absl::Status checked = CheckStore(store); !checked.ok()) return checked;
+    absl::Status checked;
+    if (core->rules_ != nullptr) checked = core->rules_->CheckUntouched(&edit);
+    if (checked.ok()) checked = CheckStore(store, core->rules_ != nullptr);
+    if (!checked.ok()) return checked;
     core->key_size_max_ = store->KeySizeMax();
     const auto clock = edit.Read<ClockEntry>(KeyOf(Table::kClock));
     core->branches_.Load(&edit);
     if (edit.ok()) core->journal_.StartClock(clock.value_or(ClockEntry()).time);
     return absl::OkStatus();
   });
+  if (status.ok() && core->rules_ != nullptr) {
+    status = core->journal_.Call(
+        [&](Edit& edit) { return core->rules_->OnOpen(core.get(), &edit); });
+  }
   if (!status.ok()) return status;
   return core;
 }
@@ -46,6 +58,19 @@ Core::Core(KeyValueStore* store, const StorageOptions& options)
     : key_retention_(options.key_retention),
       journal_(store, options.event_log,
                [this] { return locks_.Advance(internal::SystemNow()); }) {}
+
+bool Core::Commit(const TouchedRows& rows, Edit* edit) {
+  bool has_write = false;
+  for (const auto& row : rows) {
+    const std::optional<KeyValueStore::Value>& write = row.second;
+    if (!write.has_value()) continue;
+    edit->Put(row.first, *write);
+    has_write = true;
+  }
+  if (has_write && rules_ != nullptr && edit->ok())
+    rules_->OnCommit(rows, edit);
+  return has_write;
+}
 
 void Core::Finish(const void* owner) {
   journal_.AwaitJobs();  // A callback that is running may still add a job.

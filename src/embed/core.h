@@ -15,9 +15,12 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
+#include "src/embed/journal/edit.h"
 #include "src/embed/journal/journal.h"
+#include "src/embed/journal/layout.h"
 #include "src/embed/rows/branches.h"
 #include "src/embed/rows/row_locks.h"
+#include "src/embed/rows/row_rules.h"
 #include "trivet/config.h"
 #include "trivet/embed/key_value_store.h"
 #include "trivet/embed/storage.h"
@@ -26,11 +29,12 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace embed {
 
-class Core {
+class TRIVET_EXPORT Core {
  public:
-  // See Storage::Open.
+  // See Storage::Open. Without `rules`, it refuses the store of a Cluster.
   static absl::StatusOr<std::shared_ptr<Core>> Open(
-      KeyValueStore* store, const StorageOptions& options);
+      KeyValueStore* store, const StorageOptions& options,
+      std::shared_ptr<RowRules> rules = nullptr);
 
   Core(KeyValueStore* store, const StorageOptions& options);
   ~Core() { journal_.Stop(); }
@@ -38,8 +42,13 @@ class Core {
   Journal& journal() { return journal_; }
   RowLocks& locks() { return locks_; }
   Branches& branches() { return branches_; }
+  RowRules* rules() const { return rules_.get(); }  // May be null.
   size_t key_size_max() const { return key_size_max_; }
   absl::Duration key_retention() const { return key_retention_; }
+
+  // Adds the writes of `rows` to `edit`, and returns whether there are any. It
+  // must be the last step of its job that can fail.
+  bool Commit(const TouchedRows& rows, Edit* edit);
 
   // Cancels the RowRequests of `owner`, and waits for all earlier jobs.
   void Finish(const void* owner);
@@ -47,6 +56,7 @@ class Core {
  private:
   const absl::Duration key_retention_;
   size_t key_size_max_ = 0;
+  std::shared_ptr<RowRules> rules_;
   RowLocks locks_;
   Branches branches_{&locks_};
   Journal journal_;

@@ -16,6 +16,7 @@
 #include "src/embed/journal/stored_log.h"
 #include "src/embed/network/frame.h"
 #include "src/embed/rows/row_resource.h"
+#include "src/embed/rows/row_rules.h"
 #include "src/internal/argument_checks.h"
 #include "src/internal/quoted.h"
 #include "trivet/embed/key_value_store.h"
@@ -36,8 +37,9 @@ absl::Status CheckNodeName(const char* field, const std::string& name) {
 
 absl::StatusOr<std::unique_ptr<HostStores>> HostStores::Open(
     KeyValueStore* store, const std::string& name,
-    const StorageOptions& options, RowWork work) {
-  const auto core = Core::Open(store, options);
+    const StorageOptions& options, RowWork work,
+    std::shared_ptr<RowRules> rules) {
+  const auto core = Core::Open(store, options, std::move(rules));
   if (!core.ok()) return core.status();
   absl::Status status = (*core)->journal().Call([&](Edit& edit) {
     const auto owner = edit.Read<BytesEntry>(KeyOf(Table::kHost));

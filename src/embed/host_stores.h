@@ -11,6 +11,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "src/embed/core.h"
+#include "src/embed/rows/row_rules.h"
 #include "trivet/config.h"
 #include "trivet/embed/key_value_store.h"
 #include "trivet/embed/rows.h"
@@ -22,13 +23,15 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace embed {
 
-absl::Status CheckNodeName(const char* field, const std::string& name);
+TRIVET_EXPORT absl::Status CheckNodeName(const char* field,
+                                         const std::string& name);
 
 struct HostStores {
   // Binds a new store to `name`, and refuses the store of another node.
   static absl::StatusOr<std::unique_ptr<HostStores>> Open(
       KeyValueStore* store, const std::string& name,
-      const StorageOptions& options, RowWork work);
+      const StorageOptions& options, RowWork work,
+      std::shared_ptr<RowRules> rules);
 
   std::string name;
   std::shared_ptr<Core> core;

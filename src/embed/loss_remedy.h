@@ -13,9 +13,9 @@ TRIVET_NAMESPACE_BEGIN
 namespace embed {
 
 inline constexpr char kLossRemedy[] =
-    ". If a new node has taken the name of an earlier one, choose a new name. "
-    "Otherwise follow \"A lost or restored disk\" in the manual's "
-    "transactions/own-server.md, and repair with embed::StoppedHost";
+    ". If a new Host has taken the name of an earlier one, choose a new name. "
+    "Otherwise repair the store with embed::StoppedHost (runbook: "
+    "own-server-disk-lost)";
 
 }  // namespace embed
 TRIVET_NAMESPACE_END

@@ -12,6 +12,7 @@
 #include "absl/time/time.h"
 #include "src/embed/host_stores.h"
 #include "src/embed/network/frame.h"
+#include "src/embed/rows/row_rules.h"
 #include "trivet/embed/key_value_store.h"
 #include "trivet/embed/storage.h"
 #include "trivet/txn/repair.h"
@@ -26,7 +27,9 @@ absl::StatusOr<std::unique_ptr<StoppedHost>> StoppedHost::Open(
   if (!status.ok()) return status;
   StorageOptions options;  // The Host's own retention is not known here.
   options.key_retention = absl::InfiniteDuration();
-  auto stores = HostStores::Open(store, name, options, nullptr);
+  // No repair writes a row, so a Cluster's store needs none of its rules.
+  auto stores = HostStores::Open(store, name, options, nullptr,
+                                 std::make_shared<RowRules>());
   if (!stores.ok()) return stores.status();
   return std::unique_ptr<StoppedHost>(new StoppedHost(*std::move(stores)));
 }

@@ -2,9 +2,7 @@
 //
 // The stored layout and the frames, against tests/golden/embed_v1.txt.
 
-#include <fstream>
 #include <set>
-#include <sstream>
 #include <string>
 #include <string_view>
 
@@ -19,10 +17,10 @@
 #include "src/embed/network/frame.h"
 #include "src/embed/network/stamps.h"
 #include "src/lock/cas/cas_register.h"
+#include "tests/embed/golden_pairs.h"
 #include "tests/embed/hosts.h"
 #include "tests/embed/opened_storage.h"
 #include "tests/embed/test_store.h"
-#include "tests/support/hex.h"
 #include "tests/support/real_time.h"
 #include "tests/support/resource_calls.h"
 #include "trivet/embed/stopped_host.h"
@@ -36,23 +34,6 @@ namespace embed {
 namespace {
 
 using ::testing::HasSubstr;
-
-// The pairs of the golden file's lines that start with `kind`.
-TestStore::Data GoldenPairs(const std::string& kind,
-                            const std::string& name = "embed_v1") {
-  TestStore::Data pairs;
-  std::ifstream file("tests/golden/" + name + ".txt");
-  for (std::string line; std::getline(file, line);) {
-    std::istringstream words(line);
-    std::string first;
-    std::string key;
-    std::string value;
-    words >> first >> key >> value;
-    if (first == kind)
-      pairs[kind == "entry" ? BytesFromHex(key) : key] = BytesFromHex(value);
-  }
-  return pairs;
-}
 
 class EmbedFormatTest : public OpenedStorage {
  protected:
@@ -99,7 +80,7 @@ TEST_F(EmbedFormatTest, ANewerOrDamagedStoreIsRefusedAndUnchanged) {
   const TestStore::Data golden = store_.Copy();
   for (const Table table : {Table::kFormat, Table::kClock, Table::kBranch}) {
     TestStore::Data changed = golden;
-    ++changed.lower_bound(KeyOf(table))->second[0];
+    changed.lower_bound(KeyOf(table))->second[0] += 2;
     store_.Restore(changed);
     EXPECT_EQ(Storage::Open(&store_, {absl::Hours(1), warnings_.log()})
                   .status()

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The runbook of src/manual/transactions/own-server.md. Each repair sees only
-// the store of one node, as on separate machines.
+// The runbook src/manual/runbooks/own-server-disk-lost.md. Each repair sees
+// only the store of one node, as on separate machines.
 
 #include <algorithm>
 #include <string>
@@ -72,13 +72,16 @@ class HostRepairTest : public ::testing::Test {
     repaired_ += node;
     EXPECT_THAT(nodes_[node].Health().ToString(),
                 ::testing::HasSubstr("StoppedHost"));
-    for (const char* word : {"trivet txn", "runbook"}) {
+    for (const char* word :
+         {"trivet txn", "runbook: participant", "runbook: coordinator"}) {
       EXPECT_THAT(nodes_[node].Health().ToString() + nodes_.warnings.Text(),
                   ::testing::Not(::testing::HasSubstr(word)));
     }
     nodes_.Close(node);
     if (const absl::Status again = nodes_.Open(node); !again.ok()) {
-      EXPECT_THAT(again.ToString(), ::testing::EndsWith("StoppedHost"));
+      EXPECT_THAT(
+          again.ToString(),
+          ::testing::EndsWith("StoppedHost (runbook: own-server-disk-lost)"));
     }
     nodes_.Close(node);
     ASSERT_EQ(Accept(&nodes_.store(node), node).status(), absl::OkStatus())

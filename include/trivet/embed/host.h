@@ -3,8 +3,8 @@
 // Host: one node of your server. It coordinates transactions across nodes, runs
 // its own part of such transactions, and takes locks. You supply a
 // KeyValueStore, a function that sends bytes to another node, and a function
-// that wakes your event loop. See src/manual/transactions/own-server.md and
-// examples/15_own_server.
+// that wakes your event loop. To spread rows by a ring, use Cluster instead.
+// See src/manual/transactions/own-server.md.
 //
 // HostOptions::send and each `done` callback run inside Poll, and may call or
 // destroy the Host. If one of them throws, the exception propagates out of
@@ -117,7 +117,8 @@ class TRIVET_EXPORT Host {
   // Opens the node, and resumes its unfinished transactions. Blocks on the
   // store, and needs neither the loop nor other nodes. Does not own `store`,
   // which must outlive the Host. Fails like Storage::Open, or:
-  //   kFailedPrecondition  The store belongs to a node with another name.
+  //   kFailedPrecondition  The store belongs to a Cluster, or to a node with
+  //                        another name.
   //   kDataLoss            An earlier run of this node found that committed
   //                        transactions were lost. Repair the store with
   //                        StoppedHost.

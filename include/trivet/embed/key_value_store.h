@@ -52,7 +52,8 @@ class TRIVET_EXPORT KeyValueStore {
   virtual absl::StatusOr<Value> Get(const std::string& key) = 0;
 
   // Returns the entries with `first` <= key < `end`, in order. If there are
-  // more than `limit`, returns the first `limit` of them.
+  // more than `limit`, returns the first `limit` of them. A range may cross any
+  // prefixes, so RocksDB needs total_order_seek.
   virtual absl::StatusOr<Entries> Scan(const std::string& first,
                                        const std::string& end,
                                        size_t limit) = 0;

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// StoppedHost: opens the store of a Host that is not running, so that the
-// functions of trivet/txn/repair.h can repair the store. See "A lost or
-// restored disk" in src/manual/transactions/own-server.md.
+// StoppedHost: opens the store of a Host or Cluster that is not running, so
+// that the functions of trivet/txn/repair.h can repair the store. See
+// src/manual/runbooks/own-server-disk-lost.md.
 //
 // Thread safety: thread-compatible.
 

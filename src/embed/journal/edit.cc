@@ -51,9 +51,9 @@ void Edit::Scan(
     std::string first, const std::string& end,
     absl::FunctionRef<bool(const std::string&, const std::string&)> visit) {
   constexpr size_t kPageMax = 256;
+  constexpr size_t kPageBytes = 256 << 10;
   // The pages start small, because many scans stop at their first entry.
-  for (size_t limit = 8; ok() && first < end;
-       limit = std::min(4 * limit, kPageMax)) {
+  for (size_t limit = 2; ok() && first < end;) {
     auto stored = internal::Guarded(
         [&] { return overlay_->store->Scan(first, end, limit); });
     status_ = StoreError("Scan", stored.status());
@@ -64,7 +64,12 @@ void Edit::Scan(
     std::string next =
         stored->size() < limit ? end : stored->back().first + '\0';
     KeyValueStore::Writes page;
-    for (auto& [key, value] : *stored) page[std::move(key)] = std::move(value);
+    size_t bytes = 1;
+    for (auto& [key, value] : *stored) {
+      bytes += value.size();
+      page[std::move(key)] = std::move(value);
+    }
+    limit = std::min({8 * limit, 1 + limit * kPageBytes / bytes, kPageMax});
     for (const KeyValueStore::Writes* layer :
          {&overlay_->unwritten, &writes_}) {
       for (auto it = layer->lower_bound(first);
@@ -79,13 +84,27 @@ void Edit::Scan(
   }
 }
 
+bool Edit::HasAny(const std::string& first, const std::string& end) {
+  bool has_any = false;
+  Scan(first, end, [&](const std::string&, const std::string&) {
+    has_any = true;
+    return false;
+  });
+  return has_any;
+}
+
 // Names are never deleted, so the first free id ends the search.
 NameId Edit::IdOf(const std::string& name) {
+  if (const auto known = overlay_->ids.find(name); known != overlay_->ids.end())
+    return known->second;
   for (NameId id = internal::Crc32c(name);; ++id) {
     const std::string key = KeyOf(Table::kName, id);
     const auto stored = Read<BytesEntry>(key);
     if (!stored.has_value()) Write(key, BytesEntry{name});
-    if (!stored.has_value() || stored->bytes == name) return id;
+    if (stored.has_value() && stored->bytes != name) continue;
+    // This edit may still be discarded.
+    if (writes_.count(key) == 0) overlay_->ids[name] = id;
+    return id;
   }
 }
 

@@ -10,6 +10,7 @@
 #define TRIVET_SRC_EMBED_JOURNAL_EDIT_H_
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <utility>
@@ -30,6 +31,7 @@ struct Overlay {
   KeyValueStore* store = nullptr;
   KeyValueStore::Writes unwritten;
   KeyValueStore::Writes cached;           // See IsCached.
+  std::map<std::string, NameId> ids;      // Of some stored names.
   std::optional<std::string> unreadable;  // Where a read has last failed.
 };
 
@@ -37,7 +39,7 @@ struct Overlay {
 // kDataLoss.
 absl::Status StoreError(const char* method, const absl::Status& error);
 
-class Edit {
+class TRIVET_EXPORT Edit {
  public:
   using Value = KeyValueStore::Value;
 
@@ -68,6 +70,7 @@ class Edit {
       std::string first, const std::string& end,
       absl::FunctionRef<bool(const std::string& key, const std::string& value)>
           visit);
+  bool HasAny(const std::string& first, const std::string& end);
 
   // The same for trivet's entries. A damaged one fails the edit.
   template <typename T>

@@ -10,8 +10,11 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
+#include <type_traits>
+#include <vector>
 
 #include "src/internal/bytes.h"
 #include "src/internal/crc32c.h"
@@ -21,6 +24,15 @@
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace embed {
+
+// A public struct has no method Fields, and specializes this instead.
+template <typename T>
+struct FieldsOf {
+  template <typename Self, typename Visitor>
+  static void Visit(Self& self, Visitor& visit) {
+    T::Fields(self, visit);
+  }
+};
 
 class FieldWriter {
  public:
@@ -45,6 +57,21 @@ class FieldWriter {
   void Write(const std::map<std::string, T>& entries) {
     writer_.Varint(entries.size());
     for (const auto& [key, value] : entries) (*this)(key, value);
+  }
+  void Write(const std::vector<std::string>& list) { WriteList(list); }
+  void Write(const std::set<std::string>& list) { WriteList(list); }
+  template <typename List>
+  void WriteList(const List& list) {
+    writer_.Varint(list.size());
+    for (const std::string& bytes : list) Write(bytes);
+  }
+  template <typename T>
+  void Write(const T& value) {
+    if constexpr (std::is_class_v<T>) {
+      FieldsOf<T>::Visit(value, *this);
+    } else {
+      Write(uint64_t{static_cast<std::make_unsigned_t<T>>(value)});
+    }
   }
 
   internal::ByteWriter writer_;
@@ -78,6 +105,21 @@ class FieldReader {
       Read(entries[key]);
     }
   }
+  void Read(std::vector<std::string>& list) { ReadList(list); }
+  void Read(std::set<std::string>& list) { ReadList(list); }
+  template <typename List>
+  void ReadList(List& list) {
+    for (uint64_t left = reader_.Varint(); left > 0 && reader_.ok(); --left)
+      list.insert(list.end(), std::string(reader_.Bytes(reader_.remaining())));
+  }
+  template <typename T>
+  void Read(T& value) {
+    if constexpr (std::is_class_v<T>) {
+      FieldsOf<T>::Visit(value, *this);
+    } else {
+      value = static_cast<T>(reader_.Varint());
+    }
+  }
 
   internal::ByteReader reader_;
 };
@@ -86,8 +128,8 @@ class FieldReader {
 template <typename T>
 std::string Seal(const T& value, std::string_view key = {}) {
   std::string bytes;
-  FieldWriter writer(&bytes);
-  T::Fields(value, writer);
+  bytes.reserve(120);  // Enough for most entries.
+  FieldWriter{&bytes}(value);
   internal::ByteWriter(&bytes).U32(
       internal::ExtendCrc32c(internal::Crc32c(key), bytes));
   return bytes;
@@ -102,8 +144,8 @@ std::optional<T> Unseal(std::string_view bytes, std::string_view key = {}) {
       internal::ExtendCrc32c(internal::Crc32c(key), body))
     return std::nullopt;
   T value;
-  FieldReader reader(body);
-  T::Fields(value, reader);
+  FieldReader reader(body);  // NOLINT(misc-const-correctness): it advances.
+  reader(value);
   if (!reader.Finished()) return std::nullopt;
   return value;
 }

@@ -118,10 +118,12 @@ Edit Journal::Begin(Patience patience) {
 
 void Journal::Keep(Edit& edit) {
   if (edit.writes_.empty()) return;
-  for (auto& [key, value] : std::exchange(edit.writes_, {})) {
+  for (const auto& [key, value] : edit.writes_) {
     if (IsCached(key)) overlay_.cached[key] = value;
-    overlay_.unwritten[key] = std::move(value);
   }
+  overlay_.unwritten.merge(edit.writes_);  // Leaves the keys that both have.
+  for (auto& [key, value] : std::exchange(edit.writes_, {}))
+    overlay_.unwritten[key] = std::move(value);
   if (!error_.ok()) return;  // The next try has its time.
   const bool is_forced =
       edit.urgency_ == Edit::kSyncNow || edit.urgency_ == Edit::kSyncSoon;
@@ -208,7 +210,11 @@ bool Journal::RunJobs(MonotonicTime wait_until) {
 void Journal::Sync() {
   const std::string clock = KeyOf(Table::kClock);
   overlay_.unwritten[clock] = Seal(ClockEntry{Time()}, clock);
-  ++syncs_;
+  if (++syncs_ % 32 == 0) {
+    const std::string markers = KeyOf(Table::kMarkers);
+    overlay_.cached.erase(overlay_.cached.lower_bound(markers),
+                          overlay_.cached.lower_bound(EndOf(markers)));
+  }
   const bool was_ok = error_.ok();
   BeginStep("KeyValueStore::WriteAndSync");
   error_ = StoreError("WriteAndSync", internal::Guarded([this] {

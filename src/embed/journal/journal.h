@@ -36,7 +36,7 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace embed {
 
-class Journal {
+class TRIVET_EXPORT Journal {
  public:
   using Job = absl::AnyInvocable<void() &&>;
 

@@ -24,6 +24,7 @@ TRIVET_NAMESPACE_BEGIN
 namespace embed {
 
 inline constexpr char kLayoutVersion[] = "1";
+inline constexpr char kClusterLayoutVersion[] = "2";
 
 enum class Table : char {
   kBranch = 'b',
@@ -42,6 +43,13 @@ enum class Table : char {
   kRegister = 'v',
   kFloor = 'w',
   kRetired = 'x',
+
+  // Only a Cluster writes these; see src/cluster/DESIGN.md.
+  kReceiptByAge = 'a',
+  kNodes = 'g',
+  kMark = 'o',
+  kReceipt = 'q',
+  kProgress = 'u',
 };
 
 // Stands for the name of a role in keys, which keeps them short.
@@ -50,7 +58,10 @@ using NameId = uint32_t;
 // The numbers are big-endian, so that keys sort by them.
 template <typename... Numbers>
 std::string KeyOf(Table table, Numbers... numbers) {
-  std::string key(KeyValueStore::kReservedPrefix);
+  std::string key;
+  key.reserve((KeyValueStore::kReservedPrefix.size() + 1) +
+              (sizeof(numbers) + ... + 0));
+  key.append(KeyValueStore::kReservedPrefix);
   key.push_back(static_cast<char>(table));
   ((void)key.append(internal::ToBigEndian(numbers, sizeof(numbers))), ...);
   return key;
@@ -73,13 +84,14 @@ inline bool IsOwnKey(std::string_view key) {
 }
 
 // These tables have a few entries for each role, and nearly every call reads
-// them.
+// them. The markers are many, so the Journal drops them from time to time.
 inline bool IsCached(std::string_view key) {
   constexpr size_t kAt = KeyValueStore::kReservedPrefix.size();
   if (key.size() <= kAt || !IsOwnKey(key)) return false;
   const auto table = static_cast<Table>(key[kAt]);
   return table == Table::kName || table == Table::kLogHead ||
-         table == Table::kTerm || table == Table::kTally;
+         table == Table::kTerm || table == Table::kTally ||
+         table == Table::kProgress || table == Table::kMarkers;
 }
 
 // A name or a log's record.

@@ -9,6 +9,7 @@
 #include <string>
 
 #include "absl/status/status.h"
+#include "absl/status/statusor.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "src/embed/assumptions.h"
@@ -30,26 +31,28 @@ absl::Status Breach(const std::string& rule) {
       "the KeyValueStore breaks its contract: " + rule);
 }
 
-absl::Status CheckLayout(KeyValueStore* store) {
+// Returns the layout's version.
+absl::StatusOr<std::string> CheckLayout(KeyValueStore* store) {
   const auto stored = store->Get(KeyOf(Table::kFormat));
   if (absl::IsNotFound(stored.status()))
     return Breach(
         "Get must return nullopt for a missing key, and not an error");
   if (!stored.ok()) return StoreError("Get", stored.status());
   if (const KeyValueStore::Value& version = *stored) {
-    if (*version == kLayoutVersion) return absl::OkStatus();
+    if (*version == kLayoutVersion || *version == kClusterLayoutVersion)
+      return *version;
     if (version->empty())
       return Breach("Get must return nullopt for a missing key, and not \"\"");
     return absl::UnimplementedError(
         absl::StrCat("the store has layout ", internal::Quoted(*version),
-                     ", and this trivet reads only layout ", kLayoutVersion,
-                     "; use a newer trivet"));
+                     ", and this trivet reads only layouts up to ",
+                     kClusterLayoutVersion, "; use a newer trivet"));
   }
   const std::string prefix(KeyValueStore::kReservedPrefix);
   const auto others = store->Scan(prefix, EndOf(prefix), 1);
   if (!others.ok()) return StoreError("Scan", others.status());
   if (others->empty() || !IsOwnKey(others->front().first))
-    return absl::OkStatus();
+    return kLayoutVersion;
   return absl::DataLossError(
       absl::StrCat("the store has the reserved key ",
                    internal::Quoted(others->front().first),
@@ -87,7 +90,7 @@ absl::Status CheckReads(KeyValueStore* store,
   return status;
 }
 
-absl::Status Probe(KeyValueStore* store) {
+absl::Status Probe(KeyValueStore* store, const std::string& version) {
   constexpr size_t kProbedSizeMax = 4096;
   std::string longest = KeyOf(Table::kProbe, uint8_t{0xFF});
   longest.resize(std::min(store->KeySizeMax(), kProbedSizeMax), 'x');
@@ -97,7 +100,7 @@ absl::Status Probe(KeyValueStore* store) {
       {KeyOf(Table::kProbe, uint8_t{0x7F}), "a"},
       {KeyOf(Table::kProbe, uint8_t{0x80}), "b"},
       {longest, "c"}};
-  KeyValueStore::Writes writes = {{KeyOf(Table::kFormat), kLayoutVersion},
+  KeyValueStore::Writes writes = {{KeyOf(Table::kFormat), version},
                                   {KeyOf(Table::kProbe), std::nullopt}};
   // A crash may have left the longest key of another KeySizeMax.
   const std::string tail = KeyOf(Table::kProbe, uint8_t{0xFF});
@@ -128,14 +131,19 @@ absl::Status Probe(KeyValueStore* store) {
 
 }  // namespace
 
-absl::Status CheckStore(KeyValueStore* store) {
-  absl::Status status = internal::Guarded([store] {
+absl::Status CheckStore(KeyValueStore* store, bool allows_cluster) {
+  absl::Status status = internal::Guarded([&] {
     if (store->KeySizeMax() < kOwnKeySizeMax) {
       return Breach(absl::StrCat("KeySizeMax() is ", store->KeySizeMax(),
                                  "; it must be at least ", kOwnKeySizeMax));
     }
-    const absl::Status layout = CheckLayout(store);
-    return layout.ok() ? Probe(store) : layout;
+    const absl::StatusOr<std::string> version = CheckLayout(store);
+    if (!version.ok()) return version.status();
+    if (*version == kClusterLayoutVersion && !allows_cluster) {
+      return absl::FailedPreconditionError(
+          "the store belongs to a cluster; open it with embed::Cluster");
+    }
+    return Probe(store, *version);
   });
   if (!absl::IsInternal(status)) return status;
   return absl::UnavailableError(

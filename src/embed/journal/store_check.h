@@ -17,7 +17,7 @@ namespace embed {
 // and deletes a few entries. That shows the usual mistakes of an adapter,
 // except a missing sync or a write that is not atomic. It also makes all
 // earlier writes durable. Fails like Storage::Open.
-absl::Status CheckStore(KeyValueStore* store);
+absl::Status CheckStore(KeyValueStore* store, bool allows_cluster);
 
 }  // namespace embed
 TRIVET_NAMESPACE_END

@@ -28,6 +28,14 @@ struct Frame {
   static constexpr uint64_t kToCoordinator = 2;
   static constexpr uint64_t kRegisterRequest = 3;
   static constexpr uint64_t kRegisterReply = 4;
+  // A Cluster sends these in place of the first two, so that a Host's work
+  // never gets its branches.
+  static constexpr uint64_t kToClusterParticipant = 5;
+  static constexpr uint64_t kToClusterCoordinator = 6;
+  // See src/cluster/messages.h.
+  static constexpr uint64_t kReport = 7;
+  static constexpr uint64_t kPiece = 8;
+  static constexpr uint64_t kPieceReply = 9;
 
   uint64_t kind = 0;
   uint64_t stamp = 0;  // The sender's logical time.

@@ -1,25 +1,30 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // RetiredNodes: the nodes that RetireParticipant has recorded in a Host's
-// store. A participant would otherwise ask their coordinators for an audit for
-// ever.
+// store, and those outside a Cluster's table. A participant would otherwise ask
+// their coordinators for an audit for ever.
 //
 // Thread safety: thread-safe after Load.
 
 #ifndef TRIVET_SRC_EMBED_NETWORK_RETIRED_NODES_H_
 #define TRIVET_SRC_EMBED_NETWORK_RETIRED_NODES_H_
 
+#include <map>
 #include <optional>
 #include <set>
 #include <string>
+#include <utility>
 
 #include "absl/base/thread_annotations.h"
 #include "absl/status/status.h"
+#include "absl/time/time.h"
 #include "src/embed/journal/edit.h"
 #include "src/embed/journal/journal.h"
 #include "src/embed/journal/layout.h"
+#include "src/embed/network/frame.h"
 #include "src/internal/mutex.h"
 #include "trivet/config.h"
+#include "trivet/host/monotonic_time.h"
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
@@ -46,9 +51,24 @@ class RetiredNodes {
     return nodes_.count(node) > 0;
   }
 
-  // A node that was retired by mistake must be able to finish its transactions.
-  void NoteFrameFrom(const std::string& node) {
+  void RetireAllBut(std::set<std::string> listed) {
     const internal::MutexLock lock(&mu_);
+    listed_ = std::move(listed);
+  }
+
+  bool Drops(const Frame& frame, MonotonicTime now) const {
+    if (frame.kind == Frame::kReport) return false;  // The node may join anew.
+    const internal::MutexLock lock(&mu_);
+    if (frame.kind != Frame::kToCoordinator || IsListed(frame.to))
+      return nodes_.count(frame.to) > 0;
+    const auto heard = heard_at_.find(frame.to);
+    return heard == heard_at_.end() || now > heard->second + absl::Seconds(5);
+  }
+
+  // A retired node that still runs must be able to finish its transactions.
+  void NoteFrameFrom(const std::string& node, MonotonicTime now) {
+    const internal::MutexLock lock(&mu_);
+    if (!IsListed(node)) heard_at_[node] = now;
     if (nodes_.erase(node) == 0) return;
     journal_->Post([journal = journal_, key = KeyOfRetired(node)] {
       Edit edit = journal->Begin();
@@ -58,9 +78,16 @@ class RetiredNodes {
   }
 
  private:
+  bool IsListed(const std::string& node) const
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) {
+    return listed_.empty() || listed_.count(node) > 0;
+  }
+
   Journal* journal_ = nullptr;
   mutable internal::Mutex mu_;
   std::set<std::string> nodes_ ABSL_GUARDED_BY(mu_);
+  std::set<std::string> listed_ ABSL_GUARDED_BY(mu_);  // Empty for a Host.
+  std::map<std::string, MonotonicTime> heard_at_ ABSL_GUARDED_BY(mu_);
 };
 
 }  // namespace embed

@@ -28,9 +28,11 @@ TRIVET_NAMESPACE_BEGIN
 namespace embed {
 
 Router::Router(Executor* executor, std::string node, SendBytes send,
-               std::function<bool(Frame)> receive, const EventLog* log)
+               std::function<bool(Frame)> receive, const EventLog* log,
+               bool is_of_cluster)
     : executor_(executor),
       node_(std::move(node)),
+      is_of_cluster_(is_of_cluster),
       send_(std::make_shared<SendBytes>(std::move(send))),
       receive_(std::move(receive)),
       log_(log, "embed", "node " + internal::Quoted(node_)) {}
@@ -59,8 +61,9 @@ void Router::SendFrame(uint64_t kind, std::string to, std::string payload) {
                                  std::move(payload)}]() mutable {
     if (frame.to == node_) {
       receive_(std::move(frame));
-    } else if (!retired_.Has(frame.to)) {
+    } else if (!retired_.Drops(frame, executor_->Now())) {
       if (frame.kind == Frame::kToParticipant) silent_.Send({"", frame.to, ""});
+      frame.kind = Translate(frame.kind);
       (*send)(frame.to, Seal(frame));
     }
   });
@@ -78,7 +81,15 @@ bool Router::Deliver(std::string_view bytes) {
                              "; check the addresses that node ",
                              internal::Quoted(frame->from), " has"));
   }
-  retired_.NoteFrameFrom(frame->from);
+  frame->kind = Translate(frame->kind);
+  if (frame->kind == Frame::kToClusterParticipant ||
+      frame->kind == Frame::kToClusterCoordinator ||
+      (frame->kind == Frame::kReport && !is_of_cluster_)) {
+    return Drop(absl::StrCat(
+        "only one of this node and node ", internal::Quoted(frame->from),
+        " is an embed::Cluster; restart the other as one too"));
+  }
+  retired_.NoteFrameFrom(frame->from, executor_->Now());
   if (frame->kind == Frame::kToCoordinator) silent_.NoteAnswer(frame->from);
   uint64_t own = stamp_;
   while (own < frame->stamp &&
@@ -86,6 +97,18 @@ bool Router::Deliver(std::string_view bytes) {
   }
   return receive_(*std::move(frame)) ||
          Drop("a newer trivet has sent it; upgrade this node");
+}
+
+uint64_t Router::Translate(uint64_t kind) const {
+  constexpr uint64_t kOffset =
+      Frame::kToClusterParticipant - Frame::kToParticipant;
+  if (!is_of_cluster_) return kind;
+  if (kind == Frame::kToParticipant || kind == Frame::kToCoordinator)
+    return kind + kOffset;
+  if (kind == Frame::kToClusterParticipant ||
+      kind == Frame::kToClusterCoordinator)
+    return kind - kOffset;
+  return kind;
 }
 
 bool Router::Drop(const std::string& why) {

@@ -34,13 +34,14 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace embed {
 
-class Router final : public Transport {
+class TRIVET_EXPORT Router final : public Transport {
  public:
   using SendBytes = std::function<void(const std::string&, std::string)>;
 
   // `receive` returns false for a frame that it cannot read.
   Router(Executor* executor, std::string node, SendBytes send,
-         std::function<bool(Frame)> receive, const EventLog* log);
+         std::function<bool(Frame)> receive, const EventLog* log,
+         bool is_of_cluster);
 
   void Send(Envelope envelope) override;
   absl::Status CheckRoute(const std::string& from, const std::string& to,
@@ -56,10 +57,13 @@ class Router final : public Transport {
   RetiredNodes& retired_nodes() { return retired_; }
 
  private:
+  // Turns a kind into the one on the wire, or back.
+  uint64_t Translate(uint64_t kind) const;
   bool Drop(const std::string& why);
 
   Executor* const executor_;
   const std::string node_;
+  const bool is_of_cluster_;
   const std::shared_ptr<SendBytes> send_;  // It may destroy the Host.
   const std::function<bool(Frame)> receive_;
   std::atomic<uint64_t> stamp_{0};

@@ -24,7 +24,7 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace embed {
 
-class Branches {
+class TRIVET_EXPORT Branches {
  public:
   explicit Branches(RowLocks* locks) : locks_(locks) {}
 

@@ -47,7 +47,7 @@ class LocalTransactions::Request final : public RowRequest {
         session.Run(work_, absl::StatusCode::kInternal);
     const bool is_blocked = edit.ok() && core_->locks().IsBlocked(*this);
     const bool has_written =
-        !is_blocked && result.ok() && WriteRows(rows, &edit);
+        !is_blocked && result.ok() && core_->Commit(rows, &edit);
     calls_->SetPhase(id_, has_written ? Phase::kWritten : Phase::kUnchanged);
     if (is_blocked) return false;
     session.LogException();

@@ -82,8 +82,9 @@ class OneWrite::Request final : public RowRequest {
     RequestKeys keys(&edit, resource);
     const std::string& key = call_.options.key;
     const std::string& work = call_.branches[0].work;
-    if (IsLate() || core_.branches().HasKey(resource, key) ||
-        keys.Find(key).has_value())
+    const bool keeps_key = core_.rules() == nullptr;
+    if (IsLate() || (keeps_key && (core_.branches().HasKey(resource, key) ||
+                                   keys.Find(key).has_value())))
       return ForTheCoordinator();
     TxnContext context = {call_.id, key, call_.options.trace};
     TakeStamp(&context.trace);
@@ -95,8 +96,8 @@ class OneWrite::Request final : public RowRequest {
     if (!result.ok() || work.size() + result->size() > tries_->bytes_max_ ||
         IsLate())
       return ForTheCoordinator();
-    WriteRows(rows, &edit);
-    keys.Add(key, {work, *result});
+    if (keeps_key) keys.Add(key, {work, *result});
+    call_.is_repeat = !core_.Commit(rows, &edit) && !keeps_key;
     return result;
   }
 
@@ -183,6 +184,7 @@ void OneWrite::Finish(Call call, absl::StatusOr<std::string> result) {
   outcome.id = std::move(call.id);
   outcome.decision = result.ok() ? Decision::kCommit : Decision::kAbort;
   if (result.ok()) {
+    outcome.key_has_committed = call.is_repeat;
     outcome.results.push_back(*std::move(result));
     internal::RoleAccess::NoteCommitBeside(*participant_);
   } else {

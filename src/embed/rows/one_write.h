@@ -60,6 +60,7 @@ class OneWrite : private CoreUser {
     Coordinator::RunDone done;
     MonotonicTime end = {};
     TxnId id = {};
+    bool is_repeat = false;  // A Cluster's work has written no receipt.
   };
 
   // Returns false if the try is for the coordinator.

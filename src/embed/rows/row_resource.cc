@@ -26,6 +26,7 @@
 #include "src/embed/rows/repair_access.h"
 #include "src/embed/rows/request_keys.h"
 #include "src/embed/rows/row_locks.h"
+#include "src/embed/rows/row_rules.h"
 #include "src/embed/rows/row_session.h"
 #include "src/embed/rows/stored_markers.h"
 #include "src/internal/argument_checks.h"
@@ -164,7 +165,8 @@ class RowResource final : public Resource, private CoreUser {
             Edit& edit, const Term& term) -> absl::StatusOr<AuditResult> {
           if (!term.stored.has_markers) return internal::NotMarking();
           StoredMarkers markers = MarkersIn(edit, term);
-          if (is_hosted_) WarnIfReplaced(name, markers);
+          if (is_hosted_ && !markers.Of(name)->ReadTally().has_value())
+            MeetCoordinator(name, markers);
           return internal::RunAudit(name, asked, markers.Of(name));
         },
         std::move(done));
@@ -199,10 +201,13 @@ class RowResource final : public Resource, private CoreUser {
     return {&edit, &core_->branches(), term.resource};
   }
 
-  // A Host's coordinator gets a new log id only with an empty store. No audit
-  // finds that loss, because the counts were in the same store.
-  void WarnIfReplaced(const std::string& coordinator, StoredMarkers& markers) {
-    if (markers.Of(coordinator)->ReadTally().has_value()) return;
+  void MeetCoordinator(const std::string& coordinator, StoredMarkers& markers) {
+    // The count may be that of a removed node with this name. A Cluster finds a
+    // lost store by its missing table instead.
+    if (core_->rules() != nullptr)
+      return internal::Waive(TxnNumber(), markers.Of(coordinator));
+    // A Host's coordinator gets a new log id only with an empty store. No audit
+    // finds that loss, because the counts were in the same store.
     for (const std::string& known : markers.Coordinators()) {
       if (known == coordinator ||
           internal::AddressOf(known) != internal::AddressOf(coordinator))
@@ -278,7 +283,7 @@ class RowResource final : public Resource, private CoreUser {
       markers.Of(id.coordinator)->AddMarker(id.number);
     }
     if (branch == nullptr) return absl::OkStatus();
-    WriteRows(branch->rows, &edit);
+    core_->Commit(branch->rows, &edit);
     if (!branch->key.empty())
       RequestKeys(&edit, term.resource)
           .Add(branch->key, {branch->work, branch->result});
@@ -360,6 +365,10 @@ class RowResource::Preparation final : public RowRequest {
   }
 
  private:
+  bool KeepsKey() const {
+    return !context_.key.empty() && core_.rules() == nullptr;
+  }
+
   std::optional<Vote> VoteWithoutWork(Edit& edit, const Term& term) const {
     const TxnId& id = context_.id;
     absl::Status status = CheckEpoch(edit, term, epoch_);
@@ -367,7 +376,7 @@ class RowResource::Preparation final : public RowRequest {
     if (!status.ok()) return internal::VoteNo(status);
     if (const BranchEntry* same = core_.branches().Find(term.resource, id))
       return internal::VoteWith(Vote::kYes, same->result);
-    if (!context_.key.empty()) {
+    if (KeepsKey()) {
       if (core_.branches().HasKey(term.resource, context_.key))
         return internal::VoteAgainst(Vote::kConflict, kKeyInProgress);
       if (auto first = RequestKeys(&edit, term.resource).Find(context_.key))
@@ -404,13 +413,17 @@ class RowResource::Preparation final : public RowRequest {
           " of one store; merge them");
     }
     session.LogException();
+    if (IsPostponed(result.status())) {
+      return internal::VoteAgainst(Vote::kConflict,
+                                   std::string(result.status().message()));
+    }
     if (!result.ok()) return internal::VoteNo(result.status());
-    if (rows.empty() && context_.key.empty())
+    if (rows.empty() && !KeepsKey())
       return internal::VoteWith(Vote::kReadOnly, *std::move(result));
-    core_.branches().Add(
-        term.resource,
-        {context_.id, context_.key, std::move(work_), *result, std::move(rows)},
-        rank, &edit);
+    core_.branches().Add(term.resource,
+                         {context_.id, KeepsKey() ? context_.key : "",
+                          std::move(work_), *result, std::move(rows)},
+                         rank, &edit);
     if (edit.ok()) added_to_ = term.resource;
     return internal::VoteWith(Vote::kYes, *std::move(result));
   }

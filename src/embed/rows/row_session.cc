@@ -73,17 +73,6 @@ bool RowSession::Allows(const std::string& key) {
   return bad_key_.ok();
 }
 
-bool WriteRows(const TouchedRows& rows, Edit* edit) {
-  bool has_write = false;
-  for (const auto& row : rows) {
-    const std::optional<KeyValueStore::Value>& write = row.second;
-    if (!write.has_value()) continue;
-    edit->Put(row.first, *write);
-    has_write = true;
-  }
-  return has_write;
-}
-
 }  // namespace embed
 TRIVET_NAMESPACE_END
 }  // namespace trivet

@@ -25,7 +25,7 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace embed {
 
-class RowSession final : public Rows {
+class TRIVET_EXPORT RowSession final : public Rows {
  public:
   RowSession(Core* core, Edit* edit, const TxnContext* context,
              TouchedRows* rows)
@@ -45,6 +45,11 @@ class RowSession final : public Rows {
   void Delete(const std::string& key) override;
   const TxnContext& context() const override { return *context_; }
 
+  // For a Cluster, which also uses reserved keys as rows.
+  Edit* edit() const { return edit_; }
+  TouchedRows& touched() const { return *rows_; }
+  void Refuse(const absl::Status& bad_key) { bad_key_.Update(bad_key); }
+
  private:
   bool Allows(const std::string& key);
 
@@ -55,9 +60,6 @@ class RowSession final : public Rows {
   absl::Status bad_key_;
   bool has_returned_ = false;
 };
-
-// Returns whether `rows` has any write.
-bool WriteRows(const TouchedRows& rows, Edit* edit);
 
 }  // namespace embed
 TRIVET_NAMESPACE_END

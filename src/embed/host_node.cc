@@ -1,0 +1,388 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "src/embed/host_node.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <memory>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/strings/str_cat.h"
+#include "absl/time/time.h"
+#include "src/embed/host_problems.h"
+#include "src/embed/host_stores.h"
+#include "src/embed/journal/edit.h"
+#include "src/embed/locks/host_locks.h"
+#include "src/embed/locks/remote_registers.h"
+#include "src/embed/locks/stored_registers.h"
+#include "src/embed/network/frame.h"
+#include "src/embed/network/router.h"
+#include "src/embed/network/stamps.h"
+#include "src/embed/rows/local_transactions.h"
+#include "src/embed/rows/one_write.h"
+#include "src/internal/argument_checks.h"
+#include "src/internal/default_log.h"
+#include "src/internal/invariant.h"
+#include "src/internal/mutex.h"
+#include "src/internal/problem_log.h"
+#include "src/txn/requests/requests.h"
+#include "src/txn/status/role_problems.h"
+#include "trivet/embed/host.h"
+#include "trivet/embed/key_value_store.h"
+#include "trivet/embed/polled_executor.h"
+#include "trivet/embed/rows.h"
+#include "trivet/host/event_log.h"
+#include "trivet/host/executor.h"
+#include "trivet/lock/lock_client.h"
+#include "trivet/txn/coordinator.h"
+#include "trivet/txn/participant.h"
+#include "trivet/txn/role_status.h"
+#include "trivet/txn/transaction.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace embed {
+
+namespace {
+
+absl::Status CheckHostOptions(const HostOptions& options) {
+  const auto require = [](bool holds, const char* otherwise) {
+    return holds ? absl::OkStatus() : absl::InvalidArgumentError(otherwise);
+  };
+  absl::Status status = internal::CheckFields(
+      "HostOptions",
+      {CheckNodeName("name", options.name),
+       require(options.send != nullptr,
+               "send is null; set it to a function that sends bytes to a node"),
+       require(!options.coordinator.epoch.has_value(),
+               "coordinator.epoch is set; leave it unset, since each Open "
+               "claims the next one"),
+       HostLocks::CheckNodes(options.lock_nodes)});
+  status.Update(options.coordinator.Validate());
+  status.Update(options.participant.Validate());
+  return status;
+}
+
+absl::Status HostStopping() {
+  return absl::UnavailableError("the node is stopping");
+}
+
+}  // namespace
+
+HostNode::HostNode() = default;
+
+// The roles' destructors run their pending callbacks.
+HostNode::~HostNode() { is_destroyed_ = true; }
+
+absl::Status HostNode::Open(KeyValueStore* store, HostOptions options,
+                            Extension extension) {
+  absl::Status status = CheckHostOptions(options);
+  if (!status.ok()) return status;
+  extension_ = std::move(extension);
+  const EventLog* const log =
+      internal::WithDefaultLog(options.storage).event_log;
+  for (const EventLog** own :
+       {&options.coordinator.event_log, &options.participant.event_log,
+        &options.locks.event_log, &options.storage.event_log}) {
+    if (*own == nullptr) *own = log;
+  }
+  problems_ =
+      std::make_unique<HostProblems>(&options, [this] { return Observe(); });
+  coordinator_observer_.Replace(&options.coordinator.observer);
+  participant_observer_.Replace(&options.participant.observer);
+  auto executor = PolledExecutor::Create(options.wake);
+  if (!executor.ok()) return executor.status();
+  executor_ = *std::move(executor);
+  router_ = std::make_unique<Router>(
+      executor_.get(), options.name, options.send,
+      [this](Frame frame) { return Receive(std::move(frame)); }, log,
+      /*is_of_cluster=*/extension_.rules != nullptr);
+  status = locks_.Open(executor_.get(), router_.get(), options);
+  if (!status.ok()) return status;
+
+  if (options.work != nullptr) {  // The resource and OneWrite share its state.
+    options.work = [shared = std::make_shared<RowWork>(options.work)](
+                       Rows& rows, const std::string& work) {
+      return (*shared)(rows, work);
+    };
+  }
+  auto stores = HostStores::Open(store, options.name, options.storage,
+                                 options.work, extension_.rules);
+  if (!stores.ok()) return stores.status();
+  stores_ = *std::move(stores);
+  registers_ = std::make_unique<StoredRegisters>(stores_->core);
+  local_ = std::make_unique<LocalTransactions>(stores_->core);
+  status = router_->retired_nodes().Load(&journal());
+  if (status.ok()) status = OpenRoles(options);
+  if (!status.ok()) return status;
+  SweepLocks();
+  Watch();
+  return journal().Call([this](Edit&) {
+    return journal().BeginHosting([this] {
+      executor_->Post([this] { requests_->SetHealth(journal().Health()); });
+    });
+  });
+}
+
+absl::Status HostNode::OpenRoles(const HostOptions& options) {
+  auto participant = Participant::Open(
+      executor_.get(), router_.get(), stores_->participant_log.get(),
+      stores_->resource.get(), options.name, options.participant);
+  if (!participant.ok()) return participant.status();
+  participant_ = *std::move(participant);
+
+  const std::string name = CoordinatorOf(options.name);
+  auto coordinator = Coordinator::Open(executor_.get(), router_.get(),
+                                       stores_->coordinator_log.get(), name,
+                                       options.coordinator);
+  if (!coordinator.ok()) return coordinator.status();
+  coordinator_ = *std::move(coordinator);
+  // Their callers learn the outcome by repeating the key.
+  for (const TxnId& id : coordinator_->Untold()) coordinator_->Forget(id);
+
+  internal::Requests::Ports ports = {
+      executor_.get(),
+      &router_->silent_nodes(),
+      name,
+      options.coordinator.prepare_timeout,
+      internal::RoleAccess::EndingsOf(*coordinator_),
+      /*with=*/nullptr};
+  one_write_ = std::make_unique<OneWrite>(stores_->core, executor_.get(),
+                                          coordinator_.get(),
+                                          participant_.get(), options);
+  ports.run_try = [this](std::vector<Branch> branches, RunOptions run,
+                         Coordinator::RunDone done) {
+    if (!run.is_look_up) run.trace = WithStamp(router_->NewStamp(), run.trace);
+    one_write_->RunTry(std::move(branches), std::move(run), std::move(done));
+  };
+  requests_ = std::make_unique<internal::Requests>(std::move(ports));
+  const auto end_requests = [this] {
+    if (!is_destroyed_) requests_->End(Health());
+  };
+  coordinator_->OnStop(end_requests);
+  participant_->OnStop(end_requests);
+  return absl::OkStatus();
+}
+
+void HostNode::SweepLocks() {
+  const absl::Duration age =
+      std::min(stores_->core->key_retention(), absl::Minutes(1));
+  executor_->PostAt(executor_->Now() + age, [this, age] {
+    registers_->DeleteFreeLocks(age);
+    SweepLocks();
+  });
+}
+
+void HostNode::Watch() {
+  executor_->PostAt(executor_->Now() + internal::kProblemPoll, [this] {
+    Watch();
+    if (locks_.lists() != nullptr) locks_.lists()->AskAgain();
+    local_->EndOverdue(journal().CheckProgress(internal::kProblemPoll));
+    problems_->Update(executor_->Now(), internal::RoleAccess::Of(*coordinator_),
+                      internal::RoleAccess::Of(*participant_));
+  });
+}
+
+HostProblems::Observation HostNode::Observe() const {
+  HostProblems::Observation seen = {
+      journal().Health(),
+      local_->has_ended_overdue()
+          ? journal().CheckProgress(internal::kProblemPoll)
+          : journal().CheckProgress(),
+      {}};
+  seen.store.Update(journal().HealthOfReads());
+  if (locks_.lists() != nullptr) seen.lock_lists = locks_.lists()->Check();
+  return seen;
+}
+
+// The user's callbacks run while all members exist, so they may call the Host.
+void HostNode::Close() {
+  is_stopping_ = true;
+  requests_->Close();
+  one_write_->Close();
+  local_->Close();
+  RunLastAnswers();  // They may own leases.
+  locks_.Close();
+  RunLastAnswers();
+}
+
+void HostNode::RunLastAnswers() {
+  do {
+    size_t stops = 0;
+    {
+      const internal::MutexLock lock(&mu_);
+      stops = stops_.size();
+    }
+    for (size_t i = 0; i < stops; ++i)
+      EndStop(i, absl::CancelledError("the Host was destroyed"));
+  } while (RunAnswer());
+}
+
+bool HostNode::RunAnswer() {
+  Executor::Task answer;
+  {
+    const internal::MutexLock lock(&mu_);
+    if (answers_.empty()) return false;
+    answer = std::move(answers_.front());
+    answers_.pop_front();
+  }
+  std::move(answer)();  // May destroy the Host.
+  return true;
+}
+
+bool HostNode::Receive(Frame frame) {
+  if (locks_.lists() != nullptr && locks_.lists()->Receive(frame)) return true;
+  switch (frame.kind) {
+    case Frame::kToParticipant:
+      participant_->Receive({CoordinatorOf(frame.from), std::move(frame.to),
+                             std::move(frame.payload)});
+      return true;
+    case Frame::kToCoordinator:
+      coordinator_->Receive({std::move(frame.from), CoordinatorOf(frame.to),
+                             std::move(frame.payload)});
+      return true;
+    case Frame::kRegisterRequest:
+      return ServeRegisters(registers_.get(), frame.payload,
+                            [this, to = frame.from](std::string reply) {
+                              router_->SendFrame(Frame::kRegisterReply, to,
+                                                 std::move(reply));
+                            });
+    case Frame::kRegisterReply:
+      return locks_.Receive(frame);
+    default:
+      return extension_.receive != nullptr && extension_.receive(frame);
+  }
+}
+
+void HostNode::Run(RunOptions options, std::vector<Branch> branches,
+                   absl::Duration timeout, Coordinator::RunDone done,
+                   internal::Requests::Route route) {
+  const absl::Status valid = internal::CheckSize(
+      "trace", options.trace, 0, RunOptions::kTraceBytesMax - kStampDigits);
+  if (!valid.ok()) return std::move(done)(valid);
+  requests_->RunDirectly(std::move(options), std::move(branches), timeout,
+                         std::move(done), std::move(route));
+}
+
+void HostNode::TryOnce(std::vector<Branch> branches, RunOptions options,
+                       Coordinator::RunDone done) {
+  options.trace = WithStamp(router_->NewStamp(), "");
+  coordinator_->RunAsync(std::move(branches), std::move(options),
+                         std::move(done));
+}
+
+void HostNode::Transact(LocalWork work, absl::Duration timeout,
+                        LocalDone done) {
+  const absl::Status health = participant_->Health();
+  if (!health.ok()) return std::move(done)(health);
+  local_->Start(std::move(work), timeout, std::move(done));
+}
+
+void HostNode::Stop(absl::Duration timeout, Done<absl::Status> done) {
+  size_t stop = 0;
+  {
+    const internal::MutexLock lock(&mu_);
+    stop = stops_.size();
+    stops_.push_back(std::move(done));
+  }
+  is_stopping_ = true;
+  if (locks_.client() != nullptr) locks_.client()->CancelWaits();
+  requests_->End(HostStopping());
+  one_write_->Drain([this, stop] { DrainRoles(stop); });
+  executor_->PostAt(executor_->Now() + timeout, [this, stop, timeout] {
+    const std::string unreleased = locks_.DescribeUnreleased();
+    if (!unreleased.empty()) {
+      return EndStop(stop,
+                     absl::DeadlineExceededError(absl::StrCat(
+                         "locks are left to expire after ",
+                         absl::FormatDuration(timeout), ": ", unreleased)));
+    }
+    EndStop(
+        stop,
+        absl::DeadlineExceededError(absl::StrCat(
+            "transactions are unfinished after ", absl::FormatDuration(timeout),
+            "; Status() lists them, and the next Open finishes them")));
+  });
+}
+
+// The participant drains last, because the coordinator's tries may need it.
+void HostNode::DrainRoles(size_t stop) {
+  coordinator_->Drain([this, stop] {
+    if (is_destroyed_) return;
+    participant_->Drain([this, stop] {
+      if (!is_destroyed_)
+        AwaitReleases(stop, /*was_idle=*/locks_.client() == nullptr);
+    });
+  });
+}
+
+// It looks twice, because a release may be on its way from the client.
+void HostNode::AwaitReleases(size_t stop, bool was_idle) {
+  {
+    const internal::MutexLock lock(&mu_);
+    if (stops_[stop] == nullptr) return;
+  }
+  const bool is_idle = locks_.DescribeUnreleased().empty();
+  if (!is_idle || !was_idle) {
+    return executor_->PostAt(
+        executor_->Now() + absl::Milliseconds(5),
+        [this, stop, is_idle] { AwaitReleases(stop, is_idle); });
+  }
+  EndStop(stop, HealthOfRoles());
+}
+
+void HostNode::EndStop(size_t stop, absl::Status result) {
+  Done<absl::Status> done;
+  {
+    const internal::MutexLock lock(&mu_);
+    done = std::exchange(stops_[stop], nullptr);
+  }
+  if (done != nullptr) std::move(done)(std::move(result));
+}
+
+absl::Status HostNode::Health() const {
+  absl::Status health = HealthOfRoles();
+  const HostProblems::Observation seen = Observe();
+  health.Update(seen.store);
+  health.Update(seen.progress);
+  if (is_stopping_) health.Update(HostStopping());
+  health.Update(seen.lock_lists);
+  return health;
+}
+
+HostStatus HostNode::Status() const {
+  return {Health(),
+          StatusForHost(internal::RoleAccess::Of(*coordinator_)),
+          StatusForHost(internal::RoleAccess::Of(*participant_)),
+          coordinator_->Counters(),
+          participant_->Counters(),
+          journal().syncs()};
+}
+
+absl::Status HostNode::HealthOfRoles() const {
+  absl::Status health = participant_->Health();
+  health.Update(coordinator_->Health());
+  return health;
+}
+
+std::set<TxnId> HostNode::UnacknowledgedCommits() const {
+  const RoleStatus status = coordinator_->Status();
+  std::set<TxnId> ids;
+  for (const UnfinishedBranch& branch : status.unfinished)
+    ids.insert(branch.id);
+  return ids;
+}
+
+LockClient* HostNode::locks() {
+  TRIVET_INVARIANT(locks_.client() != nullptr,
+                   "REQUIRES: HostOptions.lock_nodes is not empty");
+  return locks_.client();
+}
+
+}  // namespace embed
+TRIVET_NAMESPACE_END
+}  // namespace trivet

@@ -1,0 +1,148 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// HostNode: the roles, stores and locks of one node, behind a Host or a
+// Cluster.
+//
+// Thread safety: as for Host.
+
+#ifndef TRIVET_SRC_EMBED_HOST_NODE_H_
+#define TRIVET_SRC_EMBED_HOST_NODE_H_
+
+#include <atomic>
+#include <cstddef>
+#include <deque>
+#include <functional>
+#include <memory>
+#include <set>
+#include <utility>
+#include <vector>
+
+#include "absl/base/thread_annotations.h"
+#include "absl/status/status.h"
+#include "absl/time/time.h"
+#include "src/embed/host_problems.h"
+#include "src/embed/host_stores.h"
+#include "src/embed/journal/journal.h"
+#include "src/embed/locks/host_locks.h"
+#include "src/embed/locks/stored_registers.h"
+#include "src/embed/network/frame.h"
+#include "src/embed/network/router.h"
+#include "src/embed/network/stamps.h"
+#include "src/embed/rows/local_transactions.h"
+#include "src/embed/rows/one_write.h"
+#include "src/embed/rows/row_rules.h"
+#include "src/internal/mutex.h"
+#include "src/txn/requests/requests.h"
+#include "trivet/config.h"
+#include "trivet/embed/host.h"
+#include "trivet/embed/key_value_store.h"
+#include "trivet/embed/polled_executor.h"
+#include "trivet/embed/rows.h"
+#include "trivet/host/executor.h"
+#include "trivet/lock/lock_client.h"
+#include "trivet/txn/coordinator.h"
+#include "trivet/txn/participant.h"
+#include "trivet/txn/transaction.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace embed {
+
+class TRIVET_EXPORT HostNode {
+ public:
+  template <typename T>
+  using Done = Host::Done<T>;
+
+  // What a Cluster adds to its node. Both are null for a Host.
+  struct Extension {
+    std::shared_ptr<RowRules> rules;
+    std::function<bool(const Frame&)> receive;  // Gets the other kinds.
+  };
+
+  HostNode();
+  ~HostNode();
+
+  absl::Status Open(KeyValueStore* store, HostOptions options,
+                    Extension extension);
+
+  // Runs all pending callbacks. Call it before the destructor, if Open has
+  // succeeded.
+  void Close();
+
+  void Run(RunOptions options, std::vector<Branch> branches,
+           absl::Duration timeout, Coordinator::RunDone done,
+           internal::Requests::Route route = nullptr);
+  void Reroute() { requests_->Reroute(); }
+
+  // Runs one transaction, without a retry.
+  void TryOnce(std::vector<Branch> branches, RunOptions options,
+               Coordinator::RunDone done);
+
+  void Transact(LocalWork work, absl::Duration timeout, LocalDone done);
+  void Stop(absl::Duration timeout, Done<absl::Status> done);
+  absl::Status Health() const;
+  absl::Status HealthOfRoles() const;
+  HostStatus Status() const;
+  std::set<TxnId> UnacknowledgedCommits() const;
+
+  // Returns a callback for any thread. It runs `done` as a task of its own, so
+  // that no object of trivet is on the stack if `done` throws.
+  template <typename T>
+  Done<T> OnLoop(Done<T> done) {
+    return [this, reply = std::move(done)](T result) mutable {
+      if (reply == nullptr) return;
+      {
+        const internal::MutexLock lock(&mu_);
+        answers_.emplace_back(
+            [call = std::move(reply), value = std::move(result)]() mutable {
+              std::move(call)(std::move(value));
+            });
+      }
+      executor_->Post([this] { RunAnswer(); });
+    };
+  }
+
+  PolledExecutor& executor() { return *executor_; }
+  Router& router() { return *router_; }
+  Journal& journal() const { return stores_->core->journal(); }
+  LockClient* locks();  // REQUIRES: lock_nodes is not empty.
+
+ private:
+  absl::Status OpenRoles(const HostOptions& options);
+  bool Receive(Frame frame);
+  void SweepLocks();
+  void Watch();
+  HostProblems::Observation Observe() const;
+  bool RunAnswer();
+  void RunLastAnswers();
+  void DrainRoles(size_t stop);
+  void AwaitReleases(size_t stop, bool was_idle);
+  void EndStop(size_t stop, absl::Status result);
+
+  // Each member uses only earlier ones, except in tasks of the executor.
+  Extension extension_;
+  std::unique_ptr<HostProblems> problems_;
+  std::unique_ptr<PolledExecutor> executor_;
+  internal::Mutex mu_;
+  std::deque<Executor::Task> answers_ ABSL_GUARDED_BY(mu_);
+  std::vector<Done<absl::Status>> stops_ ABSL_GUARDED_BY(mu_);  // Null if done.
+  std::atomic<bool> is_stopping_{false};
+  bool is_destroyed_ = false;
+  StamplessObserver coordinator_observer_;
+  StamplessObserver participant_observer_;
+  std::unique_ptr<Router> router_;
+  std::unique_ptr<HostStores> stores_;
+  std::unique_ptr<StoredRegisters> registers_;
+  std::unique_ptr<LocalTransactions> local_;
+  std::unique_ptr<Participant> participant_;
+  std::unique_ptr<Coordinator> coordinator_;
+  std::unique_ptr<OneWrite> one_write_;
+  std::unique_ptr<internal::Requests> requests_;
+  HostLocks locks_;
+};
+
+}  // namespace embed
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_EMBED_HOST_NODE_H_

@@ -1,0 +1,59 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// RowRules: the hooks through which a Cluster follows its node's store. A store
+// with rules keeps no request keys, because the Cluster's work keeps receipts.
+//
+// Thread safety: for the journal's thread.
+
+#ifndef TRIVET_SRC_EMBED_ROWS_ROW_RULES_H_
+#define TRIVET_SRC_EMBED_ROWS_ROW_RULES_H_
+
+#include <string>
+
+#include "absl/status/status.h"
+#include "absl/strings/cord.h"
+#include "src/embed/journal/edit.h"
+#include "src/embed/journal/layout.h"
+#include "trivet/config.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace embed {
+
+class Core;
+
+class TRIVET_EXPORT RowRules {
+ public:
+  virtual ~RowRules() = default;
+
+  // These run before the first write, and before the first transaction. An
+  // error fails Open.
+  virtual absl::Status CheckUntouched(Edit* /*edit*/) {
+    return absl::OkStatus();
+  }
+  virtual absl::Status OnOpen(Core* /*core*/, Edit* /*edit*/) {
+    return absl::OkStatus();
+  }
+
+  // `edit` has the writes of `rows`. It is kept unless this call fails it.
+  virtual void OnCommit(const TouchedRows& /*rows*/, Edit* /*edit*/) {}
+};
+
+inline constexpr char kPostponedPayload[] = "trivet/postponed";
+
+// The error of work that cannot run here now. It is retried, and is no sign of
+// a failing node.
+inline absl::Status Postponed(const std::string& why) {
+  absl::Status error = absl::UnavailableError(why);
+  error.SetPayload(kPostponedPayload, absl::Cord());
+  return error;
+}
+inline bool IsPostponed(const absl::Status& error) {
+  return error.GetPayload(kPostponedPayload).has_value();
+}
+
+}  // namespace embed
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_EMBED_ROWS_ROW_RULES_H_
