@@ -56,6 +56,8 @@
 #include "trivet/adapters/thread/thread_executor.h"
 #include "trivet/adapters/zookeeper/zookeeper_fence.h"
 #include "trivet/adapters/zookeeper/zookeeper_lock_backend.h"
+#include "trivet/cluster.h"
+#include "trivet/embed.h"
 #include "trivet/host/completion.h"
 #include "trivet/host/executor.h"
 #include "trivet/host/log_store.h"
@@ -121,7 +123,6 @@
 #ifdef TRIVET_HAS_ASIO
 #include "trivet/adapters/asio/asio_executor.h"
 #include "trivet/adapters/asio/asio_locks.h"
-#include "trivet/embed.h"
 #include "trivet/host/event_log.h"
 #include "trivet/host/log_store_wrapper.h"
 #include "trivet/host/process_log.h"
@@ -782,8 +783,7 @@ ADDRESS(ZooKeeperLockBackend::Release);
 ADDRESS(ZooKeeperLockBackend::Renew);
 ADDRESS(ZooKeeperLockBackend::Traits);
 
-// trivet::testkit
-using Suite = trivet::testing::ExecutorSuite;
+// trivet::embed
 ADDRESS(embed::Host::Deliver);
 ADDRESS(embed::Host::Health);
 ADDRESS(embed::Host::LookUpAsync);
@@ -822,6 +822,25 @@ ADDRESS(embed::Storage::NewResource);
 ADDRESS(embed::Storage::Open);
 ADDRESS(embed::Storage::Transact);
 ADDRESS(embed::Storage::TransactAsync);
+
+// trivet::cluster
+ADDRESS(embed::Cluster::Deliver);
+ADDRESS(embed::Cluster::Health);
+ADDRESS(embed::Cluster::Open);
+ADDRESS(embed::Cluster::OwnerOf);
+ADDRESS(embed::Cluster::Poll);
+ADDRESS(embed::Cluster::Status);
+ADDRESS(embed::Cluster::executor);
+ADDRESS(embed::Cluster::fd);
+ADDRESS(embed::Cluster::locks);
+ADDRESS(embed::GroupRule::FirstBytes);
+ADDRESS(embed::GroupRule::FirstFields);
+ADDRESS(embed::GroupRule::GroupOf);
+ADDRESS(embed::GroupRule::HashTag);
+ADDRESS(embed::GroupRule::WholeKey);
+
+// trivet::testkit
+using Suite = trivet::testing::ExecutorSuite;
 ADDRESS(testing::AtomicityChecker::Aborted);
 ADDRESS(testing::AtomicityChecker::Asked);
 ADDRESS(testing::AtomicityChecker::Committed);

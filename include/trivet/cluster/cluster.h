@@ -1,0 +1,262 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Cluster: one node of a server whose rows are spread over several nodes. A
+// ring gives each group of rows one *owner*, a request commits on all its
+// groups or on none, and one call changes the nodes. It needs no outside store.
+// Rows have no replicas. See src/manual/transactions/own-server.md and
+// examples/15_own_server.
+//
+// Calls that overlap may take effect in any order.
+//
+// It uses your store, loop and network as a Host does; see trivet/embed/host.h.
+//
+// Thread safety: thread-safe. Destroy it on the loop's thread, or after the
+// loop has ended. A forked child must not use or destroy its copy.
+
+#ifndef TRIVET_CLUSTER_CLUSTER_H_
+#define TRIVET_CLUSTER_CLUSTER_H_
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/time/time.h"
+#include "trivet/cluster/groups.h"
+#include "trivet/cluster/node_list.h"
+#include "trivet/config.h"
+#include "trivet/embed/host.h"
+#include "trivet/embed/key_value_store.h"
+#include "trivet/embed/rows.h"
+#include "trivet/host/executor.h"
+#include "trivet/lock/lock_client.h"
+#include "trivet/ring/placement.h"
+#include "trivet/txn/transaction.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace embed {
+
+struct ClusterOptions {
+  // `name`, `send` and `work` are required. `work` runs each Part.
+  HostOptions host;
+
+  // Required, and the same on all nodes.
+  GroupRule groups;
+
+  // Only the founding reads these options, and stores them on all nodes. The
+  // default is Placement::kEven. But if several nodes already have rows, it is
+  // the default HashRingOptions, by which those rows must be placed.
+  std::optional<HashRingOptions> ring;
+};
+
+// The state of a Cluster, as one node knows it.
+struct ClusterStatus {
+  enum class Stage {
+    kUnfounded,  // This node knows no cluster yet.
+    kSteady,
+    kCopying,   // The old owners serve, and the change can be cancelled.
+    kSwitched,  // The new owners serve, and the old ones delete their copies.
+  };
+
+  HostStatus host;  // Its `health` is that of Cluster::Health.
+  Stage stage = Stage::kUnfounded;
+  NodeList list;        // The latest list whose change has begun.
+  NodeWeights members;  // The nodes that serve now.
+
+  // The entries that all nodes have read and sent in this stage. While copying,
+  // each node reads its store twice, and once more after the switch.
+  uint64_t entries_scanned = 0;
+  uint64_t entries_copied = 0;
+
+  // What the change, or a call on this node, waits for. Empty if nothing does.
+  std::string waits_for;
+};
+
+class TRIVET_EXPORT Cluster {
+ public:
+  template <typename T>
+  using Done = Host::Done<T>;
+  using Result = absl::StatusOr<std::string>;
+  using Results = Host::Results;
+
+  // Opens the node, and resumes its part of a change. A new node serves nothing
+  // until SetNodesAsync has made it a *member*. From then on, a Host cannot
+  // open its store. Blocks and fails like Host::Open, or:
+  //   kFailedPrecondition  `options.groups` differs from the stored rule.
+  static absl::StatusOr<std::unique_ptr<Cluster>> Open(KeyValueStore* store,
+                                                       ClusterOptions options);
+
+  // These are as in Host.
+  ~Cluster();
+  Cluster(const Cluster&) = delete;
+  Cluster& operator=(const Cluster&) = delete;
+  int fd() const;
+  void Poll();
+  Executor* executor();
+  bool Deliver(std::string_view bytes);
+  LockClient* locks();
+  void StopAsync(absl::Duration timeout, Done<absl::Status> done);
+
+  // Commits all `parts` or none, and retries until `timeout`. Any member takes
+  // any request. The results are in the order of `parts`, and the parts of one
+  // group run in that order. All work and results together must fit in
+  // max_work_bytes, because a change can bring the groups to one node.
+  //
+  // A `key` takes effect at most once in each group. A repeat with the same
+  // parts changes nothing and returns the first results, also after the groups
+  // have moved. Two requests with the same key but no group in common both take
+  // effect. So derive a new group's name from the key, and not from a random
+  // number or a clock.
+  //   kFailedPrecondition  Your work has refused the request, or has used a row
+  //                        of another group. Nothing has changed.
+  //   kAlreadyExists       An earlier request with this key has committed with
+  //                        other parts, with too large results, or on a Host.
+  //   kInvalidArgument     `key`, `parts` or a group is empty, or the request
+  //   is
+  //                        too large.
+  // After any other error the request may have committed. Repeat it with the
+  // same key. A node that was removed answers kUnavailable.
+  void RunOnceAsync(std::string key, std::vector<Part> parts,
+                    absl::Duration timeout, Done<Results> done);
+
+  // Advanced: takes a trace, and keeps the code of a refusal; see
+  // Host::RunOnceWithAsync. `options.is_look_up` must be false.
+  void RunOnceWithAsync(RunOptions options, std::vector<Part> parts,
+                        absl::Duration timeout,
+                        Done<absl::StatusOr<Outcome>> done);
+
+  // Like RunOnceAsync, for work that only reads. It stores nothing, and sees
+  // every commit that has been reported. Work that writes is refused.
+  void ReadAsync(Part part, absl::Duration timeout, Done<Result> done);
+
+  // Advanced: Host::TransactAsync for the rows of one group, on its owner. The
+  // group "" has this node's local rows.
+  //   kOutOfRange  Another node owns the group. Nothing has changed.
+  void TransactAsync(const std::string& group, const LocalWork& work,
+                     absl::Duration timeout, Done<Result> done);
+
+  // Returns the owner of `group`, or "" if this node knows no cluster. The
+  // owner of the group "" is this node.
+  std::string OwnerOf(std::string_view group) const;
+
+  // Founds the cluster, or changes its nodes. Call it on any member, or on a
+  // new node if the list keeps a member. All may call, and repeatedly. A change
+  // begins once all old and new nodes answer, and then finishes by itself, also
+  // after the timeout or a crash. After OK, the removed nodes may stop for
+  // good.
+  //
+  // A list with a higher number replaces a change that has not switched. To
+  // cancel a change, pass the members with such a number. That needs no answer
+  // from the new nodes.
+  //   kAborted             The cluster has a later list. This is harmless at
+  //   the
+  //                        start of a node whose configuration is old.
+  //   kFailedPrecondition  The number was used for other nodes, or a listed
+  //   node
+  //                        cannot join; the message says why.
+  //   kInvalidArgument     `list` is invalid, or lacks a lock node.
+  //   kDeadlineExceeded    The message says what the change waits for. If it
+  //   has
+  //                        not begun, call again. `timeout` may be infinite.
+  void SetNodesAsync(NodeList list, absl::Duration timeout,
+                     Done<absl::Status> done);
+
+  // Lets members serve again whose stores were lost or restored. They delete
+  // the rows that other nodes own, and their own groups keep what their stores
+  // have. An open change deletes its copies on all nodes, and starts again.
+  // Call it on an undamaged member, as a step of
+  // src/manual/runbooks/own-server-disk-lost.md.
+  //   kInvalidArgument   `nodes` is empty, or has this node or an unknown one.
+  //   kDeadlineExceeded  The message names the member that has not agreed.
+  void ReadmitAsync(std::set<std::string> nodes, absl::Duration timeout,
+                    Done<absl::Status> done);
+
+  // As Host::Health, and kUnavailable while this node is not a member.
+  absl::Status Health() const;
+  ClusterStatus Status() const;
+
+  // These overloads take a completion token, such as kFuture, in place of the
+  // callback. They return a future or an awaitable. See
+  // trivet/host/completion.h.
+  template <typename Completion,
+            typename = typename Completion::IsCompletionToken>
+  auto RunOnceAsync(const std::string& key, const std::vector<Part>& parts,
+                    absl::Duration timeout, const Completion& token) {
+    return token.template Start<Results>(
+        [this, key, parts, timeout](Done<Results> done) {
+          RunOnceAsync(key, parts, timeout, std::move(done));
+        });
+  }
+  template <typename Completion,
+            typename = typename Completion::IsCompletionToken>
+  auto RunOnceWithAsync(const RunOptions& options,
+                        const std::vector<Part>& parts, absl::Duration timeout,
+                        const Completion& token) {
+    return token.template Start<absl::StatusOr<Outcome>>(
+        [this, options, parts, timeout](Done<absl::StatusOr<Outcome>> done) {
+          RunOnceWithAsync(options, parts, timeout, std::move(done));
+        });
+  }
+  template <typename Completion,
+            typename = typename Completion::IsCompletionToken>
+  auto ReadAsync(const Part& part, absl::Duration timeout,
+                 const Completion& token) {
+    return token.template Start<Result>(
+        [this, part, timeout](Done<Result> done) {
+          ReadAsync(part, timeout, std::move(done));
+        });
+  }
+  template <typename Completion,
+            typename = typename Completion::IsCompletionToken>
+  auto TransactAsync(const std::string& group, const LocalWork& work,
+                     absl::Duration timeout, const Completion& token) {
+    return token.template Start<Result>(
+        [this, group, work, timeout](Done<Result> done) {
+          TransactAsync(group, work, timeout, std::move(done));
+        });
+  }
+  template <typename Completion,
+            typename = typename Completion::IsCompletionToken>
+  auto SetNodesAsync(const NodeList& list, absl::Duration timeout,
+                     const Completion& token) {
+    return token.template Start<absl::Status>(
+        [this, list, timeout](Done<absl::Status> done) {
+          SetNodesAsync(list, timeout, std::move(done));
+        });
+  }
+  template <typename Completion,
+            typename = typename Completion::IsCompletionToken>
+  auto ReadmitAsync(const std::set<std::string>& nodes, absl::Duration timeout,
+                    const Completion& token) {
+    return token.template Start<absl::Status>(
+        [this, nodes, timeout](Done<absl::Status> done) {
+          ReadmitAsync(nodes, timeout, std::move(done));
+        });
+  }
+  template <typename Completion,
+            typename = typename Completion::IsCompletionToken>
+  auto StopAsync(absl::Duration timeout, const Completion& token) {
+    return token.template Start<absl::Status>(
+        [this, timeout](Done<absl::Status> done) {
+          StopAsync(timeout, std::move(done));
+        });
+  }
+
+ private:
+  class Impl;
+  explicit Cluster(std::unique_ptr<Impl> impl);
+  std::unique_ptr<Impl> impl_;
+};
+
+}  // namespace embed
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_CLUSTER_CLUSTER_H_

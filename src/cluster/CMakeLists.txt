@@ -1,0 +1,19 @@
+# SPDX-License-Identifier: Apache-2.0
+# The ring above embed: groups of rows, and changes of nodes.
+trivet_library(
+  NAME cluster
+  SOURCES change/change_driver.cc
+          change/change_machine.cc
+          change/reports.cc
+          cluster.cc
+          group_calls.cc
+          groups.cc
+          node_table.cc
+          store/group_work.cc
+          store/keeper.cc
+          store/mover.cc
+          store/survey.cc
+  HEADERS cluster
+  TOP_HEADERS cluster.h
+  PUBLIC_DEPS trivet::embed trivet::ring
+  PRIVATE_DEPS absl::cleanup absl::cord absl::flat_hash_map absl::strings)

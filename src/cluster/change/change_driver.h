@@ -1,0 +1,80 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// ChangeDriver: carries out the effects of a ChangeMachine on its node, and
+// logs the changes.
+//
+// Thread safety: thread-safe, except where noted.
+
+#ifndef TRIVET_SRC_CLUSTER_CHANGE_CHANGE_DRIVER_H_
+#define TRIVET_SRC_CLUSTER_CHANGE_CHANGE_DRIVER_H_
+
+#include <cstdint>
+#include <map>
+#include <string>
+
+#include "absl/base/thread_annotations.h"
+#include "absl/status/status.h"
+#include "absl/time/time.h"
+#include "src/cluster/change/change_machine.h"
+#include "src/cluster/chore.h"
+#include "src/cluster/messages.h"
+#include "src/cluster/node_table.h"
+#include "src/cluster/store/keeper.h"
+#include "src/embed/host_node.h"
+#include "src/embed/network/frame.h"
+#include "src/internal/mutex.h"
+#include "src/internal/problem_log.h"
+#include "src/internal/pump.h"
+#include "trivet/cluster/cluster.h"
+#include "trivet/cluster/node_list.h"
+#include "trivet/config.h"
+#include "trivet/embed/host.h"
+#include "trivet/host/monotonic_time.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace embed {
+
+class ChangeDriver final : public internal::Pump<ChangeMachine> {
+ public:
+  using Done = Host::Done<absl::Status>;
+
+  // `node` must be open, and have `keeper` as its rules. Call Shutdown before
+  // `node` is closed.
+  ChangeDriver(HostNode* node, Keeper* keeper, const ClusterOptions& options);
+
+  // These two are for Open and the loop's thread. Watch repeats itself.
+  void OnTable();
+  void Watch();
+
+  // `done` runs on any thread.
+  void Call(NodeList list, Names damaged, absl::Duration timeout, Done done);
+
+  // Returns false for a frame that it cannot read.
+  bool Receive(const Frame& frame);
+
+  ClusterStatus Status() const;  // Without `host`.
+  void Shutdown();
+
+ private:
+  void Perform(Effects& effects) override;
+  void Finish(uint64_t call, absl::Status result);
+  void RunChore(Chore chore);
+  void StorePiece(const std::string& from, Piece piece);
+
+  HostNode* const node_;
+  Keeper* const keeper_;
+  const std::string self_;
+  internal::ProblemLog log_;
+  ClusterStatus logged_;
+  MonotonicTime logged_at_;
+  internal::Mutex calls_mu_;
+  uint64_t last_call_ ABSL_GUARDED_BY(calls_mu_) = 0;
+  std::map<uint64_t, Done> calls_ ABSL_GUARDED_BY(calls_mu_);
+};
+
+}  // namespace embed
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_CLUSTER_CHANGE_CHANGE_DRIVER_H_

@@ -1,0 +1,294 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "src/cluster/change/change_machine.h"
+
+#include <algorithm>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <utility>
+#include <variant>
+
+#include "absl/status/status.h"
+#include "absl/strings/str_cat.h"
+#include "absl/time/time.h"
+#include "src/cluster/change/reports.h"
+#include "src/cluster/chore.h"
+#include "src/cluster/messages.h"
+#include "src/cluster/node_table.h"
+#include "src/embed/journal/fields.h"
+#include "src/embed/network/frame.h"
+#include "src/internal/quoted.h"
+#include "trivet/cluster/node_list.h"
+#include "trivet/host/monotonic_time.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace embed {
+
+void ChangeMachine::Step(MonotonicTime now, Event&& event, Effects* effects) {
+  now_ = now;
+  effects_ = effects;
+  reports_.DropSilent(now);
+  std::visit([this](auto& one) { this->On(std::move(one)); }, event);
+  if (has_loaded_ && !is_stopped_) Decide();
+  EndCalls();
+  effects->flow = CurrentFlow();
+  if (is_stopped_) return;
+  if (now >= report_at_) SendReports();
+  if (now >= chore_at_ && !std::exchange(is_in_chore_, true)) {
+    effects->chore =
+        Chore{pages_.is_idle(), std::exchange(has_delivered_, false)};
+    chore_at_ = MonotonicTime::InfiniteFuture();
+  }
+}
+
+MonotonicTime ChangeMachine::NextWakeup() const {
+  MonotonicTime next = MonotonicTime::InfiniteFuture();
+  if (is_stopped_) return next;
+  if (!is_in_chore_) next = chore_at_;
+  if (is_active()) next = std::min(next, report_at_);
+  for (const auto& [number, call] : calls_)
+    next = std::min(next, call.deadline);
+  return next;
+}
+
+// --- Events -----------------------------------------------------------------
+
+void ChangeMachine::On(Called event) {
+  reports_.DropOutsiders();
+  may_found_anew_ = true;
+  chore_at_ = report_at_ = now_;
+  const uint64_t call = event.call;
+  calls_[call] = std::move(event);
+}
+
+void ChangeMachine::On(Reported event) {
+  if (is_stopped_) return;
+  const NodeTable& theirs = event.report.table;
+  if (!table().HasMember(options_.self) && theirs.is_founded() &&
+      table().IsBehind(theirs))
+    effects_->follow = theirs;
+  if (event.report.asks) SendReport(event.from, /*asks=*/false);
+  if (event.report.pauses) chore_at_ = now_;
+  reports_.Add(event.from, std::move(event.report), now_);
+}
+
+void ChangeMachine::On(const Replied& event) {
+  if (!pages_.OnReply(event.from, event.reply, now_, &effects_->letters))
+    return;
+  replied_at_ = now_;
+  has_delivered_ = pages_.is_idle();
+  if (has_delivered_) chore_at_ = now_;
+}
+
+void ChangeMachine::On(ChoreEnded event) {
+  is_in_chore_ = false;
+  Report& own = reports_.own();
+  if (!event.result.ok()) {
+    own.obstacle = std::string(event.result.status().message());
+    if (!has_loaded_) wait_ = {own.obstacle};
+    chore_at_ = now_ + options_.interval;
+    return;
+  }
+  ChoreResult& result = *event.result;
+  const bool is_new = !std::exchange(has_loaded_, true) ||
+                      !own.table.IsSame(result.report.table);
+  if (is_new) {
+    has_delivered_ = is_pausing_ = false;
+    pause_limit_ = kSilence;
+    refusal_.clear();
+  }
+  if (is_new || !result.page.empty())
+    pages_.Start(std::move(result.page), now_, &effects_->letters);
+  if (is_new || own.phase != result.report.phase) report_at_ = now_;
+  own = std::move(result.report);
+  const std::string silent = pages_.FindSilent(now_ - kSilence);
+  if (own.obstacle.empty() && !silent.empty())
+    own.obstacle = "node " + internal::Quoted(silent) +
+                   " does not confirm its copies; check that node's store, and "
+                   "that the network carries messages of 257 KiB";
+
+  absl::Duration delay =
+      is_active() ? absl::Milliseconds(25) : absl::Seconds(1);
+  if (CurrentFlow() == Flow::kPaused) delay = absl::Milliseconds(2);
+  if (result.has_more) delay = absl::ZeroDuration();
+  chore_at_ = std::min(chore_at_, now_ + delay);
+}
+
+// After a commit, the delay lets this node apply the table.
+void ChangeMachine::On(const Decided& event) {
+  refusal_ = std::string(event.status.message());
+  propose_at_ = now_ + options_.interval;
+  const uint64_t call = std::exchange(readmitting_call_, 0);
+  if (!event.status.ok()) return EndPause();
+  may_found_anew_ = false;
+  if (calls_.erase(call) > 0) effects_->finished[call] = absl::OkStatus();
+}
+
+// --- Decisions --------------------------------------------------------------
+
+void ChangeMachine::Decide() {
+  wanted_ = ChooseList();
+  for (const auto& [number, call] : calls_) {
+    if (!call.damaged.empty() && Propose(table().Restarted(call.damaged)))
+      readmitting_call_ = number;
+  }
+  // A switched change must end first, because it retires its leavers.
+  const bool may_begin =
+      wanted_.number > 0 && table().stage != NodeTable::Stage::kSwitched;
+  wait_ = may_begin ? Begin() : Wait();
+  if (table().stage != NodeTable::Stage::kSteady) {
+    Wait wait = Continue();
+    if (wait_.text.empty()) wait_ = std::move(wait);
+  }
+  if (wait_.text.empty() && is_active())
+    wait_ = {refusal_.empty() ? "the nodes are voting" : refusal_};
+}
+
+NodeList ChangeMachine::ChooseList() const {
+  NodeList chosen;
+  const auto consider = [&](const NodeList& list) {
+    const uint64_t begun = table().is_founded() ? table().list.number : 0;
+    if (list.number <= begun || list.number < chosen.number) return;
+    // A corrected list must not wait behind a mistyped one with its number.
+    if (list.number == chosen.number &&
+        reports_.AwaitBegin(chosen).text.empty())
+      return;
+    if (!reports_.Judge(list).has_value()) chosen = list;
+  };
+  for (const auto& [number, call] : calls_) consider(call.list);
+  if (table().HasMember(options_.self)) {
+    for (const auto& [node, report] : reports_.all()) consider(report.wanted);
+  }
+  return chosen;
+}
+
+Wait ChangeMachine::Begin() {
+  Wait wait = reports_.AwaitBegin(wanted_);
+  if (!wait.text.empty()) return wait;
+  if (table().is_founded()) {
+    Propose(table().WithList(wanted_));
+    return {};
+  }
+  // A founding that has stopped at a row gives way to other options. Each call
+  // does that once, so that nodes with different options do not take turns.
+  NodeTable first = reports_.Founding(wanted_, options_.ring);
+  first.cluster = table().cluster;
+  const bool is_shared = std::all_of(
+      wanted_.nodes.begin(), wanted_.nodes.end(), [this](const auto& node) {
+        return reports_.all().at(node.first).table.cluster == table().cluster;
+      });
+  if (is_shared && Seal(first) == Seal(table())) may_found_anew_ = false;
+  first.cluster = ++options_.seed;
+  if (may_found_anew_) Propose(first);
+  return {};
+}
+
+Wait ChangeMachine::Continue() {
+  const bool needs_pause =
+      table().is_copying() && CurrentFlow() != Flow::kPaused;
+  Wait wait = reports_.AwaitPhase(needs_pause ? Report::Phase::kCaughtUp
+                                              : Report::Phase::kReady);
+  if (table().Proposer() != options_.self || now_ < propose_at_) return wait;
+  for (const auto& [node, report] : reports_.all()) {
+    if (report.phase == Report::Phase::kLostPages &&
+        report.table.IsSame(table()))
+      Propose(table().Restarted({}));
+  }
+  if (!wait.text.empty()) {
+    if (is_pausing_ && now_ > pause_at_ + pause_limit_) {
+      EndPause();
+      // The last rows may be large, or the link slow.
+      pause_limit_ = std::min(2 * pause_limit_, absl::Minutes(1));
+    }
+  } else if (!needs_pause) {
+    Propose(table().WithNextStage());
+  } else if (now_ >= pause_at_) {
+    is_pausing_ = true;
+    pause_at_ = report_at_ = chore_at_ = now_;
+  }
+  return wait;
+}
+
+// The groups then serve for at least as long as they have paused.
+void ChangeMachine::EndPause() {
+  if (!std::exchange(is_pausing_, false)) return;
+  pause_at_ = now_ + (now_ - pause_at_);
+  report_at_ = now_;
+}
+
+// N3. Returns false if it is too early.
+bool ChangeMachine::Propose(const NodeTable& next) {
+  if (now_ < propose_at_) return false;
+  propose_at_ = MonotonicTime::InfiniteFuture();
+  Names voters = NamesOf(next.is_founded() ? next.members : next.list.nodes);
+  voters.merge(NamesOf(table().members));
+  for (const std::string& voter : voters) {
+    TableOrder order = {Verb::kSetTable, next, {}};
+    for (const auto& [node, report] : reports_.all()) {
+      if (report.table.IsSame(table()) && report.sent.count(voter) > 0)
+        order.pages[node] = report.sent.at(voter);
+    }
+    effects_->proposal.push_back({voter, Seal(order)});
+  }
+  return true;
+}
+
+void ChangeMachine::EndCalls() {
+  for (const auto& [number, call] : calls_) {
+    const bool readmits = !call.damaged.empty();
+    std::optional<absl::Status> result;
+    if (has_loaded_ && !readmits) result = reports_.Judge(call.list);
+    if (result.has_value()) {
+      effects_->finished[number] = *result;
+    } else if (is_stopped_) {
+      effects_->finished[number] =
+          absl::UnavailableError("the node is stopping");
+    } else if (now_ >= call.deadline) {
+      const bool has_begun =
+          !readmits && table().list.number == call.list.number;
+      effects_->finished[number] = absl::DeadlineExceededError(
+          absl::StrCat(has_begun ? "the change goes on by itself"
+                                 : "the change has not begun, so call again",
+                       wait_.text.empty() ? "" : ": ",
+                       readmits && !refusal_.empty() ? refusal_ : wait_.text));
+    }
+  }
+  for (const auto& [number, result] : effects_->finished) calls_.erase(number);
+  if (!is_active()) wait_ = {};
+}
+
+// --- Effects ----------------------------------------------------------------
+
+void ChangeMachine::SendReport(const std::string& to, bool asks) {
+  if (!has_loaded_ || to == options_.self) return;
+  Report report = reports_.own();
+  if (!table().HasMember(options_.self)) report.wanted = wanted_;
+  report.pauses = is_pausing_;
+  report.asks = asks;
+  effects_->letters.push_back({Frame::kReport, to, Seal(report)});
+}
+
+void ChangeMachine::SendReports() {
+  if (!is_active()) return;
+  report_at_ = now_ + options_.interval;
+  Names nodes = table().AllNodes();
+  nodes.merge(NamesOf(wanted_.nodes));
+  for (const std::string& node : nodes) SendReport(node, /*asks=*/true);
+  pages_.AskAgain(now_ - options_.interval / 2, &effects_->letters);
+}
+
+// Neither limit outlasts the silence of the node that it waits for.
+Flow ChangeMachine::CurrentFlow() const {
+  if (is_stopped_ || !table().is_copying()) return Flow::kFree;
+  if (is_pausing_) return Flow::kPaused;
+  for (const auto& [node, report] : reports_.all()) {
+    if (report.pauses && report.table.IsSame(table())) return Flow::kPaused;
+  }
+  return now_ < replied_at_ + kSilence / 2 ? Flow::kLimited : Flow::kFree;
+}
+
+}  // namespace embed
+TRIVET_NAMESPACE_END
+}  // namespace trivet

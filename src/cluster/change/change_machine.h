@@ -1,0 +1,161 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// ChangeMachine: one node's part in the changes of a cluster. It exchanges
+// reports and pages, paces the chores, and proposes each next table.
+//
+//              begin              switch               end
+//   kSteady ----------> kCopying ---------> kSwitched ------> kSteady
+//                        |    ^   or cancel
+//                        +----+ replace
+//
+// It stores nothing. After a crash, the first chore returns its state.
+//
+// Thread safety: thread-compatible.
+
+#ifndef TRIVET_SRC_CLUSTER_CHANGE_CHANGE_MACHINE_H_
+#define TRIVET_SRC_CLUSTER_CHANGE_CHANGE_MACHINE_H_
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <utility>
+#include <variant>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/time/time.h"
+#include "src/cluster/change/page_machine.h"
+#include "src/cluster/change/reports.h"
+#include "src/cluster/chore.h"
+#include "src/cluster/messages.h"
+#include "src/cluster/node_table.h"
+#include "trivet/cluster/node_list.h"
+#include "trivet/config.h"
+#include "trivet/host/monotonic_time.h"
+#include "trivet/ring/placement.h"
+#include "trivet/txn/transaction.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace embed {
+
+class ChangeMachine {
+ public:
+  struct Options {
+    std::string self;
+    std::optional<HashRingOptions> ring;
+    absl::Duration interval;  // Between two reports, and after a failure.
+    uint64_t seed = 0;
+  };
+
+  // SetNodesAsync, or ReadmitAsync if `damaged` is not empty.
+  struct Called {
+    uint64_t call = 0;
+    NodeList list;
+    Names damaged;
+    MonotonicTime deadline;
+  };
+  struct Reported {
+    std::string from;
+    Report report;
+  };
+  struct Replied {
+    std::string from;
+    PieceReply reply;
+  };
+  struct ChoreEnded {
+    absl::StatusOr<ChoreResult> result;
+  };
+  // The result of the proposal.
+  struct Decided {
+    absl::Status status;
+  };
+  struct TableChanged {};
+  struct Stopped {};
+  struct Ticked {};
+  using Event = std::variant<Ticked, Called, Reported, Replied, ChoreEnded,
+                             Decided, TableChanged, Stopped>;
+
+  struct Effects {
+    void Clear() { *this = {}; }
+
+    std::map<uint64_t, absl::Status> finished;  // By call.
+    std::vector<Letter> letters;
+    Flow flow = Flow::kFree;  // Each step sets it.
+    std::optional<NodeTable> follow;
+    std::optional<Chore> chore;    // At most one is running.
+    std::vector<Branch> proposal;  // Likewise.
+  };
+
+  explicit ChangeMachine(Options options) : options_(std::move(options)) {}
+
+  void Step(MonotonicTime now, Event&& event, Effects* effects);
+  MonotonicTime NextWakeup() const;
+
+  const Wait& wait() const { return wait_; }
+  const Reports& reports() const { return reports_; }
+
+ private:
+  void On(Ticked /*event*/) {}
+  void On(Called event);
+  void On(Reported event);
+  void On(const Replied& event);
+  void On(ChoreEnded event);
+  void On(const Decided& event);
+  void On(TableChanged /*event*/) { chore_at_ = now_; }
+  void On(Stopped /*event*/) { is_stopped_ = true; }
+
+  const NodeTable& table() const { return reports_.table(); }
+  bool is_active() const {
+    return !calls_.empty() || table().stage != NodeTable::Stage::kSteady ||
+           wanted_.number > 0;
+  }
+
+  void Decide();
+  NodeList ChooseList() const;
+  Wait Begin();
+  Wait Continue();
+  void EndPause();
+  bool Propose(const NodeTable& next);
+  void EndCalls();
+  void SendReport(const std::string& to, bool asks);
+  void SendReports();
+  Flow CurrentFlow() const;
+
+  Options options_;
+  Reports reports_{options_.self};
+  PageMachine pages_{options_.seed};
+  std::map<uint64_t, Called> calls_;
+  NodeList wanted_;  // The list to begin next, if its number is not 0.
+  Wait wait_;
+  bool has_loaded_ = false;
+  bool is_stopped_ = false;
+  MonotonicTime report_at_ = MonotonicTime::InfinitePast();
+
+  bool is_in_chore_ = false;
+  bool has_delivered_ = false;
+  MonotonicTime chore_at_ = MonotonicTime::InfinitePast();
+  MonotonicTime replied_at_ = MonotonicTime::InfinitePast();
+
+  // Infinite while a proposal runs.
+  MonotonicTime propose_at_ = MonotonicTime::InfinitePast();
+  std::string refusal_;  // Of the last proposal.
+  uint64_t readmitting_call_ = 0;
+  bool may_found_anew_ = false;
+
+  bool is_pausing_ = false;
+  MonotonicTime pause_at_ = MonotonicTime::InfinitePast();  // Or the next one.
+  absl::Duration pause_limit_ = kSilence;
+
+  // The arguments of the running Step.
+  MonotonicTime now_;
+  Effects* effects_ = nullptr;
+};
+
+}  // namespace embed
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_CLUSTER_CHANGE_CHANGE_MACHINE_H_

@@ -1,0 +1,111 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// PageMachine: sends one page at a time, to all its receivers at once. Each
+// receiver has one piece on its way. After silence, the machine asks what the
+// receiver lacks, so a slow link never carries a piece twice.
+//
+// Thread safety: thread-compatible.
+
+#ifndef TRIVET_SRC_CLUSTER_CHANGE_PAGE_MACHINE_H_
+#define TRIVET_SRC_CLUSTER_CHANGE_PAGE_MACHINE_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "src/cluster/messages.h"
+#include "src/embed/journal/fields.h"
+#include "src/embed/network/frame.h"
+#include "trivet/config.h"
+#include "trivet/host/monotonic_time.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace embed {
+
+// A frame for the driver to send.
+struct Letter {
+  uint64_t kind = 0;
+  std::string to;
+  std::string payload;
+};
+
+class PageMachine {
+ public:
+  // The seed keeps a reply to an earlier process from matching.
+  explicit PageMachine(uint64_t seed) : serial_(seed) {}
+
+  bool is_idle() const { return streams_.empty(); }
+
+  // Drops the earlier page.
+  void Start(Page page, MonotonicTime now, std::vector<Letter>* out) {
+    streams_.clear();
+    for (auto& [node, piece] : page) {
+      Stream& stream = streams_[node];
+      stream.bytes = std::exchange(piece.bytes, {});
+      stream.head = std::move(piece);
+      SendFrom(0, node, now, out);
+    }
+  }
+
+  // Returns false for an old reply.
+  bool OnReply(const std::string& node, const PieceReply& reply,
+               MonotonicTime now, std::vector<Letter>* out) {
+    const auto found = streams_.find(node);
+    if (found == streams_.end() || found->second.head.serial != reply.serial)
+      return false;
+    if (reply.offset < found->second.head.size) {
+      SendFrom(reply.offset, node, now, out);
+    } else {
+      streams_.erase(found);
+    }
+    return true;
+  }
+
+  // Asks again for the replies to the pieces from before `limit`.
+  void AskAgain(MonotonicTime limit, std::vector<Letter>* out) const {
+    for (const auto& [node, stream] : streams_) {
+      if (stream.sent_at < limit)
+        out->push_back({Frame::kPiece, node, Seal(stream.head)});
+    }
+  }
+
+  // Returns a receiver of such a piece, or "".
+  std::string FindSilent(MonotonicTime limit) const {
+    for (const auto& [node, stream] : streams_) {
+      if (stream.sent_at < limit) return node;
+    }
+    return "";
+  }
+
+ private:
+  struct Stream {
+    Piece head;  // The last piece, without its bytes.
+    std::string bytes;
+    MonotonicTime sent_at;
+  };
+
+  void SendFrom(uint64_t offset, const std::string& node, MonotonicTime now,
+                std::vector<Letter>* out) {
+    constexpr size_t kPieceBytes = 256 << 10;
+    Stream& stream = streams_.at(node);
+    stream.head.offset = offset;
+    stream.head.serial = ++serial_;
+    stream.sent_at = now;
+    Piece piece = stream.head;
+    piece.bytes = stream.bytes.substr(offset, kPieceBytes);
+    out->push_back({Frame::kPiece, node, Seal(piece)});
+  }
+
+  uint64_t serial_;
+  std::map<std::string, Stream> streams_;
+};
+
+}  // namespace embed
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_CLUSTER_CHANGE_PAGE_MACHINE_H_

@@ -1,0 +1,81 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Reports: the latest report of each node, and what follows from them for one
+// node.
+//
+// Thread safety: thread-compatible.
+
+#ifndef TRIVET_SRC_CLUSTER_CHANGE_REPORTS_H_
+#define TRIVET_SRC_CLUSTER_CHANGE_REPORTS_H_
+
+#include <map>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "absl/status/status.h"
+#include "absl/time/time.h"
+#include "src/cluster/messages.h"
+#include "src/cluster/node_table.h"
+#include "trivet/cluster/node_list.h"
+#include "trivet/config.h"
+#include "trivet/host/monotonic_time.h"
+#include "trivet/ring/placement.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace embed {
+
+// After this time without a message, a node counts as down.
+inline constexpr absl::Duration kSilence = absl::Seconds(2);
+
+// What a change waits for. Nothing if `text` is empty.
+struct Wait {
+  std::string text;
+  bool is_stall = true;  // Otherwise the nodes are working.
+};
+
+class Reports {
+ public:
+  explicit Reports(std::string self) : self_(std::move(self)) {}
+
+  Report& own() { return reports_[self_]; }
+  const NodeTable& table() const { return reports_.at(self_).table; }
+  const std::map<std::string, Report>& all() const { return reports_; }
+
+  void Add(const std::string& node, Report report, MonotonicTime now);
+  void DropSilent(MonotonicTime now);
+
+  // An operator may have repaired these nodes since their reports.
+  void DropOutsiders();
+
+  // Returns the result of a call with `list`, or nullopt if it must wait.
+  std::optional<absl::Status> Judge(const NodeList& list) const;
+
+  // Waits until this node may propose `list`.
+  Wait AwaitBegin(const NodeList& list) const;
+
+  // Waits until all nodes of the table have reached `phase`.
+  Wait AwaitPhase(Report::Phase phase) const;
+
+  // Returns the first table, without its id. REQUIRES: AwaitBegin has ended.
+  NodeTable Founding(const NodeList& list,
+                     const std::optional<HashRingOptions>& ring) const;
+
+ private:
+  const NodeTable& Newest() const;
+  absl::Status CheckMayJoin(const std::string& node,
+                            const NodeList& list) const;
+  Wait AwaitAnswers(const Names& nodes) const;
+  Wait AwaitTable(const Names& nodes) const;
+
+  std::string self_;
+  std::map<std::string, Report> reports_ = {{self_, {}}};
+  std::map<std::string, MonotonicTime> heard_at_;
+};
+
+}  // namespace embed
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_CLUSTER_CHANGE_REPORTS_H_

@@ -1,0 +1,36 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// A chore is one short job of background work on a node's store. The
+// ChangeMachine asks for it, and the Keeper runs it.
+
+#ifndef TRIVET_SRC_CLUSTER_CHORE_H_
+#define TRIVET_SRC_CLUSTER_CHORE_H_
+
+#include "src/cluster/messages.h"
+#include "trivet/config.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace embed {
+
+struct Chore {
+  // No page is on its way.
+  bool wants_page = false;
+  // All receivers have stored the page of the last chore that wanted one.
+  bool has_delivered = false;
+};
+
+struct ChoreResult {
+  Report report;
+  Page page;
+  bool has_more = false;
+};
+
+// How much work the groups that are leaving a node may do.
+enum class Flow { kFree, kLimited, kPaused };
+
+}  // namespace embed
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_CLUSTER_CHORE_H_

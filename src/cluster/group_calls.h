@@ -1,0 +1,68 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// GroupCalls: takes the user's requests and local transactions to the owners of
+// their groups.
+//
+// Thread safety: thread-safe. Each `done` runs on any thread.
+
+#ifndef TRIVET_SRC_CLUSTER_GROUP_CALLS_H_
+#define TRIVET_SRC_CLUSTER_GROUP_CALLS_H_
+
+#include <cstddef>
+#include <string>
+#include <vector>
+
+#include "absl/base/thread_annotations.h"
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/time/time.h"
+#include "src/cluster/messages.h"
+#include "src/cluster/store/keeper.h"
+#include "src/embed/host_node.h"
+#include "src/internal/mutex.h"
+#include "trivet/cluster/groups.h"
+#include "trivet/config.h"
+#include "trivet/embed/host.h"
+#include "trivet/embed/rows.h"
+#include "trivet/host/executor.h"
+#include "trivet/host/monotonic_time.h"
+#include "trivet/txn/coordinator.h"
+#include "trivet/txn/transaction.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace embed {
+
+class GroupCalls {
+ public:
+  // Call Close before `node` is closed.
+  GroupCalls(HostNode* node, Keeper* keeper, const HostOptions& options);
+
+  // The results in the Outcome are those of `parts`.
+  void Run(Verb verb, RunOptions options, std::vector<Part> parts,
+           absl::Duration timeout, Coordinator::RunDone done);
+  void Transact(const std::string& group, const LocalWork& work,
+                MonotonicTime deadline, LocalDone done);
+  void Close();
+
+ private:
+  absl::Status Check(const RunOptions& options, const ByGroup& work) const;
+  absl::StatusOr<std::vector<Branch>> Route(Verb verb,
+                                            const ByGroup& work) const;
+  void RetrySoon(Executor::Task retry);
+  void RunRetries();
+
+  HostNode* const node_;
+  Keeper* const keeper_;
+  const std::string self_;
+  const size_t bytes_max_;
+  internal::Mutex mu_;
+  std::vector<Executor::Task> retries_ ABSL_GUARDED_BY(mu_);
+  bool is_closed_ ABSL_GUARDED_BY(mu_) = false;
+};
+
+}  // namespace embed
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_CLUSTER_GROUP_CALLS_H_

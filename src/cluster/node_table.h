@@ -1,0 +1,120 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// NodeTable: the state of a cluster, which each of its nodes stores. This is a
+// stored format.
+//
+// Thread safety: a plain value.
+
+#ifndef TRIVET_SRC_CLUSTER_NODE_TABLE_H_
+#define TRIVET_SRC_CLUSTER_NODE_TABLE_H_
+
+#include <cstdint>
+#include <set>
+#include <string>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "src/embed/journal/fields.h"
+#include "trivet/cluster/groups.h"
+#include "trivet/cluster/node_list.h"
+#include "trivet/config.h"
+#include "trivet/ring/hash_ring.h"
+#include "trivet/ring/placement.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace embed {
+
+template <>
+struct FieldsOf<GroupRule> {
+  template <typename Self, typename Visitor>
+  static void Visit(Self& self, Visitor& visit) {
+    visit(self.kind, self.count, self.separator, self.local_prefixes);
+  }
+};
+
+template <>
+struct FieldsOf<HashRingOptions> {
+  template <typename Self, typename Visitor>
+  static void Visit(Self& self, Visitor& visit) {
+    visit(self.placement, self.vnodes_per_weight, self.ring_size_min,
+          self.ring_size_max, self.secret, self.key_hash, self.arc_bits);
+  }
+};
+
+template <>
+struct FieldsOf<NodeList> {
+  template <typename Self, typename Visitor>
+  static void Visit(Self& self, Visitor& visit) {
+    visit(self.number, self.nodes);
+  }
+};
+
+using Names = std::set<std::string>;
+
+struct NodeTable {
+  enum class Stage { kSteady, kCopying, kSwitched };
+
+  // While the founding checks existing rows, the table has no members.
+  bool is_founded() const { return !members.empty(); }
+  bool is_copying() const { return stage == Stage::kCopying; }
+  bool moves_rows() const {
+    return is_copying() && is_founded() && members != list.nodes;
+  }
+  bool HasMember(const std::string& node) const {
+    return members.count(node) > 0;
+  }
+  bool IsSame(const NodeTable& other) const {
+    return cluster == other.cluster && number == other.number;
+  }
+  bool IsBehind(const NodeTable& other) const {
+    return !is_founded() || (cluster == other.cluster && number < other.number);
+  }
+
+  Names AllNodes() const;
+
+  // The node that proposes the next stage. It is a member, so that a dead new
+  // node leaves no step in doubt. REQUIRES: `list` is not empty.
+  const std::string& Proposer() const;
+
+  // The tables that may follow this one.
+  NodeTable WithList(NodeList wanted) const;
+  NodeTable WithNextStage() const;
+  NodeTable Restarted(Names damaged) const;
+
+  uint64_t cluster = 0;  // A random id.
+  uint64_t number = 0;   // 0 if the node has no table.
+  Stage stage = Stage::kSteady;
+  NodeList list;
+  NodeWeights members;
+  Names leavers;  // In kSwitched.
+  Names readmitted;
+  GroupRule groups;
+  HashRingOptions ring;
+  bool has_adopted = false;  // A store had data at the founding.
+
+  template <typename Self, typename Visit>
+  static void Fields(Self& self, Visit& visit) {
+    visit(self.cluster, self.number, self.stage, self.list, self.members,
+          self.leavers, self.readmitted, self.groups, self.ring,
+          self.has_adopted);
+  }
+};
+
+Names NamesOf(const NodeWeights& nodes);
+
+absl::StatusOr<HashRing> RingOf(const NodeWeights& nodes,
+                                const HashRingOptions& options);
+
+// Returns the status of RingOf, in less time.
+absl::Status CheckRing(const NodeWeights& nodes, HashRingOptions options);
+
+// Fails unless the two rules are equal.
+absl::Status CheckGroupRule(const std::string& node, const GroupRule& own,
+                            const GroupRule& of_cluster);
+
+}  // namespace embed
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_CLUSTER_NODE_TABLE_H_

@@ -1,0 +1,73 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The values that a Cluster adds to a node's store, beside its NodeTable. These
+// are stored formats.
+
+#ifndef TRIVET_SRC_CLUSTER_STORE_ENTRIES_H_
+#define TRIVET_SRC_CLUSTER_STORE_ENTRIES_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "src/cluster/messages.h"
+#include "src/embed/journal/layout.h"
+#include "trivet/config.h"
+#include "trivet/embed/key_value_store.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace embed {
+
+// What a request has done in one group.
+struct Receipt {
+  std::vector<std::string> work;
+  std::vector<std::string> results;
+  // In a store, the time of its commit; see Receipts. In a page or a prepared
+  // branch, its age.
+  uint64_t time = 0;
+
+  template <typename Self, typename Visit>
+  static void Fields(Self& self, Visit& visit) {
+    visit(self.work, self.results, self.time);
+  }
+};
+
+// How far this node is with the stage of its table.
+struct Progress {
+  bool has_copies = false;  // Each row of another node is only a copy.
+
+  // The next keys of the two scans. A scan that has ended has "".
+  std::string sweep_from = {};
+  std::string copy_from = {};
+  std::string marks_from = {};  // No mark has a lower key.
+
+  uint64_t last_page = 0;
+  PageNumbers sent = {};
+  PageNumbers received = {};
+  uint64_t scanned = 0;
+  uint64_t copied = 0;
+
+  template <typename Self, typename Visit>
+  static void Fields(Self& self, Visit& visit) {
+    visit(self.has_copies, self.sweep_from, self.copy_from, self.marks_from,
+          self.last_page, self.sent, self.received, self.scanned, self.copied);
+  }
+};
+
+// The size of the reserved prefix and a table's letter.
+inline constexpr size_t kTableKeySize =
+    KeyValueStore::kReservedPrefix.size() + 1;
+
+inline bool IsIn(Table table, std::string_view key) {
+  return key.size() >= kTableKeySize && IsOwnKey(key) &&
+         key[kTableKeySize - 1] == static_cast<char>(table);
+}
+
+}  // namespace embed
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_CLUSTER_STORE_ENTRIES_H_

@@ -1,0 +1,146 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "src/cluster/store/group_work.h"
+
+#include <algorithm>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "absl/functional/function_ref.h"
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/str_cat.h"
+#include "src/cluster/messages.h"
+#include "src/cluster/store/entries.h"
+#include "src/cluster/store/receipts.h"
+#include "src/cluster/table_view.h"
+#include "src/embed/journal/edit.h"
+#include "src/embed/journal/fields.h"
+#include "src/embed/journal/layout.h"
+#include "src/embed/rows/request_keys.h"
+#include "src/embed/rows/row_session.h"
+#include "src/internal/quoted.h"
+#include "trivet/cluster/groups.h"
+#include "trivet/embed/rows.h"
+#include "trivet/txn/resource.h"
+#include "trivet/txn/transaction.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace embed {
+
+namespace {
+
+class GroupRows final : public Rows {
+ public:
+  GroupRows(RowSession* rows, const GroupRule* rule, std::string_view group)
+      : rows_(rows), rule_(rule), group_(group) {}
+
+  std::optional<std::string> Get(const std::string& key) override {
+    return Allows(key) ? rows_->Get(key) : std::nullopt;
+  }
+  void Put(const std::string& key, std::string value) override {
+    if (Allows(key)) rows_->Put(key, std::move(value));
+  }
+  void Delete(const std::string& key) override {
+    if (Allows(key)) rows_->Delete(key);
+  }
+  const TxnContext& context() const override { return rows_->context(); }
+
+ private:
+  bool Allows(const std::string& key) {
+    const std::string_view group = rule_->GroupOf(key);
+    if (group == group_) return true;
+    rows_->Refuse(absl::InvalidArgumentError(absl::StrCat(
+        "the work for group ", internal::Quoted(group_), " uses row ",
+        internal::Quoted(key), ", which is in group ", internal::Quoted(group),
+        group.empty() ? "; use TransactAsync for local rows"
+                      : "; give that group a part of its own")));
+    return false;
+  }
+
+  RowSession* const rows_;
+  const GroupRule* const rule_;
+  const std::string_view group_;
+};
+
+// Returns the results of the request's earlier commit, or none.
+absl::StatusOr<ByGroup> FindReceipts(RowSession& session, const TableView& view,
+                                     const std::string& self,
+                                     const ByGroup& work) {
+  Edit* const edit = session.edit();
+  const std::string& request = session.context().key;
+  ByGroup results;
+  bool is_same = true;
+  for (const auto& [group, parts] : work) {
+    const std::string key =
+        Receipts::KeyFor(view.TokenOf(group), group, request);
+    session.touched().try_emplace(key);  // Waits for a try that is prepared.
+    std::optional<Receipt> receipt = edit->Read<Receipt>(key);
+    if (!receipt.has_value()) continue;
+    is_same = is_same && receipt->work == parts;
+    results[group] = std::move(receipt->results);
+  }
+  if (results.empty() && !view.has_adopted) return results;
+  if (results.empty()) {  // N8
+    const auto of_host = RequestKeys(edit, edit->IdOf(self)).Find(request);
+    if (of_host.has_value()) {
+      is_same = work.begin()->second == std::vector{of_host->work};
+      results[work.begin()->first] = {of_host->result};
+    } else if (!edit->Get(Receipts::KeyForHost(request)).has_value()) {
+      return results;
+    }
+  }
+  if (is_same && results.size() == work.size()) return results;
+  return absl::AlreadyExistsError(Resource::kOtherWork);
+}
+
+}  // namespace
+
+absl::StatusOr<std::string> RunConfined(
+    RowSession& session, const GroupRule& rule, const std::string& group,
+    absl::FunctionRef<absl::StatusOr<std::string>(Rows&)> work) {
+  GroupRows confined(&session, &rule, group);
+  return work(confined);
+}
+
+absl::StatusOr<ByGroup> RunParts(RowSession& session, const TableView& view,
+                                 const std::string& self,
+                                 const GroupOrder& order, const RowWork& work) {
+  if (order.verb == Verb::kRun) {
+    absl::StatusOr<ByGroup> first =
+        FindReceipts(session, view, self, order.work);
+    if (!first.ok() || !first->empty()) return first;
+  }
+  ByGroup results;
+  for (const auto& [group, parts] : order.work) {
+    for (const std::string& part : parts) {
+      absl::StatusOr<std::string> result =
+          RunConfined(session, view.groups, group,
+                      [&](Rows& rows) { return work(rows, part); });
+      if (!result.ok()) return result.status();
+      results[group].push_back(*std::move(result));
+    }
+    if (order.verb == Verb::kRun) {
+      const std::string key =
+          Receipts::KeyFor(view.TokenOf(group), group, session.context().key);
+      session.touched()[key] = Seal(Receipt{parts, results[group]}, key);
+    } else if (HasWrite(session.touched())) {
+      return absl::InvalidArgumentError(
+          "the work of ReadAsync writes a row; use RunOnceAsync");
+    }
+  }
+  return results;
+}
+
+bool HasWrite(const TouchedRows& rows) {
+  return std::any_of(rows.begin(), rows.end(),
+                     [](const auto& row) { return row.second.has_value(); });
+}
+
+}  // namespace embed
+TRIVET_NAMESPACE_END
+}  // namespace trivet

@@ -1,0 +1,287 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "src/cluster/store/keeper.h"
+
+#include <cstddef>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <utility>
+
+#include "absl/functional/function_ref.h"
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/str_cat.h"
+#include "src/cluster/chore.h"
+#include "src/cluster/messages.h"
+#include "src/cluster/node_table.h"
+#include "src/cluster/store/entries.h"
+#include "src/cluster/store/group_work.h"
+#include "src/cluster/store/mover.h"
+#include "src/cluster/store/receipts.h"
+#include "src/cluster/store/survey.h"
+#include "src/cluster/table_view.h"
+#include "src/embed/core.h"
+#include "src/embed/journal/edit.h"
+#include "src/embed/journal/fields.h"
+#include "src/embed/journal/layout.h"
+#include "src/embed/rows/row_rules.h"
+#include "src/embed/rows/row_session.h"
+#include "src/internal/mutex.h"
+#include "src/internal/quoted.h"
+#include "trivet/cluster/cluster.h"
+#include "trivet/embed/rows.h"
+#include "trivet/ring/placement.h"
+#include "trivet/txn/resource.h"
+#include "trivet/txn/transaction.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace embed {
+
+absl::Status NotAMember(const std::string& node, const NodeTable& table) {
+  const char* why = "it was removed, so use another node";
+  if (table.leavers.count(node) > 0)
+    why =
+        "it is leaving, so use another node, but keep it running until the "
+        "change has ended";
+  if (table.list.nodes.count(node) > 0) why = "it is still joining";
+  if (table.number == 0)
+    why =
+        "list it in SetNodesAsync, or call ReadmitAsync if its store was lost";
+  return absl::UnavailableError(
+      absl::StrCat("node ", internal::Quoted(node),
+                   " is not a member of the cluster; ", why));
+}
+
+Keeper::Keeper(const ClusterOptions& options, std::function<void()> on_table)
+    : self_(options.host.name),
+      groups_(options.groups),
+      work_(options.host.work),
+      bytes_max_(options.host.participant.max_work_bytes),
+      on_table_(std::move(on_table)) {}
+
+std::shared_ptr<const TableView> Keeper::view() const {
+  const internal::MutexLock lock(&mu_);
+  return view_;
+}
+
+// --- The table --------------------------------------------------------------
+
+// A store that filters its files by prefix would leave rows behind. Only an
+// entry of an earlier run can show that, because a new one is still in memory.
+absl::Status Keeper::CheckUntouched(Edit* edit) {
+  const std::string key = KeyOf(Table::kFormat);
+  Edit reads = *edit;  // CheckStore has the better message for a failed read.
+  if (reads.Get(key).value_or("").empty() ||
+      reads.HasAny(std::string(64, '\xFE'), EndOf(key)) || !reads.ok())
+    return absl::OkStatus();
+  return absl::FailedPreconditionError(
+      "the KeyValueStore breaks its contract: Scan must find keys whose prefix "
+      "differs from that of `first`; on RocksDB, set total_order_seek");
+}
+
+absl::Status Keeper::OnOpen(Core* core, Edit* edit) {
+  core_ = core;
+  mover_ = std::make_unique<Mover>(core_, self_, view_);
+  // The entry stays cached, so no commit can fail to read it.
+  edit->Read<Progress>(KeyOf(Table::kProgress));
+  const auto table = edit->Read<NodeTable>(KeyOf(Table::kNodes));
+  if (!table.has_value()) return absl::OkStatus();
+  // Before the founding ends, a Host may have used the store again.
+  SetTable(*table, /*is_new=*/!table->is_founded(), edit);
+  return table->is_founded() ? CheckGroupRule(self_, groups_, table->groups)
+                             : absl::OkStatus();
+}
+
+void Keeper::OnCommit(const TouchedRows& rows, Edit* edit) {
+  mover_->Mark(rows, /*uses_credit=*/flow_ != Flow::kFree, edit);
+  for (const auto& [key, write] : rows) {
+    if (!write.has_value()) continue;
+    if (IsIn(Table::kReceipt, key)) Receipts(edit).Stamp(key);
+    if (!IsIn(Table::kNodes, key)) continue;
+    if (const auto table = edit->Read<NodeTable>(key))
+      SetTable(*table, /*is_new=*/true, edit);
+  }
+}
+
+void Keeper::SetTable(const NodeTable& table, bool is_new, Edit* edit) {
+  const auto next = std::make_shared<const TableView>(table, *view_);
+  {
+    const internal::MutexLock lock(&mu_);
+    view_ = next;
+  }
+  mover_ = std::make_unique<Mover>(core_, self_, next);
+  unsettled_.reset();
+  expired_to_.clear();  // Older receipts may have arrived.
+  if (!is_new) return;
+  mover_->Begin(edit);
+  if (table.is_founded())
+    edit->Put(KeyOf(Table::kFormat), kClusterLayoutVersion);
+  on_table_();
+}
+
+bool Keeper::IsTableInDoubt() const {
+  return core_->locks().HoldsAny({{KeyOf(Table::kNodes), std::nullopt}});
+}
+
+void Keeper::Follow(const NodeTable& table, Edit* edit) {
+  if (view_->HasMember(self_) || table.HasMember(self_)) return;
+  if (!table.is_founded() || !view_->IsBehind(table) || IsTableInDoubt())
+    return;
+  if (!view_->is_founded() && table.AllNodes().count(self_) == 0) return;
+  if (!CheckGroupRule(self_, groups_, table.groups).ok()) return;
+  edit->Write(KeyOf(Table::kNodes), table);
+  SetTable(table, /*is_new=*/true, edit);
+}
+
+// N3, N7, N9 and N10
+Keeper::Result Keeper::VoteOn(const TableOrder& order, RowSession& session) {
+  const NodeTable& table = order.table;
+  const std::string key = KeyOf(Table::kNodes);
+  session.touched()[key] = Seal(table, key);  // Waits for an earlier table.
+  const bool is_next =
+      view_->cluster == table.cluster && view_->number + 1 == table.number;
+  const bool may_skip = table.number == 1 || table.readmitted.count(self_) > 0;
+  if (!is_next && !(may_skip && view_->IsBehind(table)))
+    return Postponed(
+        "it has another table; if its store was lost or restored, call "
+        "ReadmitAsync");
+  absl::Status valid = CheckGroupRule(self_, groups_, table.groups);
+  valid.Update(CheckRing(table.list.nodes, table.ring));
+  if (!valid.ok()) return valid;
+
+  const bool ends_stage = is_next && (table.members != view_->members ||
+                                      table.stage == NodeTable::Stage::kSteady);
+  if (!ends_stage) return "";
+  if (!mover_->IsDone(session.edit()) || !IsSettled())
+    return Postponed("it has not finished its stage");
+  if (!mover_->HasPages(order.pages, session.edit()))
+    return Postponed("it has lost copies");
+  return "";
+}
+
+// --- The user's work --------------------------------------------------------
+
+// N1 and N7
+absl::Status Keeper::CheckServes(const std::string& group,
+                                 bool may_write) const {
+  if (!view_->is_founded())
+    return Postponed(std::string(NotAMember(self_, *view_).message()));
+  const Token token = view_->TokenOf(group);
+  const std::string& owner = view_->Owner(token);
+  const bool is_moving = owner != view_->NextOwner(token);
+  const bool is_held = flow_ == Flow::kPaused ||
+                       (flow_ == Flow::kLimited && !mover_->has_credit());
+  if (is_moving &&
+      (IsTableInDoubt() || (may_write && is_held && owner == self_)))
+    return Postponed("group " + internal::Quoted(group) +
+                     " is moving to another node");
+  if (owner == self_) return absl::OkStatus();
+  return absl::OutOfRangeError(absl::StrCat("node ", internal::Quoted(owner),
+                                            " owns group ",
+                                            internal::Quoted(group)));
+}
+
+Keeper::Result Keeper::RunBranch(Rows& rows, const std::string& work) {
+  auto& session = static_cast<RowSession&>(rows);
+  const auto verb = static_cast<Verb>(work[0]);
+  if (verb == Verb::kSetTable) {
+    if (const auto order = Unseal<TableOrder>(work))
+      return VoteOn(*order, session);
+  } else if (verb == Verb::kRun || verb == Verb::kRead) {
+    const auto order = Unseal<GroupOrder>(work);
+    if (order.has_value() && !order->work.empty())
+      return VoteOn(*order, work.size(), session);
+  }
+  return Postponed("a newer trivet has sent the branch; upgrade this node");
+}
+
+Keeper::Result Keeper::VoteOn(const GroupOrder& order, size_t size,
+                              RowSession& session) {
+  // N9: a removed node may stop before it decides.
+  for (const std::string& node :
+       {self_, NodeOfRole(session.context().id.coordinator)}) {
+    if (!view_->HasMember(node))
+      return Postponed(std::string(NotAMember(node, *view_).message()));
+  }
+  if (order.cluster != view_->cluster)
+    return Postponed("its store belongs to another cluster");
+  for (const auto& [group, parts] : order.work) {
+    const absl::Status served =
+        CheckServes(group, /*may_write=*/order.verb == Verb::kRun);
+    if (!served.ok()) return Postponed(std::string(served.message()));
+  }
+  if (core_->branches().HasKey(session.edit()->IdOf(self_),
+                               session.context().key))
+    return Postponed("a Host's branch with this key is in doubt");
+  const absl::StatusOr<ByGroup> results =
+      RunParts(session, *view_, self_, order, work_);
+  if (!results.ok()) return results.status();
+  // A read or repeat waits for its rows, and then votes read-only.
+  TouchedRows& rows = session.touched();
+  if (!HasWrite(rows) && !core_->locks().HoldsAny(rows)) rows.clear();
+  std::string bytes = Seal(*results);
+  size += bytes.size();
+  if (size <= bytes_max_) return bytes;
+  if (order.verb == Verb::kRun && !HasWrite(rows))
+    return absl::AlreadyExistsError(Resource::kOtherWork);
+  return absl::InvalidArgumentError(
+      absl::StrCat("the work and its results have ", size,
+                   " bytes; max_work_bytes is ", bytes_max_));
+}
+
+Keeper::Result Keeper::RunLocal(Rows& rows, const std::string& group,
+                                const LocalWork& work) {
+  if (work == nullptr)
+    return absl::InvalidArgumentError("the LocalWork is null");
+  if (!group.empty()) {
+    if (absl::Status served = CheckServes(group, /*may_write=*/true);
+        !served.ok())
+      return served;
+  }
+  return RunConfined(static_cast<RowSession&>(rows), groups_, group, work);
+}
+
+// --- Chores -----------------------------------------------------------------
+
+// N9: the coordinator would repeat such a commit to a leaver for ever.
+bool Keeper::IsSettled() const {
+  return view_->leavers.empty() ||
+         (unsettled_.has_value() && unsettled_->empty());
+}
+
+ChoreResult Keeper::RunChore(const Chore& chore,
+                             absl::FunctionRef<std::set<TxnId>()> commits,
+                             Edit* edit) {
+  edit->set_urgency(Edit::kLazy);
+  if (!IsSettled()) {
+    std::set<TxnId> left;
+    for (const TxnId& id : commits()) {
+      if (!unsettled_.has_value() || unsettled_->count(id) > 0) left.insert(id);
+    }
+    unsettled_ = std::move(left);
+  }
+  ChoreResult result;
+  Report& report = result.report;
+  if (view_->number > 0) {
+    result = mover_->Advance(chore, edit);
+    if (report.phase == Report::Phase::kCaughtUp && IsSettled() &&
+        (flow_ == Flow::kPaused || !view_->is_copying()) &&
+        mover_->IsDone(edit))
+      report.phase = Report::Phase::kReady;
+  }
+  report.table = static_cast<const NodeTable&>(*view_);
+  report.groups = groups_;
+  if (!view_->is_founded()) SurveyStore(*core_, edit, self_, &report);
+  result.has_more |=
+      Receipts(edit).DeleteExpired(core_->key_retention(), &expired_to_);
+  if (!edit->ok()) expired_to_.clear();
+  return result;
+}
+
+}  // namespace embed
+TRIVET_NAMESPACE_END
+}  // namespace trivet

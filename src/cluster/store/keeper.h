@@ -1,0 +1,103 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Keeper: keeps the table of one node's store, and decides which work and which
+// next table the store accepts. The safety of a cluster rests on this class and
+// its Mover. DESIGN.md has the rules.
+//
+// Thread safety: view() and set_flow are thread-safe. The other methods are for
+// the journal's thread.
+
+#ifndef TRIVET_SRC_CLUSTER_STORE_KEEPER_H_
+#define TRIVET_SRC_CLUSTER_STORE_KEEPER_H_
+
+#include <atomic>
+#include <cstddef>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+
+#include "absl/functional/function_ref.h"
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "src/cluster/chore.h"
+#include "src/cluster/messages.h"
+#include "src/cluster/node_table.h"
+#include "src/cluster/store/mover.h"
+#include "src/cluster/table_view.h"
+#include "src/embed/core.h"
+#include "src/embed/journal/edit.h"
+#include "src/embed/journal/layout.h"
+#include "src/embed/rows/row_rules.h"
+#include "src/embed/rows/row_session.h"
+#include "src/internal/mutex.h"
+#include "trivet/cluster/cluster.h"
+#include "trivet/cluster/groups.h"
+#include "trivet/config.h"
+#include "trivet/embed/rows.h"
+#include "trivet/txn/transaction.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace embed {
+
+class Keeper final : public RowRules {
+ public:
+  using Result = absl::StatusOr<std::string>;
+
+  // `on_table` runs inside each job that changes the table.
+  Keeper(const ClusterOptions& options, std::function<void()> on_table);
+
+  std::shared_ptr<const TableView> view() const;
+  void set_flow(Flow flow) { flow_ = flow; }
+
+  absl::Status CheckUntouched(Edit* edit) override;
+  absl::Status OnOpen(Core* core, Edit* edit) override;
+  void OnCommit(const TouchedRows& rows, Edit* edit) override;
+
+  // The node's RowWork and LocalWork. REQUIRES: `rows` is a RowSession.
+  Result RunBranch(Rows& rows, const std::string& work);
+  Result RunLocal(Rows& rows, const std::string& group, const LocalWork& work);
+
+  // Takes a committed table on which this node had no vote, if N3 allows that.
+  void Follow(const NodeTable& table, Edit* edit);
+
+  // `commits` returns the unacknowledged commits of the node's coordinator.
+  ChoreResult RunChore(const Chore& chore,
+                       absl::FunctionRef<std::set<TxnId>()> commits,
+                       Edit* edit);
+
+  Mover& mover() { return *mover_; }
+
+ private:
+  void SetTable(const NodeTable& table, bool is_new, Edit* edit);
+  bool IsTableInDoubt() const;
+  absl::Status CheckServes(const std::string& group, bool may_write) const;
+  Result VoteOn(const GroupOrder& order, size_t size, RowSession& session);
+  Result VoteOn(const TableOrder& order, RowSession& session);
+  bool IsSettled() const;
+
+  const std::string self_;
+  const GroupRule groups_;
+  const RowWork work_;
+  const size_t bytes_max_;
+  const std::function<void()> on_table_;
+  Core* core_ = nullptr;
+  std::atomic<Flow> flow_{Flow::kFree};
+  mutable internal::Mutex mu_;  // For a change of view_, and for other threads.
+  std::shared_ptr<const TableView> view_ = std::make_shared<TableView>();
+  std::unique_ptr<Mover> mover_;
+  // The commits that may involve a leaver. Missing until the first chore.
+  std::optional<std::set<TxnId>> unsettled_;
+  std::string expired_to_;
+};
+
+// The error of a node that is not a member of `table`.
+absl::Status NotAMember(const std::string& node, const NodeTable& table);
+
+}  // namespace embed
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_CLUSTER_STORE_KEEPER_H_

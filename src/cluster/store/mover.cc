@@ -1,0 +1,335 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "src/cluster/store/mover.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/str_cat.h"
+#include "src/cluster/chore.h"
+#include "src/cluster/messages.h"
+#include "src/cluster/store/entries.h"
+#include "src/cluster/store/receipts.h"
+#include "src/cluster/store/survey.h"
+#include "src/embed/journal/edit.h"
+#include "src/embed/journal/fields.h"
+#include "src/embed/journal/layout.h"
+#include "src/embed/rows/row_rules.h"
+#include "src/internal/bytes.h"
+#include "src/internal/quoted.h"
+#include "trivet/embed/key_value_store.h"
+#include "trivet/ring/placement.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace embed {
+
+namespace {
+
+// A page has about this many bytes of marked rows, and as many of scanned ones.
+constexpr int64_t kPageBytes = 512 << 10;
+
+// The surcharge keeps a job with many small entries short.
+int64_t CostOf(size_t value_size) {
+  return 256 + static_cast<int64_t>(value_size);
+}
+
+Progress ProgressIn(Edit* edit) {
+  return edit->Read<Progress>(KeyOf(Table::kProgress)).value_or(Progress());
+}
+
+}  // namespace
+
+void Mover::Begin(Edit* edit) const {
+  Progress progress;
+  progress.has_copies =
+      ProgressIn(edit).has_copies || view_->readmitted.count(self_) > 0;
+  if (progress.has_copies || view_->is_copying())
+    progress.sweep_from = kLowestKey;
+  if (view_->moves_rows() && view_->HasMember(self_))
+    progress.copy_from = kLowestKey;
+  progress.marks_from = KeyOf(Table::kMark, edit->time());
+  edit->Write(KeyOf(Table::kProgress), progress);
+}
+
+// Returns nullopt for an entry that is in no group.
+std::optional<Token> Mover::TokenOf(const std::string& key) const {
+  if (IsIn(Table::kReceipt, key)) return Receipts::TokenIn(key);
+  const std::string_view group = view_->groups.GroupOf(key);
+  if (IsOwnKey(key) || group.empty()) return std::nullopt;
+  return view_->TokenOf(group);
+}
+
+// Returns null unless the entry is leaving this node.
+const std::string* Mover::ReceiverOf(const std::string& key) const {
+  const std::optional<Token> token = TokenOf(key);
+  if (!token.has_value() || view_->Owner(*token) != self_) return nullptr;
+  const std::string& next = view_->NextOwner(*token);
+  return next == self_ ? nullptr : &next;
+}
+
+// N5. The copying scan follows the sweep, and so sees the earlier writes.
+void Mover::Mark(const TouchedRows& rows, bool uses_credit, Edit* edit) {
+  if (!view_->moves_rows() || !ProgressIn(edit).sweep_from.empty()) return;
+  for (const auto& row : rows) {
+    const std::optional<KeyValueStore::Value>& write = row.second;
+    if (!write.has_value() || ReceiverOf(row.first) == nullptr) continue;
+    edit->Write(KeyOf(Table::kMark, edit->time(), ++marks_),
+                BytesEntry{row.first});
+    const KeyValueStore::Value& value = *write;
+    if (uses_credit) credit_ -= CostOf(value.has_value() ? value->size() : 0);
+  }
+}
+
+// Returns a prepared branch that must end within this stage, or null.
+const BranchEntry* Mover::FindAwaitedBranch(Edit* edit) const {
+  for (const BranchEntry* branch : core_->branches().List(edit->IdOf(self_))) {
+    const bool is_of_host = !branch->key.empty();
+    if (is_of_host ||
+        view_->leavers.count(NodeOfRole(branch->id.coordinator)) > 0)
+      return branch;
+    for (const auto& [row, write] : branch->rows) {
+      if (ReceiverOf(row) != nullptr) return branch;
+    }
+  }
+  return nullptr;
+}
+
+ChoreResult Mover::Advance(const Chore& chore, Edit* edit) {
+  ChoreResult result;
+  Report& report = result.report;
+  Progress progress = ProgressIn(edit);
+  const std::string before = Seal(progress);
+  if (!progress.sweep_from.empty()) {
+    report.obstacle = Sweep(&progress, edit);
+  } else {
+    if (chore.has_delivered) FinishPage(&progress, edit);
+    if (chore.wants_page) result.page = CutPage(&progress, edit);
+    report.phase =
+        is_caught_up_ ? Report::Phase::kCaughtUp : Report::Phase::kCopying;
+    report.obstacle = refusal_;
+  }
+  if (has_lost_pages_) report.phase = Report::Phase::kLostPages;
+  if (const BranchEntry* const branch = FindAwaitedBranch(edit)) {
+    constexpr uint64_t kStuckAfter = 1'000'000;
+    if (std::exchange(awaited_, branch->id) != branch->id)
+      awaited_since_ = edit->time();
+    if (edit->time() > awaited_since_ + kStuckAfter)
+      report.obstacle = "it awaits the decision of " + awaited_.ToString();
+  }
+  result.has_more = Seal(progress) != before;
+  if (result.has_more) edit->Write(KeyOf(Table::kProgress), progress);
+  report.scanned = progress.scanned;
+  report.copied = progress.copied;
+  report.sent = std::move(progress.sent);
+  return result;
+}
+
+// N4. Returns what stops the sweep, or "".
+std::string Mover::Sweep(Progress* progress, Edit* edit) const {
+  // A branch from before the founding, or from a backup, may write any row.
+  for (const BranchEntry* branch : core_->branches().List(edit->IdOf(self_))) {
+    for (const auto& [row, write] : branch->rows) {
+      const std::optional<Token> token = TokenOf(row);
+      if (!branch->key.empty() ||
+          (token.has_value() && view_->Owner(*token) != self_))
+        return "it awaits the decision of " + branch->id.ToString();
+    }
+  }
+  std::string obstacle;
+  int64_t left = kPageBytes;
+  const auto visit = [&](const std::string& key, const std::string& value) {
+    if (left <= 0) return false;
+    const std::optional<Token> token = TokenOf(key);
+    const bool is_foreign = token.has_value() && view_->Owner(*token) != self_;
+    if (is_foreign && !progress->has_copies) {
+      obstacle = absl::StrCat(
+          "it has row ", internal::Quoted(key),
+          ", which the ring gives to node ",
+          internal::Quoted(view_->Owner(*token)),
+          view_->is_founded() ? "; that row was written directly to the store, "
+                                "so move it under a local prefix"
+                              : "; found the cluster with the nodes, ring and "
+                                "groups that have placed the rows, and put a "
+                                "node's own entries in local_prefixes");
+      return false;
+    }
+    if (is_foreign && IsOwnKey(key)) Receipts(edit).Delete(key);
+    if (is_foreign || IsIn(Table::kMark, key)) edit->Put(key, std::nullopt);
+    left -= CostOf(value.size());
+    ++progress->scanned;
+    return true;
+  };
+  progress->sweep_from = ScanFrom(*core_, edit, progress->sweep_from, visit);
+  if (progress->sweep_from.empty()) progress->has_copies = view_->moves_rows();
+  return obstacle;
+}
+
+// --- Sending (N6) -----------------------------------------------------------
+
+void Mover::FinishPage(Progress* progress, Edit* edit) const {
+  for (const std::string& mark : outgoing_.marks) {
+    edit->Put(mark, std::nullopt);
+    progress->marks_from = mark;
+  }
+  for (const auto& [node, copies] : outgoing_.copies) {
+    progress->sent[node] = progress->last_page;
+    progress->copied += copies.size();
+  }
+  if (outgoing_.scanned > 0) progress->copy_from = outgoing_.copy_from;
+  progress->scanned += outgoing_.scanned;
+}
+
+// Returns whether it has taken all marks.
+bool Mover::TakeMarks(const Progress& progress, Edit* edit) {
+  int64_t bytes = 0;
+  int64_t repeats = 0;  // A hot row has many marks, and is sent once.
+  bool has_all = true;
+  const auto visit = [&](const std::string& mark, const BytesEntry& row) {
+    if (const std::string* const to = ReceiverOf(row.bytes)) {
+      Copies& entries = outgoing_.copies[*to];
+      const bool is_new = entries.count(row.bytes) == 0;
+      has_all = (is_new ? bytes : repeats) < kPageBytes;
+      if (!has_all) return false;
+      if (is_new) {
+        const KeyValueStore::Value& value = entries[row.bytes] =
+            IsOwnKey(row.bytes) ? Receipts(edit).WithAge(row.bytes)
+                                : edit->Get(row.bytes);
+        bytes += CostOf(value.has_value() ? value->size() : 0);
+      } else {
+        repeats += CostOf(0);
+      }
+    }
+    outgoing_.marks.push_back(mark);
+    return true;
+  };
+  edit->ReadRange<BytesEntry>(progress.marks_from, EndOf(KeyOf(Table::kMark)),
+                              visit);
+  const int64_t debt = has_all ? 0 : std::min<int64_t>(credit_, 0);
+  credit_ = debt + std::max(bytes, kPageBytes) / 2;
+  return has_all;
+}
+
+void Mover::TakeRows(const Progress& progress, Edit* edit) {
+  int64_t left = kPageBytes;
+  const auto visit = [&](const std::string& key, const std::string& value) {
+    if (left <= 0) return false;
+    const std::string* const to = ReceiverOf(key);
+    if (to != nullptr)
+      outgoing_.copies[*to][key] =
+          IsOwnKey(key) ? Receipts(edit).WithAge(key) : value;
+    if (view_->has_adopted) TakeHostKey(key, edit);
+    left -= CostOf(value.size()) / (to != nullptr ? 1 : 2);
+    ++outgoing_.scanned;
+    return true;
+  };
+  outgoing_.copy_from = ScanFrom(*core_, edit, progress.copy_from, visit);
+}
+
+// N8: the groups of a Host's request key are unknown, so each node gets it.
+void Mover::TakeHostKey(const std::string& key, Edit* edit) {
+  constexpr size_t kTimeAt = kTableKeySize + sizeof(NameId);
+  std::string copy = key;
+  KeyValueStore::Value value;
+  if (IsIn(Table::kKeyByAge, key) && key.size() > kTimeAt + 8) {
+    const uint64_t time = internal::FromBigEndian(key.substr(kTimeAt, 8));
+    copy = Receipts::KeyForHost(key.substr(kTimeAt + 8));
+    value = Seal(Receipt{{}, {}, edit->time() - time}, copy);
+  } else if (IsIn(Table::kReceipt, key) && !TokenOf(key).has_value()) {
+    value = Receipts(edit).WithAge(key);
+  }
+  for (const auto& [node, weight] : view_->list.nodes) {
+    if (value.has_value() && node != self_ && weight > 0)
+      outgoing_.copies[node][copy] = value;
+  }
+}
+
+Page Mover::CutPage(Progress* progress, Edit* edit) {
+  outgoing_ = {};
+  is_caught_up_ = (!view_->moves_rows() || TakeMarks(*progress, edit)) &&
+                  progress->copy_from.empty();
+  if (!progress->copy_from.empty()) TakeRows(*progress, edit);
+  if (outgoing_.scanned == 0) progress->copy_from.clear();
+  if (outgoing_.copies.empty()) {
+    FinishPage(progress, edit);
+    return {};
+  }
+  // After a crash, no page may have the number of an older one.
+  ++progress->last_page;
+  edit->set_urgency(Edit::kSyncNow);
+  Page page;
+  for (const auto& [node, copies] : outgoing_.copies) {
+    Piece& piece = page[node] = {view_->cluster, view_->number,
+                                 progress->last_page, progress->sent[node]};
+    piece.bytes = Seal(copies);
+    piece.size = piece.bytes.size();
+  }
+  return page;
+}
+
+bool Mover::IsDone(Edit* edit) const {
+  const Progress progress = ProgressIn(edit);
+  if (!progress.sweep_from.empty() || !progress.copy_from.empty()) return false;
+  return !edit->HasAny(progress.marks_from, EndOf(KeyOf(Table::kMark))) &&
+         FindAwaitedBranch(edit) == nullptr;
+}
+
+// --- Receiving (N6) ---------------------------------------------------------
+
+bool Mover::HasPages(const PageNumbers& pages, Edit* edit) {
+  Progress progress = ProgressIn(edit);
+  for (const auto& [node, page] : pages) {
+    if (edit->ok() && progress.received[node] < page) has_lost_pages_ = true;
+  }
+  return !has_lost_pages_;
+}
+
+absl::StatusOr<uint64_t> Mover::Receive(const std::string& from,
+                                        const Piece& piece, Edit* edit) {
+  if (piece.cluster != view_->cluster || piece.table != view_->number)
+    return Postponed("the page is for another table");
+  Progress progress = ProgressIn(edit);
+  if (!progress.sweep_from.empty()) return Postponed("the sweep comes first");
+  if (piece.page < progress.received[from]) return Postponed("the page is old");
+  if (!HasPages({{from, piece.previous_page}}, edit))
+    return Postponed("an earlier page is lost");
+
+  Incoming& incoming = incoming_[from];
+  if (incoming.page != piece.page) incoming = {piece.page, ""};
+  if (piece.offset == incoming.bytes.size()) incoming.bytes += piece.bytes;
+  if (incoming.bytes.size() < piece.size) return incoming.bytes.size();
+  std::optional<Copies> copies = Unseal<Copies>(incoming.bytes);
+  incoming_.erase(from);
+  if (!copies.has_value()) return Postponed("the page is damaged");
+  if (absl::Status status = Store(*std::move(copies), edit); !status.ok())
+    return status;
+  progress.received[from] = piece.page;
+  edit->Write(KeyOf(Table::kProgress), progress);
+  return piece.size;
+}
+
+absl::Status Mover::Store(Copies copies, Edit* edit) {
+  for (auto& [key, value] : copies) {
+    if (key.size() > core_->key_size_max()) {
+      refusal_ =
+          absl::StrCat("the key of row ", internal::Quoted(key, 24), " has ",
+                       key.size(), " bytes, but its KeySizeMax() is ",
+                       core_->key_size_max(), "; raise that limit");
+      return Postponed(refusal_);
+    }
+    edit->Put(key, std::move(value));
+    if (IsIn(Table::kReceipt, key)) Receipts(edit).Stamp(key);
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace embed
+TRIVET_NAMESPACE_END
+}  // namespace trivet

@@ -1,0 +1,109 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Mover: brings the rows of one store in line with its table. It sweeps the
+// store, cuts the leaving rows into pages, and stores the pages of other nodes.
+// DESIGN.md has its rules, N4 to N6.
+//
+// Each table gets a new Mover. Safety depends only on the stored Progress, so
+// an edit that fails needs no undo.
+//
+// Thread safety: for the journal's thread.
+
+#ifndef TRIVET_SRC_CLUSTER_STORE_MOVER_H_
+#define TRIVET_SRC_CLUSTER_STORE_MOVER_H_
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "src/cluster/chore.h"
+#include "src/cluster/messages.h"
+#include "src/cluster/store/entries.h"
+#include "src/cluster/table_view.h"
+#include "src/embed/core.h"
+#include "src/embed/journal/edit.h"
+#include "src/embed/journal/layout.h"
+#include "trivet/config.h"
+#include "trivet/ring/placement.h"
+#include "trivet/txn/transaction.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace embed {
+
+class Mover {
+ public:
+  Mover(Core* core, std::string self, std::shared_ptr<const TableView> view)
+      : core_(core), self_(std::move(self)), view_(std::move(view)) {}
+
+  // Starts the table's stage from its beginning.
+  void Begin(Edit* edit) const;
+
+  // Marks the leaving rows among the writes of a commit.
+  void Mark(const TouchedRows& rows, bool uses_credit, Edit* edit);
+
+  // Whether the pages keep up with the writes to leaving rows.
+  bool has_credit() const { return credit_ > 0; }
+
+  // Does the next piece of work. The phase in the result is at most kCaughtUp.
+  ChoreResult Advance(const Chore& chore, Edit* edit);
+
+  // Returns the offset for the reply. After an error, there is no reply.
+  absl::StatusOr<uint64_t> Receive(const std::string& from, const Piece& piece,
+                                   Edit* edit);
+
+  // N7: whether the stage has no work left, until the next write.
+  bool IsDone(Edit* edit) const;
+
+  // N7: whether the store has the pages that this node has confirmed.
+  bool HasPages(const PageNumbers& pages, Edit* edit);
+
+ private:
+  // What the delivery of a page completes.
+  struct Outgoing {
+    std::map<std::string, Copies> copies;
+    std::vector<std::string> marks;
+    std::string copy_from;
+    uint64_t scanned = 0;
+  };
+  struct Incoming {
+    uint64_t page = 0;
+    std::string bytes;
+  };
+
+  std::optional<Token> TokenOf(const std::string& key) const;
+  const std::string* ReceiverOf(const std::string& key) const;
+  const BranchEntry* FindAwaitedBranch(Edit* edit) const;
+  std::string Sweep(Progress* progress, Edit* edit) const;
+  void FinishPage(Progress* progress, Edit* edit) const;
+  bool TakeMarks(const Progress& progress, Edit* edit);
+  void TakeRows(const Progress& progress, Edit* edit);
+  void TakeHostKey(const std::string& key, Edit* edit);
+  Page CutPage(Progress* progress, Edit* edit);
+  absl::Status Store(Copies copies, Edit* edit);
+
+  Core* const core_;
+  const std::string self_;
+  const std::shared_ptr<const TableView> view_;
+  Outgoing outgoing_;
+  std::map<std::string, Incoming> incoming_;
+  uint64_t marks_ = 0;
+  int64_t credit_ = 0;  // In bytes.
+  bool is_caught_up_ = false;
+  bool has_lost_pages_ = false;
+  std::string refusal_;  // Why the last page could not be stored.
+  TxnId awaited_;
+  uint64_t awaited_since_ = 0;
+};
+
+}  // namespace embed
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_CLUSTER_STORE_MOVER_H_

@@ -1,0 +1,113 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Receipts: the receipts in one store, within one Edit.
+//
+// Thread safety: for the journal's thread.
+
+#ifndef TRIVET_SRC_CLUSTER_STORE_RECEIPTS_H_
+#define TRIVET_SRC_CLUSTER_STORE_RECEIPTS_H_
+
+#include <algorithm>
+#include <cstdint>
+#include <optional>
+#include <string>
+
+#include "absl/strings/match.h"
+#include "absl/time/time.h"
+#include "src/cluster/store/entries.h"
+#include "src/embed/journal/edit.h"
+#include "src/embed/journal/fields.h"
+#include "src/embed/journal/layout.h"
+#include "src/internal/bytes.h"
+#include "src/internal/crc32c.h"
+#include "trivet/config.h"
+#include "trivet/embed/key_value_store.h"
+#include "trivet/ring/placement.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace embed {
+
+class Receipts {
+ public:
+  explicit Receipts(Edit* edit) : edit_(edit) {}
+
+  // The checksum is for the placements with short tokens.
+  static std::string KeyFor(Token token, const std::string& group,
+                            const std::string& request) {
+    return KeyOf(Table::kReceipt, token, internal::Crc32c(group)) + request;
+  }
+  // A receipt without a group stands for a request key of another node's Host.
+  static std::string KeyForHost(const std::string& request) {
+    return KeyFor(0, "", request);
+  }
+  static std::optional<Token> TokenIn(const std::string& key) {
+    if (absl::StartsWith(key, KeyForHost(""))) return std::nullopt;
+    return internal::FromBigEndian(key.substr(kTableKeySize, sizeof(Token)));
+  }
+
+  // Turns the age of a receipt that the edit has just written into a time.
+  void Stamp(const std::string& key) {
+    std::optional<Receipt> receipt = edit_->Read<Receipt>(key);
+    if (!receipt.has_value()) return;
+    receipt->time = Now() - receipt->time;
+    edit_->Write(key, *receipt);
+    edit_->Put(KeyByAge(key, *receipt), "");
+  }
+
+  // Returns a stored receipt in the form for a page.
+  KeyValueStore::Value WithAge(const std::string& key) {
+    std::optional<Receipt> receipt = edit_->Read<Receipt>(key);
+    if (!receipt.has_value()) return std::nullopt;
+    const uint64_t age = Now() - std::min(Now(), receipt->time);
+    receipt->time = age;
+    return Seal(*receipt, key);
+  }
+
+  void Delete(const std::string& key) {
+    if (const auto receipt = edit_->Read<Receipt>(key))
+      edit_->Put(KeyByAge(key, *receipt), std::nullopt);
+    edit_->Put(key, std::nullopt);
+  }
+
+  // Like RequestKeys::DeleteExpired.
+  bool DeleteExpired(absl::Duration retention, std::string* swept) {
+    const auto age =
+        static_cast<uint64_t>(absl::ToInt64Microseconds(retention));
+    if (Now() <= age) return false;
+    const uint64_t cutoff = Now() - age;
+    const std::string end = KeyOf(Table::kReceiptByAge, cutoff);
+    int left = 1024;
+    edit_->Scan(std::max(*swept, KeyOf(Table::kReceiptByAge)), end,
+                [&](const std::string& entry, const std::string&) {
+                  const std::string key =
+                      KeyOf(Table::kReceipt) +
+                      entry.substr(std::min(end.size(), entry.size()));
+                  // A receipt that has arrived again has a later entry too.
+                  const auto receipt = edit_->Read<Receipt>(key);
+                  if (receipt.has_value() && receipt->time < cutoff)
+                    edit_->Put(key, std::nullopt);
+                  edit_->Put(entry, std::nullopt);
+                  *swept = entry;
+                  return --left > 0;
+                });
+    return left == 0;
+  }
+
+ private:
+  // The offset, 143 years, allows a receipt that is older than its store.
+  uint64_t Now() const { return (uint64_t{1} << 52) + edit_->time(); }
+
+  static std::string KeyByAge(const std::string& key, const Receipt& receipt) {
+    return KeyOf(Table::kReceiptByAge, receipt.time) +
+           key.substr(kTableKeySize);
+  }
+
+  Edit* const edit_;
+};
+
+}  // namespace embed
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_CLUSTER_STORE_RECEIPTS_H_

@@ -1,0 +1,43 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Reads a node's whole store, including what it had before its cluster.
+//
+// Thread safety: for the journal's thread.
+
+#ifndef TRIVET_SRC_CLUSTER_STORE_SURVEY_H_
+#define TRIVET_SRC_CLUSTER_STORE_SURVEY_H_
+
+#include <string>
+#include <string_view>
+
+#include "absl/functional/function_ref.h"
+#include "src/cluster/messages.h"
+#include "src/embed/core.h"
+#include "src/embed/journal/edit.h"
+#include "trivet/config.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace embed {
+
+inline constexpr std::string_view kLowestKey("\0", 1);
+
+// Visits the entries from `first` on, until `visit` returns false. Returns the
+// key of that entry, or "" at the store's end.
+std::string ScanFrom(
+    const Core& core, Edit* edit, const std::string& first,
+    absl::FunctionRef<bool(const std::string& key, const std::string& value)>
+        visit);
+
+// Sets the `datum` and `partners` of `report`, by its `groups`.
+void SurveyStore(Core& core, Edit* edit, const std::string& self,
+                 Report* report);
+
+// Takes the name of a participant, or the full name of a coordinator.
+std::string NodeOfRole(const std::string& role);
+
+}  // namespace embed
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_CLUSTER_STORE_SURVEY_H_

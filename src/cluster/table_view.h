@@ -1,0 +1,63 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// TableView: a NodeTable with its rings.
+//
+// Thread safety: immutable.
+
+#ifndef TRIVET_SRC_CLUSTER_TABLE_VIEW_H_
+#define TRIVET_SRC_CLUSTER_TABLE_VIEW_H_
+
+#include <string>
+#include <string_view>
+
+#include "absl/status/statusor.h"
+#include "src/cluster/node_table.h"
+#include "trivet/cluster/node_list.h"
+#include "trivet/config.h"
+#include "trivet/ring/hash_ring.h"
+#include "trivet/ring/placement.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace embed {
+
+class TableView : public NodeTable {
+ public:
+  TableView() = default;
+
+  // Takes equal rings from `earlier`, so that the switch builds none.
+  // REQUIRES: CheckRing accepts the table's members and list.
+  TableView(const NodeTable& table, const TableView& earlier)
+      : NodeTable(table),
+        owners_(earlier.RingFor(table, is_founded() ? members : list.nodes)),
+        next_owners_(moves_rows() ? earlier.RingFor(table, list.nodes)
+                                  : owners_) {}
+
+  // REQUIRES: number > 0.
+  Token TokenOf(std::string_view group) const {
+    return owners_->TokenOf(group);
+  }
+  const std::string& Owner(Token token) const {
+    return owners_->LookupToken(token).id;
+  }
+  const std::string& NextOwner(Token token) const {
+    return next_owners_->LookupToken(token).id;
+  }
+
+ private:
+  absl::StatusOr<HashRing> RingFor(const NodeTable& table,
+                                   const NodeWeights& nodes) const {
+    if (cluster == table.cluster && nodes == members) return owners_;
+    if (cluster == table.cluster && nodes == list.nodes) return next_owners_;
+    return RingOf(nodes, table.ring);
+  }
+
+  absl::StatusOr<HashRing> owners_;
+  absl::StatusOr<HashRing> next_owners_;
+};
+
+}  // namespace embed
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_CLUSTER_TABLE_VIEW_H_
