@@ -19,6 +19,7 @@ endif()
 
 trivet_add_room(shards TARGETS trivet_shards)
 trivet_add_room(embed TARGETS trivet_embed)
+trivet_add_room(cluster TARGETS trivet_cluster)
 if(TRIVET_PORTABLE_ONLY)
   return()
 endif()

@@ -2,11 +2,13 @@
 # SPDX-License-Identifier: Apache-2.0
 """Starts three nodes, moves money, kills nodes, and audits every balance.
 
-With --resize, it also goes to five nodes, and then to four.
+With --resize, it goes from one node to three, five and four instead, with
+--kills kills in each change.
 """
 
 import argparse
 import asyncio
+import pathlib
 import random
 import socket
 import subprocess
@@ -24,8 +26,11 @@ class Cluster:
         self.reserved: list[socket.socket] = []
         self.ports = {node: self.free_port() for node in NODES}
         self.peer_ports = {node: self.free_port() for node in NODES}
-        self.members = ["a", "b", "c"]  # "+d" joins, and "-d" leaves.
+        self.members = self.lock_nodes = "abc"
+        self.joining: set[str] = set()
+        self.number = 1
         self.running: dict[str, subprocess.Popen[bytes]] = {}
+        self.stopping: subprocess.Popen[bytes] | None = None
         self.idle: dict[str, list[Link]] = {node: [] for node in NODES}
 
     def free_port(self) -> int:
@@ -35,11 +40,20 @@ class Cluster:
         holder.bind(("127.0.0.1", 0))
         return int(holder.getsockname()[1])
 
+    def write_file(self) -> None:
+        """Only the nodes that run or are listed have an address."""
+        lines = [f"list {self.number} {' '.join(self.members)}",
+                 f"locks {' '.join(self.lock_nodes)}",
+                 *(f"port {node} {self.peer_ports[node]}"
+                   for node in {*self.members, *self.running})]
+        draft = pathlib.Path(self.folder, "nodes.new")
+        draft.write_text("\n".join(lines))
+        draft.replace(f"{self.folder}/nodes")
+
     def start(self, node: str) -> None:
         self.running[node] = subprocess.Popen(
             [self.program, node, f"{self.folder}/{node}",
-             str(self.ports[node]),
-             *(f"{one}={self.peer_ports[one[-1]]}" for one in self.members)])
+             str(self.ports[node]), f"{self.folder}/nodes"])
 
     def kill(self, node: str) -> None:
         self.running[node].kill()
@@ -48,9 +62,10 @@ class Cluster:
     async def stop(self, node: str) -> None:
         """Tries again until the node leaves no transaction unfinished."""
         while True:
-            await self.call("status", node)
-            self.running[node].terminate()
-            status = self.running[node].wait(60)
+            await self.call("owner jobs", node)
+            self.stopping = self.running[node]
+            self.stopping.terminate()
+            status = await asyncio.to_thread(self.stopping.wait, 60)
             if status == 0:
                 break
             require(status == 2, f"{node} failed to stop")
@@ -75,38 +90,19 @@ class Cluster:
     async def call(self, line: str, nodes: str = "") -> str:
         """Repeats a request on any of `nodes` until its answer is final."""
         while True:
-            staying = [one[-1] for one in self.members if "-" not in one]
-            node = random.choice(nodes or staying)
-            answer = await self.ask(node, line)
-            if answer.startswith("MOVED"):
-                answer = await self.ask(answer.split()[1], line)
+            serving = [one for one in self.members if one not in self.joining]
+            answer = await self.ask(random.choice(nodes or serving), line)
             if answer.startswith(("OK", "NOT_FOUND", "FAILED_PRECONDITION")):
                 return answer
             require(not answer.startswith(("DATA", "ALREADY", "INV")), answer)
             for node, process in self.running.items():
-                require(process.poll() is None, f"{node} has crashed")
+                require(process is self.stopping or process.poll() is None,
+                        f"{node} has crashed")
             await asyncio.sleep(0.05)
 
     async def syncs(self) -> list[int]:
         return [int((await self.call("status", node)).split()[-1])
                 for node in sorted(self.running)]
-
-    async def deploy(self, members: str, retire: str = "") -> None:
-        """Restarts one node after another, with new arguments."""
-        self.members = members.split()
-        for node in (member[-1] for member in self.members):
-            if node in self.running:
-                await self.stop(node)
-            if retire:
-                subprocess.run([self.program, node, f"{self.folder}/{node}",
-                                "retire", retire], check=True)
-            self.start(node)
-            await self.call("status", node)
-
-    async def hand_over(self) -> None:
-        for answer in await asyncio.gather(
-                *(self.call("hand-over", node) for node in self.running)):
-            require(answer == "OK", answer)
 
 
 def require(holds: bool, otherwise: str) -> None:
@@ -120,8 +116,8 @@ class Bank:
         self.balances = [1000] * accounts
         self.requests = self.commits = 0
         self.is_open = True
+        self.longest = 0.0
         self.answers: dict[str, str] = {}
-        self.running: set[str] = set()
 
     async def create(self, accounts: range) -> None:
         for i in accounts:
@@ -134,8 +130,9 @@ class Bank:
             amount = random.randint(1, 20)
             line = (f"move {self.requests} account{payer} account{payee} "
                     f"{amount}")
-            self.running.add(line)
+            began = time.monotonic()
             answer = await self.cluster.call(line)
+            self.longest = max(self.longest, time.monotonic() - began)
             if answer.startswith("OK"):
                 self.answers[line] = answer
                 self.balances[payer] -= amount
@@ -143,7 +140,6 @@ class Bank:
                 self.commits += 1
                 if repeats and self.commits % 5 == 0:
                     await self.cluster.call(line)
-            self.running.remove(line)
 
     async def await_commits(self, count: int) -> None:
         goal = self.commits + count
@@ -158,37 +154,45 @@ class Bank:
         await self.await_commits(commits // (kills + 1))
         self.is_open = False
 
-    async def change(self, members: str) -> None:
-        """Follows the manual's steps, and kills nodes during the hand-over."""
-        self.answers.clear()
+    async def change(self, members: str, victims: str) -> None:
+        """Follows the manual's steps, and kills nodes during the change."""
         await self.await_commits(30)
-        await self.cluster.deploy(members)
-        moving = asyncio.create_task(self.cluster.hand_over())
-        for node in "ad":
-            await self.await_commits(5)
-            self.cluster.kill(node)
-            self.cluster.start(node)
-        await moving
-        earlier = set(self.running)
+        cluster = self.cluster
+        cluster.members = members
+        cluster.number += 1
+        cluster.write_file()
+        cluster.joining = set(members) - set(cluster.running)
+        for node in cluster.joining:
+            cluster.start(node)
+        changed = asyncio.create_task(cluster.call("nodes", "a"))
+        for node in victims:
+            while f"list {cluster.number} " not in await cluster.ask(
+                    node, "status"):
+                await asyncio.sleep(0.01)
+            await asyncio.sleep(random.uniform(0, 0.3))
+            cluster.kill(node)
+            cluster.start(node)
+        require(await changed == "OK", "the list was refused")
+        cluster.joining.clear()
+        for node in set(cluster.running) - set(members):
+            await cluster.stop(node)
         lines = list(self.answers)
         await asyncio.gather(*map(self.repeat, lines[:30] + lines[-60:]))
-        while earlier & self.running:
-            await asyncio.sleep(0.01)
-        await self.cluster.deploy(members.replace("+", "").replace("-", "+-"))
 
     async def repeat(self, line: str) -> None:
         answer = await self.cluster.call(line)
         require(answer == self.answers[line],
                 f"wrong repeat: {line} got {answer}, not {self.answers[line]}")
 
-    async def resize(self) -> None:
-        await self.change("a b c +d +e")
-        await self.change("a b c -d e")
-        await self.cluster.stop("d")
-        await self.cluster.deploy("a b c e", retire="d")
-        await self.cluster.stop("e")  # Its store moves to another address.
-        self.cluster.peer_ports["e"] = self.cluster.free_port()
-        await self.cluster.deploy("e a b c")
+    async def resize(self, kills: int) -> None:
+        for members, victims in (("abc", "bac"), ("abcde", "adc"),
+                                 ("abce", "deb")):
+            await self.change(members, (victims * kills)[:kills])
+        if kills > 0:
+            await self.cluster.stop("e")  # Its store moves to another address.
+            self.cluster.peer_ports["e"] = self.cluster.free_port()
+            self.cluster.write_file()
+            self.cluster.start("e")
         await self.await_commits(30)
         self.is_open = False
 
@@ -202,8 +206,8 @@ class Bank:
 async def check_job(cluster: Cluster) -> None:
     """The job goes on without a node, unless that has the job's own row."""
     await cluster.syncs()
-    spare = [node for node in cluster.running
-             if (await cluster.ask(node, "get jobs")).startswith("MOVED")]
+    owner = (await cluster.call("owner jobs")).split()[1]
+    spare = sorted(set(cluster.running) - {owner}, reverse=True)
     await cluster.stop(spare[0])
     seen: set[str] = set()
     while len(seen) < 3:
@@ -213,6 +217,9 @@ async def check_job(cluster: Cluster) -> None:
 
 
 async def run(cluster: Cluster, args: argparse.Namespace) -> None:
+    if args.resize:
+        cluster.members = cluster.lock_nodes = "a"
+    cluster.write_file()
     for node in cluster.members:
         cluster.start(node)
     bank = Bank(cluster, args.accounts)
@@ -222,11 +229,12 @@ async def run(cluster: Cluster, args: argparse.Namespace) -> None:
     has_faults = args.resize or args.kills > 0
     began = time.monotonic()
     await asyncio.gather(
-        bank.resize() if args.resize
+        bank.resize(args.kills) if args.resize
         else bank.disturb(args.kills, args.commits),
         *(bank.pay(has_faults) for _ in range(args.clients)))
     rate = bank.commits / (time.monotonic() - began)
-    print(f"{bank.commits} commits, {rate:.0f} a second")
+    print(f"{bank.commits} commits, {rate:.0f} a second; "
+          f"the longest took {bank.longest * 1000:.0f} ms")
     if not has_faults:
         print("syncs per commit on each node:",
               *(f"{(new - old) / bank.commits:.2f}"

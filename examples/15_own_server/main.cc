@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// One node of a key-value server on libuv and RocksDB. The ring places the
-// keys, each change is a two-phase commit, and a periodic job runs under a
-// lock. README.md has the commands.
+// One node of a key-value server on libuv and RocksDB. A Cluster places the
+// keys and commits each change, and a periodic job runs under a lock. README.md
+// has the commands.
 
 #include <rocksdb/db.h>
+#include <rocksdb/filter_policy.h>
 #include <rocksdb/status.h>
+#include <rocksdb/table.h>
 #include <uv.h>
 
 #include <csignal>
@@ -14,7 +16,6 @@
 #include <iostream>
 #include <memory>
 #include <optional>
-#include <sstream>
 #include <string>
 #include <utility>
 #include <vector>
@@ -24,114 +25,112 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "absl/strings/str_split.h"
-#include "absl/strings/string_view.h"
-#include "absl/strings/strip.h"
 #include "absl/time/clock.h"
 #include "absl/time/time.h"
 #include "glue.h"
-#include "hand_over.h"
 #include "network.h"
-#include "owners.h"
-#include "routing.h"
-#include "trivet/embed.h"
+#include "nodes_file.h"
+#include "trivet/cluster.h"
 #include "trivet/host/executor.h"
-#include "trivet/ring.h"
 
 namespace {
 
-using ::trivet::embed::Host;
-using ::trivet::embed::Rows;
+using ::trivet::embed::Cluster;
+using ::trivet::embed::Part;
 
-// A branch is a list of "KEY = VALUE" and "KEY + NUMBER". Its result has the
-// new values.
-absl::StatusOr<std::string> RunBranch(const Owners& owners, Rows& rows,
-                                      const std::string& work) {
-  if (work[0] == '\0') return RunMove(owners, rows, work);
-  std::string result;
-  std::istringstream words(work);
-  for (std::string key, verb, value; words >> key >> verb >> value;) {
-    if (absl::Status served = owners.Check(key); !served.ok()) return served;
-    if (verb == "+") {
-      int64_t sum = 0;
-      if (!absl::SimpleAtoi(rows.Get(key).value_or("0"), &sum) ||
-          __builtin_add_overflow(sum, std::stoll(value), &sum))
-        return absl::FailedPreconditionError(key + " cannot take that sum");
-      if (sum < 0) return absl::FailedPreconditionError(key + " lacks funds");
-      value = std::to_string(sum);
-    }
-    rows.Put(key, value);
-    absl::StrAppend(&result, " ", key, "=", value);
+constexpr absl::Duration kTimeout = absl::Seconds(10);
+
+// Each key is its own group.
+Part PartFor(const std::string& key, const char* verb,
+             const absl::AlphaNum& value = "") {
+  return {key, absl::StrCat(key, " ", verb, " ", value, " ")};
+}
+
+// The work is "KEY ?", "KEY = VALUE" or "KEY + NUMBER".
+absl::StatusOr<std::string> RunPart(trivet::embed::Rows& rows,
+                                    const std::string& work) {
+  const std::vector<std::string> words = WordsOf(work);
+  const std::string& key = words.at(0);
+  if (words.at(1) == "?") {
+    const std::optional<std::string> value = rows.Get(key);
+    return value ? "OK " + *value : "NOT_FOUND";
   }
-  return result;
+  std::string value = words.at(2);
+  if (words[1] == "+") {
+    int64_t sum = 0;
+    if (!absl::SimpleAtoi(rows.Get(key).value_or("0"), &sum) ||
+        __builtin_add_overflow(sum, std::stoll(value), &sum))
+      return absl::FailedPreconditionError(key + " cannot take that sum");
+    if (sum < 0) return absl::FailedPreconditionError(key + " lacks funds");
+    value = std::to_string(sum);
+  }
+  rows.Put(key, value);
+  return absl::StrCat(" ", key, "=", value);
 }
 
 class Server {
  public:
-  Server(std::unique_ptr<Host> host, RocksStore* store, Owners* owners)
-      : owners_(owners),
-        routing_(host.get(), owners),
-        hand_over_(host.get(), store, owners, &routing_),
-        host_(std::move(host)) {}
+  Server(std::unique_ptr<Cluster> cluster, Peers* peers, std::string path)
+      : peers_(peers), path_(std::move(path)), cluster_(std::move(cluster)) {}
 
   void Serve(const Connection::Ptr& client, const std::string& line) {
-    std::vector<std::string> words =
-        absl::StrSplit(line, absl::ByAnyChar(" \t\r\v\f"), absl::SkipEmpty());
+    const std::vector<std::string> words = WordsOf(line);
     const auto is = [&](const char* verb, size_t size) {
       return words.size() == size && words[0] == verb;
     };
-    const auto reply = [client](const Host::Results& results) {
-      client->Write(results.ok() ? "OK" + absl::StrJoin(*results, "")
-                                 : results.status().ToString());
+    const auto reply = [client](const absl::Status& status) {
+      client->Write(status.ToString());
     };
     int64_t amount = 0;
-    if (line.find_first_of("\0\xFF", 0, 2) != std::string::npos) {
-      client->Write(
-          "INVALID_ARGUMENT: the line has the byte 0 or 255; send UTF-8 text");
-    } else if (is("get", 2)) {
-      Get(client, words[1]);
+    if (is("get", 2)) {
+      cluster_->ReadAsync(
+          PartFor(words[1], "?"), kTimeout,
+          [client](const Cluster::Result& answer) {
+            client->Write(answer.value_or(answer.status().ToString()));
+          });
     } else if (is("set", 4)) {
-      Change(words[1], {{words[2], "= " + words[3]}}, reply);
+      Change(client, words[1], {PartFor(words[2], "=", words[3])});
     } else if (is("move", 5) && absl::SimpleAtoi(words[4], &amount) &&
                amount > 0) {
-      Change(words[1],
-             {{words[2], absl::StrCat("+ ", -amount)},
-              {words[3], absl::StrCat("+ ", amount)}},
-             reply);
-    } else if (is("hand-over", 1)) {
-      hand_over_.Run([client](const absl::Status& moved) {
-        client->Write(moved.ToString());
-      });
+      Change(client, words[1],
+             {PartFor(words[2], "+", -amount), PartFor(words[3], "+", amount)});
+    } else if (is("owner", 2)) {
+      client->Write("OK " + cluster_->OwnerOf(words[1]));
+    } else if (is("nodes", 1)) {
+      SetNodes(kTimeout, reply);
+    } else if (words.size() > 1 && words[0] == "readmit") {
+      cluster_->ReadmitAsync({words.begin() + 1, words.end()}, kTimeout, reply);
     } else if (is("status", 1)) {
-      const trivet::embed::HostStatus status = host_->Status();
-      client->Write(
-          absl::StrCat(status.health.ToString(), " syncs ", status.syncs));
+      const trivet::embed::ClusterStatus status = cluster_->Status();
+      client->Write(absl::StrCat(
+          status.host.health.ToString(), " list ", status.list.number,
+          " copied ", status.entries_copied, " waits (", status.waits_for,
+          ") syncs ", status.host.syncs));
     } else {
       client->Write(
           "INVALID_ARGUMENT: use get KEY, set ID KEY VALUE, move ID FROM TO "
-          "AMOUNT, hand-over, or status");
+          "AMOUNT, owner KEY, nodes, readmit NAME..., or status");
     }
   }
 
-  // The lock lets one node work at a time. The request key makes each second
-  // count at most once, even if a holder is paused beyond its lease.
-  void RunJobEverySecond() {
-    trivet::Executor* const loop = host_->executor();
+  void SetNodes(absl::Duration timeout, Cluster::Done<absl::Status> done) {
+    const auto file = NodesFile::Read(path_);
+    if (!file.ok()) return std::move(done)(file.status());
+    cluster_->SetNodesAsync(file->list, timeout, std::move(done));
+  }
+
+  void RunEverySecond(bool has_locks) {
+    trivet::Executor* const loop = cluster_->executor();
     loop->PostAt(loop->Now() + absl::Seconds(1),
-                 [this] { RunJobEverySecond(); });
-    host_->locks()->LockAsync(
-        "job", absl::Seconds(1), [this](absl::StatusOr<trivet::Lease> lease) {
-          if (!lease.ok()) return;
-          // The callback owns the lease, and so releases it.
-          Change(absl::StrCat("job ", absl::ToUnixSeconds(absl::Now())),
-                 {{"jobs", "+ 1"}},
-                 [held = std::make_shared<trivet::Lease>(*std::move(lease))](
-                     const Host::Results&) {});
-        });
+                 [this, has_locks] { RunEverySecond(has_locks); });
+    if (const auto file = NodesFile::Read(path_); file.ok()) {
+      for (const auto& [node, port] : file->ports) peers_->ports[node] = port;
+    }
+    if (has_locks && cluster_->Health().ok()) RunJob();
   }
 
   void Stop() {
-    host_->StopAsync(absl::Seconds(5), [this](const absl::Status& status) {
+    cluster_->StopAsync(absl::Seconds(5), [this](const absl::Status& status) {
       stopped_ = status;
       uv_stop(uv_default_loop());
     });
@@ -140,138 +139,82 @@ class Server {
   const absl::Status& stopped() const { return stopped_; }
 
  private:
-  void Get(const Connection::Ptr& client, const std::string& key) {
-    routing_.Move(key, [=](const absl::Status& moved) {
-      if (!moved.ok() && moved.code() != kWrongNode)
-        return client->Write(moved.ToString());
-      const std::string owner =
-          moved.ok() ? owners_->New(key) : owners_->Old(key);
-      if (owner != owners_->self()) return client->Write("MOVED " + owner);
-      host_->TransactAsync(
-          [=](Rows& rows) -> std::string {
-            if (!owners_->Check(key).ok()) return "MOVED " + owners_->New(key);
-            const std::optional<std::string> value = rows.Get(key);
-            return value ? "OK " + *value : "NOT_FOUND";
-          },
-          kTimeout,
-          [client](const absl::StatusOr<std::string>& line) {
-            client->Write(line.value_or(line.status().ToString()));
-          });
-    });
+  void Change(const Connection::Ptr& client, const std::string& id,
+              const std::vector<Part>& parts) {
+    cluster_->RunOnceAsync(
+        id, parts, kTimeout, [client](const Cluster::Results& results) {
+          client->Write(results.ok() ? "OK" + absl::StrJoin(*results, "")
+                                     : results.status().ToString());
+        });
   }
 
-  void Change(const std::string& id, Routing::Changes changes,
-              const Routing::Done& done) {
-    for (auto& [key, change] : changes)
-      change = absl::StrCat(key, " ", change, " ");
-    routing_.Run(id, changes, done);
+  // The lock lets one node work at a time. The request key makes each second
+  // count at most once, even if a holder is paused beyond its lease.
+  void RunJob() {
+    cluster_->locks()->LockAsync(
+        "job", absl::Seconds(1), [this](absl::StatusOr<trivet::Lease> lease) {
+          if (!lease.ok()) return;
+          // The callback owns the lease, and so releases it.
+          cluster_->RunOnceAsync(
+              absl::StrCat("job ", absl::ToUnixSeconds(absl::Now())),
+              {PartFor("jobs", "+", 1)}, kTimeout,
+              [held = *std::move(lease)](const Cluster::Results&) {});
+        });
   }
 
-  const Owners* const owners_;
-  Routing routing_;
-  HandOver hand_over_;
+  Peers* const peers_;
+  const std::string path_;
   absl::Status stopped_;
-  const std::unique_ptr<Host> host_;
+  const std::unique_ptr<Cluster> cluster_;
 };
-
-// [retire]
-absl::Status Retire(trivet::embed::KeyValueStore* store,
-                    const std::string& self, const std::string& gone) {
-  const auto host = trivet::embed::StoppedHost::Open(store, self);
-  if (!host.ok()) return host.status();
-  absl::Status status;
-  while (status.ok())  // Until nothing is left to do.
-    status = trivet::RetireParticipant((*host)->roles(), gone).status();
-  return absl::IsNotFound(status) ? absl::OkStatus() : status;
-}
-// [/retire]
 
 int Fail(const std::string& why) {
   std::cerr << why << "\n";
   return 1;
 }
 
-bool ParsePort(const std::string& text, int* port) {
-  return absl::SimpleAtoi(text, port) && *port > 0 && *port < 65536;
-}
-
-struct Arguments {
-  bool Parse(int argc, char** argv) {
-    if (argc < 5) return false;
-    if (std::string(argv[3]) == "retire") return argc == 5;
-    for (int i = 4; i < argc; ++i) {
-      absl::string_view word = argv[i];
-      const bool joins = absl::ConsumePrefix(&word, "+");
-      const bool leaves = absl::ConsumePrefix(&word, "-");
-      const std::pair<std::string, std::string> node =
-          absl::StrSplit(word, '=');
-      if (!ParsePort(node.second, &peers.ports[node.first])) return false;
-      if (node.first == argv[1]) stays = !leaves;
-      if (!joins) members.Add(node.first);
-      if (!leaves) next_members.Add(node.first);
-    }
-    return ParsePort(argv[3], &port) && peers.ports.count(argv[1]) > 0;
-  }
-
-  int port = 0;  // 0 for `retire`.
-  bool stays = true;
-  Peers peers;
-  trivet::HashRing::Builder members;
-  trivet::HashRing::Builder next_members;
-};
-
 }  // namespace
 
 int main(int argc, char** argv) {
-  Arguments given;
-  if (!given.Parse(argc, argv)) {
-    return Fail(
-        "usage: kv_server NAME FOLDER CLIENT_PORT [+|-]NAME=PEER_PORT...\n"
-        "       kv_server NAME FOLDER retire OTHER_NAME");
-  }
+  int port = 0;
+  if (argc != 5 || !ParsePort(argv[3], &port))
+    return Fail("usage: kv_server NAME FOLDER CLIENT_PORT NODES_FILE");
+  const auto file = NodesFile::Read(argv[4]);
+  if (!file.ok()) return Fail(file.status().ToString());
+  if (file->ports.count(argv[1]) == 0)
+    return Fail(absl::StrCat(argv[4], " has no port for ", argv[1]));
+  Peers peers;
+  peers.ports = file->ports;
+
   rocksdb::Options rocks;
-  rocks.create_if_missing = given.port != 0;
+  rocks.create_if_missing = true;
+  rocksdb::BlockBasedTableOptions table;  // Each request reads a missing key.
+  table.filter_policy.reset(rocksdb::NewBloomFilterPolicy(10));
+  rocks.table_factory.reset(rocksdb::NewBlockBasedTableFactory(table));
   rocksdb::DB* opened = nullptr;
   const rocksdb::Status status = rocksdb::DB::Open(rocks, argv[2], &opened);
   if (!status.ok()) return Fail(status.ToString());
   const std::unique_ptr<rocksdb::DB> db(opened);
   RocksStore store(db.get());
-  if (given.port == 0) {
-    const absl::Status retired = Retire(&store, argv[1], argv[4]);
-    return retired.ok() ? 0 : Fail(retired.ToString());
-  }
 
-  trivet::embed::HostOptions options;
-  options.name = argv[1];
-  options.locks.lease.ttl = absl::Seconds(3);
-  options.lock_nodes = {"a", "b", "c"};  // They stay when the ring changes.
-  Peers& peers = given.peers;
-  for (const std::string& node : options.lock_nodes) {
-    if (peers.ports.count(node) == 0)
-      return Fail("node " + node + " stores locks; give its port too");
-  }
-  const auto ring = given.members.Build();
-  if (!ring.ok()) return Fail(ring.status().ToString());
-  const auto next = given.next_members.Build();
-  if (!next.ok()) return Fail(next.status().ToString());
-  Owners owners(options.name, *ring, *next);
-  const absl::Status loaded = owners.Load(&store);
-  if (!loaded.ok()) return Fail(loaded.ToString());
-  options.work = [&owners](Rows& rows, const std::string& work) {
-    return RunBranch(owners, rows, work);
-  };
-
+  trivet::embed::ClusterOptions options;
+  options.host.name = argv[1];
+  options.host.work = RunPart;
+  options.host.lock_nodes = file->lock_nodes;
+  options.host.locks.lease.ttl = absl::Seconds(3);
+  options.groups = trivet::embed::GroupRule::WholeKey();
+  options.groups.local_prefixes = {
+      "\xFFnodes"};  // A store of 0.10 has this row.
   uv_async_t wake_up;
-  auto host = OpenHost(options, &store, &peers, &wake_up);
-  if (!host.ok()) return Fail(host.status().ToString());
-  Server server(*std::move(host), &store, &owners);
+  auto cluster = OpenNode(options, &store, &peers, &wake_up);
+  if (!cluster.ok()) return Fail(cluster.status().ToString());
+  Server server(*std::move(cluster), &peers, argv[4]);
 
   Listener clients;
-  int error =
-      clients.Listen(given.port, [&](const auto& client, const auto& line) {
-        server.Serve(client, line);
-      });
-  if (error == 0) error = peers.Listen(options.name);
+  int error = clients.Listen(port, [&](const auto& client, const auto& line) {
+    server.Serve(client, line);
+  });
+  if (error == 0) error = peers.Listen(options.host.name);
   if (error != 0) return Fail(absl::StrCat("listen: ", uv_strerror(error)));
 
   std::signal(SIGPIPE, SIG_IGN);
@@ -284,7 +227,10 @@ int main(int argc, char** argv) {
         static_cast<Server*>(handle->data)->Stop();
       },
       SIGTERM);
-  if (given.stays) server.RunJobEverySecond();
+  server.SetNodes(absl::InfiniteDuration(), [](const absl::Status& result) {
+    if (!result.ok()) std::cerr << result << "\n";
+  });
+  server.RunEverySecond(/*has_locks=*/!file->lock_nodes.empty());
   uv_run(uv_default_loop(), UV_RUN_DEFAULT);
   if (server.stopped().ok()) return 0;
   std::cerr << server.stopped() << "\n";

@@ -1,0 +1,113 @@
+# SPDX-License-Identifier: Apache-2.0
+set(directed change_test.cc copy_test.cc founding_test.cc loss_test.cc request_test.cc)
+trivet_test(NAME cluster_test SOURCES ${directed} crash_test.cc format_test.cc guide_test.cc
+            DEPS trivet::cluster absl::strings TIMEOUT 400
+            LONG *AtEachStep ClusterHistoryTest.*)
+
+# The rule of src/cluster/DESIGN.md, a bug that breaks it, and the test that finds it.
+set(bugs
+    N1:any_owner:WritesAfterTheCopyFollowTheirRows
+    N1:any_row:WorkOutsideItsGroupIsRefusedOnOneNode
+    N2:any_work:OtherWorkIsRefusedInEachStage
+    N2:receipts_stay:OneCallOnTheNewNodeAddsIt
+    N2:senders_clock:AReceiptKeepsItsAgeOnAStoreWithAnotherClock
+    N3:old_list_waits:AnOldListChangesNothing
+    N3:any_list_founds:NewNodesFoundNoSecondCluster
+    N3:member_follows:EmptiedMembersServeNothingUntilAllAreReadmitted
+    N4:deletes_strays:ARowThatWasWrittenDirectlyIsNamedAndKept
+    N4:receives_early:ARowThatWasWrittenDirectlyIsNamedAndKept
+    N4:keeps_copies:ACancelledNodeReturnsWithOldCopies
+    N4:short_scan:EveryBinaryKeyMoves
+    N5:no_marks:WritesAfterTheCopyFollowTheirRows
+    N6:no_deletes:WritesAfterTheCopyFollowTheirRows
+    N6:late_page:ALatePageReplacesNothing
+    N6:page_of_old_table:APageAfterTheSwitchReplacesNothing
+    N6:no_brake:WritesThatOutrunTheCopyAreSlowed
+    N7:switch_with_marks:TheVoteSeesAWriteAfterTheReport
+    N7:switch_with_branches:ABranchInDoubtDelaysOnlyTheSwitch
+    N7:serves_in_doubt:ASwitchInDoubtStopsOnlyTheMovingGroups
+    N7:switch_without_pages:AnEmptiedNewNodeGetsAllCopiesAgain
+    N7:gap_in_pages:ARestoredNewNodeGetsAllCopiesAgain
+    N8:forgets_a_host:TheFirstListMustHaveEachHost
+    N8:host_keys_stay:TheKeysOfHostsOutlastAChange
+    N9:any_caller:ALateBranchOfARemovedNodeLocksNothing
+    N9:ends_without_acks:TheEndAwaitsTheLeaversLastAcknowledgement
+    N10:any_member_skips:EmptiedMembersServeNothingUntilAllAreReadmitted)
+if(TARGET trivet_cluster_mutants)
+  add_executable(cluster_mutant_test ${directed} mutant_switch.cc)
+  target_include_directories(cluster_mutant_test PRIVATE ${PROJECT_SOURCE_DIR})
+  target_link_libraries(cluster_mutant_test PRIVATE trivet_cluster_mutants)
+  trivet_test_options(cluster_mutant_test)
+  add_dependencies(mutants cluster_mutant_test)
+  add_test(NAME ClusterMutant.None COMMAND cluster_mutant_test)
+  set_tests_properties(ClusterMutant.None PROPERTIES LABELS mutant TIMEOUT 400)
+  foreach(bug IN LISTS bugs)
+    string(REGEX MATCH "(.*):(.*):(.*)" bug ${bug})
+    set(test ClusterMutant.${CMAKE_MATCH_1}_${CMAKE_MATCH_2})
+    add_test(NAME ${test} COMMAND cluster_mutant_test --gtest_filter=*.${CMAKE_MATCH_3})
+    set_tests_properties(${test} PROPERTIES LABELS mutant TIMEOUT 400
+                         ENVIRONMENT TRIVET_MUTANT=cluster_${CMAKE_MATCH_2}
+                         PASS_REGULAR_EXPRESSION "FAILED.*${CMAKE_MATCH_3}")
+  endforeach()
+endif()
+
+# examples/15_own_server, as several processes. CI sets TRIVET_SERVERS, so a missing
+# library fails there.
+if(NOT TRIVET_SERVERS)
+  return()
+endif()
+find_library(UV_LIBRARY uv REQUIRED)            # Debian: libuv1-dev
+find_library(ROCKSDB_LIBRARY rocksdb REQUIRED)  # Debian: librocksdb-dev
+set(example ${PROJECT_SOURCE_DIR}/examples/15_own_server)
+
+function(add_own_server program folder)
+  add_executable(${program} ${folder}/main.cc)
+  trivet_compile_options(${program})
+  target_compile_options(${program} PRIVATE ${TRIVET_TEST_OPTIONS})
+  target_include_directories(${program} PRIVATE ${example})
+  target_link_libraries(${program} PRIVATE ${ARGN} ${UV_LIBRARY} ${ROCKSDB_LIBRARY})
+  add_dependencies(servers ${program})
+endfunction()
+
+add_own_server(kv_server ${example} trivet::cluster)
+add_dependencies(short_servers kv_server)
+set(load python3 ${example}/load.py --accounts 100)
+add_test(NAME OwnServer.BalancesSurviveKills
+         COMMAND ${load} --commits 700 --kills 6 $<TARGET_FILE:kv_server>)
+add_test(NAME OwnServer.GoesFromOneToThreeToFiveToFourNodes
+         COMMAND ${load} --resize --kills 3 --clients 8 $<TARGET_FILE:kv_server>)
+set_tests_properties(OwnServer.BalancesSurviveKills
+                     OwnServer.GoesFromOneToThreeToFiveToFourNodes
+                     PROPERTIES LABELS servers TIMEOUT 400)
+
+# In this copy, a request's key changes with the owner of its first group.
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${example}/main.cc)
+file(READ ${example}/main.cc text)
+string(REPLACE "id, parts," "id + cluster_->OwnerOf(parts[0].group), parts," text "${text}")
+file(CONFIGURE OUTPUT planted/main.cc CONTENT "@text@" @ONLY)
+add_own_server(kv_server_planted ${CMAKE_CURRENT_BINARY_DIR}/planted trivet::cluster)
+add_test(NAME OwnServer.TheAuditSeesAPlantedBug
+         COMMAND ${load} --resize --clients 8 $<TARGET_FILE:kv_server_planted>)
+set_tests_properties(OwnServer.TheAuditSeesAPlantedBug PROPERTIES LABELS servers-long
+                     TIMEOUT 400 PASS_REGULAR_EXPRESSION "wrong (repeat|balance)")
+
+# Users have copies of the example of 0.10, and its stores.
+set(earlier ${CMAKE_CURRENT_BINARY_DIR}/earlier)
+execute_process(COMMAND git archive -o ${earlier}.tar 934db39f:examples/15_own_server
+                WORKING_DIRECTORY ${PROJECT_SOURCE_DIR}
+                RESULT_VARIABLE lacks_history ERROR_QUIET)
+if(lacks_history)
+  message(STATUS "trivet's tests of the earlier kv_server need the git history")
+  return()
+endif()
+file(ARCHIVE_EXTRACT INPUT ${earlier}.tar DESTINATION ${earlier})
+add_own_server(kv_server_earlier ${earlier} trivet::embed trivet::ring)
+add_test(NAME OwnServer.TheEarlierExampleChangesItsNodes
+         COMMAND python3 ${earlier}/load.py --accounts 100 --resize --clients 8
+                 $<TARGET_FILE:kv_server_earlier>)
+add_test(NAME OwnServer.AdoptsTheStoresOfTheEarlierExample
+         COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/adopt.py ${earlier}/load.py
+                 $<TARGET_FILE:kv_server_earlier> ${example}/load.py $<TARGET_FILE:kv_server>)
+set_tests_properties(OwnServer.TheEarlierExampleChangesItsNodes
+                     OwnServer.AdoptsTheStoresOfTheEarlierExample
+                     PROPERTIES LABELS servers-long TIMEOUT 400)
