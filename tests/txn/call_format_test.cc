@@ -22,8 +22,9 @@ using internal::RemoteCall;
 using internal::RemoteReply;
 using internal::Stamp;
 
-std::string Golden(const std::string& wanted) {
-  std::ifstream file("tests/golden/coordinator_call_v1.txt");
+std::string Golden(const std::string& wanted,
+                   const std::string& format = "coordinator_call_v1") {
+  std::ifstream file("tests/golden/" + format + ".txt");
   for (std::string name, hex; file >> name >> hex;) {
     if (name == wanted) return BytesFromHex(hex);
   }
@@ -36,6 +37,12 @@ RemoteCall CallOf(const std::string& bytes) {
 }
 RemoteReply ReplyOf(const std::string& bytes) {
   return DecodeReply(bytes).value_or(RemoteReply());
+}
+
+TEST(CallFormatTest, TheGoldenCallWithALine) {
+  const std::string bytes = Golden("call", "coordinator_call_line_v1");
+  EXPECT_EQ(CallOf(bytes).options.line, "item 42");
+  EXPECT_EQ(EncodeCall(CallOf(bytes)), bytes);
 }
 
 TEST(CallFormatTest, TheGoldenCall) {

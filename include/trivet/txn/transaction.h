@@ -93,7 +93,7 @@ struct Branch {
   std::string work;
 };
 
-// The timeout, the request key and the trace of one transaction.
+// The timeout, the request key, the trace and the line of one transaction.
 struct RunOptions {
   // Overrides CoordinatorOptions::prepare_timeout for this transaction.
   std::optional<absl::Duration> prepare_timeout;
@@ -123,6 +123,15 @@ struct RunOptions {
   // same key and a different trace.
   static constexpr size_t kTraceBytesMax = 1024;
   std::string trace = {};
+
+  // Names a thing for which many requests may compete, such as "item 42". The
+  // RunOnce methods of one coordinator run two requests of a line at a time, in
+  // the order of their arrival. The others wait there, and hold no connection
+  // or lock. A request whose turn comes too late gets kResourceExhausted.
+  //
+  // Up to kKeyBytesMax bytes; empty means no line. It is neither stored nor
+  // compared. A single Run, and a coordinator before trivet 0.11, ignore it.
+  std::string line = {};
 };
 
 // A resource's answer to Resource::Prepare.

@@ -38,7 +38,8 @@ enum : uint64_t {
   kBranches,
   kIsLookUp,
   kTrace,
-  kPrepareTimeout
+  kPrepareTimeout,
+  kLine
 };
 }
 namespace reply_field {
@@ -148,6 +149,7 @@ std::string EncodeCall(const RemoteCall& call) {
   out.Text(call_field::kTrace, call.options.trace);
   out.Millis(call_field::kPrepareTimeout,
              call.options.prepare_timeout.value_or(absl::ZeroDuration()));
+  out.Text(call_field::kLine, call.options.line);
   return out.bytes();
 }
 
@@ -169,6 +171,7 @@ std::optional<RemoteCall> DecodeCall(std::string_view bytes) {
   call.options.trace = in.Text(call_field::kTrace);
   if (in.Number(call_field::kPrepareTimeout) != 0)
     call.options.prepare_timeout = in.Millis(call_field::kPrepareTimeout);
+  call.options.line = in.Text(call_field::kLine);
   return call;
 }
 
