@@ -36,9 +36,10 @@ Outcome Aborted(Vote::Obstacle obstacle = Vote::kNoObstacle) {
 struct RequestMachineTest : ::testing::Test {
   void Step(Machine::Event event) { machine.Step(now, std::move(event), &out); }
   void Submit(absl::Duration timeout = absl::Seconds(8),
-              std::vector<std::string> participants = {"east"}) {
+              std::vector<std::string> participants = {"east"},
+              std::string line = "") {
     Step(Machine::Submitted{++calls, std::move(participants), now + timeout,
-                            absl::Seconds(5)});
+                            absl::Seconds(5), std::move(line)});
   }
   void Answer(const Machine::Try& attempt, Outcome outcome) {
     Step(Machine::Answered{attempt.call, attempt.serial, std::move(outcome)});
@@ -132,6 +133,7 @@ TEST_F(RequestMachineTest, ASilentParticipantMustAnswerALookUpFirst) {
   const Machine::Try probe = submit();
   EXPECT_EQ(probe.probe, "west");
   Answer(probe, Aborted());  // Its database is down.
+  Pass(absl::Milliseconds(30));
   EXPECT_EQ(submit().probe, "west");
   Answer(Machine::Try(out.tries.back()), Committed());
   EXPECT_EQ(out.tries.back().probe, std::nullopt);
@@ -226,12 +228,11 @@ TEST_F(RequestMachineTest, AQueuedRequestLearnsWhetherOthersWereAnswered) {
 
 TEST_F(RequestMachineTest, NoRowsAreLockedWhileAParticipantIsCutOff) {
   Submit(absl::Seconds(8), {"east", "west"});
-  for (int round = 0; round < 2; ++round) {
-    Pass(absl::Seconds(1));
-    ASSERT_TRUE(std::exchange(out.check_links, false));
-    Step(Machine::LinksChecked{{"west", "north"}});
-    EXPECT_EQ(out.tries.back().probe, "west");
-  }
+  ASSERT_TRUE(out.check_links);
+  Step(Machine::LinksChecked{{"west", "north"}});
+  Pass(absl::Milliseconds(500));
+  for (const Machine::Try& attempt : out.tries)
+    EXPECT_EQ(attempt.probe, "west");
   Answer(out.tries.at(1), Committed());
   EXPECT_FALSE(out.tries.at(2).probe.has_value());
   Answer(out.tries.at(0), Committed());
@@ -259,6 +260,71 @@ TEST_F(RequestMachineTest, ARunningTryOutlivesTheStop) {
   EXPECT_TRUE(absl::IsCancelled(out.finished[0].result.status()));
   Answer(out.tries.at(1), Committed());
   EXPECT_EQ(out.finished.at(1).result.value().decision, Decision::kCommit);
+}
+
+TEST_F(RequestMachineTest, AllRequestsShareOneProbe) {
+  for (int i = 0; i < 100; ++i) {
+    Submit(
+        i < 10 ? absl::Milliseconds(10) + absl::Seconds(8 * i) : absl::Hours(1),
+        {"east", "west"});
+    Step(Machine::LinksChecked{{"west"}});
+  }
+  Pass(absl::Milliseconds(200));
+  ASSERT_EQ(out.tries.size(), 1U);
+  EXPECT_THAT(out.finished.at(0).result.status().ToString(),
+              HasSubstr("\"west\" does not answer"));
+  Pass(absl::Minutes(1));
+  EXPECT_LT(out.tries.size(), 25U);
+  Answer(std::exchange(out.tries, {}).back(), Committed());
+  ASSERT_EQ(out.tries.size(), 4U) << "the backlog starts slowly";
+  EXPECT_EQ(out.tries[0].call, 11U) << "two older requests are late";
+  Answer(out.tries[0], Committed());
+  EXPECT_EQ(out.tries.size(), 6U);
+}
+
+TEST_F(RequestMachineTest, ALineRunsTwoAtATimeOldestFirst) {
+  for (int i = 0; i < 5; ++i) Submit(absl::Seconds(8), {"east"}, "item");
+  ASSERT_EQ(out.tries.size(), 2U);
+  Submit(absl::Seconds(8), {"east"}, "other item");
+  EXPECT_EQ(out.tries.at(2).call, 6U);
+  Answer(out.tries.at(0), Aborted());
+  EXPECT_EQ(out.tries.at(3).call, 3U) << "a pause keeps no place";
+  Pass(absl::Seconds(1));
+  Answer(out.tries.at(1), Committed());
+  EXPECT_EQ(out.tries.at(4).call, 1U);
+  Pass(absl::Seconds(7));
+  EXPECT_EQ(out.tries.size(), 5U);
+  EXPECT_THAT(out.finished.at(1).result.status().ToString(),
+              HasSubstr("in line \"item\""));
+}
+
+// Two tries take 200 ms together, and four times as many buyers come.
+TEST_F(RequestMachineTest, ALineThatIsTooLongKeepsItsRate) {
+  constexpr absl::Duration kTry = absl::Milliseconds(200);
+  for (int round = 0; round < 100; ++round) {
+    const std::vector<Machine::Try> running = std::exchange(out.tries, {});
+    for (int i = 0; i < 8; ++i) {
+      Submit(absl::Seconds(2), {"east"}, "item");
+      Pass(kTry / 8);
+    }
+    for (const Machine::Try& attempt : running) {
+      EXPECT_GE(attempt.timeout, kTry);
+      Answer(attempt, Committed());
+    }
+    ASSERT_EQ(out.tries.size(), 2U);
+  }
+}
+
+TEST_F(RequestMachineTest, ARequestFollowsItsNewRoute) {
+  Submit(absl::Hours(1), {"east", "west"});
+  Step(Machine::LinksChecked{{"west"}});
+  Step(Machine::Rerouted{1, std::vector<std::string>{"north"}});
+  EXPECT_EQ(out.tries.at(1).call, 1U);
+  Step(Machine::Rerouted{1, absl::UnavailableError("removed")});
+  EXPECT_TRUE(out.finished.empty()) << "its try may still commit";
+  Answer(out.tries.at(1), Aborted());
+  Pass(absl::Seconds(1));
+  EXPECT_EQ(out.finished.at(0).result.status().message(), "removed");
 }
 
 }  // namespace

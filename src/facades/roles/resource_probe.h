@@ -56,7 +56,8 @@ class ResourceProbe {
       trouble_ = *status;
       if (trouble_.ok()) answered_ = now;
     } else if (is_due) {
-      trouble_.Update(absl::UnavailableError("it does not answer"));
+      trouble_.Update(absl::UnavailableError(
+          "it does not answer in time, so it is down or overloaded"));
     }
     return WithContext("its resource", trouble_);
   }

@@ -55,6 +55,7 @@ void ParticipantState::Drop(const TxnKey& txn, LocalBranch* branch) {
   log_.Retire(&branch->resolved_ticket);
   log_.Retire(&branch->forgotten_ticket);
   if (listing_) finished_during_scan_.insert(txn);
+  running_look_ups_.erase(txn);
   audits_.OnBranchDropped(txn);
   recycler_.Recycle(std::move(branches_.extract(txn).mapped()));
 }

@@ -64,6 +64,7 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
         std::move(event));
     if (stopped_ || !data_loss_.ok()) return;
     RunQueue(&out_->prepares);
+    RunLookUps(&out_->prepares);
     for (const PeerId coordinator : audits_.RunDue(now_, &out_->audits))
       SendHorizonRequest(coordinator);
     EndStep();
@@ -199,7 +200,8 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
     LocalBranch* const branch = Add(txn);  // PA-1
     branch->work = request.work;
     branch->since = now_;
-    if (request.key.empty() || request.is_look_up) {
+    if (request.is_look_up) return QueueLookUp(std::move(request));
+    if (request.key.empty()) {
       out_->prepares.push_back({txn, std::move(request.work),
                                 std::move(request.key), request.is_look_up,
                                 std::move(request.trace)});

@@ -3,6 +3,7 @@
 // A request with a key sees the commits that were reported before it began.
 
 #include <algorithm>
+#include <cstddef>
 #include <utility>
 #include <vector>
 
@@ -52,9 +53,10 @@ void ParticipantState::RunQueue(
           Find({request.txn.coordinator, request.after.back()});
       if (earlier == nullptr || !earlier->answer || earlier->IsDone()) continue;
       // One commit that always fails must not stop all requests. If the wait
-      // were shorter than a usual commit, no refusal would ever be final.
+      // were shorter than a slow commit, no refusal would ever be final.
+      const int limit_ms = earlier->apply_error.ok() ? 2500 : 500;
       queue_at_ = earlier->since +
-                  std::max(options_.inquire_min, absl::Milliseconds(500));
+                  std::max(options_.inquire_min, absl::Milliseconds(limit_ms));
       if (now_ < queue_at_) return;
       branch->order.may_miss_commit = true;
       if (!earlier->apply_error.ok())
@@ -66,6 +68,33 @@ void ParticipantState::RunQueue(
                          std::move(request.trace)});
   }
   queue_at_ = MonotonicTime::InfiniteFuture();
+}
+
+void ParticipantState::QueueLookUp(PrepareRequest request) {
+  Find(request.txn)->BecomeQueued(/*may_miss_commit=*/false);
+  look_ups_.push_back(std::move(request));
+}
+
+// PA-55. A resource cannot drop a look-up that has expired, so a long queue of
+// them there would delay its commits and health checks.
+void ParticipantState::RunLookUps(
+    std::vector<ParticipantMachine::Prepare>* prepares) {
+  constexpr size_t kRunningMax = 8;
+  for (; !look_ups_.empty(); look_ups_.pop_front()) {
+    PrepareRequest& request = look_ups_.front();
+    LocalBranch* const branch = Find(request.txn);
+    if (branch->answer ||
+        request.txn.number < peers_[request.txn.coordinator].received) {
+      Drop(request.txn, branch);
+      continue;
+    }
+    if (running_look_ups_.size() >= kRunningMax) return;
+    running_look_ups_.insert(request.txn);
+    branch->BecomeVoting();
+    prepares->push_back({request.txn, std::move(request.work),
+                         std::move(request.key), /*is_look_up=*/true,
+                         std::move(request.trace)});
+  }
 }
 
 void ParticipantState::DoubtRefusal(const TxnKey& txn,

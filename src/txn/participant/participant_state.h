@@ -18,6 +18,7 @@
 #include <deque>
 #include <map>
 #include <memory>
+#include <set>
 #include <utility>
 #include <vector>
 
@@ -135,6 +136,8 @@ class ParticipantState {
   // Queues a request with a key behind the commits that it must see.
   void Queue(PrepareRequest request);
   void RunQueue(std::vector<ParticipantMachine::Prepare>* prepares);
+  void QueueLookUp(PrepareRequest request);
+  void RunLookUps(std::vector<ParticipantMachine::Prepare>* prepares);
   // Makes a refusal a retry if a commit that it has not seen may be its cause.
   void DoubtRefusal(const TxnKey& txn, const LocalBranch& branch,
                     Vote* vote) const;
@@ -171,6 +174,8 @@ class ParticipantState {
   HashSet<TxnKey> finished_during_scan_;
 
   std::deque<PrepareRequest> queue_;
+  std::deque<PrepareRequest> look_ups_;
+  std::set<TxnKey> running_look_ups_;
   // When its first request stops waiting.
   MonotonicTime queue_at_ = MonotonicTime::InfiniteFuture();
 

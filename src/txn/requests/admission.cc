@@ -3,6 +3,7 @@
 #include "src/txn/requests/admission.h"
 
 #include <algorithm>
+#include <cstddef>
 #include <string>
 
 #include "absl/time/time.h"
@@ -15,6 +16,13 @@ namespace internal {
 Admission::Ticket Admission::Enter(MonotonicTime now, absl::Duration timeout) {
   ++running_;
   return {now, timeout, answers_, cuts_};
+}
+
+void Admission::StartSlowly(size_t backlog) {
+  constexpr size_t kFirstLimit = 4;
+  if (backlog <= kFirstLimit || limit_ <= kFirstLimit) return;
+  limit_ = kFirstLimit;
+  cause_ = "requests have piled up during an outage";
 }
 
 void Admission::Leave(const Ticket& ticket, Ending ending, MonotonicTime now,

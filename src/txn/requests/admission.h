@@ -50,6 +50,9 @@ class TRIVET_EXPORT Admission {
   void Leave(const Ticket& ticket, Ending ending, MonotonicTime now,
              const std::string& cause);
 
+  // Lowers the limit before `backlog` requests come at once after an outage.
+  void StartSlowly(size_t backlog);
+
   size_t running() const { return running_; }
   uint64_t answers() const { return answers_; }
   // Why the limit was last lowered.

@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <list>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <variant>
@@ -17,6 +18,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "src/internal/backoff.h"
+#include "src/internal/quoted.h"
 #include "src/txn/requests/admission.h"
 #include "src/txn/requests/results.h"
 #include "trivet/host/monotonic_time.h"
@@ -31,6 +33,8 @@ constexpr absl::Duration kFirstProbe = absl::Milliseconds(250);
 constexpr absl::Duration kPauseAfterProbe = absl::Milliseconds(25);
 constexpr absl::Duration kLastWaitInQueue = absl::Milliseconds(10);
 constexpr absl::Duration kPauseOfLateRequest = absl::Milliseconds(200);
+// One request has the row, and the next is ready to take it.
+constexpr size_t kLineWidth = 2;
 constexpr uint32_t kRoundsBeforeHurry = 4;
 constexpr uint32_t kDoubtedRefusalsMax = 4;
 constexpr uint32_t kRoundsBeforeProbe = 2;  // A conflict rarely lasts longer.
@@ -78,8 +82,16 @@ void RequestMachine::Step(MonotonicTime now, Event&& event, Effects* effects) {
   now_ = now;
   effects_ = effects;
   std::visit([this](auto& one) { this->On(std::move(one)); }, event);
-  while (!timers_.empty() && timers_.begin()->first <= now)
-    OnDue(&requests_.at(timers_.begin()->second));
+  while (true) {
+    if (!timers_.empty() && timers_.begin()->first <= now) {
+      OnDue(&requests_.at(timers_.begin()->second));
+    } else if (!moved_lines_.empty()) {
+      AdvanceLine(moved_lines_.extract(moved_lines_.begin()).value());
+    } else {
+      break;
+    }
+  }
+  AdvanceProbes();
   if (!awaiting_term_.empty() && next_standby_check_ <= now) {
     next_standby_check_ = MonotonicTime::InfiniteFuture();
     effects->check_standby = true;
@@ -88,7 +100,10 @@ void RequestMachine::Step(MonotonicTime now, Event&& event, Effects* effects) {
 
 MonotonicTime RequestMachine::NextWakeup() const {
   if (timers_.empty()) return MonotonicTime::InfiniteFuture();
-  const MonotonicTime due = timers_.begin()->first;
+  MonotonicTime due = timers_.begin()->first;
+  for (const auto& [name, probe] : probes_) {
+    if (!probe.waiting.empty()) due = std::min(due, probe.due);
+  }
   return awaiting_term_.empty() ? due : std::min(due, next_standby_check_);
 }
 
@@ -101,6 +116,8 @@ void RequestMachine::On(Submitted event) {
   request.deadline = event.deadline;
   request.half_time = now_ + (event.deadline - now_) / 2;
   request.per_try = event.per_try;
+  request.line = std::move(event.line);
+  if (!request.line.empty()) ++lines_[request.line].requests;
   BeginRound(&request);
 }
 
@@ -115,24 +132,19 @@ void RequestMachine::On(Rerouted event) {
 }
 
 void RequestMachine::On(Answered event) {
+  for (const auto& [participant, probe] : probes_) {
+    if (event.call == 0 && event.serial == probe.serial)
+      return EndProbe(participant, event.outcome);
+  }
   const auto found = requests_.find(event.call);
   if (found == requests_.end() || found->second.serial != event.serial) return;
-  Request* const request = &found->second;
-  if (request->stage == Stage::kTrying)
-    return EndTry(request, std::move(event.outcome));
-  if (request->stage != Stage::kProbing) return;
-  if (IsFinal(event.outcome)) {
-    silent_.erase(request->to_probe.back());
-    request->to_probe.pop_back();
-    return ProbeOrQueue(request);
-  }
-  request->cause = CauseOf(event.outcome);
-  FailProbe(request);
+  if (found->second.stage == Stage::kTrying)
+    EndTry(&found->second, std::move(event.outcome));
 }
 
 void RequestMachine::On(const LinksChecked& event) {
-  for (const uint64_t call : std::exchange(awaiting_links_, {})) {
-    Request& request = requests_.at(call);
+  for (Request* const next : Release(&awaiting_links_, /*ends_outage=*/false)) {
+    Request& request = *next;
     for (const std::string& participant : request.lane->first) {
       if (event.cut_off.count(participant) + silent_.count(participant) != 0 ||
           participant == request.failing)
@@ -151,9 +163,15 @@ void RequestMachine::On(const StandbyChecked& event) {
 
 void RequestMachine::On(HealthChanged event) {
   health_ = std::move(event.health);
-  if (!health_.ok()) return;
-  for (const uint64_t call : std::exchange(awaiting_term_, {}))
-    BeginRound(&requests_.at(call));
+  if (!health_.ok()) {
+    for (auto& [participant, probe] : probes_) {
+      while (!probe.waiting.empty())
+        Pause(&requests_.at(*probe.waiting.begin()), absl::ZeroDuration());
+    }
+    return;
+  }
+  for (Request* const request : Release(&awaiting_term_, /*ends_outage=*/true))
+    BeginRound(request);
 }
 
 // RQ-5: a running try can still commit while its coordinator drains.
@@ -176,7 +194,12 @@ void RequestMachine::OnDue(Request* request) {
     case Stage::kAwaitingLinks:
       return Expire(request);
     case Stage::kProbing:
-      return FailProbe(request);
+      request->cause = probes_.at(request->to_probe.back()).cause;
+      return Expire(request);
+    case Stage::kInLine:
+      request->cause = "it has waited behind other requests in line " +
+                       Quoted(request->line);
+      return Expire(request);
     case Stage::kQueued:
       return KeepQueued(request);
     case Stage::kTrying:
@@ -218,26 +241,103 @@ void RequestMachine::BeginRound(Request* request) {
 // RQ-3: a try would lock rows at the other participants until its timeout. A
 // look-up locks none, and also makes the transport connect again.
 void RequestMachine::ProbeOrQueue(Request* request) {
-  const absl::Duration left = request->deadline - now_;
-  if (left <= absl::ZeroDuration()) return Expire(request);
-  if (request->to_probe.empty()) {
-    Lane& lane = request->lane->second;
-    request->answers_before = lane.admission.answers();
-    KeepQueued(request);
-    return Admit(&lane);
-  }
-  const absl::Duration timeout =
-      std::min({request->per_try, left, kFirstProbe * (request->round + 1)});
-  Enter(request, Stage::kProbing, now_ + timeout + kGrace);
-  effects_->tries.push_back(
-      {request->call, ++request->serial, timeout, request->to_probe.back()});
+  if (now_ >= request->deadline) return Expire(request);
+  if (!request->to_probe.empty())
+    return Enter(request, Stage::kProbing, request->deadline);
+  if (request->line.empty()) return Queue(request);
+  Enter(request, Stage::kInLine, request->deadline);
 }
 
-// RQ-3. A participant whose database is down votes no at first, and falls
-// silent when its term ends. New requests must be probing it by then.
-void RequestMachine::FailProbe(Request* request) {
-  silent_.insert(request->to_probe.back());
-  Pause(request, kPauseAfterProbe);
+// RQ-4. A whole backlog, or only its oldest requests, would time out. That
+// would look like the next outage. So the late requests come last, newest
+// first.
+std::vector<RequestMachine::Request*> RequestMachine::Release(
+    std::set<uint64_t>* waiting, bool ends_outage) {
+  std::vector<Request*> order;
+  std::vector<Request*> late;
+  for (const uint64_t call : *waiting) {
+    Request& request = requests_.at(call);
+    if (ends_outage)
+      request.lane->second.admission.StartSlowly(waiting->size());
+    (now_ < request.half_time ? order : late).push_back(&request);
+  }
+  waiting->clear();
+  order.insert(order.end(), late.rbegin(), late.rend());
+  return order;
+}
+
+// RQ-3: a probe for each request would keep a participant that has just
+// returned too busy to answer any in time.
+void RequestMachine::AdvanceProbes() {
+  for (auto& [participant, probe] : probes_) {
+    if (probe.waiting.empty() || now_ < probe.due) continue;
+    if (probe.serial != 0) ++probe.failures;
+    if (probe.cause.empty())
+      probe.cause = "participant " + Quoted(participant) + " does not answer";
+    const absl::Duration timeout =
+        std::min(requests_.at(*probe.waiting.rbegin()).per_try,
+                 kFirstProbe * (probe.failures + 1));
+    probe.serial = ++last_probe_;
+    probe.due = now_ + timeout + kGrace;
+    effects_->tries.push_back({0, probe.serial, timeout, participant});
+  }
+}
+
+void RequestMachine::EndProbe(const std::string& participant,
+                              const absl::StatusOr<Outcome>& outcome) {
+  Probe& probe = probes_.at(participant);
+  if (!IsFinal(outcome)) {
+    // A participant whose database is down votes no at first, and falls silent
+    // when its term ends. New requests must be probing it by then.
+    silent_.insert(participant);
+    probe = {std::move(probe.waiting), 0, now_ + kPauseAfterProbe,
+             probe.failures + 1, CauseOf(outcome)};
+    return;
+  }
+  silent_.erase(participant);
+  for (Request* const request : Release(&probe.waiting, probe.failures > 0)) {
+    Enter(request, Stage::kPausing, now_);
+    request->to_probe.pop_back();
+    ProbeOrQueue(request);
+  }
+  probes_.erase(probes_.find(participant));
+}
+
+// RQ-8. If the line is too long, each request would otherwise get its turn with
+// too little time left, and none would commit.
+void RequestMachine::AdvanceLine(const std::string& name) {
+  const auto found = lines_.find(name);
+  if (found == lines_.end()) return;
+  const Line& line = found->second;
+  while (line.running < kLineWidth && !line.waiting.empty()) {
+    Request* const request = &requests_.at(*line.waiting.begin());
+    const std::vector<std::string>& participants = request->lane->first;
+    const auto is_silent = [this](const std::string& one) {
+      return silent_.count(one) > 0;
+    };
+    if (!health_.ok() ||
+        (participants.size() > 1 &&
+         std::any_of(participants.begin(), participants.end(), is_silent))) {
+      BeginRound(request);
+    } else if (line.waiting.size() > 1 &&
+               now_ > std::max(request->half_time,
+                               request->deadline - 2 * line.last_try)) {
+      Finish(
+          request, Finished::kOverloaded,
+          absl::ResourceExhaustedError(absl::StrCat(
+              line.waiting.size(), " requests wait in line ", Quoted(name))));
+    } else {
+      Queue(request);
+    }
+  }
+  if (line.requests == 0) lines_.erase(found);
+}
+
+void RequestMachine::Queue(Request* request) {
+  Lane& lane = request->lane->second;
+  request->answers_before = lane.admission.answers();
+  KeepQueued(request);
+  Admit(&lane);
 }
 
 // RQ-4: if half of its time has passed while others were answered, a later try
@@ -315,6 +415,7 @@ void RequestMachine::EndTry(Request* request, absl::StatusOr<Outcome> outcome) {
   Lane& lane = request->lane->second;
   const absl::Duration took = now_ - request->ticket.begin;
   const std::string cause = CauseOf(outcome);
+  if (!request->line.empty()) lines_.at(request->line).last_try = took;
   LeaveLane(request, EndingOf(outcome, took >= request->ticket.timeout), cause);
   if (outcome.ok()) NoteWhoFailed(request, *outcome);
   Admit(&lane);
@@ -380,6 +481,7 @@ void RequestMachine::Finish(Request* request, Finished::Kind kind,
   timers_.erase({request->due, call});
   LeaveStage(request);
   if (--request->lane->second.requests == 0) lanes_.erase(request->lane);
+  if (!request->line.empty()) --lines_.at(request->line).requests;
   requests_.erase(call);
 }
 
@@ -396,11 +498,26 @@ void RequestMachine::Enter(Request* request, Stage stage, MonotonicTime due) {
     auto& queue = request->lane->second.queue;
     request->place = queue.insert(queue.end(), request->call);
   }
+  if (stage == Stage::kProbing)
+    probes_[request->to_probe.back()].waiting.insert(request->call);
+  if (request->line.empty()) return;
+  Line& line = lines_.at(request->line);
+  if (stage == Stage::kInLine) line.waiting.insert(request->call);
+  if (stage == Stage::kQueued || stage == Stage::kTrying) ++line.running;
 }
 
 void RequestMachine::LeaveStage(Request* request) {
   awaiting_term_.erase(request->call);
   awaiting_links_.erase(request->call);
+  if (request->stage == Stage::kProbing)
+    probes_.at(request->to_probe.back()).waiting.erase(request->call);
+  if (!request->line.empty()) {
+    Line& line = lines_.at(request->line);
+    line.waiting.erase(request->call);
+    if (request->stage == Stage::kQueued || request->stage == Stage::kTrying)
+      --line.running;
+    moved_lines_.insert(request->line);
+  }
   if (request->stage != Stage::kQueued) return;
   Lane& lane = request->lane->second;
   (std::exchange(request->is_late, false) ? lane.late : lane.queue)

@@ -3,9 +3,9 @@
 // RequestMachine: repeats each keyed request until it commits, is refused or
 // runs out of time. Each try is one transaction of a coordinator.
 //
-//   kAwaitingTerm -> kAwaitingLinks -> kProbing -> kQueued -> kTrying -> end
-//         ^                               |                      |
-//         +----------- kPausing <---------+----------------------+
+// kAwaitingTerm -> kAwaitingLinks -> kProbing -> kInLine -> kQueued -> kTrying
+//       ^                                                                |
+//       +-------------------------- kPausing <---------------------------+
 //
 // A request skips each stage in which it has nothing to wait for. DESIGN.md has
 // the rules, under "Repeats of a request".
@@ -49,6 +49,7 @@ class TRIVET_EXPORT RequestMachine {
     std::vector<std::string> participants;
     MonotonicTime deadline;
     absl::Duration per_try;
+    std::string line = {};
   };
   // The later tries go to other participants. An error ends the request, unless
   // its running try does.
@@ -89,7 +90,7 @@ class TRIVET_EXPORT RequestMachine {
     uint64_t call = 0;
     uint64_t serial = 0;
     absl::Duration timeout;
-    // If set, only look the key up, at this participant.
+    // If set, look any key up at this participant. `call` is then 0.
     std::optional<std::string> probe;
   };
   struct Finished {
@@ -125,6 +126,7 @@ class TRIVET_EXPORT RequestMachine {
     kAwaitingTerm,
     kAwaitingLinks,
     kProbing,
+    kInLine,
     kQueued,
     kTrying,
     kPausing
@@ -140,10 +142,28 @@ class TRIVET_EXPORT RequestMachine {
   };
   using Lanes = std::map<std::vector<std::string>, Lane>;
 
+  // The requests that wait for one participant's answer to a look-up.
+  struct Probe {
+    std::set<uint64_t> waiting;
+    uint64_t serial = 0;  // Of the running look-up, or 0 during a pause.
+    MonotonicTime due = MonotonicTime::InfinitePast();  // The end of either.
+    uint32_t failures = 0;
+    std::string cause;
+  };
+
+  // The requests with one RunOptions::line.
+  struct Line {
+    size_t requests = 0;
+    size_t running = 0;          // In kQueued or kTrying.
+    std::set<uint64_t> waiting;  // The oldest call is first.
+    absl::Duration last_try;
+  };
+
   struct Request {
     uint64_t call = 0;
     Lanes::iterator lane;
     std::optional<Participants> next_lane;
+    std::string line;
     MonotonicTime deadline;
     MonotonicTime half_time;
     absl::Duration per_try;
@@ -151,7 +171,7 @@ class TRIVET_EXPORT RequestMachine {
     MonotonicTime due;  // When the stage times out.
     uint32_t round = 0;
     uint64_t serial = 0;                  // Of the latest Try.
-    std::vector<std::string> to_probe;    // In kProbing, which asks the last.
+    std::vector<std::string> to_probe;    // In kProbing, which awaits the last.
     std::list<uint64_t>::iterator place;  // In kQueued.
     bool is_late = false;                 // In kQueued: the list of `place`.
     uint64_t answers_before = 0;          // In kQueued.
@@ -177,7 +197,12 @@ class TRIVET_EXPORT RequestMachine {
   Lanes::iterator JoinLane(std::vector<std::string> participants);
   void BeginRound(Request* request);
   void ProbeOrQueue(Request* request);
-  void FailProbe(Request* request);
+  std::vector<Request*> Release(std::set<uint64_t>* waiting, bool ends_outage);
+  void AdvanceProbes();
+  void EndProbe(const std::string& participant,
+                const absl::StatusOr<Outcome>& outcome);
+  void AdvanceLine(const std::string& name);
+  void Queue(Request* request);
   void KeepQueued(Request* request);
   Request* NextToAdmit(const Lane& lane);
   void Admit(Lane* lane);
@@ -198,6 +223,10 @@ class TRIVET_EXPORT RequestMachine {
   absl::Status closed_;
   std::map<uint64_t, Request> requests_;
   Lanes lanes_;
+  std::map<std::string, Probe> probes_;
+  uint64_t last_probe_ = 0;
+  std::map<std::string, Line> lines_;
+  std::set<std::string> moved_lines_;  // Within a step.
   std::set<std::pair<MonotonicTime, uint64_t>> timers_;
   std::set<uint64_t> awaiting_term_;
   std::set<uint64_t> awaiting_links_;

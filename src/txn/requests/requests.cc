@@ -116,6 +116,7 @@ absl::Status Requests::Impl::Validate(const Call& call) const {
   valid.Update(
       CheckPositive("prepare_timeout",
                     options.prepare_timeout.value_or(ports_.prepare_timeout)));
+  valid.Update(CheckSize("line", options.line, 0, RunOptions::kKeyBytesMax));
   for (const Branch& branch : call.branches) {
     if (branch.participant != ports_.name) continue;
     valid.Update(absl::InvalidArgumentError(
@@ -134,6 +135,7 @@ void Requests::Impl::Submit(Call call) {
       return Complete(std::move(call), std::move(valid));
     RequestMachine::Submitted event;
     event.deadline = executor()->Now() + call.timeout;
+    event.line = call.options.line;
     event.per_try =
         call.options.prepare_timeout.value_or(ports_.prepare_timeout);
     call.keeps_running = executor()->KeepRunning();
@@ -262,16 +264,18 @@ void Requests::Impl::Complete(Call call, absl::StatusOr<Outcome> result) {
 void Requests::Impl::Start(const RequestMachine::Try& attempt) {
   RunOptions options;
   std::vector<Branch> branches;
-  {
+  if (attempt.probe.has_value()) {
+    options.key = "trivet probe";
+    options.is_look_up = true;
+    branches.push_back({*attempt.probe, ""});
+  } else {
     const MutexLock lock(&calls_mu_);
     const auto found = calls_.find(attempt.call);
     if (found == calls_.end()) return;  // It has ended in the same batch.
     options = found->second.options;
-    if (!attempt.probe.has_value()) branches = found->second.branches;
+    branches = found->second.branches;
   }
-  if (attempt.probe.has_value()) branches.push_back({*attempt.probe, ""});
   options.prepare_timeout = attempt.timeout;
-  options.is_look_up |= attempt.probe.has_value();
   const auto answer = [weak = weak_from_this(), call = attempt.call,
                        serial =
                            attempt.serial](absl::StatusOr<Outcome> outcome) {

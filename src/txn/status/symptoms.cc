@@ -190,11 +190,13 @@ void Symptoms::Warn(MonotonicTime now, RoleReport* report) const {
   if (std::string text = FailuresText(now); !text.empty())
     report->Warn({kResourceFailing, std::move(text)}, last_failure_);
   if (overloads_.count >= kFailuresForWarning && overloads_.IsRecent(now)) {
-    report->Warn({"overloaded",
-                  absl::StrCat("this participant has turned ", overloads_.count,
-                               " branches away in the last ",
-                               Age(overloads_.first, now), ": ")},
-                 last_overload_);
+    report->Warn(
+        {"overloaded",
+         absl::StrCat("this participant has turned ", overloads_.count,
+                      " branches away in the last ", Age(overloads_.first, now),
+                      ", since its resource is too busy; on PostgreSQL, raise "
+                      "`connections`: ")},
+        last_overload_);
   }
   for (const auto& [participant, streak] : silent_) {
     if (streak.count < kSilencesForWarning || !streak.IsRecent(now)) continue;

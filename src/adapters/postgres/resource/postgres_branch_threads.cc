@@ -146,22 +146,31 @@ absl::Status PostgresBranchThreads::SetTerm(absl::StatusOr<PostgresTerm> term) {
                                          Quoted(term_.participant, 200) +
                                          "; open another one");
   }
-  term_ = *std::move(term);
+  term_ = *term;
+  const auto check = [&term](PostgresTerm& queued) {
+    queued.has_ended |= queued.participant == term->participant &&
+                        queued.identity.epoch < term->identity.epoch;
+  };
+  for (QueuedBranch& branch : preparing_) check(branch.term);
+  for (Job& job : finishing_) check(job.term);
   return absl::OkStatus();
 }
 
 void PostgresBranchThreads::Serve(Worker* worker) {
   PostgresResourceStatements statements(&server_, &work_, &options_, &watch_);
-  while (std::optional<Job> job = AwaitJob(worker))
+  while (std::optional<Job> job = AwaitJob(worker, statements.is_connected()))
     job->call(statements, job->term);
 }
 
 std::optional<PostgresBranchThreads::Job> PostgresBranchThreads::AwaitJob(
-    Worker* worker) {
+    Worker* worker, bool is_connected) {
   const MutexLock lock(&mu_);
-  if (worker->job.has_value()) Finish(*worker->job);
-  worker->job.reset();
-  idle_.push_back(worker);
+  const bool was_connected = std::exchange(worker->is_connected, is_connected);
+  if (const std::optional<Job> ended = std::exchange(worker->job, {})) {
+    Finish(*ended);
+    if (!was_connected && !is_connected) Rest(*worker);
+  }
+  idle_.insert(is_connected ? idle_.end() : idle_.begin(), worker);
   Dispatch();
   mu_.Await([this, worker]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) {
     return stopping_ || worker->job.has_value();
@@ -169,6 +178,21 @@ std::optional<PostgresBranchThreads::Job> PostgresBranchThreads::AwaitJob(
   if (stopping_ || !worker->job.has_value()) return std::nullopt;
   Job& job = *worker->job;
   return Job{job.kind, job.arrival, std::move(job.call), std::move(job.term)};
+}
+
+// The server may allow no further connection. A thread that fails at once would
+// take all jobs from the threads that have one.
+void PostgresBranchThreads::Rest(const Worker& worker) {
+  Dispatch();
+  const auto can_stand_in = [&worker](const Worker& other) {
+    return other.is_connected && other.runs_branches == worker.runs_branches;
+  };
+  mu_.AwaitWithTimeout(
+      [&]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) {
+        return stopping_ ||
+               std::none_of(workers_.begin(), workers_.end(), can_stand_in);
+      },
+      absl::Seconds(2));
 }
 
 // The thread that was busy last comes first. Its server process is still in the

@@ -99,13 +99,15 @@ class PostgresBranchThreads {
   };
   struct Worker {
     bool runs_branches = false;
+    bool is_connected = false;  // Guarded by mu_. As of its last job.
     std::optional<Job> job;  // Guarded by mu_. It stays until it is finished.
   };
 
   void PostJob(Kind kind, Call call);
   void RunBranch(QueuedBranch branch, PostgresResourceStatements& statements);
   void Serve(Worker* worker);
-  std::optional<Job> AwaitJob(Worker* worker);
+  std::optional<Job> AwaitJob(Worker* worker, bool is_connected);
+  void Rest(const Worker& worker) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void Dispatch() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   std::optional<Job> TakeJobFor(const Worker& worker)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);

@@ -176,7 +176,7 @@ absl::Status PostgresFencedConnection::CreateMarkerTables() {
               : server_->target.name +
                     ": lost commits go unnoticed, because this role may not "
                     "create or use trivet_marker, trivet_tally and "
-                    "trivet_term; run the statements under \"Data layout\" in "
+                    "trivet_term; run the statements under \"Tables\" in "
                     "the PostgreSQL guide, and restart the participant";
   server_->Warn(PostgresServerState::kNoMarkers, warning);
   return may_use ? absl::OkStatus() : absl::UnimplementedError(warning);
@@ -239,8 +239,8 @@ QueryReply PostgresFencedConnection::Begin(
     const PostgresTerm& term, const std::string& sql,
     const std::vector<const PostgresPlan*>& plans) {
   QueryReply reply;
-  if (term.identity.epoch == 0) {
-    reply.status = NotFenced();
+  if (term.identity.epoch == 0 || term.has_ended) {
+    reply.status = term.has_ended ? Deposed() : NotFenced();
     return reply;
   }
   if (term_.identity.epoch != term.identity.epoch ||

@@ -55,6 +55,7 @@ struct PostgresTerm {
   Resource::Identity identity;
   bool is_database = false;  // It comes from JoinDatabases.
   bool has_markers = false;
+  bool has_ended = false;  // Its calls fail without a connection.
 };
 
 // A statement that each session plans only once. In `text`, $0 is the schema,

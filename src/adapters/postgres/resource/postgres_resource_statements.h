@@ -66,6 +66,8 @@ class PostgresResourceStatements {
   absl::StatusOr<bool> DeleteExpired(const PostgresTerm& term,
                                      ExpiryClock* clock);
 
+  bool is_connected() const { return connection_.handle() != nullptr; }
+
  private:
   std::string Prefix(const PostgresTerm& term) const;
   // A finding or a write needs `locks_tally`. Without it, such an audit is
