@@ -1,147 +1,70 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Moves money from one PostgreSQL server to another, atomically and at most
-// once. It retries for 15 s, which outlasts the row locks of a crashed process.
+// Moves money from one PostgreSQL server to another, atomically and once.
 
-#include <postgres_ext.h>
-
-#include <chrono>
-#include <future>
 #include <iostream>
-#include <memory>
-#include <random>
-#include <string>
+#include <tuple>
 
 #include "absl/status/status.h"
 #include "absl/strings/numbers.h"
+#include "absl/time/time.h"
 #include "trivet/databases.h"
 
 namespace {
 
-using Clock = std::chrono::steady_clock;
-using Connection = std::unique_ptr<PGconn, void (*)(PGconn*)>;
-
-struct Request {
-  const char* amount;
-  const char* from;
-  const char* to;
-  Clock::time_point deadline;
-  std::future<void> cancelled;
-};
+using trivet::PostgresDatabase;
 
 // [exec]
-// Gives a statement's error the code that CommitOrError would give it.
 absl::Status Exec(PGconn* db, const char* sql, const char* value) {
-  const std::unique_ptr<PGresult, void (*)(PGresult*)> result(
-      PQexecParams(db, sql, 1, nullptr, &value, nullptr, nullptr, 0), PQclear);
-  const ExecStatusType kind = PQresultStatus(result.get());
-  if (kind == PGRES_COMMAND_OK || kind == PGRES_TUPLES_OK)
-    return absl::OkStatus();
-  const char* const field = PQresultErrorField(result.get(), PG_DIAG_SQLSTATE);
-  const std::string code = field == nullptr ? "" : field;
-  const std::string group = code.substr(0, 2);
-  const bool is_conflict = group == "40" || code == "55P03";
-  const bool is_outage = PQstatus(db) != CONNECTION_OK || group == "08" ||
-                         group == "53" || group == "57" ||
-                         code == "25006";  // Read-only, as after a switch-over.
-  if (is_conflict || is_outage) return absl::AbortedError(PQerrorMessage(db));
-  return absl::FailedPreconditionError(PQerrorMessage(db));
+  PGresult* const rows = PQexecParams(db, sql, 1, {}, &value, {}, {}, 0);
+  absl::Status status = PostgresDatabase::StatusOfStatement(db, rows);
+  PQclear(rows);
+  return status;
+}
+
+// A service uses its pool here, and keeps each connection that is reusable.
+trivet::ConnectionSource<PGconn> Source(PostgresDatabase* db, const char* url) {
+  return {db, [url] { return PQconnectdb(url); },
+          [](PGconn* used, bool /*is_reusable*/) { PQfinish(used); }};
 }
 // [/exec]
 
-// Returns false at the deadline, or if the request is cancelled. The time is
-// random, so that two conflicting transactions do not meet again.
-bool Pause(const Request& request) {
-  if (Clock::now() >= request.deadline) return false;
-  const std::chrono::milliseconds time(50 + std::random_device()() % 200);
-  return request.cancelled.wait_for(time) == std::future_status::timeout;
-}
-
-// A retry after kUnknown could move the money twice, so this asks first.
-absl::Status AwaitOutcome(trivet::Databases& all, const trivet::TxnId& id,
-                          const Request& request, absl::Status unknown) {
-  while (Pause(request)) {
-    const auto decision = all.OutcomeOf(id);
-    if (absl::IsUnauthenticated(decision.status())) continue;  // A rotation.
-    if (!decision.ok()) break;
-    if (*decision == trivet::Decision::kCommit) return absl::OkStatus();
-    if (*decision == trivet::Decision::kAbort)
-      return absl::AbortedError("the commit was interrupted and rolled back");
-  }
-  return unknown;
-}
-
-absl::Status TryOnce(trivet::Databases& all, trivet::PostgresDatabase& east_db,
-                     trivet::PostgresDatabase& west_db,
-                     const Request& request) {
-  // A service takes these from a pool. Unless the try commits or is refused, it
-  // must close them, because they may lead to a former primary.
-  const Connection from(PQconnectdb(request.from), PQfinish);
-  const Connection to(PQconnectdb(request.to), PQfinish);
-  PGconn* const east = from.get();
-  PGconn* const west = to.get();
-  const char* const amount = request.amount;
-
-  // [readme]
-  trivet::DatabaseTransaction txn(&all);
-  absl::Status s = txn.BeginAll({east_db.On(east), west_db.On(west)});
-  if (s.ok()) s = Exec(east, "UPDATE account SET money = money - $1", amount);
-  if (s.ok()) s = Exec(west, "UPDATE account SET money = money + $1", amount);
-  if (!s.ok()) return s;  // Rolls back both.
-  s = txn.CommitOrError();
-  // [/readme]
-  return absl::IsUnknown(s) ? AwaitOutcome(all, txn.id(), request, s) : s;
-}
-
-bool MayRetry(const absl::Status& status) {
-  return absl::IsAborted(status) || absl::IsUnavailable(status);
-}
-
-absl::Status Move(const Request& request) {
+absl::Status Move(char** args, absl::Duration timeout) {
   // A service does this once. `all` finishes what crashed processes have left.
-  // OpenLazily does not connect, so the loop also retries an outage at the
-  // start.
-  const auto east_db = trivet::PostgresDatabase::OpenLazily({request.from});
+  const auto east_db = PostgresDatabase::OpenLazily({args[2]});
   if (!east_db.ok()) return east_db.status();
-  const auto west_db = trivet::PostgresDatabase::OpenLazily({request.to});
+  const auto west_db = PostgresDatabase::OpenLazily({args[3]});
   if (!west_db.ok()) return west_db.status();
   trivet::Databases all({east_db->get(), west_db->get()});
+  const auto from = Source(east_db->get(), args[2]);
+  const auto to = Source(west_db->get(), args[3]);
+  const char* const sum = args[1];
 
-  while (true) {
-    absl::Status status = TryOnce(all, **east_db, **west_db, request);
-    if (!MayRetry(status) || !Pause(request)) return status;
-  }
-}
-
-// Returns the exit status.
-int Report(const absl::Status& moved) {
-  if (moved.ok()) {
-    std::cout << "commit\n";
-    return 0;
-  }
-  if (absl::IsDataLoss(moved)) {
-    std::cout << "commit, but needs repair: " << moved.message() << "\n";
-    return 3;
-  }
-  if (absl::IsUnknown(moved)) {
-    std::cout << "unknown: " << moved.message() << "\n";
-    return 2;
-  }
-  std::cout << (MayRetry(moved) ? "try later: " : "refused: ")
-            << moved.message() << "\n";
-  return 1;
+  // [readme]
+  const auto transfer = [&](PGconn* east, PGconn* west) {
+    absl::Status s = Exec(east, "UPDATE account SET money = money - $1", sum);
+    if (s.ok()) s = Exec(west, "UPDATE account SET money = money + $1", sum);
+    return s;  // OK commits both, and an error rolls back both.
+  };
+  return trivet::RunTransaction(&all, std::tie(from, to), timeout, transfer);
+  // [/readme]
 }
 
 }  // namespace
 
 int main(int argc, char** argv) {
-  int seconds = 15;
-  if (argc != 4 && (argc != 5 || !absl::SimpleAtoi(argv[4], &seconds))) {
-    return Report(absl::InvalidArgumentError(
-        "expected AMOUNT FROM-URL TO-URL [SECONDS]"));
-  }
-  std::promise<void> cancel;  // A service sets it when it shuts down.
-  return Report(Move({argv[1], argv[2], argv[3],
-                      Clock::now() + std::chrono::seconds(seconds),
-                      cancel.get_future()}));
+  int seconds = 15;  // This outlasts the row locks of a crashed process.
+  absl::Status moved =
+      absl::InvalidArgumentError("expected AMOUNT FROM-URL TO-URL [SECONDS]");
+  if (argc == 4 || (argc == 5 && absl::SimpleAtoi(argv[4], &seconds)))
+    moved = Move(argv, absl::Seconds(seconds));
+  const auto report = [&](const char* verdict, int exit_status) {
+    std::cout << verdict << moved.message() << "\n";
+    return exit_status;
+  };
+  if (moved.ok()) return report("commit", 0);
+  if (absl::IsDataLoss(moved)) return report("commit, but needs repair: ", 3);
+  if (absl::IsUnknown(moved)) return report("unknown: ", 2);
+  if (absl::IsDeadlineExceeded(moved)) return report("try later: ", 1);
+  return report("refused: ", 1);
 }

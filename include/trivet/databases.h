@@ -2,7 +2,7 @@
 //
 // The header to include for a transaction that commits atomically in several
 // databases, on connections that your program has opened. Start with
-// DatabaseTransaction. Link trivet::trivet, which also links the databases'
+// RunTransaction. Link trivet::trivet, which also links the databases'
 // client libraries. The guide is src/manual/transactions/across-databases.md.
 
 #ifndef TRIVET_DATABASES_H_
@@ -11,6 +11,7 @@
 // IWYU pragma: begin_exports
 #include "trivet/adapters/databases/databases.h"
 #include "trivet/adapters/databases/resource_database.h"
+#include "trivet/adapters/databases/run_transaction.h"
 #include "trivet/host/event_log.h"
 #include "trivet/host/process_log.h"
 #include "trivet/txn/transaction.h"

@@ -26,6 +26,7 @@
 #include "src/internal/runbooks.h"
 #include "trivet/adapters/databases/database.h"
 #include "trivet/adapters/databases/databases.h"
+#include "trivet/adapters/databases/run_transaction.h"
 #include "trivet/txn/transaction.h"
 
 namespace trivet {
@@ -70,6 +71,12 @@ class DatabaseTransaction::Impl : public internal::ForkGuard {
 
   absl::StatusOr<Outcome> Commit() {
     if (IsForked()) return CheckNotForked();
+    if (is_in_work_) {
+      error_ = absl::FailedPreconditionError(
+          "RunTransaction commits by itself; return OK from your function "
+          "instead");
+      return error_;
+    }
     const absl::Cleanup end = [this] {
       members_.clear();
       error_ = absl::FailedPreconditionError(
@@ -100,7 +107,19 @@ class DatabaseTransaction::Impl : public internal::ForkGuard {
     return outcome_;
   }
 
-  const TxnId& id() const { return outcome_.id; }
+  // Rolls back if `work` fails.
+  absl::Status RunWork(absl::FunctionRef<absl::Status()> work) {
+    is_in_work_ = true;
+    absl::Status status = work();
+    is_in_work_ = false;
+    if (status.ok()) return status;
+    outcome_ = {{}, Decision::kAbort, std::string(status.message())};
+    for (Member& member : members_) End(&member);
+    members_.clear();
+    return outcome_.is_refusal ? outcome_.ToStatus() : status;
+  }
+
+  const Outcome& outcome() const { return outcome_; }
 
   // The error for a branch that should have committed, but that its database
   // has lost. OK if there is no such branch.
@@ -281,6 +300,7 @@ class DatabaseTransaction::Impl : public internal::ForkGuard {
   Databases::Impl& all_;
   std::vector<Member> members_;
   bool begins_all_ = false;
+  bool is_in_work_ = false;
   absl::Status error_;
   absl::Status loss_;
   Outcome outcome_;
@@ -300,7 +320,7 @@ absl::Status DatabaseTransaction::BeginAll(
   return impl_->BeginAll(branches, this);
 }
 
-const TxnId& DatabaseTransaction::id() const { return impl_->id(); }
+const TxnId& DatabaseTransaction::id() const { return impl_->outcome().id; }
 
 absl::StatusOr<Outcome> DatabaseTransaction::Commit() {
   return impl_->Commit();
@@ -323,6 +343,17 @@ absl::Status DatabaseTransaction::CommitOrError() {
   if (absl::IsUnknown(outcome.status()))
     return absl::InternalError(outcome.status().message());
   return outcome.status();
+}
+
+absl::Status internal::TransactionRunner::Finish(
+    DatabaseTransaction* txn, absl::FunctionRef<absl::Status()> work) {
+  absl::Status status = txn->impl_->RunWork(work);
+  if (status.ok()) status = txn->CommitOrError();
+  const Outcome& outcome = txn->impl_->outcome();
+  return absl::IsAborted(status) &&
+                 outcome.retry_cause == RetryCause::kUnavailable
+             ? absl::UnavailableError(outcome.reason)
+             : status;
 }
 
 absl::Status DatabaseTransaction::Join(

@@ -16,6 +16,7 @@ trivet_library(
           mysql_versioned_store.cc
   TXN_SOURCES mysql_branch.cc mysql_database.cc mysql_own_connection.cc
               mysql_prepared.cc
+              mysql_statement_status.cc
   PRIVATE_LIBRARIES io
   HEADERS adapters/mysql
   PUBLIC_DEPS trivet::lock

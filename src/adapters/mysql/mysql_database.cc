@@ -185,14 +185,13 @@ class MysqlDatabaseImpl final : public MysqlDatabase {
   }
   absl::Status SetRowRetention(const std::vector<TxnId>& txns,
                                RowRetention retention) override {
-    return own_.RunForEach(
-        absl::StrCat(
-            "UPDATE trivet_decision SET finished = ", FinishedSql(retention),
-            " WHERE finished ",
-            retention == RowRetention::kLong ? "IS NULL"
-                                             : absl::StrCat("< ", INT64_MAX),
-            " AND txn = "),
-        SortedKeys(txns));
+    return UpdateDecisions(
+        absl::StrCat("finished = ", FinishedSql(retention), " WHERE finished ",
+                     retention == RowRetention::kLong
+                         ? "IS NULL"
+                         : absl::StrCat("< ", INT64_MAX),
+                     " AND"),
+        txns);
   }
   absl::StatusOr<bool> HasRowOutlivedADay(const TxnId& txn) override {
     const auto rows = RowsOf(own_.Read(
@@ -211,10 +210,10 @@ class MysqlDatabaseImpl final : public MysqlDatabase {
   }
 
   absl::Status Forget(const std::vector<TxnId>& txns) override {
-    return own_.RunForEach(
-        absl::StrCat("UPDATE trivet_decision SET finished = IFNULL(finished, ",
-                     FinishedSql(RowRetention::kMinute), ") WHERE txn = "),
-        SortedKeys(txns));
+    return UpdateDecisions(
+        absl::StrCat("finished = IFNULL(finished, ",
+                     FinishedSql(RowRetention::kMinute), ") WHERE"),
+        txns);
   }
 
   absl::Status Expire() override {
@@ -233,6 +232,17 @@ class MysqlDatabaseImpl final : public MysqlDatabase {
  private:
   static std::string KeyOf(const TxnId& txn) {
     return MysqlBytes(txn.ToString());
+  }
+
+  // `change` ends where a condition on the key may follow. Unlike a DELETE, an
+  // UPDATE at READ COMMITTED skips the locked rows that do not match.
+  absl::Status UpdateDecisions(const std::string& change,
+                               const std::vector<TxnId>& txns) {
+    if (txns.empty()) return absl::OkStatus();
+    return own_
+        .Run(absl::StrCat("UPDATE trivet_decision FORCE INDEX (PRIMARY) SET ",
+                          change, " txn IN ", MysqlList(SortedKeys(txns))))
+        .status;
   }
 
   // All writes lock rows in this order, so that they cannot deadlock.

@@ -208,7 +208,7 @@ absl::Status MysqlOwnConnection::CheckPeer(const std::string& instance) {
   if (!reply.status.ok()) return reply.status;
   const MutexLock lock(&mu_);
   if (instance == view_.instance) return absl::OkStatus();
-  return absl::FailedPreconditionError(
+  return absl::UnavailableError(
       "the connection leads to another server than the address of "
       "MysqlDatabase::Open, perhaps to a copy or a former primary, so the "
       "branch could not be recovered; reconnect it to that address");

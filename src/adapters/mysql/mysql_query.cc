@@ -272,6 +272,8 @@ void MysqlQuery::HangUp() {
   const MysqlDeadline deadline(connection_, timeout_);
   while (Mariadb().get_socket(connection_) >= 0)
     mysql_net_read_packet(connection_);
+  // mysql_stmt_close would wait for those results for ever.
+  connection_->server_status &= ~unsigned{SERVER_MORE_RESULTS_EXIST};
 }
 
 }  // namespace internal

@@ -82,10 +82,23 @@ void PostgresQuery::Send(const std::string& sql) {
   sent_ = PQsendQuery(connection_, sql.c_str()) != 0;
 }
 
-bool PostgresQuery::HasAnswerWithin(absl::Duration time) const {
-  return PQisBusy(connection_) == 0 ||
-         PollLoop::Block(
-             {PQsocket(connection_), POLLIN, PollLoop::Now() + time});
+void PostgresQuery::SendAfterCommit(const std::string& sql) {
+  deadline_ = PollLoop::Now() + timeout_;
+  sent_ = PQenterPipelineMode(connection_) != 0;
+  for (const char* const statement : {"COMMIT", sql.c_str()}) {
+    sent_ = sent_ && PQsendQueryParams(connection_, statement, 0, nullptr,
+                                       nullptr, nullptr, nullptr, 0) != 0;
+  }
+  sent_ = sent_ && PQpipelineSync(connection_) != 0;
+}
+
+QueryReply PostgresQuery::AwaitAfterCommit() {
+  QueryReply reply = Await();
+  if (reply.status.ok()) reply = Await();
+  if (reply.lost || !AwaitPipelineSync() ||
+      PQexitPipelineMode(connection_) == 0)
+    HangUp();
+  return reply;
 }
 
 QueryReply PostgresQuery::RunWith(
@@ -200,8 +213,11 @@ bool PostgresQuery::SeesWarnings() const {
 void PostgresQuery::Rollback() {
   const PGTransactionStatusType state = PQtransactionStatus(connection_);
   if (state == PQTRANS_INTRANS || state == PQTRANS_INERROR) Run("ROLLBACK");
-  if (state != PQTRANS_ACTIVE) return;
   // The caller left a statement running, so only the socket can end it.
+  if (state == PQTRANS_ACTIVE) HangUp();
+}
+
+void PostgresQuery::HangUp() {
   shutdown(PQsocket(connection_), SHUT_RDWR);
   // PQstatus, which a pool checks, is bad only once libpq has read to the end.
   while (PQconsumeInput(connection_) != 0) {

@@ -77,8 +77,11 @@ class PostgresQuery {
   QueryReply Await();
   QueryReply AwaitAllRows();  // Not only those of the last result.
 
-  // Whether Await would find the start of an answer after this time.
-  bool HasAnswerWithin(absl::Duration time) const;
+  // Commits the open transaction, and runs the one statement `sql` outside of
+  // any. A pooler sees one request, and so keeps its server connection.
+  void SendAfterCommit(const std::string& sql);
+  QueryReply AwaitAfterCommit();
+
   int backend_pid() const { return PQbackendPID(connection_); }
   const PGconn* connection() const { return connection_; }
 
@@ -109,6 +112,7 @@ class PostgresQuery {
   bool SeesWarnings() const;
 
  private:
+  void HangUp();
   bool AwaitResult();
   bool AwaitPipelineSync();
   void ReadResults(QueryReply* reply);

@@ -2,7 +2,8 @@
 //
 // DatabaseTransaction: one atomic commit over several databases, on your own
 // connections and with ordinary statements. One of the databases stores the
-// decision, so you run no coordinator and no log.
+// decision, so you run no coordinator and no log. The usual call is
+// RunTransaction, which also retries; see run_transaction.h.
 //
 //   Databases all({east_db.get(), west_db.get()});  // Once for the process.
 //
@@ -38,6 +39,10 @@
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
+
+namespace internal {
+struct TransactionRunner;
+}  // namespace internal
 
 // The options of recovery.
 struct DatabasesOptions {
@@ -247,6 +252,7 @@ class TRIVET_EXPORT DatabaseTransaction {
           begin);
 
  private:
+  friend struct internal::TransactionRunner;
   class Impl;
   std::shared_ptr<Impl> impl_;
 };

@@ -10,8 +10,7 @@
 //
 // trivet closes your connection if the server does not answer one of trivet's
 // statements within MysqlOptions.answer_timeout. It also closes your connection
-// if it must leave the connection's prepared branch to recovery. Do not reuse
-// the connections of a transaction that you retry.
+// if it must leave the connection's prepared branch to recovery.
 //
 // Thread safety: thread-safe.
 
@@ -19,6 +18,7 @@
 #define TRIVET_ADAPTERS_MYSQL_MYSQL_DATABASE_H_
 
 #include <memory>
+#include <string>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
@@ -76,6 +76,20 @@ class TRIVET_EXPORT MysqlDatabase : public Database {
       return Begin(connection, txn);
     };
   }
+
+  // Returns the result of your last call on `connection`, with the code that
+  // RunTransaction needs:
+  //   kAborted             A conflict or a timeout. A retry may succeed.
+  //   kUnavailable         An outage. A retry needs another connection.
+  //   kFailedPrecondition  Any other error.
+  static absl::Status StatusOfStatement(st_mysql* connection);
+
+  // The same for the number of an error, as from mysql_stmt_errno.
+  static absl::Status StatusOfErrorNumber(unsigned number,
+                                          const std::string& message);
+
+  // Whether `connection` is open and has no transaction. Does no I/O.
+  static bool IsIdleConnection(st_mysql* connection);
 };
 
 TRIVET_NAMESPACE_END

@@ -13,14 +13,13 @@
 //   CREATE INDEX ON trivet_decision (finished);
 //
 // If the server does not answer one of trivet's statements within
-// PostgresOptions.answer_timeout, trivet shuts that connection down. Do not
-// reuse the connections of a transaction that you retry. Deferred constraints
-// are checked during the commit, within the same timeout. If those checks are
-// slow, run SET CONSTRAINTS ALL IMMEDIATE before Commit.
+// PostgresOptions.answer_timeout, trivet shuts that connection down. Deferred
+// constraints are checked during the commit, within the same timeout. If those
+// checks are slow, run SET CONSTRAINTS ALL IMMEDIATE before Commit.
 //
-// trivet keeps prepared statements named trivet_... in your sessions. If a
-// pooler or DISCARD ALL removes one, the server logs an error, the commit goes
-// on, and trivet stops using them.
+// trivet keeps prepared statements named trivet_... in your sessions, except
+// behind a pooler. If DISCARD ALL removes one, the server logs an error, the
+// commit goes on, and trivet stops using them.
 //
 // Thread safety: thread-safe.
 
@@ -28,6 +27,7 @@
 #define TRIVET_ADAPTERS_POSTGRES_POSTGRES_DATABASE_H_
 
 #include <memory>
+#include <string>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
@@ -36,7 +36,8 @@
 #include "trivet/adapters/postgres/postgres_options.h"
 #include "trivet/config.h"
 
-struct pg_conn;  // libpq's own name for a PGconn.
+struct pg_conn;    // libpq's own name for a PGconn.
+struct pg_result;  // And for a PGresult.
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
@@ -71,8 +72,9 @@ class TRIVET_EXPORT PostgresDatabase : public Database {
   //   kFailedPrecondition  The connection already has an open transaction, or
   //                        its database or user differs from the one passed to
   //                        Open.
-  //   kUnavailable         The connection is broken, or commits are waiting for
-  //                        a synchronous standby.
+  //   kUnavailable         The connection is broken or leads to a former
+  //                        primary, or commits are waiting for a synchronous
+  //                        standby.
   virtual absl::Status Begin(pg_conn* connection, DatabaseTransaction* txn) = 0;
 
   // Advanced: the usual call is DatabaseTransaction::BeginAll, with On.
@@ -91,6 +93,22 @@ class TRIVET_EXPORT PostgresDatabase : public Database {
       return Begin(connection, txn);
     };
   }
+
+  // Returns OK if your statement with this `result` has succeeded, and
+  // otherwise its error, with the code that RunTransaction needs:
+  //   kAborted             A conflict or a timeout. A retry may succeed.
+  //   kUnavailable         An outage. A retry needs another connection.
+  //   kFailedPrecondition  Any other error.
+  static absl::Status StatusOfStatement(const pg_conn* connection,
+                                        const pg_result* result);
+
+  // The same for a library that reports a SQLSTATE. Pass "" for a broken
+  // connection.
+  static absl::Status ErrorOfSqlState(const std::string& sqlstate,
+                                      const std::string& message);
+
+  // Whether `connection` is open and has no transaction. Does no I/O.
+  static bool IsIdleConnection(const pg_conn* connection);
 };
 
 TRIVET_NAMESPACE_END

@@ -63,6 +63,16 @@ class TRIVET_EXPORT SqliteDatabase : public Database {
       return Begin(connection, txn);
     };
   }
+
+  // Turns the `code` that a function of SQLite has returned on `connection`
+  // into the status that RunTransaction needs:
+  //   kAborted             A conflict or a timeout. A retry may succeed.
+  //   kUnavailable         An outage. A retry needs another connection.
+  //   kFailedPrecondition  Any other error.
+  static absl::Status StatusOfStatement(sqlite3* connection, int code);
+
+  // Whether `connection` is open and has no transaction. Does no I/O.
+  static bool IsIdleConnection(sqlite3* connection);
 };
 
 TRIVET_NAMESPACE_END

@@ -5,7 +5,6 @@
 #include <libpq-fe.h>
 
 #include <memory>
-#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -25,9 +24,7 @@
 #include "src/internal/random.h"
 #include "src/internal/sql_state.h"
 #include "src/internal/status.h"
-#include "src/io/poll_loop.h"
 #include "trivet/adapters/databases/database.h"
-#include "trivet/host/monotonic_time.h"
 #include "trivet/txn/transaction.h"
 
 namespace trivet {
@@ -49,6 +46,11 @@ constexpr char kCheckWritable[] =
 constexpr char kSessionAwaitsStandbys[] =
     "; SELECT current_setting('synchronous_commit') NOT IN ('off', 'local') "
     "AND current_setting('client_min_messages') <> 'error'";
+
+// Behind a pooler, an empty transaction keeps the server connection until the
+// decision. The pool may fill with clients that wait for this branch's rows.
+constexpr char kKeepServer[] =
+    "; BEGIN; SET LOCAL idle_in_transaction_session_timeout = 60000";
 
 absl::Status EndedEarly() {
   return absl::AbortedError(
@@ -89,13 +91,15 @@ std::string SetMarkSql(const std::string& mark) {
 class PostgresBranch final : public DatabaseBranch {
  public:
   PostgresBranch(PGconn* connection, const PostgresBranchSettings& settings,
-                 std::string mark, bool adopted)
+                 std::string mark, bool adopted, bool is_pooled)
       : settings_(settings),
         database_(settings.own->identity()),
         timeout_(settings.own->target().answer_timeout),
         instance_(settings.own->view().instance),
         mark_(std::move(mark)),
         adopted_(adopted),
+        is_pooled_(is_pooled),
+        has_begun_(adopted),
         limit_waits_(ShortenLockWaitsSql(timeout_)),
         query_(connection, timeout_) {}
   ~PostgresBranch() override { query_.Rollback(); }
@@ -107,7 +111,7 @@ class PostgresBranch final : public DatabaseBranch {
   }
 
   absl::Status AwaitBegin() override {
-    if (adopted_) return absl::OkStatus();
+    if (std::exchange(has_begun_, true)) return absl::OkStatus();
     std::vector<std::string> shown;
     const QueryReply reply = query_.AwaitWith([&](const PGresult* result) {
       if (const char* const value = PQgetvalue(result, 0, 0))
@@ -123,18 +127,17 @@ class PostgresBranch final : public DatabaseBranch {
   // with PREPARE. So the division fails under another role.
   void StartPrepare(const TxnId& id) override {
     id_ = id;
-    prepare_began_ = PollLoop::Now();
     SendChecked(
         absl::StrCat("SELECT ", kStandbysAndMessages,
                      ", current_setting('trivet.mark', true), ",
-                     MakeDurableSql(),
-                     ", 1 / (current_user = ", SqlLiteral(database_.user),
-                     ")::int, ", IsOwnServerSql(), ", pg_backend_pid(), ",
-                     limit_waits_, ", ", ReceiptColumns(database_)),
+                     MakeDurableSql(), ", 1 / (current_user = ",
+                     SqlLiteral(database_.user), ")::int, ", IsOwnServerSql(),
+                     ", ", limit_waits_, ", ", ReceiptColumns(database_)),
         absl::StrCat(
             "; PREPARE TRANSACTION ",
             SqlLiteral(GidPrefix(database_) + id.ToString()),
-            settings_.own->has_standbys() ? kSessionAwaitsStandbys : ""));
+            settings_.own->has_standbys() ? kSessionAwaitsStandbys : "",
+            is_pooled_ ? kKeepServer : ""));
   }
 
   absl::StatusOr<std::string> AwaitPrepare() override {
@@ -147,7 +150,8 @@ class PostgresBranch final : public DatabaseBranch {
           "Commit")));
     }
     if (reply.lost) return ErrorOf(reply);
-    if (reply.tag != "PREPARE TRANSACTION" && !has_asked_session) {
+    if (reply.tag != "PREPARE TRANSACTION" && reply.tag != "BEGIN" &&
+        reply.tag != "SET" && !has_asked_session) {
       const bool has_ended =
           reply.sqlstate.empty() || reply.sqlstate == kNoTransaction;
       return NeverPrepared(has_ended ? EndedEarly() : ErrorOf(reply));
@@ -158,33 +162,27 @@ class PostgresBranch final : public DatabaseBranch {
       status = settings_.own->AwaitStandbys();
     if (!status.ok()) {
       // If this fails, recovery aborts the branch.
-      query_.Run(FinishSql(database_, id_, Decision::kAbort));
+      StartFinish(Decision::kAbort);
+      AwaitFinish().IgnoreError();
       return status;
     }
     settings_.own->NoteStandbys(reply.Value(0));
     const bool awaits_standbys = has_asked_session && reply.rows[1][0] == "t";
     ignores_standbys_ =
         MayMissCancel(reply) || (!reply.Value(0).empty() && !awaits_standbys);
-    if (reply.Value(6) != absl::StrCat(query_.backend_pid()))
-      pool_patience_ =
-          absl::Milliseconds(10) + 3 * (PollLoop::Now() - prepare_began_);
-    return ReceiptIn(reply, 8);
+    return ReceiptIn(reply, 7);
   }
 
   void StartFinish(Decision decision) override {
-    decision_ = decision;
-    query_.Send(FinishSql(database_, id_, decision));
+    const std::string sql = FinishSql(database_, id_, decision);
+    is_pooled_ ? query_.SendAfterCommit(sql) : query_.Send(sql);
   }
 
   // No setting can be changed for COMMIT PREPARED alone. The error hands over
   // to PostgresDatabase::Finish, which waits for the standbys.
   absl::Status AwaitFinish() override {
-    // The pool may be full of clients that wait for this branch's rows. The
-    // statement of this connection then fails, once it gets its turn.
-    if (pool_patience_.has_value() && !database_.is_pooled &&
-        !query_.HasAnswerWithin(*pool_patience_))
-      settings_.own->RunDurably(FinishSql(database_, id_, decision_));
-    absl::Status status = query_.Await().status;
+    absl::Status status =
+        (is_pooled_ ? query_.AwaitAfterCommit() : query_.Await()).status;
     if (ignores_standbys_)
       status.Update(absl::UnavailableError("not replicated"));
     return status;
@@ -245,7 +243,8 @@ class PostgresBranch final : public DatabaseBranch {
     }
     if (reply.sqlstate == kDivisionByZero && reply.rows.empty())
       return EndedEarly();
-    if (reply.lost &&
+    has_unread_result_ = state == PQTRANS_ACTIVE;
+    if (reply.lost && !has_unread_result_ &&
         (state != PQTRANS_INTRANS || reply.sqlstate == kIdleTooLong)) {
       return WithRetryCause(absl::AbortedError(ErrorOf(reply).message()),
                             RetryCause::kUnavailable);
@@ -257,10 +256,13 @@ class PostgresBranch final : public DatabaseBranch {
   // Sends the query `checks` in a savepoint, and `rest` after that has ended.
   // So no subtransaction needs an xid.
   void SendChecked(const std::string& checks, const std::string& rest) {
+    has_unread_result_ =
+        PQtransactionStatus(query_.connection()) == PQTRANS_ACTIVE;
     unplanned_ = absl::StrCat(checks, "; RELEASE trivet", rest);
-    query_.Send(absl::StrCat("SAVEPOINT trivet; ",
-                             settings_.checks->Sql(query_, checks),
-                             "; RELEASE trivet", rest));
+    query_.Send(absl::StrCat(
+        "SAVEPOINT trivet; ",
+        is_pooled_ ? checks : settings_.checks->Sql(query_, checks),
+        "; RELEASE trivet", rest));
   }
 
   // The reply has the rows of all statements.
@@ -272,6 +274,9 @@ class PostgresBranch final : public DatabaseBranch {
   }
 
   absl::Status ErrorOf(const QueryReply& reply) const {
+    if (has_unread_result_)
+      return absl::AbortedError(
+          "a statement has unread results; read them all before the commit");
     if (!reply.lost) return StatementError(reply);
     return absl::UnavailableError(
         absl::StrCat(reply.status.message(), HintForLost(reply)));
@@ -356,14 +361,14 @@ class PostgresBranch final : public DatabaseBranch {
   const std::string instance_;  // Of trivet's own connection.
   const std::string mark_;
   const bool adopted_;
+  const bool is_pooled_;
+  bool has_begun_;
   const std::string limit_waits_;  // So that the server gives up first.
   PostgresQuery query_;
   PostgresBranchLimits::Kept guess_;
   std::string unplanned_;  // The latest request of SendChecked, as text.
   TxnId id_;
-  Decision decision_ = Decision::kAbort;
-  MonotonicTime prepare_began_;
-  std::optional<absl::Duration> pool_patience_;  // Set behind a pooler.
+  bool has_unread_result_ = false;
   bool ignores_standbys_ = false;
 };
 
@@ -381,7 +386,8 @@ std::string FinishSql(const PostgresIdentity& database, const TxnId& id,
 }
 
 absl::StatusOr<std::unique_ptr<DatabaseBranch>> BeginPostgresBranch(
-    PGconn* connection, const PostgresBranchSettings& settings, bool adopt) {
+    PGconn* connection, const PostgresBranchSettings& settings, bool adopt,
+    bool is_pooled) {
   const std::string mark = absl::StrCat(RandomSeed());
   if (adopt) {  // A branch would roll the caller's transaction back on an
                 // error.
@@ -390,9 +396,14 @@ absl::StatusOr<std::unique_ptr<DatabaseBranch>> BeginPostgresBranch(
             .Run(SetMarkSql(mark));
     if (!reply.status.ok()) return reply.status;
   }
-  auto branch =
-      std::make_unique<PostgresBranch>(connection, settings, mark, adopt);
+  auto branch = std::make_unique<PostgresBranch>(connection, settings, mark,
+                                                 adopt, is_pooled);
   if (!adopt) branch->StartBegin();
+  // All clients must get their server connections in the order of the branches,
+  // or two pools could deadlock.
+  if (is_pooled) {
+    if (absl::Status begun = branch->AwaitBegin(); !begun.ok()) return begun;
+  }
   return branch;
 }
 

@@ -40,7 +40,8 @@ struct PostgresBranchSettings {
 // Starts a transaction, or marks the open one if `adopt` is set. `settings`
 // must outlive the branch. AwaitBegin must follow.
 absl::StatusOr<std::unique_ptr<DatabaseBranch>> BeginPostgresBranch(
-    PGconn* connection, const PostgresBranchSettings& settings, bool adopt);
+    PGconn* connection, const PostgresBranchSettings& settings, bool adopt,
+    bool is_pooled);
 
 }  // namespace internal
 TRIVET_NAMESPACE_END

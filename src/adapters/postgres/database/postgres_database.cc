@@ -8,7 +8,6 @@
 #include <cstdint>
 #include <map>
 #include <memory>
-#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -30,6 +29,7 @@
 #include "src/adapters/postgres/database/postgres_receipt.h"
 #include "src/adapters/postgres/postgres_primary.h"
 #include "src/adapters/postgres/postgres_query.h"
+#include "src/adapters/postgres/postgres_result.h"
 #include "src/adapters/postgres/postgres_target.h"
 #include "src/internal/mutex.h"
 #include "trivet/adapters/databases/database.h"
@@ -170,18 +170,20 @@ class PostgresDatabaseImpl final : public PostgresDatabase {
 
  private:
   absl::Status Join(PGconn* connection, DatabaseTransaction* txn, bool adopt) {
-    return txn->Join(this,
-                     [&]() -> absl::StatusOr<std::unique_ptr<DatabaseBranch>> {
-                       absl::Status status = CheckConnection(connection, adopt);
-                       if (!status.ok()) return status;
-                       return BeginPostgresBranch(connection, settings_, adopt);
-                     });
+    return txn->Join(
+        this, [&]() -> absl::StatusOr<std::unique_ptr<DatabaseBranch>> {
+          const auto is_pooled = CheckConnection(connection, adopt);
+          if (!is_pooled.ok()) return is_pooled.status();
+          return BeginPostgresBranch(connection, settings_, adopt, *is_pooled);
+        });
   }
 
-  absl::Status CheckConnection(PGconn* connection, bool adopt) {
+  // Returns whether the connection leads to a pooler.
+  absl::StatusOr<bool> CheckConnection(PGconn* connection, bool adopt) {
     if (PQstatus(connection) != CONNECTION_OK) {
-      return absl::UnavailableError(display_name() +
-                                    ": the connection is broken; reconnect it");
+      return absl::UnavailableError(absl::StrCat(
+          display_name(), ": the connection is broken; reconnect it: ",
+          ConnectError(connection).message()));
     }
     if (PQtransactionStatus(connection) !=
         (adopt ? PQTRANS_INTRANS : PQTRANS_IDLE)) {
@@ -199,14 +201,15 @@ class PostgresDatabaseImpl final : public PostgresDatabase {
         "\n", PQbackendPID(connection), "\n", own_->moves());
     {
       const MutexLock lock(&sessions_mu_);
-      if (sessions_.count(session) > 0) return absl::OkStatus();
+      if (sessions_.count(session) > 0) return sessions_.at(session);
     }
-    absl::Status status = own_->CheckPeer(connection);
+    bool is_pooled = false;
+    absl::Status status = own_->CheckPeer(connection, &is_pooled);
     if (status.ok()) status = own_->CheckCurrent();  // It may have reconnected.
+    if (!status.ok()) return status;
     const MutexLock lock(&sessions_mu_);
     if (sessions_.size() >= kSessionsMax) sessions_.clear();
-    if (status.ok()) sessions_.insert(session);
-    return status;
+    return sessions_[session] = is_pooled;
   }
 
   const std::shared_ptr<PostgresOwnConnection> own_;
@@ -217,7 +220,7 @@ class PostgresDatabaseImpl final : public PostgresDatabase {
   const PostgresBranchSettings settings_{own_.get(), table_.name(), &limits_,
                                          &checks_};
   Mutex sessions_mu_;
-  std::set<std::string> sessions_ ABSL_GUARDED_BY(sessions_mu_);
+  std::map<std::string, bool> sessions_ ABSL_GUARDED_BY(sessions_mu_);
 };
 
 }  // namespace

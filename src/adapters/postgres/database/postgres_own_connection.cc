@@ -88,12 +88,14 @@ absl::Status PostgresOwnConnection::Identify() {
   return is_identified_ ? absl::OkStatus() : Run("SELECT", false).status;
 }
 
-absl::Status PostgresOwnConnection::CheckPeer(PGconn* other) {
+absl::Status PostgresOwnConnection::CheckPeer(PGconn* other, bool* is_pooled) {
   const QueryReply reply =
       PostgresQuery(other, target_.answer_timeout)
           .Run(CheckStandbysSql(target_.answer_timeout) + ";" + kIdentify);
   if (!reply.status.ok()) return WithContext(identity().name, reply.status);
-  absl::Status status = CheckSame(IdentityIn(reply, other, ServerOf(other)));
+  const PostgresIdentity peer = IdentityIn(reply, other, ServerOf(other));
+  *is_pooled = peer.is_pooled;
+  absl::Status status = CheckSame(peer);
   if (status.ok() && reply.Value(8) == "t") {
     return absl::UnavailableError(
         absl::StrCat("the connection leads to a standby of ", identity().name,
@@ -108,7 +110,7 @@ absl::Status PostgresOwnConnection::CheckPeer(PGconn* other) {
   status = FollowAddress(/*is_urgent=*/true);
   if (status.ok()) status = Run("SELECT", false).status;
   if (!status.ok() || is_same_server()) return status;
-  return absl::FailedPreconditionError(
+  return absl::UnavailableError(
       absl::StrCat("the connection leads to ", ServerOf(other),
                    ", which is a copy or a former primary of ", identity().name,
                    ", so its branches could not be recovered; reconnect it to "

@@ -62,7 +62,7 @@ class PostgresOwnConnection : ForkGuard {
 
   // Fails unless `other` has this database and user, and may write without
   // waiting for a missing standby. A copy on another server does not count.
-  absl::Status CheckPeer(PGconn* other);
+  absl::Status CheckPeer(PGconn* other, bool* is_pooled);
 
   // Leaves a server that the PrimaryWatch has refused. Fails if there is no
   // other, or if the database is frozen.

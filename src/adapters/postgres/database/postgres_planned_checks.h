@@ -3,7 +3,7 @@
 // PostgresPlannedChecks: keeps the query that checks a branch prepared in each
 // of the caller's sessions, because planning it costs more than running it.
 //
-// DISCARD ALL, DEALLOCATE or a pooler can take a prepared statement away. So
+// DISCARD ALL or DEALLOCATE can take a prepared statement away. So
 // the query follows a savepoint, from which it can be repeated as text. After
 // one such loss, all sessions get the text.
 //

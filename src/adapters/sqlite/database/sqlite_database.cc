@@ -380,6 +380,8 @@ class SqliteDatabaseImpl final : public SqliteDatabase, ForkGuard {
     const auto mode = Exec(connection,
                            "PRAGMA main.synchronous = EXTRA; BEGIN IMMEDIATE; "
                            "SAVEPOINT trivet_mark; PRAGMA main.journal_mode");
+    if (!mode.ok() && (sqlite3_errcode(connection) & 0xff) == SQLITE_BUSY)
+      return WithRetryCause(mode.status(), RetryCause::kLockTimeout);
     if (!mode.ok()) return mode.status();
     const std::string journal = mode->empty() ? "off" : mode->front().first;
     if (journal != "off" && journal != "memory") return branch;
@@ -450,6 +452,22 @@ absl::StatusOr<std::unique_ptr<SqliteDatabase>> SqliteDatabase::Open(
 absl::StatusOr<std::unique_ptr<SqliteDatabase>> SqliteDatabase::OpenUnchanged(
     const std::string& path) {
   return internal::OpenSqliteDatabase(path, /*add_tables=*/false);
+}
+
+absl::Status SqliteDatabase::StatusOfStatement(sqlite3* connection, int code) {
+  code &= 0xff;
+  if (code == SQLITE_OK || code == SQLITE_ROW || code == SQLITE_DONE)
+    return absl::OkStatus();
+  const char* const message = sqlite3_errmsg(connection);
+  if (code == SQLITE_BUSY || code == SQLITE_LOCKED || code == SQLITE_PROTOCOL)
+    return absl::AbortedError(message);
+  if (code == SQLITE_IOERR || code == SQLITE_FULL || code == SQLITE_NOMEM)
+    return absl::UnavailableError(message);
+  return absl::FailedPreconditionError(message);
+}
+
+bool SqliteDatabase::IsIdleConnection(sqlite3* connection) {
+  return sqlite3_get_autocommit(connection) != 0;
 }
 
 TRIVET_NAMESPACE_END

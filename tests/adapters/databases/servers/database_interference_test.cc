@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "absl/status/status.h"
+#include "absl/strings/match.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "tests/adapters/databases/servers/two_servers.h"
@@ -73,15 +74,61 @@ TEST_F(DatabaseInterferenceTest, ABranchCommitsAlthoughItsWaitersFillThePool) {
                   "");
       });
     }
-    Eventually([&] {
+    Eventually([&] {  // The branch keeps the third server connection.
       return Session(west).Run(
                  "SELECT count(*) FROM pg_stat_activity WHERE wait_event_type "
-                 "= 'Lock'") == "3";
+                 "= 'Lock'") == "2";
     });
   });
   EXPECT_EQ(Move(service.east, in_west), absl::OkStatus());
   for (std::thread& waiter : waiters) waiter.join();
   ExpectMoved(1);
+}
+
+TEST_F(DatabaseInterferenceTest, NewClientsOfFullPoolsNeitherDeadlockNorFail) {
+  const PgBouncer east_pool(east.port(), "app");
+  const PgBouncer west_pool(west.port(), "app");
+  std::array<std::thread, 12> clients;
+  for (std::thread& client : clients) {
+    client = std::thread([&] {
+      PGconn* first = nullptr;
+      SetStatementHook([&](PGconn* connection, const std::string& sql, int) {
+        EXPECT_THAT(sql, ::testing::Not(HasSubstr("PREPARE trivet_")));
+        EXPECT_TRUE(connection == first ||
+                    !absl::StartsWith(sql, "BEGIN; SHOW") ||
+                    PQtransactionStatus(first) == PQTRANS_INTRANS);
+      });
+      for (int i = 0; i < 3; ++i) {
+        Session in_east(UrlOf(east_pool.port()));
+        Session in_west(UrlOf(west_pool.port()));
+        first = in_east.get();
+        DatabaseTransaction txn(&service.all);
+        EXPECT_EQ(txn.BeginAll({service.east_db->On(first),
+                                service.west_db->On(in_west.get())}),
+                  absl::OkStatus());
+        in_east.Run("UPDATE account SET money = money - 1");
+        in_west.Run("UPDATE account SET money = money + 1");
+        EXPECT_EQ(txn.CommitOrError(), absl::OkStatus());
+        EXPECT_EQ(std::string(PQerrorMessage(in_west.get())), "");
+        EXPECT_EQ(in_west.Run("SELECT 1"), "1");
+      }
+      SetStatementHook(nullptr);
+    });
+  }
+  for (std::thread& client : clients) client.join();
+  ExpectMoved(36);
+}
+
+TEST_F(DatabaseInterferenceTest, AnUnreadResultIsRefused) {
+  for (const Session* const busy : {&service.west, &service.east}) {
+    PQreset(service.west.get());
+    DatabaseTransaction txn(&service.all);
+    ASSERT_TRUE(txn.BeginAll({service.east_db->On(service.east.get()),
+                              service.west_db->On(service.west.get())})
+                    .ok());
+    PQsendQuery(busy->get(), "SELECT 1");
+    EXPECT_TRUE(absl::IsFailedPrecondition(txn.CommitOrError()));
+  }
 }
 
 TEST_F(DatabaseInterferenceTest, ABranchThatWasRolledBackByHandIsNoSuccess) {

@@ -6,11 +6,14 @@
 
 #include <pqxx/pqxx>  // IWYU pragma: keep
 #include <string>
+#include <tuple>
 
 #include "absl/status/status.h"
+#include "absl/time/time.h"
 #include "gtest/gtest.h"
 #include "tests/adapters/databases/servers/two_servers.h"
 #include "trivet/adapters/databases/databases.h"
+#include "trivet/adapters/databases/run_transaction.h"
 #include "trivet/adapters/postgres/postgres_database.h"
 
 // NOLINTBEGIN(misc-include-cleaner): libpqxx forbids its inner headers.
@@ -25,17 +28,16 @@ struct Link {
   pqxx::connection connection = pqxx::connection::seize_raw_connection(raw);
 };
 
-absl::Status Transfer(trivet::Databases& all, trivet::PostgresDatabase& east_db,
-                      Link& east, trivet::PostgresDatabase& west_db,
-                      Link& west) {
-  trivet::DatabaseTransaction txn(&all);
-  absl::Status s = txn.BeginAll({east_db.On(east.raw), west_db.On(west.raw)});
-  if (!s.ok()) return s;
-  pqxx::nontransaction from(east.connection);
-  pqxx::nontransaction to(west.connection);
+absl::Status Transfer(Link* east, Link* west) try {
+  pqxx::nontransaction from(east->connection);
+  pqxx::nontransaction to(west->connection);
   from.exec("UPDATE account SET money = money - 30");
   to.exec("UPDATE account SET money = money + 30");
-  return txn.CommitOrError();
+  return absl::OkStatus();
+} catch (const pqxx::sql_error& e) {
+  return trivet::PostgresDatabase::ErrorOfSqlState(e.sqlstate(), e.what());
+} catch (const pqxx::broken_connection& e) {
+  return absl::UnavailableError(e.what());
 }
 // [/transfer]
 
@@ -51,10 +53,20 @@ struct AdoptedWork {
 // [/work]
 
 struct LibpqxxTest : TwoServers {
-  absl::Status Move() {
-    return Transfer(service.all, *service.east_db, from, *service.west_db, to);
+  ConnectionSource<Link> Source(PostgresDatabase* database, Link* link) {
+    return {
+        database, [link] { return link; },
+        [this](Link*, bool is_reusable) { discards += is_reusable ? 0 : 1; },
+        &Link::raw};
+  }
+  absl::Status Move(absl::Duration timeout = absl::ZeroDuration()) {
+    const auto debit = Source(service.east_db.get(), &from);
+    const auto credit = Source(service.west_db.get(), &to);
+    return RunTransaction(&service.all, std::tie(debit, credit), timeout,
+                          Transfer);
   }
 
+  int discards = 0;
   Service service = New();
   Link from{UrlOf(east.port())};
   Link to{UrlOf(west.port())};
@@ -63,9 +75,23 @@ struct LibpqxxTest : TwoServers {
 TEST_F(LibpqxxTest, CommitsAndAnExceptionRollsBack) {
   Session(west).Run("ALTER TABLE account ADD CHECK (money < 50)");
   EXPECT_EQ(Move(), absl::OkStatus());
-  EXPECT_THROW(Move().IgnoreError(), pqxx::check_violation);
+  EXPECT_TRUE(absl::IsFailedPrecondition(Move()));
   EXPECT_EQ(PQtransactionStatus(from.raw), PQTRANS_IDLE);
   EXPECT_EQ(PQtransactionStatus(to.raw), PQTRANS_IDLE);
+  ExpectMoved(30);
+}
+
+TEST_F(LibpqxxTest, EachKindOfConflictIsRetried) {
+  ASSERT_EQ(Session(west).Run(R"sql(
+CREATE SEQUENCE tries; GRANT ALL ON tries TO app;
+CREATE FUNCTION fail() RETURNS trigger LANGUAGE plpgsql AS $$
+DECLARE code text := ('{40001,40P01,55P03,57014}'::text[])[nextval('tries')];
+BEGIN IF code IS NULL THEN RETURN NEW; END IF; RAISE USING ERRCODE = code; END$$;
+CREATE TRIGGER fail BEFORE UPDATE ON account
+  FOR EACH ROW EXECUTE FUNCTION fail())sql"),
+            "");
+  EXPECT_EQ(Move(absl::Minutes(1)), absl::OkStatus());
+  EXPECT_EQ(discards, 0);
   ExpectMoved(30);
 }
 
@@ -100,7 +126,8 @@ TEST_F(LibpqxxTest, AnAbandonedStreamClosesTheConnection) {
     }
   }
   EXPECT_FALSE(from.connection.is_open());
-  EXPECT_TRUE(absl::IsUnavailable(Move()));
+  EXPECT_TRUE(absl::IsDeadlineExceeded(Move()));
+  EXPECT_EQ(discards, 1);
 }
 
 }  // namespace

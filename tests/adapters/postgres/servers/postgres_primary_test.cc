@@ -162,6 +162,7 @@ TEST(PostgresPrimaryTest, ACopyThatTakesOverTheAddressIsAnotherServer) {
   EXPECT_THAT(begin(on_copy), HasSubstr("a copy or a former primary"));
   point_to(copy);
   EXPECT_EQ(begin(on_copy), "OK");
+  EXPECT_THAT(begin(on_old), HasSubstr("UNAVAILABLE"));
   EXPECT_THAT(begin(on_old), HasSubstr("a copy or a former primary"));
 }
 

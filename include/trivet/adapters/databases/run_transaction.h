@@ -1,0 +1,176 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// RunTransaction: runs a transaction over several databases to its end. It
+// takes your connections, calls your function, commits, and tries again after a
+// conflict or an outage. See src/manual/transactions/across-databases.md.
+//
+// The implementation is in src/databases.
+//
+// Thread safety: thread-safe, if the functions of its ConnectionSources are.
+
+#ifndef TRIVET_ADAPTERS_DATABASES_RUN_TRANSACTION_H_
+#define TRIVET_ADAPTERS_DATABASES_RUN_TRANSACTION_H_
+
+#include <cstddef>
+#include <functional>
+#include <tuple>
+#include <type_traits>
+#include <utility>
+#include <vector>
+
+#include "absl/functional/function_ref.h"
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/time/time.h"
+#include "trivet/adapters/databases/databases.h"
+#include "trivet/config.h"
+#include "trivet/txn/transaction.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+
+namespace internal {
+
+// A ConnectionSource without its type.
+struct AnyConnectionSource {
+  std::function<absl::StatusOr<void*>()> take;
+  std::function<absl::Status(void*, DatabaseTransaction*)> begin;
+  std::function<bool(void*)> is_idle;
+  std::function<void(void*, bool)> give_back;
+};
+
+}  // namespace internal
+
+// Connects your pool to one database. `Connection` is PGconn, MYSQL, sqlite3,
+// or a class of your own that holds one of them.
+template <typename Connection>
+class ConnectionSource {
+ public:
+  // Returns a connection without an open transaction. If there is none for now,
+  // it returns kUnavailable, or a connection that has failed. It should not
+  // block for more than a few seconds.
+  using Take = std::function<absl::StatusOr<Connection*>()>;
+
+  // Gets each connection back, also after an exception. Close the connection
+  // unless `is_reusable`: it is broken, or may lead to a former primary. The
+  // function must not throw.
+  using GiveBack = std::function<void(Connection*, bool is_reusable)>;
+
+  // `database` is a PostgresDatabase, MysqlDatabase or SqliteDatabase, and must
+  // outlive this object.
+  template <typename Kind>
+  ConnectionSource(Kind* database, const Take& take, const GiveBack& give_back)
+      : ConnectionSource(database, take, give_back,
+                         [](Connection* connection) { return connection; }) {}
+
+  // For a class of your own. `raw` is the member or function that yields its
+  // PGconn*, MYSQL* or sqlite3*.
+  template <typename Kind, typename Raw>
+  ConnectionSource(Kind* database, const Take& take, const GiveBack& give_back,
+                   Raw raw) {
+    const auto raw_of = [raw](void* any) {
+      return std::invoke(raw, static_cast<Connection*>(any));
+    };
+    any_.take = take;
+    any_.begin = [database, raw_of](void* any, DatabaseTransaction* txn) {
+      return database->Begin(raw_of(any), txn);
+    };
+    any_.is_idle = [raw_of](void* any) {
+      return Kind::IsIdleConnection(raw_of(any));
+    };
+    any_.give_back = [give_back](void* any, bool is_reusable) {
+      give_back(static_cast<Connection*>(any), is_reusable);
+    };
+  }
+
+ private:
+  friend struct internal::TransactionRunner;
+  using Pointer = Connection*;
+
+  internal::AnyConnectionSource any_;
+};
+
+struct RunTransactionOptions {
+  // Ends the call once it returns true. It is called before each try and each
+  // commit, and every 20 ms during a pause.
+  std::function<bool()> is_cancelled = nullptr;
+
+  // If it is not null, it receives DatabaseTransaction::id of the last try.
+  TxnId* id = nullptr;
+};
+
+namespace internal {
+
+struct TRIVET_EXPORT TransactionRunner {
+  using Sources = std::vector<const AnyConnectionSource*>;
+  using Work = absl::FunctionRef<absl::Status(const std::vector<void*>&,
+                                              DatabaseTransaction*)>;
+
+  template <typename... Source, typename Function, size_t... Index>
+  static absl::Status RunTyped(Databases* databases,
+                               const std::tuple<Source&...>& sources,
+                               absl::Duration timeout, Function& work,
+                               const RunTransactionOptions& options,
+                               std::index_sequence<Index...> /*indexes*/) {
+    const auto call =
+        [&work](const std::vector<void*>& taken,
+                [[maybe_unused]] DatabaseTransaction* txn) -> absl::Status {
+      if constexpr (std::is_invocable_v<Function&,
+                                        typename Source::Pointer...>) {
+        return work(static_cast<typename Source::Pointer>(taken[Index])...);
+      } else {
+        return work(static_cast<typename Source::Pointer>(taken[Index])...,
+                    txn);
+      }
+    };
+    return Run(databases, {&std::get<Index>(sources).any_...}, timeout, call,
+               options);
+  }
+
+  static absl::Status Run(Databases* databases, const Sources& sources,
+                          absl::Duration timeout, Work work,
+                          const RunTransactionOptions& options);
+
+  // Runs `work` on the begun `txn`, and commits or rolls back. The result is
+  // that of CommitOrError, except that an outage is always kUnavailable.
+  static absl::Status Finish(DatabaseTransaction* txn,
+                             absl::FunctionRef<absl::Status()> work);
+};
+
+}  // namespace internal
+
+// Takes a connection from each of `sources`, which you pass with std::tie, and
+// begins their branches in that order. Calls `work` with the connections, and
+// commits if it returns OK. Blocks, and returns OK only after a commit. `work`
+// may take a DatabaseTransaction* as its last argument, for
+// ResourceDatabase::Add.
+//
+// If a step fails with kAborted or kUnavailable, the call rolls back, pauses
+// and starts again. So `work` must change nothing outside the transaction. Use
+// your database's StatusOfStatement for its errors. An exception rolls back,
+// and propagates. A try that may have committed is never repeated.
+//
+// No try begins after `timeout`, except the first. Neither the timeout nor a
+// cancellation interrupts a running statement. 15 s outlasts the row locks of a
+// crashed process.
+//   kDeadlineExceeded  Nothing has committed. The message has the last error.
+//   kCancelled         Likewise.
+//   kUnknown           The transaction may have committed, and its commit point
+//                      has not answered in time. See Databases::OutcomeOf.
+//   kDataLoss          It has committed, but a branch is lost.
+// After any other error, nothing has committed. If your own functions return
+// one of the last two codes, the result is kInternal.
+template <typename... Source, typename Function>
+absl::Status RunTransaction(Databases* databases,
+                            const std::tuple<Source&...>& sources,
+                            absl::Duration timeout, Function&& work,
+                            const RunTransactionOptions& options = {}) {
+  return internal::TransactionRunner::RunTyped(
+      databases, sources, timeout, work, options,
+      std::index_sequence_for<Source...>());
+}
+
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_ADAPTERS_DATABASES_RUN_TRANSACTION_H_

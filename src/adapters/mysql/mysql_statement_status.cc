@@ -1,0 +1,68 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The errors of the user's own statements.
+
+#include <errmsg.h>
+#include <mysql.h>
+#include <mysqld_error.h>
+
+#include <string>
+
+#include "absl/status/status.h"
+#include "absl/strings/str_cat.h"
+#include "src/adapters/mysql/libmariadb.h"
+#include "src/adapters/mysql/mysql_query.h"
+#include "trivet/adapters/mysql/mysql_database.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+
+absl::Status MysqlDatabase::StatusOfStatement(MYSQL* connection) {
+  return StatusOfErrorNumber(internal::Mariadb().error_number(connection),
+                             internal::Mariadb().error(connection));
+}
+
+absl::Status MysqlDatabase::StatusOfErrorNumber(unsigned number,
+                                                const std::string& message) {
+  // libmariadb's headers lack MySQL's own numbers.
+  constexpr unsigned kQueryTimeout = 3024;
+  constexpr unsigned kLockNowait = 3572;
+  constexpr unsigned kIdleTimeout = 4031;
+  if (number == 0) return absl::OkStatus();
+  const std::string text = absl::StrCat(message, " (error ", number, ")");
+  switch (number) {
+    case ER_CHECKREAD:
+    case ER_LOCK_DEADLOCK:
+    case ER_LOCK_WAIT_TIMEOUT:
+    case ER_QUERY_INTERRUPTED:
+    case ER_STATEMENT_TIMEOUT:
+    case ER_TABLE_DEF_CHANGED:
+    case ER_XA_RBDEADLOCK:
+    case ER_XA_RBTIMEOUT:
+    case kLockNowait:
+    case kQueryTimeout:
+      return absl::AbortedError(text);
+    case CR_CONNECTION_ERROR:
+    case CR_CONN_HOST_ERROR:
+    case CR_SERVER_GONE_ERROR:
+    case CR_SERVER_LOST:
+    case CR_SSL_CONNECTION_ERROR:
+    case ER_CONNECTION_KILLED:
+    case ER_CON_COUNT_ERROR:
+    case ER_OPTION_PREVENTS_STATEMENT:  // The server is read-only.
+    case ER_READ_ONLY_MODE:
+    case ER_SERVER_SHUTDOWN:
+    case kIdleTimeout:
+      return absl::UnavailableError(text);
+    default:
+      return absl::FailedPreconditionError(text);
+  }
+}
+
+bool MysqlDatabase::IsIdleConnection(MYSQL* connection) {
+  return internal::CheckCallersConnection(connection).ok() &&
+         !internal::IsInTransaction(connection);
+}
+
+TRIVET_NAMESPACE_END
+}  // namespace trivet

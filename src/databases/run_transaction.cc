@@ -1,0 +1,182 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "trivet/adapters/databases/run_transaction.h"
+
+#include <algorithm>
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/str_cat.h"
+#include "absl/time/time.h"
+#include "src/databases/retry_cause.h"
+#include "src/internal/backoff.h"
+#include "src/internal/notification.h"
+#include "src/internal/random.h"
+#include "trivet/adapters/databases/databases.h"
+#include "trivet/txn/transaction.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+namespace {
+
+// The connections of one try.
+class TakenConnections {
+ public:
+  explicit TakenConnections(const TransactionRunner::Sources* sources)
+      : sources_(*sources) {}
+  TakenConnections(const TakenConnections&) = delete;
+  TakenConnections& operator=(const TakenConnections&) = delete;
+
+  // A connection to a former primary looks healthy. So an outage discards all
+  // connections, unless a broken one explains it.
+  ~TakenConnections() {
+    for (size_t i = 0; i < all_.size(); ++i)
+      are_suspect_ = are_suspect_ && sources_[i]->is_idle(all_[i]);
+    for (size_t i = 0; i < all_.size(); ++i)
+      sources_[i]->give_back(all_[i],
+                             !are_suspect_ && sources_[i]->is_idle(all_[i]));
+  }
+
+  absl::Status Begin(DatabaseTransaction* txn) {
+    std::vector<DatabaseTransaction::BranchStart> starts;
+    for (const AnyConnectionSource* source : sources_) {
+      const absl::StatusOr<void*> taken = source->take();
+      if (!taken.ok()) return taken.status();
+      if (*taken == nullptr)
+        return absl::UnavailableError("a ConnectionSource has returned null");
+      all_.push_back(*taken);
+      starts.emplace_back(
+          [source, connection = *taken](DatabaseTransaction* in) {
+            return source->begin(connection, in);
+          });
+    }
+    absl::Status status = txn->BeginAll(starts);
+    are_suspect_ =
+        !status.ok() && RetryCauseOf(status) != RetryCause::kLockTimeout;
+    return status;
+  }
+
+  void NoteOutage() { are_suspect_ = true; }
+  const std::vector<void*>& all() const { return all_; }
+
+ private:
+  const TransactionRunner::Sources& sources_;
+  std::vector<void*> all_;
+  bool are_suspect_ = false;
+};
+
+// The timeout, the cancellation and the pauses of one call.
+class RetryPace {
+ public:
+  RetryPace(absl::Duration timeout, const RunTransactionOptions* options)
+      : timeout_(timeout), options_(*options) {}
+
+  bool IsCancelled() const {
+    return options_.is_cancelled != nullptr && options_.is_cancelled();
+  }
+
+  // Returns false if the call must end. The time is random, so that two
+  // conflicting transactions do not meet again.
+  bool Pause(bool is_outage) {
+    const absl::Duration end = std::min(
+        timeout_,
+        Elapsed() + BackoffDelay(absl::Milliseconds(is_outage ? 20 : 4),
+                                 absl::Milliseconds(is_outage ? 500 : 250),
+                                 pauses_++, RandomSeed()));
+    while (!IsCancelled()) {
+      if (Elapsed() >= end) return end < timeout_;
+      Notification().WaitForNotificationWithTimeout(
+          std::min(end - Elapsed(), absl::Milliseconds(20)));
+    }
+    return false;
+  }
+
+ private:
+  absl::Duration Elapsed() const {
+    return absl::FromChrono(std::chrono::steady_clock::now() - began_);
+  }
+
+  const absl::Duration timeout_;
+  const RunTransactionOptions& options_;
+  const std::chrono::steady_clock::time_point began_ =
+      std::chrono::steady_clock::now();
+  uint32_t pauses_ = 0;
+};
+
+// For an error before the commit. These two codes would claim a commit.
+absl::Status AsUncommitted(const absl::Status& error) {
+  return absl::IsUnknown(error) || absl::IsDataLoss(error)
+             ? absl::InternalError(error.ToString())
+             : error;
+}
+
+absl::Status TransactionCancelled() {
+  return absl::CancelledError(
+      "the transaction was cancelled, and nothing has committed");
+}
+
+absl::Status TryTransaction(Databases* databases,
+                            const TransactionRunner::Sources& sources,
+                            TransactionRunner::Work work, const RetryPace& pace,
+                            TxnId* id) {
+  if (pace.IsCancelled()) return TransactionCancelled();
+  TakenConnections connections(&sources);
+  DatabaseTransaction txn(databases);
+  absl::Status status = connections.Begin(&txn);
+  if (!status.ok()) return AsUncommitted(status);
+  status = TransactionRunner::Finish(&txn, [&] {
+    const absl::Status worked = AsUncommitted(work(connections.all(), &txn));
+    return worked.ok() && pace.IsCancelled() ? TransactionCancelled() : worked;
+  });
+  *id = txn.id();
+  if (absl::IsUnavailable(status) || absl::IsUnknown(status))
+    connections.NoteOutage();
+  return status;
+}
+
+absl::Status AwaitOutcome(Databases* databases, const TxnId& id,
+                          const absl::Status& unknown, RetryPace* pace) {
+  while (pace->Pause(/*is_outage=*/true)) {
+    const auto decision = databases->OutcomeOf(id);
+    if (absl::IsUnauthenticated(decision.status())) continue;  // A rotation.
+    if (!decision.ok()) break;
+    if (*decision == Decision::kCommit) return absl::OkStatus();
+    if (*decision == Decision::kAbort)
+      return absl::AbortedError("the commit was interrupted and rolled back");
+  }
+  return unknown;
+}
+
+}  // namespace
+
+absl::Status TransactionRunner::Run(Databases* databases,
+                                    const Sources& sources,
+                                    absl::Duration timeout, Work work,
+                                    const RunTransactionOptions& options) {
+  RetryPace pace(timeout, &options);
+  absl::Status status;
+  do {
+    TxnId id;
+    status = TryTransaction(databases, sources, work, pace, &id);
+    if (options.id != nullptr) *options.id = id;
+    if (absl::IsUnknown(status))
+      status = AwaitOutcome(databases, id, status, &pace);
+    if (!absl::IsAborted(status) && !absl::IsUnavailable(status)) return status;
+  } while (pace.Pause(/*is_outage=*/absl::IsUnavailable(status)));
+  const absl::Status end =
+      pace.IsCancelled()
+          ? TransactionCancelled()
+          : absl::DeadlineExceededError("nothing has committed in " +
+                                        absl::FormatDuration(timeout));
+  return {end.code(),
+          absl::StrCat(end.message(), "; the last error: ", status.message())};
+}
+
+}  // namespace internal
+TRIVET_NAMESPACE_END
+}  // namespace trivet

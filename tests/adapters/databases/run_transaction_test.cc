@@ -1,0 +1,126 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// RunTransaction, on a SQLite file and a resource.
+
+#include "trivet/adapters/databases/run_transaction.h"
+
+#include <sqlite3.h>
+
+#include <functional>
+#include <memory>
+#include <stdexcept>
+#include <string>
+#include <tuple>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/time/time.h"
+#include "gmock/gmock.h"
+#include "gtest/gtest.h"
+#include "tests/support/file_resource.h"
+#include "tests/support/sqlite_file.h"
+#include "tests/support/temp_dir.h"
+#include "trivet/adapters/databases/databases.h"
+#include "trivet/adapters/databases/resource_database.h"
+#include "trivet/adapters/sqlite/sqlite_database.h"
+#include "trivet/txn/transaction.h"
+
+namespace trivet::run_transaction_test {
+namespace {
+
+using ::testing::ElementsAre;
+using ::testing::HasSubstr;
+
+struct RunTransactionTest : ::testing::Test {
+  RunTransactionTest() { db.Run("CREATE TABLE t (x UNIQUE)"); }
+
+  // Each try inserts a row, and then ends with `then`.
+  absl::Status Insert(
+      const std::function<absl::Status(DatabaseTransaction*)>& then,
+      absl::Duration timeout = absl::Minutes(1)) {
+    const auto work = [&](sqlite3* connection, DatabaseTransaction* txn) {
+      const absl::Status status = SqliteDatabase::StatusOfStatement(
+          connection,
+          sqlite3_exec(connection, "INSERT INTO t VALUES (1)", {}, {}, {}));
+      return status.ok() ? then(txn) : status;
+    };
+    return RunTransaction(&all, std::tie(source), timeout, work, options);
+  }
+  std::string Count() const { return db.Run("SELECT count(*) FROM t"); }
+
+  TempDir folder{WhereSyncsAreCheap()};
+  SqliteFile db{folder.Sub("db")};
+  std::unique_ptr<SqliteDatabase> sqlite =
+      SqliteDatabase::Open(folder.Sub("db")).value();
+  FileResource resource{folder.path()};
+  ResourceDatabase files{"files", &resource};
+  Databases all{{sqlite.get(), &files}, {absl::InfiniteDuration()}};
+  std::vector<bool> reusable;  // For each try.
+  ConnectionSource<sqlite3> source{
+      sqlite.get(), [this] { return db.get(); },
+      [this](sqlite3*, bool is_reusable) { reusable.push_back(is_reusable); }};
+  RunTransactionOptions options;
+};
+
+TEST_F(RunTransactionTest, RetriesUntilItCommitsAndDiscardsOnlyAfterAnOutage) {
+  TxnId id;
+  options.id = &id;
+  const auto then = [this](DatabaseTransaction* txn) {
+    if (reusable.empty()) return absl::AbortedError("a conflict");
+    return reusable.size() == 1 ? absl::UnavailableError("an outage")
+                                : files.Add("work", txn);
+  };
+  EXPECT_EQ(Insert(then), absl::OkStatus());
+  EXPECT_NE(id, TxnId());
+  EXPECT_EQ(resource.committed().size(), 1U);
+  EXPECT_THAT(Insert(then).ToString(),
+              HasSubstr("FAILED_PRECONDITION: UNIQUE"));
+  EXPECT_THAT(reusable, ElementsAre(true, false, true, true));
+}
+
+TEST_F(RunTransactionTest, ALockedFileIsAConflict) {
+  const SqliteFile rival(folder.Sub("db"));
+  rival.Run("BEGIN IMMEDIATE");
+  db.Run("PRAGMA busy_timeout = 0");
+  EXPECT_THAT(Insert(nullptr, absl::ZeroDuration()).ToString(),
+              HasSubstr("DEADLINE_EXCEEDED: nothing has committed"));
+  EXPECT_THAT(reusable, ElementsAre(true));
+}
+
+TEST_F(RunTransactionTest, ACancelledCallCommitsNothing) {
+  for (const absl::Status& result :
+       {absl::OkStatus(), absl::AbortedError("")}) {
+    bool is_cancelled = false;
+    options.is_cancelled = [&] { return is_cancelled; };
+    const auto then = [&](DatabaseTransaction*) {
+      is_cancelled = true;
+      return result;
+    };
+    EXPECT_TRUE(absl::IsCancelled(Insert(then, absl::InfiniteDuration())));
+    EXPECT_TRUE(absl::IsCancelled(Insert(nullptr)));
+  }
+  EXPECT_EQ(Count(), "0");
+  EXPECT_THAT(reusable, ElementsAre(true, true));
+}
+
+TEST_F(RunTransactionTest, TheWorkCanNeitherCommitNorClaimACommit) {
+  EXPECT_THAT(Insert([](auto* txn) { return txn->CommitOrError(); }).ToString(),
+              HasSubstr("commits by itself"));
+  EXPECT_TRUE(
+      absl::IsInternal(Insert([](auto*) { return absl::UnknownError(""); })));
+  EXPECT_TRUE(
+      absl::IsInternal(Insert([](auto*) { return absl::DataLossError(""); })));
+  EXPECT_EQ(Count(), "0");
+}
+
+TEST_F(RunTransactionTest, AnExceptionRollsBackAndReturnsTheConnection) {
+  const auto then = [](DatabaseTransaction*) -> absl::Status {
+    throw std::runtime_error("mine");
+  };
+  EXPECT_THROW(Insert(then).IgnoreError(), std::runtime_error);
+  EXPECT_EQ(Count(), "0");
+  EXPECT_THAT(reusable, ElementsAre(true));
+}
+
+}  // namespace
+}  // namespace trivet::run_transaction_test
