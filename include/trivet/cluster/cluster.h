@@ -43,6 +43,7 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace embed {
 
+// What Cluster::Open needs to start one node.
 struct ClusterOptions {
   // `name`, `send` and `work` are required. `work` runs each Part.
   HostOptions host;

@@ -90,6 +90,7 @@ class ConnectionSource {
   internal::AnyConnectionSource any_;
 };
 
+// The optional settings of one call of RunTransaction.
 struct RunTransactionOptions {
   // Ends the call once it returns true. It is called before each try and each
   // commit, and every 20 ms during a pause.
