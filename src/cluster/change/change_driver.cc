@@ -49,6 +49,12 @@ absl::Status ClusterDestroyed() {
   return absl::CancelledError("the Cluster was destroyed");
 }
 
+// Each node asks each other one, so frequent reports would swamp a slow node.
+absl::Duration ReportInterval(const ClusterOptions& options) {
+  return std::clamp(2 * options.host.coordinator.resend_min,
+                    absl::Milliseconds(100), kSilence / 4);
+}
+
 std::string DescribeChange(const ClusterStatus& status) {
   const std::string list = absl::StrCat(
       "list ", status.list.number, " (",
@@ -69,10 +75,8 @@ std::string DescribeChange(const ClusterStatus& status) {
 ChangeDriver::ChangeDriver(HostNode* node, Keeper* keeper,
                            const ClusterOptions& options)
     : Pump(&node->executor(),
-           ChangeMachine(
-               {options.host.name, options.ring,
-                std::min(2 * options.host.coordinator.resend_min, kSilence / 4),
-                internal::RandomSeed()})),
+           ChangeMachine({options.host.name, options.ring,
+                          ReportInterval(options), internal::RandomSeed()})),
       node_(node),
       keeper_(keeper),
       self_(options.host.name),
