@@ -113,7 +113,7 @@ class DatabaseTransaction::Impl : public internal::ForkGuard {
     absl::Status status = work();
     is_in_work_ = false;
     if (status.ok()) return status;
-    outcome_ = {{}, Decision::kAbort, std::string(status.message())};
+    outcome_ = {TxnId(), Decision::kAbort, std::string(status.message())};
     for (Member& member : members_) End(&member);
     members_.clear();
     return outcome_.is_refusal ? outcome_.ToStatus() : status;
