@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 set(directed change_test.cc copy_test.cc founding_test.cc loss_test.cc request_test.cc)
 trivet_test(NAME cluster_test SOURCES ${directed} crash_test.cc format_test.cc guide_test.cc
+            pace_test.cc
             DEPS trivet::cluster absl::strings TIMEOUT 400
             LONG *AtEachStep ClusterHistoryTest.*)
 

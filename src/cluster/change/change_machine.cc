@@ -58,7 +58,8 @@ MonotonicTime ChangeMachine::NextWakeup() const {
 void ChangeMachine::On(Called event) {
   reports_.DropOutsiders();
   may_found_anew_ = true;
-  chore_at_ = report_at_ = now_;
+  chore_at_ = now_;
+  Announce();
   const uint64_t call = event.call;
   calls_[call] = std::move(event);
 }
@@ -69,7 +70,11 @@ void ChangeMachine::On(Reported event) {
   if (!table().HasMember(options_.self) && theirs.is_founded() &&
       table().IsBehind(theirs))
     effects_->follow = theirs;
-  if (event.report.asks) SendReport(event.from, /*asks=*/false);
+  if (event.report.asks) {
+    SendReport(event.from, /*asks=*/false);
+  } else {
+    unanswered_.erase(event.from);
+  }
   if (event.report.pauses) chore_at_ = now_;
   reports_.Add(event.from, std::move(event.report), now_);
 }
@@ -101,7 +106,7 @@ void ChangeMachine::On(ChoreEnded event) {
   }
   if (is_new || !result.page.empty())
     pages_.Start(std::move(result.page), now_, &effects_->letters);
-  if (is_new || own.phase != result.report.phase) report_at_ = now_;
+  if (is_new || own.phase != result.report.phase) Announce();
   own = std::move(result.report);
   const std::string silent = pages_.FindSilent(now_ - kSilence);
   if (own.obstacle.empty() && !silent.empty())
@@ -206,7 +211,8 @@ Wait ChangeMachine::Continue() {
     Propose(table().WithNextStage());
   } else if (now_ >= pause_at_) {
     is_pausing_ = true;
-    pause_at_ = report_at_ = chore_at_ = now_;
+    pause_at_ = chore_at_ = now_;
+    Announce();
   }
   return wait;
 }
@@ -215,7 +221,7 @@ Wait ChangeMachine::Continue() {
 void ChangeMachine::EndPause() {
   if (!std::exchange(is_pausing_, false)) return;
   pause_at_ = now_ + (now_ - pause_at_);
-  report_at_ = now_;
+  Announce();
 }
 
 // N3. Returns false if it is too early.
@@ -261,6 +267,12 @@ void ChangeMachine::EndCalls() {
 
 // --- Effects ----------------------------------------------------------------
 
+// News goes out at once, also to the nodes that owe an answer.
+void ChangeMachine::Announce() {
+  report_at_ = now_;
+  unanswered_.clear();
+}
+
 void ChangeMachine::SendReport(const std::string& to, bool asks) {
   if (!has_loaded_ || to == options_.self) return;
   Report report = reports_.own();
@@ -275,8 +287,11 @@ void ChangeMachine::SendReports() {
   report_at_ = now_ + options_.interval;
   Names nodes = table().AllNodes();
   nodes.merge(NamesOf(wanted_.nodes));
-  for (const std::string& node : nodes) SendReport(node, /*asks=*/true);
-  pages_.AskAgain(now_ - options_.interval / 2, &effects_->letters);
+  for (const std::string& node : nodes) {
+    if (unanswered_.try_emplace(node, now_).first->second.TakeTurn(now_))
+      SendReport(node, /*asks=*/true);
+  }
+  pages_.AskAgain(now_ - options_.interval / 2, now_, &effects_->letters);
 }
 
 // Neither limit outlasts the silence of the node that it waits for.

@@ -27,6 +27,7 @@
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "src/cluster/change/page_machine.h"
+#include "src/cluster/change/reminder.h"
 #include "src/cluster/change/reports.h"
 #include "src/cluster/chore.h"
 #include "src/cluster/messages.h"
@@ -41,7 +42,7 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace embed {
 
-class ChangeMachine {
+class TRIVET_EXPORT ChangeMachine {
  public:
   struct Options {
     std::string self;
@@ -120,6 +121,7 @@ class ChangeMachine {
   void EndPause();
   bool Propose(const NodeTable& next);
   void EndCalls();
+  void Announce();
   void SendReport(const std::string& to, bool asks);
   void SendReports();
   Flow CurrentFlow() const;
@@ -133,6 +135,7 @@ class ChangeMachine {
   bool has_loaded_ = false;
   bool is_stopped_ = false;
   MonotonicTime report_at_ = MonotonicTime::InfinitePast();
+  std::map<std::string, Reminder> unanswered_;  // By node.
 
   bool is_in_chore_ = false;
   bool has_delivered_ = false;

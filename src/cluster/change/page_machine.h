@@ -16,6 +16,7 @@
 #include <utility>
 #include <vector>
 
+#include "src/cluster/change/reminder.h"
 #include "src/cluster/messages.h"
 #include "src/embed/journal/fields.h"
 #include "src/embed/network/frame.h"
@@ -66,9 +67,10 @@ class PageMachine {
   }
 
   // Asks again for the replies to the pieces from before `limit`.
-  void AskAgain(MonotonicTime limit, std::vector<Letter>* out) const {
-    for (const auto& [node, stream] : streams_) {
-      if (stream.sent_at < limit)
+  void AskAgain(MonotonicTime limit, MonotonicTime now,
+                std::vector<Letter>* out) {
+    for (auto& [node, stream] : streams_) {
+      if (stream.reminder.asked_at() < limit && stream.reminder.TakeTurn(now))
         out->push_back({Frame::kPiece, node, Seal(stream.head)});
     }
   }
@@ -76,7 +78,7 @@ class PageMachine {
   // Returns a receiver of such a piece, or "".
   std::string FindSilent(MonotonicTime limit) const {
     for (const auto& [node, stream] : streams_) {
-      if (stream.sent_at < limit) return node;
+      if (stream.reminder.asked_at() < limit) return node;
     }
     return "";
   }
@@ -85,7 +87,7 @@ class PageMachine {
   struct Stream {
     Piece head;  // The last piece, without its bytes.
     std::string bytes;
-    MonotonicTime sent_at;
+    Reminder reminder;
   };
 
   void SendFrom(uint64_t offset, const std::string& node, MonotonicTime now,
@@ -94,7 +96,7 @@ class PageMachine {
     Stream& stream = streams_.at(node);
     stream.head.offset = offset;
     stream.head.serial = ++serial_;
-    stream.sent_at = now;
+    stream.reminder = Reminder(now);
     Piece piece = stream.head;
     piece.bytes = stream.bytes.substr(offset, kPieceBytes);
     out->push_back({Frame::kPiece, node, Seal(piece)});

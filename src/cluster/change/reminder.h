@@ -1,0 +1,44 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Reminder: when to repeat a question that has no answer yet. The gaps double,
+// so that a slow node can work off its backlog.
+//
+// Thread safety: thread-compatible.
+
+#ifndef TRIVET_SRC_CLUSTER_CHANGE_REMINDER_H_
+#define TRIVET_SRC_CLUSTER_CHANGE_REMINDER_H_
+
+#include <algorithm>
+
+#include "absl/time/time.h"
+#include "trivet/config.h"
+#include "trivet/host/monotonic_time.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace embed {
+
+class Reminder {
+ public:
+  explicit Reminder(MonotonicTime asked_at = {})
+      : asked_at_(asked_at), due_at_(asked_at) {}
+
+  MonotonicTime asked_at() const { return asked_at_; }
+
+  // Returns true if the caller must ask now.
+  bool TakeTurn(MonotonicTime now) {
+    if (now < due_at_) return false;
+    due_at_ = now + std::min(now - asked_at_, absl::Seconds(1));
+    return true;
+  }
+
+ private:
+  MonotonicTime asked_at_;
+  MonotonicTime due_at_;
+};
+
+}  // namespace embed
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_CLUSTER_CHANGE_REMINDER_H_
