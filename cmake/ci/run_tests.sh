@@ -56,6 +56,7 @@ settle_late_tests() {
   late=$(late_tests "$1" | sed 's/[^[:alnum:]_]/\\&/g' | paste -sd '|')
   [ -n "$late" ] || return 0
   say "running alone the tests that skipped themselves for lateness"
+  grep "too much to test leases" "build/$1/Testing/Temporary/LastTest.log"
   ctest --test-dir "build/$1" -R "^($late)\$" -j 1 --output-on-failure \
     --no-tests=error --no-label-summary
   twice=$(late_tests "$1" | paste -sd ' ')

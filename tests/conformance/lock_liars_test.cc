@@ -426,6 +426,7 @@ class ForgetsItsTokens final : public testing::LockBackendSubject {
 };
 
 // On a machine that stops again and again, in real time.
+template <typename L>
 class OnASlowMachine final : public testing::LockBackendSubject {
  public:
   LockBackend* backend() override { return &backend_; }
@@ -438,7 +439,7 @@ class OnASlowMachine final : public testing::LockBackendSubject {
 
  private:
   mutable ManualExecutor executor_;
-  GrantsASecondTime backend_{&executor_};
+  L backend_{&executor_};
   const testing::Pace pace_;
 };
 
@@ -497,11 +498,49 @@ TEST(LyingBackends, WhoForgetsItsTokensIsCaught) {
 
 // It cannot be told whether the lease had run out.
 TEST(LyingBackends, OnASlowMachineNobodyIsBlamed) {
-  OnASlowMachine subject;
+  OnASlowMachine<GrantsASecondTime> subject;
   const auto& promises = testing::LockBackendSuite::Promises();
   const testing::Finding finding = promises.front().check(subject);
   EXPECT_EQ(finding.kind, testing::Finding::kNotChecked);
   EXPECT_THAT(finding.text, ::testing::HasSubstr("choose a longer ttl()"));
+  EXPECT_THAT(finding.text, ::testing::HasSubstr("granted to a second client"));
+  // cmake/ci/run_tests.sh finds the skip by these words.
+  EXPECT_THAT(finding.text,
+              ::testing::ContainsRegex(
+                  "a step was delayed by .*, too much to test leases"));
+}
+
+template <typename Subject>
+testing::Finding::Kind KindOf(const std::string& name) {
+  Subject subject;
+  for (const auto& promise : testing::LockBackendSuite::Promises()) {
+    if (promise.name == name) return promise.check(subject).kind;
+  }
+  return testing::Finding::kKept;
+}
+
+TEST(LyingBackends, ASlowMachineExcusesOnlyWhatDependsOnTime) {
+  EXPECT_EQ(KindOf<OnASlowMachine<AnswersTwice>>("AnsweredOnce"),
+            testing::Finding::kBroken);
+  EXPECT_EQ(KindOf<OnASlowMachine<RepeatsAToken>>("FencedAcrossRelease"),
+            testing::Finding::kBroken);
+}
+
+TEST(LyingBackends, AMissingMethodIsNotChecked) {
+  struct LacksMethods final : Liar {
+    using Liar::Liar;
+    void FindHeld(const std::string&, int, MonotonicTime,
+                  Done<std::vector<int>> done) override {
+      std::move(done)(absl::UnimplementedError("none"));
+    }
+    void ReadClock(const LeaseKey&, MonotonicTime,
+                   Done<absl::Time> done) override {
+      std::move(done)(absl::UnimplementedError("none"));
+    }
+  };
+  for (const char* name : {"FindsEachHeldSlot", "TellsTheTime"})
+    EXPECT_EQ(KindOf<LocksInMemory<LacksMethods>>(name),
+              testing::Finding::kNotChecked);
 }
 
 TEST(LyingBackends, AreCaughtByHowTheyAnswer) {

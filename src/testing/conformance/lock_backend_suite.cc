@@ -34,6 +34,12 @@ Finding KeptIf(bool kept, const std::string& failure) {
   return kept ? Finding::Kept() : Finding::Broken(failure);
 }
 
+// For a failure that no stall explains.
+Finding AlwaysKeptIf(LockTrial& trial, bool kept, const std::string& failure) {
+  trial.Expect(kept, failure);
+  return trial.Result();
+}
+
 Finding Exclusive(LockTrial& trial) {
   if (!trial.TryAcquire("lock", "a")) {
     return Finding::Broken("a free lock is refused");
@@ -60,6 +66,7 @@ Finding ExclusiveAfterRelease(LockTrial& trial) {
 // None may be: a quorum can split its votes. Releases all but `keep` of those.
 int RaceFor(LockTrial& trial, const std::string& lock, const std::string& round,
             int keep) {
+  trial.BeginAnew();
   LockBackend* const sides[] = {&trial.backend(), trial.subject().rival()};
   std::vector<LockTrial::Pending<std::optional<LeaseGrant>>> racers(6);
   for (size_t i = 0; i < racers.size(); ++i) {
@@ -113,10 +120,10 @@ Finding TokensRise(
     const auto grant = trial.AcquireWithin("lock", id, trial.ExpiryTimeout());
     if (!grant.has_value())
       return Finding::Broken("the lock was not granted within five ttls");
-    if (gate.highest() == grant->token)
-      return Finding::Broken("a token was repeated");
+    trial.Expect(gate.highest() != grant->token, "a token was repeated");
     const absl::Status admitted = gate.Admit(grant->token);
-    if (!admitted.ok()) return Finding::Broken(std::string(admitted.message()));
+    trial.Expect(admitted.ok(), std::string(admitted.message()));
+    if (!trial.ok()) return trial.Result();
     if (const std::optional<Finding> finding = end(id, i)) return *finding;
   }
   return Finding::Kept();
@@ -142,7 +149,8 @@ Finding FencedWithinALease(LockTrial& trial) {
   const auto renewed = result.ok() ? *result : std::nullopt;
   if (!renewed.has_value())
     return Finding::Broken("the holder could not renew its lease");
-  return KeptIf(renewed->token == first->token, "renewing changed the token");
+  return AlwaysKeptIf(trial, renewed->token == first->token,
+                      "renewing changed the token");
 }
 
 Finding Idempotent(LockTrial& trial) {
@@ -177,19 +185,25 @@ Finding IdempotentRepeatKeepsItsWord(LockTrial& trial) {
       "the lease expired before the granted_ttl of a repeated Acquire");
 }
 
+// A stall may explain an error, but not a grant.
+bool IsRefusal(LockTrial& trial, const Grant& reply, const char* failure) {
+  return reply.ok() && trial.Expect(!reply->has_value(), failure);
+}
+
 Finding OwnedRenewal(LockTrial& trial) {
   trial.Acquire("lock", "a").IgnoreError();
   const auto renewed = trial.Renew("lock", "b");
-  if (!renewed.ok() || renewed->has_value()) {
-    return Finding::Broken("Renew by a non-holder did not return a refusal");
-  }
+  if (!IsRefusal(trial, renewed,
+                 "Renew by a non-holder did not return a refusal"))
+    return Finding::Broken("Renew must refuse, and not fail: " +
+                           renewed.status().ToString());
   const auto free = trial.Renew("free", "b");
-  if (!free.ok() || free->has_value()) {
-    return Finding::Broken("Renew of a free lock did not return a refusal");
-  }
+  if (!IsRefusal(trial, free, "Renew of a free lock did not return a refusal"))
+    return Finding::Broken("Renew must refuse, and not fail: " +
+                           free.status().ToString());
   trial.Release("lock", "a").IgnoreError();
-  if (trial.Renew("lock", "a").value_or(std::nullopt).has_value())
-    return Finding::Broken("a released lease was renewed");
+  trial.Expect(!trial.Renew("lock", "a").value_or(std::nullopt).has_value(),
+               "a released lease was renewed");
   return KeptIf(trial.TryAcquire("free", "c"), "Renew acquired a free lock");
 }
 
@@ -206,9 +220,10 @@ Finding OwnedAfterLoss(LockTrial& trial) {
     return Finding::Broken("the lock was not granted within five ttls");
   }
   const auto renewed = trial.Renew("lock", "a");
-  if (!renewed.ok() || renewed->has_value()) {
-    return Finding::Broken("Renew of a lost lease did not return a refusal");
-  }
+  if (!IsRefusal(trial, renewed,
+                 "Renew of a lost lease did not return a refusal"))
+    return Finding::Broken("Renew must refuse, and not fail: " +
+                           renewed.status().ToString());
   trial.Release("lock", "a").IgnoreError();
   return KeptIf(!trial.TryAcquire("lock", "c"),
                 "a late release ended the next holder's lease");
@@ -233,9 +248,8 @@ Finding NotBefore(LockTrial& trial) {
       trial.AcquireWithin("lock", "a", trial.ExpiryTimeout(), ttl);
   if (!grant.has_value())
     return Finding::Broken("the lock was not granted within five ttls");
-  if (grant->granted_ttl < ttl) {
-    return Finding::Broken("granted_ttl is less than the requested ttl");
-  }
+  trial.Expect(grant->granted_ttl >= ttl,
+               "granted_ttl is less than the requested ttl");
   return KeptIf(KeepsItsWord(trial, *grant),
                 "the lease expired before its ttl had passed");
 }
@@ -399,7 +413,7 @@ Finding AnsweredOnce(LockTrial& trial) {
     once = first->completions == 1 && refused->completions == 1 &&
            renewed->completions == 1 && released->completions == 1;
   });
-  return KeptIf(once, "a request was answered twice");
+  return AlwaysKeptIf(trial, once, "a request was answered twice");
 }
 
 Finding AnsweredBeforeTheDestructorReturns(LockTrial& trial) {
@@ -416,8 +430,8 @@ Finding AnsweredBeforeTheDestructorReturns(LockTrial& trial) {
   trial.pace().Update([&] {
     for (const auto& request : requests) all = all && request->completions == 1;
   });
-  return KeptIf(all,
-                "a request was not answered before the destructor returned");
+  return AlwaysKeptIf(
+      trial, all, "a request was not answered before the destructor returned");
 }
 
 Finding ShowsTheHolder(LockTrial& trial) {
@@ -468,8 +482,9 @@ Finding EveryMethodMayBeCalledInsideDone(LockTrial& trial) {
           });
         });
       });
-  return KeptIf(trial.pace().Await([&] { return state->released; }),
-                "a call inside `done` was never answered");
+  return AlwaysKeptIf(trial,
+                      trial.pace().Await([&] { return state->released; }),
+                      "a call inside `done` was never answered");
 }
 
 Finding NotifiesAtMostOnce(LockTrial& trial) {
@@ -482,8 +497,8 @@ Finding NotifiesAtMostOnce(LockTrial& trial) {
     trial.Pass(trial.ttl() / 10);
     trial.Acquire("lock", "c").IgnoreError();
   }
-  return KeptIf(trial.NotificationCount(notifications) <= 1,
-                "an AwaitRelease callback ran twice");
+  return AlwaysKeptIf(trial, trial.NotificationCount(notifications) <= 1,
+                      "an AwaitRelease callback ran twice");
 }
 
 Finding NotifiesNobodyWhoReleased(LockTrial& trial) {
@@ -495,12 +510,13 @@ Finding NotifiesNobodyWhoReleased(LockTrial& trial) {
   const int before = trial.NotificationCount(notifications);
   trial.Release("lock", "a").IgnoreError();
   trial.Pass(2 * trial.ttl());
-  return KeptIf(trial.NotificationCount(notifications) == before,
-                "an AwaitRelease callback ran after Release cancelled it");
+  return AlwaysKeptIf(
+      trial, trial.NotificationCount(notifications) == before,
+      "an AwaitRelease callback ran after Release cancelled it");
 }
 
-// Adapts `Check` to a Promise. A request that never completed takes precedence
-// over the finding of `Check`.
+// Adapts `Check` to a Promise. A failure of the trial takes precedence over
+// the finding of `Check`.
 template <Finding (*Check)(LockTrial&)>
 Finding On(LockBackendSubject& subject) {
   LockTrial trial(&subject);
@@ -512,7 +528,7 @@ Finding On(LockBackendSubject& subject) {
   return Finding::NotChecked(absl::StrCat(
       "a step was delayed by ", absl::FormatDuration(*stall),
       ", too much to test leases of ", absl::FormatDuration(trial.ttl()),
-      ": choose a longer ttl()"));
+      ": choose a longer ttl(). The finding was: ", finding.text));
 }
 
 }  // namespace

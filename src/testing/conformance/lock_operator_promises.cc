@@ -65,12 +65,10 @@ testing::Finding ListsWhatIsHeld(LockTrial& trial) {
   return trial.Result();
 }
 
-// Callers do without FindHeld and ReadClock, so their defaults keep the
-// promise.
 testing::Finding FindsEachHeldSlot(LockTrial& trial) {
   const std::string prefix = "a%_'#shared.";
   if (absl::IsUnimplemented(trial.FindHeld(prefix, 64).status()))
-    return testing::Finding::Kept();
+    return testing::Finding::NotChecked("the backend has no FindHeld");
   const absl::Duration ttl = trial.ClampTtl(100 * trial.ttl());
   for (const char* const slot : {"0", "7", "10", "11", "63", "64", "07", "x"})
     trial.Acquire(prefix + slot, "a", ttl).IgnoreError();
@@ -92,7 +90,8 @@ testing::Finding FindsEachHeldSlot(LockTrial& trial) {
 
 testing::Finding TellsTheTime(LockTrial& trial) {
   const absl::StatusOr<absl::Time> first = trial.ReadClock("lock");
-  if (absl::IsUnimplemented(first.status())) return testing::Finding::Kept();
+  if (absl::IsUnimplemented(first.status()))
+    return testing::Finding::NotChecked("the backend has no ReadClock");
   if (!first.ok())
     return testing::Finding::Broken("ReadClock failed: " +
                                     first.status().ToString());

@@ -30,8 +30,8 @@ namespace internal {
 // never completes.
 //
 // In real time, the machine may stall long enough for a lease to expire. The
-// trial therefore times each step, so that the suite can discard a failure that
-// a stall may have caused.
+// trial therefore times each step, so that the suite can excuse a returned
+// finding that a stall may have caused. A failed Expect is never excused.
 class LockTrial : public Trial {
  public:
   using Grant = absl::StatusOr<std::optional<LeaseGrant>>;
@@ -46,7 +46,8 @@ class LockTrial : public Trial {
       : Trial(subject->pace()),
         subject_(subject),
         ttl_(ClampTtl(subject->ttl())),
-        checked_at_(subject->Now()) {}
+        checked_at_(subject->Now()),
+        began_at_(checked_at_) {}
 
   // Clamps `ttl` to the backend's limits.
   absl::Duration ClampTtl(absl::Duration ttl) const {
@@ -223,8 +224,16 @@ class LockTrial : public Trial {
   // Returns the longest stall, if it was long enough to make a result
   // unreliable.
   std::optional<absl::Duration> ExcessiveStall() const {
-    if (pace().is_virtual() || max_stall_ <= ttl_ / 10) return std::nullopt;
+    if (pace().is_virtual() || max_stall_ <= ttl_ / 10 ||
+        subject_->Now() - began_at_ < ttl_ / 2)
+      return std::nullopt;
     return max_stall_;
+  }
+
+  // Earlier stalls cannot explain a later finding.
+  void BeginAnew() {
+    began_at_ = checked_at_ = subject_->Now();
+    max_stall_ = absl::ZeroDuration();
   }
 
  private:
@@ -248,6 +257,7 @@ class LockTrial : public Trial {
   const absl::Duration ttl_;
   MonotonicTime sent_at_;     // Time of the latest Acquire or Renew.
   MonotonicTime checked_at_;  // Time of the latest RecordStall.
+  MonotonicTime began_at_;
   absl::Duration max_stall_;  // The longest stall so far.
 };
 
