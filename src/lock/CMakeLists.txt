@@ -5,6 +5,7 @@ trivet_library(
   SOURCES client_log.cc
           fencing_token.cc
           inspect_all.cc
+          last_releases.cc
           leader_election.cc
           lease_group.cc
           lease_machine.cc
@@ -27,8 +28,9 @@ trivet_library(
           jobs/job_names.cc
           jobs/job_record.cc
           jobs/once_machine.cc
+          shared/line_lookout.cc
           shared/shared_machine.cc
           shared/shared_names.cc
   PUBLIC_DEPS trivet::host absl::any_invocable
               absl::status absl::statusor absl::time
-  PRIVATE_DEPS absl::cord absl::flat_hash_map absl::strings)
+  PRIVATE_DEPS absl::cleanup absl::cord absl::flat_hash_map absl::strings)

@@ -67,8 +67,10 @@ absl::StatusOr<FencingToken> ParseFencingToken(std::string_view text) {
 absl::Status CheckFence(std::optional<FencingToken> highest,
                         FencingToken token) {
   if (token.value == 0) {
-    return absl::InvalidArgumentError("fencing token " + ToString(token) +
-                                      " has value 0, which is never granted");
+    return absl::InvalidArgumentError(
+        "fencing token " + ToString(token) +
+        " has value 0, which is never granted; a quorum of lock_nodes needs "
+        "require_fence for tokens");
   }
   if (!highest.has_value()) return absl::OkStatus();
   if (token.generation != highest->generation) {
@@ -82,9 +84,12 @@ absl::Status CheckFence(std::optional<FencingToken> highest,
             "FencingGate::Adopt"));
   }
   if (token.value < highest->value) {
-    return absl::FailedPreconditionError(
+    return absl::FailedPreconditionError(internal::WithRunbook(
+        internal::runbook::kLockStoreLost,
         "fencing token " + ToString(token) + " is stale: a holder with " +
-        ToString(*highest) + " has already written");
+            ToString(*highest) +
+            " has already passed the fence; if new holders get this error too, "
+            "the lock's store has lost data"));
   }
   return absl::OkStatus();
 }

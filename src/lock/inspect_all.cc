@@ -63,6 +63,13 @@ void ContinueInspection(const std::shared_ptr<Inspection>& all,
 
 }  // namespace
 
+std::vector<std::string> NumberedLocks(const std::string& prefix, int count) {
+  std::vector<std::string> locks;
+  locks.reserve(static_cast<size_t>(std::max(count, 0)));
+  for (int i = 0; i < count; ++i) locks.push_back(prefix + std::to_string(i));
+  return locks;
+}
+
 void InspectAll(LockBackend* backend, const std::vector<std::string>& locks,
                 MonotonicTime deadline,
                 LockBackend::Done<std::vector<HeldLease>> done) {

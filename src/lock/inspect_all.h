@@ -19,6 +19,10 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
+// Returns the locks that LockBackend::FindHeld checks.
+TRIVET_EXPORT std::vector<std::string> NumberedLocks(const std::string& prefix,
+                                                     int count);
+
 // Reports those of `locks` that are held, in their order; or the first error.
 // Sends a limited number of requests at a time.
 TRIVET_EXPORT void InspectAll(LockBackend* backend,

@@ -176,6 +176,7 @@ class LeaseGroup {
 
  private:
   friend class JobExchange;  // Sends the requests of a OnceMachine.
+  friend class LineLookout;  // Likewise, of a SharedMachine.
 
   void OnWhole(const LeaseMachine::Event& event);
   void StepPart(PartId id, Part* part, LeaseMachine::Event&& event);

@@ -248,6 +248,8 @@ void LeaseMachine::OnAcquireReply(const Reply& reply, Effects* effects) {
     in_doubt_ = true;
     return HandleError(reply.error, effects);
   }
+  // A store that restarts may also revive a place in its queue.
+  repeat_until_ = now_ + kRepeatTtls * options_.ttl;
   last_error_ = absl::DeadlineExceededError("someone else holds the lock");
   ScheduleRetry(effects);
   if (state_ != LeaseState::kWaiting || awaiting_) return;

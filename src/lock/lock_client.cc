@@ -93,6 +93,8 @@ class LockClient::Impl::Reply {
     const auto session = std::exchange(session_, nullptr);
     const auto impl = impl_.lock();
     if (impl == nullptr) return;
+    if constexpr (std::is_same_v<ReplyEvent, LeaseMachine::Acquired>)
+      impl->last_releases_->EndAcquire(key_ ? *key_ : session->key, result);
     impl->Deliver(session->id, part_, ReplyEvent{request_, std::move(result)},
                   sent_at_);
   }
@@ -288,6 +290,7 @@ void LockClient::Impl::Send(const LeaseTable::Request& request) {
           key, deadline,
           Reply<LeaseGroup::ClockRead>(self, std::move(session), request));
     case LeaseGroup::Method::kAcquire: {
+      last_releases_->BeginAcquire();
       Reply<LeaseMachine::Acquired> reply(self, std::move(session), request);
       if (target.key != nullptr && !target.intent.has_value())
         return backend_->Acquire(key, ttl, deadline, std::move(reply));
@@ -332,8 +335,7 @@ std::vector<std::shared_ptr<Lease::Session>> LockClient::Impl::AllSessions() {
 
 // L4: sends a release for every session, without waiting. It bypasses the
 // closed pump, which may have dropped the release of a destroyed or lost Lease.
-void LockClient::Impl::Shutdown(LockBackend* backend,
-                                const Released& released) {
+void LockClient::Impl::Shutdown(LockBackend* backend) {
   if (has_shut_down_.exchange(true)) return;
   Close();
   if (log_ != nullptr) log_->Flush();
@@ -348,8 +350,8 @@ void LockClient::Impl::Shutdown(LockBackend* backend,
   }
   const auto release = [&](const std::shared_ptr<const LeaseKey>& key) {
     if (backend == nullptr) return;
-    backend->Release(*key, executor()->Now() + options_.request_timeout,
-                     [key, released](const absl::StatusOr<bool>&) {});
+    last_releases_->Send(backend, key,
+                         executor()->Now() + options_.request_timeout);
   };
   for (const auto& session : AllSessions()) {
     session->Orphan();
@@ -364,11 +366,9 @@ void LockClient::Impl::Shutdown(LockBackend* backend,
 
 // The backend is about to fail its requests, so this waits for the releases.
 void LockClient::Impl::ShutDownEarly(bool is_backend_usable) {
-  if (IsForked()) return;
-  internal::BlockUpTo<bool>(options_.request_timeout, [&](const auto& done) {
-    Shutdown(is_backend_usable ? backend_ : nullptr,
-             Released(nullptr, [done](void*) { done(true); }));
-  });
+  if (IsForked() || has_shut_down_) return;
+  Shutdown(is_backend_usable ? backend_ : nullptr);
+  last_releases_->Await(options_.request_timeout);
 }
 
 // --- LockClient --------------------------------------------------------------
@@ -409,19 +409,13 @@ LockClient::~LockClient() {
   if (impl_->IsForked() || impl_->has_shut_down()) return;
   // The releases keep the listener, which makes the backend's end wait for
   // them.
-  const internal::PendingResult<bool> released;
-  const auto listener = std::make_shared<internal::Ending::Listener>(
-      [released, limit = impl_->options().request_timeout,
-       owner = internal::ForkGuard()](bool is_usable) {
-        if (is_usable && !owner.IsForked()) released.Wait(limit);
-      });
+  const auto listener =
+      impl_->last_releases().NewListener(impl_->options().request_timeout);
   for (LockBackend* layer = impl_->backend(); layer != nullptr;
        layer = layer->NextToAwaitReleases()) {
     layer->releases_.Add(listener);
   }
-  impl_->Shutdown(impl_->backend(),
-                  Impl::Released(nullptr, [done = released.Callback(),
-                                           listener](void*) { done(true); }));
+  impl_->Shutdown(impl_->backend());
 }
 
 LockCounters LockClient::Counters() const {

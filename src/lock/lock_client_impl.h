@@ -32,6 +32,7 @@
 #include "src/internal/pump.h"
 #include "src/lock/client_log.h"
 #include "src/lock/jobs/once_machine.h"
+#include "src/lock/last_releases.h"
 #include "src/lock/lease_group.h"
 #include "src/lock/lease_table.h"
 #include "src/lock/lock_queues.h"
@@ -145,9 +146,9 @@ class LockClient::Impl final : public internal::Pump<internal::LockQueues> {
 
   void CancelWaits();
 
-  // Only the first call acts. Each release keeps `released` until its reply.
-  using Released = std::shared_ptr<void>;
-  void Shutdown(LockBackend* backend, const Released& released);
+  // Only the first call acts.
+  void Shutdown(LockBackend* backend);
+  internal::LastReleases& last_releases() { return *last_releases_; }
   bool has_shut_down() const { return has_shut_down_; }
   void ShutDownEarly(bool is_backend_usable);
   std::shared_ptr<internal::Ending::Listener> on_ending;
@@ -187,6 +188,8 @@ class LockClient::Impl final : public internal::Pump<internal::LockQueues> {
   const LeaseOptions options_;
   const LockBackendTraits traits_;
   const uint64_t jitter_seed_;
+  const std::shared_ptr<internal::LastReleases> last_releases_ =
+      std::make_shared<internal::LastReleases>(traits_.fair);
   std::atomic<bool> cancels_waits_{false};
   std::atomic<bool> has_shut_down_{false};
 

@@ -22,6 +22,7 @@
 #include "src/internal/wait.h"
 #include "trivet/config.h"
 #include "trivet/host/executor.h"
+#include "trivet/host/monotonic_time.h"
 #include "trivet/lock/lock_client.h"
 
 namespace trivet {
@@ -34,11 +35,14 @@ class WorkStop {
   // Fails if the lease of the work, or of work around it, has ended.
   virtual absl::Status CheckLeases() = 0;
 
-  virtual bool IsStopped() = 0;
+  // Returns the time at which a call that begins now must end. It is infinite
+  // before the work's stop, and such a call ends at the stop instead.
+  virtual MonotonicTime CleanUpEnd() = 0;
+  virtual bool MustEnd(MonotonicTime clean_up_end) = 0;
 
-  // Calls `cancel` once CheckLeases fails. Also calls it at a stop, unless the
-  // wait `is_late`: it began after the stop. Null ends the wait.
-  virtual void SetWait(std::function<void()> cancel, bool is_late) = 0;
+  // Calls `cancel` once MustEnd. Null ends the wait.
+  virtual void SetWait(std::function<void()> cancel,
+                       MonotonicTime clean_up_end) = 0;
 
  protected:
   ~WorkStop() = default;
@@ -74,13 +78,18 @@ class TRIVET_EXPORT RunningWork {
     const std::shared_ptr<WorkStop> outer = Innermost();
     if (outer == nullptr) return BlockOn<T>(executor, start);
     if (absl::Status held = outer->CheckLeases(); !held.ok()) return held;
-    const bool is_late = outer->IsStopped();
+    const MonotonicTime end = outer->CleanUpEnd();
+    if (end != MonotonicTime::InfiniteFuture() && outer->MustEnd(end)) {
+      return absl::CancelledError(
+          "the work around this call must stop, and has had one ttl to clean "
+          "up; return from it");
+    }
     T result = BlockOn<T>(executor, [&](auto done) {
       outer->SetWait(
           [waiting = start(std::move(done))]() mutable { waiting.Cancel(); },
-          is_late);
+          end);
     });
-    outer->SetWait(nullptr, is_late);
+    outer->SetWait(nullptr, end);
     if (!absl::IsCancelled(result.status())) return result;
     return WithContext("the work around this call must stop", result.status());
   }

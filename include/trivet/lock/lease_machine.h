@@ -183,8 +183,8 @@ class TRIVET_EXPORT LeaseMachine {
   MonotonicTime valid_until() const { return valid_until_; }
 
   // Returns true if the state is terminal and every request has had its reply.
-  // The machine can then be discarded. A machine that has held its lease first
-  // repeats a failing release, for up to 40 ttls.
+  // The machine can then be discarded. A machine that has held its lease, or
+  // was refused, first repeats a failing release, for up to 40 ttls.
   bool Finished() const {
     return IsTerminal() && unanswered_ == 0 &&
            act_at_ == MonotonicTime::InfiniteFuture();

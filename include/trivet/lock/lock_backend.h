@@ -126,6 +126,9 @@ struct LockBackendTraits {
   // session_timeout". Error messages quote this text. It must be a string
   // literal, or null.
   const char* ttl_max_origin = nullptr;
+  // If it is not null, LockClient refuses each cron job with kUnimplemented and
+  // this text, which must be a string literal.
+  const char* why_no_jobs = nullptr;
 };
 
 class TRIVET_EXPORT LockBackend {

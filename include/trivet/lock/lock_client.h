@@ -61,6 +61,10 @@
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 
+namespace internal {
+class LastReleases;
+}  // namespace internal
+
 // The largest number of holders that a shared lock can have.
 inline constexpr int kSharedHoldersMax = 64;
 
@@ -269,7 +273,8 @@ class TRIVET_EXPORT LockClient {
   //
   // Shared leases on one lock are granted one after another, so a burst of
   // callers takes time to serve. As long as other callers keep getting leases,
-  // this call may therefore wait beyond `timeout`. It then gives up once a
+  // this call may therefore wait beyond `timeout`: for 2 s, or until 5 s after
+  // its start. It gives up sooner once a
   // second has passed without a grant. The call fails like LockAsync, and with:
   //   kInvalidArgument   The name does not end in "#shared", or `limit` is not
   //                      1 to kSharedHoldersMax.
@@ -384,6 +389,7 @@ class TRIVET_EXPORT LockClient {
   friend class Lease;  // Lease::Session uses Impl.
   friend class LeaderElection;
   friend class LockAllCall;
+  friend class internal::LastReleases;
   class Impl;
   explicit LockClient(std::shared_ptr<Impl> impl);
   std::shared_ptr<Impl> impl_;

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <cstdint>
 #include <iterator>
 #include <string>
 #include <utility>
@@ -11,6 +12,7 @@
 
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
+#include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "src/adapters/zookeeper/zookeeper_connection.h"
 #include "src/adapters/zookeeper/zookeeper_leases.h"
@@ -48,6 +50,18 @@ void ZooKeeperClient::Do(absl::FunctionRef<void(ZooKeeperLeases*)> act) {
     callbacks = ApplyEffects();
   }
   Run(std::move(callbacks));
+}
+
+std::vector<std::string> ZooKeeperClient::Warnings() {
+  const MutexLock lock(&mu_);
+  const int64_t asked = absl::ToInt64Milliseconds(options_.session_timeout);
+  if (granted_timeout_ >= absl::Milliseconds(asked)) return {};
+  return {absl::StrCat(
+      "ZooKeeper has shortened session_timeout from ",
+      absl::FormatDuration(options_.session_timeout), " to ",
+      absl::FormatDuration(granted_timeout_),
+      ", so leases can be shorter than their ttl; set maxSessionTimeout=",
+      asked, " on each server")};
 }
 
 void ZooKeeperClient::ShortenTimeout(absl::Duration limit) {
@@ -165,7 +179,8 @@ void ZooKeeperClient::SendHeartbeatIfDue() {
 
 void ZooKeeperClient::HandleProgress(Progress progress) {
   if (progress.came_up && !progress.lost) {
-    life_.Connected(connection_.session().timeout, progress.dialed_at);
+    granted_timeout_ = connection_.session().timeout;
+    life_.Connected(granted_timeout_, progress.dialed_at);
     read_due_ = write_due_ = MonotonicTime::InfinitePast();
     SendHeartbeatIfDue();  // Its reply lengthens the grants that follow.
     std::vector<ZooKeeperRequest> unsent = std::exchange(unsent_, {});

@@ -22,6 +22,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <string>
 #include <vector>
 
 #include "absl/base/thread_annotations.h"
@@ -54,6 +55,8 @@ class ZooKeeperClient final : public PollLoop::Client {
   absl::Status Start() { return loop_.Start({this}); }
 
   uint64_t progress() const { return loop_.progress().count(); }
+
+  std::vector<std::string> Warnings();
 
   // Calls `act` under the mutex, and then carries out the leases' effects.
   void Do(absl::FunctionRef<void(ZooKeeperLeases*)> act);
@@ -102,6 +105,8 @@ class ZooKeeperClient final : public PollLoop::Client {
   MonotonicTime used_at_ ABSL_GUARDED_BY(mu_);
   PollLoop::Wait loop_wait_ ABSL_GUARDED_BY(mu_);  // Last returned by Next.
 
+  absl::Duration granted_timeout_ ABSL_GUARDED_BY(mu_) =
+      absl::InfiniteDuration();
   SessionLife life_ ABSL_GUARDED_BY(mu_);
   size_t heartbeats_ ABSL_GUARDED_BY(mu_) = 0;  // In flight.
   MonotonicTime write_due_ ABSL_GUARDED_BY(mu_);

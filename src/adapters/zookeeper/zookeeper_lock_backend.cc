@@ -95,7 +95,16 @@ uint64_t ZooKeeperLockBackend::Progress() const {
 }
 
 LockBackendTraits ZooKeeperLockBackend::Traits() const {
-  return impl_->traits();
+  LockBackendTraits traits = impl_->traits();
+  traits.why_no_jobs =
+      "ZooKeeper ends each lease with its session, but the record of a run "
+      "must outlive its process; use another store for cron jobs";
+  return traits;
+}
+
+std::vector<std::string> ZooKeeperLockBackend::SafetyWarnings() const {
+  if (impl_->IsForked()) return {};
+  return impl_->client().Warnings();
 }
 
 void ZooKeeperLockBackend::Acquire(const LeaseKey& key, absl::Duration ttl,
@@ -159,6 +168,13 @@ void ZooKeeperLockBackend::ListHeld(const std::string& prefix,
       [&](ZooKeeperLeases* leases, Done<std::vector<std::string>> callback) {
         leases->ListLocks(prefix, std::move(callback));
       });
+}
+
+void ZooKeeperLockBackend::FindHeld(const std::string& prefix, int count,
+                                    MonotonicTime deadline,
+                                    Done<std::vector<int>> done) {
+  internal::InspectAll(this, internal::NumberedLocks(prefix, count), deadline,
+                       internal::ThenNumbers(prefix, count, std::move(done)));
 }
 
 void ZooKeeperLockBackend::BreakLease(const LeaseKey&, FencingToken,

@@ -19,7 +19,6 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
-#include "src/facades/locks/draining_backend.h"
 #include "src/facades/locks/holder.h"
 #include "src/facades/locks/shutdown.h"
 #include "src/facades/locks/stop_listener.h"
@@ -32,6 +31,7 @@
 #include "src/internal/runbooks.h"
 #include "src/internal/status.h"
 #include "src/internal/wait.h"
+#include "src/lock/last_releases.h"
 #include "src/lock/lease_timing.h"
 #include "src/lock/running_work.h"
 #include "trivet/adapters/thread/thread_executor.h"
@@ -98,13 +98,13 @@ struct Locks::Impl : internal::ForkGuard {
 
   absl::Status WithHolder(const absl::Status& error, std::string_view lock) {
     return holders.AddTo(error, lock, client->Counters().waiting() > 0,
-                         backend->inner(), *executor);
+                         backend.get(), *executor);
   }
 
   LocksOptions options;
   internal::HolderNames holders;
   std::unique_ptr<ThreadExecutor> executor;
-  std::unique_ptr<internal::DrainingBackend> backend;
+  std::unique_ptr<LockBackend> backend;
   std::unique_ptr<LockClient> client;
   internal::Shutdown shutdown;
   internal::CallGate calls;
@@ -126,8 +126,7 @@ absl::StatusOr<std::unique_ptr<Locks>> Locks::OpenWith(
   absl::StatusOr<std::unique_ptr<LockBackend>> backend =
       open_backend(impl->executor.get());
   if (!backend.ok()) return backend.status();
-  impl->backend = std::make_unique<internal::DrainingBackend>(
-      *std::move(backend), impl->executor.get(), options.client.event_log);
+  impl->backend = *std::move(backend);
   auto client = LockClient::Create(impl->executor.get(), impl->backend.get(),
                                    options.owner, options.client);
   if (!client.ok()) return client.status();
@@ -155,7 +154,7 @@ Locks::~Locks() {
   if (impl_->IsForked()) return;
   RequestStop();
   impl_->calls.Close();
-  impl_->backend->Close();
+  internal::LastReleases::Finish(client(), event_log());
 }
 
 void Locks::RequestStop() { impl_->shutdown.Request(); }
@@ -172,7 +171,7 @@ internal::StopListener::~StopListener() {
 }
 
 LockClient* Locks::client() const { return impl_->client.get(); }
-LockBackend* Locks::backend() const { return impl_->backend->inner(); }
+LockBackend* Locks::backend() const { return impl_->backend.get(); }
 const EventLog* Locks::event_log() const {
   return impl_->options.client.event_log;
 }
@@ -318,9 +317,11 @@ absl::Status Locks::RunWithLease(Lease lease, internal::StopState& stop,
   // is asked to stop. A store may grant a shorter lease than was asked for, and
   // the configured margin could then stop the work at once. So the margin is
   // limited to half the lease's remaining time.
-  stop.Attach(&lease, std::min(internal::StopMarginFor(
-                                   timing.ttl, impl_->options.stop_before),
-                               lease.ValidFor() / 2));
+  stop.Attach(
+      &lease,
+      std::min(internal::StopMarginFor(timing.ttl, impl_->options.stop_before),
+               lease.ValidFor() / 2),
+      timing.ttl);
   const std::shared_ptr<internal::StopState> shared = stop.shared_from_this();
   impl_->shutdown.Add(shared);
   const absl::Cleanup release = [&] {
@@ -328,11 +329,14 @@ absl::Status Locks::RunWithLease(Lease lease, internal::StopState& stop,
     impl_->shutdown.Remove(shared);
     stop.Detach();
     if (stop.ran_out()) lease.CountAsLost(StoppedError(lease, stop));
+    // A wait for a store that is down would use up the outer work's margin.
+    const bool waits =
+        lease.renewal_status().ok() || RunningWork::Innermost() == nullptr;
     // An error of the release is ignored, and does not change the work's
     // result. The lease then expires by itself.
-    internal::BlockUpTo<absl::Status>(timing.request_timeout, [&](auto done) {
-      lease.ReleaseAsync(std::move(done));
-    });
+    internal::BlockUpTo<absl::Status>(
+        waits ? timing.request_timeout : absl::ZeroDuration(),
+        [&](auto done) { lease.ReleaseAsync(std::move(done)); });
   };
   absl::Status result = RunWork(lease, stop, work, until_success);
   if (!until_success.has_value() || impl_->IsForked()) return result;

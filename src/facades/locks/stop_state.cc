@@ -6,6 +6,7 @@
 
 #include "src/facades/locks/stop_state.h"
 
+#include <algorithm>
 #include <functional>
 #include <memory>
 #include <utility>
@@ -23,13 +24,15 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
-void StopState::Attach(Lease* lease, absl::Duration margin) {
+void StopState::Attach(Lease* lease, absl::Duration margin,
+                       absl::Duration ttl) {
   lease->OnLost([weak = weak_from_this()](const absl::Status&) {
     if (const auto self = weak.lock()) self->Request();
   });
   const MutexLock lock(&mu_);
   lease_ = lease;
   margin_ = margin;
+  ttl_ = ttl;
 }
 
 void StopState::AttachInside(StopState* outer) {
@@ -37,16 +40,19 @@ void StopState::AttachInside(StopState* outer) {
   const MutexLock lock(&mu_);
   lease_ = outer->lease_;
   margin_ = outer->margin_;
+  ttl_ = outer->ttl_;
   requested_ = outer->requested_;
+  stopped_at_ = outer->stopped_at_;
   ran_out_ = outer->ran_out_;
 }
 
 void StopState::Follow(std::shared_ptr<StopState> outer) {
-  is_clean_up_ = outer->is_seen_.load();
+  const MonotonicTime end = outer->CleanUpEnd();
   const MutexLock outer_lock(&outer->mu_);
   const MutexLock lock(&mu_);
   outer->inner_ = weak_from_this();
   outer_ = std::move(outer);
+  end_ = end;
 }
 
 std::shared_ptr<StopState> StopState::outer() {
@@ -66,11 +72,34 @@ absl::Status StopState::CheckLeases() {
   return absl::OkStatus();
 }
 
-void StopState::SetWait(std::function<void()> cancel, bool is_late) {
+MonotonicTime StopState::CleanUpEnd() {
+  MonotonicTime end = MonotonicTime::InfiniteFuture();
+  if (!Poll()) return end;
+  for (auto work = shared_from_this(); work != nullptr; work = work->outer()) {
+    const MutexLock lock(&work->mu_);
+    end = std::min(end, work->stopped_at_ + work->ttl_);
+  }
+  return end;
+}
+
+bool StopState::MustEnd(MonotonicTime clean_up_end) {
+  if (clean_up_end == MonotonicTime::InfiniteFuture()) return Poll();
+  return executor_->Now() >= clean_up_end || !CheckLeases().ok();
+}
+
+void StopState::SetWait(std::function<void()> cancel,
+                        MonotonicTime clean_up_end) {
+  const bool needs_timer =
+      cancel != nullptr && clean_up_end != MonotonicTime::InfiniteFuture();
   {
     const MutexLock lock(&mu_);
     cancel_wait_ = std::move(cancel);
-    waits_after_stop_ = is_late;
+    wait_end_ = clean_up_end;
+  }
+  if (needs_timer) {
+    executor_->PostAt(clean_up_end, [weak = weak_from_this()] {
+      if (const auto self = weak.lock()) self->Request();
+    });
   }
   StartWatching();
   CancelWaitIfDue();
@@ -78,23 +107,15 @@ void StopState::SetWait(std::function<void()> cancel, bool is_late) {
 
 void StopState::CancelWaitIfDue() {
   const bool is_lost = !CheckLeases().ok();
+  const MonotonicTime now = executor_->Now();
   std::function<void()> cancel;
   {
     const MutexLock lock(&mu_);
-    if (is_lost || (requested_ && !waits_after_stop_))
+    const bool is_clean_up = wait_end_ != MonotonicTime::InfiniteFuture();
+    if (is_lost || (is_clean_up ? now >= wait_end_ : requested_))
       cancel.swap(cancel_wait_);
   }
-  if (cancel == nullptr) return;
-  NoteSeen();
-  cancel();
-}
-
-// The work around this one learns of its stop from this work's result.
-void StopState::NoteSeen() {
-  if (fork_.IsForked()) return;
-  for (auto work = shared_from_this(); work != nullptr && work->requested();
-       work = work->outer())
-    work->is_seen_ = true;
+  if (cancel != nullptr) cancel();
 }
 
 void StopState::Detach() {
@@ -114,12 +135,12 @@ void StopState::Request() {
   {
     const MutexLock lock(&mu_);
     requested_ = true;
+    stopped_at_ = std::min(stopped_at_, executor_->Now());
     callbacks.swap(callbacks_);
     inner = inner_.lock();
   }
-  if (inner != nullptr && inner->IsStopped()) inner->Request();
+  if (inner != nullptr && inner->Poll()) inner->Request();
   CancelWaitIfDue();
-  if (!callbacks.empty()) NoteSeen();
   for (Callback& callback : callbacks) std::move(callback)();
   callbacks.clear();
 }
@@ -140,24 +161,27 @@ bool StopState::ran_out() {
 // a mutex that such a callback needs.
 absl::Duration StopState::TimeLeft() {
   if (fork_.IsForked()) return absl::ZeroDuration();
-  const std::shared_ptr<StopState> around = outer();
-  const bool follows =
-      around != nullptr &&
-      (is_clean_up_ ? !around->CheckLeases().ok() : around->IsStopped());
+  std::shared_ptr<StopState> around;
+  MonotonicTime end;
+  {
+    const MutexLock lock(&mu_);
+    around = outer_;
+    end = end_;
+  }
+  const MonotonicTime now = executor_->Now();
+  const bool follows = around != nullptr && around->MustEnd(end);
   const MutexLock lock(&mu_);
   if (requested_) return absl::ZeroDuration();
   if (lease_ == nullptr) return absl::InfiniteDuration();
   const absl::Duration left = lease_->ValidFor() - margin_;
   ran_out_ = left <= absl::ZeroDuration();
   requested_ = ran_out_ || follows;
-  return requested_ ? absl::ZeroDuration() : left;
+  if (!requested_) return std::min(left, end - now);
+  stopped_at_ = now;
+  return absl::ZeroDuration();
 }
 
-bool StopState::Poll() {
-  if (!IsStopped()) return false;
-  NoteSeen();
-  return true;
-}
+bool StopState::Poll() { return TimeLeft() == absl::ZeroDuration(); }
 
 void StopState::StartWatching() {
   for (auto work = shared_from_this();

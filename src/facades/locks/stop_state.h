@@ -8,6 +8,9 @@
 // answer is correct even right after the process was paused. A timer for the
 // lease is set only if the work calls WaitFor or OnStop.
 //
+// A stop ends the nested calls that are running. Later ones are the work's
+// clean-up, and end one ttl after the stop, or with an outer lease.
+//
 // Thread safety: thread-safe. Owned by a shared_ptr.
 
 #ifndef TRIVET_SRC_FACADES_LOCKS_STOP_STATE_H_
@@ -28,6 +31,7 @@
 #include "src/lock/running_work.h"
 #include "trivet/config.h"
 #include "trivet/host/executor.h"
+#include "trivet/host/monotonic_time.h"
 #include "trivet/lock/lock_client.h"
 
 namespace trivet {
@@ -44,21 +48,22 @@ class TRIVET_EXPORT StopState final
 
   // From Attach until Detach, requests a stop when `lease` has no more than
   // `margin` left. Detach waits for running callbacks and prevents later ones.
-  void Attach(Lease* lease, absl::Duration margin);
+  void Attach(Lease* lease, absl::Duration margin, absl::Duration ttl);
   void Detach();
 
   // Replaces Attach for work that is nested in other work under the same lease.
   // `outer` is the StopState of the enclosing work.
   void AttachInside(StopState* outer);
 
-  // Makes this work stop with the work around it. If that work has already seen
-  // its stop, this work is its clean-up, and stops only if an outer lease ends.
-  // Call it once, before the work starts.
+  // Makes this work stop with the work around it. Call it once, before the work
+  // starts.
   void Follow(std::shared_ptr<StopState> outer);
 
   absl::Status CheckLeases() override;
-  void SetWait(std::function<void()> cancel, bool is_late) override;
-  bool IsStopped() override { return TimeLeft() == absl::ZeroDuration(); }
+  MonotonicTime CleanUpEnd() override;
+  bool MustEnd(MonotonicTime clean_up_end) override;
+  void SetWait(std::function<void()> cancel,
+               MonotonicTime clean_up_end) override;
 
   // Requests a stop and runs the callbacks.
   void Request();
@@ -80,7 +85,6 @@ class TRIVET_EXPORT StopState final
   absl::Duration TimeLeft();
   void Watch();
   void StartWatching();
-  void NoteSeen();
   void CancelWaitIfDue();
   std::shared_ptr<StopState> outer();
 
@@ -88,17 +92,20 @@ class TRIVET_EXPORT StopState final
   const ForkGuard fork_;
   CallGate gate_;
   std::atomic<bool> watched_{false};
-  std::atomic<bool> is_seen_{false};  // The work has learned of its stop.
-  std::atomic<bool> is_clean_up_{false};
 
   Mutex mu_;
   const Lease* lease_ ABSL_GUARDED_BY(mu_) = nullptr;
   absl::Duration margin_ ABSL_GUARDED_BY(mu_);
+  absl::Duration ttl_ ABSL_GUARDED_BY(mu_);
   bool requested_ ABSL_GUARDED_BY(mu_) = false;
+  MonotonicTime stopped_at_ ABSL_GUARDED_BY(mu_) =
+      MonotonicTime::InfiniteFuture();
   bool ran_out_ ABSL_GUARDED_BY(mu_) = false;
   std::shared_ptr<StopState> outer_ ABSL_GUARDED_BY(mu_);
+  // The CleanUpEnd of `outer_` when this work began.
+  MonotonicTime end_ ABSL_GUARDED_BY(mu_) = MonotonicTime::InfiniteFuture();
   std::function<void()> cancel_wait_ ABSL_GUARDED_BY(mu_);
-  bool waits_after_stop_ ABSL_GUARDED_BY(mu_) = false;
+  MonotonicTime wait_end_ ABSL_GUARDED_BY(mu_);
   std::weak_ptr<StopState> inner_ ABSL_GUARDED_BY(mu_);
   std::vector<Callback> callbacks_ ABSL_GUARDED_BY(mu_);
 };

@@ -480,14 +480,11 @@ void CasLockBackend::FindHeld(const std::string& prefix, int count,
                               MonotonicTime, Done<std::vector<int>> done) {
   // More would wait too long for the few connections of a distant store.
   constexpr size_t kReadsAtOnce = 8;
-  std::vector<std::string> locks;
-  locks.reserve(static_cast<size_t>(std::max(count, 0)));
-  for (int i = 0; i < count; ++i) locks.push_back(prefix + std::to_string(i));
   internal::InspectEach(
       [impl = impl_](const LeaseKey& key, HolderDone one) {
         impl->Inspect(key, std::move(one), /*by_watch=*/true);
       },
-      locks, kReadsAtOnce,
+      internal::NumberedLocks(prefix, count), kReadsAtOnce,
       internal::ThenNumbers(prefix, count, std::move(done)));
 }
 

@@ -38,6 +38,11 @@ constexpr int kFirstAttemptsMax = 16;
 // How long a door may stand still before a caller without time gives up.
 constexpr absl::Duration kDoorPatience = absl::Seconds(1);
 
+// While a door moves, a caller waits this long in all, or this long beyond its
+// timeout.
+constexpr absl::Duration kBurstPatience = absl::Seconds(5);
+constexpr absl::Duration kOvertime = absl::Seconds(2);
+
 size_t Bit(int slot) { return static_cast<size_t>(slot); }
 
 }  // namespace
@@ -53,11 +58,12 @@ void SharedMachine::Step(MonotonicTime now, PartId part, Event&& event,
   BeginStep(now, effects);
   if (const auto* const found = std::get_if<Found>(&event)) {
     if (IsPending() && part == read_) OnFound(found->reply);
+    if (IsPending()) lookout_.OnFound(this, part, found->reply);
   } else if (const auto* const look = std::get_if<Inspected>(&event)) {
-    if (part == watch_.look)
-      watch_.OnLook(
-          now,
-          look->reply.value_or(std::nullopt).value_or(LeaseHolder()).token);
+    const FencingToken holder =
+        look->reply.value_or(std::nullopt).value_or(LeaseHolder()).token;
+    if (part == watch_.look) watch_.OnLook(now, holder);
+    if (IsPending()) lookout_.OnInspected(this, part, holder);
   } else if (ReadsOnHint(part, event)) {
     AwaitNextHint(part);
     is_read_outdated_ = true;
@@ -67,7 +73,7 @@ void SharedMachine::Step(MonotonicTime now, PartId part, Event&& event,
   }
   if (IsPending()) Advance();
   EndStep();
-  if (is_store_fair_ || !HasTimeLeft()) return;
+  if (is_store_fair_ || !HasTimeLeft() || place_.has_value()) return;
   // With this, a store without a queue can reserve the door for a long waiter.
   for (Request& request : effects->requests) {
     if (request.target.part == door_)
@@ -91,15 +97,25 @@ absl::Status SharedMachine::wait_status() const {
     if (absl::IsUnavailable(attempt)) return attempt;
     if (!attempt.ok()) status.Update(SlotsAreHeld());
   }
+  if (IsPolling()) status.Update(SlotsAreHeld());
   return status;
 }
 
 void SharedMachine::Advance() {
   if (stage_ == Stage::kNew) {
     next_slot_ = static_cast<int>(Random() % Bit(slots()));
-    watch_.until = now() + options().ttl;
+    started_at_ = now();
+    watch_.until =
+        std::min(now() + options().ttl,
+                 std::max(now() + kBurstPatience, give_up_at() + kOvertime));
     return Knock(has_line() ? Stage::kLine : Stage::kGate);
   }
+  if (const PartId place = place_.value_or(kWhole);
+      place != kWhole && !Of(place).IsWaiting() && !Of(place).IsHeld())
+    place_ = kWhole;
+  if (stage_ == Stage::kLine && lookout_.MayPass(this) &&
+      Of(door_).IsWaiting() && HasTimeLeft())
+    return PassLine();
   if (stage_ == Stage::kLine || stage_ == Stage::kGate) {
     AwaitDoor();
     if (!HasGateForSlots()) return;
@@ -115,6 +131,7 @@ void SharedMachine::Advance() {
   }
   if (!IsPending() || stage_ != stage) return;
   ReadIfDue();
+  if (IsPending() && IsPolling()) return Poll();
   if (IsPending()) AskForSlots();
   if (IsPending() && slots_.empty() && untried_.none()) OnSlotsTried();
   if (IsPending()) WakeAt(read_at_);
@@ -145,6 +162,7 @@ void SharedMachine::DoorWatch::OnLook(MonotonicTime now, FencingToken seen) {
 void SharedMachine::Knock(Stage stage) {
   stage_ = stage;
   at_door_since_ = now();
+  lookout_.Reset(this);
   read_ = kWhole;
   read_at_ = MonotonicTime::InfiniteFuture();
   held_.reset();
@@ -162,6 +180,10 @@ void SharedMachine::Knock(Stage stage) {
 
 void SharedMachine::AwaitDoor() {
   const Part& door = Of(door_);
+  if (place_.has_value()) {
+    if (!door.IsWaiting()) door.IsHeld() ? OnGateTaken() : ReturnToLine();
+    return;
+  }
   // Without a queue, a writer would be one among all readers at the gate.
   if (door.IsWaiting() && limit_ == kSlots && !is_store_fair_ &&
       !has_lined_up_ && absl::IsDeadlineExceeded(door.machine.wait_status())) {
@@ -170,12 +192,14 @@ void SharedMachine::AwaitDoor() {
     Knock(Stage::kLine);
   } else if (door.IsWaiting()) {
     if (IsDoorMoving()) return KnockOften();
-    const bool sees_free_slot = has_read_ && held_.count() < Bit(slots());
+    const bool sees_free_slot =
+        has_read_ ? held_.count() < Bit(slots()) : !can_read_;
     if (stage_ != Stage::kLine || !sees_free_slot) return GiveUp(wait_status());
     // The first in line may have died, or newcomers pass it at the gate.
     Drop(door_);
     Knock(Stage::kGate);
-  } else if (watch_.has_moved && absl::IsDeadlineExceeded(door.why) &&
+  } else if (watch_.has_moved && can_read_ &&
+             absl::IsDeadlineExceeded(door.why) &&
              held_.count() < Bit(slots())) {
     GiveUp(absl::DeadlineExceededError(
         "more callers arrive than the lock can admit, which is one in about "
@@ -191,6 +215,23 @@ void SharedMachine::AwaitDoor() {
   } else {
     GiveUp(door.why);
   }
+}
+
+// G6. It only tries the gate, because the first in line may wait there.
+void SharedMachine::PassLine() {
+  lookout_.Reset(this);
+  stage_ = Stage::kGate;
+  place_ = std::exchange(door_, StartPart(key().lock, key().owner, now()));
+}
+
+void SharedMachine::ReturnToLine() {
+  Drop(door_);
+  door_ = std::exchange(place_, std::nullopt).value_or(kWhole);
+  if (door_ == kWhole) return Knock(Stage::kLine);
+  stage_ = Stage::kLine;
+  read_ = kWhole;
+  read_at_ = MonotonicTime::InfiniteFuture();
+  WakeAt(now() + options().retry_min);
 }
 
 // Without a queue, each newcomer would pass a caller that has backed off.
@@ -228,7 +269,7 @@ void SharedMachine::OnGateTaken() {
   read_ = kWhole;
   read_at_ = MonotonicTime::InfiniteFuture();
   reads_ = 0;
-  has_read_ = was_refused_ = false;
+  has_read_ = was_refused_ = has_slot_failed_ = false;
   error_ = absl::OkStatus();
   held_.reset();
   untried_.reset();
@@ -255,6 +296,8 @@ void SharedMachine::OnSlotEnded(PartId part, int slot) {
     // The other slots are still tried: some stores start to expire a dead
     // holder's lease only when a caller has seen it.
     was_refused_ = true;
+    if (stage_ == Stage::kTry && !absl::IsDeadlineExceeded(why))
+      has_slot_failed_ = true;
     if (IsPermanent(why) || (!absl::IsDeadlineExceeded(why) && !HasTimeLeft()))
       return GiveUp(why);
   } else if (stage_ == Stage::kDrain) {
@@ -299,6 +342,31 @@ void SharedMachine::TrySlots() {
   }
 }
 
+// Watches the slots by reads alone.
+void SharedMachine::Poll() {
+  if (!HasTimeLeft()) return GiveUp(wait_status());
+  for (int slot = 0; has_read_ && slot < slots(); ++slot) {
+    if (held_[Bit(slot)]) continue;
+    DropSlots();
+    next_slot_ = slot;
+    return Knock(Stage::kGate);
+  }
+  // A store may report a dead holder until an Acquire has replaced it.
+  if (now() >= try_at_) {
+    try_at_ = now() + options().ttl;
+    StartSlots(~Slots(), /*is_singly=*/true, now());
+    untried_.set(Bit(next_slot_));
+    next_slot_ = (next_slot_ + 1) % slots();
+  }
+  WakeAt(std::min(read_at_, give_up_at()));
+}
+
+// So a slot stays free for only a small part of the time that it was awaited.
+absl::Duration SharedMachine::PollInterval() const {
+  return std::clamp((now() - watching_since_) / 8, options().retry_min / 25,
+                    options().retry_max / 2);
+}
+
 void SharedMachine::StartSlots(Slots wanted, bool is_singly,
                                MonotonicTime until, absl::Duration poll) {
   auto in_flight =
@@ -322,10 +390,18 @@ void SharedMachine::OnSlotsTried() {
   if (stage_ == Stage::kDrain && !was_refused_)
     return Hold(door_, Of(door_).machine.fencing_token());
   if (stage_ != Stage::kTry || !HasTimeLeft()) return GiveUp(SlotsAreHeld());
+  if (place_.has_value()) return ReturnToLine();
   stage_ = Stage::kWatch;
   if (has_line()) Drop(std::exchange(door_, kWhole));
   for (int slot = 0; slot < slots(); ++slot) untried_.set(Bit(slot));
   read_ = kWhole;
+  if (IsPolling()) {
+    has_read_ = false;
+    watching_since_ = std::min(watching_since_, now());
+    try_at_ = now() + options().ttl;
+    read_at_ = now() + PollInterval();
+    return Poll();
+  }
   read_at_ = can_read_ && slots() > 1 ? now() + options().retry_min
                                       : MonotonicTime::InfiniteFuture();
   AskForSlots();
@@ -365,7 +441,7 @@ void SharedMachine::Read() {
 void SharedMachine::ReadIfDue() {
   if (now() < read_at_) return;
   if (read_ != kWhole && HasProgressed(&progress_seen_) &&
-      now() < std::max(give_up_at(), watch_.until)) {
+      now() < std::max(give_up_at(), started_at_ + options().ttl)) {
     read_at_ = now() + options().request_timeout;
     return;
   }
@@ -397,6 +473,7 @@ void SharedMachine::OnFound(const absl::StatusOr<std::vector<int>>& held) {
     if (slot >= 0 && slot < slots()) held_.set(Bit(slot));
   }
   has_read_ = true;
+  if (IsPolling()) read_at_ = now() + PollInterval();
   if (is_read_outdated_ && stage_ == Stage::kWatch) read_at_ = now();
   if (stage_ == Stage::kDrain) untried_ &= held_;  // G3
   for (const auto& [part, slot] : slots_) {

@@ -22,6 +22,8 @@
 //       the limits are.
 //   G4  A shared caller takes only a slot below its limit.
 //   G5  Every holder's token is the gate's.
+//   G6  A caller that waits for a slot keeps none from others if it dies. It
+//       has no place in a slot's queue, and its line passes it.
 //
 // No I/O, no clock, no threads. Thread-compatible.
 
@@ -38,6 +40,7 @@
 #include "absl/status/statusor.h"
 #include "src/lock/assumptions.h"
 #include "src/lock/lease_group.h"
+#include "src/lock/shared/line_lookout.h"
 #include "src/lock/shared/shared_names.h"
 #include "trivet/config.h"
 #include "trivet/host/monotonic_time.h"
@@ -66,6 +69,7 @@ class SharedMachine : public LeaseGroup {
   //   shared   kNew -> kLine -> kGate -> kTry -> kWatch
   //
   // A lost gate leads back to kGate, and so does a slot granted without a gate.
+  // A caller that passes its line in vain returns to kLine.
   enum class Stage {
     kNew,
     kLine,   // Waits for `door_`, which is the line.
@@ -96,6 +100,8 @@ class SharedMachine : public LeaseGroup {
   void Advance();
   void Knock(Stage stage);
   void AwaitDoor();
+  void PassLine();
+  void ReturnToLine();
   void KnockOften();
   bool IsDoorMoving();
   void OnGateTaken();
@@ -103,6 +109,7 @@ class SharedMachine : public LeaseGroup {
   void OnSlotEnded(PartId part, int slot);
   void AskForSlots();
   void TrySlots();
+  void Poll();
   void StartSlots(Slots wanted, bool is_singly, MonotonicTime until,
                   absl::Duration poll = {});
   void OnSlotsTried();
@@ -118,6 +125,12 @@ class SharedMachine : public LeaseGroup {
     return stage_ == Stage::kTry || stage_ == Stage::kDrain;
   }
   bool has_line() const { return limit_ != kExclusive && limit_ < kSlots; }
+  // G6. After an error, the waiting parts retry and report it instead.
+  bool IsPolling() const {
+    return stage_ == Stage::kWatch && is_store_fair_ && can_read_ &&
+           has_line() && !has_slot_failed_;
+  }
+  absl::Duration PollInterval() const;
   absl::Status SlotsAreHeld() const;
 
   int limit_;
@@ -125,14 +138,18 @@ class SharedMachine : public LeaseGroup {
   bool has_lined_up_ = false;  // A reader, after the gate has refused it.
   Stage stage_ = Stage::kNew;
   PartId door_ = kWhole;  // After kGate, the gate or none.
+  // While it passes the line: its place there, or kWhole once that has ended.
+  std::optional<PartId> place_;
+  LineLookout lookout_{limit_};
 
   std::map<PartId, int> slots_;  // The waiting parts, and their slots.
   Slots untried_;                // In this stage.
   Slots held_;                   // As last read.
   int next_slot_ = 0;
-  bool has_read_ = false;     // Under this gate.
-  bool was_refused_ = false;  // A part has given up.
-  absl::Status error_;        // Of the latest read or single try.
+  bool has_read_ = false;         // Under this gate.
+  bool was_refused_ = false;      // A part has given up.
+  bool has_slot_failed_ = false;  // Under the last gate.
+  absl::Status error_;            // Of the latest read or single try.
 
   bool can_read_ = true;
   PartId read_ = kWhole;  // The request that is awaited.
@@ -141,7 +158,10 @@ class SharedMachine : public LeaseGroup {
   uint32_t reads_ = 0;
   uint64_t progress_seen_ = 0;
 
+  MonotonicTime started_at_;
   MonotonicTime at_door_since_;
+  MonotonicTime watching_since_ = MonotonicTime::InfiniteFuture();
+  MonotonicTime try_at_;  // While it polls.
   DoorWatch watch_;
 };
 

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 trivet_test(NAME open_lock_backend_test QUICK
-            SOURCES draining_backend_test.cc locks_modes_test.cc locks_test.cc open_lock_backend_test.cc
+            SOURCES last_releases_test.cc locks_modes_test.cc locks_test.cc open_lock_backend_test.cc
                     deadlock_detector_test.cc nested_work_test.cc own_store_test.cc process_log_test.cc
                     shutdown_test.cc url_messages_test.cc url_options_test.cc
             LONG DeadlockDetectorTest.Nested* DeadlockDetectorTest.ACaller*

@@ -178,7 +178,7 @@ TEST_F(LocksTest, AWorkerStartsAgainAfterALoss) {
 
 // In virtual time, with a ttl of 15 s and a margin of 5 s.
 struct StopStateTest : ::testing::Test {
-  StopStateTest() { stop->Attach(&lease, absl::Seconds(5)); }
+  StopStateTest() { stop->Attach(&lease, absl::Seconds(5), absl::Seconds(15)); }
   ~StopStateTest() override { stop->Detach(); }
 
   Lease Lock() {

@@ -25,11 +25,11 @@ absl::Status NoWork(const HeldLock& /*held*/) { return absl::OkStatus(); }
 struct NestedWorkTest : ::testing::Test {
   NestedWorkTest() { Open(/*reentrant=*/false); }
 
-  void Open(bool reentrant) {
+  void Open(bool reentrant, absl::Duration ttl = absl::Hours(1)) {
     auto backend = std::make_unique<SwitchableBackend>(executor.get());
     store = backend.get();
     LocksOptions options;
-    options.client.lease.ttl = absl::Hours(1);
+    options.client.lease.ttl = ttl;
     options.client.lease.renew_after = absl::Milliseconds(20);
     options.reentrant = reentrant;
     locks = Locks::Open(std::move(backend), options).value();
@@ -191,6 +191,35 @@ TEST_F(InnerWorkTest, ALostLeaseStopsTheCleanUpAndStartsNoMoreWork) {
     return other->RunLocked("b", kPatience, clean_up);
   })));
   EXPECT_EQ(starts, 1);
+}
+
+TEST_F(InnerWorkTest, ALoopOfCallsEndsOneTtlAfterTheStop) {
+  Open(/*reentrant=*/false, absl::Seconds(3));
+  const auto endless = [](const HeldLock& held) {
+    EXPECT_FALSE(held.SleepFor(kPatience));
+    return absl::OkStatus();
+  };
+  const auto deeper = [&](const HeldLock&) {
+    EXPECT_TRUE(absl::IsAborted(other->RunLocked("c", kPatience, endless)));
+    return other->RunLocked("c", kPatience, NoWork);
+  };
+  const absl::Status result = Run([&](const HeldLock& held) {
+    locks->RequestStop();
+    EXPECT_FALSE(held.SleepFor(kPatience));
+    EXPECT_TRUE(absl::IsCancelled(other->RunLocked("b", kPatience, deeper)));
+    return other->RunLocked("b", kPatience, NoWork);
+  });
+  EXPECT_THAT(result.ToString(), HasSubstr("one ttl to clean up"));
+}
+
+TEST_F(InnerWorkTest, AWaitOfTheCleanUpEndsOneTtlAfterTheStop) {
+  Open(/*reentrant=*/false, absl::Seconds(3));
+  const Lease taken = other->Lock("b", kPatience).value();
+  EXPECT_TRUE(absl::IsCancelled(Run([&](const HeldLock& held) {
+    locks->RequestStop();
+    EXPECT_FALSE(held.SleepFor(kPatience));
+    return other->RunLocked("b", kPatience, NoWork);
+  })));
 }
 
 using FinishedWorkTest = NestedWorkTest;

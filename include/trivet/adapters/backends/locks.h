@@ -186,8 +186,8 @@ class TRIVET_EXPORT Locks {
   //
   // A call inside other work, on that work's thread, follows that work. Its
   // stop ends the wait with kCancelled, and asks `work` to stop. A call that
-  // begins after the stop may still clean up, until the outer lease is lost or
-  // RequestStop is called.
+  // begins after the stop may still clean up. It ends likewise one ttl after
+  // the stop, when the outer lease is lost, or when RequestStop is called.
   absl::Status RunLocked(std::string_view lock, absl::Duration timeout,
                          Work work);
 

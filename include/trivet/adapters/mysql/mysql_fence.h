@@ -5,13 +5,13 @@
 // does. The highest token so far is stored in the same database as the data,
 // and is updated in the same transaction.
 //
-//   SET SESSION wait_timeout = 15;               -- your connection
+//   SET SESSION wait_timeout = 15, net_write_timeout = 15;
 //   START TRANSACTION;
 //   AdmitInMysql(connection, "report", token)    -- refused: ROLLBACK
 //   SELECT ... FROM report;
 //   UPDATE report SET ...;
 //   COMMIT;
-//   SET SESSION wait_timeout = DEFAULT;
+//   SET SESSION wait_timeout = DEFAULT, net_write_timeout = DEFAULT;
 //
 // Admit the token before you read. Otherwise a former holder can write between
 // your read and your write. If the read and the write are separate

@@ -7,6 +7,7 @@
 //
 //   BEGIN;                                         -- your connection
 //   SET LOCAL idle_in_transaction_session_timeout = '15s';
+//   SET LOCAL tcp_user_timeout = '15s';
 //   AdmitInPostgres(connection, "report", token)   -- refused: ROLLBACK
 //   SELECT ... FROM report;
 //   UPDATE report SET ...;

@@ -99,6 +99,11 @@ class TRIVET_EXPORT ZooKeeperLockBackend : public LockBackend {
                Done<std::optional<LeaseHolder>> done) override;
   void ListHeld(const std::string& prefix, MonotonicTime deadline,
                 Done<std::vector<HeldLease>> done) override;
+  void FindHeld(const std::string& prefix, int count, MonotonicTime deadline,
+                Done<std::vector<int>> done) override;
+
+  // Reports a session that the server has shortened.
+  std::vector<std::string> SafetyWarnings() const override;
 
   // Always fails with kUnimplemented. Breaking a lease means refusing its
   // renewals until it expires, but in ZooKeeper a lease does not expire while

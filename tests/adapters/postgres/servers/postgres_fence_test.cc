@@ -73,6 +73,17 @@ TEST_F(PostgresFenceTest, TheTimeoutFreesTheRowOfAPausedHolder) {
   EXPECT_TRUE(Write(&db_, {0, 2}).ok());
 }
 
+TEST_F(PostgresFenceTest, TheSecondTimeoutFreesItDuringALargeResult) {
+  Session paused(server_);
+  EXPECT_EQ(paused.Run("BEGIN; SET LOCAL tcp_user_timeout = '3s'"), "");
+  EXPECT_TRUE(AdmitInPostgres(paused.get(), "report", {0, 1}).ok());
+  ASSERT_EQ(
+      PQsendQuery(paused.get(),
+                  "SELECT repeat('x', 1000) FROM generate_series(1, 100000)"),
+      1);
+  EXPECT_TRUE(Write(&db_, {0, 2}).ok());
+}
+
 TEST_F(PostgresFenceTest, AReaderInASnapshotBlocksNoWriterAndSeesNoLaterWrite) {
   Session reader(server_);
   const auto begin_reading = [&] {

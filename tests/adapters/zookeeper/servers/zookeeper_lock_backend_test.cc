@@ -261,6 +261,9 @@ TEST_F(ZooKeeperLockBackendTest, AServerThatAllowsShortSessionsGrantsLess) {
   const absl::Duration elapsed = PollLoop::Now() - begin;
   EXPECT_GE((*granted)->granted_ttl, 0.99 * allowed - elapsed);
   EXPECT_LT((*granted)->granted_ttl, allowed);
+  EXPECT_THAT(
+      backend->SafetyWarnings(),
+      ::testing::ElementsAre(::testing::HasSubstr("maxSessionTimeout=600000")));
 }
 
 TEST_F(ZooKeeperLockBackendTest, ASessionThatNobodyNeedsIsEnded) {

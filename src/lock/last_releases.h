@@ -1,0 +1,86 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// LastReleases: the releases that a LockClient sends when it shuts down. Until
+// then, each LeaseMachine repeats its own release.
+//
+// Without a wait for them, a process that exits would leave its locks held for
+// their ttl. A place in a store's queue counts as a lock, because it would
+// later get one.
+//
+// Thread safety: thread-safe. The client and each pending request share it.
+
+#ifndef TRIVET_SRC_LOCK_LAST_RELEASES_H_
+#define TRIVET_SRC_LOCK_LAST_RELEASES_H_
+
+#include <atomic>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "absl/base/thread_annotations.h"
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/time/time.h"
+#include "src/internal/mutex.h"
+#include "trivet/config.h"
+#include "trivet/host/ending.h"
+#include "trivet/host/event_log.h"
+#include "trivet/host/executor.h"
+#include "trivet/host/monotonic_time.h"
+#include "trivet/lock/lock_backend.h"
+#include "trivet/lock/lock_client.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+
+class TRIVET_EXPORT LastReleases
+    : public std::enable_shared_from_this<LastReleases> {
+ public:
+  using Key = std::shared_ptr<const LeaseKey>;
+
+  // Shuts `client` down, and repeats its releases for a few seconds, as a
+  // fail-over needs. Warns of one that stays unconfirmed. `log` may be null.
+  static void Finish(LockClient* client, const EventLog* log);
+
+  explicit LastReleases(bool has_queue) : has_queue_(has_queue) {}
+
+  // The client reports each Acquire, because a release may overtake it.
+  void BeginAcquire();
+  void EndAcquire(const LeaseKey& key,
+                  const absl::StatusOr<std::optional<LeaseGrant>>& reply);
+
+  void Send(LockBackend* backend, const Key& key, MonotonicTime deadline);
+
+  // Waits for the replies to the releases, but repeats none.
+  void Await(absl::Duration limit);
+
+  // Returns a listener that calls Await, and lives as long as this object.
+  std::shared_ptr<Ending::Listener> NewListener(absl::Duration limit);
+
+ private:
+  struct Release {
+    Key key;
+    absl::Status problem;  // Why it must be sent again.
+  };
+
+  std::string Repeat(LockBackend* backend, const Executor& executor);
+  bool AwaitReplies(const LockBackend& backend);
+
+  const bool has_queue_;
+  std::atomic<bool> may_hold_{false};  // The client has ever had a lock.
+  Ending::Listener listener_;
+
+  Mutex mu_;
+  int pending_acquires_ ABSL_GUARDED_BY(mu_) = 0;
+  int pending_releases_ ABSL_GUARDED_BY(mu_) = 0;
+  std::map<std::string, Release> releases_
+      ABSL_GUARDED_BY(mu_);  // By lease id.
+};
+
+}  // namespace internal
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_LOCK_LAST_RELEASES_H_
