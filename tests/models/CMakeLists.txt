@@ -88,8 +88,16 @@ trivet_model_bugs(
   shared_ring arrivals_not_added arrivals_read_before_exchange
   free_before_reset settled_before_copied slot_read_before_arrival)
 
+trivet_model(lost_disk quorum_tokens)
+trivet_model(replaced_node quorum_tokens -DREPLACE)
+trivet_model_bugs(
+  quorum_tokens catches_up_with_majority lagging_witness ticket_outlives_catch_up
+  ticket_outlives_grant)
+trivet_model_bugs(quorum_tokens answers_another_list FLAGS -DREPLACE)
+
 # None is forgotten.
-foreach(model two_phase_commit request_keys standby_participant shared_ring)
+foreach(model two_phase_commit request_keys standby_participant shared_ring
+              quorum_tokens)
   file(STRINGS ${model}.pml lines REGEX "^#if(n)?def BUG_")
   foreach(line IN LISTS lines)
     string(REGEX REPLACE "^#if(n)?def BUG_([a-z_]+).*" "\\2" bug "${line}")

@@ -75,7 +75,7 @@ endfunction()
 
 if(TRIVET_BUILD_MUTANTS AND TARGET trivet_testkit)
   trivet_planted_library(trivet_mutants host ring lock txn shards file memory
-                         databases testkit)
+                         databases quorum testkit)
 endif()
 if(TRIVET_BUILD_MUTANTS AND TARGET trivet_cluster)
   trivet_planted_library(trivet_cluster_mutants cluster)

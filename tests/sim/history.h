@@ -55,6 +55,9 @@ History RunSharedLockHistory(const HistoryOptions& options);
 History RunQueuedLockHistory(const HistoryOptions& options);
 History RunOnceLockHistory(const HistoryOptions& options);
 
+// Fencing tokens on a quorum, while disks are lost and the list changes.
+History RunTokenHistory(const HistoryOptions& options);
+
 // Hosts that tell each other of changes of a ring's members.
 History RunRingHistory(const HistoryOptions& options);
 

@@ -83,14 +83,23 @@ bool RoomMayInclude(const std::string& room, const std::string& header) {
       {"testing", {"host", "internal", "ring", "lock", "txn", "shards"}},
   };
   static const std::set<std::string> interfaces = {
-      "src/lock/backend_checks.h",      "src/lock/lease_timing.h",
-      "trivet/lock/fencing_token.h",    "trivet/lock/lock_backend.h",
-      "trivet/lock/lock_observer.h",    "trivet/txn/resource.h",
-      "trivet/txn/transaction.h",       "src/lock/cas/cas_observation.h",
-      "src/lock/cas/cas_register.h",    "trivet/lock/cas_lock_backend.h",
-      "src/lock/inspect_all.h",         "src/lock/jobs/job_names.h",
-      "src/lock/jobs/job_record.h",     "trivet/txn/audit.h",
-      "src/txn/repair/resource_data.h", "src/txn/audit/tally.h"};
+      "src/lock/backend_checks.h",
+      "src/lock/lease_timing.h",
+      "trivet/lock/fencing_token.h",
+      "trivet/lock/lock_backend.h",
+      "trivet/lock/lock_observer.h",
+      "trivet/txn/resource.h",
+      "trivet/txn/transaction.h",
+      "src/lock/cas/cas_observation.h",
+      "src/lock/cas/cas_register.h",
+      "trivet/lock/cas_lock_backend.h",
+      "src/lock/inspect_all.h",
+      "src/lock/jobs/job_names.h",
+      "src/lock/jobs/job_record.h",
+      "trivet/txn/audit.h",
+      "src/txn/repair/resource_data.h",
+      "src/txn/audit/tally.h",
+      "trivet/lock/lock_backend_wrapper.h"};
   const std::string target = RoomOf(header);
   if (target == room || target == "config" || room == "cli") return true;
   if (room == "front door") return target != "testing";

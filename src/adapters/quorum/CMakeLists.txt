@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 trivet_library(
   NAME quorum
-  SOURCES quorum_lock_backend.cc
+  SOURCES quorum_lock_backend.cc token_counter.cc token_member.cc
   HEADERS adapters/quorum
   PUBLIC_DEPS trivet::lock absl::statusor absl::time
   PRIVATE_DEPS absl::status absl::strings)

@@ -18,6 +18,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
+#include "src/adapters/quorum/quorum_access.h"
 #include "src/adapters/quorum/tie_break.h"
 #include "src/internal/call_gate.h"
 #include "src/internal/fork_generation.h"
@@ -57,6 +58,8 @@ enum class Method { kAcquire, kRenew, kRelease };
 //
 //   Start -> Broadcast -> OnReply -> Review -> Decide -> Finish
 //                         OnTimer -------------^
+//
+// With a TokenSource, Review calls Draw for an Acquire that has a majority.
 class QuorumLockBackend::Impl
     : public internal::ForkGuard,
       public std::enable_shared_from_this<QuorumLockBackend::Impl> {
@@ -74,6 +77,10 @@ class QuorumLockBackend::Impl
   void Start(Method method, const LeaseKey& key, absl::Duration ttl,
              MonotonicTime deadline, Done<Grant> done);
   void Close();
+  void SetTokenSource(internal::TokenSource source) {
+    tokens_ = std::move(source);
+    traits_.fence = FenceStrength::kMonotonic;
+  }
 
   // Whether a majority had heard from a server at the latest release. Such
   // members answer on their own threads. Others may need the executor, which
@@ -98,6 +105,9 @@ class QuorumLockBackend::Impl
     // See TieBreak::HoldOff. The next round inherits it.
     MonotonicTime not_before = MonotonicTime::InfinitePast();
     bool ended = false;
+    // T5: after `token_until`, a rival may have had the lock.
+    FencingToken token;
+    MonotonicTime token_until = MonotonicTime::InfinitePast();
   };
   using RoundPtr = std::shared_ptr<Round>;
 
@@ -119,6 +129,9 @@ class QuorumLockBackend::Impl
     TieBreak tie;        // Of an Acquire.
     bool is_held_off = false;
     std::vector<size_t> to_regain;  // Members that have refused a Renew.
+    internal::Witnesses granted;    // Only with a TokenSource.
+    bool has_begun_draw = false;
+    std::optional<absl::StatusOr<FencingToken>> drawn;
   };
   using CallPtr = std::shared_ptr<Call>;
 
@@ -149,6 +162,7 @@ class QuorumLockBackend::Impl
   void Send(const CallPtr& call, size_t member);
   void OnReply(const CallPtr& call, size_t member, const Reply& reply);
   void Review(const CallPtr& call);
+  void Draw(const CallPtr& call, const internal::Witnesses& witnesses);
   void Regain(const CallPtr& call);
   void OnRegainReply(const CallPtr& call, size_t member, const Reply& reply);
   void RunAt(MonotonicTime when, void (Impl::*step)(const CallPtr&),
@@ -167,7 +181,8 @@ class QuorumLockBackend::Impl
   Executor* const executor_;
   const std::vector<LockBackend*> members_;
   const size_t majority_;
-  const LockBackendTraits traits_;
+  LockBackendTraits traits_;
+  internal::TokenSource tokens_;
   internal::CallGate gate_;
   std::atomic<bool> is_connected_{false};
 
@@ -337,6 +352,7 @@ void QuorumLockBackend::Impl::OnReply(const CallPtr& call, size_t member,
       if (call->method == Method::kRenew) call->to_regain.push_back(member);
     } else {
       ++call->agreed;
+      if (tokens_.draw != nullptr) call->granted[member] = grant->token;
       answer = TieBreak::kGranted;
       call->shortest = std::min(call->shortest, grant->granted_ttl);
     }
@@ -397,6 +413,7 @@ void QuorumLockBackend::Impl::Review(const CallPtr& call) {
   const MonotonicTime now = executor_->Now();
   std::optional<Decision> decision;
   TieBreak::Step step;
+  internal::Witnesses witnesses;
   {
     const internal::MutexLock lock(&mu_);
     if (call->decided) return;
@@ -420,12 +437,29 @@ void QuorumLockBackend::Impl::Review(const CallPtr& call) {
     }
     for (const size_t member : step.ask_again) ++round.unanswered[member];
     if (verdict.has_value()) decision = Decide(call, *std::move(verdict), now);
+    if (call->agreed >= majority_ && !call->decided &&
+        !std::exchange(call->has_begun_draw, true))
+      witnesses = call->granted;
   }
+  if (!witnesses.empty()) return Draw(call, witnesses);
   if (decision.has_value()) return Finish(*std::move(decision), now);
   if (step.wake_at < call->deadline) RunAt(step.wake_at, &Impl::Review, call);
   for (const size_t member : step.ask_again) {
     if (gate_.IsOpen()) Send(call, member);
   }
+}
+
+void QuorumLockBackend::Impl::Draw(const CallPtr& call,
+                                   const internal::Witnesses& witnesses) {
+  tokens_.draw(
+      call->round->key.lock, witnesses,
+      WhileOpen([this, call](const absl::StatusOr<FencingToken>& token) {
+        {
+          const internal::MutexLock lock(&mu_);
+          call->drawn = token;
+        }
+        Review(call);
+      }));
 }
 
 void QuorumLockBackend::Impl::RunAt(MonotonicTime when,
@@ -451,7 +485,13 @@ std::optional<Reply> QuorumLockBackend::Impl::Tally(const Call& call,
     if (now >= call.sent_at + call.shortest) {
       return UnknownOutcome(call, "a majority granted too late");
     }
-    return Reply(LeaseGrant{{}, call.shortest});
+    if (tokens_.draw == nullptr || call.method == Method::kRelease ||
+        now < call.round->token_until)
+      return Reply(LeaseGrant{call.round->token, call.shortest});
+    if (call.method == Method::kRenew) return Reply(std::nullopt);  // T5
+    if (!call.drawn.has_value()) return std::nullopt;
+    if (!call.drawn->ok()) return Reply(call.drawn->status());
+    return Reply(LeaseGrant{**call.drawn, call.shortest});
   }
   if (call.refused > refusals_max) return Reply(std::nullopt);
   // A dead member fails first, and must not turn a refusal into an error.
@@ -483,6 +523,10 @@ QuorumLockBackend::Impl::Decision QuorumLockBackend::Impl::Decide(
   }
   if (grant.has_value()) {
     round.until = std::max(round.until, call->sent_at + grant->granted_ttl);
+    round.token = grant->token;
+    round.token_until =
+        std::max(round.token_until,
+                 call->sent_at + grant->granted_ttl / tokens_.clock_rate_bound);
   }
   if (call->method == Method::kRenew) return decision;
   --round.acquires;
@@ -548,9 +592,10 @@ void QuorumLockBackend::Impl::OnTimer(MonotonicTime when) {
         break;
       }
       if (call->decided) continue;  // Another thread is completing it.
-      Reply reply =
-          Tally(*call, now)
-              .value_or(UnknownOutcome(*call, "no majority agreed in time"));
+      const char* const why = call->has_begun_draw
+                                  ? "the token was not stored in time"
+                                  : "no majority agreed in time";
+      Reply reply = Tally(*call, now).value_or(UnknownOutcome(*call, why));
       decisions.push_back(Decide(call, std::move(reply), now));
     }
   }
@@ -647,6 +692,11 @@ absl::StatusOr<std::unique_ptr<QuorumLockBackend>> QuorumLockBackend::Create(
 
 QuorumLockBackend::QuorumLockBackend(std::shared_ptr<Impl> impl)
     : impl_(std::move(impl)) {}
+
+void internal::QuorumAccess::SetTokenSource(QuorumLockBackend& quorum,
+                                            TokenSource source) {
+  quorum.impl_->SetTokenSource(std::move(source));
+}
 
 QuorumLockBackend::~QuorumLockBackend() {
   ShutDownClients();

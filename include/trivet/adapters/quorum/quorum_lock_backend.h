@@ -78,6 +78,10 @@
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 
+namespace internal {
+struct QuorumAccess;
+}  // namespace internal
+
 class TRIVET_EXPORT QuorumLockBackend : public LockBackend {
  public:
   // Does not own its arguments, which must outlive the backend. Deadlines use
@@ -103,6 +107,7 @@ class TRIVET_EXPORT QuorumLockBackend : public LockBackend {
                Done<bool> done) override;
 
  private:
+  friend struct internal::QuorumAccess;
   class Impl;
   explicit QuorumLockBackend(std::shared_ptr<Impl> impl);
   std::shared_ptr<Impl> impl_;
