@@ -204,16 +204,18 @@ class Bank:
 
 
 async def check_job(cluster: Cluster) -> None:
-    """The job goes on without a node, unless that has the job's own row."""
+    """The job goes on without a node, unless that has one of the job's rows."""
     await cluster.syncs()
-    owner = (await cluster.call("owner jobs")).split()[1]
-    spare = sorted(set(cluster.running) - {owner}, reverse=True)
+    rows = ("jobs", "jobs.fence")
+    owners = {(await cluster.call(f"owner {row}")).split()[1] for row in rows}
+    spare = sorted(set(cluster.running) - owners, reverse=True)
     await cluster.stop(spare[0])
     seen: set[str] = set()
     while len(seen) < 3:
         seen.add(await cluster.call("get jobs"))
         await asyncio.sleep(0.1)
-    print(f"the job runs without node {spare[0]}")
+    token = (await cluster.call("get jobs.fence")).split()[1]
+    print(f"the job runs without node {spare[0]}, with the token {token}")
 
 
 async def run(cluster: Cluster, args: argparse.Namespace) -> None:

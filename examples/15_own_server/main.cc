@@ -46,7 +46,14 @@ Part PartFor(const std::string& key, const char* verb,
   return {key, absl::StrCat(key, " ", verb, " ", value, " ")};
 }
 
-// The work is "KEY ?", "KEY = VALUE" or "KEY + NUMBER".
+// A fence is a row with the highest token that it has admitted.
+absl::Status Admit(const std::string& highest, const std::string& token) {
+  const auto seen = trivet::ParseFencingToken(highest);
+  if (!seen.ok()) return absl::FailedPreconditionError(seen.status().message());
+  return trivet::CheckFence(*seen, trivet::ParseFencingToken(token).value());
+}
+
+// The work is "KEY ?", "KEY = VALUE", "KEY + NUMBER" or "KEY admit TOKEN".
 absl::StatusOr<std::string> RunPart(trivet::embed::Rows& rows,
                                     const std::string& work) {
   const std::vector<std::string> words = WordsOf(work);
@@ -56,7 +63,10 @@ absl::StatusOr<std::string> RunPart(trivet::embed::Rows& rows,
     return value ? "OK " + *value : "NOT_FOUND";
   }
   std::string value = words.at(2);
-  if (words[1] == "+") {
+  if (words[1] == "admit") {
+    const absl::Status admitted = Admit(rows.Get(key).value_or(value), value);
+    if (!admitted.ok()) return admitted;
+  } else if (words[1] == "+") {
     int64_t sum = 0;
     if (!absl::SimpleAtoi(rows.Get(key).value_or("0"), &sum) ||
         __builtin_add_overflow(sum, std::stoll(value), &sum))
@@ -148,17 +158,18 @@ class Server {
         });
   }
 
-  // The lock lets one node work at a time. The request key makes each second
-  // count at most once, even if a holder is paused beyond its lease.
+  // The lock lets one node work at a time. The fence refuses a holder that was
+  // paused beyond its lease, and the request key makes each second count once.
   void RunJob() {
     cluster_->locks()->LockAsync(
         "job", absl::Seconds(1), [this](absl::StatusOr<trivet::Lease> lease) {
           if (!lease.ok()) return;
+          const std::string token = ToString(lease->fencing_token());
           // The callback owns the lease, and so releases it.
           cluster_->RunOnceAsync(
               absl::StrCat("job ", absl::ToUnixSeconds(absl::Now())),
-              {PartFor("jobs", "+", 1)}, kTimeout,
-              [held = *std::move(lease)](const Cluster::Results&) {});
+              {PartFor("jobs.fence", "admit", token), PartFor("jobs", "+", 1)},
+              kTimeout, [held = *std::move(lease)](const Cluster::Results&) {});
         });
   }
 
@@ -201,6 +212,7 @@ int main(int argc, char** argv) {
   options.host.name = argv[1];
   options.host.work = RunPart;
   options.host.lock_nodes = file->lock_nodes;
+  options.host.locks.require_fence = trivet::FenceStrength::kMonotonic;
   options.host.locks.lease.ttl = absl::Seconds(3);
   options.groups = trivet::embed::GroupRule::WholeKey();
   options.groups.local_prefixes = {

@@ -14,6 +14,8 @@ trivet_library(
           locks/host_locks.cc
           locks/lock_lists.cc
           locks/remote_registers.cc
+          locks/serve_registers.cc
+          locks/stored_counter.cc
           locks/stored_registers.cc
           network/router.cc
           polled_executor.cc

@@ -17,7 +17,8 @@
 #include "src/embed/host_stores.h"
 #include "src/embed/journal/edit.h"
 #include "src/embed/locks/host_locks.h"
-#include "src/embed/locks/remote_registers.h"
+#include "src/embed/locks/serve_registers.h"
+#include "src/embed/locks/stored_counter.h"
 #include "src/embed/locks/stored_registers.h"
 #include "src/embed/network/frame.h"
 #include "src/embed/network/router.h"
@@ -116,9 +117,13 @@ absl::Status HostNode::Open(KeyValueStore* store, HostOptions options,
   stores_ = *std::move(stores);
   registers_ = std::make_unique<StoredRegisters>(stores_->core);
   local_ = std::make_unique<LocalTransactions>(stores_->core);
-  status = router_->retired_nodes().Load(&journal());
+  counter_ = std::make_unique<StoredCounter>(stores_->core, locks_.registers(),
+                                             options);
+  status = counter_->Open();
+  if (status.ok()) status = router_->retired_nodes().Load(&journal());
   if (status.ok()) status = OpenRoles(options);
   if (!status.ok()) return status;
+  counter_->CatchUp();
   SweepLocks();
   Watch();
   return journal().Call([this](Edit&) {
@@ -181,6 +186,7 @@ void HostNode::Watch() {
   executor_->PostAt(executor_->Now() + internal::kProblemPoll, [this] {
     Watch();
     if (locks_.lists() != nullptr) locks_.lists()->AskAgain();
+    counter_->CatchUp();
     local_->EndOverdue(journal().CheckProgress(internal::kProblemPoll));
     problems_->Update(executor_->Now(), internal::RoleAccess::Of(*coordinator_),
                       internal::RoleAccess::Of(*participant_));
@@ -193,7 +199,8 @@ HostProblems::Observation HostNode::Observe() const {
       local_->has_ended_overdue()
           ? journal().CheckProgress(internal::kProblemPoll)
           : journal().CheckProgress(),
-      {}};
+      {},
+      counter_->Health()};
   seen.store.Update(journal().HealthOfReads());
   if (locks_.lists() != nullptr) seen.lock_lists = locks_.lists()->Check();
   return seen;
@@ -246,7 +253,7 @@ bool HostNode::Receive(Frame frame) {
                              std::move(frame.payload)});
       return true;
     case Frame::kRegisterRequest:
-      return ServeRegisters(registers_.get(), frame.payload,
+      return ServeRegisters(registers_.get(), counter_.get(), frame.payload,
                             [this, to = frame.from](std::string reply) {
                               router_->SendFrame(Frame::kRegisterReply, to,
                                                  std::move(reply));
@@ -351,6 +358,7 @@ absl::Status HostNode::Health() const {
   health.Update(seen.progress);
   if (is_stopping_) health.Update(HostStopping());
   health.Update(seen.lock_lists);
+  health.Update(seen.counter);
   return health;
 }
 

@@ -24,6 +24,7 @@
 #include "src/embed/host_stores.h"
 #include "src/embed/journal/journal.h"
 #include "src/embed/locks/host_locks.h"
+#include "src/embed/locks/stored_counter.h"
 #include "src/embed/locks/stored_registers.h"
 #include "src/embed/network/frame.h"
 #include "src/embed/network/router.h"
@@ -139,6 +140,7 @@ class TRIVET_EXPORT HostNode {
   std::unique_ptr<OneWrite> one_write_;
   std::unique_ptr<internal::Requests> requests_;
   HostLocks locks_;
+  std::unique_ptr<StoredCounter> counter_;
 };
 
 }  // namespace embed

@@ -134,6 +134,9 @@ void HostProblems::Update(MonotonicTime now, internal::RoleReport coordinator,
   if (!seen.lock_lists.ok())
     own.push_back(
         {"lock_nodes_differ", std::string(seen.lock_lists.message())});
+  if (seen.lock_lists.ok() && !seen.counter.ok())
+    own.push_back({"lock_node_behind", std::string(seen.counter.message()), "",
+                   absl::Seconds(5)});
   own_log_.Update(now, own);
   if (!coordinator.status.health.ok() || !participant.status.health.ok())
     return;

@@ -40,6 +40,7 @@ class HostProblems {
     absl::Status store;  // The journal logs this error itself.
     absl::Status progress;
     absl::Status lock_lists;
+    absl::Status counter = {};
   };
 
   // Gives the roles a Host's remedy, and puts filters in place of their logs

@@ -11,6 +11,7 @@
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "src/embed/host_stores.h"
+#include "src/embed/locks/stored_counter.h"
 #include "src/embed/network/frame.h"
 #include "src/embed/rows/row_rules.h"
 #include "trivet/embed/key_value_store.h"
@@ -38,6 +39,10 @@ StoppedHost::StoppedHost(std::unique_ptr<HostStores> stores)
     : stores_(std::move(stores)) {}
 
 StoppedHost::~StoppedHost() = default;
+
+absl::Status StoppedHost::ForgetLockNodes() {
+  return StoredCounter::ForgetLists(stores_->core->journal());
+}
 
 std::vector<StoppedRole> StoppedHost::roles() const {
   return {

@@ -783,12 +783,14 @@ ADDRESS(ZooKeeperLockBackend::Acquire);
 ADDRESS(ZooKeeperLockBackend::AcquireWithIntent);
 ADDRESS(ZooKeeperLockBackend::AwaitRelease);
 ADDRESS(ZooKeeperLockBackend::BreakLease);
+ADDRESS(ZooKeeperLockBackend::FindHeld);
 ADDRESS(ZooKeeperLockBackend::Inspect);
 ADDRESS(ZooKeeperLockBackend::ListHeld);
 ADDRESS(ZooKeeperLockBackend::Open);
 ADDRESS(ZooKeeperLockBackend::Progress);
 ADDRESS(ZooKeeperLockBackend::Release);
 ADDRESS(ZooKeeperLockBackend::Renew);
+ADDRESS(ZooKeeperLockBackend::SafetyWarnings);
 ADDRESS(ZooKeeperLockBackend::Traits);
 
 // trivet::embed
@@ -821,6 +823,7 @@ ADDRESS(embed::Rows::Delete);
 ADDRESS(embed::Rows::Get);
 ADDRESS(embed::Rows::Put);
 ADDRESS(embed::Rows::context);
+ADDRESS(embed::StoppedHost::ForgetLockNodes);
 ADDRESS(embed::StoppedHost::Open);
 ADDRESS(embed::StoppedHost::roles);
 ADDRESS(embed::Storage::Health);

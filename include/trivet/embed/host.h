@@ -79,9 +79,10 @@ struct HostOptions {
   //
   // If the list has one node, fencing tokens and LockClient::LockOncePer work,
   // but no lock is available while that node is down. If it has three or more
-  // nodes, locks are available while a majority of them runs. The limits of
-  // QuorumLockBackend then apply; for example, the locks have no usable fencing
-  // tokens. If the list is empty, do not call locks().
+  // nodes, locks are available while a majority of them runs. They then have no
+  // cron jobs, and have fencing tokens only with `locks.require_fence`. With
+  // tokens, a new list must keep a majority of the former one. If the list is
+  // empty, do not call locks().
   //
   // A released lock is deleted from the stores within about two minutes, so
   // each order or user may have its own lock. A crashed holder's expired lock
@@ -118,7 +119,8 @@ class TRIVET_EXPORT Host {
   // store, and needs neither the loop nor other nodes. Does not own `store`,
   // which must outlive the Host. Fails like Storage::Open, or:
   //   kFailedPrecondition  The store belongs to a Cluster, or to a node with
-  //                        another name.
+  //                        another name. Or fencing tokens could fall under
+  //                        the new `lock_nodes`.
   //   kDataLoss            An earlier run of this node found that committed
   //                        transactions were lost. Repair the store with
   //                        StoppedHost.
@@ -212,7 +214,9 @@ class TRIVET_EXPORT Host {
   //                 has failed again a second later, or StopAsync was called.
   //                 Also if a call of the store has taken 5 s or has made a
   //                 TransactAsync time out, or if another node has other
-  //                 lock_nodes. Different lists stop only the locks.
+  //                 lock_nodes. Also while a lock node with fencing tokens has
+  //                 not caught up with the others. The last two causes affect
+  //                 only the locks.
   //   kDataLoss     The store of this node or another node was lost, or was
   //                 restored from a backup; see StoppedHost.
   absl::Status Health() const;

@@ -13,6 +13,7 @@
 #include <string>
 #include <vector>
 
+#include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "trivet/config.h"
 #include "trivet/embed/key_value_store.h"
@@ -39,6 +40,12 @@ class TRIVET_EXPORT StoppedHost {
   // Returns the node's coordinator and participant, in the form that the
   // functions of repair.h take. The result is valid while this object exists.
   std::vector<StoppedRole> roles() const;
+
+  // Makes this node copy the highest fencing token from all other lock nodes at
+  // its next start. Call it after you have restored a backup of one of several
+  // HostOptions::lock_nodes. The next Open then also accepts any list. Blocks,
+  // and fails only if the store does.
+  absl::Status ForgetLockNodes();
 
  private:
   explicit StoppedHost(std::unique_ptr<HostStores> stores);

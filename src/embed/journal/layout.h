@@ -29,6 +29,7 @@ inline constexpr char kClusterLayoutVersion[] = "2";
 enum class Table : char {
   kBranch = 'b',
   kClock = 'c',
+  kCounter = 'd',
   kKeyByAge = 'e',
   kFormat = 'f',
   kHost = 'h',

@@ -3,17 +3,23 @@
 #include "src/embed/locks/host_locks.h"
 
 #include <algorithm>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
 #include <utility>
 #include <vector>
 
+#include "absl/functional/bind_front.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
+#include "src/adapters/quorum/quorum_access.h"
+#include "src/adapters/quorum/token_counter.h"
+#include "src/adapters/quorum/token_member.h"
 #include "src/embed/host_stores.h"
 #include "src/embed/locks/lock_lists.h"
+#include "src/embed/locks/remote_registers.h"
 #include "src/embed/network/frame.h"
 #include "src/embed/network/router.h"
 #include "src/internal/quoted.h"
@@ -21,6 +27,7 @@
 #include "trivet/embed/host.h"
 #include "trivet/host/executor.h"
 #include "trivet/host/monotonic_time.h"
+#include "trivet/lock/fencing_token.h"
 #include "trivet/lock/lock_backend.h"
 #include "trivet/lock/lock_backend_wrapper.h"
 #include "trivet/lock/lock_client.h"
@@ -36,8 +43,19 @@ class CheckedBackend final : public LockBackendWrapper {
  public:
   using Grant = std::optional<LeaseGrant>;
 
-  CheckedBackend(LockBackend* backend, const LockLists* lists)
-      : LockBackendWrapper(backend), lists_(lists) {}
+  CheckedBackend(LockBackend* backend, const LockLists* lists, bool is_quorum)
+      : LockBackendWrapper(backend), lists_(lists), is_quorum_(is_quorum) {}
+
+  LockBackendTraits Traits() const override {
+    LockBackendTraits traits = target()->Traits();
+    if (is_quorum_) {
+      traits.why_no_jobs =
+          "several lock_nodes cannot agree on the record of a run; use "
+          "LockAsync and a request key that names the period, or one lock "
+          "node, or a store such as etcd";
+    }
+    return traits;
+  }
 
   void Acquire(const LeaseKey& key, absl::Duration ttl, MonotonicTime deadline,
                Done<Grant> done) override {
@@ -62,6 +80,7 @@ class CheckedBackend final : public LockBackendWrapper {
 
  private:
   const LockLists* const lists_;
+  const bool is_quorum_;
 };
 
 }  // namespace
@@ -86,7 +105,6 @@ absl::Status HostLocks::CheckNodes(const std::vector<std::string>& nodes) {
 
 absl::Status HostLocks::Open(Executor* executor, Router* router,
                              const HostOptions& options) {
-  std::vector<LockBackend*> backends;
   std::vector<std::string> nodes = options.lock_nodes;
   std::sort(nodes.begin(), nodes.end());  // The order breaks a quorum's ties.
   for (const std::string& node : nodes) {
@@ -94,22 +112,49 @@ absl::Status HostLocks::Open(Executor* executor, Router* router,
         node, executor, node, [router, to = node](std::string payload) {
           router->SendFrame(Frame::kRegisterRequest, to, std::move(payload));
         });
-    backends.push_back(&members_.emplace_back(executor, &added.first->second));
+    members_.emplace_back(executor, &added.first->second);
   }
-  if (backends.empty()) return absl::OkStatus();
-  if (backends.size() > 1) {
-    auto quorum = QuorumLockBackend::Create(executor, backends);
-    if (!quorum.ok()) return quorum.status();
-    quorum_ = *std::move(quorum);
+  if (nodes.empty()) return absl::OkStatus();
+  LockBackend* backend = &members_.front();
+  if (nodes.size() > 1) {
+    absl::Status status = OpenQuorum(executor, options);
+    if (!status.ok()) return status;
+    backend = quorum_.get();
   }
   lists_ = std::make_unique<LockLists>(router, nodes);
-  checked_ = std::make_unique<CheckedBackend>(
-      quorum_ != nullptr ? quorum_.get() : backends[0], lists_.get());
+  checked_ = std::make_unique<CheckedBackend>(backend, lists_.get(),
+                                              /*is_quorum=*/quorum_ != nullptr);
   auto client =
       LockClient::Create(executor, checked_.get(), options.name, options.locks);
   if (!client.ok()) return client.status();
   owned_client_ = *std::move(client);
   client_ = owned_client_.get();
+  return absl::OkStatus();
+}
+
+absl::Status HostLocks::OpenQuorum(Executor* executor,
+                                   const HostOptions& options) {
+  const bool has_tokens = options.locks.require_fence != FenceStrength::kNone;
+  const internal::LockNodes list(options.lock_nodes.begin(),
+                                 options.lock_nodes.end());
+  std::vector<LockBackend*> backends;
+  for (auto& [node, registers] : registers_) {
+    LockBackend* member = &members_[backends.size()];
+    if (has_tokens)
+      member = &token_members_.emplace_back(
+          member, list,
+          absl::bind_front(&RemoteRegisters::AskCounter, &registers));
+    backends.push_back(member);
+  }
+  auto quorum = QuorumLockBackend::Create(executor, backends);
+  if (!quorum.ok()) return quorum.status();
+  quorum_ = *std::move(quorum);
+  if (has_tokens) {
+    internal::QuorumAccess::SetTokenSource(
+        *quorum_,
+        {absl::bind_front(internal::StoreToken, std::cref(token_members_)),
+         options.locks.lease.clock_rate_bound});
+  }
   return absl::OkStatus();
 }
 

@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "absl/status/status.h"
+#include "src/adapters/quorum/token_member.h"
 #include "src/embed/locks/lock_lists.h"
 #include "src/embed/locks/remote_registers.h"
 #include "src/embed/network/frame.h"
@@ -47,6 +48,8 @@ class HostLocks {
 
   LockLists* lists() const { return lists_.get(); }  // Null without lock nodes.
 
+  std::map<std::string, RemoteRegisters>* registers() { return &registers_; }
+
   // Handles a RegisterReply. Returns false if it is unreadable.
   bool Receive(const Frame& frame);
 
@@ -54,9 +57,12 @@ class HostLocks {
   std::string DescribeUnreleased();
 
  private:
+  absl::Status OpenQuorum(Executor* executor, const HostOptions& options);
+
   std::unique_ptr<LockLists> lists_;
   std::map<std::string, RemoteRegisters> registers_;
   std::deque<CasLockBackend> members_;
+  std::deque<internal::TokenMember> token_members_;
   std::unique_ptr<QuorumLockBackend> quorum_;
   std::unique_ptr<LockBackend> checked_;
   std::unique_ptr<LockClient> owned_client_;

@@ -12,8 +12,8 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
+#include "src/adapters/quorum/token_counter.h"
 #include "src/embed/journal/fields.h"
-#include "src/embed/locks/stored_registers.h"
 #include "src/embed/network/frame.h"
 #include "src/internal/mutex.h"
 #include "src/internal/quoted.h"
@@ -36,17 +36,6 @@ constexpr absl::Duration kLastAnswerWait = absl::Milliseconds(6400);
 // A request to a node that has been silent for this long gets only one wait.
 constexpr absl::Duration kLongSilence = absl::Seconds(2);
 
-std::string EncodeReply(uint64_t id,
-                        const absl::StatusOr<VersionedValue>& result) {
-  if (!result.ok()) {
-    return Seal(RegisterReply{id, static_cast<uint64_t>(result.status().code()),
-                              std::string(result.status().message())});
-  }
-  return Seal(RegisterReply{
-      id, 0, result->value, result->version,
-      static_cast<uint64_t>(absl::ToInt64Microseconds(result->age))});
-}
-
 }  // namespace
 
 // The random start keeps the answers to an earlier process from matching.
@@ -68,6 +57,20 @@ void RemoteRegisters::CompareAndSet(std::string key, uint64_t expected_version,
           const absl::StatusOr<VersionedValue>& written) mutable {
         if (!written.ok()) return std::move(reply)(written.status());
         std::move(reply)(written->version);
+      });
+}
+
+void RemoteRegisters::AskCounter(const internal::CounterRequest& request,
+                                 Done<internal::CounterReply> done) {
+  Ask({0, kCounterKey, std::nullopt, Seal(request)},
+      [this, reply = std::move(done)](
+          const absl::StatusOr<VersionedValue>& read) mutable {
+        if (!read.ok()) return std::move(reply)(read.status());
+        if (const auto counter = Unseal<internal::CounterReply>(read->value))
+          return std::move(reply)(*counter);
+        std::move(reply)(absl::UnavailableError(
+            "lock node " + internal::Quoted(node_) +
+            " has no fencing tokens; upgrade it to trivet 0.11 or later"));
       });
 }
 
@@ -147,27 +150,6 @@ bool RemoteRegisters::IsBusy() {
   const MonotonicTime now = executor_->Now();
   const internal::MutexLock lock(&mu_);
   return unfinished_ > 0 && silent_since_ >= now - kLongSilence;
-}
-
-bool ServeRegisters(StoredRegisters* registers, std::string_view payload,
-                    SendPayload reply) {
-  std::optional<RegisterRequest> request = Unseal<RegisterRequest>(payload);
-  if (!request.has_value()) return false;
-  auto answer = [id = request->id, send = std::move(reply)](
-                    const absl::StatusOr<VersionedValue>& result) {
-    send(EncodeReply(id, result));
-  };
-  if (const std::optional<uint64_t> expected = request->expected_version) {
-    registers->Set(request->id, std::move(request->key), *expected,
-                   std::move(request->value),
-                   [answer](const absl::StatusOr<uint64_t>& version) {
-                     if (!version.ok()) return answer(version.status());
-                     answer(VersionedValue{"", *version});
-                   });
-  } else {
-    registers->Get(std::move(request->key), std::move(answer));
-  }
-  return true;
 }
 
 }  // namespace embed

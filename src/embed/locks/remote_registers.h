@@ -22,7 +22,7 @@
 #include "absl/base/thread_annotations.h"
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
-#include "src/embed/locks/stored_registers.h"
+#include "src/adapters/quorum/token_counter.h"
 #include "src/embed/network/frame.h"
 #include "src/internal/mutex.h"
 #include "trivet/config.h"
@@ -43,6 +43,9 @@ class RemoteRegisters final : public VersionedStore {
   void Get(std::string key, Done<VersionedValue> done) override;
   void CompareAndSet(std::string key, uint64_t expected_version,
                      std::string value, Done<uint64_t> done) override;
+
+  void AskCounter(const internal::CounterRequest& request,
+                  Done<internal::CounterReply> done);
 
   // Returns false if `payload` is not a RegisterReply.
   bool Receive(std::string_view payload);
@@ -68,10 +71,6 @@ class RemoteRegisters final : public VersionedStore {
       MonotonicTime::InfiniteFuture();
   std::map<uint64_t, Done<VersionedValue>> pending_ ABSL_GUARDED_BY(mu_);
 };
-
-// The other end. Returns false if `payload` is not a RegisterRequest.
-bool ServeRegisters(StoredRegisters* registers, std::string_view payload,
-                    SendPayload reply);
 
 }  // namespace embed
 TRIVET_NAMESPACE_END

@@ -65,16 +65,18 @@ RegisterEntry FindRegister(const std::string& key, Edit& edit,
 
 }  // namespace
 
+VersionedValue StoredRegisters::Read(const std::string& key, Edit& edit) {
+  std::string place;
+  RegisterEntry stored = FindRegister(key, edit, &place);
+  // Both times are rounded down.
+  const uint64_t age = edit.time() - std::min(edit.time(), stored.time + 1);
+  return {std::move(stored.value), stored.version, absl::Microseconds(age)};
+}
+
 void StoredRegisters::Get(std::string key, Done<VersionedValue> done) {
   Run(
       [name = std::move(key)](Edit& edit) -> absl::StatusOr<VersionedValue> {
-        std::string place;
-        RegisterEntry stored = FindRegister(name, edit, &place);
-        // Both times are rounded down.
-        const uint64_t age =
-            edit.time() - std::min(edit.time(), stored.time + 1);
-        return VersionedValue{std::move(stored.value), stored.version,
-                              absl::Microseconds(age)};
+        return Read(name, edit);
       },
       std::move(done));
 }

@@ -14,6 +14,7 @@
 
 #include "absl/time/time.h"
 #include "src/embed/core.h"
+#include "src/embed/journal/edit.h"
 #include "trivet/config.h"
 #include "trivet/host/versioned_store.h"
 
@@ -40,6 +41,9 @@ class StoredRegisters final : public VersionedStore, private CoreUser {
 
   // Starts to delete the registers of locks that have been free for `age`.
   void DeleteFreeLocks(absl::Duration age);
+
+  // Get, inside a job.
+  static VersionedValue Read(const std::string& key, Edit& edit);
 
  private:
   void DeleteFreeLocksFrom(std::string first, absl::Duration age);

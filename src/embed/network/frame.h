@@ -53,6 +53,9 @@ struct Frame {
 inline constexpr uint64_t kLockListId = 0;
 inline constexpr char kLockListKey[] = "lock_nodes";
 
+// A read of this key has a CounterRequest as `value`, and gets a CounterReply.
+inline constexpr char kCounterKey[] = "token_counter";
+
 struct RegisterRequest {
   uint64_t id = 0;
   std::string key;

@@ -1,0 +1,149 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "src/embed/locks/stored_counter.h"
+
+#include <memory>
+#include <optional>
+#include <string>
+#include <type_traits>
+#include <utility>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "src/adapters/quorum/token_counter.h"
+#include "src/embed/core.h"
+#include "src/embed/journal/edit.h"
+#include "src/embed/journal/fields.h"
+#include "src/embed/journal/journal.h"
+#include "src/embed/journal/layout.h"
+#include "src/embed/locks/stored_registers.h"
+#include "src/internal/bytes.h"
+#include "src/internal/mutex.h"
+#include "src/internal/random.h"
+#include "src/lock/cas/cas_register.h"
+#include "trivet/embed/host.h"
+#include "trivet/host/versioned_store.h"
+#include "trivet/lock/fencing_token.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace embed {
+namespace {
+
+using internal::CounterReply;
+using internal::CounterState;
+
+// Calls `change` with the stored state, and stores the state if it has changed.
+template <typename Change>
+std::invoke_result_t<Change, CounterState*> WithCounter(Edit& edit,
+                                                        Change change) {
+  const std::string key = KeyOf(Table::kCounter);
+  const std::string before = edit.Get(key).value_or(Seal(CounterState(), key));
+  if (internal::ByteReader(before).Varint() > CounterState().version) {
+    return absl::UnimplementedError(
+        "the counter of fencing tokens has a later format; upgrade trivet");
+  }
+  std::optional<CounterState> state = Unseal<CounterState>(before, key);
+  if (!state.has_value()) edit.FailAsDamaged(key);
+  if (!state.has_value() || !edit.ok()) return edit.status();
+  auto result = change(&*state);
+  if (std::string after = Seal(*state, key); after != before)
+    edit.Put(key, std::move(after));
+  return result;
+}
+
+}  // namespace
+
+StoredCounter::StoredCounter(std::shared_ptr<Core> core, Peers* peers,
+                             const HostOptions& options)
+    : CoreUser(std::move(core)),
+      peers_(peers),
+      counter_(options.name,
+               {options.lock_nodes.begin(), options.lock_nodes.end()},
+               internal::RandomSeed()),
+      is_used_(options.locks.require_fence != FenceStrength::kNone) {}
+
+absl::Status StoredCounter::Open() {
+  if (peers_->empty()) return absl::OkStatus();
+  return core_->journal().Call([this](Edit& edit) {
+    return WithCounter(edit, [this](CounterState* state) {
+      is_used_ = is_used_ || !state->lists.empty();
+      Publish(*state);
+      return counter_.Open(state);
+    });
+  });
+}
+
+absl::Status StoredCounter::ForgetLists(Journal& journal) {
+  return journal.Call([](Edit& edit) {
+    return WithCounter(edit, [](CounterState* state) {
+      internal::TokenCounter::ForgetLists(state);
+      return absl::OkStatus();
+    });
+  });
+}
+
+void StoredCounter::Serve(internal::CounterRequest request,
+                          VersionedStore::Done<CounterReply> done) {
+  Run(
+      [this,
+       asked = std::move(request)](Edit& edit) -> absl::StatusOr<CounterReply> {
+        const auto lease = internal::DecodeCasRegister(
+            StoredRegisters::Read(internal::CasRegisterKey(asked.lock), edit));
+        if (!lease.ok()) return lease.status();
+        return WithCounter(edit, [&](CounterState* state) {
+          if (!std::exchange(is_used_, true)) Publish(*state);
+          return counter_.Serve(asked, *lease, state);
+        });
+      },
+      std::move(done));
+}
+
+void StoredCounter::CatchUp() {
+  internal::LockNodes awaited;
+  internal::CounterRequest question;
+  {
+    const internal::MutexLock lock(&mu_);
+    awaited = awaited_;
+    question = question_;
+  }
+  for (const std::string& node : awaited) {
+    peers_->at(node).AskCounter(
+        question, [this, node](const absl::StatusOr<CounterReply>& reply) {
+          if (reply.ok()) OnAnswer(node, *reply);
+        });
+  }
+}
+
+// Health may report the end only when it is durable. An operator may then
+// destroy the only other copy of the highest token.
+void StoredCounter::OnAnswer(const std::string& node, CounterReply reply) {
+  Run(
+      [this, node, reply](Edit& edit) {
+        return WithCounter(
+            edit, [&](CounterState* state) -> absl::StatusOr<CounterState> {
+              counter_.OnAnswer(node, reply, state);
+              return *state;
+            });
+      },
+      [this](const absl::StatusOr<CounterState>& stored) {
+        if (stored.ok()) Publish(*stored);
+      });
+}
+
+void StoredCounter::Publish(const CounterState& state) {
+  if (!is_used_) return;
+  const internal::MutexLock lock(&mu_);
+  health_ = counter_.CheckCaughtUp(state);
+  awaited_ = counter_.awaited();
+  question_ = counter_.Question(state);
+}
+
+absl::Status StoredCounter::Health() const {
+  const internal::MutexLock lock(&mu_);
+  return health_;
+}
+
+}  // namespace embed
+TRIVET_NAMESPACE_END
+}  // namespace trivet

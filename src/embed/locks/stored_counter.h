@@ -1,0 +1,71 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// StoredCounter: runs a node's TokenCounter on its store.
+//
+// Thread safety: thread-safe.
+
+#ifndef TRIVET_SRC_EMBED_LOCKS_STORED_COUNTER_H_
+#define TRIVET_SRC_EMBED_LOCKS_STORED_COUNTER_H_
+
+#include <map>
+#include <memory>
+#include <string>
+
+#include "absl/base/thread_annotations.h"
+#include "absl/status/status.h"
+#include "src/adapters/quorum/token_counter.h"
+#include "src/embed/core.h"
+#include "src/embed/journal/journal.h"
+#include "src/embed/locks/remote_registers.h"
+#include "src/internal/mutex.h"
+#include "trivet/config.h"
+#include "trivet/embed/host.h"
+#include "trivet/host/versioned_store.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace embed {
+
+class StoredCounter : private CoreUser {
+ public:
+  using Peers = std::map<std::string, RemoteRegisters>;
+
+  // `peers` has the lock nodes, and must outlive this object.
+  StoredCounter(std::shared_ptr<Core> core, Peers* peers,
+                const HostOptions& options);
+  ~StoredCounter() { Close(); }
+
+  // Both block on the store.
+  absl::Status Open();
+  static absl::Status ForgetLists(Journal& journal);
+
+  void Serve(internal::CounterRequest request,
+             VersionedStore::Done<internal::CounterReply> done);
+
+  // Call it every second.
+  void CatchUp();
+
+  // Fails while the node has not caught up.
+  absl::Status Health() const;
+
+ private:
+  void OnAnswer(const std::string& node, internal::CounterReply reply);
+  void Publish(const internal::CounterState& state);
+
+  Peers* const peers_;
+
+  // Only the journal's thread uses these.
+  internal::TokenCounter counter_;
+  bool is_used_;  // A quorum without tokens stores and asks nothing.
+
+  mutable internal::Mutex mu_;
+  absl::Status health_ ABSL_GUARDED_BY(mu_);
+  internal::LockNodes awaited_ ABSL_GUARDED_BY(mu_);
+  internal::CounterRequest question_ ABSL_GUARDED_BY(mu_);
+};
+
+}  // namespace embed
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_EMBED_LOCKS_STORED_COUNTER_H_

@@ -1,0 +1,235 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Fencing tokens on several lock nodes.
+
+#include <cstdint>
+#include <optional>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
+#include "absl/time/time.h"
+#include "gmock/gmock.h"
+#include "gtest/gtest.h"
+#include "src/adapters/quorum/token_counter.h"
+#include "src/embed/journal/fields.h"
+#include "src/embed/journal/layout.h"
+#include "src/embed/network/frame.h"
+#include "tests/embed/golden_pairs.h"
+#include "tests/embed/hosts.h"
+#include "tests/embed/test_store.h"
+#include "tests/support/real_time.h"
+#include "trivet/embed/stopped_host.h"
+#include "trivet/lock/fencing_token.h"
+#include "trivet/lock/lock_client.h"
+
+namespace trivet::embed {
+namespace {
+
+using ::testing::HasSubstr;
+
+class HostTokensTest : public ::testing::Test, public Hosts {
+ protected:
+  HostTokensTest() {
+    options.locks.require_fence = FenceStrength::kMonotonic;
+    Deploy({"a", "b", "c"});
+  }
+
+  void Deploy(const std::vector<std::string>& list) {
+    for (const std::string& node : std::exchange(options.lock_nodes, list))
+      Close(node);
+    for (const std::string& node : list)
+      EXPECT_EQ(Open(node), absl::OkStatus());
+    for (const std::string& node : list) AwaitHealth(node);
+  }
+
+  void AwaitHealth(const std::string& node) {
+    RunUntil([&] { return (*this)[node].Health().ok(); });
+  }
+
+  // Each call takes another lock, so that no lease of a stopped node is in the
+  // way. All locks share the counter.
+  absl::StatusOr<Lease> Take(const std::string& node,
+                             absl::Duration timeout = kPatience) {
+    Awaiter<absl::StatusOr<Lease>> lease;
+    (*this)[node].locks()->LockAsync(absl::StrCat(++locks_), timeout,
+                                     lease.Done());
+    return Await(lease);
+  }
+
+  void ExpectHigherToken(const std::string& node) {
+    const uint64_t token = Take(node).value().fencing_token().value;
+    EXPECT_GT(token, std::exchange(last_, token));
+  }
+
+  // Only "b" keeps the highest token, and "a" restarts with `data`.
+  void LoseDiskWhileAnotherLags(const TestStore::Data& data) {
+    Close("c");
+    ExpectHigherToken("a");
+    Close("a");
+    Close("b");
+    store("a").Restore(data);
+  }
+
+  void ExpectNoTokenUntilTheThirdAnswers() {
+    ASSERT_TRUE(Open("a").ok() && Open("c").ok());
+    EXPECT_FALSE(Take("c", absl::ZeroDuration()).ok());
+    RunUntil([&] {
+      return absl::StrContains((*this)["a"].Health().message(), "[b]");
+    });
+    ASSERT_TRUE(Open("b").ok());
+    AwaitHealth("a");
+    Close("b");
+    ExpectHigherToken("c");
+  }
+
+  void EmptyAll() {
+    for (const char* node : {"a", "b", "c"}) {
+      Close(node);
+      store(node).Restore({});
+    }
+  }
+
+  int locks_ = 0;
+  uint64_t last_ = 0;
+};
+
+TEST_F(HostTokensTest, APlainRestartNeedsOnlyAMajority) {
+  for (const auto& [one, other] :
+       {std::pair("a", "b"), {"b", "c"}, {"c", "a"}}) {
+    for (const char* node : {"a", "b", "c"}) CutPower(node);
+    ASSERT_TRUE(Open(one).ok() && Open(other).ok());
+    EXPECT_EQ((*this)[one].Health(), absl::OkStatus());
+    ExpectHigherToken(other);
+  }
+}
+
+TEST_F(HostTokensTest, T6_AnEmptiedNodeCatchesUpByItself) {
+  LoseDiskWhileAnotherLags({});
+  ExpectNoTokenUntilTheThirdAnswers();
+}
+
+TEST_F(HostTokensTest, T6_ABackupCatchesUpAfterTheRunbooksStep) {
+  LoseDiskWhileAnotherLags(store("a").Copy());
+  EXPECT_EQ(StoppedHost::Open(&store("a"), "a").value()->ForgetLockNodes(),
+            absl::OkStatus());
+  ExpectNoTokenUntilTheThirdAnswers();
+}
+
+TEST_F(HostTokensTest, TokensRiseFromOneNodeToThreeToFiveAndOnOtherMachines) {
+  EmptyAll();
+  Deploy({"a"});
+  ExpectHigherToken("a");
+  Deploy({"a", "b", "c"});
+  Close("c");
+  ExpectHigherToken("a");
+  Deploy({"a", "b", "c", "d", "e"});
+  Close("a");
+  Close("b");
+  ExpectHigherToken("c");
+  Deploy({"a", "b", "c"});
+  Deploy({"x", "b", "c"});
+  Deploy({"x", "y", "c"});
+  Deploy({"x", "y", "z"});
+  ExpectHigherToken("z");
+}
+
+TEST_F(HostTokensTest, T8_AListWithoutAMajorityIsRefusedAndChangesNothing) {
+  ExpectHigherToken("a");
+  Close("a");
+  for (const char* list : {"a", "a d e", "d e f"}) {
+    options.lock_nodes = absl::StrSplit(list, ' ');
+    EXPECT_THAT(Open("a").ToString(),
+                HasSubstr("of [a, b, c]; keep at least 2"));
+  }
+  options.lock_nodes = {"a", "b", "c"};
+  Close("b");
+  ASSERT_EQ(Open("a"), absl::OkStatus());
+  ExpectHigherToken("a");
+}
+
+TEST_F(HostTokensTest, AQuorumHasNoCounterUntilANodeRequiresAFence) {
+  EmptyAll();
+  options.locks.require_fence = FenceStrength::kNone;
+  OpenAll();
+  EXPECT_EQ(Take("a").value().fencing_token().value, 0U);
+  EXPECT_EQ(store("b").Copy().count(KeyOf(Table::kCounter)), 0U);
+  options.locks.require_fence = FenceStrength::kMonotonic;
+  ASSERT_EQ(Open("d"), absl::OkStatus());
+  ExpectHigherToken("d");
+}
+
+TEST_F(HostTokensTest, AGrantTakesFourRoundTripsAndARenewalTwo) {
+  options.locks.lease.ttl = absl::Hours(1);
+  options.locks.lease.request_timeout = kPatience;
+  options.locks.lease.renew_after = absl::Seconds(2);
+  ASSERT_EQ(Open("d"), absl::OkStatus());
+  Close("c");
+  std::set<uint64_t> requests;
+  copies = [&](const std::string& to, const std::string& bytes) {
+    const Frame frame = Unseal<Frame>(bytes).value_or(Frame());
+    const uint64_t id =
+        Unseal<RegisterRequest>(frame.payload).value_or(RegisterRequest()).id;
+    if (to == "a" && frame.from == "d" && id != kLockListId)
+      requests.insert(id);
+    return 1;
+  };
+  Awaiter<absl::Status> released;
+  Take("d").value().ReleaseAsync(released.Done());
+  EXPECT_EQ(Await(released), absl::OkStatus());
+  EXPECT_EQ(std::exchange(requests, {}).size(), 5U + 2)
+      << "it creates the register";
+  --locks_;
+  const Lease lease = Take("d").value();
+  EXPECT_EQ(std::exchange(requests, {}).size(), 4U);
+  RunUntil([&] { return (*this)["d"].locks()->Counters().renewals > 0; });
+  EXPECT_EQ(requests.size(), 2U);
+}
+
+TEST_F(HostTokensTest, ASemaphoreHasTokensAndACronJobIsRefused) {
+  ExpectHigherToken("a");
+  Awaiter<absl::StatusOr<Lease>> permit;
+  (*this)["a"].locks()->LockSharedAsync("gpu#shared", kPatience, permit.Done(),
+                                        2);
+  EXPECT_GT(Await(permit).value().fencing_token().value, last_);
+  Close("b");
+  Close("c");
+  Awaiter<absl::StatusOr<std::optional<Lease>>> turn;
+  (*this)["a"].locks()->LockOncePerAsync("daily", absl::Hours(24),
+                                         absl::Hours(1), turn.Done());
+  EXPECT_THAT(Await(turn).status().ToString(),
+              ::testing::ContainsRegex("UNIMPLEMENTED.*request key"));
+}
+
+TEST_F(HostTokensTest, TheGoldenCounterIsReadAndALaterFormatIsRefused) {
+  EmptyAll();
+  TestStore::Data golden = GoldenPairs("entry", "embed_counter_v1");
+  for (const char* node : {"a", "b"}) {
+    store(node).Restore(golden);
+    ASSERT_EQ(Open(node), absl::OkStatus());
+  }
+  EXPECT_GT(Take("a").value().fencing_token().value, uint64_t{1} << 49);
+  ++golden[KeyOf(Table::kCounter)][0];
+  store("c").Restore(golden);
+  EXPECT_TRUE(absl::IsUnimplemented(Open("c")));
+}
+
+TEST(CounterFormatTest, MessagesKeepTheirBytes) {
+  using internal::CounterRequest;
+  const CounterRequest request = {
+      CounterRequest::Verb::kRaise, {"a", "b", "c"}, "job", "id", 5, 300};
+  const TestStore::Data messages = {
+      {"request",
+       Seal(RegisterRequest{7, kCounterKey, std::nullopt, Seal(request)})},
+      {"reply", Seal(internal::CounterReply{300, 9})}};
+  EXPECT_EQ(messages, GoldenPairs("message", "embed_counter_v1"));
+}
+
+}  // namespace
+}  // namespace trivet::embed
