@@ -107,6 +107,16 @@ class DatabaseTransaction::Impl : public internal::ForkGuard {
     return outcome_;
   }
 
+  absl::Status Admit(Database* database) const {
+    return CheckNewMember(database);
+  }
+
+  void MoveToEnd(const Database* database) {
+    std::stable_partition(
+        members_.begin(), members_.end(),
+        [&](const Member& one) { return one.database != database; });
+  }
+
   // Rolls back if `work` fails.
   absl::Status RunWork(absl::FunctionRef<absl::Status()> work) {
     is_in_work_ = true;
@@ -345,8 +355,16 @@ absl::Status DatabaseTransaction::CommitOrError() {
   return outcome.status();
 }
 
+absl::Status internal::TransactionRunner::Admit(DatabaseTransaction* txn,
+                                                Database* database) {
+  return txn->impl_->Admit(database);
+}
+
 absl::Status internal::TransactionRunner::Finish(
-    DatabaseTransaction* txn, absl::FunctionRef<absl::Status()> work) {
+    DatabaseTransaction* txn, const Sources& sources,
+    absl::FunctionRef<absl::Status()> work) {
+  for (const AnyConnectionSource* source : sources)
+    txn->impl_->MoveToEnd(source->database);
   absl::Status status = txn->impl_->RunWork(work);
   if (status.ok()) status = txn->CommitOrError();
   const Outcome& outcome = txn->impl_->outcome();

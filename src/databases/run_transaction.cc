@@ -6,6 +6,7 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <utility>
 #include <vector>
 
 #include "absl/status/status.h"
@@ -16,6 +17,7 @@
 #include "src/internal/backoff.h"
 #include "src/internal/notification.h"
 #include "src/internal/random.h"
+#include "trivet/adapters/databases/database.h"
 #include "trivet/adapters/databases/databases.h"
 #include "trivet/txn/transaction.h"
 
@@ -24,32 +26,56 @@ TRIVET_NAMESPACE_BEGIN
 namespace internal {
 namespace {
 
+// Returns the indexes of `sources`, by their databases' ids. SQLite comes last,
+// because it locks its whole file.
+absl::StatusOr<std::vector<size_t>> OrderOfTaking(
+    const TransactionRunner::Sources& sources, DatabaseTransaction* txn) {
+  std::vector<size_t> order;
+  for (const AnyConnectionSource* source : sources) {
+    if (absl::Status known = TransactionRunner::Admit(txn, source->database);
+        !known.ok())
+      return known;
+    order.push_back(order.size());
+  }
+  const auto rank = [&](size_t index) {
+    const Database& database = *sources[index]->database;
+    return std::pair(!database.can_prepare(), database.id());
+  };
+  std::sort(order.begin(), order.end(),
+            [&](size_t a, size_t b) { return rank(a) < rank(b); });
+  return order;
+}
+
 // The connections of one try.
 class TakenConnections {
  public:
   explicit TakenConnections(const TransactionRunner::Sources* sources)
-      : sources_(*sources) {}
+      : sources_(*sources), all_(sources->size()) {}
   TakenConnections(const TakenConnections&) = delete;
   TakenConnections& operator=(const TakenConnections&) = delete;
 
   // A connection to a former primary looks healthy. So an outage discards all
   // connections, unless a broken one explains it.
   ~TakenConnections() {
-    for (size_t i = 0; i < all_.size(); ++i)
+    for (const size_t i : taken_)
       are_suspect_ = are_suspect_ && sources_[i]->is_idle(all_[i]);
-    for (size_t i = 0; i < all_.size(); ++i)
+    for (const size_t i : taken_)
       sources_[i]->give_back(all_[i],
                              !are_suspect_ && sources_[i]->is_idle(all_[i]));
   }
 
   absl::Status Begin(DatabaseTransaction* txn) {
     std::vector<DatabaseTransaction::BranchStart> starts;
-    for (const AnyConnectionSource* source : sources_) {
+    const auto order = OrderOfTaking(sources_, txn);
+    if (!order.ok()) return order.status();
+    for (const size_t index : *order) {
+      const AnyConnectionSource* const source = sources_[index];
       const absl::StatusOr<void*> taken = source->take();
       if (!taken.ok()) return taken.status();
       if (*taken == nullptr)
         return absl::UnavailableError("a ConnectionSource has returned null");
-      all_.push_back(*taken);
+      all_[index] = *taken;
+      taken_.push_back(index);
       starts.emplace_back(
           [source, connection = *taken](DatabaseTransaction* in) {
             return source->begin(connection, in);
@@ -67,6 +93,7 @@ class TakenConnections {
  private:
   const TransactionRunner::Sources& sources_;
   std::vector<void*> all_;
+  std::vector<size_t> taken_;
   bool are_suspect_ = false;
 };
 
@@ -129,7 +156,7 @@ absl::Status TryTransaction(Databases* databases,
   DatabaseTransaction txn(databases);
   absl::Status status = connections.Begin(&txn);
   if (!status.ok()) return AsUncommitted(status);
-  status = TransactionRunner::Finish(&txn, [&] {
+  status = TransactionRunner::Finish(&txn, sources, [&] {
     const absl::Status worked = AsUncommitted(work(connections.all(), &txn));
     return worked.ok() && pace.IsCancelled() ? TransactionCancelled() : worked;
   });

@@ -11,7 +11,7 @@ else()
 endif()
 trivet_test(
   NAME txn_script_test QUICK
-  SOURCES call_format_test.cc codec_test.cc decision_test.cc direct_world.cc
+  SOURCES call_format_test.cc call_pace_test.cc codec_test.cc decision_test.cc direct_world.cc
           finding_test.cc matrix_test.cc
           memory_test.cc recorded_test.cc script_test.cc transaction_test.cc
           walk_test.cc

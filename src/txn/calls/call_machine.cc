@@ -63,6 +63,10 @@ std::optional<CallMachine::Copy> CallMachine::Advance(MonotonicTime now) {
                      "; repeat it with the same key"));
   }
   if (result_ || now < ask_at_) return std::nullopt;
+  if (AwaitsBusyLeader()) {
+    ask_at_ = now + std::min(kSilenceMax, timeout_ / 3);
+    return std::nullopt;
+  }
   for (size_t i = 0; i < peers_.size(); ++i) {
     const size_t candidate = (next_ + i) % peers_.size();
     const Peer& peer = peers_[candidate];
@@ -70,13 +74,25 @@ std::optional<CallMachine::Copy> CallMachine::Advance(MonotonicTime now) {
   }
   for (Peer& peer : peers_) peer.was_asked = false;
   next_ = known_.first;
-  ask_at_ = now + BackoffDelay(kRoundPauseMin, kRoundPauseMax, round_++,
-                               random_.Next());
+  const absl::Duration least =
+      peers_[next_].is_awaited
+          ? std::clamp(timeout_ / 8, kRoundPauseMin, kRoundPauseMax)
+          : kRoundPauseMin;
+  ask_at_ = now + BackoffDelay(least, kRoundPauseMax, round_++, random_.Next());
   return std::nullopt;
+}
+
+// A leader that answers other calls is not frozen. If all calls in a long line
+// kept asking its standby, their copies would add to the overload.
+bool CallMachine::AwaitsBusyLeader() {
+  Peer& leader = peers_[known_.first];
+  const uint64_t served = known_.all[known_.first].served;
+  return leader.is_awaited && std::exchange(leader.served, served) != served;
 }
 
 CallMachine::Copy CallMachine::CopyFor(size_t candidate, MonotonicTime now) {
   peers_[candidate].is_awaited = peers_[candidate].was_asked = true;
+  peers_[candidate].served = known_.all[candidate].served;
   const absl::Duration left = deadline_ - now;
   ask_at_ = now + std::min(kSilenceMax, timeout_ / 3);
   call_.timeout = left - std::min(left / 8, kReplyTimeMax);
@@ -114,6 +130,7 @@ void CallMachine::Accept(size_t candidate, RemoteReply reply) {
        (reply.kind == RemoteReply::kRefused && !call_.options.is_look_up)))
     return Fail(candidate, absl::UnavailableError("a later term has begun"));
   known_.first = candidate;
+  ++known_.all[candidate].served;
   if (reply.kind != RemoteReply::kNewStamp) {
     result_ = std::move(reply.result);
     return;
@@ -141,8 +158,11 @@ absl::Status CallMachine::ErrorOfAll(absl::StatusCode code,
   for (size_t i = 0; i < peers_.size(); ++i) {
     const Peer& peer = peers_[i];
     if (peer.error.ok() && !peer.is_awaited) continue;
-    absl::StrAppend(&text, "; ", known_.all[i].address, ": ",
-                    peer.error.ok() ? "no reply" : peer.error.message());
+    absl::StrAppend(
+        &text, "; ", known_.all[i].address, ": ",
+        peer.is_awaited ? "no reply" : "",
+        peer.is_awaited && !peer.error.ok() ? ", and before that: " : "",
+        peer.error.message());
   }
   return {code, text};
 }

@@ -31,7 +31,8 @@ namespace internal {
 struct KnownCandidates {
   struct Candidate {
     std::string address;
-    Stamp stamp = {};  // Of its latest reply.
+    Stamp stamp = {};     // Of its latest reply.
+    uint64_t served = 0;  // The replies that it has given as the leader.
   };
   std::vector<Candidate> all;
   size_t first = 0;  // The one to ask first.
@@ -64,8 +65,10 @@ class TRIVET_EXPORT CallMachine {
     bool was_asked = false;  // In this round.
     absl::Status error;      // Why its latest reply did not end the call.
     bool is_error_lasting = false;
+    uint64_t served = 0;  // Of the candidate, as last seen.
   };
 
+  bool AwaitsBusyLeader();
   Copy CopyFor(size_t candidate, MonotonicTime now);
   void Accept(size_t candidate, RemoteReply reply);
   void Fail(size_t candidate, absl::Status error, bool is_lasting = false);

@@ -415,7 +415,8 @@ void RequestMachine::EndTry(Request* request, absl::StatusOr<Outcome> outcome) {
   Lane& lane = request->lane->second;
   const absl::Duration took = now_ - request->ticket.begin;
   const std::string cause = CauseOf(outcome);
-  if (!request->line.empty()) lines_.at(request->line).last_try = took;
+  if (!request->line.empty() && IsFinal(outcome))
+    lines_.at(request->line).last_try = took;
   LeaveLane(request, EndingOf(outcome, took >= request->ticket.timeout), cause);
   if (outcome.ok()) NoteWhoFailed(request, *outcome);
   Admit(&lane);

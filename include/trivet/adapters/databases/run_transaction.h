@@ -22,6 +22,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
+#include "trivet/adapters/databases/database.h"
 #include "trivet/adapters/databases/databases.h"
 #include "trivet/config.h"
 #include "trivet/txn/transaction.h"
@@ -33,6 +34,7 @@ namespace internal {
 
 // A ConnectionSource without its type.
 struct AnyConnectionSource {
+  Database* database = nullptr;
   std::function<absl::StatusOr<void*>()> take;
   std::function<absl::Status(void*, DatabaseTransaction*)> begin;
   std::function<bool(void*)> is_idle;
@@ -71,6 +73,7 @@ class ConnectionSource {
     const auto raw_of = [raw](void* any) {
       return std::invoke(raw, static_cast<Connection*>(any));
     };
+    any_.database = database;
     any_.take = take;
     any_.begin = [database, raw_of](void* any, DatabaseTransaction* txn) {
       return database->Begin(raw_of(any), txn);
@@ -132,19 +135,23 @@ struct TRIVET_EXPORT TransactionRunner {
                           absl::Duration timeout, Work work,
                           const RunTransactionOptions& options);
 
+  // Makes the id of `database` known, as its Begin would.
+  static absl::Status Admit(DatabaseTransaction* txn, Database* database);
+
   // Runs `work` on the begun `txn`, and commits or rolls back. The result is
   // that of CommitOrError, except that an outage is always kUnavailable.
-  static absl::Status Finish(DatabaseTransaction* txn,
+  static absl::Status Finish(DatabaseTransaction* txn, const Sources& sources,
                              absl::FunctionRef<absl::Status()> work);
 };
 
 }  // namespace internal
 
 // Takes a connection from each of `sources`, which you pass with std::tie, and
-// begins their branches in that order. Calls `work` with the connections, and
-// commits if it returns OK. Blocks, and returns OK only after a commit. `work`
-// may take a DatabaseTransaction* as its last argument, for
-// ResourceDatabase::Add.
+// begins their branches. It does so in the same order in all processes, so that
+// pools cannot deadlock. Your order chooses only the commit point. Calls `work`
+// with the connections, and commits if it returns OK. Blocks, and returns OK
+// only after a commit. `work` may take a DatabaseTransaction* as its last
+// argument, for ResourceDatabase::Add.
 //
 // If a step fails with kAborted or kUnavailable, the call rolls back, pauses
 // and starts again. So `work` must change nothing outside the transaction. Use

@@ -27,8 +27,12 @@ absl::Status PostgresDatabase::StatusOfStatement(const PGconn* connection,
                                 : internal::StatusOf(result).message());
   if (PQstatus(connection) != CONNECTION_OK)
     return absl::UnavailableError(message);
-  // libpq has refused the call itself.
-  if (sqlstate.empty()) return absl::FailedPreconditionError(message);
+  // libpq has refused the call itself, or its parameters do not fit. A pooler
+  // uses the same code for an outage, but names no function of the server.
+  if (sqlstate.empty() ||
+      (sqlstate == "08P01" &&
+       PQresultErrorField(result, PG_DIAG_SOURCE_FUNCTION) != nullptr))
+    return absl::FailedPreconditionError(message);
   return ErrorOfSqlState(sqlstate, message);
 }
 
@@ -40,6 +44,8 @@ absl::Status PostgresDatabase::ErrorOfSqlState(const std::string& sqlstate,
   for (const char* const conflict : {"40", "55P03", "57014"}) {
     if (absl::StartsWith(sqlstate, conflict)) return absl::AbortedError(text);
   }
+  // A limit such as temp_file_limit.
+  if (sqlstate == "53400") return absl::FailedPreconditionError(text);
   // The connection, a lack of resources, an operator, the disk, a server that
   // is read-only after a failover, and two timeouts that end the session.
   for (const char* const outage :

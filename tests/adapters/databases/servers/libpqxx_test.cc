@@ -7,6 +7,8 @@
 #include <pqxx/pqxx>  // IWYU pragma: keep
 #include <string>
 #include <tuple>
+#include <utility>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "absl/time/time.h"
@@ -15,6 +17,7 @@
 #include "trivet/adapters/databases/databases.h"
 #include "trivet/adapters/databases/run_transaction.h"
 #include "trivet/adapters/postgres/postgres_database.h"
+#include "trivet/txn/transaction.h"
 
 // NOLINTBEGIN(misc-include-cleaner): libpqxx forbids its inner headers.
 namespace trivet {
@@ -55,7 +58,7 @@ struct AdoptedWork {
 struct LibpqxxTest : TwoServers {
   ConnectionSource<Link> Source(PostgresDatabase* database, Link* link) {
     return {
-        database, [link] { return link; },
+        database, [this, link] { return taken.emplace_back(link); },
         [this](Link*, bool is_reusable) { discards += is_reusable ? 0 : 1; },
         &Link::raw};
   }
@@ -67,6 +70,7 @@ struct LibpqxxTest : TwoServers {
   }
 
   int discards = 0;
+  std::vector<Link*> taken;
   Service service = New();
   Link from{UrlOf(east.port())};
   Link to{UrlOf(west.port())};
@@ -79,6 +83,28 @@ TEST_F(LibpqxxTest, CommitsAndAnExceptionRollsBack) {
   EXPECT_EQ(PQtransactionStatus(from.raw), PQTRANS_IDLE);
   EXPECT_EQ(PQtransactionStatus(to.raw), PQTRANS_IDLE);
   ExpectMoved(30);
+}
+
+TEST_F(LibpqxxTest, TheOrderOfTheSourcesChoosesOnlyTheCommitPoint) {
+  EXPECT_EQ(Move(), absl::OkStatus());
+  const std::vector<Link*> order = std::exchange(taken, {});
+  const auto in_east = Source(service.east_db.get(), &from);
+  const auto in_west = Source(service.west_db.get(), &to);
+  TxnId id;
+  EXPECT_EQ(RunTransaction(&service.all, std::tie(in_west, in_east), {},
+                           Transfer, {nullptr, &id}),
+            absl::OkStatus());
+  EXPECT_EQ(taken, order);
+  EXPECT_EQ(id.coordinator.rfind(service.west_db->id(), 0), 0U);
+  ExpectMoved(0);
+}
+
+TEST_F(LibpqxxTest, AMissingParameterIsNoOutage) {
+  PGresult* const result = PQexecParams(from.raw, "SELECT $1", 0, nullptr,
+                                        nullptr, nullptr, nullptr, 0);
+  EXPECT_TRUE(absl::IsFailedPrecondition(
+      PostgresDatabase::StatusOfStatement(from.raw, result)));
+  PQclear(result);
 }
 
 TEST_F(LibpqxxTest, EachKindOfConflictIsRetried) {
