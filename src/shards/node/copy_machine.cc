@@ -174,6 +174,9 @@ CopyMachine::Phase CopyMachine::Next(const StepContext& context,
       if (!drained_ || !MayCall(context)) break;
       if (row.to == context.me && ReusesLeftovers(context.options, table))
         return Phase::kIdle;
+      if (row.to == context.me && context.record != nullptr &&
+          context.record->saved().HeldEpoch(shard_) > 0U)
+        break;  // S65
       context.effects->calls.push_back({ShardEffects::Call::kDrop, shard_, {}});
       return Phase::kDropping;
     case Phase::kReceiving:

@@ -142,6 +142,7 @@ bool ShardMachine::AdvanceCopies(const StepContext& context,
   const auto* const done = std::get_if<RegisterDone>(&event);
   if (std::holds_alternative<Hinted>(event) ||
       std::holds_alternative<Written>(event) ||
+      std::holds_alternative<DataRefused>(event) ||
       (done != nullptr && done->which != Register::kRecord && has_table_))
     return false;
   wakeup_ = MonotonicTime::InfiniteFuture();
@@ -455,7 +456,7 @@ void ShardMachine::Join(const StepContext& context) {
   const bool yields =
       stays_away || disk == Clearance::kHalt || MustYield(context);
   if (!yields && disk == Clearance::kServe && status_.has_counted() &&
-      zones_.is_current())
+      zones_.has_published())
     return Enter();
   if (!yields && !context.IsDue(waiting_since_ + options_.ttl)) return;
   if (!table_.IsLive(me_)) return Plan(context);

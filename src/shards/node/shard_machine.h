@@ -105,11 +105,16 @@ class TRIVET_EXPORT ShardMachine {
     absl::Status cause;
   };
   struct Hinted {};  // The store may have a newer table.
+  // Another node has sent data for which this node was not ready.
+  struct DataRefused {
+    ShardStamp stamp;
+  };
   struct StopPlanned {};
   struct Ticked {};
-  using Event = std::variant<Leases, LeaseEnded, ReadDone, WriteDone,
-                             RegisterDone, CallDone, Drained, WeightSet,
-                             Written, DiskGone, Hinted, StopPlanned, Ticked>;
+  using Event =
+      std::variant<Leases, LeaseEnded, ReadDone, WriteDone, RegisterDone,
+                   CallDone, Drained, WeightSet, Written, DiskGone, Hinted,
+                   DataRefused, StopPlanned, Ticked>;
   using Effects = ShardEffects;
 
   // `random` is a random number, from which the process derives its sessions.
@@ -147,6 +152,9 @@ class TRIVET_EXPORT ShardMachine {
   void On(const Written& event);
   void On(const DiskGone& event);
   void On(const Hinted&) { exchange_.WantRead(); }
+  void On(const DataRefused& event) {
+    if (has_table_) restore_.OnSender(Context(), event.stamp);
+  }
   void On(const StopPlanned&);
   void On(const Ticked&) {}
 
@@ -182,6 +190,7 @@ class TRIVET_EXPORT ShardMachine {
   // Returns a note for operators about each unsafe option. The node publishes
   // these notes in its status register, and SafetyWarnings reports them too.
   std::vector<NodeStatus::Note> UnsafeOptions() const;
+  std::string StatusErrorText() const;
   std::string ZonesErrorText() const;
   std::string WhyNoMember() const;
   std::string WhatTheDiskWaitsFor() const;

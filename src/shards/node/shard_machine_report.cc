@@ -104,7 +104,7 @@ std::string ShardMachine::WhyNoMember() const {
     return "has an accepted disk, and first leaves shards to their live copies";
   if (status_.is_in_crash_loop())
     return "has restarted too often, and first leaves its shards to others";
-  if (GivesWay()) return sickness_.Describe();
+  if (GivesWay() || stop_by_.has_value()) return sickness_.Describe();
   return "is joining";
 }
 
@@ -189,6 +189,12 @@ std::vector<NodeStatus::Note> ShardMachine::UnsafeOptions() const {
   return notes;
 }
 
+std::string ShardMachine::StatusErrorText() const {
+  return absl::StrCat(
+      "cannot report its status or notice a drain: ",
+      OfRegister(StatusKey(options_.table, id_), status_.error()).message());
+}
+
 std::string ShardMachine::ZonesErrorText() const {
   return absl::StrCat(
       "cannot publish or read zones, so copies may share one: ",
@@ -200,27 +206,25 @@ std::vector<std::string> ShardMachine::SafetyWarnings() const {
   for (const NodeStatus::Note& note : UnsafeOptions())
     warnings.push_back(Quoted(id_) + " " + note.text);
   // An outage of the store is no matter of safety, and Problems reports it.
-  if (!status_.error().ok() && !IsStoreOutage(status_.error())) {
-    warnings.push_back(absl::StrCat(
-        Quoted(id_), " cannot report its status or notice a drain: ",
-        OfRegister(StatusKey(options_.table, id_), status_.error()).message()));
-  }
+  if (!status_.error().ok() && !IsStoreOutage(status_.error()))
+    warnings.push_back(Quoted(id_) + " " + StatusErrorText());
   if (!zones_.error().ok() && !IsStoreOutage(zones_.error()))
     warnings.push_back(Quoted(id_) + " " + ZonesErrorText());
   return warnings;
 }
 
 std::vector<Problem> ShardMachine::Problems() const {
-  // `settled` is the time within which a node normally joins, or takes over a
-  // dead node's shards. Some problems are expected during those steps, so they
-  // are logged only if they last longer than `settled`.
+  // `settled` is the time within which a node normally joins, stops, or takes
+  // over a dead node's shards. Some problems are expected during those steps,
+  // so they are logged only if they last longer than `settled`.
   const absl::Duration settled = 2 * (options_.ttl + options_.give_up_after);
   std::vector<Problem> problems;
   if (const absl::Status health = Health(); !health.ok()) {
-    const bool is_joining =
-        !membership_.has_entered() && exchange_.error().ok();
+    const bool is_expected =
+        (!membership_.has_entered() || stop_by_.has_value()) &&
+        exchange_.error().ok();
     const absl::Duration grace = absl::IsDataLoss(health) ? absl::ZeroDuration()
-                                 : is_joining             ? settled
+                                 : is_expected            ? settled
                                                           : 2 * kProblemPoll;
     problems.push_back(
         {"unhealthy", LogText(health), "", grace, health.code()});
@@ -274,6 +278,10 @@ ShardCounters ShardMachine::Counters() const {
 ShardReport ShardMachine::Report() const {
   ShardReport report = Summarize(table_, zones_.zones());
   AddHead(restore_.guard().head(), &report);
+  if (!status_.error().ok())
+    report.notes.push_back({id_, "no_status", StatusErrorText()});
+  if (!zones_.error().ok())
+    report.notes.push_back({id_, kNoZoneNote, ZonesErrorText()});
   return report;
 }
 

@@ -189,6 +189,8 @@ bool Sickness::MayLeave(const StepContext& context, const ShardRow& row) const {
   const size_t live = context.table.LiveCopies(row);
   if (live < 2 || AvailableNodes(context.table, row) <= min_copies)
     return false;
+  // Writes would wait for a whole transfer, and not only for the restart.
+  if (symptom_ == Symptom::kStopping && live <= min_copies) return false;
   // A fault of the whole network, or a stop of all nodes, must cost a shard at
   // most one copy.
   return symptom_ == Symptom::kDisk || live >= context.table.replicas;

@@ -70,12 +70,15 @@ void TableExchange::PauseAfterError(MonotonicTime now) {
 
 // Pauses for a random time after a write has conflicted. `rivals` is the number
 // of nodes that may write at the same time. Without the pause, the number of
-// conflicts would grow with the square of `rivals`.
+// conflicts would grow with the square of `rivals`. On a slow store, repeated
+// conflicts lengthen the pause, up to the time that all rivals need to write.
 void TableExchange::PauseAfterConflict(MonotonicTime now, size_t rivals,
                                        uint64_t random) {
   constexpr size_t kMillisecondsForEach = 8;
-  read_at_ =
-      now + absl::Milliseconds(random % (kMillisecondsForEach * rivals + 1));
+  const auto by_load = static_cast<size_t>(absl::ToInt64Milliseconds(
+      std::min({8 * lost_time_, write_time_ * rivals, absl::Seconds(5)})));
+  const size_t longest = std::max(kMillisecondsForEach * rivals, by_load);
+  read_at_ = now + absl::Milliseconds(random % (longest + 1));
   read_pause_ = absl::ZeroDuration();
 }
 
@@ -95,6 +98,7 @@ void TableExchange::Propose(const StepContext& context, ShardTable table) {
 void TableExchange::AdvanceWrite(const StepContext& context) {
   if (!is_writing_ || !context.IsDue(send_at_)) return;
   send_at_ = MonotonicTime::InfiniteFuture();
+  sent_at_ = context.now;
   context.effects->write = {proposal_.version, EncodeShardTable(proposal_)};
 }
 
@@ -105,6 +109,7 @@ bool TableExchange::Awaits(uint64_t expected) const {
 ShardTable TableExchange::OnWritten(uint64_t version) {
   ShardTable table = std::move(proposal_);
   table.SetStored(version);
+  lost_time_ = absl::ZeroDuration();
   EndWrite();
   return table;
 }
@@ -113,7 +118,12 @@ void TableExchange::OnWriteFailed(MonotonicTime now,
                                   const absl::Status& error) {
   WantRead();
   send_at_ = now + kStoreRetry;  // S4
-  if (!absl::IsAborted(error)) write_error_ = error;
+  if (absl::IsAborted(error)) {
+    write_time_ = now - sent_at_;
+    lost_time_ += write_time_;
+  } else {
+    write_error_ = error;
+  }
 }
 
 void TableExchange::EndWrite() {

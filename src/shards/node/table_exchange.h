@@ -94,6 +94,10 @@ class TRIVET_EXPORT TableExchange {
   ShardTable proposal_;
   bool is_writing_ = false;
   MonotonicTime send_at_;
+  MonotonicTime sent_at_;
+  // The time that the recent conflicting writes took in all.
+  absl::Duration lost_time_;
+  absl::Duration write_time_;  // Of the last one.
   absl::Status write_error_;
 };
 

@@ -84,7 +84,7 @@ void ZoneMachine::OnDone(const StepContext& context,
       result.ok() ? DecodeZones(*result) : result.status();
   if (!read.ok()) {
     error_ = read.status();
-    is_current_ = true;
+    is_current_ = has_published_ = true;
     next_read_ = std::min(next_read_, context.now + absl::Seconds(1));
     return;
   }
@@ -96,6 +96,7 @@ void ZoneMachine::OnDone(const StepContext& context,
     return;
   }
   error_ = absl::OkStatus();
+  has_published_ = true;
   is_current_ = is_current_ || is_fresh;
 }
 

@@ -45,6 +45,8 @@ class TRIVET_EXPORT ZoneMachine {
   // new session appeared in the table. Also true after an error of the
   // register, so that a failing register does not block the node.
   bool is_current() const { return zone_.empty() || is_current_; }
+  // Like is_current(), but only for this node's own zone.
+  bool has_published() const { return zone_.empty() || has_published_; }
   const NodeZones& zones() const { return zones_; }
   const absl::Status& error() const { return error_; }
 
@@ -59,6 +61,7 @@ class TRIVET_EXPORT ZoneMachine {
   MonotonicTime next_read_ = MonotonicTime::InfinitePast();
   std::set<uint64_t> sessions_;
   bool is_current_ = false;
+  bool has_published_ = false;
   NodeZones zones_;
   uint64_t version_ = 0;
   absl::Status error_;

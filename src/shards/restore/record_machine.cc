@@ -92,6 +92,9 @@ void RecordMachine::Observe(const ShardOptions& options,
     const std::optional<uint64_t> held = saved_.HeldEpoch(shard);
     wanted_[shard] = HeldAfter(options, table, row, me, held);
     if (keeps_leftovers && !wanted_[shard].has_value()) wanted_[shard] = held;
+    if (wanted_[shard] == 0U && held > 0U && !table.begin_anew &&
+        sender_epochs_[shard] != row.epoch)
+      wanted_[shard] = held;  // S65
     // A change of the row requires a save only if this node has a copy of the
     // shard. The exception is the last step of a move, in which the old leader
     // has stopped the shard's writes and offers the lead to this node. The node

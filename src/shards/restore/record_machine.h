@@ -27,8 +27,10 @@
 #define TRIVET_SRC_SHARDS_RESTORE_RECORD_MACHINE_H_
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "absl/status/status.h"
@@ -61,6 +63,12 @@ class TRIVET_EXPORT RecordMachine {
   // that the table no longer lists on this node.
   void Observe(const ShardOptions& options, const ShardTable& table,
                bool keeps_leftovers);
+
+  // S65: the shard's leader is running. Returns whether that is news.
+  bool NoteSender(const ShardStamp& stamp) {
+    return std::exchange(sender_epochs_[stamp.shard], stamp.epoch) !=
+           stamp.epoch;
+  }
   void Advance(const StepContext& context);
   // An error stops the node.
   absl::Status OnDone(const StepContext& context,
@@ -131,6 +139,7 @@ class TRIVET_EXPORT RecordMachine {
   NodeRecord::Held wanted_;
   // For each shard, whether the saved record is out of date.
   std::vector<bool> is_unsaved_;
+  std::map<ShardId, uint64_t> sender_epochs_;
   bool is_any_unsaved_ = false;
 
   uint64_t cluster_ = 0;

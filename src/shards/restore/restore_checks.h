@@ -27,6 +27,7 @@
 #include "trivet/config.h"
 #include "trivet/host/monotonic_time.h"
 #include "trivet/host/versioned_store.h"
+#include "trivet/shards/shard_host.h"
 #include "trivet/shards/shard_options.h"
 
 namespace trivet {
@@ -66,6 +67,9 @@ class TRIVET_EXPORT RestoreChecks {
   void OnEntered() { counter_.OnEntered(); }
   // Call it with each new table, and when StepContext::keeps_leftovers changes.
   void Observe(const StepContext& context);
+  void OnSender(const StepContext& context, const ShardStamp& stamp) {
+    if (guard_.record().NoteSender(stamp)) Observe(context);
+  }
 
   // REQUIRES: the node has the lease `grant`.
   absl::Status AdvanceCounter(const StepContext& context, bool has_table,

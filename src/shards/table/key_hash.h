@@ -7,6 +7,7 @@
 #define TRIVET_SRC_SHARDS_TABLE_KEY_HASH_H_
 
 #include <cstddef>
+#include <cstdint>
 #include <string_view>
 
 #include "absl/numeric/int128.h"
@@ -18,11 +19,15 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
-inline ShardId ShardOfKey(std::string_view key, size_t shards) {
+inline uint64_t KeyHash(std::string_view key) {
   static const auto* const ring =
       new HashRing(*HashRing::Builder().Add("any").Build());
+  return ring->TokenOf(key);
+}
+
+inline ShardId ShardOfKey(std::string_view key, size_t shards) {
   return static_cast<ShardId>(
-      absl::Uint128High64(absl::uint128(ring->TokenOf(key)) * shards));
+      absl::Uint128High64(absl::uint128(KeyHash(key)) * shards));
 }
 
 }  // namespace internal

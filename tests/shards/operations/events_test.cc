@@ -95,6 +95,7 @@ TEST_F(ShardEventsTest, LogsAnOutageOfTheStatusRegisterAlone) {
   Begin("a", 1);
   Wait(absl::Minutes(5));
   EXPECT_THAT(events.Names(), ElementsAre("shards.status_failing"));
+  EXPECT_THAT(node('a').Report().notes.at(0).text, HasSubstr("its status"));
 }
 
 TEST_F(ShardEventsTest, LogsAnOutageOfTheZonesRegisterAlone) {
@@ -106,6 +107,16 @@ TEST_F(ShardEventsTest, LogsAnOutageOfTheZonesRegisterAlone) {
   Begin("a", 1);
   Wait(absl::Minutes(5));
   EXPECT_THAT(events.Names(), ElementsAre("shards.zones_failing"));
+  EXPECT_THAT(node('a').Report().notes.at(0).text, HasSubstr("zones"));
+}
+
+TEST_F(ShardEventsTest, ASlowPlannedStopLogsNothing) {
+  options.min_copies = 2;
+  Begin("abc", 3);
+  node('a').PrepareStop();
+  Wait(absl::Seconds(10));
+  ExpectHealth('a', "is stopping");
+  EXPECT_THAT(events.Text(), IsEmpty());
 }
 
 TEST_F(ShardEventsTest, ADamagedStatusRegisterIsLoggedUnderOneName) {

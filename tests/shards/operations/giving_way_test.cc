@@ -3,6 +3,7 @@
 // Nodes that give way because of evictions or a planned stop.
 
 #include <cstdint>
+#include <string>
 #include <string_view>
 
 #include "absl/status/status.h"
@@ -143,6 +144,51 @@ TEST_F(ShardGivingWayTest, StoppingAllNodesCostsEachShardOneCopyAtMost) {
   Wait(absl::Seconds(1));
   for (const auto& [name, machine] : machines)
     EXPECT_TRUE(node(name).IsReadyToStop());
+  EXPECT_EQ(Write(2), kKeys);
+}
+
+TEST_F(ShardGivingWayTest, APlannedStopKeepsOneOfTwoCopies) {
+  Found("abc", 2);
+  const auto copies = Member('a').copies;
+  Stop('a');
+  EXPECT_EQ(Member('a').copies, copies);
+  EXPECT_EQ(Write(2), kKeys);
+}
+
+// When the others return, the table still shows "a" as live.
+TEST_F(ShardGivingWayTest, S65_AMoveFromADeadLeaderDeletesNoCopy) {
+  options.steady = absl::Seconds(2);
+  Begin("abc", 3);
+  Kill("c");
+  Wait(absl::Seconds(15));
+  Fill(2);
+  Kill("b");
+  Wait(absl::Seconds(15));
+  Kill("a");
+  volume('a') = {};
+  Wait(options.ttl);
+  Start("bc");
+  Wait(absl::Seconds(10));
+  Start("a");
+  Wait(absl::Seconds(30));
+  EXPECT_EQ(Stored('b', 2), kKeys);
+  ExpectNote("has the newest copy that is at hand of 24 waiting shards");
+}
+
+TEST_F(ShardGivingWayTest, AfterAnOutageNoNodeOfADistantClusterLosesACopy) {
+  const std::string_view names = "abcdefghijklmnopqrstuvwx";
+  options.spread_over_zones = true;
+  for (const char name : names) machines[name].zone = std::to_string(name % 3);
+  Begin(names, 3);
+  for (const char name : names) {
+    machines[name].round_trip = absl::Milliseconds(150);
+    machines[name].lease_error = absl::UnavailableError("down");
+  }
+  Wait(absl::Seconds(10));
+  const uint64_t before = stores["store"].values["shards"].version;
+  for (const char name : names) machines[name].lease_error = absl::OkStatus();
+  Wait(absl::Seconds(25));
+  EXPECT_EQ(stores["store"].values["shards"].version - before, names.size());
   EXPECT_EQ(Write(2), kKeys);
 }
 

@@ -287,6 +287,10 @@ TEST_F(ShardUpgradeTest, AClusterOf09IsUpgradedNodeByNodeUnderLoad) {
   UpgradeUnderLoad("e2352de3");
 }
 
+TEST_F(ShardUpgradeTest, AClusterOf010IsUpgradedNodeByNodeUnderLoad) {
+  UpgradeUnderLoad("934db39f");
+}
+
 }  // namespace
 }  // namespace kill_test
 }  // namespace trivet
