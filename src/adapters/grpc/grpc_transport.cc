@@ -59,7 +59,9 @@ class GrpcTransport::Impl : public internal::ForkGuard {
     if (stopped_)
       return absl::FailedPreconditionError("the transport has stopped");
     auto certificate = settings_->ReadCertificate(
-        !settings_->options().peers.empty() || !AllPeers().empty(), Served());
+        !settings_->options().peers.empty() ||
+            settings_->options().address_of != nullptr || !AllPeers().empty(),
+        Served());
     if (!certificate.ok()) return certificate.status();
     auto previous = settings_->UseCertificate(*std::move(certificate));
     if (listen_.empty()) return absl::OkStatus();
@@ -120,7 +122,8 @@ class GrpcTransport::Impl : public internal::ForkGuard {
       ++too_large_;
       return;
     }
-    const PeerList peers = PeersOf(envelope.to);
+    PeerList peers = PeersOf(envelope.to);
+    if (peers.empty()) peers = AddPeerFor(envelope.to);
     if (peers.empty()) {
       if (!Deliver(std::move(envelope))) ++no_address_;
       return;
@@ -149,6 +152,7 @@ class GrpcTransport::Impl : public internal::ForkGuard {
       if (peer->validity().ok()) return CheckCertificate(from);
     }
     if (!peers.empty()) return peers.front()->validity();
+    if (!AddressOf(to).empty()) return CheckCertificate(from);
     return absl::NotFoundError(absl::StrCat(
         "the role ", internal::Quoted(to),
         " has no address; check its name, or add it to peers or with SetPeer"));
@@ -248,6 +252,22 @@ class GrpcTransport::Impl : public internal::ForkGuard {
   std::set<std::string> Served() const {
     const MutexLock lock(&mu_);
     return {served_.begin(), served_.end()};
+  }
+
+  std::string AddressOf(const std::string& role) const {
+    const auto& address_of = settings_->options().address_of;
+    return address_of == nullptr || IsOwn(role) ? "" : address_of(role);
+  }
+
+  // Unlike SetPeer, it does not wait for a Stop, which may wait for the sender.
+  PeerList AddPeerFor(const std::string& role) {
+    const std::string address = AddressOf(role);
+    const MutexLock lock(&mu_);
+    if (address.empty() || stopped_) return {};
+    PeerList& peers = peers_[role];
+    if (peers.empty())
+      peers = {std::make_shared<GrpcPeer>(executor_, settings_, role, address)};
+    return peers;
   }
 
   PeerList PeersOf(const std::string& role) const {

@@ -47,6 +47,18 @@ TEST_F(GrpcSecurityTest, ASenderSpeaksOnlyForTheRolesOfItsCertificate) {
   EXPECT_EQ(b.net->Counters().forged, 3U);
 }
 
+TEST_F(GrpcSecurityTest, AddressOfFindsARoleThatPeersLacks) {
+  GrpcTransportOptions options = OnLoopback(&ours, "a");
+  options.address_of = [this](const std::string& role) {
+    return role == "b" ? b.address() : "";
+  };
+  const GrpcSide a("a", options);
+  EXPECT_TRUE(a.net->CheckRoute("a", "b", 1).ok());
+  EXPECT_FALSE(a.net->CheckRoute("a", "c", 1).ok());
+  a.net->Send({"a", "b", "x"});
+  b.Await("x");
+}
+
 TEST_F(GrpcSecurityTest, WrongCertificatesCarryNothing) {
   EXPECT_THAT(ErrorOfSending(OnLoopback(&ours, "a"), "c"),
               HasSubstr("UNAVAILABLE"));

@@ -99,6 +99,11 @@ struct GrpcTransportOptions {
   // An envelope that has waited this long for a connection is dropped. Keep it
   // above retry_max. 1 ms to 1 h, or infinite.
   absl::Duration queue_age_max = absl::Seconds(5);
+
+  // Returns the "host:port" of a role that has no address yet, or "". Send
+  // calls it and keeps the result, so a new node needs no restart of the
+  // others. It must be thread-safe, and must not block.
+  std::function<std::string(const std::string& role)> address_of = nullptr;
 };
 
 // The state of the connection to one address of one role. The numbers count
