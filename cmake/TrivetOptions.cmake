@@ -41,7 +41,7 @@ endif()
 
 # Windows and macOS get only the portable components.
 set(TRIVET_PORTABLE_COMPONENTS ring lock txn shards host thread memory inprocess
-                               quorum embed cluster)
+                               quorum embed cluster replicas)
 set(TRIVET_PORTABLE_ONLY FALSE)
 if(WIN32 OR APPLE)
   set(TRIVET_PORTABLE_ONLY TRUE)

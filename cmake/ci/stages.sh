@@ -15,7 +15,7 @@ commit_seed() { echo $((0x$(git rev-parse HEAD | cut -c 1-7) + 1)); }
 
 # CI or `proof` runs these tests without sanitizers, which make them take minutes.
 # The sample histories and the fuzzers reach the same code with them.
-exhaustive='^Sim\.|^txn_(model|enumeration)_test$'
+exhaustive='^Sim\.|^txn_(model|enumeration)_test$|ManyHistories'
 repetitive='^sim_|^quorum_history|EveryFaultTest|EverySingleBitFlip|ShopKillTest'
 
 # What CI leaves out of its build with ASan and UBSan.
@@ -180,7 +180,7 @@ sim() {
   for scenario in $scenarios; do
     case $scenario in
       long_*) count=$(amount 40 2000) ;;
-      torn_* | keyed_* | shared_* | ring) count=$(amount 1000 20000) ;;
+      torn_* | keyed_* | shared_* | fenced_* | ring) count=$(amount 1000 20000) ;;
       once_*) count=$(amount 1000 200000) ;;
       *) count=$(amount 2000 200000) ;;
     esac

@@ -59,6 +59,7 @@ nav:
       - transactions/change-the-nodes.md
       - transactions/own-resource.md
   - Shards:
+      - shards/replicated-rows.md
       - shards/build-a-service.md
       - shards/replication.md
       - shards/operate.md

@@ -43,18 +43,7 @@ namespace embed {
 namespace {
 
 absl::Status CheckClusterOptions(const ClusterOptions& options) {
-  using Kind = GroupRule::Kind;
-  const GroupRule& rule = options.groups;
-  absl::Status status;
-  if (rule.kind == Kind::kUnset)
-    status = internal::InvalidValue(
-        "groups", "not set", "a GroupRule, such as GroupRule::HashTag()");
-  if (rule.count == 0 &&
-      (rule.kind == Kind::kFirstFields || rule.kind == Kind::kFirstBytes))
-    status = internal::InvalidValue("groups.count", 0, "at least 1");
-  if (rule.local_prefixes.count("") > 0)
-    status = internal::InvalidValue("groups.local_prefixes[0]", "empty",
-                                    "the start of a key");
+  absl::Status status = ValidateGroupRule(options.groups);
   if (options.host.work == nullptr)
     status = internal::InvalidValue("host.work", "null",
                                     "the function that runs a Part");

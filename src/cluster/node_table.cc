@@ -9,6 +9,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "src/embed/journal/fields.h"
+#include "src/internal/argument_checks.h"
 #include "src/internal/quoted.h"
 #include "src/internal/status.h"
 #include "trivet/cluster/groups.h"
@@ -91,6 +92,21 @@ absl::Status CheckRing(const NodeWeights& nodes, HashRingOptions options) {
   options.arc_bits = 8;
   return internal::WithContext("the ring of the nodes with a weight above 0",
                                RingOf(nodes, options).status());
+}
+
+absl::Status ValidateGroupRule(const GroupRule& rule) {
+  using Kind = GroupRule::Kind;
+  absl::Status status;
+  if (rule.kind == Kind::kUnset)
+    status = internal::InvalidValue(
+        "groups", "not set", "a GroupRule, such as GroupRule::HashTag()");
+  if (rule.count == 0 &&
+      (rule.kind == Kind::kFirstFields || rule.kind == Kind::kFirstBytes))
+    status = internal::InvalidValue("groups.count", 0, "at least 1");
+  if (rule.local_prefixes.count("") > 0)
+    status = internal::InvalidValue("groups.local_prefixes[0]", "empty",
+                                    "the start of a key");
+  return status;
 }
 
 absl::Status CheckGroupRule(const std::string& node, const GroupRule& own,

@@ -110,8 +110,10 @@ absl::StatusOr<HashRing> RingOf(const NodeWeights& nodes,
 absl::Status CheckRing(const NodeWeights& nodes, HashRingOptions options);
 
 // Fails unless the two rules are equal.
-absl::Status CheckGroupRule(const std::string& node, const GroupRule& own,
-                            const GroupRule& of_cluster);
+TRIVET_EXPORT absl::Status CheckGroupRule(const std::string& node,
+                                          const GroupRule& own,
+                                          const GroupRule& of_cluster);
+TRIVET_EXPORT absl::Status ValidateGroupRule(const GroupRule& rule);
 
 }  // namespace embed
 TRIVET_NAMESPACE_END

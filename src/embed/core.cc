@@ -38,7 +38,10 @@ absl::StatusOr<std::shared_ptr<Core>> Core::Open(
   status = core->journal_.Call([&](Edit& edit) {
     absl::Status checked;
     if (core->rules_ != nullptr) checked = core->rules_->CheckUntouched(&edit);
-    if (checked.ok()) checked = CheckStore(store, core->rules_ != nullptr);
+    if (checked.ok())
+      checked =
+          CheckStore(store, core->rules_ == nullptr ? StoreUser::kHost
+                                                    : StoreUser::kCluster);
     if (!checked.ok()) return checked;
     core->key_size_max_ = store->KeySizeMax();
     const auto clock = edit.Read<ClockEntry>(KeyOf(Table::kClock));

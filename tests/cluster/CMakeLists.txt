@@ -34,23 +34,7 @@ set(bugs
     N9:any_caller:ALateBranchOfARemovedNodeLocksNothing
     N9:ends_without_acks:TheEndAwaitsTheLeaversLastAcknowledgement
     N10:any_member_skips:EmptiedMembersServeNothingUntilAllAreReadmitted)
-if(TARGET trivet_cluster_mutants)
-  add_executable(cluster_mutant_test ${directed} mutant_switch.cc)
-  target_include_directories(cluster_mutant_test PRIVATE ${PROJECT_SOURCE_DIR})
-  target_link_libraries(cluster_mutant_test PRIVATE trivet_cluster_mutants)
-  trivet_test_options(cluster_mutant_test)
-  add_dependencies(mutants cluster_mutant_test)
-  add_test(NAME ClusterMutant.None COMMAND cluster_mutant_test)
-  set_tests_properties(ClusterMutant.None PROPERTIES LABELS mutant TIMEOUT 400)
-  foreach(bug IN LISTS bugs)
-    string(REGEX MATCH "(.*):(.*):(.*)" bug ${bug})
-    set(test ClusterMutant.${CMAKE_MATCH_1}_${CMAKE_MATCH_2})
-    add_test(NAME ${test} COMMAND cluster_mutant_test --gtest_filter=*.${CMAKE_MATCH_3})
-    set_tests_properties(${test} PROPERTIES LABELS mutant TIMEOUT 400
-                         ENVIRONMENT TRIVET_MUTANT=cluster_${CMAKE_MATCH_2}
-                         PASS_REGULAR_EXPRESSION "FAILED.*${CMAKE_MATCH_3}")
-  endforeach()
-endif()
+trivet_planted_tests(cluster ClusterMutant SOURCES ${directed} BUGS ${bugs})
 
 # examples/15_own_server, as several processes. CI sets TRIVET_SERVERS, so a missing
 # library fails there.

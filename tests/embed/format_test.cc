@@ -80,7 +80,7 @@ TEST_F(EmbedFormatTest, ANewerOrDamagedStoreIsRefusedAndUnchanged) {
   const TestStore::Data golden = store_.Copy();
   for (const Table table : {Table::kFormat, Table::kClock, Table::kBranch}) {
     TestStore::Data changed = golden;
-    changed.lower_bound(KeyOf(table))->second[0] += 2;
+    changed.lower_bound(KeyOf(table))->second[0] += 3;
     store_.Restore(changed);
     EXPECT_EQ(Storage::Open(&store_, {absl::Hours(1), warnings_.log()})
                   .status()

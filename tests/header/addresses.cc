@@ -73,6 +73,7 @@
 #include "trivet/lock/lock_backend.h"
 #include "trivet/lock/lock_client.h"
 #include "trivet/lock/lock_observer.h"
+#include "trivet/replicas.h"
 #include "trivet/ring/bounded_load.h"
 #include "trivet/ring/hash_ring.h"
 #include "trivet/ring/hash_tag.h"
@@ -849,6 +850,13 @@ ADDRESS(embed::GroupRule::FirstFields);
 ADDRESS(embed::GroupRule::GroupOf);
 ADDRESS(embed::GroupRule::HashTag);
 ADDRESS(embed::GroupRule::WholeKey);
+
+// trivet::replicas
+ADDRESS(embed::ReplicatedRows::Deliver);
+ADDRESS(embed::ReplicatedRows::Health);
+ADDRESS(embed::ReplicatedRows::Open);
+ADDRESS(embed::ReplicatedRows::Status);
+ADDRESS(embed::ReplicatedRows::node);
 
 // trivet::testkit
 using Suite = trivet::testing::ExecutorSuite;

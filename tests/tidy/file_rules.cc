@@ -27,7 +27,7 @@ std::string RoomOf(std::string path) {
   static const std::regex in_room(
       R"((include/)?(trivet|src)/((adapters/)?\w+)[/.].*)");
   static const std::regex front_door(
-      R"((include/)?trivet/(ring|locks|databases|service|shards|embed|cluster)\.h)");
+      R"((include/)?trivet/(ring|locks|databases|service|shards|embed|cluster|replicas)\.h)");
   if (std::regex_match(path, front_door)) return "front door";
   std::smatch match;
   if (!std::regex_match(path, match, in_room)) return "";
@@ -80,6 +80,9 @@ bool RoomMayInclude(const std::string& room, const std::string& header) {
        {"host", "internal", "lock", "txn", "io", "databases", "adapters/thread",
         "adapters/quorum"}},
       {"cluster", {"host", "internal", "ring", "lock", "txn", "embed"}},
+      {"replicas",
+       {"host", "internal", "lock", "txn", "shards", "embed", "cluster",
+        "adapters/thread"}},
       {"testing", {"host", "internal", "ring", "lock", "txn", "shards"}},
   };
   static const std::set<std::string> interfaces = {

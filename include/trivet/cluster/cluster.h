@@ -116,12 +116,12 @@ class TRIVET_EXPORT Cluster {
   // effect. So derive a new group's name from the key, and not from a random
   // number or a clock.
   //   kFailedPrecondition  Your work has refused the request, or has used a row
-  //                        of another group. Nothing has changed.
+  //                        of another group. Nothing has changed. To try
+  //                        again, use a new key.
   //   kAlreadyExists       An earlier request with this key has committed with
   //                        other parts, with too large results, or on a Host.
   //   kInvalidArgument     `key`, `parts` or a group is empty, or the request
-  //   is
-  //                        too large.
+  //                        is too large.
   // After any other error the request may have committed. Repeat it with the
   // same key. A node that was removed answers kUnavailable.
   void RunOnceAsync(std::string key, std::vector<Part> parts,
@@ -157,15 +157,13 @@ class TRIVET_EXPORT Cluster {
   // cancel a change, pass the members with such a number. That needs no answer
   // from the new nodes.
   //   kAborted             The cluster has a later list. This is harmless at
-  //   the
-  //                        start of a node whose configuration is old.
+  //                        the start of a node whose configuration is old.
   //   kFailedPrecondition  The number was used for other nodes, or a listed
-  //   node
-  //                        cannot join; the message says why.
+  //                        node cannot join; the message says why.
   //   kInvalidArgument     `list` is invalid, or lacks a lock node.
   //   kDeadlineExceeded    The message says what the change waits for. If it
-  //   has
-  //                        not begun, call again. `timeout` may be infinite.
+  //                        has not begun, call again. `timeout` may be
+  //                        infinite.
   void SetNodesAsync(NodeList list, absl::Duration timeout,
                      Done<absl::Status> done);
 

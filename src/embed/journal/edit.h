@@ -37,7 +37,8 @@ struct Overlay {
 
 // The code is always kUnavailable, because the roles act on kAborted and
 // kDataLoss.
-absl::Status StoreError(const char* method, const absl::Status& error);
+TRIVET_EXPORT absl::Status StoreError(const char* method,
+                                      const absl::Status& error);
 
 class TRIVET_EXPORT Edit {
  public:

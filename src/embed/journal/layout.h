@@ -25,6 +25,7 @@ namespace embed {
 
 inline constexpr char kLayoutVersion[] = "1";
 inline constexpr char kClusterLayoutVersion[] = "2";
+inline constexpr char kReplicasLayoutVersion[] = "3";
 
 enum class Table : char {
   kBranch = 'b',
@@ -51,6 +52,10 @@ enum class Table : char {
   kMark = 'o',
   kReceipt = 'q',
   kProgress = 'u',
+  // Only ReplicatedRows writes these; see src/replicas/DESIGN.md.
+  kGroupRule = 'G',
+  kLocalRegister = 'M',
+  kShard = 'S',
 };
 
 // Stands for the name of a role in keys, which keeps them short.

@@ -32,27 +32,28 @@ absl::Status Breach(const std::string& rule) {
 }
 
 // Returns the layout's version.
-absl::StatusOr<std::string> CheckLayout(KeyValueStore* store) {
+absl::StatusOr<std::string> CheckLayout(KeyValueStore* store,
+                                        const char* if_new) {
   const auto stored = store->Get(KeyOf(Table::kFormat));
   if (absl::IsNotFound(stored.status()))
     return Breach(
         "Get must return nullopt for a missing key, and not an error");
   if (!stored.ok()) return StoreError("Get", stored.status());
   if (const KeyValueStore::Value& version = *stored) {
-    if (*version == kLayoutVersion || *version == kClusterLayoutVersion)
+    if (*version == kLayoutVersion || *version == kClusterLayoutVersion ||
+        *version == kReplicasLayoutVersion)
       return *version;
     if (version->empty())
       return Breach("Get must return nullopt for a missing key, and not \"\"");
     return absl::UnimplementedError(
         absl::StrCat("the store has layout ", internal::Quoted(*version),
                      ", and this trivet reads only layouts up to ",
-                     kClusterLayoutVersion, "; use a newer trivet"));
+                     kReplicasLayoutVersion, "; use a newer trivet"));
   }
   const std::string prefix(KeyValueStore::kReservedPrefix);
   const auto others = store->Scan(prefix, EndOf(prefix), 1);
   if (!others.ok()) return StoreError("Scan", others.status());
-  if (others->empty() || !IsOwnKey(others->front().first))
-    return kLayoutVersion;
+  if (others->empty() || !IsOwnKey(others->front().first)) return if_new;
   return absl::DataLossError(
       absl::StrCat("the store has the reserved key ",
                    internal::Quoted(others->front().first),
@@ -131,15 +132,24 @@ absl::Status Probe(KeyValueStore* store, const std::string& version) {
 
 }  // namespace
 
-absl::Status CheckStore(KeyValueStore* store, bool allows_cluster) {
+absl::Status CheckStore(KeyValueStore* store, StoreUser user) {
   absl::Status status = internal::Guarded([&] {
     if (store->KeySizeMax() < kOwnKeySizeMax) {
       return Breach(absl::StrCat("KeySizeMax() is ", store->KeySizeMax(),
                                  "; it must be at least ", kOwnKeySizeMax));
     }
-    const absl::StatusOr<std::string> version = CheckLayout(store);
+    const bool replicates = user == StoreUser::kReplicas;
+    const absl::StatusOr<std::string> version = CheckLayout(
+        store, replicates ? kReplicasLayoutVersion : kLayoutVersion);
     if (!version.ok()) return version.status();
-    if (*version == kClusterLayoutVersion && !allows_cluster) {
+    if ((*version == kReplicasLayoutVersion) != replicates) {
+      return absl::FailedPreconditionError(
+          replicates ? "the store belongs to a Host or Cluster; ReplicatedRows "
+                       "needs a store of its own"
+                     : "the store belongs to embed::ReplicatedRows; open it "
+                       "with that");
+    }
+    if (*version == kClusterLayoutVersion && user == StoreUser::kHost) {
       return absl::FailedPreconditionError(
           "the store belongs to a cluster; open it with embed::Cluster");
     }

@@ -13,11 +13,13 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace embed {
 
+enum class StoreUser { kHost, kCluster, kReplicas };
+
 // Checks the layout's version, and stores it in a new store. Then writes, reads
 // and deletes a few entries. That shows the usual mistakes of an adapter,
 // except a missing sync or a write that is not atomic. It also makes all
 // earlier writes durable. Fails like Storage::Open.
-absl::Status CheckStore(KeyValueStore* store, bool allows_cluster);
+TRIVET_EXPORT absl::Status CheckStore(KeyValueStore* store, StoreUser user);
 
 }  // namespace embed
 TRIVET_NAMESPACE_END

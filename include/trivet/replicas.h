@@ -1,0 +1,21 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The header to include for rows that survive the loss of a node. Start with
+// embed::ReplicatedRows. Link trivet::replicas. The guide is
+// src/manual/shards/replicated-rows.md.
+
+#ifndef TRIVET_REPLICAS_H_
+#define TRIVET_REPLICAS_H_
+
+// IWYU pragma: begin_exports
+#include "trivet/cluster/groups.h"
+#include "trivet/embed/key_value_store.h"
+#include "trivet/embed/polled_executor.h"
+#include "trivet/embed/rows.h"
+#include "trivet/host/completion.h"
+#include "trivet/replicas/replicated_rows.h"
+#include "trivet/shards/shard_node.h"
+#include "trivet/shards/shard_options.h"
+// IWYU pragma: end_exports
+
+#endif  // TRIVET_REPLICAS_H_

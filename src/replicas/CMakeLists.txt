@@ -1,0 +1,17 @@
+# SPDX-License-Identifier: Apache-2.0
+# Rows in several copies, on shards.
+trivet_library(
+  NAME replicas
+  SOURCES call_machine.cc
+          replica_node.cc
+          replicated_rows.cc
+          store/copy.cc
+          store/leader_machine.cc
+          store/link.cc
+          store/row_work.cc
+          store/store_driver.cc
+          store/store_machine.cc
+  HEADERS replicas
+  TOP_HEADERS replicas.h
+  PUBLIC_DEPS trivet::cluster trivet::shards
+  PRIVATE_DEPS trivet::thread absl::cord absl::int128 absl::strings)

@@ -1,0 +1,39 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Access: opens a ReplicatedRows for the simulator.
+
+#ifndef TRIVET_SRC_REPLICAS_ACCESS_H_
+#define TRIVET_SRC_REPLICAS_ACCESS_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+
+#include "absl/status/statusor.h"
+#include "src/internal/random.h"
+#include "trivet/config.h"
+#include "trivet/embed/key_value_store.h"
+#include "trivet/host/executor.h"
+#include "trivet/host/versioned_store.h"
+#include "trivet/lock/lock_backend.h"
+#include "trivet/replicas/replicated_rows.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace embed::replicas {
+
+struct TRIVET_EXPORT Access {
+  absl::StatusOr<std::unique_ptr<ReplicatedRows>> Open(
+      Executor* executor, VersionedStore* table, LockBackend* locks,
+      KeyValueStore* store, ReplicatedOptions options) const;
+
+  Executor* store_thread = nullptr;  // Null starts a thread.
+  uint64_t seed = internal::RandomSeed();
+  size_t piece_bytes = size_t{256} << 10;
+};
+
+}  // namespace embed::replicas
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_REPLICAS_ACCESS_H_

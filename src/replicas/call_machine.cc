@@ -1,0 +1,141 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "src/replicas/call_machine.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <tuple>
+#include <utility>
+#include <variant>
+
+#include "absl/status/status.h"
+#include "absl/strings/str_cat.h"
+#include "absl/time/time.h"
+#include "src/internal/quoted.h"
+#include "src/replicas/messages.h"
+#include "src/shards/table/key_hash.h"
+#include "trivet/host/monotonic_time.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace embed::replicas {
+namespace {
+
+// About 32,000 small calls, and a quarter of that for one shard. So a shard
+// that waits leaves room for the others.
+constexpr size_t kLoadMax = size_t{128} << 20;
+size_t LoadOf(const Request& request) { return 4096 + request.work.size(); }
+
+constexpr absl::Duration kSoon = absl::Milliseconds(5);
+
+}  // namespace
+
+void CallMachine::Step(MonotonicTime now, Event&& event, Effects* effects) {
+  now_ = now;
+  effects_ = effects;
+  std::visit([this](auto& one) { this->On(std::move(one)); }, event);
+  while (!due_.empty() && due_.begin()->first <= now) {
+    Call& call = calls_.at(due_.begin()->second);
+    wants_table_ = true;
+    if (now < call.deadline) {
+      Send(call);
+      continue;
+    }
+    const std::string why =
+        call.obstacle.empty() ? "has not answered" : "says: " + call.obstacle;
+    Finish({call.request.call, absl::StatusCode::kDeadlineExceeded,
+            call.leader.empty()
+                ? "the shard has no leader; see `trivet shards status`"
+                : absl::StrCat("the shard's leader ",
+                               internal::Quoted(call.leader), " ", why)});
+  }
+  if (now >= read_at_ && std::exchange(wants_table_, false)) {
+    read_at_ = MonotonicTime::InfiniteFuture();
+    effects->reads_table = true;
+  }
+}
+
+MonotonicTime CallMachine::NextWakeup() const {
+  const MonotonicTime never = MonotonicTime::InfiniteFuture();
+  return std::min(wants_table_ ? read_at_ : never,
+                  due_.empty() ? never : due_.begin()->first);
+}
+
+size_t& CallMachine::LoadOfShard(const Request& request) {
+  return loads_[internal::ShardOfKey(request.group, loads_.size())];
+}
+
+void CallMachine::On(Called event) {
+  const uint64_t id = event.request.call;
+  size_t& of_shard = LoadOfShard(event.request);
+  if (load_ >= kLoadMax || of_shard >= kLoadMax / 4) {
+    return effects_->finished.push_back(
+        {id, absl::StatusCode::kResourceExhausted,
+         absl::StrCat(
+             calls_.size(), " calls wait on this node, which is too many",
+             load_ < kLoadMax ? " for one shard" : "", "; try again later")});
+  }
+  load_ += LoadOf(event.request);
+  of_shard += LoadOf(event.request);
+  Send(calls_[id] = {std::move(event.request), event.deadline, now_});
+}
+
+void CallMachine::On(Reply reply) {
+  const auto found = calls_.find(reply.call);
+  if (found == calls_.end()) return;
+  if (reply.code != absl::StatusCode::kUnavailable)
+    return Finish(std::move(reply));
+  Call& call = found->second;
+  call.obstacle = std::move(reply.text);
+  call.is_deferred = wants_table_ = true;
+  RetryAfter(call, kSoon);
+}
+
+void CallMachine::On(TableRead /*event*/) {
+  const uint64_t version = find_("").second;
+  read_at_ = now_ + absl::Milliseconds(version == version_ ? 50 : 10);
+  if (std::exchange(version_, version) == version) return;
+  for (auto& [id, call] : calls_) {
+    call.routed_at = now_;
+    if (call.is_deferred || find_(call.request.group).first != call.leader)
+      RetryAfter(call, absl::ZeroDuration());
+  }
+}
+
+void CallMachine::Send(Call& call) {
+  Request& request = call.request;
+  const std::string before = call.leader;
+  std::tie(call.leader, request.seen) = find_(request.group);
+  if (call.leader != before) call.obstacle.clear();
+  call.is_deferred = false;
+  if (call.leader.empty()) return RetryAfter(call, kSoon);
+  request.milliseconds_left = static_cast<uint64_t>(
+      std::max<int64_t>(absl::ToInt64Milliseconds(call.deadline - now_), 0));
+  effects_->letters.push_back({call.leader, Pack(request)});
+  // Large work gets the time that it needs at 1 Mbit/s.
+  RetryAfter(call, absl::Milliseconds(250) +
+                       absl::Microseconds(8 * request.work.size()));
+}
+
+void CallMachine::RetryAfter(Call& call, absl::Duration least) {
+  due_.erase({call.due_at, call.request.call});
+  const absl::Duration more =
+      std::min((now_ - call.routed_at) / 2, absl::Seconds(1));
+  call.due_at = std::min(now_ + least + more, call.deadline);
+  due_.emplace(call.due_at, call.request.call);
+}
+
+void CallMachine::Finish(Reply reply) {
+  const auto entry = calls_.extract(reply.call);
+  const Call& call = entry.mapped();
+  due_.erase({call.due_at, reply.call});
+  load_ -= LoadOf(call.request);
+  LoadOfShard(call.request) -= LoadOf(call.request);
+  effects_->finished.push_back(std::move(reply));
+}
+
+}  // namespace embed::replicas
+TRIVET_NAMESPACE_END
+}  // namespace trivet

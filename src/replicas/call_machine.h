@@ -1,0 +1,101 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// CallMachine: repeats each request of this node's callers to its shard's
+// leader, until a final reply or the deadline (R7). It does not use the store's
+// thread, so a disk that hangs delays no deadline.
+//
+// No I/O, no clock, no threads. Thread-compatible.
+
+#ifndef TRIVET_SRC_REPLICAS_CALL_MACHINE_H_
+#define TRIVET_SRC_REPLICAS_CALL_MACHINE_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <set>
+#include <string>
+#include <utility>
+#include <variant>
+#include <vector>
+
+#include "absl/time/time.h"
+#include "src/replicas/messages.h"
+#include "trivet/config.h"
+#include "trivet/host/monotonic_time.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace embed::replicas {
+
+class CallMachine {
+ public:
+  // Returns a group's leader or "", and the table's version.
+  using Find =
+      std::function<std::pair<std::string, uint64_t>(const std::string&)>;
+
+  struct Called {
+    Request request;
+    MonotonicTime deadline;
+  };
+  struct TableRead {};
+  struct Ticked {};
+  using Event = std::variant<Ticked, Called, Reply, Hint, TableRead>;
+
+  struct Effects {
+    void Clear() { *this = {}; }
+
+    std::vector<Letter> letters;
+    std::vector<Reply> finished;
+    bool reads_table = false;
+  };
+
+  CallMachine(uint32_t shards, Find find)
+      : find_(std::move(find)), loads_(shards) {}
+
+  void Step(MonotonicTime now, Event&& event, Effects* effects);
+  MonotonicTime NextWakeup() const;
+  bool is_idle() const { return calls_.empty(); }
+
+ private:
+  struct Call {
+    Request request;
+    MonotonicTime deadline;
+    MonotonicTime routed_at;  // Retries slow down from then on.
+    MonotonicTime due_at = {};
+    std::string leader = {};
+    bool is_deferred = false;
+    std::string obstacle = {};
+  };
+
+  void On(Ticked /*event*/) {}
+  void On(Called event);
+  void On(Reply reply);
+  void On(Hint hint) { wants_table_ = wants_table_ || hint.version > version_; }
+  void On(TableRead /*event*/);
+  void Send(Call& call);
+  void RetryAfter(Call& call, absl::Duration least);
+  void Finish(Reply reply);
+  size_t& LoadOfShard(const Request& request);
+
+  Find find_;
+  std::map<uint64_t, Call> calls_;
+  std::set<std::pair<MonotonicTime, uint64_t>> due_;
+  std::vector<size_t> loads_;  // By shard.
+  size_t load_ = 0;
+
+  uint64_t version_ = 0;
+  bool wants_table_ = true;
+  MonotonicTime read_at_ =
+      MonotonicTime::InfinitePast();  // Infinite meanwhile.
+
+  // The arguments of the running Step.
+  MonotonicTime now_;
+  Effects* effects_ = nullptr;
+};
+
+}  // namespace embed::replicas
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_REPLICAS_CALL_MACHINE_H_

@@ -1,0 +1,114 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The stored format of ReplicatedRows; see DESIGN.md, under "Layout".
+
+#ifndef TRIVET_SRC_REPLICAS_ENTRIES_H_
+#define TRIVET_SRC_REPLICAS_ENTRIES_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <tuple>
+
+#include "trivet/config.h"
+#include "trivet/embed/key_value_store.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace embed::replicas {
+
+// The limits are fixed, so that each node accepts what any leader has accepted.
+inline constexpr size_t kStoreKeyBytesMin = 511;
+inline constexpr size_t kRowKeyBytesMax = 480;
+inline constexpr size_t kRequestBytesMax = size_t{1} << 20;
+
+// The first letters of the keys in an area.
+inline constexpr char kLog[] = "b";
+inline constexpr char kExpiry[] = "e";
+inline constexpr char kReceipt[] = "q";
+inline constexpr char kRow[] = "r";
+inline constexpr char kAreaEnd[] = "s";
+
+// Identifies a copy's last batch, and so all its data.
+struct Position {
+  bool operator==(const Position& other) const {
+    return number == other.number && epoch == other.epoch && hash == other.hash;
+  }
+  bool operator!=(const Position& other) const { return !(*this == other); }
+  bool operator<(const Position& other) const {
+    return std::tie(epoch, number) < std::tie(other.epoch, other.number);
+  }
+
+  uint64_t epoch = 0;
+  uint64_t number = 0;
+  uint64_t hash = 0;  // A restored table can repeat an epoch.
+
+  template <typename Self, typename Visit>
+  static void Fields(Self& self, Visit& visit) {
+    visit(self.epoch, self.number, self.hash);
+  }
+};
+
+struct Batch {
+  Position before;
+  uint64_t epoch = 0;
+  uint64_t clock = 0;  // The milliseconds for which the shard has had a leader.
+  KeyValueStore::Writes writes;
+
+  template <typename Self, typename Visit>
+  static void Fields(Self& self, Visit& visit) {
+    visit(self.before, self.epoch, self.clock, self.writes);
+  }
+};
+
+// A range of keys with one version of a shard.
+struct Area {
+  uint32_t id = 0;
+  Position at;
+  uint64_t clock = 0;
+  uint64_t log_first = 1;
+  uint64_t log_bytes = 0;
+
+  template <typename Self, typename Visit>
+  static void Fields(Self& self, Visit& visit) {
+    visit(self.id, self.at, self.clock, self.log_first, self.log_bytes);
+  }
+};
+
+struct Head {
+  Area live;
+  uint32_t last_area = 0;
+
+  template <typename Self, typename Visit>
+  static void Fields(Self& self, Visit& visit) {
+    visit(self.live, self.last_area);
+  }
+};
+
+struct Receipt {
+  uint64_t work_hash = 0;
+  bool is_refusal = false;
+  std::string text;
+
+  template <typename Self, typename Visit>
+  static void Fields(Self& self, Visit& visit) {
+    visit(self.work_hash, self.is_refusal, self.text);
+  }
+};
+
+// A register of ShardOptions::local.
+struct LocalRegister {
+  std::string value;
+  uint64_t version = 0;
+
+  template <typename Self, typename Visit>
+  static void Fields(Self& self, Visit& visit) {
+    visit(self.value, self.version);
+  }
+};
+
+}  // namespace embed::replicas
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_REPLICAS_ENTRIES_H_

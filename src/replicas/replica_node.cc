@@ -1,0 +1,305 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "src/replicas/replica_node.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/strings/str_cat.h"
+#include "absl/time/time.h"
+#include "src/cluster/node_table.h"  // IWYU pragma: keep
+#include "src/embed/journal/fields.h"
+#include "src/internal/argument_checks.h"
+#include "src/internal/mutex.h"
+#include "src/internal/problem_log.h"
+#include "src/internal/pump.h"
+#include "src/internal/quoted.h"
+#include "src/internal/wait.h"
+#include "src/replicas/access.h"
+#include "src/replicas/call_machine.h"
+#include "src/replicas/messages.h"
+#include "src/replicas/store/context.h"
+#include "src/replicas/store/store_driver.h"
+#include "src/shards/table/key_hash.h"
+#include "trivet/adapters/thread/thread_executor.h"
+#include "trivet/embed/key_value_store.h"
+#include "trivet/host/event_log.h"
+#include "trivet/host/executor.h"
+#include "trivet/host/monotonic_time.h"
+#include "trivet/host/versioned_store.h"
+#include "trivet/lock/lock_backend.h"
+#include "trivet/replicas/replicated_rows.h"
+#include "trivet/shards/shard_node.h"
+#include "trivet/shards/shard_router.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace embed::replicas {
+namespace {
+
+Reply Destroyed() {
+  return {0, absl::StatusCode::kCancelled, "the ReplicatedRows was destroyed"};
+}
+
+absl::Status Stopping() {
+  return absl::UnavailableError("the node is stopping");
+}
+
+CallMachine::Find FindWith(const ShardRouter& router) {
+  return [router](const std::string& group) {
+    ShardRouter::Route route = router.Find(group);
+    return std::pair(std::move(route.node), route.seen);
+  };
+}
+
+}  // namespace
+
+ReplicaNode::ReplicaNode(Executor* executor, const ShardRouter& router,
+                         ReplicatedOptions options, const Access& access)
+    : Pump(executor, CallMachine(options.shards.shards, FindWith(router))),
+      options_(std::move(options)),
+      access_(access),
+      rule_hash_(internal::KeyHash(Seal(options_.groups))),
+      router_(router),
+      log_(options_.shards.event_log, "embed",
+           "node " + internal::Quoted(options_.name)) {}
+
+absl::Status ReplicaNode::Start(VersionedStore* table, LockBackend* locks,
+                                KeyValueStore* store) {
+  if (access_.store_thread == nullptr) {
+    auto thread = ThreadExecutor::Create({1});
+    if (!thread.ok()) return thread.status();
+    thread_ = *std::move(thread);
+  }
+  store_ = std::make_shared<StoreDriver>(
+      thread_ != nullptr ? thread_.get() : access_.store_thread, store,
+      Settings{options_.name, options_.work, options_.groups, shards(),
+               options_.key_retention, options_.log_bytes, access_.piece_bytes},
+      access_.seed,
+      [this](std::vector<Letter> letters) { Send(std::move(letters)); });
+  auto loaded = internal::Block<absl::Status>([this](auto done) {
+    if (thread_ == nullptr) return done(store_->Load());
+    thread_->Post([this, done] { done(store_->Load()); });
+  });
+  if (!loaded.ok()) return loaded;
+  options_.shards.local = store_.get();
+  auto node = ShardNode::Join(executor(), table, locks, store_.get(),
+                              {options_.name, options_.weight, options_.zone},
+                              options_.shards);
+  if (!node.ok()) return node.status();
+  node_ = *std::move(node);
+  store_->set_node(node_.get());
+  CallBack([this] { Watch(); });
+  return absl::OkStatus();
+}
+
+void ReplicaNode::Shutdown() {
+  if (store_ != nullptr) store_->Close();
+  Close();
+  std::map<uint64_t, ReplyDone> calls;
+  {
+    const internal::MutexLock lock(&mu_);
+    calls.swap(calls_);
+  }
+  for (auto& [call, done] : calls) std::move(done)(Destroyed());
+  node_ = nullptr;
+  thread_ = nullptr;
+}
+
+// --- Calls ------------------------------------------------------------------
+
+uint64_t ReplicaNode::Register(ReplyDone done) {
+  const internal::MutexLock lock(&mu_);
+  calls_[++last_call_] = std::move(done);
+  return last_call_;
+}
+
+void ReplicaNode::Finish(Reply reply) {
+  CallBack([this, last = std::move(reply)]() mutable {
+    ReplyDone done;
+    {
+      const internal::MutexLock lock(&mu_);
+      done = std::move(calls_.extract(last.call).mapped());
+    }
+    std::move(done)(std::move(last));
+  });
+}
+
+void ReplicaNode::Call(absl::Status valid, Request request,
+                       absl::Duration timeout, ReplyDone done) {
+  if (!IsOpen()) return std::move(done)(Destroyed());
+  request.call = Register(std::move(done));
+  if (timeout <= absl::ZeroDuration())
+    valid.Update(internal::InvalidValue(
+        "timeout", absl::FormatDuration(timeout), "positive"));
+  if (is_stopping_) valid.Update(Stopping());
+  if (!valid.ok())
+    return Finish({request.call, valid.code(), std::string(valid.message())});
+  // R7: a repeat must find the receipt of the first try.
+  timeout = std::min(timeout, options_.key_retention / 2);
+  Enqueue(CallMachine::Called{std::move(request), executor()->Now() + timeout});
+}
+
+void ReplicaNode::Perform(Effects& effects) {
+  for (Reply& reply : effects.finished) {
+    if (reply.code == absl::StatusCode::kDeadlineExceeded &&
+        !router_.Health().ok())
+      absl::StrAppend(&reply.text, "; ", router_.Health().message());
+    Finish(std::move(reply));
+  }
+  Send(std::move(effects.letters));
+  if (!effects.reads_table || !IsOpen()) return;
+  router_.Refresh([weak = weak_from_this(), this] {
+    if (const auto self = weak.lock()) OnTableRead();
+  });
+}
+
+void ReplicaNode::OnTableRead() {
+  {
+    const internal::MutexLock lock(&mu_);
+    if (cluster_.empty()) cluster_ = router_.Report().cluster;
+  }
+  Enqueue(CallMachine::TableRead{});
+}
+
+void ReplicaNode::Stop(absl::Duration timeout, ReplyDone done) {
+  if (!IsOpen()) return std::move(done)(Destroyed());
+  is_stopping_ = true;
+  node_->PrepareStop();
+  AwaitStop(Register(std::move(done)), executor()->Now() + timeout);
+}
+
+// A ShardNode has no callback for this.
+void ReplicaNode::AwaitStop(uint64_t call, MonotonicTime deadline) {
+  CallBackAfter(absl::Milliseconds(10), [this, call, deadline] {
+    if (node_->IsReadyToStop() && Inspect(std::mem_fn(&CallMachine::is_idle)))
+      return Finish({call, absl::StatusCode::kOk, ""});
+    if (executor()->Now() < deadline) return AwaitStop(call, deadline);
+    Finish({call, absl::StatusCode::kDeadlineExceeded,
+            "calls are unfinished, or the other nodes have not taken over; it "
+            "is safe to stop"});
+  });
+}
+
+// --- Letters ----------------------------------------------------------------
+
+void ReplicaNode::Send(std::vector<Letter> letters) {
+  std::vector<Letter> own;
+  bool needs_flush = false;
+  {
+    const internal::MutexLock lock(&mu_);
+    const bool was_empty = outbox_.empty();
+    for (Letter& letter : letters)
+      (letter.node == options_.name ? own : outbox_)
+          .push_back(std::move(letter));
+    needs_flush = was_empty && !outbox_.empty();
+  }
+  if (needs_flush) CallBack([this] { Flush(); });
+  Receive(std::move(own));
+}
+
+void ReplicaNode::Flush() {
+  std::vector<Letter> letters;
+  Bundle bundle = {options_.name, "", "", rule_hash_};
+  {
+    const internal::MutexLock lock(&mu_);
+    letters.swap(outbox_);
+    bundle.cluster = cluster_;
+  }
+  std::stable_sort(
+      letters.begin(), letters.end(),
+      [](const Letter& a, const Letter& b) { return a.node < b.node; });
+  for (auto next = letters.begin(); next != letters.end() && IsOpen();) {
+    bundle.to = next->node;
+    bundle.messages.clear();
+    size_t bytes = 0;
+    do {
+      bytes += bundle.messages.emplace_back(std::move(next->bytes)).size();
+    } while (++next != letters.end() && next->node == bundle.to &&
+             bytes + next->bytes.size() <= access_.piece_bytes);
+    options_.send(bundle.to, Seal(bundle));
+  }
+}
+
+std::string ReplicaNode::WhyForeign(const Bundle& bundle) const {
+  if (bundle.to != options_.name)
+    return "is for node " + internal::Quoted(bundle.to) +
+           "; check that node's address";
+  if (bundle.rule_hash != rule_hash_)
+    return "has another GroupRule; give all nodes the same `groups`";
+  const internal::MutexLock lock(&mu_);
+  if (cluster_.empty() || bundle.cluster.empty() || bundle.cluster == cluster_)
+    return "";
+  return "is for another cluster; check the sender's addresses and URL";
+}
+
+bool ReplicaNode::Deliver(std::string_view bytes) {
+  std::optional<Bundle> bundle = Unseal<Bundle>(bytes);
+  std::string why = "a message is damaged; deliver each one whole";
+  if (bundle.has_value()) why = WhyForeign(*bundle);
+  if (!bundle.has_value() || !why.empty()) {
+    if (bundle.has_value())
+      why = absl::StrCat("a message from node ", internal::Quoted(bundle->from),
+                         " ", why);
+    CallBack([this, why] {
+      log_.Note(executor()->Now(), LogEvent::Level::kWarning, "bad_message",
+                why);
+    });
+    return false;
+  }
+  std::vector<Letter> letters;
+  for (std::string& message : bundle->messages) {
+    if (const auto hint = Unpack<Hint>(message)) node_->Heard(hint->version);
+    letters.push_back({bundle->from, std::move(message)});
+  }
+  Receive(std::move(letters));
+  return true;
+}
+
+void ReplicaNode::Receive(std::vector<Letter> letters) {
+  std::vector<Event> events;
+  std::vector<Letter> for_store;
+  for (Letter& letter : letters) {
+    if (auto reply = Unpack<Reply>(letter.bytes)) {
+      events.emplace_back(*std::move(reply));
+    } else if (const auto hint = Unpack<Hint>(letter.bytes)) {
+      events.emplace_back(*hint);
+    } else {
+      for_store.push_back(std::move(letter));
+    }
+  }
+  if (!for_store.empty()) store_->Receive(std::move(for_store));
+  if (!events.empty()) EnqueueAll(std::move(events));
+}
+
+// --- Health -----------------------------------------------------------------
+
+ReplicatedStatus ReplicaNode::Status() const {
+  ReplicatedStatus status = store_->Status();
+  if (is_stopping_) status.health.Update(Stopping());
+  status.health.Update(node_->Health());
+  return status;
+}
+
+void ReplicaNode::Watch() {
+  CallBackAfter(internal::kProblemPoll, [this] { Watch(); });
+  Enqueue(CallMachine::Ticked{});  // The first one reads the table.
+  std::vector<internal::Problem> problems;
+  if (const absl::Status health = store_->Status().health; !health.ok())
+    problems.push_back({"store_failing", std::string(health.message())});
+  log_.Update(executor()->Now(), problems);
+}
+
+}  // namespace embed::replicas
+TRIVET_NAMESPACE_END
+}  // namespace trivet

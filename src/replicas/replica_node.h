@@ -1,0 +1,101 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// ReplicaNode: wires the parts of one ReplicatedRows together.
+//
+//   calls --> CallMachine <--> letters <--> StoreDriver <-- ShardNode
+//                                ^ v
+//                           Deliver, send
+//
+// Thread safety: thread-safe. Owned by a shared_ptr.
+
+#ifndef TRIVET_SRC_REPLICAS_REPLICA_NODE_H_
+#define TRIVET_SRC_REPLICAS_REPLICA_NODE_H_
+
+#include <atomic>
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "absl/base/thread_annotations.h"
+#include "absl/status/status.h"
+#include "absl/time/time.h"
+#include "src/internal/mutex.h"
+#include "src/internal/problem_log.h"
+#include "src/internal/pump.h"
+#include "src/replicas/access.h"
+#include "src/replicas/call_machine.h"
+#include "src/replicas/messages.h"
+#include "src/replicas/store/store_driver.h"
+#include "trivet/adapters/thread/thread_executor.h"
+#include "trivet/config.h"
+#include "trivet/embed/key_value_store.h"
+#include "trivet/host/executor.h"
+#include "trivet/host/monotonic_time.h"
+#include "trivet/host/versioned_store.h"
+#include "trivet/lock/lock_backend.h"
+#include "trivet/replicas/replicated_rows.h"
+#include "trivet/shards/shard_node.h"
+#include "trivet/shards/shard_router.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace embed::replicas {
+
+class ReplicaNode : public internal::Pump<CallMachine> {
+ public:
+  using ReplyDone = ReplicatedRows::Done<Reply>;
+
+  ReplicaNode(Executor* executor, const ShardRouter& router,
+              ReplicatedOptions options, const Access& access);
+
+  absl::Status Start(VersionedStore* table, LockBackend* locks,
+                     KeyValueStore* store);
+  void Shutdown();
+
+  bool Deliver(std::string_view bytes);
+  // Answers with `valid` if that is an error.
+  void Call(absl::Status valid, Request request, absl::Duration timeout,
+            ReplyDone done);
+  void Stop(absl::Duration timeout, ReplyDone done);
+
+  ReplicatedStatus Status() const;
+  ShardNode* node() const { return node_.get(); }
+  uint32_t shards() const { return options_.shards.shards; }
+
+ private:
+  void Perform(Effects& effects) override;
+  void OnTableRead();
+  uint64_t Register(ReplyDone done);
+  void Finish(Reply reply);
+  void AwaitStop(uint64_t call, MonotonicTime deadline);
+  void Send(std::vector<Letter> letters);
+  void Flush();
+  void Receive(std::vector<Letter> letters);
+  std::string WhyForeign(const Bundle& bundle) const;
+  void Watch();
+
+  ReplicatedOptions options_;
+  const Access access_;
+  const uint64_t rule_hash_;
+  ShardRouter router_;
+  internal::ProblemLog log_;  // Only the executor's callbacks use it.
+  std::unique_ptr<ThreadExecutor> thread_;
+  std::shared_ptr<StoreDriver> store_;
+  std::unique_ptr<ShardNode> node_;
+  std::atomic<bool> is_stopping_{false};
+
+  mutable internal::Mutex mu_;
+  std::string cluster_ ABSL_GUARDED_BY(mu_);
+  uint64_t last_call_ ABSL_GUARDED_BY(mu_) = access_.seed / 2;
+  std::map<uint64_t, ReplyDone> calls_ ABSL_GUARDED_BY(mu_);
+  std::vector<Letter> outbox_ ABSL_GUARDED_BY(mu_);
+};
+
+}  // namespace embed::replicas
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_REPLICAS_REPLICA_NODE_H_

@@ -1,0 +1,239 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "src/replicas/store/leader_machine.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/time/time.h"
+#include "src/replicas/entries.h"
+#include "src/replicas/messages.h"
+#include "src/replicas/store/context.h"
+#include "src/replicas/store/copy.h"
+#include "src/replicas/store/link.h"
+#include "src/replicas/store/row_work.h"
+#include "trivet/host/monotonic_time.h"
+#include "trivet/shards/shard_host.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace embed::replicas {
+
+LeaderMachine::LeaderMachine(Context* context, Copy* copy,
+                             const ShardStamp& stamp,
+                             const std::vector<std::string>& followers,
+                             Done opened)
+    : context_(*context),
+      copy_(*copy),
+      stamp_(stamp),
+      done_(std::move(opened)) {
+  for (const std::string& node : followers)
+    followers_.emplace_back(context, node);
+}
+
+void LeaderMachine::Advance() {
+  for (; !queue_.empty() && queue_.front().deadline < context_.now;
+       queue_.pop_front())
+    Defer(queue_.front(), "the shard's earlier writes are not confirmed");
+  if (state_ == State::kLeveling) Level();
+  if (state_ == State::kReplicating) Replicate();
+  if (move_.has_value() && done_ != nullptr) AdvanceMove(*move_);
+  const bool has_credit = !move_.has_value() || move_->credit.value_or(1) > 0;
+  if (state_ == State::kIdle && !queue_.empty() && has_credit)
+    BeginBatch();  // R1
+}
+
+void LeaderMachine::Finish(absl::StatusOr<bool> result) {
+  context_.after_sync.emplace_back(
+      [done = std::exchange(done_, nullptr),
+       last = std::move(result)]() mutable { std::move(done)(last); });
+}
+
+// R4
+void LeaderMachine::Level() {
+  Link* best = nullptr;
+  Position highest = copy_.live().at;
+  bool knows_all = true;
+  for (Link& link : followers_) {
+    if (const absl::Status error = link.Poll(stamp_); !error.ok()) {
+      state_ = State::kFailed;
+      return Finish(error);
+    }
+    if (const std::optional<Progress>& known = link.known();
+        !known.has_value()) {
+      knows_all = false;
+      link.Push(stamp_, copy_);
+    } else if (highest < known->at) {
+      highest = known->at;
+      best = &link;
+    }
+  }
+  if (!knows_all || !context_.write_error.ok()) return;
+  if (best != nullptr) return best->Pull(stamp_, copy_);
+  bool are_level = true;
+  for (Link& link : followers_) {
+    link.Push(stamp_, copy_);
+    are_level = are_level && link.IsAt(copy_.live().at);
+  }
+  if (!are_level) return;
+  state_ = State::kIdle;
+  clock_origin_ = context_.now - absl::Milliseconds(copy_.live().clock);
+  Finish(false);
+}
+
+void LeaderMachine::OnSynced(Synced synced) {
+  for (Link& link : followers_) {
+    if (!link.OnSynced(synced)) continue;
+    if (state_ == State::kReplicating && link.IsAt(copy_.live().at))
+      Note(link.node(), absl::OkStatus());
+    if (state_ == State::kLeveling && synced.piece.has_value())
+      copy_.Take(*std::move(synced.piece));
+    return;
+  }
+  if (move_.has_value() && move_->link.OnSynced(synced) && !move_->is_last)
+    Finish(!move_->link.IsAt(move_->goal));
+}
+
+// --- Requests ---------------------------------------------------------------
+
+void LeaderMachine::OnRequest(std::string from, Request request) {
+  if (!unanswered_.emplace(from, request.call).second) return;
+  const MonotonicTime deadline =
+      context_.now + absl::Milliseconds(request.milliseconds_left);
+  Incoming in = {std::move(from), std::move(request), deadline};
+  if (in.request.verb != Request::Verb::kRun) return Read(std::move(in));
+  queue_.push_back(std::move(in));
+}
+
+// R8
+void LeaderMachine::Read(Incoming in) {
+  const bool is_dirty = in.request.verb == Request::Verb::kList
+                            ? state_ == State::kReplicating
+                            : pending_.groups.count(in.request.group) > 0;
+  if (!is_dirty)
+    return Answer(in, BatchBuilder(&context_, copy_).Run(in.request));
+  // A long wait is better spent at the caller, which has a deadline.
+  if (context_.now > pending_.began_at + kPatience)
+    return Defer(in, "a copy has not confirmed the latest write");
+  reads_.push_back(std::move(in));
+}
+
+void LeaderMachine::BeginBatch() {
+  absl::StatusOr<ShardStamp> stamp =
+      context_.gate->NextStamp(queue_.front().request.group);
+  if (!context_.write_error.ok()) stamp = context_.write_error;
+  if (!stamp.ok()) return DeferAll(std::string(stamp.status().message()));
+  stamp_ = *stamp;
+  pending_.began_at = context_.now;
+  BatchBuilder builder(&context_, copy_);
+  for (; !queue_.empty() && !builder.is_full(); queue_.pop_front()) {
+    Incoming& in = queue_.front();
+    if (in.deadline < context_.now) {
+      Defer(in, "the shard is overloaded");
+      continue;
+    }
+    in.reply = builder.Run(in.request);
+    pending_.groups.insert(in.request.group);
+    pending_.requests.push_back(std::move(in));
+  }
+  state_ = State::kReplicating;
+  pending_.is_synced = builder.is_empty();
+  if (!builder.is_empty()) {
+    const auto clock = static_cast<uint64_t>(
+        absl::ToInt64Milliseconds(context_.now - clock_origin_));
+    Batch batch = {copy_.live().at, stamp_.epoch, clock, {}};
+    builder.Finish(&batch, &swept_);
+    const auto size = static_cast<int64_t>(copy_.Append(std::move(batch)));
+    if (move_.has_value() && move_->credit.has_value()) *move_->credit -= size;
+  }
+  Replicate();
+}
+
+void LeaderMachine::OnOwnSync() {
+  if (state_ != State::kReplicating || pending_.is_synced) return;
+  absl::Status result = context_.write_error;
+  pending_.is_synced = result.ok();
+  if (context_.now > pending_.began_at + kPatience)
+    result.Update(
+        absl::UnavailableError("a sync took over 1s; check the disk"));
+  Note(context_.settings.self, result);
+  Replicate();
+}
+
+// R2
+void LeaderMachine::Replicate() {
+  size_t missing = pending_.is_synced ? 0 : 1;
+  for (Link& link : followers_) {
+    if (const absl::Status error = link.Poll(stamp_); !error.ok())
+      Note(link.node(), error);
+    link.Push(stamp_, copy_);
+    if (!link.IsAt(copy_.live().at)) ++missing;
+  }
+  if (missing > 0) return;
+  state_ = State::kIdle;
+  for (const Incoming& in : std::exchange(pending_, {}).requests)
+    Answer(in, in.reply);
+  for (Incoming& in : std::exchange(reads_, {})) Read(std::move(in));
+}
+
+// R9
+void LeaderMachine::Note(const std::string& node, const absl::Status& result) {
+  if (!pending_.groups.empty())
+    context_.gate->NoteWrite(*pending_.groups.begin(), node, result);
+}
+
+void LeaderMachine::Answer(const Incoming& in, const Reply& reply) {
+  unanswered_.erase({in.from, in.request.call});
+  context_.letters.push_back({in.from, Pack(reply)});
+}
+
+void LeaderMachine::Defer(const Incoming& in, std::string_view why) {
+  Answer(in,
+         {in.request.call, absl::StatusCode::kUnavailable, std::string(why)});
+}
+
+void LeaderMachine::DeferAll(std::string_view why) {
+  for (const Incoming& in : std::exchange(pending_.requests, {}))
+    Defer(in, why);
+  for (const Incoming& in : std::exchange(queue_, {})) Defer(in, why);
+  for (const Incoming& in : std::exchange(reads_, {})) Defer(in, why);
+}
+
+// --- A move -----------------------------------------------------------------
+
+void LeaderMachine::OnMoveStep(const ShardStamp& stamp, const std::string& to,
+                               MoveStep step, Done done) {
+  done_ = std::move(done);
+  Move& move = step == MoveStep::kFirst || !move_.has_value()
+                   ? move_.emplace(Move{Link(&context_, to)})
+                   : *move_;
+  move.stamp = stamp;
+  move.goal = copy_.live().at;
+  move.is_last = step == MoveStep::kLast;
+  const int64_t debt = std::min<int64_t>(
+      std::exchange(move.credit, std::nullopt).value_or(0), 0);
+  if (step == MoveStep::kNext)  // R6
+    move.credit =
+        debt + static_cast<int64_t>(context_.settings.piece_bytes / 4);
+}
+
+void LeaderMachine::AdvanceMove(Move& move) {
+  if (move.link.IsAt(copy_.live().at)) return Finish(false);  // R5
+  move.link.Push(move.stamp, copy_);
+  if (const absl::Status error = move.link.Poll(move.stamp); !error.ok()) {
+    move_.reset();
+    Finish(error);
+  }
+}
+
+}  // namespace embed::replicas
+TRIVET_NAMESPACE_END
+}  // namespace trivet

@@ -1,0 +1,117 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// LeaderMachine: leads one shard, from an Open to the next Open or Drop.
+//
+//   kLeveling --> kIdle <--> kReplicating      and beside those two, a move
+//       `-------> kFailed
+//
+// Thread safety: thread-compatible.
+
+#ifndef TRIVET_SRC_REPLICAS_STORE_LEADER_MACHINE_H_
+#define TRIVET_SRC_REPLICAS_STORE_LEADER_MACHINE_H_
+
+#include <cstdint>
+#include <deque>
+#include <optional>
+#include <set>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "src/replicas/entries.h"
+#include "src/replicas/messages.h"
+#include "src/replicas/store/context.h"
+#include "src/replicas/store/copy.h"
+#include "src/replicas/store/link.h"
+#include "trivet/config.h"
+#include "trivet/host/monotonic_time.h"
+#include "trivet/shards/shard_host.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace embed::replicas {
+
+class LeaderMachine {
+ public:
+  using Done = ShardHost::More;  // Only SendAhead uses the value.
+
+  LeaderMachine(Context* context, Copy* copy, const ShardStamp& stamp,
+                const std::vector<std::string>& followers, Done opened);
+
+  // Events. Call Advance after them.
+  void OnRequest(std::string from, Request request);
+  void OnSynced(Synced synced);
+  void OnOwnSync();
+  enum class MoveStep { kFirst, kNext, kLast };
+  void OnMoveStep(const ShardStamp& stamp, const std::string& to, MoveStep step,
+                  Done done);
+
+  void Advance();
+  bool needs_ticks() const {
+    return state_ == State::kReplicating || done_ != nullptr || !queue_.empty();
+  }
+
+  // Makes the callers of all unanswered requests repeat them.
+  void DeferAll(std::string_view why);
+
+ private:
+  enum class State { kLeveling, kFailed, kIdle, kReplicating };
+
+  struct Incoming {
+    std::string from;
+    Request request;
+    MonotonicTime deadline;
+    Reply reply = {};
+  };
+
+  // The batch that not all copies have confirmed.
+  struct Pending {
+    std::vector<Incoming> requests;
+    std::set<std::string> groups;
+    MonotonicTime began_at;
+    bool is_synced = false;
+  };
+
+  struct Move {
+    Link link;
+    ShardStamp stamp = {};
+    bool is_last = false;
+    // R6: the bytes that new batches may have. Missing if they are not limited.
+    std::optional<int64_t> credit = {};
+    Position goal = {};
+  };
+
+  void Level();
+  void BeginBatch();
+  void Replicate();
+  void AdvanceMove(Move& move);
+  void Read(Incoming in);
+  void Answer(const Incoming& in, const Reply& reply);
+  void Defer(const Incoming& in, std::string_view why);
+  void Note(const std::string& node, const absl::Status& result);
+  void Finish(absl::StatusOr<bool> result);
+
+  Context& context_;
+  Copy& copy_;
+  State state_ = State::kLeveling;
+  ShardStamp stamp_;
+  std::vector<Link> followers_;
+  Done done_;  // Of the Open, or of the move's step.
+  std::optional<Move> move_;
+
+  std::deque<Incoming> queue_;
+  std::vector<Incoming> reads_;  // They wait for `pending_`.
+  Pending pending_;
+  std::set<std::pair<std::string, uint64_t>> unanswered_;
+  MonotonicTime clock_origin_;
+  std::string swept_;
+};
+
+}  // namespace embed::replicas
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_REPLICAS_STORE_LEADER_MACHINE_H_

@@ -1,0 +1,118 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// StoreDriver: runs a StoreMachine on the store's thread. For the node's
+// ShardNode, it is both the host and ShardOptions::local. So a node with a
+// failing store cannot raise its mark, and gives way (R9).
+//
+// Thread safety: thread-safe. Owned by a shared_ptr.
+
+#ifndef TRIVET_SRC_REPLICAS_STORE_STORE_DRIVER_H_
+#define TRIVET_SRC_REPLICAS_STORE_STORE_DRIVER_H_
+
+#include <atomic>
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "absl/base/thread_annotations.h"
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "src/internal/call_gate.h"
+#include "src/internal/mutex.h"
+#include "src/replicas/messages.h"
+#include "src/replicas/store/context.h"
+#include "src/replicas/store/store_machine.h"
+#include "trivet/config.h"
+#include "trivet/embed/key_value_store.h"
+#include "trivet/host/executor.h"
+#include "trivet/host/monotonic_time.h"
+#include "trivet/host/versioned_store.h"
+#include "trivet/replicas/replicated_rows.h"
+#include "trivet/shards/shard_host.h"
+#include "trivet/shards/shard_node.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace embed::replicas {
+
+class StoreDriver final : public ShardHost,
+                          public VersionedStore,
+                          private Gate,
+                          public std::enable_shared_from_this<StoreDriver> {
+ public:
+  using Output = std::function<void(std::vector<Letter>)>;
+
+  StoreDriver(Executor* thread, KeyValueStore* store, Settings settings,
+              uint64_t seed, Output send);
+
+  // Checks and reads the store. Call it first, on the store's thread.
+  absl::Status Load();
+  void set_node(ShardNode* node) { node_ = node; }  // Before any Receive.
+
+  // Waits for the running turn, and prevents later ones.
+  void Close() { gate_.Close(); }
+
+  // Drops the letters while too many wait.
+  void Receive(std::vector<Letter> letters);
+
+  // Its `health` is only that of the store.
+  ReplicatedStatus Status() const;
+
+  void Open(const ShardStamp& stamp, std::vector<std::string> copies,
+            ShardHost::Done done) override;
+  void SendAhead(const ShardStamp& stamp, std::string to, bool first,
+                 More done) override;
+  void Send(const ShardStamp& stamp, std::string to,
+            ShardHost::Done done) override;
+  void Drop(ShardId shard, ShardHost::Done done) override;
+  void Tell(std::string to, uint64_t version) override;
+
+  void Get(std::string key, VersionedStore::Done<VersionedValue> done) override;
+  void CompareAndSet(std::string key, uint64_t expected_version,
+                     std::string value,
+                     VersionedStore::Done<uint64_t> done) override;
+
+ private:
+  absl::Status MayRead(const std::string& group, uint64_t seen) override;
+  absl::StatusOr<ShardStamp> NextStamp(const std::string& group) override;
+  absl::Status Admit(const ShardStamp& stamp) override;
+  void NoteWrite(const std::string& group, const std::string& node,
+                 const absl::Status& result) override;
+
+  absl::StatusOr<VersionedValue> ReadRegister(const std::string& key);
+  template <typename T>
+  void AnswerAfterSync(absl::StatusOr<T> result, VersionedStore::Done<T> done);
+
+  void Post(Executor::Task job, size_t bytes = 0);
+  Executor::Task WhileOpen(void (StoreDriver::*step)());
+  void RunJobs();
+  void Write();
+  void OnTimer();
+
+  Executor* const thread_;
+  const Output send_;
+  std::atomic<ShardNode*> node_{nullptr};
+  internal::CallGate gate_;
+
+  // Only the store's thread uses these.
+  Context context_;
+  StoreMachine machine_{&context_};
+  MonotonicTime rewrite_at_ = MonotonicTime::InfinitePast();
+  bool has_timer_ = false;
+  uint64_t syncs_ = 0;
+
+  mutable internal::Mutex mu_;
+  std::vector<Executor::Task> jobs_ ABSL_GUARDED_BY(mu_);
+  size_t job_bytes_ ABSL_GUARDED_BY(mu_) = 0;
+  std::optional<MonotonicTime> turn_began_ ABSL_GUARDED_BY(mu_);
+  ReplicatedStatus status_ ABSL_GUARDED_BY(mu_);
+};
+
+}  // namespace embed::replicas
+TRIVET_NAMESPACE_END
+}  // namespace trivet
+
+#endif  // TRIVET_SRC_REPLICAS_STORE_STORE_DRIVER_H_

@@ -1,0 +1,185 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "src/replicas/store/store_machine.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <iterator>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/time/time.h"
+#include "src/embed/journal/edit.h"
+#include "src/replicas/entries.h"
+#include "src/replicas/messages.h"
+#include "src/replicas/store/copy.h"
+#include "src/replicas/store/leader_machine.h"
+#include "src/shards/table/key_hash.h"
+#include "trivet/host/monotonic_time.h"
+#include "trivet/shards/shard_host.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace embed::replicas {
+
+absl::Status StoreMachine::Load() {
+  Edit edit = context_.BeginReads();
+  for (ShardId shard = 0; shard < context_.settings.shards; ++shard) {
+    copies_.emplace_back(&context_, shard, edit);
+    unswept_.insert(shard);
+  }
+  return edit.status();
+}
+
+LeaderMachine* StoreMachine::Wake(ShardId shard) {
+  const auto found = leaders_.find(shard);
+  if (found == leaders_.end()) return nullptr;
+  awake_.insert(shard);
+  return &found->second;
+}
+
+void StoreMachine::Resign(ShardId shard) {
+  if (auto leader = leaders_.extract(shard))
+    leader.mapped().DeferAll("the shard has a new epoch");
+  awake_.erase(shard);
+  unswept_.insert(shard);
+}
+
+// --- Messages ---------------------------------------------------------------
+
+void StoreMachine::OnLetter(Letter letter) {
+  if (auto request = Unpack<Request>(letter.bytes))
+    return OnRequest(std::move(letter.node), *std::move(request));
+  if (auto sync = Unpack<Sync>(letter.bytes))
+    return OnSync(std::move(letter.node), *std::move(sync));
+  auto synced = Unpack<Synced>(letter.bytes);
+  if (!synced.has_value()) return;
+  if (LeaderMachine* const leader = Wake(synced->shard)) {
+    if (synced->piece.has_value()) unswept_.insert(synced->shard);
+    leader->OnSynced(*std::move(synced));
+  }
+}
+
+void StoreMachine::OnRequest(std::string from, Request request) {
+  const absl::Status leads =
+      context_.gate->MayRead(request.group, request.seen);
+  LeaderMachine* const leader =
+      Wake(internal::ShardOfKey(request.group, copies_.size()));
+  if (leads.ok() && leader != nullptr)  // R8
+    return leader->OnRequest(std::move(from), std::move(request));
+  context_.letters.push_back(
+      {std::move(from), Pack(Reply{request.call, absl::StatusCode::kUnavailable,
+                                   std::string(leads.message())})});
+}
+
+void StoreMachine::OnSync(std::string from, Sync sync) {
+  const ShardId shard = sync.stamp.shard;
+  Synced synced = {sync.call, shard};
+  absl::Status status = context_.write_error;
+  if (status.ok()) status = context_.gate->Admit(sync.stamp);  // R3
+  if (status.ok()) {
+    Resign(shard);  // A former leader becomes a receiver without an Open.
+    Copy& copy = copies_[shard];
+    if (sync.piece.has_value()) copy.Take(*std::move(sync.piece));
+    synced.progress = copy.progress();
+    if (sync.wanted.has_value()) {
+      absl::StatusOr<Piece> piece = copy.Cut(*sync.wanted);
+      status = piece.status();
+      if (piece.ok()) synced.piece = *std::move(piece);
+    }
+  }
+  synced.refusal = std::string(status.message());
+  Letter reply = {std::move(from), Pack(synced)};
+  if (!status.ok()) return context_.letters.push_back(std::move(reply));
+  context_.after_sync.emplace_back([this, letter = std::move(reply)]() mutable {
+    context_.letters.push_back(std::move(letter));  // R2
+  });
+}
+
+// --- Calls of the ShardNode -------------------------------------------------
+
+void StoreMachine::OnOpen(const ShardStamp& stamp,
+                          const std::vector<std::string>& copies, Done done) {
+  Resign(stamp.shard);
+  copies_[stamp.shard].DropDraft();
+  if (copies[0] != context_.settings.self)
+    return FinishAfterSync(std::move(done));
+  leaders_.try_emplace(
+      stamp.shard, &context_, &copies_[stamp.shard], stamp,
+      std::vector<std::string>(copies.begin() + 1, copies.end()),
+      std::move(done));
+  awake_.insert(stamp.shard);
+}
+
+void StoreMachine::OnMoveStep(const ShardStamp& stamp, const std::string& to,
+                              LeaderMachine::MoveStep step, Done done) {
+  LeaderMachine* const leader = Wake(stamp.shard);
+  if (leader == nullptr)
+    return std::move(done)(absl::InternalError("the shard is not open"));
+  leader->OnMoveStep(stamp, to, step, std::move(done));
+}
+
+void StoreMachine::OnDrop(ShardId shard, Done done) {
+  Resign(shard);
+  copies_[shard].Drop();
+  FinishAfterSync(std::move(done));
+}
+
+void StoreMachine::FinishAfterSync(Done done) {
+  context_.after_sync.emplace_back(
+      [last = std::move(done)]() mutable { std::move(last)(false); });
+}
+
+// --- Turns ------------------------------------------------------------------
+
+void StoreMachine::EndTurn() {
+  for (auto shard = awake_.begin(); shard != awake_.end();) {
+    LeaderMachine& leader = leaders_.at(*shard);
+    leader.Advance();
+    shard = leader.needs_ticks() ? std::next(shard) : awake_.erase(shard);
+  }
+  if (context_.write_error.ok()) CleanUp();
+}
+
+void StoreMachine::CleanUp() {
+  while (!unswept_.empty() && !copies_[*unswept_.begin()].Sweep())
+    unswept_.erase(unswept_.begin());
+  const auto spare = [](const Copy& copy) {
+    const Area& area = copy.live();
+    return area.log_first < area.at.number ? area.log_bytes : 0;
+  };
+  // After the budget was lowered, the work is spread over many turns.
+  for (size_t left = context_.disk.unwritten.size();
+       left > 0 && context_.log_bytes > context_.settings.log_bytes; --left) {
+    const auto longest = std::max_element(
+        copies_.begin(), copies_.end(),
+        [&](const Copy& a, const Copy& b) { return spare(a) < spare(b); });
+    if (!longest->TrimLog()) break;
+  }
+}
+
+void StoreMachine::OnWritten(const absl::Status& result) {
+  context_.write_error = result;
+  const size_t letters = context_.letters.size();
+  for (const ShardId shard : awake_) leaders_.at(shard).OnOwnSync();
+  // A batch that has ended lets the next one begin.
+  is_due_ =
+      result.ok() && (context_.letters.size() > letters || !unswept_.empty());
+  if (!result.ok()) return;
+  context_.disk.unwritten.clear();
+  for (auto& task : std::exchange(context_.after_sync, {})) std::move(task)();
+}
+
+MonotonicTime StoreMachine::NextWakeup() const {
+  if (is_due_ && context_.write_error.ok()) return context_.now;
+  if (awake_.empty() && context_.write_error.ok())
+    return MonotonicTime::InfiniteFuture();
+  return context_.now + absl::Milliseconds(20);
+}
+
+}  // namespace embed::replicas
+TRIVET_NAMESPACE_END
+}  // namespace trivet

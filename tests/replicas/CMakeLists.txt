@@ -1,0 +1,49 @@
+# SPDX-License-Identifier: Apache-2.0
+set(simulated fault_test.cc history_test.cc request_test.cc world.cc)
+trivet_test(NAME replicas_test SOURCES ${simulated} format_test.cc loop_test.cc
+            DEPS trivet::replicas trivet::testkit absl::strings TIMEOUT 600
+            LONG *.ManyHistories ReplicaEventTest.*)
+
+# The rule of src/replicas/DESIGN.md, a bug that breaks it, and the test that finds it.
+set(bugs
+    R1:two_batches:WaitingRequestsShareTheNextBatch
+    R2:majority:ManyHistories
+    R2:leader_unsynced:AnAnswerWaitsForTheSyncOfEachCopy
+    R2:follower_unsynced:AnAnswerWaitsForTheSyncOfEachCopy
+    R3:any_piece:ALateDuplicateOfAPieceChangesNothing
+    R3:no_admit:ADeposedLeaderNeitherReadsNorWrites
+    R3:number_only:AFormerLeaderGivesUpItsUnconfirmedBatch
+    R4:no_pull:ALeaderTakesWhatOnlyItsFollowersHave
+    R4:no_push:AValueThatWasReadOutlastsItsLeader
+    R5:no_tail:ManyHistories
+    R6:rows_only:ManyHistories
+    R6:no_credit:AMoveEndsThoughTheReceiverIsSlowerThanTheWrites
+    R7:no_receipt:ManyHistories
+    R7:forgets_refusal:ManyHistories
+    R8:no_lease:ADeposedLeaderNeitherReadsNorWrites
+    R8:dirty_read:AnAnswerWaitsForTheSyncOfEachCopy
+    R9:no_note:ABrokenLinkCostsACopy)
+trivet_planted_tests(replicas ReplicasMutant SOURCES ${simulated} DEPS trivet::testkit
+                     BUGS ${bugs})
+
+if(NOT TRIVET_SERVERS OR NOT TARGET trivet_grpc OR NOT TARGET trivet_cli)
+  return()
+endif()
+find_library(ROCKSDB_LIBRARY rocksdb REQUIRED)  # Debian: librocksdb-dev
+set(example ${PROJECT_SOURCE_DIR}/examples/16_device_states)
+add_executable(devices ${example}/main.cc)
+trivet_compile_options(devices)
+target_compile_options(devices PRIVATE ${TRIVET_TEST_OPTIONS})
+target_link_libraries(devices PRIVATE trivet::replicas trivet::backends trivet::grpc
+                                      trivet::thread ${ROCKSDB_LIBRARY})
+add_dependencies(devices trivet_cli)
+add_dependencies(servers devices)
+add_dependencies(short_servers devices)
+set(programs $<TARGET_FILE:devices> $<TARGET_FILE:trivet_cli>)
+add_test(NAME Devices.SurviveANode COMMAND sh ${example}/run.sh ${programs})
+set_tests_properties(Devices.SurviveANode PROPERTIES LABELS servers TIMEOUT 400)
+add_test(NAME Devices.SurviveKillsAndAnEmptiedDisk
+         COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/kills.py ${programs})
+set_tests_properties(Devices.SurviveKillsAndAnEmptiedDisk
+                     PROPERTIES LABELS servers-long TIMEOUT 600
+                                ENVIRONMENT PYTHONPATH=${PROJECT_SOURCE_DIR}/bench/replicas)

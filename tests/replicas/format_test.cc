@@ -1,0 +1,65 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The store and the messages, against tests/golden/replicas_v1.txt.
+
+#include <string>
+
+#include "absl/status/status.h"
+#include "absl/time/time.h"
+#include "gtest/gtest.h"
+#include "src/embed/journal/fields.h"
+#include "src/embed/journal/layout.h"
+#include "src/replicas/entries.h"
+#include "src/replicas/messages.h"
+#include "tests/embed/golden_pairs.h"
+#include "tests/replicas/rows_test.h"
+#include "tests/replicas/world.h"
+#include "trivet/shards/shard_options.h"
+
+namespace trivet::embed::replicas {
+namespace {
+
+using ReplicaFormatTest = RowsTest;
+
+TEST_F(ReplicaFormatTest, TheGoldenStoreServesItsRowsReceiptsAndLog) {
+  options.shards = ShardOptions::Durable(nullptr, 1);
+  options.shards.shards = 1;
+  Found("a");
+  Kill("a");
+  Data& data = machines['a'].data;
+  for (const auto& [key, value] : GoldenPairs("entry", "replicas_v1"))
+    data[key] = value;
+  const std::string mark = KeyOf(Table::kLocalRegister) + "golden";
+  EXPECT_EQ(data[mark], Seal(LocalRegister{"value", 7}, mark));
+  options.key_retention = absl::Minutes(1);
+  Start("ab");
+  EXPECT_EQ(Do('a', "", "ann get"), "2");
+  node('a').node()->SetWeight(0);
+  sim.RunFor(absl::Seconds(30));
+  ASSERT_EQ(LeaderOf("ann"), 'b');
+  EXPECT_EQ(node('b').Status().full_copies, 0U);
+  EXPECT_EQ(Do('b', "1", "ann take"), "FAILED_PRECONDITION: empty");
+  EXPECT_EQ(Do('b', "2", "ann add"), "1");
+  sim.RunFor(absl::Minutes(2));
+  EXPECT_EQ(Do('b', "4", "ann add"), "3");
+  EXPECT_EQ(Do('b', "1", "ann take"), "0") << "its receipt has expired";
+}
+
+TEST_F(ReplicaFormatTest, MessagesKeepTheirBytes) {
+  const Progress progress = {{1, 2, 3}, Position{4, 5, 6}, "from"};
+  const Piece piece = {
+      progress, Position{7, 8, 9}, {"batch"}, {{"key", "value"}}, "to"};
+  const Data messages = {
+      {"request",
+       Pack(Request{Request::Verb::kList, "key", "group", "work", 1, 2, 3})},
+      {"reply",
+       Pack(Reply{
+           1, absl::StatusCode::kUnavailable, "text", {{"row", "value"}}})},
+      {"sync", Pack(Sync{1, {2, 3, 4}, piece, progress})},
+      {"synced", Pack(Synced{1, 2, "refusal", progress, piece})},
+      {"bundle", Seal(Bundle{"a", "b", "cluster", 1, {Pack(Hint{2})}})}};
+  EXPECT_EQ(messages, GoldenPairs("message", "replicas_v1"));
+}
+
+}  // namespace
+}  // namespace trivet::embed::replicas

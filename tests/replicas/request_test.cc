@@ -1,0 +1,193 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Requests, their limits, and Open.
+
+#include <cstddef>
+#include <string>
+#include <utility>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/str_cat.h"
+#include "absl/time/time.h"
+#include "gmock/gmock.h"
+#include "gtest/gtest.h"
+#include "src/embed/journal/fields.h"
+#include "src/embed/journal/layout.h"
+#include "src/replicas/messages.h"
+#include "tests/replicas/rows_test.h"
+#include "tests/replicas/world.h"
+#include "trivet/cluster/groups.h"
+#include "trivet/replicas/replicated_rows.h"
+
+namespace trivet::embed::replicas {
+namespace {
+
+using ::testing::ContainsRegex;
+using ::testing::HasSubstr;
+using ReplicaRequestTest = RowsTest;
+
+TEST_F(ReplicaRequestTest, AKeyTakesEffectOnceInEachGroupThroughAnyNode) {
+  machines['d'].weight = 0;
+  Found("abcd");
+  for (const char via : {'d', 'a', 'b', 'c'})
+    EXPECT_EQ(Do(via, "k", "ann add"), "1");
+  EXPECT_THAT(Do('a', "k", "ann take"), HasSubstr("ALREADY_EXISTS"));
+  for (int i = 0; i < 10; ++i)
+    EXPECT_EQ(Do('a', "k", absl::StrCat(i, " add")), "1");
+  EXPECT_EQ(node('d').node()->Counters().copies, 0U);
+}
+
+TEST_F(ReplicaRequestTest, ARefusalIsStoredButARetriedErrorIsNot) {
+  Found("abc");
+  timeout = absl::Seconds(1);
+  EXPECT_EQ(Do('a', "1", "ann take"), "FAILED_PRECONDITION: empty");
+  EXPECT_THAT(Do('a', "2", "ann wait"),
+              ContainsRegex("DEADLINE.*unknown verb"));
+  EXPECT_EQ(Do('a', "3", "ann add"), "1");
+  EXPECT_EQ(Do('b', "1", "ann take"), "FAILED_PRECONDITION: empty");
+  EXPECT_EQ(Do('b', "2", "ann wait"), "1");
+}
+
+TEST_F(ReplicaRequestTest, ReceiptsOutlastAChangedRetentionAndThenExpire) {
+  options.key_retention = absl::Seconds(40);
+  Found("abc");
+  EXPECT_EQ(Do('a', "1", "ann add"), "1");
+  options.key_retention = absl::Seconds(100);
+  Restart("abc");
+  for (const auto& [key, repeat] : {std::pair("2", "1"), {"3", "4"}}) {
+    sim.RunFor(absl::Seconds(70));
+    EXPECT_EQ(Do('a', key, "ann add"), key);
+    EXPECT_EQ(Do('a', "1", "ann add"), repeat);
+  }
+}
+
+TEST_F(ReplicaRequestTest, ACallEndsBeforeItsReceiptExpires) {
+  options.key_retention = absl::Seconds(20);
+  machines['d'].weight = 0;
+  Found("abcd");
+  delay = [](char, char to, const auto&) {
+    return to == 'd' ? absl::InfiniteDuration() : absl::ZeroDuration();
+  };
+  const absl::Duration began = sim.Elapsed();
+  EXPECT_THAT(Do('d', "1", "ann add"), HasSubstr("has not answered"));
+  EXPECT_LT(sim.Elapsed() - began, absl::Seconds(11));
+  EXPECT_EQ(Do('a', "", "ann get"), "1");
+}
+
+TEST_F(ReplicaRequestTest, ABadRequestFailsAtOnceAndAlone) {
+  Found("abc");
+  timeout = absl::Milliseconds(100);
+  const std::string longest(480, 'r');
+  for (const auto& [work, error] :
+       Data{{"ann fill 4000000", "limit is 1048576"},
+            {"ann echo 4000000", "limit is 1048576"},
+            {"ann/" + longest + " add", "1 to 480"},
+            {"ann throw", "thrown"},
+            {"bob add", "only one group"}})
+    EXPECT_THAT(Ask('a', work.substr(0, 9), {"ann", work}),
+                ContainsRegex("FAILED_PRECONDITION.*" + error));
+  EXPECT_THAT(Do('a', "", "ann add"), HasSubstr("use RunOnceAsync"));
+  for (const std::string& error :
+       {Do('a', longest, "ann add"), Ask('a', "k", {"", "ann add"}),
+        Ask('a', "k", {"ann", std::string(2 << 20, 'w')})})
+    EXPECT_THAT(error, HasSubstr("INVALID_ARGUMENT"));
+  EXPECT_EQ(Do('a', "", "ann get"), "0");
+  EXPECT_EQ(Do('a', std::string(256, 'k'), longest + " fill 1048000"),
+            "1048000");
+  ExpectEqualCopies();
+}
+
+TEST_F(ReplicaRequestTest, EachRowIsListedOnce) {
+  piece_bytes = 100;
+  Found("abc");
+  Data left;
+  for (int i = 0; i < 50; ++i) {
+    EXPECT_EQ(Do('a', "k", absl::StrCat(i, "/:\xFF add")), "1");
+    left[absl::StrCat(i, "/:\xFF")] = "x";
+  }
+  const auto list = [&](const std::string& cursor) {
+    return Await<absl::StatusOr<RowPage>>(
+        [&](auto done) { node('b').ListAsync(cursor, timeout, done); });
+  };
+  RowPage page;
+  do {
+    page = list(page.next).value();
+    for (const auto& [row, value] : page.rows) {
+      ASSERT_EQ(left[row], value);
+      left.erase(row);
+    }
+  } while (!page.next.empty());
+  EXPECT_TRUE(left.empty());
+  for (const char* cursor : {"4:", "x:", "1"})
+    EXPECT_TRUE(absl::IsInvalidArgument(list(cursor).status()));
+}
+
+TEST_F(ReplicaRequestTest, OverloadOfOneShardIsRefusedAndSparesTheOthers) {
+  Found("abc");
+  ASSERT_NE(router.ShardOf("ann"), router.ShardOf("bob"));
+  const Part large = {"ann", "ann add " + std::string(1'000'000, ' ')};
+  delay = [](char, char, const std::string& bytes) {
+    return bytes.size() > 1000 ? absl::InfiniteDuration()
+                               : absl::ZeroDuration();
+  };
+  const char via = LeaderOf("ann") == 'a' ? 'b' : 'a';
+  for (int i = 0; i < 34; ++i)
+    node(via).RunOnceAsync(absl::StrCat(i), large, absl::Seconds(1), nullptr);
+  EXPECT_THAT(Do(via, "k", "ann add"), HasSubstr("RESOURCE_EXHAUSTED"));
+  EXPECT_EQ(Do(via, "k", "bob add"), "1");
+  sim.RunFor(absl::Seconds(2));
+  EXPECT_EQ(Do(via, "k", "ann add"), "1");
+}
+
+TEST_F(ReplicaRequestTest, TheLogsShareOneBudget) {
+  options.log_bytes = 50'000;
+  Found("abc");
+  for (int i = 0; i < 200; ++i)
+    EXPECT_EQ(Do('a', absl::StrCat(i), absl::StrCat(i % 10, " fill 2000")),
+              "2000");
+  size_t stored = 0;
+  for (const auto& [key, value] : machines['b'].data) stored += value.size();
+  EXPECT_LT(stored, 90'000U);
+  EXPECT_NEAR(static_cast<double>(node('b').Status().log_bytes), 45'000, 5000);
+}
+
+TEST_F(ReplicaRequestTest, AStoreWithOtherDataIsRefusedAndUnchanged) {
+  for (const std::string& key :
+       {std::string("ann"), std::string("\xFFz"), KeyOf(Table::kFormat)}) {
+    const Data other = machines['a'].data = {{key, "1"}};
+    Start("a");
+    EXPECT_TRUE(absl::IsFailedPrecondition(machines['a'].opened));
+    EXPECT_EQ(machines['a'].data, other);
+  }
+}
+
+TEST_F(ReplicaRequestTest, AnotherRuleIsRefusedByTheStoreAndByThePeers) {
+  Found("abc");
+  EXPECT_EQ(Do('a', "k", "ann add"), "1");
+  options.groups = GroupRule::WholeKey();
+  Start("d");
+  timeout = absl::Seconds(1);
+  EXPECT_THAT(Do('d', "", "ann get"), HasSubstr("DEADLINE"));
+  EXPECT_THAT(warnings, HasSubstr("\"d\" has another GroupRule"));
+  Restart("a");
+  EXPECT_TRUE(absl::IsFailedPrecondition(machines['a'].opened));
+}
+
+TEST_F(ReplicaRequestTest, AForeignMessageIsDropped) {
+  Found("abc");
+  Bundle bundle;
+  delay = [&](char, char to, const std::string& bytes) {
+    if (to == 'b') bundle = Unseal<Bundle>(bytes).value_or(Bundle());
+    return absl::ZeroDuration();
+  };
+  EXPECT_EQ(Do('b', "k", "ann add"), "1");
+  EXPECT_TRUE(node('b').Deliver(Seal(bundle)));
+  EXPECT_FALSE(node('c').Deliver(Seal(bundle)));
+  EXPECT_FALSE(node('b').Deliver(Seal(bundle).substr(1)));
+  bundle.cluster = "other";
+  EXPECT_FALSE(node('b').Deliver(Seal(bundle)));
+}
+
+}  // namespace
+}  // namespace trivet::embed::replicas
