@@ -190,7 +190,8 @@ bool IsThere(std::string_view scenario) {
 #endif
 #ifdef TRIVET_SIM_LOCK
   if (scenario == "lock" || scenario == "shared_lock" ||
-      scenario == "once_lock" || scenario == "queued_lock") {
+      scenario == "once_lock" || scenario == "queued_lock" ||
+      scenario == "fenced_lock") {
     return true;
   }
 #endif

@@ -92,6 +92,13 @@ class NodeLink final : public VersionedStore {
   }
 
   void Ask(const CounterRequest& request, Done<CounterReply> done) const {
+    // Then only the other nodes store the token.
+    if (request.verb == CounterRequest::Verb::kRaise &&
+        from_->Strikes("lost_raise", 0.2)) {
+      return PostAfter(from_, {}, [last = std::move(done)]() mutable {
+        std::move(last)(absl::UnavailableError("lost"));
+      });
+    }
     Call<CounterReply>(std::move(done), [request](LockNode& node) {
       const auto lease = internal::DecodeCasRegister(
           node.disk.registers[internal::CasRegisterKey(request.lock)]);
