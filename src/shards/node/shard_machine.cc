@@ -323,7 +323,10 @@ void ShardMachine::On(const WriteDone& event) {
   // shard may be paused until the write succeeds.
   if (absl::IsAborted(event.version.status()) &&
       (!IsMember() || moves_ < MovePart::kActs)) {
-    exchange_.PauseAfterConflict(now_, table_.members.size(), random_.Next());
+    const uint64_t random = random_.Next();
+    exchange_.PauseAfterConflict(now_, table_.members.size(), random);
+    // After an outage, all nodes enter at once.
+    if (!IsMember()) exchange_.LengthenPause(table_.members.size(), random);
     exchange_.RepeatWriteAfterRead();
   }
 }

@@ -70,16 +70,20 @@ void TableExchange::PauseAfterError(MonotonicTime now) {
 
 // Pauses for a random time after a write has conflicted. `rivals` is the number
 // of nodes that may write at the same time. Without the pause, the number of
-// conflicts would grow with the square of `rivals`. On a slow store, repeated
-// conflicts lengthen the pause, up to the time that all rivals need to write.
+// conflicts would grow with the square of `rivals`.
 void TableExchange::PauseAfterConflict(MonotonicTime now, size_t rivals,
                                        uint64_t random) {
   constexpr size_t kMillisecondsForEach = 8;
-  const auto by_load = static_cast<size_t>(absl::ToInt64Milliseconds(
-      std::min({8 * lost_time_, write_time_ * rivals, absl::Seconds(5)})));
-  const size_t longest = std::max(kMillisecondsForEach * rivals, by_load);
-  read_at_ = now + absl::Milliseconds(random % (longest + 1));
+  read_at_ =
+      now + absl::Milliseconds(random % (kMillisecondsForEach * rivals + 1));
   read_pause_ = absl::ZeroDuration();
+}
+
+// The pause grows up to the time that all rivals need to write once.
+void TableExchange::LengthenPause(size_t rivals, uint64_t random) {
+  const absl::Duration longest =
+      std::min({8 * lost_time_, write_time_ * rivals, absl::Seconds(5)});
+  read_at_ = read_at_ + longest * (random % 1009) / 1009;
 }
 
 void TableExchange::Propose(const StepContext& context, ShardTable table) {

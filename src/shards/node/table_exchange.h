@@ -51,9 +51,10 @@ class TRIVET_EXPORT TableExchange {
   // Records why the node cannot use the result of a successful read.
   void Reject(absl::Status cause) { read_error_ = std::move(cause); }
   void WantRead() { wants_read_ = true; }
-  // These two methods delay the next read.
+  // These methods delay the next read.
   void PauseAfterError(MonotonicTime now);
   void PauseAfterConflict(MonotonicTime now, size_t rivals, uint64_t random);
+  void LengthenPause(size_t rivals, uint64_t random);  // On a slow store.
 
   // Schedules a write of `table`. The compare-and-set expects `table.version`.
   // REQUIRES: no write is pending.
