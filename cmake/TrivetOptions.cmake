@@ -36,7 +36,7 @@ foreach(module IN LISTS TRIVET_MODULES)
 endforeach()
 
 if(CMAKE_CXX_COMPILER_ID STREQUAL "MSVC")
-  message(FATAL_ERROR "trivet needs g++ or clang, and the compiler is MSVC; use MinGW")
+  message(WARNING "trivet has never been tried with MSVC; MinGW is tested")
 endif()
 
 # Windows and macOS get only the portable components.

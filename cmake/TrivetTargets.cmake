@@ -12,7 +12,9 @@ function(trivet_compile_options target)
   if(MINGW AND CMAKE_UNITY_BUILD)  # Such a file can have over 32,767 sections.
     target_compile_options(${target} PRIVATE -Wa,-mbig-obj)
   endif()
-  if(PROJECT_IS_TOP_LEVEL OR TRIVET_WERROR)  # A parent's own abseil would warn.
+  if(MSVC)  # It ignores the pragmas and attributes that are hints for g++.
+    target_compile_options(${target} PRIVATE /bigobj /wd4068 /wd5030)
+  elseif(PROJECT_IS_TOP_LEVEL OR TRIVET_WERROR)  # A parent's own abseil would warn.
     target_compile_options(
       ${target} PRIVATE -Wall -Wextra -Wconversion -Wshadow
                         $<$<BOOL:${TRIVET_WERROR}>:-Werror>)

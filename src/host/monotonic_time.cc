@@ -2,6 +2,7 @@
 
 #include "trivet/host/monotonic_time.h"
 
+#include <algorithm>
 #include <cstdint>
 
 #include "absl/time/time.h"
@@ -20,9 +21,9 @@ int64_t Saturate(absl::Duration d) {
 }
 
 int64_t SaturatingSum(int64_t a, int64_t b) {
-  int64_t sum;
-  if (__builtin_add_overflow(a, b, &sum)) return b < 0 ? kNanosMin : kNanosMax;
-  return sum < kNanosMin ? kNanosMin : sum > kNanosMax ? kNanosMax : sum;
+  if (b > 0 && a > kNanosMax - b) return kNanosMax;
+  if (b < 0 && a < kNanosMin - b) return kNanosMin;
+  return std::clamp(a + b, kNanosMin, kNanosMax);
 }
 
 }  // namespace

@@ -8,7 +8,7 @@
 #include <cstring>
 #include <string_view>
 
-#if defined(__x86_64__)
+#if defined(__GNUC__) && defined(__x86_64__)
 #include <nmmintrin.h>
 #endif
 
@@ -49,7 +49,7 @@ uint64_t LoadLittleEndian64(const char* from) {
   return value;
 }
 
-#if defined(__x86_64__)
+#if defined(__GNUC__) && defined(__x86_64__)
 __attribute__((target("sse4.2,crc32"))) uint32_t ExtendBySse42(
     uint32_t crc, std::string_view bytes) {
   uint64_t state = ~crc;
@@ -90,7 +90,7 @@ uint32_t ExtendCrc32cPortable(uint32_t crc, std::string_view bytes) {
 }
 
 uint32_t ExtendCrc32c(uint32_t crc, std::string_view bytes) {
-#if defined(__x86_64__)
+#if defined(__GNUC__) && defined(__x86_64__)
   static const bool has_sse42 = __builtin_cpu_supports("sse4.2") != 0;
   if (has_sse42) return ExtendBySse42(crc, bytes);
 #endif

@@ -14,4 +14,5 @@ target_include_directories(trivet_ring SYSTEM
                            PRIVATE ${TRIVET_XXHASH_INCLUDE_DIR})
 # Point counts depend on exact rounding; see Rounded() in that file.
 set_source_files_properties(compatible_placement.cc
-                            PROPERTIES COMPILE_OPTIONS -fno-fast-math)
+                            PROPERTIES COMPILE_OPTIONS
+                                       $<IF:$<BOOL:${MSVC}>,/fp:precise,-fno-fast-math>)

@@ -9,6 +9,7 @@
 #include <cstdint>
 #include <memory>
 
+#include "src/internal/compiler.h"
 #include "src/internal/huge_pages.h"
 #include "trivet/config.h"
 #include "trivet/ring/hash_ring.h"
@@ -53,7 +54,7 @@ class ArcTable {
   }
   NodeIndex OwnerAt(Token token) const { return owners_[token >> shift_]; }
   void Prefetch(Token token) const {
-    __builtin_prefetch(&owners_[token >> shift_]);
+    TRIVET_PREFETCH(&owners_[token >> shift_]);
   }
 
  private:

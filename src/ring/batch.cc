@@ -12,6 +12,7 @@
 #include <string_view>
 
 #include "absl/types/span.h"
+#include "src/internal/compiler.h"
 #include "src/ring/compatible_placement.h"
 #include "src/ring/instruction_set.h"
 #include "src/ring/key_hash.h"
@@ -75,7 +76,7 @@ struct Probe {
   for (const std::string_view key : keys) {
     const Location at = Locate(UnkeyedTokenOf(key), lines.size());
     const NarrowLine* const line = lines.data() + at.line;
-    __builtin_prefetch(line);
+    TRIVET_PREFETCH(line);
     *probes++ = {line, at.suffix};
   }
 }

@@ -6,11 +6,12 @@
 #ifndef TRIVET_SRC_RING_INSTRUCTION_SET_H_
 #define TRIVET_SRC_RING_INSTRUCTION_SET_H_
 
+#include "src/internal/compiler.h"
 #include "trivet/config.h"
 
 // Marks a function for kAvx2. Not on Windows, where g++ keeps AVX2 registers on
 // a stack that is not aligned for them.
-#if defined(__x86_64__) && !defined(_WIN32)
+#if TRIVET_HAS_GNU_EXTENSIONS && defined(__x86_64__) && !defined(_WIN32)
 #define TRIVET_TARGET_AVX2 [[gnu::target("avx2,bmi")]]
 #endif
 

@@ -25,12 +25,13 @@
 #include <cstdint>
 
 #include "absl/numeric/int128.h"
+#include "src/internal/compiler.h"
 #include "src/ring/instruction_set.h"
 #include "trivet/config.h"
 
-#if defined(__SSE2__)
+#if TRIVET_HAS_GNU_EXTENSIONS && defined(__SSE2__)
 #include <immintrin.h>
-#elif defined(__aarch64__)
+#elif TRIVET_HAS_GNU_EXTENSIONS && defined(__aarch64__)
 #include <arm_neon.h>
 #endif
 
@@ -77,7 +78,7 @@ size_t ScalarSlotOf(const Line<Owner>& line, uint16_t suffix) {
   return below;
 }
 
-#if defined(__SSE2__)
+#if TRIVET_HAS_GNU_EXTENSIONS && defined(__SSE2__)
 
 // Compares 16 suffixes at once. A saturating subtraction yields zero for those
 // that are >= `suffix`. Setting bit kSlots hides lanes past the last slot.
@@ -108,7 +109,7 @@ TRIVET_TARGET_AVX2 inline size_t SlotOnAvx2(const Line<uint16_t>& line,
 }
 #endif
 
-#elif defined(__aarch64__)
+#elif TRIVET_HAS_GNU_EXTENSIONS && defined(__aarch64__)
 
 // As for SSE2, but the mask has four bits per slot.
 template <typename Owner>

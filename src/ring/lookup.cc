@@ -13,6 +13,7 @@
 #include <type_traits>
 
 #include "absl/base/optimization.h"
+#include "src/internal/compiler.h"
 #include "src/ring/instruction_set.h"
 #include "src/ring/line.h"
 #include "src/ring/ring_rep.h"
@@ -65,7 +66,7 @@ struct Finder {
   template <size_t Min, size_t Max>
   static Token Hash(std::string_view key) {
     const size_t size = key.size();
-    if (size - Min > Max - Min) __builtin_unreachable();
+    TRIVET_ASSUME(size - Min <= Max - Min);
     return UnkeyedTokenOf(key);
   }
 

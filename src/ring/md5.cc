@@ -9,6 +9,7 @@
 #include <cstring>
 #include <string_view>
 
+#include "src/internal/compiler.h"
 #include "src/ring/instruction_set.h"
 
 namespace trivet {
@@ -18,11 +19,6 @@ namespace {
 
 constexpr size_t kBlockSize = 64;
 constexpr size_t kBlockWords = 16;
-constexpr size_t kLanes = 16;
-
-// One word of each of kLanes keys. With AVX2 it fills two registers, and the
-// processor works on one while it waits for the other.
-using Lanes = uint32_t __attribute__((vector_size(4 * kLanes)));
 
 constexpr std::array<uint32_t, 4> kStart = {0x67452301, 0xefcdab89, 0x98badcfe,
                                             0x10325476};
@@ -44,11 +40,9 @@ constexpr std::array<uint32_t, 64> kSines = {
 
 // MD5's words are little-endian.
 uint32_t InMachineOrder(uint32_t word) {
-#if __BYTE_ORDER__ == __ORDER_BIG_ENDIAN__
-  return __builtin_bswap32(word);
-#else
-  return word;
-#endif
+  const auto* const bytes = reinterpret_cast<const unsigned char*>(&word);
+  return uint32_t{bytes[0]} | uint32_t{bytes[1]} << 8 |
+         uint32_t{bytes[2]} << 16 | uint32_t{bytes[3]} << 24;
 }
 
 // A message is padded with a 1 bit, zeros, and its length in 8 bytes.
@@ -106,6 +100,13 @@ template <typename Word>
   state[3] += d;
 }
 
+#if TRIVET_HAS_GNU_EXTENSIONS
+constexpr size_t kLanes = 16;
+
+// One word of each of kLanes keys. With AVX2 it fills two registers, and the
+// processor works on one while it waits for the other.
+using Lanes = uint32_t __attribute__((vector_size(4 * kLanes)));
+
 // Md5FirstWords for at most kLanes keys. All lanes run for as many blocks as
 // the longest key has, and each key's word is taken after its last block.
 [[gnu::always_inline]] inline void HashInLanes(const std::string_view* keys,
@@ -156,6 +157,7 @@ LaneFunction* LaneFunctionFor([[maybe_unused]] InstructionSet set) {
 #endif
   return &HashOnBaseline;
 }
+#endif
 
 }  // namespace
 
@@ -169,15 +171,18 @@ std::array<uint32_t, 4> Md5(std::string_view bytes) {
   return state;
 }
 
-void Md5FirstWords(InstructionSet set, const std::string_view* keys,
-                   size_t count, uint32_t* words) {
-  constexpr size_t kLanesMin = 3;  // All lanes run, however few are used.
+void Md5FirstWords([[maybe_unused]] InstructionSet set,
+                   const std::string_view* keys, size_t count,
+                   uint32_t* words) {
   size_t done = 0;
+#if TRIVET_HAS_GNU_EXTENSIONS
+  constexpr size_t kLanesMin = 3;  // All lanes run, however few are used.
   while (count - done >= kLanesMin) {
     const size_t lanes = std::min(kLanes, count - done);
     LaneFunctionFor(set)(keys + done, lanes, words + done);
     done += lanes;
   }
+#endif
   for (; done < count; ++done) words[done] = Md5(keys[done])[0];
 }
 

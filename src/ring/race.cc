@@ -10,13 +10,14 @@
 
 #include "absl/functional/function_ref.h"
 #include "absl/types/span.h"
+#include "src/internal/compiler.h"
 #include "src/internal/invariant.h"
 #include "src/ring/instruction_set.h"
 #include "src/ring/token.h"
 #include "trivet/ring/hash_ring.h"
 #include "trivet/ring/placement.h"
 
-#if defined(__SSE2__)
+#if TRIVET_HAS_GNU_EXTENSIONS && defined(__SSE2__)
 #include <immintrin.h>
 #endif
 
@@ -47,8 +48,8 @@ constexpr auto kLogs = [] {
 }();
 
 // In units of 2^-40. Strictly increasing from 1 to 2^40.
-constexpr uint64_t Log2(uint64_t x) {
-  const int zeros = __builtin_clzll(x);
+inline uint64_t Log2(uint64_t x) {
+  const int zeros = LeadingZeros(x);
   const uint64_t fraction = x << zeros << 1;
   const auto i = static_cast<size_t>(fraction >> 56);
   const uint64_t slope = kLogs[i + 1] - kLogs[i];
@@ -58,7 +59,7 @@ constexpr uint64_t Log2(uint64_t x) {
 }
 
 constexpr uint64_t kWholeRow = uint64_t{1} << 32;  // As a node's progress.
-constexpr uint64_t kLogOfWholeRow = Log2(kWholeRow);
+constexpr uint64_t kLogOfWholeRow = uint64_t{32} << 40;
 
 // Modulo 2^16, by Newton's method.
 uint32_t InverseOf(uint32_t odd) {
@@ -72,7 +73,7 @@ uint32_t InverseOf(uint32_t odd) {
 uint64_t LateNodes(uint16_t column, const uint16_t* flips,
                    const uint16_t* factors, const uint16_t* last_steps) {
   uint64_t late = 0;
-#if defined(__SSE2__)
+#if TRIVET_HAS_GNU_EXTENSIONS && defined(__SSE2__)
   const __m128i columns = _mm_set1_epi16(static_cast<int16_t>(column));
   const auto compare = [&](size_t at) {
     const auto load = [at](const uint16_t* lanes) {
@@ -238,9 +239,9 @@ void Race::Cursor::Refill(absl::FunctionRef<bool(NodeIndex)> is_useful) {
                    std::min(kScanBlocks, race_.row_blocks_ - first), masks);
     // One loop for all masks, because the end of each loop is mispredicted.
     while (found != 0) {
-      const auto block = static_cast<unsigned>(__builtin_ctzll(found));
+      const auto block = static_cast<unsigned>(TrailingZeros(found));
       uint64_t& mask = masks[block];
-      const auto lane = static_cast<unsigned>(__builtin_ctzll(mask));
+      const auto lane = static_cast<unsigned>(TrailingZeros(mask));
       const auto node =
           static_cast<NodeIndex>((first + block) * kBlockNodes + lane);
       mask &= mask - 1;

@@ -29,6 +29,7 @@
 #include "absl/base/attributes.h"
 #include "absl/base/optimization.h"
 #include "absl/types/span.h"
+#include "src/internal/compiler.h"
 #include "src/internal/huge_pages.h"
 #include "src/ring/line.h"
 #include "src/ring/point.h"
@@ -138,7 +139,7 @@ class VnodeTable {
 
   // Prefetches the line that OwnerAt(token) reads.
   void Prefetch(Token token) const {
-    __builtin_prefetch(&lines_[Locate(token).line]);
+    TRIVET_PREFETCH(&lines_[Locate(token).line]);
   }
 
  private:

@@ -27,6 +27,27 @@ if(NOT TRIVET_ALL_TESTS)
   return()
 endif()
 
+# The golden placements, by the code for compilers without GNU's extensions.
+get_target_property(sources trivet_ring SOURCES)
+list(TRANSFORM sources PREPEND ${PROJECT_SOURCE_DIR}/src/ring/ REGEX "^[a-z]")
+get_target_property(libraries trivet_ring LINK_LIBRARIES)
+add_library(portable_ring STATIC ${sources})
+trivet_compile_options(portable_ring)
+target_include_directories(portable_ring PUBLIC ${PROJECT_SOURCE_DIR}/include
+                                         PRIVATE ${PROJECT_SOURCE_DIR})
+target_include_directories(portable_ring SYSTEM PUBLIC ${TRIVET_XXHASH_INCLUDE_DIR})
+target_compile_definitions(portable_ring PUBLIC TRIVET_HAS_GNU_EXTENSIONS=0)
+target_link_libraries(portable_ring PUBLIC ${libraries})
+add_executable(portable_ring_test foreign_test.cc golden_test.cc key_hash_test.cc
+                                  foreign_model.cc model.cc)
+target_include_directories(portable_ring_test PRIVATE ${PROJECT_SOURCE_DIR})
+target_link_libraries(portable_ring_test PRIVATE portable_ring)
+trivet_test_options(portable_ring_test)
+set_target_properties(portable_ring portable_ring_test PROPERTIES EXPORT_COMPILE_COMMANDS OFF)
+add_test(NAME RingPortable.KeepsTheGoldenPlacements COMMAND portable_ring_test
+         WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
+set_tests_properties(RingPortable.KeepsTheGoldenPlacements PROPERTIES LABELS packaging)
+
 # Alone, because it replaces operator new. It asks glibc for the size of a block.
 if(NOT TRIVET_PORTABLE_ONLY)
   trivet_test(
