@@ -42,6 +42,9 @@ endfunction()
 function(trivet_install_pkgconfig component)
   file(RELATIVE_PATH PC_PREFIX ${CMAKE_INSTALL_FULL_LIBDIR}/pkgconfig
        ${CMAKE_INSTALL_PREFIX})
+  foreach(kind INCLUDEDIR LIBDIR)  # Either may be absolute.
+    file(RELATIVE_PATH PC_${kind} ${CMAKE_INSTALL_PREFIX} ${CMAKE_INSTALL_FULL_${kind}})
+  endforeach()
   set(PC_NAME trivet-${component})
   set(PC_OPTIONS "")
   if(component STREQUAL "trivet")

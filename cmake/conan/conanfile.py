@@ -57,6 +57,8 @@ class Trivet(ConanFile):
     description = "Consistent hashing, leases with fencing, and two-phase commit"
     license = "Apache-2.0"
     package_type = "library"
+    # Each minor version has its own inline namespace.
+    package_id_unknown_mode = "minor_mode"
     # Conan replaces settings and options with objects of its own.
     settings: Any = "os", "arch", "compiler", "build_type"
     options: Any = {"shared": [True, False],
