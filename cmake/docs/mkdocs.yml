@@ -34,6 +34,7 @@ nav:
       - start/first-ring.md
       - start/first-transaction.md
       - start/first-request.md
+      - start/own-adapters.md
   - Examples: examples/README.md
   - Concepts:
       - concepts/guarantees.md

@@ -24,8 +24,8 @@
 //                deleted. Traits().fence states how reliably the backend keeps
 //                this clause, and the suite checks that statement too.
 //   Idempotent   Acquire with the lease_id that holds the lock returns that
-//                same grant again, token unchanged. This lets a client repeat a
-//                request whose reply was lost.
+//                same token again, and extends the lease as Renew does. This
+//                lets a client repeat a request whose reply was lost.
 //   Owned        Renew and Release act only for the lease_id that holds the
 //                lock. Renewing a free lock is refused, never granted.
 //   Not before   A lease never ends earlier than `granted_ttl` after the
@@ -155,7 +155,8 @@ class TRIVET_EXPORT LockBackend {
                        MonotonicTime deadline,
                        Done<std::optional<LeaseGrant>> done) = 0;
 
-  // Extends a live lease to `ttl` from now. Reports nullopt if it has ended.
+  // Extends a live lease to `ttl` from now, but never shortens it. Reports
+  // nullopt if it has ended.
   virtual void Renew(const LeaseKey& key, absl::Duration ttl,
                      MonotonicTime deadline,
                      Done<std::optional<LeaseGrant>> done) = 0;
