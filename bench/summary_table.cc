@@ -108,12 +108,12 @@ std::vector<Row> ByContestant(const Results& results) {
                     cell("cold", {36, 36})});
   };
   for (const int nodes : {90, 1000, 10000}) {
-    add(nodes, "trivet", "trivet");
-    add(nodes, "batch", "trivet, in batches");
+    add(nodes, "trivet", "trivet, XXH3");
+    add(nodes, "batch", "trivet, XXH3, in batches");
     if (nodes == 90) {
-      add(nodes, "libmemcached", "libmemcached");
-      add(nodes, "ketama", "trivet, same owners");
-      add(nodes, "ketama_batch", "trivet, same owners, in batches");
+      add(nodes, "libmemcached", "libmemcached, MD5");
+      add(nodes, "ketama", "trivet, MD5");
+      add(nodes, "ketama_batch", "trivet, MD5, in batches");
       add(nodes, "libmemcached_fnv", "libmemcached, fnv1a_64");
       add(nodes, "ketama_fnv", "trivet, fnv1a_64");
       add(nodes, "ketama_fnv_batch", "trivet, fnv1a_64, in batches");

@@ -48,7 +48,8 @@ struct MysqlClient {
         absl::StrCat("UPDATE account SET money = money + 1 WHERE id = ", id));
   }
 
-  // The fewest durable steps that can recover: east commits the decision.
+  // The cheapest commit that can recover from a crash. Only west prepares, and
+  // east stores the decision in its own transaction.
   void WithDecision(int number) const {
     const std::string xid = absl::StrCat(" '", id, "'");
     RunOn({east}, "BEGIN");

@@ -239,7 +239,7 @@ void DatabaseRecovery::RecallLosses(Database* commit_point,
         job->sighting->stored_losses.insert(name);
         job->sighting->lost.emplace(
             name,
-            absl::DataLossError(name + ": the branch was lost in a fail-over "
+            absl::DataLossError(name + ": the branch was lost in a failover "
                                        "or restore, or rolled back by hand"));
       }
     }

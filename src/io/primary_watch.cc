@@ -203,7 +203,7 @@ absl::Status PrimaryWatch::Judge(const ServerView& own) {
   if (latest_->HasPassed(own)) {
     return absl::UnavailableError(absl::StrCat(
         own.name,
-        " was left behind by a fail-over, because the primary has since been ",
+        " was left behind by a failover, because the primary has since been ",
         latest_->Of(own.family).name,
         "; find out which has the latest data, and make the other its "
         "replica. ",

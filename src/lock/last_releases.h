@@ -41,7 +41,7 @@ class TRIVET_EXPORT LastReleases
   using Key = std::shared_ptr<const LeaseKey>;
 
   // Shuts `client` down, and repeats its releases for a few seconds, as a
-  // fail-over needs. Warns of one that stays unconfirmed. `log` may be null.
+  // failover needs. Warns of one that stays unconfirmed. `log` may be null.
   static void Finish(LockClient* client, const EventLog* log);
 
   explicit LastReleases(bool has_queue) : has_queue_(has_queue) {}

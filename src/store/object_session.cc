@@ -231,7 +231,8 @@ absl::StatusOr<uint64_t> ObjectSession::CompareAndSet(
     const std::string& key, uint64_t expected_version,
     const std::string& value) {
   const auto known = known_.find(key);
-  // A new object may start at the server's time, so that must be recent.
+  // A new object's first version can come from the server's clock. So read
+  // before a creation too, to learn the current time.
   if (expected_version == 0 || known == known_.end() ||
       known->second.latest.content.version != expected_version) {
     if (absl::Status read = Fetch(key).status(); !read.ok()) return read;

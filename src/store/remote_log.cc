@@ -150,7 +150,7 @@ class TableWriter {
     return absl::AbortedError(absl::StrCat(
         "it is at epoch ", stored->epoch, " and record ", stored->next,
         " instead of ", head_.epoch, " and ", head_.next,
-        "; it was restored from a backup, or a fail-over lost writes"));
+        "; it was restored from a backup, or a failover lost writes"));
   }
 
   static absl::Status NotClaimed() {

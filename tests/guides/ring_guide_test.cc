@@ -165,11 +165,11 @@ HashRing TenCaches() {
 }
 
 TEST(RingGuide, BoundedLoadSpreadsAHotKey) {
-  const HashRing ring = TenCaches();
+  const HashRing ring = BuildCacheRing().value();
   std::string target;
   const auto send_request = [&target](const std::string& id) { target = id; };
   // [bounded]
-  BoundedLoad load = BoundedLoad::Create(ring, /*epsilon=*/1.0).value();
+  BoundedLoad load = BoundedLoad::Create(ring, /*epsilon=*/0.25).value();
   BoundedLoad::Unit unit = load.Assign("user:42");
   send_request(unit.id());
   load.Finish(std::move(unit));  // When the request has completed.
@@ -177,10 +177,10 @@ TEST(RingGuide, BoundedLoadSpreadsAHotKey) {
   EXPECT_EQ(target, ring.Lookup("user:42").id);
   EXPECT_EQ(load.TotalLoad(), 0U);
 
-  // The capacity is 2 x 80 / 10.
+  // The capacity of the owner, with half of the weight, is 1.25 x 80 / 2.
   for (int i = 0; i < 80; ++i) load.Assign("user:42");
   const NodeIndex owner = ring.LookupIndex("user:42");
-  EXPECT_EQ(load.LoadOf(owner), 16U);
+  EXPECT_EQ(load.LoadOf(owner), 50U);
 }
 
 // The oldest request finishes first.

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Completion tokens choose how an asynchronous call delivers its result. Pass a
-// token in place of the callback of a function whose name ends in Async:
+// token in place of the callback of a function that has such an overload:
 //
 //   std::future<absl::StatusOr<Lease>> pending =
 //       locks->LockAsync("invoices", absl::Seconds(30), kFuture);

@@ -16,7 +16,8 @@
 // The capacities add up to more than the m - 1 units that are already assigned,
 // so some node is always below its capacity. A smaller epsilon keeps the loads
 // more even, but sends more keys to a node other than their owner. Start with
-// 1. A value of 0.25 needs a load of about 25 on each node.
+// 1. But that never limits a node with half of the weight, so use 0.25 for two
+// or three nodes. Such a value needs a load of about 25 on each node.
 //
 // A node that fails each request at once has no load, and so attracts work.
 // Remove it with SetRing.

@@ -61,8 +61,8 @@ class MysqlLeaseBatch {
   // Returns an error only if the connection is lost.
   absl::Status Run(MysqlConnection& mysql);
 
-  // After Run: its result, and the lock whose row another transaction has kept
-  // locked, or "".
+  // Valid after Run. If another transaction's row lock has stopped the batch,
+  // blocked_lock() names that row's lock. Otherwise it is empty.
   const absl::Status& status() const { return status_; }
   const std::string& blocked_lock() const { return blocked_lock_; }
 

@@ -187,7 +187,7 @@ absl::Status BranchWasLost(const MysqlOwnConnection& own) {
   return absl::DataLossError(
       own.target().name +
       ": the branch should commit, but was rolled back by hand, or lost in a "
-      "fail-over or a restore");
+      "failover or a restore");
 }
 
 struct Finishing {

@@ -42,7 +42,7 @@ WHERE current_setting('synchronous_standby_names') <> '')sql";
 bool IsCancelledStandbyWait(const PGresult* notice);
 
 inline constexpr char kNotReplicated[] =
-    "the wait for a synchronous standby was cancelled, so a fail-over may lose "
+    "the wait for a synchronous standby was cancelled, so a failover may lose "
     "the commit";
 
 }  // namespace internal

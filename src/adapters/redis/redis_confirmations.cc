@@ -196,14 +196,14 @@ std::string RedisConfirmations::Warning() const {
   if (!forbidden_.ok()) {
     return absl::StrCat(
         "WAIT fails (", forbidden_.message(),
-        "), so a fail-over can give a lock two holders; allow +wait");
+        "), so a failover can give a lock two holders; allow +wait");
   }
   if (has_discovery_) return replicas_.Warning();
   if (min_replicas_ == 0 || online_ <= static_cast<size_t>(min_replicas_))
     return "";
   return absl::StrCat("min_replicas is ", min_replicas_,
                       ", but the master has ", online_,
-                      " replicas, so a fail-over can give a lock two holders; "
+                      " replicas, so a failover can give a lock two holders; "
                       "set min_replicas=",
                       online_);
 }

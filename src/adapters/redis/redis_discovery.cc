@@ -323,7 +323,7 @@ void RedisDiscovery::Report() {
     if (source.hides_state) {
       warnings.push_back(source.target.Name() +
                          " hides its config-epoch or its replicas, so a "
-                         "fail-over can give a lock two holders; "
+                         "failover can give a lock two holders; "
                          "allow +sentinel|master +sentinel|replicas");
     }
     if (std::exchange(source.logged, problem) != problem && !problem.empty() &&

@@ -213,10 +213,10 @@ std::string RedisReplicas::Warning() const {
   return absl::StrCat(
       "grants do not reach the replica ",
       absl::CHexEscape(absl::StrJoin(skipped, " or the replica ")),
-      ", so a fail-over to it can give a lock two holders; ",
+      ", so a failover to it can give a lock two holders; ",
       is_down
           ? "start it again, or run SENTINEL RESET if it was removed for good"
-          : "start no fail-over until it has caught up, which a former master "
+          : "start no failover until it has caught up, which a former master "
             "does by itself if it is running");
 }
 

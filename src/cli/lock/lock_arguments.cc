@@ -118,7 +118,7 @@ void AddBackend(CLI::App* app, StoreChoice* store) {
                 "Use the store that all users of this machine share");
   app->add_flag(
       "-v,--verbose", store->verbose,
-      "Print connections, fail-overs, skipped servers and skipped runs");
+      "Print connections, failovers, skipped servers and skipped runs");
 }
 
 std::string CheckBackend(const StoreChoice& store,

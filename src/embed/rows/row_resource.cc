@@ -91,7 +91,8 @@ class RowResource final : public Resource, private CoreUser {
     return BeginTerm(epoch, &waivers);
   }
 
-  // The epoch stays 0, at which every object may make calls.
+  // A ResourceDatabase never fences the resource. Its stored epoch stays 0, so
+  // no call is refused as stale.
   absl::Status JoinDatabases(const std::string& database) override {
     return ChangeTerm([&](Edit&, Term& term) {
       if (term.stored.epoch != 0) {

@@ -66,8 +66,8 @@ class Nemesis : private Gateways {
       const std::string victim =
           std::next(running.begin(), static_cast<int>(random.Next() % 6))
               ->first;
-      // The kinds take turns, so that a short run has them all. The only copy
-      // must keep its disk.
+      // Rotate through the kinds of fault, so that a short run has each one.
+      // With a single copy, omit the kinds that lose a disk.
       const uint64_t kind = (seed % 10 + 3 * static_cast<uint64_t>(fault)) %
                             (copies > 1 ? 10 : 7);
       // One kill and one pause of each round outlast the lease.

@@ -96,7 +96,7 @@ absl::StatusOr<std::map<std::string, absl::Status>> FindUncommitted(
     if (row.size() != 4) continue;
     const bool is_lost = row[3] == "t";
     const absl::Status loss =
-        Lost(*own, is_lost ? "was lost in a fail-over or restore"
+        Lost(*own, is_lost ? "was lost in a failover or restore"
                            : absl::StrCat("its xid ", row[1], " is ", row[2]));
     found[row[0]] = !is_lost && row[2] == "in progress"
                         ? absl::UnavailableError(loss.message())

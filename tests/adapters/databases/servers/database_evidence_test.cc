@@ -161,10 +161,10 @@ TEST_F(DatabaseEvidenceTest, FindsABranchLostInAFailOverThoughItsXidCommits) {
   UseXids(standby);
   Session(standby).Run("CHECKPOINT");
   EXPECT_THAT(LostIn(standby).at(0).reason,
-              HasSubstr("was lost in a fail-over"));
+              HasSubstr("was lost in a failover"));
   standby.Kill();
   standby.Start();
-  EXPECT_THAT(LostIn(standby).at(0).reason, HasSubstr("lost in a fail-over"));
+  EXPECT_THAT(LostIn(standby).at(0).reason, HasSubstr("lost in a failover"));
 }
 
 TEST_F(DatabaseEvidenceTest, FindsABranchThatARestoredCopyLacks) {

@@ -173,7 +173,7 @@ TEST_F(DatabaseRecoveryTest, ALaggingFailOverIsReportedUntilItIsGivenUp) {
   Pass("50 days");
   Service service = OnStandby();
   EXPECT_THAT(service.all.Recover().ToString(),
-              HasSubstr("lost in a fail-over"));
+              HasSubstr("lost in a failover"));
   EXPECT_THAT(service.all.Health().ToString(),
               HasSubstr("(runbook: database-fail-over)"));
   EXPECT_THAT(service.all.Lost(), SizeIs(5));
