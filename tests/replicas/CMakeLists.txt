@@ -22,7 +22,8 @@ set(bugs
     R7:forgets_refusal:ManyHistories
     R8:no_lease:ADeposedLeaderNeitherReadsNorWrites
     R8:dirty_read:AnAnswerWaitsForTheSyncOfEachCopy
-    R9:no_note:ABrokenLinkCostsACopy)
+    R9:no_note:ABrokenLinkCostsACopy
+    R10:no_slice:AnOverloadedNodeServesAndKeepsItsCopies)
 trivet_planted_tests(replicas ReplicasMutant SOURCES ${simulated} DEPS trivet::testkit
                      BUGS ${bugs})
 

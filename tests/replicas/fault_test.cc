@@ -17,6 +17,7 @@
 #include "src/replicas/entries.h"
 #include "tests/replicas/rows_test.h"
 #include "tests/replicas/world.h"
+#include "trivet/embed/rows.h"
 
 namespace trivet::embed::replicas {
 namespace {
@@ -56,6 +57,30 @@ TEST_F(ReplicaFaultTest, WaitingRequestsShareTheNextBatch) {
   }
   EXPECT_GT(*answers, 150);
   EXPECT_LT(leader.Status().syncs - syncs, 15U);
+}
+
+// Ten seconds bring work for 30 s on each node.
+TEST_F(ReplicaFaultTest, AnOverloadedNodeServesAndKeepsItsCopies) {
+  options.work = [this](Rows& rows, const std::string& work) {
+    worked += absl::Milliseconds(45);
+    return TestWork(rows, work);
+  };
+  Found("abc");
+  const uint64_t version = router.Report().version;
+  timeout = absl::Seconds(3);
+  const auto served = std::make_shared<int>();
+  const auto count = [served](const auto& got) { *served += got.ok() ? 1 : 0; };
+  for (int i = 0; i < 1000; ++i) {
+    const std::string row = absl::StrCat(i);
+    node('a').ReadAsync({row, row + " get"}, timeout, count);
+    node('b').RunOnceAsync("k", {row, row + " add"}, timeout, count);
+    sim.RunFor(absl::Milliseconds(10));
+  }
+  sim.RunFor(timeout);
+  EXPECT_GT(*served, 500);
+  EXPECT_EQ(Do('c', "k", "ann add"), "1");
+  ExpectEqualCopies();
+  EXPECT_EQ(router.Report().version, version);
 }
 
 TEST_F(ReplicaFaultTest, ADeposedLeaderNeitherReadsNorWrites) {

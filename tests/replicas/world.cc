@@ -37,10 +37,11 @@ namespace {
 // The store's thread. The driver posts each write, so this delays the syncs.
 class SlowThread final : public Executor {
  public:
-  SlowThread(testing::SimHost* host, const Machine* machine)
-      : host_(*host), machine_(*machine) {}
+  SlowThread(testing::SimHost* host, const Machine* machine,
+             absl::Duration* worked)
+      : host_(*host), machine_(*machine), worked_(*worked) {}
 
-  MonotonicTime Now() const override { return executor_.Now(); }
+  MonotonicTime Now() const override { return executor_.Now() + worked_; }
   bool MayBlock() const override { return false; }
   void PostAt(MonotonicTime when, Task task) override {
     executor_.PostAt(when, std::move(task));
@@ -49,12 +50,14 @@ class SlowThread final : public Executor {
     absl::Duration time = machine_.sync_max * (host_.Draw("sync") % 100) / 100;
     if (host_.Strikes("long_sync", host_.faults().slow_sync)) time *= 100;
     PostAt(Now() + time, std::move(task));
+    worked_ = absl::ZeroDuration();
   }
 
  private:
   testing::SimHost& host_;
   Executor& executor_ = *host_.executor();
   const Machine& machine_;
+  absl::Duration& worked_;
 };
 
 }  // namespace
@@ -128,7 +131,7 @@ class World::Process final : public KeyValueStore {
   testing::SimHost& host_;
   const std::string name_{host_.name()};
   Machine& machine_ = world_.machines[name_[0]];
-  SlowThread thread_{&host_, &machine_};
+  SlowThread thread_{&host_, &machine_, &world_.worked};
   CasLockBackend locks_{host_.executor(), host_.versioned_store()};
   std::unique_ptr<ReplicatedRows> rows_;
 };

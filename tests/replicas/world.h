@@ -72,6 +72,7 @@ class World {
 
   ReplicatedOptions options;
   size_t piece_bytes = size_t{256} << 10;
+  absl::Duration worked;   // Slow work adds its time here.
   double disk_errors = 0;  // The probability, for each write.
   // Returns a message's further delay, which is infinite for a loss.
   std::function<absl::Duration(char from, char to, const std::string& bytes)>

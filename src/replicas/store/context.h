@@ -38,6 +38,8 @@ class Gate {
   virtual absl::Status Admit(const ShardStamp& stamp) = 0;
   virtual void NoteWrite(const std::string& group, const std::string& node,
                          const absl::Status& result) = 0;
+  // How long the present turn has taken. The user's work is most of that.
+  virtual absl::Duration TurnTime() = 0;
 
  protected:
   ~Gate() = default;
@@ -56,6 +58,10 @@ struct Settings {
 
 // A sync or an answer that takes longer counts as failed.
 inline constexpr absl::Duration kPatience = absl::Seconds(1);
+
+// R10: no shard begins work after this part of a turn. A shard's reads, and its
+// batch, also end after this time each.
+inline constexpr absl::Duration kWorkSlice = absl::Milliseconds(20);
 
 struct Context {
   struct Peer {

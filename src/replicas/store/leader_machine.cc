@@ -42,13 +42,24 @@ LeaderMachine::LeaderMachine(Context* context, Copy* copy,
 void LeaderMachine::Advance() {
   for (; !queue_.empty() && queue_.front().deadline < context_.now;
        queue_.pop_front())
-    Defer(queue_.front(), "the shard's earlier writes are not confirmed");
+    Defer(queue_.front(),
+          "earlier writes are not confirmed, or the node is overloaded");
   if (state_ == State::kLeveling) Level();
   if (state_ == State::kReplicating) Replicate();
   if (move_.has_value() && done_ != nullptr) AdvanceMove(*move_);
+}
+
+// R10
+void LeaderMachine::Work() {
+  const absl::Duration end = context_.gate->TurnTime() + kWorkSlice;
+  for (; !reads_.empty() && context_.gate->TurnTime() < end; reads_.pop_front())
+    Read(std::move(reads_.front()));
+  if (MayBeginBatch()) BeginBatch();
+}
+
+bool LeaderMachine::MayBeginBatch() const {
   const bool has_credit = !move_.has_value() || move_->credit.value_or(1) > 0;
-  if (state_ == State::kIdle && !queue_.empty() && has_credit)
-    BeginBatch();  // R1
+  return state_ == State::kIdle && !queue_.empty() && has_credit;  // R1
 }
 
 void LeaderMachine::Finish(absl::StatusOr<bool> result) {
@@ -106,15 +117,17 @@ void LeaderMachine::OnSynced(Synced synced) {
 
 void LeaderMachine::OnRequest(std::string from, Request request) {
   if (!unanswered_.emplace(from, request.call).second) return;
+  // Under overload, the other half lets the answer still find its caller.
   const MonotonicTime deadline =
-      context_.now + absl::Milliseconds(request.milliseconds_left);
+      context_.now + absl::Milliseconds(request.milliseconds_left) / 2;
   Incoming in = {std::move(from), std::move(request), deadline};
-  if (in.request.verb != Request::Verb::kRun) return Read(std::move(in));
-  queue_.push_back(std::move(in));
+  auto& line = in.request.verb == Request::Verb::kRun ? queue_ : reads_;
+  line.push_back(std::move(in));
 }
 
 // R8
 void LeaderMachine::Read(Incoming in) {
+  if (in.deadline < context_.now) return Defer(in, "the node is overloaded");
   const bool is_dirty = in.request.verb == Request::Verb::kList
                             ? state_ == State::kReplicating
                             : pending_.groups.count(in.request.group) > 0;
@@ -123,7 +136,7 @@ void LeaderMachine::Read(Incoming in) {
   // A long wait is better spent at the caller, which has a deadline.
   if (context_.now > pending_.began_at + kPatience)
     return Defer(in, "a copy has not confirmed the latest write");
-  reads_.push_back(std::move(in));
+  dirty_reads_.push_back(std::move(in));
 }
 
 void LeaderMachine::BeginBatch() {
@@ -134,10 +147,12 @@ void LeaderMachine::BeginBatch() {
   stamp_ = *stamp;
   pending_.began_at = context_.now;
   BatchBuilder builder(&context_, copy_);
+  const absl::Duration end = context_.gate->TurnTime() + kWorkSlice;
   for (; !queue_.empty() && !builder.is_full(); queue_.pop_front()) {
+    if (context_.gate->TurnTime() >= end) break;
     Incoming& in = queue_.front();
     if (in.deadline < context_.now) {
-      Defer(in, "the shard is overloaded");
+      Defer(in, "the node is overloaded");
       continue;
     }
     in.reply = builder.Run(in.request);
@@ -181,7 +196,8 @@ void LeaderMachine::Replicate() {
   state_ = State::kIdle;
   for (const Incoming& in : std::exchange(pending_, {}).requests)
     Answer(in, in.reply);
-  for (Incoming& in : std::exchange(reads_, {})) Read(std::move(in));
+  for (; !dirty_reads_.empty(); dirty_reads_.pop_back())
+    reads_.push_front(std::move(dirty_reads_.back()));
 }
 
 // R9
@@ -205,6 +221,7 @@ void LeaderMachine::DeferAll(std::string_view why) {
     Defer(in, why);
   for (const Incoming& in : std::exchange(queue_, {})) Defer(in, why);
   for (const Incoming& in : std::exchange(reads_, {})) Defer(in, why);
+  for (const Incoming& in : std::exchange(dirty_reads_, {})) Defer(in, why);
 }
 
 // --- A move -----------------------------------------------------------------

@@ -51,8 +51,12 @@ class LeaderMachine {
 
   void Advance();
   bool needs_ticks() const {
-    return state_ == State::kReplicating || done_ != nullptr || !queue_.empty();
+    return state_ == State::kReplicating || done_ != nullptr ||
+           !queue_.empty() || !reads_.empty();
   }
+  // Runs requests for a limited time.
+  void Work();
+  bool has_work() const { return !reads_.empty() || MayBeginBatch(); }
 
   // Makes the callers of all unanswered requests repeat them.
   void DeferAll(std::string_view why);
@@ -85,6 +89,7 @@ class LeaderMachine {
   };
 
   void Level();
+  bool MayBeginBatch() const;
   void BeginBatch();
   void Replicate();
   void AdvanceMove(Move& move);
@@ -103,7 +108,8 @@ class LeaderMachine {
   std::optional<Move> move_;
 
   std::deque<Incoming> queue_;
-  std::vector<Incoming> reads_;  // They wait for `pending_`.
+  std::deque<Incoming> reads_;
+  std::vector<Incoming> dirty_reads_;  // They wait for `pending_`.
   Pending pending_;
   std::set<std::pair<std::string, uint64_t>> unanswered_;
   MonotonicTime clock_origin_;

@@ -20,6 +20,7 @@
 #include "absl/base/thread_annotations.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "absl/time/time.h"
 #include "src/internal/call_gate.h"
 #include "src/internal/mutex.h"
 #include "src/replicas/messages.h"
@@ -81,6 +82,7 @@ class StoreDriver final : public ShardHost,
   absl::Status Admit(const ShardStamp& stamp) override;
   void NoteWrite(const std::string& group, const std::string& node,
                  const absl::Status& result) override;
+  absl::Duration TurnTime() override { return thread_->Now() - context_.now; }
 
   absl::StatusOr<VersionedValue> ReadRegister(const std::string& key);
   template <typename T>

@@ -141,7 +141,19 @@ void StoreMachine::EndTurn() {
     leader.Advance();
     shard = leader.needs_ticks() ? std::next(shard) : awake_.erase(shard);
   }
+  ShareWork();
   if (context_.write_error.ok()) CleanUp();
+}
+
+// R10: the next turn goes on with the next shard.
+void StoreMachine::ShareWork() {
+  const absl::Duration end = context_.gate->TurnTime() + kWorkSlice;
+  for (size_t left = awake_.size(); left > 0; --left) {
+    const auto next = awake_.upper_bound(last_worked_);
+    last_worked_ = next == awake_.end() ? *awake_.begin() : *next;
+    leaders_.at(last_worked_).Work();
+    if (context_.gate->TurnTime() >= end) return;
+  }
 }
 
 void StoreMachine::CleanUp() {
@@ -163,11 +175,12 @@ void StoreMachine::CleanUp() {
 
 void StoreMachine::OnWritten(const absl::Status& result) {
   context_.write_error = result;
-  const size_t letters = context_.letters.size();
-  for (const ShardId shard : awake_) leaders_.at(shard).OnOwnSync();
-  // A batch that has ended lets the next one begin.
-  is_due_ =
-      result.ok() && (context_.letters.size() > letters || !unswept_.empty());
+  is_due_ = !unswept_.empty();
+  for (const ShardId shard : awake_) {
+    LeaderMachine& leader = leaders_.at(shard);
+    leader.OnOwnSync();
+    is_due_ = is_due_ || leader.has_work();
+  }
   if (!result.ok()) return;
   context_.disk.unwritten.clear();
   for (auto& task : std::exchange(context_.after_sync, {})) std::move(task)();

@@ -59,6 +59,7 @@ class StoreMachine {
   LeaderMachine* Wake(ShardId shard);
   void Resign(ShardId shard);
   void FinishAfterSync(Done done);
+  void ShareWork();
   void CleanUp();
 
   Context& context_;
@@ -66,6 +67,7 @@ class StoreMachine {
   std::map<ShardId, LeaderMachine> leaders_;
   std::set<ShardId> awake_;  // The leaders that have unfinished work.
   std::set<ShardId> unswept_;
+  ShardId last_worked_ = 0;
   bool is_due_ = false;
 };
 
