@@ -154,6 +154,21 @@ TEST_F(HostTokensTest, T8_AListWithoutAMajorityIsRefusedAndChangesNothing) {
   ExpectHigherToken("a");
 }
 
+TEST_F(HostTokensTest, T8_AnUnfinishedChangeDoesNotAllowASingleLockNode) {
+  ExpectHigherToken("a");
+  for (const char* node : {"a", "b", "c"}) Close(node);
+  const auto counter = [&] {
+    return store("a").Copy()[KeyOf(Table::kCounter)];
+  };
+  const std::string before = counter();
+  options.lock_nodes = {"a", "b", "d"};
+  ASSERT_TRUE(Open("a").ok() && Open("b").ok());
+  RunUntil([&] { return counter().size() != before.size(); });
+  Close("a");
+  options.lock_nodes = {"a"};
+  EXPECT_THAT(Open("a").ToString(), HasSubstr("keep at least 2"));
+}
+
 TEST_F(HostTokensTest, AQuorumHasNoCounterUntilANodeRequiresAFence) {
   EmptyAll();
   options.locks.require_fence = FenceStrength::kNone;

@@ -36,12 +36,13 @@ TokenCounter::TokenCounter(const std::string& self, LockNodes list,
 
 absl::Status TokenCounter::Open(CounterState* state) const {
   absl::Status status = CheckKeepsMajority(state->caught_up_with);
-  if (is_member_) {
+  // A single lock node's tokens are below those of each quorum.
+  if (is_member_ || list_.size() == 1) {
     for (const auto& [text, list] : state->lists)
       status.Update(CheckKeepsMajority(list));
-  } else if (status.ok()) {
-    ForgetLists(state);  // It does not follow the later changes.
   }
+  // Such a node does not follow the later changes.
+  if (!is_member_ && status.ok()) ForgetLists(state);
   return status;
 }
 
