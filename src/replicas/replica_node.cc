@@ -87,7 +87,7 @@ absl::Status ReplicaNode::Start(VersionedStore* table, LockBackend* locks,
                options_.key_retention, options_.log_bytes, access_.piece_bytes},
       access_.seed,
       [this](std::vector<Letter> letters) { Send(std::move(letters)); });
-  auto loaded = internal::Block<absl::Status>([this](auto done) {
+  auto loaded = internal::Block<absl::Status>([this](const auto& done) {
     if (thread_ == nullptr) return done(store_->Load());
     thread_->Post([this, done] { done(store_->Load()); });
   });
@@ -225,7 +225,8 @@ void ReplicaNode::Flush() {
     size_t bytes = 0;
     do {
       bytes += bundle.messages.emplace_back(std::move(next->bytes)).size();
-    } while (++next != letters.end() && next->node == bundle.to &&
+      ++next;
+    } while (next != letters.end() && next->node == bundle.to &&
              bytes + next->bytes.size() <= access_.piece_bytes);
     options_.send(bundle.to, Seal(bundle));
   }

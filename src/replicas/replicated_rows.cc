@@ -75,7 +75,7 @@ absl::Status CheckPart(const Part& part) {
 template <typename T, typename Convert>
 ReplicatedRows::Done<Reply> Converted(ReplicatedRows::Done<T> done,
                                       Convert convert) {
-  return [last = std::move(done), convert](Reply reply) mutable {
+  return [last = std::move(done), convert](Reply&& reply) mutable {
     if (last == nullptr) return;
     if (reply.code != absl::StatusCode::kOk)
       return std::move(last)(absl::Status(reply.code, reply.text));
