@@ -3,7 +3,11 @@
 // The example's retry loop, and the guide's restore point.
 
 #include <libpq-fe.h>
+#include <netinet/in.h>
+#include <sys/socket.h>
+#include <unistd.h>
 
+#include <cstdint>
 #include <future>
 #include <string>
 
@@ -55,10 +59,28 @@ CREATE TRIGGER fail BEFORE UPDATE ON account
   ExpectMoved(1);
 }
 
+// Returns after it has closed several connections to `port`.
+void HangUpOnCallers(int port) {
+  const int listener = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+  const int on = 1;
+  setsockopt(listener, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on);
+  sockaddr_in address = {};
+  address.sin_family = AF_INET;
+  address.sin_port = htons(static_cast<uint16_t>(port));
+  address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
+  EXPECT_EQ(
+      bind(listener, reinterpret_cast<sockaddr*>(&address), sizeof address), 0);
+  EXPECT_EQ(listen(listener, 8), 0);
+  for (int i = 0; i < 5; ++i) close(accept(listener, nullptr, nullptr));
+  close(listener);
+}
+
 TEST_F(DatabaseExampleTest, RetriesAnOutageAtItsStart) {
   west.Stop();
-  Once("trivet.mark", kBefore, [&](PGconn*) { west.Start(); });
-  EXPECT_EQ(Example(), "0 commit\n");
+  auto output = std::async(std::launch::async, [this] { return Example(); });
+  HangUpOnCallers(west.port());
+  west.Start();
+  EXPECT_EQ(output.get(), "0 commit\n");
   ExpectMoved(1);
 }
 

@@ -86,6 +86,11 @@ TEST_F(LibpqxxTest, CommitsAndAnExceptionRollsBack) {
 }
 
 TEST_F(LibpqxxTest, TheOrderOfTheSourcesChoosesOnlyTheCommitPoint) {
+  ASSERT_EQ(
+      Session(west).Run("CREATE TABLE trivet_decision (txn text PRIMARY KEY, "
+                        "parts text, finished timestamptz); GRANT ALL ON "
+                        "trivet_decision TO app"),
+      "");
   EXPECT_EQ(Move(), absl::OkStatus());
   const std::vector<Link*> order = std::exchange(taken, {});
   const auto in_east = Source(service.east_db.get(), &from);
