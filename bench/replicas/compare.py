@@ -30,7 +30,8 @@ def address() -> str:
 class Bench:
     def __init__(self, stack: contextlib.ExitStack) -> None:
         self.stack = stack
-        self.folder = stack.enter_context(tempfile.TemporaryDirectory(dir=pathlib.Path.cwd()))
+        folder = tempfile.TemporaryDirectory(dir=pathlib.Path.cwd())
+        self.folder = stack.enter_context(folder)
         self.programs, self.tool, self.etcd = sys.argv[1:4]
         self.nodes: list[Process] = []
 
@@ -47,7 +48,8 @@ class Bench:
             self.start(
                 self.etcd, f"--name={member}", f"--data-dir={self.folder}/{member}",
                 f"--listen-peer-urls={peer}", f"--initial-advertise-peer-urls={peer}",
-                f"--listen-client-urls=http://{client}", f"--advertise-client-urls=http://{client}",
+                f"--listen-client-urls=http://{client}",
+                f"--advertise-client-urls=http://{client}",
                 "--initial-cluster=" + ",".join(map("=".join, peers.items())),
                 "--logger=zap", "--log-level=fatal",
             )
@@ -59,14 +61,16 @@ class Bench:
         url = self.start_etcd("table", 1)
         for name in "abc":
             at = address()
-            self.nodes.append(self.start(f"{self.programs}/bench_devices", url, f"{self.folder}/{name}", at, at))
+            program = f"{self.programs}/bench_devices"
+            self.nodes.append(self.start(program, url, f"{self.folder}/{name}", at, at))
         await_copies(self.nodes)
         return self.load("replicas", url, f"{self.folder}/front", address())
 
     def start_gateways(self) -> Process:
         url = self.start_etcd("gateways", 1)
         for zone in "xyz":
-            self.start(f"{self.programs}/bench_iot", "serve", url, f"{self.folder}/{zone}", address(), zone)
+            program = f"{self.programs}/bench_iot"
+            self.start(program, "serve", url, f"{self.folder}/{zone}", address(), zone)
         return self.load("gateways", url)
 
     def deploy(self) -> None:
@@ -80,12 +84,14 @@ class Bench:
         self.nodes[0].stop()
         shutil.rmtree(f"{self.folder}/a")
         self.nodes[0].start()
-        until("the first piece", lambda: bool(re.search(r"^[1-9]|, [1-9]", self.nodes[0].ask("status"))))
+        begun = re.compile(r"^[1-9]|, [1-9]")
+        until("a piece", lambda: bool(begun.search(self.nodes[0].ask("status"))))
         began = time.monotonic()
         await_copies(self.nodes, 3600)
         status = pathlib.Path(f"/proc/{self.nodes[0].child.pid}/status").read_text()
         peak = int(status.split("VmHWM:")[1].split()[0]) // 1000
-        return f"{time.monotonic() - began:.1f} s; the receiver, with RocksDB, has {peak} MB"
+        seconds = time.monotonic() - began
+        return f"{seconds:.1f} s; the receiver, with RocksDB, has {peak} MB"
 
 
 def measure(load: Process, clients: int, keys: int) -> list[float]:
@@ -100,8 +106,14 @@ def compare(loads: dict[str, Process]) -> None:
         ("64 clients on 500 keys, writes/s", 64, 500),
         ("64 clients on one key, writes/s", 64, 1),
     ):
-        rounds = [[measure(load, clients, keys)[clients == 1] for load in loads.values()] for _ in range(ROUNDS)]
-        cells = [f"{statistics.median(way):.5g} ({min(way):.5g} to {max(way):.5g})" for way in zip(*rounds)]
+        rounds = [
+            [measure(load, clients, keys)[clients == 1] for load in loads.values()]
+            for _ in range(ROUNDS)
+        ]
+        cells = [
+            f"{statistics.median(way):.5g} ({min(way):.5g} to {max(way):.5g})"
+            for way in zip(*rounds)
+        ]
         print(f"| {label} |", " | ".join(cells), "|", flush=True)
 
 
@@ -119,7 +131,8 @@ def main() -> None:
         while not deploy.done():
             longest = max(longest, measure(ours, 8, 500)[2])
         deploy.result()
-        print(f"deploy: longest request {longest:.0f} ms;", [node.ask("status") for node in bench.nodes], flush=True)
+        states = [node.ask("status") for node in bench.nodes]
+        print(f"deploy: longest request {longest:.0f} ms;", states, flush=True)
         for megabytes in sys.argv[4:]:
             if not ours.ask(f"16 {int(megabytes) * 100} 10000"):
                 sys.exit("the load has failed")

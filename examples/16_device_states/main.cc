@@ -4,11 +4,16 @@
 
 #include <rocksdb/db.h>
 #include <rocksdb/filter_policy.h>
+#include <rocksdb/iterator.h>
+#include <rocksdb/status.h>
 #include <rocksdb/table.h>
 
+#include <cstddef>
+#include <exception>
 #include <iostream>
 #include <memory>
 #include <sstream>
+#include <stdexcept>
 #include <string>
 #include <utility>
 
@@ -19,6 +24,7 @@
 #include "trivet/adapters/backends/open_versioned_store.h"
 #include "trivet/adapters/grpc/grpc_transport.h"
 #include "trivet/adapters/thread/thread_executor.h"
+#include "trivet/host/transport.h"
 #include "trivet/replicas.h"
 
 namespace {

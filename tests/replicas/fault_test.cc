@@ -18,6 +18,9 @@
 #include "tests/replicas/rows_test.h"
 #include "tests/replicas/world.h"
 #include "trivet/embed/rows.h"
+#include "trivet/replicas/replicated_rows.h"
+#include "trivet/shards/shard_report.h"
+#include "trivet/testing/sim_host.h"
 
 namespace trivet::embed::replicas {
 namespace {

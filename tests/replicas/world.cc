@@ -28,6 +28,7 @@
 #include "trivet/lock/cas_lock_backend.h"
 #include "trivet/replicas/replicated_rows.h"
 #include "trivet/shards/shard_host.h"
+#include "trivet/shards/shard_report.h"
 #include "trivet/testing/fault_options.h"
 #include "trivet/testing/sim_host.h"
 

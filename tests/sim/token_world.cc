@@ -110,7 +110,7 @@ class NodeLink final : public VersionedStore {
  private:
   // Single late requests make the nodes differ far more often than outages do.
   template <typename T, typename Act>
-  void Call(Done<T> done, Act act) const {
+  void Call(Done<T> done, const Act& act) const {
     const auto result =
         std::make_shared<absl::StatusOr<T>>(absl::UnavailableError("down"));
     const auto serve = [node = to_, act, result](SimHost::Reply reply) {
@@ -270,7 +270,8 @@ class TokenWorld {
     client->deploy = deploys_;
     std::vector<LockBackend*> members;
     for (const std::string& node : list_) {
-      NodeLink* const link = &client->links.emplace_back(host, &nodes_[node]);
+      const NodeLink* const link =
+          &client->links.emplace_back(host, &nodes_[node]);
       members.push_back(&client->members.emplace_back(
           &client->leases.emplace_back(host->executor(), link), list_,
           absl::bind_front(&NodeLink::Ask, link)));

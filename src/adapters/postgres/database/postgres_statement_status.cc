@@ -3,6 +3,7 @@
 // The errors of the user's own statements.
 
 #include <libpq-fe.h>
+#include <postgres_ext.h>
 
 #include <string>
 
