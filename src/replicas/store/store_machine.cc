@@ -15,6 +15,7 @@
 #include "src/embed/journal/edit.h"
 #include "src/replicas/entries.h"
 #include "src/replicas/messages.h"
+#include "src/replicas/store/context.h"
 #include "src/replicas/store/copy.h"
 #include "src/replicas/store/leader_machine.h"
 #include "src/shards/table/key_hash.h"
