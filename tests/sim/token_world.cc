@@ -270,11 +270,10 @@ class TokenWorld {
     client->deploy = deploys_;
     std::vector<LockBackend*> members;
     for (const std::string& node : list_) {
-      const NodeLink* const link =
-          &client->links.emplace_back(host, &nodes_[node]);
+      NodeLink& link = client->links.emplace_back(host, &nodes_[node]);
       members.push_back(&client->members.emplace_back(
-          &client->leases.emplace_back(host->executor(), link), list_,
-          absl::bind_front(&NodeLink::Ask, link)));
+          &client->leases.emplace_back(host->executor(), &link), list_,
+          absl::bind_front(&NodeLink::Ask, &link)));
     }
     client->quorum =
         QuorumLockBackend::Create(host->executor(), members).value();
