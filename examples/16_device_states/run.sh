@@ -14,7 +14,9 @@ trap 'exit 130' INT TERM
 for node in a b c; do
   at=$folder/$node
   mkfifo "$at.in" "$at.out"
-  "$devices" "$url" "$at" "unix:$at.socket" "unix:$at.socket" <>"$at.in" 1<>"$at.out" &
+  # Opens the pipes before the node starts. A pipe that nobody has open loses its lines.
+  { "$devices" "$url" "$at" "unix:$at.socket" "unix:$at.socket" <&3 >&4 & } \
+    3<>"$at.in" 4<>"$at.out"
   pids="$pids $!"
 done
 
@@ -26,7 +28,7 @@ ask() {
 
 # expect NODE LINE ANSWER
 expect() {
-  answer=$(ask "$1" "$2")
+  answer=$(ask "$1" "$2") || answer="no answer"
   echo "$1: $2 -> $answer"
   [ "$answer" = "$3" ]
 }
