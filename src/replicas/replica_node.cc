@@ -143,6 +143,9 @@ void ReplicaNode::Call(absl::Status valid, Request request,
     valid.Update(internal::InvalidValue(
         "timeout", absl::FormatDuration(timeout), "positive"));
   if (is_stopping_) valid.Update(Stopping());
+  if (node_->HasStopped())
+    valid.Update(absl::UnavailableError(
+        absl::StrCat("the node has stopped: ", node_->Health().message())));
   if (!valid.ok())
     return Finish({request.call, valid.code(), std::string(valid.message())});
   // R7: a repeat must find the receipt of the first try.

@@ -185,6 +185,22 @@ TEST_F(ReplicaFaultTest, AFailedReadIsNoMissingRow) {
   EXPECT_EQ(node(leader).Health(), absl::OkStatus());
 }
 
+TEST_F(ReplicaFaultTest, ADroppedCopyIsDeletedOnceItCanBeRead) {
+  const auto has_row =
+      ::testing::Contains(::testing::Key(::testing::EndsWith("ann")));
+  Found("abcd");
+  EXPECT_EQ(Do('a', "1", "ann add"), "1");
+  Machine& leaver = machines[LeaderOf("ann")];
+  leaver.fails_scans = true;
+  leaver.rows->node()->SetWeight(0);
+  sim.RunFor(absl::Minutes(1));
+  ASSERT_EQ(leaver.rows->node()->Counters().copies, 0U);
+  EXPECT_THAT(leaver.data, has_row);
+  leaver.fails_scans = false;
+  sim.RunFor(absl::Seconds(2));
+  EXPECT_THAT(leaver.data, ::testing::Not(has_row));
+}
+
 TEST_F(ReplicaFaultTest, ANodeWhoseDiskHangsSaysSoAndStillForwards) {
   Found("abc");
   const char leader = LeaderOf("ann");

@@ -174,6 +174,15 @@ TEST_F(ReplicaRequestTest, AnotherRuleIsRefusedByTheStoreAndByThePeers) {
   EXPECT_TRUE(absl::IsFailedPrecondition(machines['a'].opened));
 }
 
+TEST_F(ReplicaRequestTest, AStoppedNodeRefusesAtOnceWithItsReason) {
+  Found("abc");
+  options.shards.shards = 77;
+  Start("d");
+  sim.RunFor(absl::Seconds(5));
+  EXPECT_THAT(Do('d', "k", "ann add"),
+              ContainsRegex("UNAVAILABLE: the node has stopped: .*77"));
+}
+
 TEST_F(ReplicaRequestTest, AForeignMessageIsDropped) {
   Found("abc");
   Bundle bundle;

@@ -92,7 +92,7 @@ class World::Process final : public KeyValueStore {
 
   absl::StatusOr<Entries> Scan(const std::string& first, const std::string& end,
                                size_t limit) override {
-    if (host_.Strikes("unread", world_.disk_errors))
+    if (machine_.fails_scans || host_.Strikes("unread", world_.disk_errors))
       return absl::DataLossError("bad sector");
     Entries page;
     auto next = machine_.data.lower_bound(first);

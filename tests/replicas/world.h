@@ -35,6 +35,7 @@ struct Machine {
   absl::Duration sync_max = absl::Milliseconds(1);
   bool fails_writes = false;
   bool fails_reads = false;
+  bool fails_scans = false;
   ReplicatedRows* rows = nullptr;  // Null while it is down.
   absl::Status opened;
 };

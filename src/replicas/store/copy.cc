@@ -24,6 +24,14 @@
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace embed::replicas {
+namespace {
+
+// Requests wait while a node stores pieces, and that time depends mostly on the
+// number of keys.
+constexpr size_t kPieceEntriesMax = 1024;
+constexpr size_t kPieceBatchesMax = 128;
+
+}  // namespace
 
 Copy::Copy(Context* context, ShardId shard, Edit& edit)
     : context_(*context),
@@ -54,10 +62,10 @@ void Copy::Save() {
 
 size_t Copy::Append(Batch batch) {
   std::string bytes = Seal(batch);
-  const size_t size = bytes.size();
+  const size_t room = RoomOf(bytes);
   Apply(std::move(batch), std::move(bytes), &head_.live);
   Save();
-  return size;
+  return room;
 }
 
 void Copy::Apply(Batch batch, std::string bytes, Area* area) {
@@ -102,6 +110,11 @@ absl::StatusOr<Piece> Copy::Cut(const Progress& peer) const {
   return piece;
 }
 
+size_t Copy::RoomOf(const std::string& batch) const {
+  return std::max(batch.size(),
+                  context_.settings.piece_bytes / kPieceBatchesMax);
+}
+
 // R6: entries follow only once the piece has all batches after `at`.
 void Copy::Fill(Position at, Edit& edit, Piece* piece) const {
   const size_t bytes_max = context_.settings.piece_bytes;
@@ -110,7 +123,7 @@ void Copy::Fill(Position at, Edit& edit, Piece* piece) const {
     if (bytes >= bytes_max) return;
     KeyValueStore::Value batch = edit.Get(LogKey(live(), number));
     if (!batch.has_value()) return edit.FailAsDamaged(LogKey(live(), number));
-    bytes += piece->batches.emplace_back(*std::move(batch)).size();
+    bytes += RoomOf(piece->batches.emplace_back(*std::move(batch)));
   }
   if (piece->cursor.empty()) return;
   const std::string area = prefix();
@@ -120,7 +133,8 @@ void Copy::Fill(Position at, Edit& edit, Piece* piece) const {
                 piece->cursor = key.substr(area.size());
                 return false;
               }
-              bytes += key.size() + value.size();
+              bytes += std::max(key.size() + value.size(),
+                                bytes_max / kPieceEntriesMax);
               piece->entries[key.substr(area.size())] = value;
               return true;
             });
@@ -165,7 +179,7 @@ void Copy::Drop() {
   Save();
 }
 
-bool Copy::Sweep() {
+absl::StatusOr<bool> Copy::Sweep() {
   if (swept_ == prefix()) swept_ = PrefixOf(live().id + 1);
   const uint32_t next_used =
       draft_.has_value() ? draft_->id : head_.last_area + 1;
@@ -178,8 +192,9 @@ bool Copy::Sweep() {
     bytes += 4 * key.size() + value.size();
     return bytes < context_.settings.piece_bytes;
   });
-  if (edit.ok() && bytes < context_.settings.piece_bytes) swept_ = end;
-  return context_.EndReads(edit);
+  if (!context_.EndReads(edit)) return edit.status();
+  if (bytes < context_.settings.piece_bytes) swept_ = end;
+  return true;
 }
 
 bool Copy::TrimLog() {

@@ -32,7 +32,7 @@ class Copy {
   std::string prefix() const { return PrefixOf(live().id); }
   Progress progress() const;
 
-  // Returns the batch's size.
+  // Returns the room that the batch takes in a piece.
   size_t Append(Batch batch);
 
   // R5, R6: returns the piece that brings `peer` closer to this copy.
@@ -44,13 +44,14 @@ class Copy {
 
   // Each deletes a limited number of entries, and returns false if it has
   // nothing more to do now. The log keeps its last batch.
-  bool Sweep();
+  absl::StatusOr<bool> Sweep();
   bool TrimLog();
 
  private:
   std::string PrefixOf(uint32_t area) const;
   std::string LogKey(const Area& area, uint64_t number) const;
   std::optional<Position> Before(uint64_t number, Edit& edit) const;
+  size_t RoomOf(const std::string& batch) const;
   void Fill(Position at, Edit& edit, Piece* piece) const;
   void Apply(Batch batch, std::string bytes, Area* area);
   void Save();

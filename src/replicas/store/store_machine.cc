@@ -143,7 +143,9 @@ void StoreMachine::EndTurn() {
     shard = leader.needs_ticks() ? std::next(shard) : awake_.erase(shard);
   }
   ShareWork();
-  if (context_.write_error.ok()) CleanUp();
+  if (!context_.write_error.ok()) return;
+  Sweep();
+  TrimLogs();
 }
 
 // R10: the next turn goes on with the next shard.
@@ -157,9 +159,19 @@ void StoreMachine::ShareWork() {
   }
 }
 
-void StoreMachine::CleanUp() {
-  while (!unswept_.empty() && !copies_[*unswept_.begin()].Sweep())
-    unswept_.erase(unswept_.begin());
+void StoreMachine::Sweep() {
+  if (context_.now >= sweep_again_at_)
+    unswept_.merge(std::exchange(unreadable_, {}));
+  for (; !unswept_.empty(); unswept_.erase(unswept_.begin())) {
+    const absl::StatusOr<bool> has_more = copies_[*unswept_.begin()].Sweep();
+    if (has_more.value_or(false)) return;
+    if (has_more.ok()) continue;
+    unreadable_.insert(*unswept_.begin());
+    sweep_again_at_ = context_.now + kPatience;
+  }
+}
+
+void StoreMachine::TrimLogs() {
   const auto spare = [](const Copy& copy) {
     const Area& area = copy.live();
     return area.log_first < area.at.number ? area.log_bytes : 0;
@@ -189,7 +201,7 @@ void StoreMachine::OnWritten(const absl::Status& result) {
 
 MonotonicTime StoreMachine::NextWakeup() const {
   if (is_due_ && context_.write_error.ok()) return context_.now;
-  if (awake_.empty() && context_.write_error.ok())
+  if (awake_.empty() && unreadable_.empty() && context_.write_error.ok())
     return MonotonicTime::InfiniteFuture();
   return context_.now + absl::Milliseconds(20);
 }

@@ -60,13 +60,16 @@ class StoreMachine {
   void Resign(ShardId shard);
   void FinishAfterSync(Done done);
   void ShareWork();
-  void CleanUp();
+  void Sweep();
+  void TrimLogs();
 
   Context& context_;
   std::deque<Copy> copies_;
   std::map<ShardId, LeaderMachine> leaders_;
   std::set<ShardId> awake_;  // The leaders that have unfinished work.
   std::set<ShardId> unswept_;
+  std::set<ShardId> unreadable_;  // Their sweep goes on at `sweep_again_at_`.
+  MonotonicTime sweep_again_at_;
   ShardId last_worked_ = 0;
   bool is_due_ = false;
 };
