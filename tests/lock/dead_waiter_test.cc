@@ -73,7 +73,7 @@ class DeadWaiterTest : public ModesFixture,
         [permit = pod.permit](absl::StatusOr<Lease> lease) {
           *permit = std::move(lease);
         },
-        /*limit=*/4);
+        limit_);
     executor_.RunUntilIdle();
     return pod;
   }
@@ -86,6 +86,7 @@ class DeadWaiterTest : public ModesFixture,
     return executor_.RunUntil([&] { return pod.permit->has_value(); }, limit);
   }
 
+  int limit_ = 4;
   Unfair unfair_{&memory_};
   std::deque<Pod> pods_;
   std::deque<Lease> held_;
@@ -112,6 +113,20 @@ TEST_P(DeadWaiterTest, G6_FreePermitsAreTakenWithinFiveSeconds) {
       absl::Seconds(5)));
   EXPECT_EQ(Await(survivor.permit).status(), absl::OkStatus());
   EXPECT_EQ(Await(hurried.permit).status(), absl::OkStatus());
+}
+
+TEST_P(DeadWaiterTest, G6_OneFreePermitOfManyIsTakenAsSoon) {
+  limit_ = 32;
+  while (held_.size() < 32) held_.push_back(Await(Ask().permit).value());
+  for (int round = 0; round < 4; ++round) {
+    Pod& first = Ask();
+    const Pod& survivor = Ask();
+    executor_.AdvanceBy(absl::Seconds(1 + round));
+    first.link.fate = [](Op) { return Fate::kLoseRequest; };
+    held_.pop_front();
+    ASSERT_TRUE(EndsWithin(survivor, absl::Seconds(5)));
+    executor_.AdvanceBy(absl::Seconds(20));
+  }
 }
 
 TEST_P(DeadWaiterTest, ALiveFirstCallerIsNeverPassed) {

@@ -2,7 +2,7 @@
 
 #include "src/lock/shared/line_lookout.h"
 
-#include <algorithm>
+#include <cstddef>
 #include <cstdint>
 #include <iterator>
 #include <utility>
@@ -39,7 +39,6 @@ bool LineLookout::MayPass(LeaseGroup* group) {
 
 void LineLookout::LookForRoom(LeaseGroup* group) {
   using Method = LeaseGroup::Method;
-  constexpr int kProbesMax = 4;
   const LeaseKey& key = group->key();
   look_at_ = MonotonicTime::InfiniteFuture();
   if (limit_ == kSlots) {  // Readers line up for the gate, and not for a slot.
@@ -48,12 +47,19 @@ void LineLookout::LookForRoom(LeaseGroup* group) {
     room_request_ =
         group->Ask(Method::kFindHeld, {key.lock + ".", "", ""}, {}, limit_);
   } else {
-    for (int i = 0; i < std::min(limit_, kProbesMax); ++i) {
-      const PartId probe =
-          group->StartPart(SlotName(key.lock, next_slot_),
-                           SlotOwner({}, key.owner), group->now());
-      probes_[probe] = std::exchange(next_slot_, (next_slot_ + 1) % limit_);
-    }
+    unprobed_ = limit_;
+    StartProbes(group);
+  }
+}
+
+// A few at a time, so that a slow store gets fewer.
+void LineLookout::StartProbes(LeaseGroup* group) {
+  constexpr size_t kProbesMax = 4;
+  const LeaseKey& key = group->key();
+  for (; unprobed_ > 0 && probes_.size() < kProbesMax; --unprobed_) {
+    const PartId probe = group->StartPart(
+        SlotName(key.lock, next_slot_), SlotOwner({}, key.owner), group->now());
+    probes_[probe] = std::exchange(next_slot_, (next_slot_ + 1) % limit_);
   }
 }
 
@@ -65,6 +71,7 @@ void LineLookout::CheckProbes(LeaseGroup* group) {
       return OnRoom(group, /*has_room=*/true);
     }
     probe = part.IsWaiting() ? std::next(probe) : probes_.erase(probe);
+    if (probes_.empty() && unprobed_ > 0) return StartProbes(group);
     if (probes_.empty()) return OnRoom(group, /*has_room=*/false);
   }
 }

@@ -46,6 +46,7 @@ class LineLookout {
 
  private:
   void LookForRoom(LeaseGroup* group);
+  void StartProbes(LeaseGroup* group);
   void CheckProbes(LeaseGroup* group);
   void OnRoom(LeaseGroup* group, bool has_room);
   void DropProbes(LeaseGroup* group);
@@ -53,6 +54,7 @@ class LineLookout {
   int limit_;
   bool can_read_ = true;
   int next_slot_ = 0;
+  int unprobed_ = 0;              // In this look.
   std::map<PartId, int> probes_;  // Single tries of slots, in place of a read.
   PartId room_request_ = LeaseGroup::kWhole;
   PartId line_request_ = LeaseGroup::kWhole;
