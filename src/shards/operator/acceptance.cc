@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <tuple>
 #include <utility>
@@ -94,11 +95,7 @@ class Remains {
   // Returns the node with the best copy of the shard. Returns `preferred` if no
   // node has a better copy, or if no node has a copy at all.
   MemberIndex Best(size_t shard, MemberIndex preferred) const {
-    const auto rank = [&](MemberIndex node) {
-      const std::optional<uint64_t> held = Held(node, shard);
-      return std::tuple(held, held > 0U && table_.IsLive(node),  // S48
-                        table_.rows[shard].Has(node));
-    };
+    const auto rank = [&](MemberIndex node) { return RankOf(node, shard); };
     MemberIndex best = preferred;
     for (size_t i = 0; i < answers_.size(); ++i) {
       const auto node = static_cast<MemberIndex>(i);
@@ -108,7 +105,27 @@ class Remains {
     return best;
   }
 
+  // Adds the nodes whose backups of the shard may be newer than that of `best`.
+  void AddRivals(size_t shard, MemberIndex best,
+                 std::set<std::string>* ids) const {
+    for (size_t i = 0; i < answers_.size(); ++i) {
+      const auto node = static_cast<MemberIndex>(i);
+      if (node != best && !table_.IsLive(node) &&
+          RankOf(node, shard) == RankOf(best, shard) &&
+          !IsLaterBackup(best, node))
+        ids->insert(table_.members[i].id);
+    }
+  }
+
  private:
+  using Rank = std::tuple<std::optional<uint64_t>, bool, bool>;
+
+  Rank RankOf(MemberIndex node, size_t shard) const {
+    const std::optional<uint64_t> held = Held(node, shard);
+    return {held, held > 0U && table_.IsLive(node),  // S48
+            table_.rows[shard].Has(node)};
+  }
+
   bool IsLaterBackup(MemberIndex node, MemberIndex other) const {
     return answers_[node] != nullptr && answers_[other] != nullptr &&
            answers_[other]->date != 0 &&
@@ -131,6 +148,19 @@ absl::Status BetterCopyError(const std::string& id, const std::string& better,
       ", so nothing was changed; accept that node instead. If its disk is gone "
       "too, start it with an empty one first. A disk without its mark counts "
       "as empty"));
+}
+
+std::string BestCopyText(size_t count, const std::set<std::string>& rivals) {
+  const std::string shards = CountText(count, "waiting shard");
+  if (rivals.empty()) {
+    return absl::StrCat("has the newest copy that is at hand of ", shards,
+                        "; if their latest disks are lost, accept this node");
+  }
+  return absl::StrCat(
+      "has a backup of ", shards, ", of about the same age as on ",
+      NodesText({rivals.begin(), rivals.end()}),
+      "; if their latest disks are lost, accept the node whose backup you "
+      "took last");
 }
 
 // Returns the nodes that have left the table, but whose disks may have a copy
@@ -245,21 +275,19 @@ void AddBestCopyNotes(const ClusterView& view,
   const ShardTable& table = *view.table;
   const Remains remains(view);
   std::map<std::string, size_t> counts;
+  std::map<std::string, std::set<std::string>> rivals;
   uint64_t oldest = UINT64_MAX;
   for (size_t shard = 0; shard < table.rows.size(); ++shard) {
     if (!table.IsLost(table.rows[shard])) continue;
     const MemberIndex best = remains.Best(shard, table.rows[shard].leader());
     const std::optional<uint64_t> held = remains.Held(best, shard);
-    if (held.has_value()) ++counts[table.members[best].id];
     oldest = std::min(oldest, held.value_or(0));
+    if (!held.has_value()) continue;
+    ++counts[table.members[best].id];
+    remains.AddRivals(shard, best, &rivals[table.members[best].id]);
   }
-  for (const auto& [id, count] : counts) {
-    notes->push_back(
-        {id, "best_copy",
-         absl::StrCat("has the newest copy that is at hand of ",
-                      CountText(count, "waiting shard"),
-                      "; if their latest disks are lost, accept this node")});
-  }
+  for (const auto& [id, count] : counts)
+    notes->push_back({id, "best_copy", BestCopyText(count, rivals[id])});
   for (const std::string& id : AbsentSince(view, oldest)) {
     notes->push_back(
         {id, "absent",

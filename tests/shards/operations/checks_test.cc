@@ -161,6 +161,22 @@ TEST_F(ShardChecksTest, AnOlderBackupDoesNotReplaceALaterOne) {
   ExpectAllCopies("ab", 2);
 }
 
+TEST_F(ShardChecksTest, NeitherOfTwoBackupsOfOneMinuteIsCalledTheNewest) {
+  Begin("ab", 2);
+  const Volume older = volume('a');
+  Fill(2);
+  const Volume later = volume('b');
+  Wait(options.poll * 1.1);
+  Kill("ab");
+  volume('a') = older;
+  volume('b') = later;
+  Start("ab");
+  ExpectNote("accept the node whose backup you took last");
+  EXPECT_THAT(Notes(), ::testing::Not(HasSubstr("newest")));
+  EXPECT_EQ(Accept("b"), absl::OkStatus());
+  ExpectAllCopies("ab", 2);
+}
+
 TEST_F(ShardChecksTest, AnEmptyDiskDoesNotReplaceABackup) {
   Begin("ab", 2);
   const Volume backup = volume('b');
