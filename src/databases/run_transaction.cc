@@ -57,8 +57,7 @@ class TakenConnections {
   // A connection to a former primary looks healthy. So an outage discards all
   // connections, unless a broken one explains it.
   ~TakenConnections() {
-    for (const size_t i : taken_)
-      are_suspect_ = are_suspect_ && sources_[i]->is_idle(all_[i]);
+    are_suspect_ = are_suspect_ && AreAllIdle();
     for (const size_t i : taken_)
       sources_[i]->give_back(all_[i],
                              !are_suspect_ && sources_[i]->is_idle(all_[i]));
@@ -81,7 +80,9 @@ class TakenConnections {
             return source->begin(connection, in);
           });
     }
+    const bool were_idle = AreAllIdle();
     absl::Status status = txn->BeginAll(starts);
+    was_one_stale_ = were_idle && !status.ok() && !AreAllIdle();
     are_suspect_ =
         !status.ok() && RetryCauseOf(status) != RetryCause::kLockTimeout;
     return status;
@@ -90,11 +91,21 @@ class TakenConnections {
   void NoteOutage() { are_suspect_ = true; }
   const std::vector<void*>& all() const { return all_; }
 
+  // Whether a connection broke unnoticed while it was in its pool.
+  bool was_one_stale() const { return was_one_stale_; }
+
  private:
+  bool AreAllIdle() const {
+    return std::all_of(taken_.begin(), taken_.end(), [this](size_t i) {
+      return sources_[i]->is_idle(all_[i]);
+    });
+  }
+
   const TransactionRunner::Sources& sources_;
   std::vector<void*> all_;
   std::vector<size_t> taken_;
   bool are_suspect_ = false;
+  bool was_one_stale_ = false;
 };
 
 // The timeout, the cancellation and the pauses of one call.
@@ -107,14 +118,13 @@ class RetryPace {
     return options_.is_cancelled != nullptr && options_.is_cancelled();
   }
 
+  void NoteStaleConnection() { was_stale_ = true; }
+
   // Returns false if the call must end. The time is random, so that two
   // conflicting transactions do not meet again.
   bool Pause(bool is_outage) {
-    const absl::Duration end = std::min(
-        timeout_,
-        Elapsed() + BackoffDelay(absl::Milliseconds(is_outage ? 20 : 4),
-                                 absl::Milliseconds(is_outage ? 500 : 250),
-                                 pauses_++, RandomSeed()));
+    const absl::Duration end =
+        std::min(timeout_, Elapsed() + NextDelay(is_outage));
     while (!IsCancelled()) {
       if (Elapsed() >= end) return end < timeout_;
       Notification().WaitForNotificationWithTimeout(
@@ -124,6 +134,17 @@ class RetryPace {
   }
 
  private:
+  // After a server's restart, a whole pool is stale, and each try discards only
+  // one connection. So these pauses grow slowly.
+  absl::Duration NextDelay(bool is_outage) {
+    const absl::Duration most = absl::Milliseconds(is_outage ? 500 : 250);
+    if (std::exchange(was_stale_, false))
+      return BackoffDelay(absl::Milliseconds(1), most, stale_tries_++ / 16,
+                          RandomSeed());
+    return BackoffDelay(absl::Milliseconds(is_outage ? 20 : 4), most, pauses_++,
+                        RandomSeed());
+  }
+
   absl::Duration Elapsed() const {
     return absl::FromChrono(std::chrono::steady_clock::now() - began_);
   }
@@ -133,6 +154,8 @@ class RetryPace {
   const std::chrono::steady_clock::time_point began_ =
       std::chrono::steady_clock::now();
   uint32_t pauses_ = 0;
+  uint32_t stale_tries_ = 0;
+  bool was_stale_ = false;
 };
 
 // For an error before the commit. These two codes would claim a commit.
@@ -149,12 +172,13 @@ absl::Status TransactionCancelled() {
 
 absl::Status TryTransaction(Databases* databases,
                             const TransactionRunner::Sources& sources,
-                            TransactionRunner::Work work, const RetryPace& pace,
+                            TransactionRunner::Work work, RetryPace& pace,
                             TxnId* id) {
   if (pace.IsCancelled()) return TransactionCancelled();
   TakenConnections connections(&sources);
   DatabaseTransaction txn(databases);
   absl::Status status = connections.Begin(&txn);
+  if (connections.was_one_stale()) pace.NoteStaleConnection();
   if (!status.ok()) return AsUncommitted(status);
   status = TransactionRunner::Finish(&txn, sources, [&] {
     const absl::Status worked = AsUncommitted(work(connections.all(), &txn));

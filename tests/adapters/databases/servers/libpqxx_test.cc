@@ -4,6 +4,7 @@
 
 #include <libpq-fe.h>
 
+#include <deque>
 #include <pqxx/pqxx>  // IWYU pragma: keep
 #include <string>
 #include <tuple>
@@ -102,6 +103,30 @@ TEST_F(LibpqxxTest, TheOrderOfTheSourcesChoosesOnlyTheCommitPoint) {
   EXPECT_EQ(taken, order);
   EXPECT_EQ(id.coordinator.rfind(service.west_db->id(), 0), 0U);
   ExpectMoved(0);
+}
+
+// With the pauses of an outage, these tries would take over 20 s.
+TEST_F(LibpqxxTest, AStalePoolDoesNotUseUpTheTimeout) {
+  const std::string url = UrlOf(east.port());
+  std::deque<Link> pool;
+  while (pool.size() < 90) {
+    const int pid = pool.emplace_back(url).connection.backendpid();
+    pqxx::nontransaction(from.connection)
+        .exec("SELECT pg_terminate_backend(" + std::to_string(pid) + ")");
+  }
+  pool.emplace_back(url);
+  const ConnectionSource<Link> debit(
+      service.east_db.get(), [&] { return &pool.at(0); },
+      [&](Link*, bool is_reusable) {
+        if (!is_reusable) pool.pop_front();
+      },
+      &Link::raw);
+  const auto credit = Source(service.west_db.get(), &to);
+  EXPECT_EQ(RunTransaction(&service.all, std::tie(debit, credit),
+                           absl::Seconds(20), Transfer),
+            absl::OkStatus());
+  EXPECT_EQ(discards, 0);
+  ExpectMoved(30);
 }
 
 TEST_F(LibpqxxTest, AMissingParameterIsNoOutage) {
