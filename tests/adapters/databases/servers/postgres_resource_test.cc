@@ -5,12 +5,16 @@
 #include "trivet/adapters/postgres/postgres_resource.h"
 
 #include <atomic>
+#include <cstddef>
 #include <memory>
 #include <string>
 #include <thread>
+#include <vector>
 
 #include "absl/status/status.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "absl/time/clock.h"
 #include "absl/time/time.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
@@ -171,7 +175,7 @@ TEST_F(PostgresResourceTest, AFenceEndsTheSessionsOfAPausedProcess) {
   EXPECT_THAT(PreparedOf(*successor).value(), ElementsAre(Txn(1)));
 }
 
-TEST_F(PostgresResourceTest, AQueuedCallKeepsItsEpoch) {
+TEST_F(PostgresResourceTest, AQueuedCallKeepsItsEpochAndNeedsNoConnection) {
   Event running;
   Event release;
   const auto east = Open(1, [&](SqlSession& sql, const std::string& work) {
@@ -185,11 +189,42 @@ TEST_F(PostgresResourceTest, AQueuedCallKeepsItsEpoch) {
   east->Prepare(Txn(2), kPay, queued.Done());
   running.Wait();
   ASSERT_TRUE(east->Fence("east", 2).ok());
+  Query("ALTER ROLE app CONNECTION LIMIT 0");
   release.Notify();
   EXPECT_THAT(Shown(first.Wait()), StartsWith("retry: "));
   EXPECT_THAT(Shown(queued.Wait()),
               StartsWith("retry: the resource is fenced"));
+  Query("ALTER ROLE app CONNECTION LIMIT -1");
   EXPECT_EQ(Shown(VoteOf(*east, 3, kPay)), "yes: 99");
+}
+
+TEST_F(PostgresResourceTest, AThreadWithoutAConnectionLeavesTheWorkToOthers) {
+  options.connections = 2;
+  Event running;
+  Event release;
+  const auto east = Open(1, [&](SqlSession& sql, const std::string& work) {
+    running.Notify();
+    release.Wait();
+    return RunAsSql(sql, work);
+  });
+  const std::string work = "SELECT 1 WHERE false";
+  Awaiter<Vote> first;
+  east->Prepare(Txn(1), work, first.Done());
+  running.Wait();
+  Query("ALTER ROLE app CONNECTION LIMIT 0");
+  std::vector<Awaiter<Vote>> votes(100);
+  const absl::Time began = absl::Now();
+  for (size_t i = 0; i < votes.size(); ++i)
+    east->Prepare(Txn(2 + i), work, votes[i].Done());
+  int refused = 0;
+  for (Awaiter<Vote>& vote : votes) {
+    if (absl::StrContains(vote.Wait().reason, "too many connections"))
+      ++refused;
+    release.Notify();
+  }
+  EXPECT_EQ(Shown(first.Wait()), "refusal: no rows");
+  EXPECT_GE(refused, 1);
+  EXPECT_LE(refused, 1 + (absl::Now() - began) / absl::Seconds(2));
 }
 
 TEST_F(PostgresResourceTest, APrepareWithoutAnAnswerCannotLandLater) {
