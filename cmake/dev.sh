@@ -224,7 +224,8 @@ measure() {
 bench_on_servers() {
   deps $ci_packages $servers_packages
   fetch_servers
-  target="lock_cost database_cost service_cost shards_cost shards_pause host_cost cluster_move"
+  target="lock_cost database_cost service_cost shards_cost shards_pause host_cost cluster_move
+          replicas_cost trivet_cli"
   build on-servers -DCMAKE_BUILD_TYPE=Release \
     -DTRIVET_SERVERS="$PWD/build/servers" $(network_stores ON)
   for program in locks/lock_cost locks/database_cost locks/service_cost \
@@ -232,6 +233,9 @@ bench_on_servers() {
     say "measuring: ${program#*/}"
     "build/on-servers/bench/$program"
   done
+  say "measuring: replicas"
+  (cd build/on-servers && python3 -B ../../bench/replicas/compare.py bench/replicas \
+    src/cli/trivet ../servers/usr/bin/etcd 50 500)
 }
 
 bench() {
