@@ -5,6 +5,7 @@
 """
 
 import contextlib
+import os
 import random
 import shutil
 import subprocess
@@ -50,6 +51,8 @@ def make_certificate(folder: str) -> list[str]:
 
 
 def main() -> None:
+    # c-ares 1.18 leaks the name "localhost", which fails a run with ASan.
+    os.environ["GRPC_DNS_RESOLVER"] = "native"
     with contextlib.ExitStack() as stack:
         folder = stack.enter_context(tempfile.TemporaryDirectory())
         url = f"sqlite://{folder}/table.db"
