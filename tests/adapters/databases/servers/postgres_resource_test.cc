@@ -5,11 +5,10 @@
 #include "trivet/adapters/postgres/postgres_resource.h"
 
 #include <atomic>
-#include <cstddef>
+#include <cstdint>
 #include <memory>
 #include <string>
 #include <thread>
-#include <vector>
 
 #include "absl/status/status.h"
 #include "absl/strings/match.h"
@@ -200,31 +199,29 @@ TEST_F(PostgresResourceTest, AQueuedCallKeepsItsEpochAndNeedsNoConnection) {
 
 TEST_F(PostgresResourceTest, AThreadWithoutAConnectionLeavesTheWorkToOthers) {
   options.connections = 2;
-  Event running;
-  Event release;
+  Event has_refused;
+  std::atomic<int> refused{0};
+  std::atomic<int> votes{0};
   const auto east = Open(1, [&](SqlSession& sql, const std::string& work) {
-    running.Notify();
-    release.Wait();
-    return RunAsSql(sql, work);
+    if (work == "wait") has_refused.Wait();
+    return RunAsSql(sql, "SELECT 1 WHERE false");
   });
-  const std::string work = "SELECT 1 WHERE false";
-  Awaiter<Vote> first;
-  east->Prepare(Txn(1), work, first.Done());
-  running.Wait();
+  ASSERT_EQ(Shown(VoteOf(*east, 1, "connect")), "refusal: no rows");
   Query("ALTER ROLE app CONNECTION LIMIT 0");
-  std::vector<Awaiter<Vote>> votes(100);
   const absl::Time began = absl::Now();
-  for (size_t i = 0; i < votes.size(); ++i)
-    east->Prepare(Txn(2 + i), work, votes[i].Done());
-  int refused = 0;
-  for (Awaiter<Vote>& vote : votes) {
-    if (absl::StrContains(vote.Wait().reason, "too many connections"))
-      ++refused;
-    release.Notify();
+  for (uint64_t i = 0; i < 200; ++i) {
+    east->Prepare(Txn(2 + i), "wait", [&](const Vote& vote) {
+      if (absl::StrContains(vote.reason, "too many connections")) {
+        ++refused;
+        has_refused.Notify();
+      }
+      ++votes;
+    });
   }
-  EXPECT_EQ(Shown(first.Wait()), "refusal: no rows");
+  Eventually([&] { return votes == 200; });
+  // The first refusal may come before the other thread counts as connected.
   EXPECT_GE(refused, 1);
-  EXPECT_LE(refused, 1 + (absl::Now() - began) / absl::Seconds(2));
+  EXPECT_LE(refused, 2 + (absl::Now() - began) / absl::Seconds(2));
 }
 
 TEST_F(PostgresResourceTest, APrepareWithoutAnAnswerCannotLandLater) {
