@@ -108,8 +108,9 @@ class LateResource final : public Resource {
              Done<absl::Status> done) override {
     const bool is_slow =
         books_.has_slow_applies && host_->Strikes("slow apply", 0.05);
+    // Some slow ones outlast the time for which a request waits for them.
     const absl::Duration delay =
-        absl::Milliseconds(is_slow ? 1000 : host_->Draw("apply") % 40);
+        absl::Milliseconds(host_->Draw("apply") % (is_slow ? 4000 : 40));
     Executor* const executor = host_->executor();
     executor->PostAt(
         executor->Now() + delay,
