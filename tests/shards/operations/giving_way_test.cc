@@ -10,6 +10,7 @@
 #include "absl/time/time.h"
 #include "gtest/gtest.h"
 #include "tests/shards/operations/cluster.h"
+#include "trivet/shards/shard_host.h"
 #include "trivet/shards/shard_options.h"
 
 namespace trivet {
@@ -155,7 +156,7 @@ TEST_F(ShardGivingWayTest, APlannedStopKeepsOneOfTwoCopies) {
   EXPECT_EQ(Write(2), kKeys);
 }
 
-// When the others return, the table still shows "a" as live.
+// Moves to "b" begin, but "a" dies before it sends anything.
 TEST_F(ShardGivingWayTest, S65_AMoveFromADeadLeaderDeletesNoCopy) {
   options.steady = absl::Seconds(2);
   Begin("abc", 3);
@@ -164,10 +165,18 @@ TEST_F(ShardGivingWayTest, S65_AMoveFromADeadLeaderDeletesNoCopy) {
   Fill(2);
   Kill("b");
   Wait(absl::Seconds(15));
+  int sends = 0;
+  fault = [&](char, std::string_view call, ShardId) {
+    if (call != "Send") return absl::OkStatus();
+    ++sends;
+    return absl::CancelledError();
+  };
+  Start("b");
+  Await([&] { return sends > 0; });
   Kill("a");
   volume('a') = {};
-  Wait(options.ttl);
-  Start("bc");
+  fault = nullptr;
+  Start("c");
   Wait(absl::Seconds(10));
   Start("a");
   Wait(absl::Seconds(30));
