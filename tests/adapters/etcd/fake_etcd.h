@@ -16,7 +16,6 @@
 #include <grpcpp/support/slice.h>
 #include <grpcpp/support/status.h>
 
-#include <atomic>
 #include <cstddef>
 #include <functional>
 #include <memory>
@@ -25,6 +24,7 @@
 #include <vector>
 
 #include "absl/strings/match.h"
+#include "src/internal/mutex.h"
 
 namespace trivet {
 
@@ -57,6 +57,7 @@ class FakeEtcd {
       StartRead(&read_);
     }
     void OnReadDone(bool ok) override {
+      const internal::MutexLock lock(&mu_);
       if (!ok) return Finish(grpc::Status::CANCELLED);
       grpc::Slice slice;
       read_.DumpToSingleSlice(&slice).IgnoreError();
@@ -66,13 +67,18 @@ class FakeEtcd {
       GoOn();
     }
     void OnWriteDone(bool ok) override {
+      const internal::MutexLock lock(&mu_);
       if (!ok) return Finish(grpc::Status::CANCELLED);
       GoOn();
     }
     void OnCancel() override {
+      const internal::MutexLock lock(&mu_);
       if (is_open_) Finish(grpc::Status::CANCELLED);
     }
-    void OnDone() override { delete this; }
+    void OnDone() override {
+      { const internal::MutexLock lock(&mu_); }
+      delete this;
+    }
 
    private:
     void GoOn() {
@@ -91,7 +97,10 @@ class FakeEtcd {
     Answer answer_;
     size_t written_ = 0;
     grpc::ByteBuffer message_;
-    std::atomic<bool> is_open_{false};
+    bool is_open_ = false;
+    // gRPC runs OnDone after the other reactions. For a generic service, it
+    // orders them inside libgrpc++, where ThreadSanitizer does not see it.
+    internal::Mutex mu_;
   };
 
   class Service final : public grpc::CallbackGenericService {
