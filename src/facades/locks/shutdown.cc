@@ -27,7 +27,8 @@ Shutdown::~Shutdown() {
 }
 
 absl::Status Shutdown::Start(LockClient* client) {
-  return thread_.Start([this, client] { Run(client); });
+  client_ = client;
+  return thread_.Start([this] { Run(); });
 }
 
 void Shutdown::Request() {
@@ -43,6 +44,7 @@ void Shutdown::Add(const std::shared_ptr<StopState>& work) {
 }
 
 void Shutdown::Remove(const std::shared_ptr<StopState>& work) {
+  if (requested_) CancelWaits();
   const MutexLock lock(&mu_);
   running_.erase(work);
 }
@@ -58,10 +60,16 @@ void Shutdown::Unlisten(const std::function<void()>* listener) {
   listeners_.erase(listener);
 }
 
-void Shutdown::Run(LockClient* client) {
+void Shutdown::CancelWaits() {
+  if (has_cancelled_waits_) return;
+  client_->CancelWaits();
+  has_cancelled_waits_ = true;
+}
+
+void Shutdown::Run() {
   while (sem_wait(&wake_) != 0 && errno == EINTR) {
   }
-  client->CancelWaits();
+  CancelWaits();
   std::set<std::shared_ptr<StopState>> running;
   {
     const MutexLock lock(&mu_);

@@ -48,7 +48,9 @@ class Shutdown {
   void Request();
   bool requested() const { return requested_; }
 
-  // From Add until Remove, a call of Request also stops `work`.
+  // From Add until Remove, a call of Request also stops `work`. Call Remove
+  // before the work's lock is released. After a Request, it cancels the waits
+  // if the thread has not done so yet, so that no waiter gets that lock.
   void Add(const std::shared_ptr<StopState>& work);
   void Remove(const std::shared_ptr<StopState>& work);
 
@@ -58,10 +60,13 @@ class Shutdown {
   void Unlisten(const std::function<void()>* listener);
 
  private:
-  void Run(LockClient* client);
+  void CancelWaits();
+  void Run();
 
   static_assert(std::atomic<bool>::is_always_lock_free);
   std::atomic<bool> requested_{false};
+  std::atomic<bool> has_cancelled_waits_{false};
+  LockClient* client_ = nullptr;
   sem_t wake_{};
   Mutex mu_;
   std::set<std::shared_ptr<StopState>> running_ ABSL_GUARDED_BY(mu_);

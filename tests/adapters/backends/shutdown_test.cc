@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <filesystem>
 #include <fstream>
+#include <future>
 #include <ios>
 #include <memory>
 #include <set>
@@ -16,6 +17,7 @@
 #include <vector>
 
 #include "absl/status/status.h"
+#include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
@@ -105,6 +107,22 @@ TEST(ShutdownTest, TheDestructorWaitsForThreadsThatWaitOrWork) {
     locks.reset();
     for (std::thread& thread : threads) thread.join();
     EXPECT_EQ(cancelled, 5);
+  }
+}
+
+// In each round, the release races with the thread that RequestStop wakes.
+TEST(ShutdownTest, WorkThatEndsAfterTheRequestPassesItsLockToNoWaiter) {
+  for (int round = 0; round < 200; ++round) {
+    const auto locks = Locks::Open("memory:").value();
+    std::future<absl::StatusOr<Lease>> waiter;
+    const absl::Status ran =
+        locks->RunLocked("job", kPatience, [&](const HeldLock& held) {
+          waiter = locks->client()->LockAsync("job", kPatience, kFuture);
+          locks->RequestStop();
+          return held.Finished(absl::OkStatus());
+        });
+    ASSERT_EQ(ran, absl::OkStatus());
+    ASSERT_TRUE(absl::IsCancelled(waiter.get().status())) << "round " << round;
   }
 }
 
