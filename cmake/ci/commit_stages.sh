@@ -40,8 +40,8 @@ server_jobs=$((3 * jobs))
 # CI runs these without sanitizers, and `check asan` runs them with.
 slow_when_sanitized='^(file|ring|testing)_test$|^Sim\.'
 
-# Labels of tests that run a compiler or need a server.
-not_sanitized="slow|packaging|examples|tidy|header|must_not_compile|servers"
+# Labels of tests that run a compiler, need a server or have their own build of the ring.
+not_sanitized="slow|packaging|portable|examples|tidy|header|must_not_compile|servers"
 
 fetch_servers() {
   sh cmake/ci/servers.sh build/servers

@@ -20,9 +20,7 @@ linking() {
   # Both kinds of library have the same objects, so this only links.
   target=src/all
   build_unoptimized "$@" -DBUILD_SHARED_LIBS=ON
-  # CI runs RingPortable, which has its own copy of the ring.
-  run_tests linking-shared unoptimized -L packaging -E '^RingPortable' \
-    $(amount "-LE slow" "")
+  run_tests linking-shared unoptimized -L packaging $(amount "-LE slow" "")
 }
 
 # Prints the port's features. The recipe must have the same.

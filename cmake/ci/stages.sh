@@ -277,7 +277,7 @@ coverage() {
   export LLVM_PROFILE_FILE="$raw/%4m.profraw"
   build coverage -C cmake/ci/coverage.cmake
   rm -rf "$raw"
-  run_tests coverage coverage -LE "slow|packaging|tidy" \
+  run_tests coverage coverage -LE "slow|packaging|portable|tidy" \
     -E "_shard_|^EnumerationTest|^FaultClasses"
   llvm-profdata merge -sparse -o "$raw.profdata" "$raw"/*.profraw
   llvm-cov report -instr-profile "$raw.profdata" --show-region-summary=false \

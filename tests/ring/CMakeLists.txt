@@ -46,7 +46,7 @@ trivet_test_options(portable_ring_test)
 set_target_properties(portable_ring portable_ring_test PROPERTIES EXPORT_COMPILE_COMMANDS OFF)
 add_test(NAME RingPortable.KeepsTheGoldenPlacements COMMAND portable_ring_test
          WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
-set_tests_properties(RingPortable.KeepsTheGoldenPlacements PROPERTIES LABELS packaging)
+set_tests_properties(RingPortable.KeepsTheGoldenPlacements PROPERTIES LABELS portable)
 
 # Alone, because it replaces operator new. It asks glibc for the size of a block.
 if(NOT TRIVET_PORTABLE_ONLY)
