@@ -200,6 +200,7 @@ TEST_F(PostgresResourceTest, AQueuedCallKeepsItsEpochAndNeedsNoConnection) {
 TEST_F(PostgresResourceTest, AThreadWithoutAConnectionLeavesTheWorkToOthers) {
   options.connections = 2;
   Event has_refused;
+  Event all_have_voted;
   std::atomic<int> refused{0};
   std::atomic<int> votes{0};
   const auto east = Open(1, [&](SqlSession& sql, const std::string& work) {
@@ -215,10 +216,10 @@ TEST_F(PostgresResourceTest, AThreadWithoutAConnectionLeavesTheWorkToOthers) {
         ++refused;
         has_refused.Notify();
       }
-      ++votes;
+      if (++votes == 200) all_have_voted.Notify();
     });
   }
-  Eventually([&] { return votes == 200; });
+  ASSERT_TRUE(all_have_voted.Wait());
   // The first refusal may come before the other thread counts as connected.
   EXPECT_GE(refused, 1);
   EXPECT_LE(refused, 2 + (absl::Now() - began) / absl::Seconds(2));
