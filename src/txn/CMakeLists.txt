@@ -30,6 +30,7 @@ trivet_library(
           participant/branch_trace.cc
           participant/participant.cc
           participant/participant_horizon.cc
+          participant/participant_lists.cc
           participant/participant_machine.cc
           participant/participant_opening.cc
           participant/participant_order.cc

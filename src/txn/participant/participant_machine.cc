@@ -77,62 +77,10 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
                      scan_at_, audits_.next_wakeup(), queue_at_});
   }
 
-  std::vector<Doubt> InDoubt() const {
-    std::vector<Doubt> doubts;
-    for (const TxnKey& key : SortedKeys()) {
-      if (IsInDoubt(key))
-        doubts.push_back({key, Find(key)->since, CanCommit(*Find(key))});
-    }
-    return doubts;
-  }
-
-  bool IsInDoubt(const TxnKey& txn) const {
-    const LocalBranch* const branch = Find(txn);
-    return branch != nullptr && branch->state() == State::kInDoubt;
-  }
-
-  std::vector<Verdict> Verdicts() const {
-    std::vector<Verdict> verdicts;
-    for (const TxnKey& key : SortedKeys()) {
-      const LocalBranch& branch = *Find(key);
-      if (!branch.verdict || !branch.HasDurableVerdict() || branch.forgotten) {
-        continue;
-      }
-      verdicts.push_back({key, *branch.verdict, branch.answer});
-    }
-    return verdicts;
-  }
-
-  std::vector<PendingBranch> Unfinished() const {
-    std::vector<PendingBranch> pending;
-    for (const TxnKey& key : SortedKeys()) {
-      const LocalBranch& branch = *Find(key);
-      const auto add = [&](UnfinishedBranch::State state, absl::Status error) {
-        pending.push_back(
-            {key, state, key.coordinator, branch.since, std::move(error)});
-      };
-      if (branch.state() == State::kInDoubt)
-        add(UnfinishedBranch::kInDoubt, {});
-      if (branch.state() == State::kOverriding ||
-          branch.state() == State::kDecided ||
-          branch.state() == State::kApplying) {
-        add(UnfinishedBranch::kUnapplied, branch.apply_error);
-      }
-      if (branch.state() == State::kQueued ||
-          branch.state() == State::kVoting) {
-        if (now_ - branch.since >= options_.inquire_max) {
-          add(UnfinishedBranch::kUnapplied,
-              absl::DeadlineExceededError(
-                  "preparing the branch has not ended"));
-        } else if (branch.answer) {
-          // An abort overtakes Prepare whenever another participant votes no.
-          add(UnfinishedBranch::kUnapplied, {});
-        }
-      }
-      if (branch.Mixed()) add(UnfinishedBranch::kMixed, {});
-    }
-    return pending;
-  }
+  using ParticipantState::InDoubt;
+  using ParticipantState::IsInDoubt;
+  using ParticipantState::Unfinished;
+  using ParticipantState::Verdicts;
 
   const absl::Status& scan_error() const { return scan_error_; }
   bool awaits_host() const {
@@ -335,11 +283,6 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
     if (branch == nullptr || branch->state() != State::kInDoubt) return;
     SetAnswer(branch, Decision::kAbort);
     Apply(txn, branch);
-  }
-
-  // Without markers, Apply needs the work.
-  bool CanCommit(const LocalBranch& branch) const {
-    return branch.is_recorded || audits_.has_markers();
   }
 
   void SetAnswer(LocalBranch* branch, Decision decision) {

@@ -111,6 +111,11 @@ class ParticipantState {
   // Sorted, because hash order would make runs irreproducible.
   std::vector<TxnKey> SortedKeys() const;
 
+  // Without markers, Apply needs the work.
+  bool CanCommit(const LocalBranch& branch) const {
+    return branch.is_recorded || audits_.has_markers();
+  }
+
   auto IsCurrent() const {
     return [this](const Timer& timer) {
       const LocalBranch* const branch = Find(timer.key);
@@ -118,6 +123,13 @@ class ParticipantState {
                                    branch->retry_at == timer.when);
     };
   }
+
+  // --- Lists ----------------------------------------------------------------
+  // ParticipantMachine's methods of the same names return these results.
+  std::vector<ParticipantMachine::Doubt> InDoubt() const;
+  bool IsInDoubt(const TxnKey& txn) const;
+  std::vector<ParticipantMachine::Verdict> Verdicts() const;
+  std::vector<PendingBranch> Unfinished() const;
 
   // --- Horizons -------------------------------------------------------------
   Peer* ObserveHorizon(PeerId coordinator, TxnNumber horizon);
