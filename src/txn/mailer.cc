@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <cstddef>
 #include <string>
-#include <unordered_map>
 #include <utility>
 #include <variant>
 #include <vector>
@@ -72,9 +71,9 @@ Mailer::Sent Mailer::Send(MonotonicTime now,
                           absl::FunctionRef<bool()> keep_sending) {
   Sent sent;
   if (!keep_sending()) return sent;
-  const Routes routes = FindRoutes(now, messages, peers);
+  Routes routes = FindRoutes(now, messages, peers);
   std::vector<Batch> batches = peers.Read(
-      [&](const PeerTable& table) { return Pack(messages, routes, table); });
+      [&](const PeerTable& table) { return Pack(messages, &routes, table); });
   for (Batch& batch : batches) {
     if (!keep_sending()) break;
     if (batch.envelope.payload.size() > batch.limit.bytes &&
@@ -109,28 +108,26 @@ Mailer::Routes Mailer::FindRoutes(MonotonicTime now,
 }
 
 std::vector<Mailer::Batch> Mailer::Pack(const std::vector<Outgoing>& messages,
-                                        const Routes& routes,
+                                        Routes* routes,
                                         const PeerTable& table) const {
   std::vector<Batch> batches;
-  std::unordered_map<PeerId, size_t> open;  // Each peer's last batch.
   std::string frame;
   for (const Outgoing& outgoing : messages) {
     frame.clear();
     AppendFrame(outgoing.message, table, &frame);
-    const auto [entry, is_first] = open.try_emplace(outgoing.to);
+    Route& route = routes->at(outgoing.to);
     const auto is_full = [&](const Batch& batch) {
       return batch.envelope.payload.size() + frame.size() > batch.limit.bytes;
     };
-    if (is_first || is_full(batches[entry->second])) {
-      const Route& route = routes.at(outgoing.to);
-      entry->second = batches.size();
+    if (!route.last_batch.has_value() || is_full(batches[*route.last_batch])) {
+      route.last_batch = batches.size();
       batches.push_back({{from_, route.address, {}}, route.limit, &outgoing});
       if (batches.size() <= 2) {  // Few peers share most batches.
         batches.back().envelope.payload.reserve(
             std::min(messages.size() * frame.size(), kEnvelopeBytesMax / 16));
       }
     }
-    Batch& batch = batches[entry->second];
+    Batch& batch = batches[*route.last_batch];
     batch.envelope.payload += frame;
     if (std::holds_alternative<DecisionNotice>(outgoing.message))
       batch.has_decision = true;

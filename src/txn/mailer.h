@@ -10,6 +10,7 @@
 #define TRIVET_SRC_TXN_MAILER_H_
 
 #include <cstddef>
+#include <optional>
 #include <string>
 #include <unordered_map>
 #include <vector>
@@ -66,6 +67,7 @@ class TRIVET_EXPORT Mailer {
   struct Route {
     std::string address;
     RouteLimits::Limit limit;
+    std::optional<size_t> last_batch;  // Pack sets this index.
   };
 
   struct Batch {
@@ -79,8 +81,8 @@ class TRIVET_EXPORT Mailer {
 
   Routes FindRoutes(MonotonicTime now, const std::vector<Outgoing>& messages,
                     const SharedPeers& peers);
-  std::vector<Batch> Pack(const std::vector<Outgoing>& messages,
-                          const Routes& routes, const PeerTable& table) const;
+  std::vector<Batch> Pack(const std::vector<Outgoing>& messages, Routes* routes,
+                          const PeerTable& table) const;
   bool FitSingleMessage(const SharedPeers& peers, Batch* batch,
                         Sent* sent) const;
   void WarnIfRefused(const Batch& batch, Sent* sent) const;
