@@ -175,7 +175,8 @@ class TRIVET_EXPORT SimHost {
   void PowerLoss();
 
   // Freezes the process for `span`: its tasks, callbacks and incoming messages
-  // wait. The host's clock and disks keep going.
+  // wait. The host's clock and disks keep going. The handler of a node can call
+  // this method on its own host, to simulate work that takes `span`.
   void Pause(absl::Duration span);
 
   // Starts the process. Does nothing if the process is running, or if the host

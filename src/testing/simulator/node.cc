@@ -163,6 +163,7 @@ int64_t Node::SyncTime(std::string_view file, uint64_t about,
 void Node::Pause(int64_t span) {
   if (!process()->alive()) return;
   paused_until_ = std::max(paused_until_, world_->now() + span);
+  if (process()->OnStack()) process()->SetBusyUntil(paused_until_);
   world_->trace().Add(world_->now(), TraceKind::kPause, name_, {},
                       static_cast<uint64_t>(span), 0);
 }

@@ -190,6 +190,11 @@ class Process final : public SimulatedProcess {
   void Run(Executor::Task task);
   bool OnStack() const { return depth_ > 0; }
 
+  // Time cannot pass inside a task, so a task that takes time pauses its own
+  // host instead. The executors of NewExecutor then show the pause's end, so
+  // that a node's limits on time see how long its handler has run.
+  void SetBusyUntil(int64_t time) { busy_until_ = time; }
+
   // Keeps `program` alive until Reap().
   void Hold(std::shared_ptr<void> program) { program_ = std::move(program); }
 
@@ -229,7 +234,9 @@ class Process final : public SimulatedProcess {
   bool reaped_ = false;
   int depth_ = 0;
   std::shared_ptr<void> program_;
+  int64_t busy_until_ = 0;
   const std::unique_ptr<ExecutorPort> executor_;
+  const std::unique_ptr<ExecutorPort> for_own_threads_;
   const std::unique_ptr<TransportPort> transport_;
   const std::unique_ptr<StorePort> store_;
   std::map<std::string, std::unique_ptr<LocalLog>, std::less<>> logs_;

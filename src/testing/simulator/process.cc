@@ -36,11 +36,15 @@ namespace internal {
 
 class Process::ExecutorPort : public Executor {
  public:
-  explicit ExecutorPort(Process* process)
-      : process_(process), clock_(process->node()->clock()) {}
+  // The clock never shows a time before `*earliest`, if that is not null.
+  explicit ExecutorPort(Process* process, const int64_t* earliest = nullptr)
+      : process_(process),
+        clock_(process->node()->clock()),
+        earliest_(earliest) {}
 
   MonotonicTime Now() const override {
-    return clock_.At(process_->world()->now());
+    const int64_t now = process_->world()->now();
+    return clock_.At(earliest_ == nullptr ? now : std::max(now, *earliest_));
   }
   void Post(Task task) override { Add(0, std::move(task)); }
   void PostAt(MonotonicTime when, Task task) override {
@@ -67,6 +71,7 @@ class Process::ExecutorPort : public Executor {
 
   Process* const process_;
   const SimClock clock_;
+  const int64_t* const earliest_;
 };
 
 class Process::TransportPort : public Transport {
@@ -141,6 +146,7 @@ class Process::StorePort : public VersionedStore {
 Process::Process(Node* node)
     : node_(node),
       executor_(std::make_unique<ExecutorPort>(this)),
+      for_own_threads_(std::make_unique<ExecutorPort>(this, &busy_until_)),
       transport_(std::make_unique<TransportPort>(this)),
       store_(std::make_unique<StorePort>(this)) {}
 
@@ -214,7 +220,7 @@ bool Process::HasPort(const void* port) {
 }
 
 std::unique_ptr<Executor> Process::NewExecutor() {
-  return std::make_unique<ScopedExecutor>(executor());
+  return std::make_unique<ScopedExecutor>(for_own_threads_.get());
 }
 
 absl::Duration Process::DrawSyncTime() {
