@@ -116,9 +116,10 @@ class LocalBranch {
   Doubt doubt;
   MonotonicTime retry_at = MonotonicTime::InfiniteFuture();  // In kDecided.
 
-  bool is_recorded = true;  // False if the log has no Prepared for it.
-  std::string work;         // Until kDone.
-  std::string result;       // Until kDone.
+  bool is_recorded = true;           // False if the log has no Prepared for it.
+  bool was_requested_again = false;  // A PrepareRequest came before its vote.
+  std::string work;                  // Until kDone.
+  std::string result;                // Until kDone.
 
   std::optional<Decision> answer;   // The coordinator's decision.
   bool answer_durable = false;      // Set only for a commit.

@@ -14,6 +14,7 @@
 #include <variant>
 #include <vector>
 
+#include "absl/container/btree_set.h"
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
@@ -120,7 +121,8 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
     const TxnKey& txn = request.txn;
     if (from != txn.coordinator) return;
     Peer* const peer = ObserveHorizon(from, request.horizon);
-    if (const LocalBranch* const branch = Find(txn); branch != nullptr) {
+    if (LocalBranch* const branch = Find(txn); branch != nullptr) {
+      branch->was_requested_again = true;
       return OnDuplicatePrepare(request, *branch);
     }
     if (txn.number < peer->durable) {  // PA-18
@@ -130,7 +132,8 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
       peer->refused = true;
       return ArmHorizonWrite(*peer);
     }
-    if (in_flight_ >= options_.max_in_flight) {  // PA-2
+    if (peer->voted_slowly.erase(txn.number) > 0) return;  // PA-57
+    if (in_flight_ >= options_.max_in_flight) {            // PA-2
       Vote no(Vote::kNo,
               absl::StrCat("max_in_flight is ", options_.max_in_flight));
       no.obstacle = Vote::kOverload;
@@ -193,12 +196,23 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
     if (voted.vote.kind != Vote::kYes) {  // PA-5
       if (voted.vote.kind == Vote::kNo) OnHostRefused(&voted.vote);
       if (!branch->answer) SendVote(txn, std::move(voted.vote));
+      if (branch->was_requested_again) NoteSlowVote(txn);
       return Drop(txn, branch);
     }
     if (branch->answer) return Apply(txn, branch);        // PA-6
     branch->BecomeLogging(std::move(voted.vote.result));  // PA-3, PA-38
     Write(Durability::kForced, Prepared{txn, branch->work, branch->result},
           {ParticipantWriteTag::kPrepared, txn}, &branch->prepared_ticket);
+  }
+
+  // PA-57: under overload, many repeated requests cross their votes. Each would
+  // run the work again, and even lock its rows, for a transaction that is over.
+  void NoteSlowVote(const TxnKey& txn) {
+    Peer& peer = peers_[txn.coordinator];
+    absl::btree_set<TxnNumber>& slow = peer.voted_slowly;
+    slow.insert(txn.number);
+    slow.erase(slow.begin(), slow.lower_bound(peer.received));
+    if (slow.size() > options_.max_in_flight) slow.erase(slow.begin());
   }
 
   // PA-39: the log would reject the record, which stops the participant.

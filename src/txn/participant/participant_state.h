@@ -55,6 +55,9 @@ struct Peer {
 
   absl::btree_set<TxnNumber> finished;  // Dropped once below `durable`.
   bool refused = false;  // A PrepareRequest went unanswered (PA-19).
+  // These forgotten branches were slow to vote, so the coordinator may have
+  // repeated their PrepareRequests while their votes were on the way (PA-57).
+  absl::btree_set<TxnNumber> voted_slowly;
 
   MonotonicTime request_at = MonotonicTime::InfiniteFuture();
   uint32_t requests = 0;
