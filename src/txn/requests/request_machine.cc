@@ -436,7 +436,10 @@ void RequestMachine::EndTry(Request* request, absl::StatusOr<Outcome> outcome) {
     usual_try_ = took;
     if (!request->line.empty()) lines_.at(request->line).set_usual_try(took);
   }
-  LeaveLane(request, EndingOf(outcome, took >= request->ticket.timeout), cause);
+  // A branch in a long queue for a row gives up just before the timeout, so
+  // that its vote can name the row. That is as much a sign of overload.
+  const bool is_late = took >= request->ticket.timeout * 7 / 8;
+  LeaveLane(request, EndingOf(outcome, is_late), cause);
   if (outcome.ok()) NoteWhoFailed(request, *outcome);
   Admit(&lane);
   if (IsFinal(outcome))
