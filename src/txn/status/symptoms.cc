@@ -215,7 +215,8 @@ void Symptoms::Warn(MonotonicTime now, RoleReport* report) const {
                  "participant ", Whole(participant),
                  " has sent no vote in time for the last ", streak.count,
                  " transactions; check that its leader runs, is reachable at "
-                 "one of its addresses, and is not stuck in its resource")),
+                 "one of its addresses, and is not stuck in its resource or in "
+                 "the queue for a hot row")),
          participant});
   }
   if (other_log_.IsRecent(now))
