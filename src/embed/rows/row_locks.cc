@@ -137,6 +137,20 @@ void RowLocks::Cancel(const void* owner) {
   advance_at_ = MonotonicTime::InfinitePast();
 }
 
+void RowLocks::CancelBranch(const void* owner, const TxnId& id) {
+  const auto found =
+      std::find_if(waiters_.begin(), waiters_.end(), [&](const auto& entry) {
+        const RowRequest& request = *entry.second.request;
+        return request.txn != nullptr && request.rank.number == id.number &&
+               *request.txn == id && request.owner == owner;
+      });
+  if (found == waiters_.end()) return;
+  SetReserved(&found->second, false);
+  found->second.request->GiveUp(absl::AbortedError(kAbortedMeanwhile));
+  waiters_.erase(found);
+  advance_at_ = MonotonicTime::InfinitePast();
+}
+
 bool RowLocks::HoldsAny(const TouchedRows& rows) const {
   return std::any_of(rows.begin(), rows.end(), [this](const auto& row) {
     return held_.count(row.first) > 0;

@@ -45,6 +45,9 @@ struct Rank {
   }
 };
 
+inline constexpr char kAbortedMeanwhile[] =
+    "the transaction has aborted while this branch was waiting";
+
 // A pending request for rows. It is either a branch, or a local transaction (a
 // transaction that uses only this store).
 struct RowRequest {
@@ -59,7 +62,8 @@ struct RowRequest {
 
   const void* owner = nullptr;  // Cancel selects requests by their owner.
   bool is_branch = false;
-  Rank rank;  // Submit sets the rank of a local transaction.
+  const TxnId* txn = nullptr;  // Only a branch has a transaction.
+  Rank rank;                   // Submit sets the rank of a local transaction.
   MonotonicTime deadline;
   TouchedRows rows;
 };
@@ -75,6 +79,10 @@ class TRIVET_EXPORT RowLocks {
   MonotonicTime Advance(MonotonicTime now);
 
   void Cancel(const void* owner);
+
+  // Ends the wait of `owner`'s branch of the aborted transaction `id`, if that
+  // branch is waiting.
+  void CancelBranch(const void* owner, const TxnId& id);
 
   bool IsBlocked(const RowRequest& request) const {
     return FindObstacle(request).row != nullptr;

@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -120,6 +121,22 @@ class RowResource final : public Resource, private CoreUser {
   void PrepareOnce(const TxnId& id, std::string key, std::string work,
                    ResourceDone<Vote> done) override;
 
+  // Under overload, the queues would otherwise fill with branches that cannot
+  // commit any more. The branch is either among the journal's jobs, where it
+  // will find its id in aborted_, or it waits for a row.
+  void InterruptAbortedBranch(const TxnId& id) override {
+    if (is_closing_) return;
+    {
+      const internal::MutexLock lock(&mu_);
+      aborted_.insert(id);
+    }
+    core_->journal().Post([this, id] {
+      core_->locks().CancelBranch(static_cast<const CoreUser*>(this), id);
+      const internal::MutexLock lock(&mu_);
+      aborted_.erase(id);
+    });
+  }
+
   void Apply(const TxnId& id, Decision decision, std::string /*work*/,
              ResourceDone<absl::Status> done) override {
     RunInTerm(
@@ -196,6 +213,11 @@ class RowResource final : public Resource, private CoreUser {
     NameId resource;
     TermEntry stored;
   };
+
+  bool HasAborted(const TxnId& id) const {
+    const internal::MutexLock lock(&mu_);
+    return aborted_.count(id) > 0;
+  }
 
   Term TermIn(Edit& edit) const {
     const NameId id = edit.IdOf(name_);
@@ -355,6 +377,7 @@ class RowResource final : public Resource, private CoreUser {
   std::string swept_;  // Only the journal's thread uses this key.
   mutable internal::Mutex mu_;
   std::string sweep_warning_ ABSL_GUARDED_BY(mu_);
+  std::set<TxnId> aborted_ ABSL_GUARDED_BY(mu_);
 };
 
 // A Preparation runs one call of PrepareOnce.
@@ -370,6 +393,7 @@ class RowResource::Preparation final : public RowRequest {
         done_(std::move(done)) {
     owner = static_cast<const CoreUser*>(resource);
     is_branch = true;
+    txn = &context_.id;
     deadline = core_.Now() + kRowWaitMax;
     rank.number = context_.id.number;
     rank.coordinator = internal::Crc32c(context_.id.coordinator);
@@ -405,6 +429,8 @@ class RowResource::Preparation final : public RowRequest {
     if (!status.ok()) return internal::VoteNo(status);
     if (const BranchEntry* same = core_.branches().Find(term.resource, id))
       return internal::VoteWith(Vote::kYes, same->result);
+    if (resource_.HasAborted(id))
+      return internal::VoteAgainst(Vote::kConflict, kAbortedMeanwhile);
     if (KeepsKey()) {
       if (core_.branches().HasKey(term.resource, context_.key))
         return internal::VoteAgainst(Vote::kConflict, kKeyInProgress);
