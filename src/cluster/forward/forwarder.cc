@@ -36,6 +36,9 @@ namespace {
 // would take quadratic time.
 constexpr absl::Duration kWakeIntervalMin = absl::Milliseconds(10);
 
+// How long an attempt usually waits at most for another to fetch a ticket.
+constexpr absl::Duration kTicketWait = absl::Seconds(1);
+
 std::optional<Ticket> TicketIn(const absl::StatusOr<Outcome>& outcome) {
   if (!outcome.ok() || outcome->decision != Decision::kCommit)
     return std::nullopt;
@@ -97,13 +100,55 @@ void Forwarder::RunTry(std::vector<Branch> branches, RunOptions options,
       now + options.prepare_timeout.value_or(absl::ZeroDuration());
   Try attempt = {std::move(branches), std::move(options), std::move(done), now,
                  deadline};
+  std::optional<Try> for_two_phases;
   {
     const internal::MutexLock lock(&mu_);
-    OwnerLink& link = links_[attempt.owner()];
-    if (!is_draining_ && link.ChoosesToForward(now))
-      return Forward(std::move(attempt), link);
+    for_two_phases = Route(std::move(attempt), now);
   }
-  RunInTwoPhases(std::move(attempt), now);
+  if (for_two_phases.has_value())
+    RunInTwoPhases(*std::move(for_two_phases), now);
+}
+
+std::optional<Forwarder::Try> Forwarder::Route(Try attempt, MonotonicTime now) {
+  using Path = OwnerLink::Path;
+  OwnerLink& link = links_[attempt.owner()];
+  const Path path = is_draining_ ? Path::kTwoPhases : link.Choose(now);
+  if (path == Path::kForward) {
+    attempt.began = now;
+    Forward(std::move(attempt), link);
+    return std::nullopt;
+  }
+  // The ticket of an overloaded owner takes as long as its other answers.
+  const MonotonicTime wait_until =
+      attempt.began +
+      std::max(std::min((attempt.deadline - attempt.began) / 2, kTicketWait),
+               2 * link.round_trip());
+  if (path == Path::kWait && now < wait_until) {
+    WakeAt(std::min(
+        {wait_until, attempt.deadline, now + OwnerLink::kFetchInterval}));
+    waiting_.push_back(std::move(attempt));
+    return std::nullopt;
+  }
+  link.BeginTwoPhases();
+  return attempt;
+}
+
+void Forwarder::RouteWaiting() {
+  const MonotonicTime now = node_->Now();
+  std::vector<Try> for_two_phases;
+  std::vector<Try> expired;
+  {
+    const internal::MutexLock lock(&mu_);
+    for (Try& attempt : std::exchange(waiting_, {})) {
+      if (now >= attempt.deadline) {
+        expired.push_back(std::move(attempt));
+      } else if (std::optional<Try> next = Route(std::move(attempt), now)) {
+        for_two_phases.push_back(*std::move(next));
+      }
+    }
+  }
+  for (Try& attempt : expired) TimeOut(std::move(attempt));
+  for (Try& attempt : for_two_phases) RunInTwoPhases(std::move(attempt), now);
 }
 
 // F1: only writes are forwarded. A read would gain nothing, because it already
@@ -123,9 +168,11 @@ void Forwarder::Forward(Try attempt, const OwnerLink& link) {
   outbox_.Add(attempt.owner(), attempt.message);
   // Wait two round trips before the first resend, so that a distant or busy
   // owner does not get every attempt twice. The wait is capped, so that a lost
-  // attempt can still be resent before its deadline.
-  const absl::Duration patience =
-      std::min(2 * link.round_trip(), (attempt.deadline - attempt.began) / 4);
+  // attempt can still be resent before its deadline. The cap must exceed half
+  // of the timeout, which is the backlog that Admission allows. Otherwise each
+  // attempt of such a backlog would run twice, and keep the backlog long.
+  const absl::Duration patience = std::min(
+      2 * link.round_trip(), (attempt.deadline - attempt.began) * 3 / 4);
   attempt.resend_at =
       attempt.began + std::clamp(patience, resend_min_, resend_max_);
   WakeAt(std::min(attempt.resend_at, attempt.deadline));
@@ -142,6 +189,7 @@ void Forwarder::RunInTwoPhases(Try attempt, MonotonicTime now) {
     {
       const internal::MutexLock lock(&mu_);
       links_[owner].OnTwoPhases(end, end - began, ticket);
+      if (!waiting_.empty()) WakeAt(end);
     }
     std::move(done)(std::move(outcome));
   };
@@ -181,6 +229,7 @@ void Forwarder::OnAnswer(TryAnswer answer, MonotonicTime now) {
     // branches that cannot commit in time.
     const bool is_late = sent.deadline - now < (sent.deadline - sent.began) / 8;
     if (!outcome.has_value() && is_late) return;
+    if (!outcome.has_value()) links_[sent.owner()].BeginTwoPhases();
     taken = unanswered_.extract(found);
   }
   Try& attempt = taken.mapped();
@@ -229,6 +278,7 @@ void Forwarder::ResendOrTimeOut(MonotonicTime planned_for) {
     WakeAt(std::max(due, now + kWakeIntervalMin));
   }
   for (Try& attempt : timed_out) TimeOut(std::move(attempt));
+  RouteWaiting();
   EndDrains();
 }
 
@@ -242,6 +292,7 @@ void Forwarder::Drain(Executor::Task done) {
     is_draining_ = true;
     drains_.push_back(std::move(done));
   }
+  RouteWaiting();
   EndDrains();
 }
 

@@ -4,7 +4,7 @@
 // of rows) are all owned by one other node. The Forwarder sends each attempt of
 // the request (a `Try` in the code) to that owner, which commits the attempt in
 // one write. This node still does the routing and the retries. DESIGN.md has
-// the rules, F1 to F6.
+// the rules, F1 to F8.
 //
 // Thread safety: thread-safe. A `done` callback may run on any thread.
 
@@ -13,6 +13,7 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -66,6 +67,11 @@ class Forwarder final : public HostNode::TryRunner {
 
   bool IsForOneOtherNode(const std::vector<Branch>& branches,
                          const RunOptions& options) const;
+  // Forwards `attempt`, or lets it wait for a ticket. If it must run in two
+  // phases instead, returns it, and the caller must call RunInTwoPhases.
+  std::optional<Try> Route(Try attempt, MonotonicTime now)
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  void RouteWaiting();
   void Forward(Try attempt, const OwnerLink& link)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void RunInTwoPhases(Try attempt, MonotonicTime now);
@@ -84,6 +90,8 @@ class Forwarder final : public HostNode::TryRunner {
   mutable internal::Mutex mu_;
   std::map<std::string, OwnerLink> links_ ABSL_GUARDED_BY(mu_);
   Tries unanswered_ ABSL_GUARDED_BY(mu_);
+  // These attempts wait for a ticket.
+  std::vector<Try> waiting_ ABSL_GUARDED_BY(mu_);
   uint64_t last_serial_ ABSL_GUARDED_BY(mu_);
   MonotonicTime wake_at_ ABSL_GUARDED_BY(mu_) = MonotonicTime::InfiniteFuture();
   bool is_draining_ ABSL_GUARDED_BY(mu_) = false;

@@ -4,7 +4,7 @@
 // node that owns rows and to which this node forwards attempts of requests. An
 // OwnerLink holds the owner's latest *ticket* (a timestamp that each forwarded
 // attempt must carry), and decides which attempts must use two-phase commit
-// instead (F5).
+// instead (F5), or wait for a ticket (F8).
 //
 // No I/O, no clock, no threads. Thread-compatible.
 
@@ -25,15 +25,25 @@ namespace embed::cluster {
 
 class OwnerLink {
  public:
-  // Returns true if the next attempt may be forwarded, and false if it must use
-  // two-phase commit. After a result of false, the caller must call OnTwoPhases
-  // when the attempt ends.
-  bool ChoosesToForward(MonotonicTime now) {
-    if (now >= forward_until_) return false;
-    if (is_renewing_ || now < forward_until_ - kForwardFor / 2) return true;
+  enum class Path { kForward, kTwoPhases, kWait };
+
+  // While no ticket is valid, this link lets one more attempt run in two phases
+  // after each such interval.
+  static constexpr absl::Duration kFetchInterval = absl::Milliseconds(250);
+
+  // Returns the path of the next attempt. After kTwoPhases, the caller must
+  // call BeginTwoPhases. After kWait, it should ask again when a two-phase
+  // attempt has ended, and after kFetchInterval.
+  Path Choose(MonotonicTime now) {
+    if (now >= forward_until_) return ChooseWithoutTicket(now);
+    if (is_renewing_ || now < forward_until_ - kForwardFor / 2)
+      return Path::kForward;
     is_renewing_ = true;
-    return false;
+    return Path::kTwoPhases;
   }
+
+  // The caller must call OnTwoPhases when the attempt ends.
+  void BeginTwoPhases() { ++in_two_phases_; }
 
   // `granted` is the ticket that came with the owner's vote. `granted` is
   // nullopt if the attempt has not committed, or if the owner runs trivet 0.11,
@@ -41,7 +51,13 @@ class OwnerLink {
   void OnTwoPhases(MonotonicTime now, absl::Duration took,
                    const std::optional<Ticket>& granted) {
     is_renewing_ = false;
-    if (!granted.has_value()) return;
+    --in_two_phases_;
+    last_end_ = now;
+    if (!granted.has_value()) {
+      if (fetch_.has_value()) ++fetch_->failures;
+      return;
+    }
+    fetch_.reset();
     forward_until_ = now + kForwardFor;
     Keep(now, took, *granted);
   }
@@ -81,6 +97,24 @@ class OwnerLink {
   // attempt never commits twice.
   static constexpr uint64_t kClockRateErrorPercent = 2;
 
+  // The state of the attempts that try to get a ticket while none is valid.
+  struct Fetch {
+    MonotonicTime began;
+    int64_t failures = 0;  // These attempts have ended without a ticket.
+  };
+
+  // F8: a two-phase commit locks its rows for a round trip. If every attempt
+  // took that path, a hot row would get such a long queue that each ticket
+  // expired before the next one came. So at first only one attempt runs. It may
+  // be blocked or refused, so each failure and each interval admit one more.
+  Path ChooseWithoutTicket(MonotonicTime now) {
+    const bool was_idle = in_two_phases_ == 0 && now > last_end_ + kForwardFor;
+    if (!fetch_.has_value() || was_idle) fetch_ = Fetch{now};
+    const int64_t admitted =
+        1 + fetch_->failures + (now - fetch_->began) / kFetchInterval;
+    return in_two_phases_ < admitted ? Path::kTwoPhases : Path::kWait;
+  }
+
   void Keep(MonotonicTime now, absl::Duration took, const Ticket& next) {
     round_trip_ = took;
     if (next.term == ticket_.term && next.time <= ticket_.time) return;
@@ -95,6 +129,10 @@ class OwnerLink {
   // of being forwarded, because its commit extends forward_until_. This flag is
   // true while that attempt runs.
   bool is_renewing_ = false;
+  int64_t in_two_phases_ = 0;
+  // When the latest two-phase attempt ended.
+  MonotonicTime last_end_ = MonotonicTime::InfinitePast();
+  std::optional<Fetch> fetch_;
   absl::Duration round_trip_;
 };
 

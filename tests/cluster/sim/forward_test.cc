@@ -420,6 +420,46 @@ TEST_F(ClusterForwardTest, F5_AnUnansweredTryDelaysNoChange) {
   EXPECT_EQ(Row(), " first k");
 }
 
+// --- Waiting for a ticket ---------------------------------------------------
+
+TEST_F(ClusterFarOwnerTest, F8_ACrowdWaitsForOneTicket) {
+  Start();
+  Pass(absl::Seconds(3));
+  const Load load = RunLoad(100, 100, /*is_hot=*/true);
+  EXPECT_EQ(load.commits, 100);
+  EXPECT_EQ(copies_, 99);
+  EXPECT_LT(load.times.back(), absl::Milliseconds(500));
+}
+
+TEST_F(ClusterForwardTest, F8_ABlockedFetchDelaysOtherRowsOnlyBriefly) {
+  Start();
+  const std::string free_row = world_.NewGroupOn('b');
+  Pass(absl::Seconds(3));
+  // This transaction gets no vote, and so keeps `row_` locked.
+  world_.sim().PartitionOneWay("b", "c");
+  world_.BeginRequest(
+      'c', "stuck",
+      {AppendTo(row_, "x"), AppendTo(world_.NewGroupOn('c'), "x")});
+  Pass(absl::Milliseconds(20));
+  const auto blocked = BeginAppend("blocked");
+
+  const absl::Duration began = world_.sim().Elapsed();
+  EXPECT_EQ(world_.Request('a', "free", {AppendTo(free_row, "x")}).status(),
+            absl::OkStatus());
+  EXPECT_LT(world_.sim().Elapsed() - began, absl::Milliseconds(300));
+  EXPECT_FALSE(blocked->has_value());
+}
+
+TEST_F(ClusterForwardTest, F8_RefusedFetchesHoldNoRequestBack) {
+  Start();
+  Pass(absl::Seconds(3));
+  failure_ = absl::NotFoundError("sold out");
+  const Load load = RunLoad(200, 200, /*is_hot=*/true);
+  EXPECT_EQ(load.commits, 0);
+  EXPECT_EQ(copies_, 0);
+  EXPECT_LT(load.times.back(), absl::Milliseconds(200));
+}
+
 // --- Stopping ---------------------------------------------------------------
 
 TEST_F(ClusterForwardTest, F6_NoTryCommitsAfterItsSenderHasStopped) {
