@@ -7,7 +7,7 @@
 # A commit has passed when all of these have.
 parts="asan tsan proof fuzz debian packaging systems builds manual"
 # These run only by name. CONTRIBUTING.md says which are pieces of a part.
-named_stages="servers valkey mutants sim states models linking vcpkg conan \
+named_stages="servers valkey mutants sim overload states models linking vcpkg conan \
 processors windows macos macos_intel ring lock txn toolchains tidy coverage"
 
 # Sets $budget, $chosen and TRIVET_FULL.

@@ -144,7 +144,9 @@ tsan() {
 
 # --- proof --------------------------------------------------------------------
 
-proof() { for stage in mutants sim states models; do sh "$self" stage "$stage"; done; }
+proof() {
+  for stage in mutants sim overload states models; do sh "$self" stage "$stage"; done
+}
 
 # With the planted bugs; one ctest test per case. Compiling with -O3 pays only for
 # the histories of --full.
@@ -207,6 +209,20 @@ sim() {
   target=cluster_sim
   build_full
   histories "build/full/tests/cluster/sim/cluster_sim" cluster "$(amount 2000 40000)"
+}
+
+# The whole table of tests/overload, with new seeds.
+overload() {
+  target=overload_table
+  build_full
+  program=build/full/tests/overload/overload_table
+  first=$(commit_seed)
+  for seed in $(seq "$first" $((first + $(amount 0 4)))); do
+    say "the overload table, with seed $seed"
+    "$program" --list | xargs -P "$jobs" -n 1 "$program" "seed=$seed" >build/overload.txt ||
+      { grep '[A-Z]' build/overload.txt; fail "these cells break the rule"; }
+    echo "$(grep -vc '^row ' build/overload.txt) cells keep the rule; see build/overload.txt"
+  done
 }
 
 # The crash points of a small transaction, the allocations at which memory may

@@ -1,0 +1,29 @@
+# SPDX-License-Identifier: Apache-2.0
+trivet_test_objects(overload_rows
+                    SOURCES cell.cc coordinator_service.cc crowd.cc lock_service.cc
+                            node_services.cc rows.cc rule.cc service.cc
+                    DEPS trivet::cluster trivet::replicas trivet::memory trivet::testkit
+                         absl::strings absl::str_format)
+add_executable(overload_table main.cc)
+trivet_compile_options(overload_table)
+target_include_directories(overload_table PRIVATE ${PROJECT_SOURCE_DIR})
+target_link_libraries(overload_table PRIVATE overload_rows)
+
+trivet_test(NAME overload_test SOURCES entry_points_test.cc rule_test.cc
+            DEPS overload_rows LABELS tidy)
+
+# CI runs the contended rows at a distance, where they are hardest to pass.
+# `dev.sh check overload` runs the whole table with a new seed.
+if(NOT CMAKE_CXX_FLAGS MATCHES "-fsanitize")
+  foreach(rows "*lock*hot" "*semaphore" "*cas_hot" slow_cas_spread forwarded_hot any_node_hot
+               once_hot once_two_hot "*hot_line" pair_hot pair_two_hot)
+    string(REPLACE "*" "any_" name ${rows})
+    add_test(NAME Overload.${name} COMMAND overload_table ${rows} rtt_ms=100)
+    set_tests_properties(Overload.${name} PROPERTIES LABELS sim TIMEOUT 900)
+  endforeach()
+  add_test(NAME Overload.a_long_backlog_is_not_resent
+           COMMAND overload_table forwarded_spread event_us=200 scale=5 rtt_ms=1
+                   timeout_ms=1000)
+  set_tests_properties(Overload.a_long_backlog_is_not_resent
+                       PROPERTIES LABELS sim TIMEOUT 900)
+endif()
