@@ -9,11 +9,13 @@ find_library(CURL_LIBRARY curl REQUIRED)  # Debian: libcurl4-openssl-dev
 add_executable(shop main.cc)
 target_link_libraries(shop PRIVATE trivet::trivet ${CURL_LIBRARY})
 
-option(WITH_TESTS "Build conformance_test, which needs GoogleTest" OFF)
+option(WITH_TESTS "Build the tests that need GoogleTest" OFF)
 if(WITH_TESTS)
   find_package(trivet 0.12 CONFIG REQUIRED COMPONENTS testkit)
   find_package(GTest REQUIRED)
-  add_executable(conformance_test conformance_test.cc)
-  target_link_libraries(conformance_test PRIVATE trivet::trivet trivet::testkit
-                                                 GTest::gtest_main ${CURL_LIBRARY})
+  foreach(test conformance_test provider_test)
+    add_executable(${test} ${test}.cc)
+    target_link_libraries(${test} PRIVATE trivet::trivet trivet::testkit
+                                          GTest::gtest_main ${CURL_LIBRARY})
+  endforeach()
 endif()

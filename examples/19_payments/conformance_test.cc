@@ -5,8 +5,6 @@
 
 #include <libpq-fe.h>
 
-#include <cstdlib>
-#include <iostream>
 #include <memory>
 #include <string>
 
@@ -14,6 +12,7 @@
 #include "payments.h"
 #include "pool.h"
 #include "provider.h"
+#include "setting.h"
 #include "trivet/adapters/thread/thread_executor.h"
 #include "trivet/testing/conformance/gtest.h"
 #include "trivet/testing/conformance/pace.h"
@@ -22,18 +21,12 @@
 
 namespace {
 
-std::string Setting(const char* name) {
-  // NOLINTNEXTLINE(concurrency-mt-unsafe): no thread changes the environment.
-  const char* const value = std::getenv(name);
-  if (value != nullptr) return value;
-  std::cerr << name << " is not set; run this program through rig.py\n";
-  std::_Exit(2);
-}
-
 class PaymentsSubject : public trivet::testing::ResourceSubject {
  public:
   PaymentsSubject() {
     Run("TRUNCATE payment");
+    Run("SET client_min_messages = warning");
+    Run("DROP SEQUENCE IF EXISTS writes CASCADE");
     Open();
   }
 
@@ -41,15 +34,19 @@ class PaymentsSubject : public trivet::testing::ResourceSubject {
   trivet::testing::Pace pace() const override { return pace_; }
 
   // The mock's limit for a card is kRoom payments of this amount.
-  std::string NewWork() override { return Payments::Work("1", card_, 1000); }
+  std::string NewWork() override {
+    return Payments::Work(std::to_string(++orders_), card_, 1000);
+  }
   std::string refused_work() override {
     return Payments::Work("1", "stolen", 1000);
   }
 
   int CountDone() override {
-    const Provider provider(api_url_);
+    Pool pool(database_url_);
+    const Provider provider(api_url_, &pool);
     int captured = 0;
-    for (const Row& row : Run("SELECT id FROM payment WHERE id <> ''")) {
+    for (const Row& row :
+         Run("SELECT id FROM payment WHERE id <> '' AND state <> 'declined'")) {
       if (provider.Read(row[0]).value().state == "captured") ++captured;
     }
     return captured;
@@ -64,6 +61,13 @@ class PaymentsSubject : public trivet::testing::ResourceSubject {
   bool HoldUpStore(bool held) override {
     Run(held ? "BEGIN" : "COMMIT");
     if (held) Run("LOCK TABLE payment");
+    return true;
+  }
+
+  // A sequence is not rolled back, so this check fails only once.
+  bool FailNextCommitOfStore() override {
+    Run("CREATE SEQUENCE writes");
+    Run("ALTER TABLE payment ADD CHECK (nextval('writes') > 1) NOT VALID");
     return true;
   }
 
@@ -82,6 +86,7 @@ class PaymentsSubject : public trivet::testing::ResourceSubject {
       PQconnectdb(database_url_.c_str()), PQfinish};
   const std::string card_ = Run("SELECT gen_random_uuid()").at(0).at(0);
   const trivet::testing::Pace pace_;
+  int orders_ = 0;
   std::unique_ptr<Payments> payments_;
 };
 

@@ -14,7 +14,6 @@
 #include <vector>
 
 #include "absl/status/status.h"
-#include "absl/time/clock.h"
 #include "absl/time/time.h"
 #include "http.h"
 #include "outbox.h"
@@ -46,15 +45,9 @@ absl::Status Buy(trivet::Databases& all,
                  trivet::ResourceDatabase& cards, const std::string& order,
                  const std::string& card) {
   // [buy]
-  int tries = 0;
-  absl::Time next_try = absl::InfinitePast();
   const auto buy = [&](PGconn* db, trivet::DatabaseTransaction* txn) {
-    if (tries == 3) return absl::ResourceExhaustedError("3 tries have failed");
-    // Give a short outage time to end. RunTransaction retries kAborted.
-    if (absl::Now() < next_try) return absl::AbortedError("too soon to retry");
     absl::Status stored = StoreOrder(db, order);
     if (!stored.ok()) return stored;
-    next_try = absl::Now() + absl::Seconds(++tries);
     return cards.Add(Payments::Work(order, card, kPriceCents), txn);
   };
   return trivet::RunTransaction(&all, std::tie(source), absl::Seconds(15), buy);

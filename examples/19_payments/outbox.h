@@ -40,9 +40,10 @@ inline absl::Status Deliver(Pool& pool, const std::string& url,
 inline absl::Status Relay(Pool& pool, const std::string& url,
                           const trivet::HeldLock& held) {
   while (!held.StopRequested()) {
+    // New messages go first, so that rejected messages cannot delay them.
     const auto due = pool.Run(
         "SELECT key, message FROM outbox WHERE send_at <= now() "
-        "ORDER BY send_at LIMIT 1");
+        "ORDER BY last_error IS NOT NULL, send_at LIMIT 1");
     if (!due.ok()) return due.status();
     if (due->empty()) held.SleepFor(absl::Seconds(1));
     for (const Row& row : *due) {

@@ -15,6 +15,7 @@
 #include <iostream>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -24,6 +25,8 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
+#include "absl/time/time.h"
+#include "admission.h"
 #include "pool.h"
 #include "provider.h"
 #include "trivet/host/executor.h"
@@ -37,12 +40,16 @@ class Payments : public trivet::Resource {
   using Vote = trivet::Vote;
 
   // A Resource must not block, so the calls run on `threads`. Each running
-  // checkout needs one thread. The pool is this object's own, because the
-  // transactions that wait for a payment could use up a shared pool.
+  // checkout needs one thread.
+  //
+  // `database_url` must not lead to a pooler that the checkouts use. They keep
+  // their connections while they wait for a payment, and could use up the pool.
   Payments(const std::string& database_url, const std::string& provider_url,
            std::unique_ptr<trivet::Executor> threads)
       : pool_(database_url),
-        provider_(provider_url),
+        provider_(provider_url, &pool_),
+        attempts_(&pool_),
+        waiting_(threads.get()),
         threads_(std::move(threads)) {}
 
   // Returns the work for ResourceDatabase::Add.
@@ -63,14 +70,14 @@ class Payments : public trivet::Resource {
 
   void Prepare(const TxnId& id, std::string work,
                absl::AnyInvocable<void(Vote) &&> done) override {
+    waiting_.Add(id);
     threads_->Post([this, id, work, reply = std::move(done)]() mutable {
-      const absl::StatusOr<Payment> payment = Authorize(id.ToString(), work);
-      // The checkout tries again, so its caller may never see this error.
-      if (!payment.ok())
-        std::cerr << "cannot authorize: " + payment.status().ToString() + "\n";
-      std::move(reply)(VoteOn(payment));
+      std::move(reply)(waiting_.Remove(id) ? Attempt(id.ToString(), work)
+                                           : Overloaded());
     });
   }
+
+  void InterruptAbortedBranch(const TxnId& id) override { waiting_.Remove(id); }
 
   void Apply(const TxnId& id, Decision decision, std::string /*work*/,
              absl::AnyInvocable<void(absl::Status) &&> done) override {
@@ -93,12 +100,35 @@ class Payments : public trivet::Resource {
     return name_;
   }
 
+  // The obstacle tells trivet that nothing was prepared. trivet tries again.
+  static Vote Overloaded() {
+    Vote no(Vote::kNo, "no thread of Payments was free within " +
+                           absl::FormatDuration(WaitingCheckouts::kMaxWait) +
+                           "; give it more threads, or admit fewer checkouts");
+    no.obstacle = Vote::kOverload;
+    return no;
+  }
+
+  Vote Attempt(const std::string& txn, const std::string& work) {
+    const auto [request, order] = std::pair<std::string, std::string>(
+        absl::StrSplit(work, absl::MaxSplits('\0', 1)));
+    if (const std::optional<Vote> no = attempts_.Check(txn, order, request))
+      return *no;
+
+    const absl::StatusOr<Payment> payment = Authorize(txn, order, request);
+    if (!payment.ok()) {
+      // The checkout tries again, so its caller may never see this error.
+      std::cerr << "cannot authorize: " + payment.status().ToString() + "\n";
+      attempts_.NoteError(order, payment.status());
+    }
+    return VoteOn(payment);
+  }
+
   // The row is committed before the request is sent. So recovery finds every
   // authorization that the provider may have received.
   absl::StatusOr<Payment> Authorize(const std::string& txn,
-                                    const std::string& work) {
-    const auto [request, order] = std::pair<std::string, std::string>(
-        absl::StrSplit(work, absl::MaxSplits('\0', 1)));
+                                    const std::string& order,
+                                    const std::string& request) {
     // If Prepare is repeated for `txn`, this returns the earlier key.
     const auto rows = pool_.Run(
         "INSERT INTO payment (resource, txn, account, order_id, request) "
@@ -186,13 +216,15 @@ class Payments : public trivet::Resource {
         "; the table payment names the order"));
   }
 
-  // Stores the provider's answer. Returns that answer once it is durable.
+  // Stores the provider's answer. Returns that answer once it is durable. A
+  // slow process may have an outdated answer, which must not replace a success.
   absl::StatusOr<Payment> Save(const std::string& txn,
                                const absl::StatusOr<Payment>& payment) {
     if (!payment.ok()) return payment;
     const auto saved = pool_.Run(
         "UPDATE payment SET id = $3, state = $4 "
-        "WHERE resource = $1 AND txn = $2",
+        "WHERE resource = $1 AND txn = $2 "
+        "AND state NOT IN ('captured', 'voided')",
         {name(), txn, payment->id, payment->state});
     if (!saved.ok()) return saved.status();
     return payment;
@@ -217,6 +249,8 @@ class Payments : public trivet::Resource {
   std::string name_;  // Guarded by mutex_.
   Pool pool_;
   const Provider provider_;
+  AttemptLimit attempts_;
+  WaitingCheckouts waiting_;
   // Last, because its tasks use the other members.
   const std::unique_ptr<trivet::Executor> threads_;
 };

@@ -2,6 +2,7 @@
 //
 // Provider: the client of the payment API in mock_api.py. Rewrite this class
 // for your own provider, and keep the promises in its comments.
+// provider_test.cc checks them.
 
 #ifndef TRIVET_EXAMPLES_19_PAYMENTS_PROVIDER_H_
 #define TRIVET_EXAMPLES_19_PAYMENTS_PROVIDER_H_
@@ -15,6 +16,8 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "http.h"
+#include "pool.h"
+#include "webhooks.h"
 
 struct Payment {
   std::string id;  // The provider's id.
@@ -27,7 +30,9 @@ struct Payment {
 // later. Return an error whenever a reply does not show the payment's state.
 class Provider {
  public:
-  explicit Provider(const std::string& url) : url_(url + "/payments") {}
+  // `pool` is for the table `webhook`, and must outlive this object.
+  Provider(const std::string& url, Pool* pool)
+      : url_(url + "/payments"), pool_(pool) {}
 
   // Identifies the provider and your account there. It is stored with each
   // payment, so it must be the same in every process, and contain no secret.
@@ -46,6 +51,7 @@ class Provider {
   // Puts a hold on the card, and returns an authorized or declined payment.
   // All calls with one `key` return the same payment, and make only one hold.
   // Most providers capture at once by default, so request a manual capture.
+  // A payment that needs the customer's action (3-D Secure) counts as declined.
   absl::StatusOr<Payment> Authorize(const std::string& key,
                                     const std::string& request) const {
     const HttpReply reply = SendHttp(url_, request, key);
@@ -56,7 +62,8 @@ class Provider {
   }
 
   // Capture takes the held money, and Void releases it. Both return a payment
-  // in a final state. If its state was final before, that state stays.
+  // in a final state, or an error while that state is not known. If the state
+  // was final before, it stays. Several processes may repeat a call at once.
   absl::StatusOr<Payment> Capture(const std::string& id) const {
     return End(id, "capture");
   }
@@ -64,22 +71,44 @@ class Provider {
     return End(id, "void");
   }
 
+  // Returns the payment's state. It may fail until that state is final.
   absl::StatusOr<Payment> Read(const std::string& id) const {
-    return Parse(SendHttp(url_ + "/" + FormValue(id)));
+    const HttpReply reply = SendHttp(url_ + "/" + FormValue(id));
+    if (reply.code != 501) return Parse(reply);
+
+    // The mock behaves like Adyen, which has no status query.
+    const absl::StatusOr<std::string> state = StateFromWebhooks(*pool_, id);
+    if (!state.ok()) return state.status();
+    return Payment{id, *state};
   }
 
  private:
-  // This request needs no idempotency key, because a payment can end only once.
-  // So it is safe to repeat, even after the provider has forgotten its keys.
   absl::StatusOr<Payment> End(const std::string& id,
                               const std::string& action) const {
-    const HttpReply reply =
-        SendHttp(url_ + "/" + FormValue(id) + "/" + action, "");
-    // The code 409 says that the payment is in the wrong state for the action.
+    const std::string url = url_ + "/" + FormValue(id) + "/" + action;
+    // Without a key, Adyen would take a repetition for a second capture.
+    const std::string key = action + "-" + FormValue(id);
+    const HttpReply reply = SendHttp(url, "", key);
+    if (reply.code == 0) return reply.AsError();
+
+    // Only the code 200 comes with the state. Adyen merely accepts the request,
+    // and Stripe fails it if the payment has already ended.
     absl::StatusOr<Payment> payment =
-        reply.code == 409 ? Read(id) : Parse(reply);
-    if (payment.ok() && payment->state == "authorized") return reply.AsError();
+        reply.code == 200 ? Parse(reply) : Read(id);
+
+    // Stripe would answer this key with the same 500 for a day. A request
+    // without the key is safe there, because a payment can end only once.
+    if (reply.code == 500 && IsHeld(payment))
+      payment = Parse(SendHttp(url, ""));
+
+    // The request's own error says more than a failure to read the state.
+    if (!payment.ok() && reply.code / 100 != 2) return reply.AsError();
+    if (IsHeld(payment)) return reply.AsError();
     return payment;
+  }
+
+  static bool IsHeld(const absl::StatusOr<Payment>& payment) {
+    return payment.ok() && payment->state == "authorized";
   }
 
   // A reply's body is "ID STATE". A decline has the code 402.
@@ -87,6 +116,8 @@ class Provider {
     if (reply.code != 200 && reply.code != 402) return reply.AsError();
     const std::pair<std::string, std::string> words =
         absl::StrSplit(reply.body, ' ');
+    if (words.second == "requires_action")
+      return Payment{words.first, "declined"};
     const std::set<std::string> states = {"authorized", "captured", "declined",
                                           "voided", "expired"};
     if (states.count(words.second) == 0) return reply.AsError();
@@ -96,6 +127,7 @@ class Provider {
   }
 
   const std::string url_;
+  Pool* const pool_;
 };
 
 #endif  // TRIVET_EXAMPLES_19_PAYMENTS_PROVIDER_H_

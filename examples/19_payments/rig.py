@@ -1,11 +1,13 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""Usage: python3 rig.py COMMAND...
+"""Usage: python3 rig.py [--adyen] COMMAND...
 
 Starts a temporary PostgreSQL server and the mock API, and runs COMMAND with their
 URLs in SHOP_DATABASE and SHOP_API. Then shows the payments, and removes the servers.
+The mock behaves like Stripe, or with --adyen like Adyen.
 """
 
+import concurrent.futures
 import contextlib
 import glob
 import os
@@ -17,7 +19,7 @@ import sys
 import tempfile
 from typing import Iterator
 
-from mock_api import MockServer
+from mock_api import AdyenLikeApi, MockServer, Webhook
 from network import Network
 
 NOBODY = 65534  # PostgreSQL refuses to run as root.
@@ -66,7 +68,9 @@ class Rig:
                              "?sslmode=disable&gssencmode=disable")
         self.environment = dict(os.environ, no_proxy="127.0.0.1",
                                 SHOP_DATABASE=self.database_url,
-                                SHOP_API=f"http://127.0.0.1:{api_port}")
+                                SHOP_API=f"http://127.0.0.1:{api_port}",
+                                SHOP_GOOD_CARD="alice", SHOP_DECLINED_CARD="stolen",
+                                SHOP_3DS_CARD="3ds")
         self.sql(pathlib.Path(__file__).with_name("schema.sql").read_text())
 
     def sql(self, statements: str) -> list[str]:
@@ -75,6 +79,11 @@ class Rig:
                    "-h", self.folder, "-p", "5432", "postgres", "postgres"]
         return subprocess.run(command, input=statements, stdout=subprocess.PIPE,
                               text=True, check=True).stdout.splitlines()
+
+    def store_webhook(self, webhook: Webhook) -> None:
+        """Stands in for the webhook handler of a real shop."""
+        payment, event, success = webhook
+        self.sql(f"INSERT INTO webhook VALUES ('{payment}', '{event}', {success})")
 
 
 @contextlib.contextmanager
@@ -85,10 +94,15 @@ def temporary_rig() -> Iterator[Rig]:
 
 
 def main() -> int:
-    if len(sys.argv) < 2:
+    is_adyen = sys.argv[1:2] == ["--adyen"]
+    command = sys.argv[2:] if is_adyen else sys.argv[1:]
+    if not command:
         sys.exit(__doc__)
-    with temporary_rig() as rig:
-        status = subprocess.run(sys.argv[1:], env=rig.environment).returncode
+    with temporary_rig() as rig, concurrent.futures.ThreadPoolExecutor(1) as later:
+        if is_adyen:
+            rig.mock.api = AdyenLikeApi(
+                lambda webhook: later.submit(rig.store_webhook, webhook))
+        status = subprocess.run(command, env=rig.environment).returncode
         states = [payment.state for payment in rig.mock.api.payments.values()]
         for state in sorted(set(states)):
             print(f"{state} payments: {states.count(state)}")

@@ -16,12 +16,22 @@ CREATE TABLE payment (
   -- The idempotency key and the body of the request that authorizes.
   key uuid NOT NULL DEFAULT gen_random_uuid(),
   request text NOT NULL,
-  -- The provider's latest answer; see provider.h.
+  -- The provider's latest answer; see provider.h. An operator may also set the
+  -- states 'abandoned' and 'refunded'; see README.md.
   id text NOT NULL DEFAULT '',
   state text NOT NULL DEFAULT 'unknown',
   created timestamptz NOT NULL DEFAULT now(),
   PRIMARY KEY (resource, txn));
 CREATE INDEX ON payment (resource) WHERE state IN ('unknown', 'authorized');
+CREATE INDEX ON payment (order_id);
+
+-- The events from a provider such as Adyen; see webhooks.h.
+CREATE TABLE webhook (
+  payment text NOT NULL,  -- The provider's id of the payment.
+  event text NOT NULL,
+  success boolean NOT NULL,
+  received timestamptz NOT NULL DEFAULT now());
+CREATE INDEX ON webhook (payment);
 
 -- The messages that still have to be sent; see outbox.h.
 CREATE TABLE outbox (
@@ -29,7 +39,7 @@ CREATE TABLE outbox (
   message text NOT NULL,
   send_at timestamptz NOT NULL DEFAULT now(),
   last_error text);
-CREATE INDEX ON outbox (send_at);
+CREATE INDEX ON outbox ((last_error IS NOT NULL), send_at);
 
 CREATE TABLE trivet_decision (txn text PRIMARY KEY, parts text, finished timestamptz);
 CREATE INDEX ON trivet_decision (finished);

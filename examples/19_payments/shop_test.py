@@ -6,6 +6,8 @@ Disturbs each step of the shop, and audits the money and the mails afterwards.
 """
 
 import itertools
+import pathlib
+import re
 import signal
 import subprocess
 import sys
@@ -15,7 +17,7 @@ import unittest
 from typing import Callable, Iterator
 
 from audit import STOCK, audit
-from mock_api import MockApi
+from mock_api import AdyenLikeApi, MockApi, Webhook
 from network import Fault, Kind
 from rig import Rig, temporary_rig
 
@@ -32,11 +34,14 @@ class ShopCase(unittest.TestCase):
     program: str
     rig: Rig
 
+    def new_api(self) -> MockApi:
+        return MockApi()
+
     def setUp(self) -> None:
-        self.rig.sql("TRUNCATE orders, payment, outbox, trivet_decision;"
+        self.rig.sql("TRUNCATE orders, payment, webhook, outbox, trivet_decision;"
                      f"UPDATE stock SET units = {STOCK}")
         self.rig.network.fault = None
-        self.api = self.rig.mock.api = MockApi()
+        self.api = self.rig.mock.api = self.new_api()
         self.orders = map(str, itertools.count(1))
 
     def start(self, *words: str) -> Process:
@@ -94,6 +99,16 @@ class ShopCase(unittest.TestCase):
         self.assertFalse(findings, recovery)
         self.assertEqual(recovery, "OK")
 
+    def give_up_stuck_payment(self) -> None:
+        """Runs the statements of the README on the only stuck payment."""
+        readme = pathlib.Path(__file__).with_name("README.md").read_text()
+        section = readme.split("# Give up a stuck payment")[1]
+        find, give_up = re.findall(r"```sql(.*?)```", section, re.DOTALL)[:2]
+        self.rig.sql("UPDATE payment SET created = now() - interval '1 hour'")
+        [row] = self.rig.sql(find)
+        key = row.split("|")[0]
+        self.rig.sql(give_up.replace("KEY", key))
+
     def each_step(self, kind: Kind, start: Callable[[], Process], must_meet: bytes,
                   prepare: Callable[[], None] = lambda: None
                   ) -> Iterator[tuple[Process, Fault]]:
@@ -113,6 +128,13 @@ class ShopCase(unittest.TestCase):
         print(f"{self.id()}: {len(requests)} steps", file=sys.stderr)
 
 
+class AdyenCase(ShopCase):
+    """The mock behaves like Adyen, and each webhook arrives at once."""
+
+    def new_api(self) -> MockApi:
+        return AdyenLikeApi(self.rig.store_webhook)
+
+
 class Checkout(ShopCase):
     def test_a_repeated_order_is_charged_once(self) -> None:
         self.assertEqual(self.shop("buy", "1", "alice"), "OK")
@@ -123,6 +145,11 @@ class Checkout(ShopCase):
     def test_a_declined_card_is_tried_once(self) -> None:
         self.assertRegex(self.shop("buy", "1", "stolen"), "^FAILED_PRE.*declined")
         self.assertEqual(self.states(), ["declined"])
+        self.recover_and_audit()
+
+    def test_a_card_that_needs_authentication_is_declined(self) -> None:
+        self.assertRegex(self.shop("buy", "1", "3ds"), "^FAILED_PRE.*declined")
+        self.assertEqual(self.states(), ["requires_action"])
         self.recover_and_audit()
 
     def test_a_gateway_error_makes_no_second_hold(self) -> None:
@@ -138,7 +165,7 @@ class Checkout(ShopCase):
 
     def test_a_charge_without_an_order_is_reported_until_its_refund(self) -> None:
         self.release(self.crash_checkout(Kind.LOST_REPLY, AUTHORIZE))
-        self.api.payments["pay1"].state = "captured"
+        self.api.set_state("pay1", "captured")
         for _ in range(2):
             self.assertRegex(self.shop("recover"), "^DATA_LOSS.*pay1 is captured")
         self.rig.sql("UPDATE payment SET state = 'refunded'")
@@ -155,11 +182,37 @@ class Checkout(ShopCase):
 
     def test_an_outage_ends_after_three_tries(self) -> None:
         self.api.is_down = True
-        self.assertRegex(self.shop("buy", "1", "alice"), "^RESOURCE_EXHAUSTED")
+        self.assertRegex(self.shop("buy", "1", "alice"),
+                         "^FAILED_PRE.*limit of 3 attempts.*HTTP 503")
         self.assertRegex(self.shop("recover"), "^UNAVAILABLE.*HTTP 503")
         self.api.is_down = False
         self.recover_and_audit()
         self.assertEqual(self.states(), ["voided"] * 3)
+
+    def test_a_card_gets_three_holds_however_often_the_checkout_retries(self) -> None:
+        self.api.gateway_errors = [(502, "bad gateway")] * 1000
+        for _ in range(2):
+            self.assertRegex(self.shop("buy", "1", "alice"), "limit of 3 attempts")
+            self.assertEqual(self.states(), ["authorized"] * 3)
+        self.api.gateway_errors = []
+        self.recover_and_audit()
+
+        self.rig.sql("UPDATE payment SET created = now()")
+        self.assertRegex(self.shop("buy", "1", "alice"), "limit of 3 attempts")
+        self.assertRegex(self.shop("buy", "1", "stolen"), "declined")
+        self.rig.sql("UPDATE payment SET created = created - interval '1 minute'")
+        self.assertEqual(self.shop("buy", "1", "alice"), "OK")
+
+    def test_an_outdated_answer_does_not_replace_a_void(self) -> None:
+        pause = Fault(Kind.PAUSE, text=b"UPDATE payment")
+        buyer = self.reach(pause, self.start_buying)
+        self.shop("recover")
+        commit = self.rig.network.fault = Fault(Kind.PAUSE)  # The next step.
+        self.release(pause)
+        self.assertTrue(commit.reached.wait(PATIENCE))
+        self.assertEqual(self.rig.sql("SELECT state FROM payment"), ["voided"])
+        self.release(commit)
+        self.assertEqual(self.result(buyer), "OK")
 
     def test_an_authorization_lands_after_its_timeout(self) -> None:
         bank = self.api.slow_bank = threading.Event()
@@ -231,6 +284,94 @@ class Checkout(ShopCase):
         self.assertRegex(self.result(buyer), "^DATA_LOSS.*pay1 is expired")
 
 
+class CheckoutOnAdyen(AdyenCase, Checkout):
+    pass
+
+
+class StoredErrors(ShopCase):
+    """Stripe repeats an HTTP 500 for as long as it keeps the request's key."""
+
+    def buy_at_the_second_attempt(self) -> None:
+        self.api.internal_errors = 1
+        self.assertEqual(self.shop("buy", "1", "alice"), "OK")
+        self.assertRegex(self.shop("recover"), "^UNAVAILABLE.*HTTP 500")
+
+    def test_an_authorization_is_stuck_until_its_key_is_forgotten(self) -> None:
+        self.buy_at_the_second_attempt()
+        self.api.keys.clear()
+        self.recover_and_audit()
+        self.assertEqual(self.states(), ["captured", "voided"])
+
+    def test_a_payment_that_is_given_up_makes_no_new_hold(self) -> None:
+        self.buy_at_the_second_attempt()
+        self.give_up_stuck_payment()
+        self.api.keys.clear()
+        self.recover_and_audit()
+        self.assertEqual(self.states(), ["captured"])
+
+    def test_giving_up_the_payment_of_an_order_is_reported(self) -> None:
+        late = self.crash_checkout(Kind.LATE, CAPTURE)
+        self.give_up_stuck_payment()
+        self.assertRegex(self.shop("recover"), "^DATA_LOSS.*pay1 is abandoned")
+        self.release(late)
+
+    def test_a_capture_does_not_wait_for_its_key_to_be_forgotten(self) -> None:
+        pause = Fault(Kind.PAUSE, text=CAPTURE)
+        buyer = self.reach(pause, self.start_buying)
+        self.api.internal_errors = 1
+        self.release(pause)
+        self.assertEqual(self.result(buyer), "OK")
+        self.assertEqual(audit(self.rig), [])
+
+
+class LateWebhooks(ShopCase):
+    """The mock behaves like Adyen, and the test delivers the webhooks."""
+
+    def new_api(self) -> MockApi:
+        self.webhooks: list[Webhook] = []
+        return AdyenLikeApi(self.webhooks.append)
+
+    def deliver(self) -> None:
+        for webhook in self.webhooks:
+            self.rig.store_webhook(webhook)
+
+    def test_a_capture_is_made_once_while_its_webhook_is_awaited(self) -> None:
+        self.assertEqual(self.shop("buy", "1", "alice"), "OK")
+        self.assertRegex(self.shop("recover"), "^UNAVAILABLE.*no webhook")
+        self.assertEqual(self.webhooks, [("pay1", "CAPTURE", True)])
+        self.deliver()
+        self.recover_and_audit()
+
+    def test_a_void_is_made_once_while_its_webhook_is_awaited(self) -> None:
+        self.release(self.crash_checkout(Kind.LOST_REPLY, AUTHORIZE))
+        for _ in range(2):
+            self.assertRegex(self.shop("recover"), "^UNAVAILABLE.*no webhook")
+        self.assertEqual(self.webhooks, [("pay1", "CANCELLATION", True)])
+        self.deliver()
+        self.recover_and_audit()
+
+    def test_a_later_failure_does_not_replace_a_success(self) -> None:
+        self.assertEqual(self.shop("buy", "1", "alice"), "OK")
+        self.api.keys.clear()
+        self.shop("recover")
+        self.assertEqual(self.webhooks[1:], [("pay1", "CAPTURE", False)])
+        self.webhooks.append(("pay1", "CAPTURE_FAILED", True))
+        self.deliver()
+        self.recover_and_audit()
+
+    def test_a_failed_capture_is_reported(self) -> None:
+        self.assertEqual(self.shop("buy", "1", "alice"), "OK")
+        self.rig.store_webhook(("pay1", "CAPTURE", False))
+        self.assertRegex(self.shop("recover"), "^DATA_LOSS.*pay1 is declined")
+
+    def test_a_failed_void_is_reported_until_it_is_given_up(self) -> None:
+        self.release(self.crash_checkout(Kind.LOST_REPLY, AUTHORIZE))
+        self.rig.store_webhook(("pay1", "CANCELLATION", False))
+        self.assertRegex(self.shop("recover"), "^UNAVAILABLE.*could not void")
+        self.give_up_stuck_payment()
+        self.assertEqual(self.shop("recover"), "OK")
+
+
 class EachStep(ShopCase):
     def test_a_kill_after_the_step(self) -> None:
         for buyer, fault in self.each_step(Kind.LOST_REPLY, self.start_buying, CAPTURE):
@@ -268,6 +409,10 @@ class EachStep(ShopCase):
                 Kind.LOST_REPLY, lambda: self.start("recover"), must_meet, crash):
             self.kill(recovery)
             self.release(fault)
+
+
+class EachStepOnAdyen(AdyenCase, EachStep):
+    pass
 
 
 class Outbox(ShopCase):
@@ -316,6 +461,15 @@ class Outbox(ShopCase):
         self.stop(server)
         self.recover_and_audit()
         self.assertTrue(lost.reached.is_set())
+
+    def test_a_new_message_goes_before_those_that_have_failed(self) -> None:
+        self.rig.sql("INSERT INTO outbox (message, last_error) "
+                     "SELECT 'order=old', 'HTTP 422' FROM generate_series(1, 3)")
+        self.assertEqual(self.shop("buy", "1", "alice"), "OK")
+        server = self.serve()
+        self.wait_until(lambda: len(self.api.mails) == 4)
+        self.stop(server)
+        self.assertEqual(self.api.mails, ["1", "old", "old", "old"])
 
     def test_a_rejected_message_holds_up_no_other(self) -> None:
         self.rig.sql("INSERT INTO outbox (message) VALUES ('nonsense')")

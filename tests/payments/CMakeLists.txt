@@ -28,16 +28,31 @@ endfunction()
 add_payments_program(payments_shop ${example}/main.cc)
 add_payments_program(payments_conformance ${example}/conformance_test.cc
                      trivet::testkit GTest::gtest_main)
+add_payments_program(payments_provider ${example}/provider_test.cc
+                     trivet::testkit GTest::gtest_main)
 add_payments_program(payments_split split_test.cc GTest::gtest_main)
+target_sources(payments_split PRIVATE crowd_test.cc)
 target_include_directories(payments_split PRIVATE ${example})
-add_dependencies(short_servers payments_shop payments_conformance payments_split)
+add_dependencies(short_servers payments_shop payments_conformance payments_provider
+                 payments_split)
 
 set(shop $<TARGET_FILE:payments_shop>)
-add_payments_test(Checkout servers ${example}/shop_test.py ${shop} Checkout)
-add_payments_test(Outbox servers ${example}/shop_test.py ${shop} Outbox)
-add_payments_test(EachStep servers-long ${example}/shop_test.py ${shop} EachStep)
-add_payments_test(Conformance servers ${example}/rig.py $<TARGET_FILE:payments_conformance>)
-add_payments_test(Split servers ${example}/rig.py $<TARGET_FILE:payments_split>)
+foreach(cases Checkout StoredErrors LateWebhooks Outbox)
+  add_payments_test(${cases} servers ${example}/shop_test.py ${shop} ${cases})
+endforeach()
+foreach(cases CheckoutOnAdyen EachStep EachStepOnAdyen)
+  add_payments_test(${cases} servers-long ${example}/shop_test.py ${shop} ${cases})
+endforeach()
+add_payments_test(DataOfRelease12 servers ${CMAKE_CURRENT_SOURCE_DIR}/old_data_test.py ${shop})
+
+set(rig ${example}/rig.py)
+add_payments_test(Conformance servers ${rig} $<TARGET_FILE:payments_conformance>)
+add_payments_test(ConformanceOnAdyen servers-long
+                  ${rig} --adyen $<TARGET_FILE:payments_conformance>)
+add_payments_test(Provider servers ${rig} $<TARGET_FILE:payments_provider>)
+add_payments_test(ProviderOnAdyen servers ${rig} --adyen $<TARGET_FILE:payments_provider>)
+add_payments_test(Split servers ${rig} $<TARGET_FILE:payments_split> --gtest_filter=-Crowd*)
+add_payments_test(Crowd servers ${rig} $<TARGET_FILE:payments_split> --gtest_filter=Crowd*)
 
 add_payments_test(ReadmeCommandWorks servers ${example}/rig.py ${shop} buy 1 alice)
 set_tests_properties(Payments.ReadmeCommandWorks

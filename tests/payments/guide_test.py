@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Usage: guide_test.py SHOP TOOL
 
-Follows the steps of the guide outside-api.md for an expired authorization.
+Follows the steps of the example's README for an expired authorization.
 """
 
 import pathlib
@@ -12,7 +12,7 @@ import sys
 import shop_test
 from network import Kind
 
-GUIDE = pathlib.Path(__file__).parents[2] / "src/manual/transactions/outside-api.md"
+GUIDE = pathlib.Path(__file__).parents[2] / "examples/19_payments/README.md"
 TOOL = sys.argv.pop(2)
 
 

@@ -2,7 +2,7 @@
 # Shows that the example's audit finds bugs. A copy of the example gets all of
 # them, and the environment variable SHOP_BUG switches one on.
 set(copy ${CMAKE_CURRENT_BINARY_DIR}/planted)
-set(files main.cc http.h outbox.h payments.h pool.h provider.h)
+set(files admission.h http.h main.cc outbox.h payments.h pool.h provider.h webhooks.h)
 foreach(file IN LISTS files)
   file(READ ${example}/${file} text_of_${file})
   set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${example}/${file})
@@ -33,6 +33,12 @@ plant(repeat_with_new_key payments.h [[row.at(0)]] [[txn]]
 plant(abort_captures payments.h [[provider_.Void(payment->id)]]
       [[provider_.Capture(payment->id)]]
       EachStep.test_a_kill_after_the_step "1 charges, not 0")
+plant(capture_without_key provider.h [[SendHttp(url, "", key)]] [[SendHttp(url, "")]]
+      LateWebhooks.test_a_capture_is_made_once_while_its_webhook_is_awaited
+      "Lists differ")
+plant(failure_replaces_success webhooks.h [[has("CAPTURE", true)]]
+      [[has("CAPTURE", true) && !has("CAPTURE", false)]]
+      LateWebhooks.test_a_later_failure_does_not_replace_a_success "pay1 is declined")
 plant(mail_with_new_key outbox.h [[SendHttp(url, message, key)]]
       [[SendHttp(url, message, key + std::to_string(getpid()))]]
       Outbox.test_a_kill_at_each_step_sends_each_mail_once "2 mails, not 1")
