@@ -2,6 +2,7 @@
 //
 // A database of DatabaseTransaction as a TxnSource.
 
+#include <map>
 #include <memory>
 #include <set>
 #include <string>
@@ -73,6 +74,8 @@ class DatabaseSource final : public TxnSource {
       (*reports)[loss.id].is_unfinished = true;
       (*reports)[loss.id].branches[loss.database].state = "lost";
     }
+    if (!status.ok()) return;
+    for (Database* const database : databases) ShowCommitted(database, reports);
   }
 
   absl::Status ReadDecision(const TxnId& id, TxnReport* report) override {
@@ -118,6 +121,27 @@ class DatabaseSource final : public TxnSource {
   }
 
  private:
+  // Shows as committed the branches in `database` that the audit has checked
+  // and not found lost, unless they are still prepared. The prepared branches
+  // are listed again, because a branch may have been prepared since Read.
+  void ShowCommitted(Database* database, TxnReports* reports) const {
+    std::map<TxnId, std::string*> states;
+    for (const TxnId& id : commits_) {
+      auto& branches = (*reports)[id].branches;
+      const auto branch = branches.find(database->id());
+      if (branch != branches.end() &&
+          branch->second.state == internal::repair::BranchReport().state)
+        states[id] = &branch->second.state;
+    }
+    // The audit skips a database that names no run of its server.
+    if (states.empty() || database->ReadServerRun().value_or("").empty())
+      return;
+    const auto prepared = database->ListPrepared();
+    if (!prepared.ok()) return;
+    for (const auto& branch : *prepared) states.erase(branch.id);
+    for (const auto& [id, state] : states) *state = "committed";
+  }
+
   absl::Status Add(const Database::DecisionRow& row, TxnReport* report) const {
     report->decision =
         row.parts.has_value() ? Decision::kCommit : Decision::kAbort;

@@ -89,6 +89,15 @@ TEST_F(DatabaseToolTest, ACommitCannotBeAborted) {
   EXPECT_EQ(outcome.decision, Decision::kCommit);
 }
 
+TEST_F(DatabaseToolTest, ShowsTheCommittedBranchOfAnUnfinishedCommit) {
+  CrashBefore("COMMIT PREPARED", [&] { New().Move().IgnoreError(); });
+  EXPECT_THAT(TxnTool({{Source(west)}, FirstId(), Decision::kCommit}, "commit"),
+              HasSubstr("resolved: commit"));
+  EXPECT_THAT(TxnTool({both}),
+              AllOf(HasSubstr(absl::StrCat(west.port(), ")  committed")),
+                    HasSubstr("1 unfinished")));
+}
+
 TEST_F(DatabaseToolTest, ListsAndResolvesTheBranchesOfOtherRoles) {
   CrashBefore(kDecision, [&] { New().Move().IgnoreError(); });
   const std::vector<std::string> as_superuser = {Source(east, "postgres"),
