@@ -5,7 +5,8 @@ trivet_library(
           database_transaction.cc databases.cc decision_format.cc
           decision_rule.cc decisions.cc
           receipt_audit.cc recovery.cc recovery_problems.cc
-          resource_database.cc run_transaction.cc
+          resource_calls.cc resource_database.cc resource_waiter.cc
+          run_transaction.cc
           sql_markers.cc sql_session.cc survey.cc
   HEADERS adapters/databases
   PUBLIC_DEPS trivet::txn

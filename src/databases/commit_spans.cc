@@ -97,6 +97,11 @@ bool CommitSpans::IsInProgress(const TxnId& id) {
   return in_progress_.count(id) > 0;
 }
 
+std::set<TxnId> CommitSpans::AllInProgress() {
+  const MutexLock lock(&mu_);
+  return in_progress_;
+}
+
 CommitSpans::Prepares CommitSpans::prepares() {
   const MutexLock lock(&mu_);
   return prepares_;

@@ -104,6 +104,7 @@ class TRIVET_EXPORT CommitSpans {
   // Whether the transaction `id` is running, or has committed and waits for
   // MarkCommits.
   bool IsInProgress(const TxnId& id);
+  std::set<TxnId> AllInProgress();
 
   // Does the periodic work on the spans of `commit_point`. Begins a new span if
   // the current span is due for replacement. If `may_end` is true, also ends

@@ -21,6 +21,7 @@
 #include "src/databases/databases_impl.h"
 #include "src/databases/decision_format.h"
 #include "src/databases/decisions.h"
+#include "src/databases/resource_calls.h"
 #include "src/databases/retry_cause.h"
 #include "src/internal/fork_generation.h"
 #include "src/internal/invariant.h"
@@ -255,19 +256,39 @@ class DatabaseTransaction::Impl : public internal::ForkGuard {
   bool Prepare() {
     for (const Member& member : members_)
       member.branch->StartPrepare(outcome_.id);
-    for (const Member& member : members_) {
-      const absl::StatusOr<std::string> receipt = member.branch->AwaitPrepare();
-      if (!receipt.ok()) {
-        Blame(member, receipt.status());
-        may_be_prepared_ |= internal::MayHavePrepared(receipt.status());
-      } else if (!receipt->empty()) {
-        TRIVET_INVARIANT(internal::IsDatabaseWord(*receipt),
-                         "REQUIRES: a valid receipt");
-        receipts_[member.database->id()] = *receipt;
-        ending_.prepared.push_back(member.database);
+    // The SQL databases are awaited first. If one of them fails, a slow
+    // resource can then still be told to drop its work.
+    for (const bool of_resources : {false, true}) {
+      for (const Member& member : members_) {
+        const bool is_resource =
+            member.database->InternalResourceCalls() != nullptr;
+        if (is_resource == of_resources) AwaitVote(member);
       }
     }
     return outcome_.reason.empty();
+  }
+
+  void AwaitVote(const Member& member) {
+    const absl::StatusOr<std::string> receipt = member.branch->AwaitPrepare();
+    if (!receipt.ok()) {
+      if (outcome_.reason.empty()) InterruptResources();
+      Blame(member, receipt.status());
+      may_be_prepared_ |= internal::MayHavePrepared(receipt.status());
+    } else if (!receipt->empty()) {
+      TRIVET_INVARIANT(internal::IsDatabaseWord(*receipt),
+                       "REQUIRES: a valid receipt");
+      receipts_[member.database->id()] = *receipt;
+      ending_.prepared.push_back(member.database);
+    }
+  }
+
+  // The transaction will abort, so a Prepare that is still queued or running
+  // would work in vain.
+  void InterruptResources() {
+    for (const Member& member : members_) {
+      if (auto* const calls = member.database->InternalResourceCalls())
+        calls->InterruptPrepare(outcome_.id);
+    }
   }
 
   void Decide(const Member& commit_point) {
@@ -331,6 +352,7 @@ class DatabaseTransaction::Impl : public internal::ForkGuard {
     if (outcome_.decision != Decision::kAbort) return;
     outcome_.retry_cause = internal::RetryCauseOf(status);
     outcome_.is_refusal = !internal::MaySucceedLater(status);
+    if (internal::IsOverload(status)) outcome_.obstacle = Vote::kOverload;
   }
 
   Databases::Impl& all_;
@@ -394,6 +416,8 @@ absl::Status internal::TransactionRunner::Finish(
   absl::Status status = txn->impl_->RunWork(work);
   if (status.ok()) status = txn->CommitOrError();
   const Outcome& outcome = txn->impl_->outcome();
+  if (absl::IsAborted(status) && outcome.obstacle == Vote::kOverload)
+    status.SetPayload(kOverloadPayload, {});
   return absl::IsAborted(status) &&
                  outcome.retry_cause == RetryCause::kUnavailable
              ? absl::UnavailableError(outcome.reason)

@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -24,6 +25,7 @@
 #include "src/databases/recovery.h"
 #include "src/databases/recovery_clock.h"
 #include "src/databases/recovery_problems.h"
+#include "src/databases/resource_calls.h"
 #include "src/databases/survey.h"
 #include "src/internal/argument_checks.h"
 #include "src/internal/default_log.h"
@@ -51,7 +53,7 @@ Databases::Impl::Impl(const std::vector<Database*>& databases,
                    ? *internal::RecoverySourcesOfThisThread()
                    : internal::RecoverySources()),
       databases_(databases),
-      recovery_(&databases_, options.patience, sources_.now),
+      recovery_(&databases_, options.patience, &sources_),
       log_(internal::WithDefaultLog(options).event_log, "databases", "") {
   invalid_ = internal::CheckDuration(
       "DatabasesOptions.recovery_interval", options.recovery_interval,
@@ -69,7 +71,10 @@ Databases::Impl::Impl(const std::vector<Database*>& databases,
     // may block, so Admit is called at the database's first use instead.
     if (!database->id().empty()) invalid_.Update(databases_.Admit(database));
   }
-  if (invalid_.ok() && options.recovery_interval < absl::InfiniteDuration()) {
+  if (invalid_.ok() && sources_.simulate_wait != nullptr) {
+    Run(options.recovery_interval);
+  } else if (invalid_.ok() &&
+             options.recovery_interval < absl::InfiniteDuration()) {
     invalid_ =
         thread_.Start([this, options] { Run(options.recovery_interval); });
   }
@@ -154,7 +159,8 @@ void Databases::Impl::Run(absl::Duration interval) {
     if (const internal::RecoveryTime began = Now();
         absl::FromChrono(began - ended) >= pause) {
       outages = AwaitProbes(&probes);
-      Recover(outages).IgnoreError();  // Health reports the error.
+      // The error is ignored, because Health reports it.
+      Recover(internal::RunBy::kBackground, outages).IgnoreError();
       ended = Now();
       const internal::MutexLock lock(&recovery_mu_);
       pause = std::max(std::min(interval, kPauseMin),
@@ -165,7 +171,12 @@ void Databases::Impl::Run(absl::Duration interval) {
       MarkCommits(outages);
     }
     const internal::MutexLock lock(&mu_);
-    if (mu_.AwaitWithTimeout(internal::WhenSet(&stopping_), step)) return;
+    if (sources_.is_stopping != nullptr) stopping_ = sources_.is_stopping();
+    sources_.Await(&mu_, internal::When(this, &Impl::MayStop), step);
+    if (MayStop()) return;
+    // The possible leftovers usually belong to running transactions. Look again
+    // soon, so that the destructor returns once those transactions have ended.
+    if (stopping_) pause = std::min(pause, kPauseMin);
   }
 }
 
@@ -177,17 +188,21 @@ void Databases::Impl::Run(absl::Duration interval) {
 internal::Outages Databases::Impl::AwaitProbes(
     internal::DatabaseProbes* probes) {
   constexpr absl::Duration kPromptAnswer = absl::Milliseconds(500);
+  if (sources_.simulate_wait != nullptr) return {};  // Probes need threads.
   probes->Start();
   while (true) {
     auto answers = probes->Await(kPromptAnswer);
     if (answers.is_complete) return std::move(answers.outages);
     const internal::MutexLock running(&recovery_mu_);
-    const uint64_t recovered = recovery_.FinishPrepared(
-        answers.outages,
-        [this](const TxnId& id) { return spans_.IsInProgress(id); });
-    const internal::MutexLock lock(&mu_);
-    counters_.recovered += recovered;
+    FinishPrepared(answers.outages);
   }
+}
+
+void Databases::Impl::FinishPrepared(const internal::Outages& outages) {
+  const uint64_t recovered = recovery_.FinishPrepared(
+      outages, [this](const TxnId& id) { return spans_.IsInProgress(id); });
+  const internal::MutexLock lock(&mu_);
+  counters_.recovered += recovered;
 }
 
 void Databases::Impl::MarkCommits(const internal::Outages& outages) {
@@ -196,20 +211,31 @@ void Databases::Impl::MarkCommits(const internal::Outages& outages) {
   }
 }
 
-absl::Status Databases::Impl::Recover(const internal::Outages& outages) {
+absl::Status Databases::Impl::Recover(internal::RunBy run_by,
+                                      const internal::Outages& outages) {
   const internal::MutexLock running(&recovery_mu_);
   MarkCommits(outages);
   const internal::CommitSpans::Prepares prepares = spans_.prepares();
   bool is_cut_short = false;
-  auto findings = recovery_.Run(outages, [&](const TxnId& id) {
-    if (spans_.IsInProgress(id)) return true;
+  // The transactions that an interlude may have marked as finished, after the
+  // run had read their rows.
+  std::set<TxnId> own;
+  const auto skip = [&](const TxnId& id) {
+    if (own.count(id) > 0 || spans_.IsInProgress(id)) return true;
     const internal::MutexLock lock(&mu_);
-    // Once the destructor has begun, skip all remaining transactions, so that
-    // this run ends soon. The first run is never cut short, because it may be
-    // the only run of a short-lived process.
-    is_cut_short = stopping_ && has_recovered_;
+    // Once the destructor need not wait, skip all remaining transactions, so
+    // that this run ends soon. The first run is never cut short, because it may
+    // be the only run of a short-lived process.
+    is_cut_short = has_recovered_ && MayStop();
     return is_cut_short;
-  });
+  };
+  const auto interlude = [&](const internal::Outages& avoided) {
+    recovery_mu_.AssertHeld();
+    own.merge(spans_.AllInProgress());
+    MarkCommits(avoided);
+    FinishPrepared(avoided);
+  };
+  auto findings = recovery_.Run(outages, run_by, skip, interlude);
   const internal::Survey& survey = recovery_.survey();
   spans_.ConfirmRollbacks(prepares,
                           [&](const Database* database, const TxnId& id) {
@@ -226,8 +252,12 @@ absl::Status Databases::Impl::Recover(const internal::Outages& outages) {
         internal::ProblemsOf(findings.status, databases_.all(),
                              survey.unreachable()));
   }
+  findings.status.health.ErasePayload(internal::kLoggablePayload);
+  for (auto& branch : findings.status.unfinished)
+    branch.last_error.ErasePayload(internal::kLoggablePayload);
   const internal::MutexLock lock(&mu_);
   findings_ = std::move(findings);
+  has_possible_leftovers_ = survey.HasPossibleLeftovers();
   counters_.recovered += findings_.recovered;
   has_recovered_ = true;
   unfit_.clear();

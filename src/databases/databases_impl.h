@@ -60,7 +60,8 @@ class Databases::Impl : public internal::ForkGuard {
   void EndCommit(Database* commit_point, const Outcome& outcome,
                  internal::CommitEnding ending);
   bool HasReported(const TxnId& id);
-  absl::Status Recover(const internal::Outages& outages = {});
+  absl::Status Recover(internal::RunBy run_by = internal::RunBy::kUser,
+                       const internal::Outages& outages = {});
   internal::DatabaseRecovery::Findings findings();
   DatabaseCounters counters();
   internal::RecoveryTime Now() const { return sources_.now(); }
@@ -68,6 +69,11 @@ class Databases::Impl : public internal::ForkGuard {
  private:
   void Run(absl::Duration interval);
   internal::Outages AwaitProbes(internal::DatabaseProbes* probes);
+  void FinishPrepared(const internal::Outages& outages)
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(recovery_mu_);
+  bool MayStop() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) {
+    return stopping_ && !has_possible_leftovers_;
+  }
   void MarkCommits(const internal::Outages& outages)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(recovery_mu_);
   absl::Status CheckAllHaveAnswered();
@@ -82,6 +88,7 @@ class Databases::Impl : public internal::ForkGuard {
   // Keeps MarkCommits from overlapping with a run of recovery. MarkCommits
   // marks the decision rows of this process's commits as finished. A run that
   // had already read those rows would still treat the commits as unfinished.
+  // A run that calls MarkCommits itself skips those commits.
   internal::Mutex recovery_mu_;
   internal::DatabaseRecovery recovery_ ABSL_GUARDED_BY(recovery_mu_);
   internal::ProblemLog log_ ABSL_GUARDED_BY(recovery_mu_);
@@ -98,6 +105,10 @@ class Databases::Impl : public internal::ForkGuard {
   internal::DatabaseRecovery::Findings findings_ ABSL_GUARDED_BY(mu_);
   DatabaseCounters counters_ ABSL_GUARDED_BY(mu_);
   bool has_recovered_ ABSL_GUARDED_BY(mu_) = false;
+  // The latest result of Survey::HasPossibleLeftovers. While it is true, the
+  // destructor waits, or a short-lived process would never finish a resource's
+  // branches after a crash.
+  bool has_possible_leftovers_ ABSL_GUARDED_BY(mu_) = false;
   bool stopping_ ABSL_GUARDED_BY(mu_) = false;
   internal::BackgroundThread thread_;
 };

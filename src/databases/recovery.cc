@@ -19,11 +19,14 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
 #include "src/databases/assumptions.h"
 #include "src/databases/decision_format.h"
 #include "src/databases/decisions.h"
 #include "src/databases/receipt_audit.h"
 #include "src/databases/recovery_clock.h"
+#include "src/databases/resource_calls.h"
+#include "src/databases/resource_waiter.h"
 #include "src/databases/survey.h"
 #include "src/internal/runbooks.h"
 #include "trivet/adapters/databases/database.h"
@@ -34,10 +37,18 @@ TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 DatabaseRecovery::Findings DatabaseRecovery::Run(const Outages& outages,
-                                                 Skip skip) {
+                                                 RunBy run_by, Skip skip,
+                                                 Interlude interlude) {
+  silent_.clear();
+  waiter_ = ResourceWaiter(&sources_, [&](const Database* awaited) {
+    Outages avoided = survey_.unreachable();
+    avoided.insert(outages.begin(), outages.end());
+    avoided.emplace(awaited, absl::UnavailableError("no answer yet"));
+    interlude(avoided);
+  });
   findings_ = {};
   findings_.time = now_();
-  findings_.status.health = survey_.Take(findings_.time, outages);
+  findings_.status.health = survey_.Take(findings_.time, outages, run_by);
   RecoverDue(skip);
   Audit();
   StoreLosses();
@@ -53,14 +64,18 @@ DatabaseRecovery::Findings DatabaseRecovery::Run(const Outages& outages,
   return findings_;
 }
 
-uint64_t DatabaseRecovery::FinishPrepared(const Outages& outages,
-                                          Skip skip) const {
-  DatabaseRecovery once(&databases_, survey_.patience(), now_);
-  once.survey_.Take(now_(), outages).IgnoreError();  // Run reports errors.
+uint64_t DatabaseRecovery::FinishPrepared(Outages outages, Skip skip) {
+  for (const Database* const resource : silent_)
+    outages.emplace(resource, absl::UnavailableError("no answer yet"));
+  DatabaseRecovery once(&databases_, survey_.patience(), &sources_);
+  once.survey_.Assist(survey_);
+  // The error is ignored, because Run reports it.
+  once.survey_.Take(now_(), outages, RunBy::kBackground).IgnoreError();
   once.RecoverDue([&](const TxnId& id) {
     return once.survey_.sightings().at(id).prepared.empty() || skip(id);
   });
   once.StoreLosses();
+  silent_.insert(once.waiter_.silent().begin(), once.waiter_.silent().end());
   return once.findings_.recovered;
 }
 
@@ -78,7 +93,6 @@ void DatabaseRecovery::RecoverDue(Skip skip) {
     if (sighting.is_due)
       (sighting.prepared.empty() ? others : prepared).push_back(id);
   }
-  spent_.clear();
   // In a fixed order, branches that hang would use up the time of every run,
   // and all processes would work on the same branches.
   if (std::exchange(has_backlog_, false)) {
@@ -129,7 +143,13 @@ void DatabaseRecovery::Recover(const std::vector<TxnId>& ids, Skip skip) {
   for (const Job& job : jobs) {
     for (const auto& [name, receipt] : job.branches) names.insert(name);
   }
-  for (const std::string& name : names) Finish(name, &jobs);
+  // Resources come last, so that no row stays locked during their calls.
+  for (const bool of_resources : {false, true}) {
+    for (const std::string& name : names) {
+      if (absl::StartsWith(name, kResourceIdPrefix) == of_resources)
+        Finish(name, &jobs);
+    }
+  }
   for (Database* const database : survey_.reached())
     MarkFinished(database, &jobs);
   for (const Job& job : jobs) {
@@ -194,7 +214,7 @@ void DatabaseRecovery::Decide(Database* commit_point, std::vector<Job>* jobs) {
 void DatabaseRecovery::DropEndedBranches(const std::vector<Job*>& jobs) {
   if (jobs.empty()) return;
   for (Database* const database : survey_.reached()) {
-    const auto list = database->ListPrepared();
+    const auto list = waiter_.ListPrepared(database);
     findings_.status.health.Update(list.status());
     for (Job* const job : jobs) {
       if (!list.ok() ||
@@ -257,12 +277,6 @@ void DatabaseRecovery::RecallLosses(Database* commit_point,
   });
 }
 
-static absl::Status OutOfTimeFor(const std::string& resource) {
-  return absl::UnavailableError(
-      "recovery ran out of time before it had finished all branches of " +
-      resource + "; its next run goes on");
-}
-
 void DatabaseRecovery::Finish(const std::string& name, std::vector<Job>* jobs) {
   Database* const database = databases_.Find(name);
   const absl::Status reached = survey_.CheckReached(database, name);
@@ -271,9 +285,11 @@ void DatabaseRecovery::Finish(const std::string& name, std::vector<Job>* jobs) {
   for (Job& job : *jobs) {
     if (job.branches.count(name) == 0) continue;
     std::map<std::string, absl::Status>& lost = job.sighting->lost;
-    if (job.sighting->prepared.count(name) > 0) lost.erase(name);
-    if (lost.count(name) > 0 || !reached.ok()) {
-      FailBranch(&job, name, lost.count(name) > 0 ? lost[name] : reached);
+    // A branch that was lost gets another try if it is prepared again.
+    const bool is_lost =
+        lost.count(name) > 0 && job.sighting->prepared.count(name) == 0;
+    if (is_lost || !reached.ok()) {
+      FailBranch(&job, name, is_lost ? lost[name] : Loggable(reached));
       continue;
     }
     asked.push_back(&job);
@@ -281,44 +297,39 @@ void DatabaseRecovery::Finish(const std::string& name, std::vector<Job>* jobs) {
                         !survey_.IsGone(database, job.id)});
   }
   if (asked.empty()) return;
-  const std::vector<absl::Status> results =
-      absl::StartsWith(name, kResourceIdPrefix)
-          ? FinishInTime(database, branches)
-          : database->FinishBranchBatch(branches);
+  const ResourceWaiter::Results results = waiter_.Finish(database, branches);
   for (size_t i = 0; i < asked.size(); ++i) {
-    // A branch that the resource no longer lists holds nothing. So it raises
-    // no alarm if its check must wait for the next run.
-    if (!branches[i].is_listed && !results.at(i).ok() &&
-        results[i] == OutOfTimeFor(name)) {
-      asked[i]->is_postponed = true;
-      continue;
+    if (const std::optional<absl::Status>& result = results.at(i)) {
+      NoteResult(asked[i], name, *result);
+    } else {
+      Postpone(asked[i], name, branches[i].is_listed);
     }
-    if (absl::IsDataLoss(results.at(i)))
-      asked[i]->sighting->lost[name] = results[i];
-    if (!results[i].ok()) FailBranch(asked[i], name, results[i]);
   }
 }
 
-// A resource may call a slow API for each branch. Its time in one run is
-// limited, so that its backlog does not keep rows locked in the other
-// databases. Commits and aborts each get that time, so that neither can starve
-// the other.
-std::vector<absl::Status> DatabaseRecovery::FinishInTime(
-    Database* resource, const std::vector<Database::BranchToFinish>& branches) {
-  constexpr std::chrono::seconds kTimeForResource(5);
-  std::vector<absl::Status> results;
-  for (const Database::BranchToFinish& branch : branches) {
-    RecoveryTime::duration& spent = spent_[{resource, branch.decision}];
-    if (spent >= kTimeForResource) {
-      has_backlog_ = true;
-      results.push_back(OutOfTimeFor(resource->id()));
-      continue;
-    }
-    const RecoveryTime began = now_();
-    results.push_back(resource->FinishBranchBatch({branch}).at(0));
-    spent += now_() - began;
+void DatabaseRecovery::NoteResult(Job* job, const std::string& name,
+                                  const absl::Status& result) {
+  job->sighting->lost.erase(name);
+  if (absl::IsDataLoss(result)) job->sighting->lost[name] = result;
+  if (!result.ok()) FailBranch(job, name, result);
+}
+
+// Leaves the job's branch in the resource `name` to the next run.
+void DatabaseRecovery::Postpone(Job* job, const std::string& name,
+                                bool is_listed) {
+  has_backlog_ = true;
+  if (job->sighting->lost.count(name) > 0) {
+    FailBranch(job, name, job->sighting->lost[name]);
+  } else if (is_listed) {
+    const std::string why = absl::StrCat(
+        "recovery ran out of time before it had finished all branches of ",
+        name, "; its next run goes on");
+    FailBranch(job, name, Loggable(absl::UnavailableError(why)));
+  } else {
+    // A branch that the resource no longer lists holds nothing. So it raises
+    // no alarm if its check must wait.
+    job->is_postponed = true;
   }
-  return results;
 }
 
 // Marks the commit rows of the successful jobs as finished. The rows are kept
@@ -419,7 +430,11 @@ void DatabaseRecovery::Report(const TxnId& id, Unfinished::State state,
       state == Unfinished::kMixed
           ? WithRunbook(runbook::kDatabaseFailOver, error)
           : error;
-  if (!is_foreign) findings_.status.health.Update(shown);
+  absl::Status& health = findings_.status.health;
+  // A loss outranks other errors, because an outage can last for days.
+  const bool outranks =
+      health.ok() || (absl::IsDataLoss(shown) && !absl::IsDataLoss(health));
+  if (!is_foreign && outranks) health = shown;
   findings_.status.unfinished.push_back(
       {id, state, known == nullptr ? database : known->display_name(),
        survey_.sightings().at(id).age, shown});

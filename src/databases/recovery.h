@@ -15,9 +15,8 @@
 #define TRIVET_SRC_DATABASES_RECOVERY_H_
 
 #include <cstdint>
-#include <map>
+#include <set>
 #include <string>
-#include <utility>
 #include <vector>
 
 #include "absl/functional/function_ref.h"
@@ -27,6 +26,7 @@
 #include "src/databases/decision_format.h"
 #include "src/databases/receipt_audit.h"
 #include "src/databases/recovery_clock.h"
+#include "src/databases/resource_waiter.h"
 #include "src/databases/survey.h"
 #include "trivet/adapters/databases/database.h"
 #include "trivet/adapters/databases/databases.h"
@@ -40,8 +40,9 @@ namespace internal {
 class DatabaseRecovery {
  public:
   struct Findings {
-    // What the run could not finish. `status.health` is the run's first error.
-    // The branches' ages in `status` are as of `time`, when the run began.
+    // What the run could not finish. `status.health` is the run's first loss,
+    // or else its first error. The branches' ages in `status` are as of `time`,
+    // when the run began.
     DatabasesStatus status;
     RecoveryTime time;
     std::vector<LostBranch> lost;
@@ -49,22 +50,28 @@ class DatabaseRecovery {
     uint64_t recovered = 0;
   };
   using Skip = absl::FunctionRef<bool(const TxnId&)>;
+  using Interlude = absl::FunctionRef<void(const Outages&)>;
 
-  // `databases` must outlive this object.
+  // `databases` and `sources` must outlive this object.
   DatabaseRecovery(DatabaseSet* databases, absl::Duration patience,
-                   RecoveryClock now)
+                   const RecoverySources* sources)
       : databases_(*databases),
-        now_(std::move(now)),
-        survey_(databases, patience) {}
+        sources_(*sources),
+        now_(sources->now),
+        waiter_(sources),
+        survey_(databases, patience, sources, &waiter_) {}
 
   // Runs recovery once. Leaves a transaction alone if `skip` returns true for
-  // it, and sends nothing to the databases in `outages`.
-  Findings Run(const Outages& outages, Skip skip);
+  // it, and sends nothing to the databases in `outages`. While the run waits
+  // for a resource, it regularly calls `interlude`, which should pass its
+  // argument to FinishPrepared.
+  Findings Run(const Outages& outages, RunBy run_by, Skip skip,
+               Interlude interlude);
 
   // Finishes only the transactions with prepared branches, because those
-  // branches hold row locks. This method does not change the state that the
-  // next Run uses. Returns the number of transactions that it has finished.
-  uint64_t FinishPrepared(const Outages& outages, Skip skip) const;
+  // branches hold row locks. This method waits only briefly for a resource, and
+  // reports no error. Returns the number of transactions that it has finished.
+  uint64_t FinishPrepared(Outages outages, Skip skip);
 
   // survey() returns the survey of the last run.
   //
@@ -97,9 +104,9 @@ class DatabaseRecovery {
   void Decide(Database* commit_point, std::vector<Job>* jobs);
   void DropEndedBranches(const std::vector<Job*>& jobs);
   void Finish(const std::string& name, std::vector<Job>* jobs);
-  std::vector<absl::Status> FinishInTime(
-      Database* resource,
-      const std::vector<Database::BranchToFinish>& branches);
+  void NoteResult(Job* job, const std::string& name,
+                  const absl::Status& result);
+  void Postpone(Job* job, const std::string& name, bool is_listed);
   void MarkFinished(Database* commit_point, std::vector<Job>* jobs);
   void RecallLosses(Database* commit_point, std::vector<Job>* jobs);
   void Audit();
@@ -110,14 +117,17 @@ class DatabaseRecovery {
               const std::string& database, const absl::Status& error);
 
   DatabaseSet& databases_;
+  const RecoverySources& sources_;
   const RecoveryClock now_;
+  ResourceWaiter waiter_;  // Each run has a new waiter.
   Survey survey_;
   ReceiptAudit audit_;
   RecoveryTime all_checked_at_ = now_();
   bool may_delete_rows_ = false;
-  // How long the current run has waited for each resource's commits and aborts.
-  std::map<std::pair<const Database*, Decision>, RecoveryTime::duration> spent_;
-  bool has_backlog_ = false;  // Whether FinishInTime has left out a branch.
+  // The resources that FinishPrepared skips until the next run, because it has
+  // already waited for them in vain.
+  std::set<const Database*> silent_;
+  bool has_backlog_ = false;  // Whether a run had no time for some branch.
   Findings findings_;         // The findings of the current run.
 };
 

@@ -10,6 +10,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "src/databases/decision_format.h"
+#include "src/databases/resource_calls.h"
 #include "src/databases/survey.h"
 #include "src/internal/problem_log.h"
 #include "src/internal/runbooks.h"
@@ -27,6 +28,7 @@ std::string CauseOf(const UnfinishedPart& branch,
                     const std::vector<Database*>& databases) {
   const bool may_quote_work =
       branch.state != UnfinishedPart::kInDoubt &&
+      !branch.last_error.GetPayload(kLoggablePayload).has_value() &&
       std::any_of(databases.begin(), databases.end(),
                   [&](const Database* database) {
                     return database->display_name() == branch.database &&

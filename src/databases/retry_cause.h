@@ -39,6 +39,13 @@ inline RetryCause RetryCauseOf(const absl::Status& error) {
 // RetryCause describes the error.
 inline constexpr char kNoRefusalPayload[] = "trivet/no-refusal";
 
+// This payload on an error says that a resource has voted Vote::kOverload.
+inline constexpr char kOverloadPayload[] = "trivet/overload";
+
+inline bool IsOverload(const absl::Status& error) {
+  return error.GetPayload(kOverloadPayload).has_value();
+}
+
 inline bool MaySucceedLater(const absl::Status& error) {
   return RetryCauseOf(error) != RetryCause::kNone ||
          error.GetPayload(kNoRefusalPayload).has_value();

@@ -6,17 +6,20 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <string>
 #include <utility>
 #include <vector>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "src/databases/retry_cause.h"
 #include "src/internal/backoff.h"
 #include "src/internal/notification.h"
 #include "src/internal/random.h"
+#include "src/internal/status.h"
 #include "trivet/adapters/databases/database.h"
 #include "trivet/adapters/databases/databases.h"
 #include "trivet/txn/transaction.h"
@@ -151,11 +154,10 @@ class RetryPace {
 
   void NoteStaleConnection() { was_stale_ = true; }
 
-  // Returns false if the call must end. The time is random, so that two
-  // conflicting transactions do not meet again.
-  bool Pause(bool is_outage) {
-    const absl::Duration end =
-        std::min(timeout_, Elapsed() + NextDelay(is_outage));
+  // Pauses after `error`. Returns false if the call must end. The time is
+  // random, so that two conflicting transactions do not meet again.
+  bool Pause(const absl::Status& error) {
+    const absl::Duration end = std::min(timeout_, Elapsed() + NextDelay(error));
     while (!IsCancelled()) {
       if (Elapsed() >= end) return end < timeout_;
       Notification().WaitForNotificationWithTimeout(
@@ -165,10 +167,16 @@ class RetryPace {
   }
 
  private:
-  // After a server's restart or a migration, a whole pool is stale, and each
-  // try discards only one connection. So these pauses grow slowly.
-  absl::Duration NextDelay(bool is_outage) {
+  absl::Duration NextDelay(const absl::Status& error) {
+    // Each try runs all statements before the resource can reject it. With
+    // short pauses, the waiting callers would overload the databases too.
+    if (IsOverload(error))
+      return BackoffDelay(absl::Milliseconds(100), absl::Seconds(2),
+                          overloads_++, RandomSeed());
+    const bool is_outage = !absl::IsAborted(error);
     const absl::Duration most = absl::Milliseconds(is_outage ? 500 : 250);
+    // After a server's restart or a migration, a whole pool is stale, and each
+    // try discards only one connection. So these pauses grow slowly.
     if (std::exchange(was_stale_, false))
       return BackoffDelay(absl::Milliseconds(1), most, stale_tries_++ / 16,
                           RandomSeed());
@@ -186,6 +194,7 @@ class RetryPace {
       std::chrono::steady_clock::now();
   uint32_t pauses_ = 0;
   uint32_t stale_tries_ = 0;
+  uint32_t overloads_ = 0;
   bool was_stale_ = false;
 };
 
@@ -226,7 +235,7 @@ absl::Status TryTransaction(Databases* databases,
 
 absl::Status AwaitOutcome(Databases* databases, const TxnId& id,
                           const absl::Status& unknown, RetryPace* pace) {
-  while (pace->Pause(/*is_outage=*/true)) {
+  while (pace->Pause(unknown)) {
     const auto decision = databases->OutcomeOf(id);
     if (absl::IsUnauthenticated(decision.status())) continue;  // A rotation.
     if (!decision.ok()) break;
@@ -235,6 +244,16 @@ absl::Status AwaitOutcome(Databases* databases, const TxnId& id,
       return absl::AbortedError("the commit was interrupted and rolled back");
   }
   return unknown;
+}
+
+// The function may end a later try by itself, as when it limits its tries. It
+// cannot know why a commit has failed, so this adds that cause to its `error`.
+absl::Status WithFailedCommit(const absl::Status& error,
+                              const std::string& failed_commit) {
+  if (failed_commit.empty() || absl::EndsWith(error.message(), failed_commit))
+    return error;
+  return WithMessage(error, absl::StrCat(error.message(),
+                                         "; the last commit: ", failed_commit));
 }
 
 }  // namespace
@@ -259,14 +278,20 @@ absl::Status TransactionRunner::Run(Databases* databases,
   const DistinctSources distinct(sources);
   RetryPace pace(timeout, &options);
   absl::Status status;
+  std::string failed_commit;
   do {
     TxnId id;
     status = TryTransaction(databases, distinct, work, pace, &id);
     if (options.id != nullptr) *options.id = id;
     if (absl::IsUnknown(status))
       status = AwaitOutcome(databases, id, status, &pace);
+    if (absl::IsResourceExhausted(status))
+      return WithFailedCommit(status, failed_commit);
     if (!absl::IsAborted(status) && !absl::IsUnavailable(status)) return status;
-  } while (pace.Pause(/*is_outage=*/absl::IsUnavailable(status)));
+    // Only a try that has reached its commit has an id.
+    if (id != TxnId()) failed_commit = std::string(status.message());
+  } while (pace.Pause(status));
+  status = WithFailedCommit(status, failed_commit);
   const absl::Status end =
       pace.IsCancelled()
           ? TransactionCancelled()

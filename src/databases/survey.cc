@@ -12,8 +12,10 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
+#include "src/databases/branch_ages.h"
 #include "src/databases/decision_format.h"
 #include "src/databases/recovery_clock.h"
 #include "src/databases/retry_cause.h"
@@ -26,7 +28,9 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
-absl::Status Survey::Take(RecoveryTime now, const Outages& outages) {
+absl::Status Survey::Take(RecoveryTime now, const Outages& outages,
+                          RunBy run_by) {
+  run_by_ = run_by;
   absl::Status status = Scan(now, outages);
   if (!std::exchange(is_first_, false) || !status.ok() ||
       std::all_of(sightings_.begin(), sightings_.end(),
@@ -48,6 +52,26 @@ absl::Status Survey::Take(RecoveryTime now, const Outages& outages) {
   return status;
 }
 
+bool Survey::HasPossibleLeftovers() const {
+  return std::any_of(young_.begin(), young_.end(), [this](const auto& entry) {
+    const auto& [id, is_from_first_list] = entry;
+    return is_from_first_list && !IsOfProcess(id, sources_.process);
+  });
+}
+
+// A resource may need seconds to commit a branch. So two scans can see the row
+// of a commit that a live process is still finishing, and a second call for its
+// branch could fail and raise an alarm.
+void Survey::SpareYoungCommits() {
+  for (const auto& [id, is_from_first_list] : young_) {
+    const auto seen = sightings_.find(id);
+    if (seen == sightings_.end()) continue;
+    Sighting& sighting = seen->second;
+    if (sighting.prepared.empty() && sighting.lost.empty())
+      sighting.is_due = false;
+  }
+}
+
 bool Survey::HasNoBranchLeft(const TxnId& id, const Sighting& sighting) {
   const absl::StatusOr<Receipts> parts = DecodeParts(sighting.parts);
   return parts.ok() &&
@@ -65,6 +89,7 @@ absl::Status Survey::Scan(RecoveryTime now, const Outages& outages) {
   tables_.clear();
   unreachable_.clear();
   listed_.clear();
+  young_.clear();
   next_due_ = absl::InfiniteDuration();
   absl::Status status;
   for (Database* const database : databases_.all()) {
@@ -82,6 +107,7 @@ absl::Status Survey::Scan(RecoveryTime now, const Outages& outages) {
     }
     status.Update(listed);
   }
+  if (run_by_ == RunBy::kBackground) SpareYoungCommits();
   // After an error, a transaction that this scan has not seen may still be
   // unfinished. So keep its earlier sighting if it was due.
   for (auto at = previous_.begin(); at != previous_.end();) {
@@ -93,28 +119,50 @@ absl::Status Survey::Scan(RecoveryTime now, const Outages& outages) {
 
 absl::Status Survey::ScanBranches(Database* database) {
   const absl::Status admitted = databases_.Admit(database);
-  const auto prepared = admitted.ok() ? database->ListPrepared() : admitted;
+  const auto prepared =
+      admitted.ok() ? waiter_.ListPrepared(database) : admitted;
   if (!prepared.ok()) return prepared.status();
+  const RecoveryTime now = sources_.now();
+  BranchAges::FirstSights& sights = ages_->Update(database, *prepared, now);
   std::set<TxnId>& listed = listed_[database];
   for (const Database::PreparedBranch& branch : *prepared) {
     // Skip a branch that does not belong to a DatabaseTransaction.
     if (CommitPointOf(branch.id).empty()) continue;
     listed.insert(branch.id);
+    const auto sight = sights.find(branch.id);
+    const bool is_overdue =
+        sight != sights.end() && IsOverdue(*database, &sight->second);
+    const absl::Duration age = branch.age.has_value()
+                                   ? *branch.age
+                                   : absl::FromChrono(now - sight->second.time);
     // Skip a branch that was prepared less than `patience_` ago, because its
     // own process may still finish it. The age is negative if the server's
     // clock was set back. Use the age's absolute value, so that a large jump of
     // that clock does not delay the branch's recovery.
-    const absl::Duration age = branch.age.value_or(patience_);
-    if (absl::AbsDuration(age) < patience_) {
+    if (!is_overdue && absl::AbsDuration(age) < patience_) {
+      if (sight != sights.end())
+        young_[branch.id] |= sight->second.is_from_first_list;
       next_due_ = std::min(next_due_, patience_ - age);
       continue;
     }
     Sighting& sighting = See(branch.id);
-    sighting.age = std::max(sighting.age, branch.age.value_or(sighting.age));
+    sighting.age = std::max(sighting.age, age);
     sighting.prepared[database->id()] = "";
     sighting.is_due = true;
   }
   return absl::OkStatus();
+}
+
+// Returns whether a branch without a known age is due before `patience_` has
+// passed. In the user's own run, that is true of a resource's first list, and
+// of every list of another database. Such a branch stays due, so that the next
+// run in the background still reports an error in finishing it.
+bool Survey::IsOverdue(const Database& database,
+                       BranchAges::FirstSight* sight) const {
+  const bool is_resource = absl::StartsWith(database.id(), kResourceIdPrefix);
+  if (run_by_ == RunBy::kUser && (sight->is_from_first_list || !is_resource))
+    sight->is_overdue = true;
+  return sight->is_overdue;
 }
 
 absl::Status Survey::ScanRows(Database* database) {

@@ -14,15 +14,18 @@
 #define TRIVET_SRC_DATABASES_SURVEY_H_
 
 #include <map>
+#include <memory>
 #include <set>
 #include <string>
 #include <vector>
 
 #include "absl/status/status.h"
 #include "absl/time/time.h"
+#include "src/databases/branch_ages.h"
 #include "src/databases/database_set.h"
 #include "src/databases/decision_format.h"
 #include "src/databases/recovery_clock.h"
+#include "src/databases/resource_waiter.h"
 #include "trivet/adapters/databases/database.h"
 #include "trivet/config.h"
 #include "trivet/txn/transaction.h"
@@ -38,8 +41,8 @@ using Outages = std::map<const Database*, absl::Status>;
 struct Sighting {
   absl::Duration age;
   // The ids of the databases in which the transaction has a prepared branch
-  // that is at least `patience` old, or of unknown age. The ids are the map's
-  // keys, and its values are empty.
+  // that is at least `patience` old. The ids are the map's keys, and its values
+  // are empty.
   Receipts prepared;
   // The id of the database that has the transaction's unfinished commit row.
   std::string row_in;
@@ -57,18 +60,39 @@ struct Sighting {
   std::set<std::string> stored_losses;
 };
 
+// Who has asked for a run of recovery. The user's own call does not wait for
+// `patience` if a branch may be older than it seems, because that call may be
+// the only run of its process.
+enum class RunBy { kBackground, kUser };
+
 class Survey {
  public:
-  // `databases` must outlive this object.
-  Survey(DatabaseSet* databases, absl::Duration patience)
-      : databases_(*databases), patience_(patience) {}
+  // The arguments must outlive this object.
+  Survey(DatabaseSet* databases, absl::Duration patience,
+         const RecoverySources* sources, ResourceWaiter* waiter)
+      : databases_(*databases),
+        patience_(patience),
+        sources_(*sources),
+        waiter_(*waiter) {}
 
   absl::Duration patience() const { return patience_; }
+
+  // Prepares this survey for DatabaseRecovery::FinishPrepared. Take then scans
+  // only once, and shares the branches' ages with `main`.
+  void Assist(const Survey& main) {
+    ages_ = main.ages_;
+    is_first_ = false;
+  }
 
   // Surveys the databases again, and replaces the results of the accessors
   // below. It sends nothing to the databases in `outages`. Returns the first
   // error.
-  absl::Status Take(RecoveryTime now, const Outages& outages);
+  absl::Status Take(RecoveryTime now, const Outages& outages, RunBy run_by);
+
+  // Whether another process's transaction is not due yet, although it may have
+  // crashed long before this process started. That is the case if its branch
+  // has no known age, and was in its database's first list.
+  bool HasPossibleLeftovers() const;
 
   std::map<TxnId, Sighting>& sightings() { return sightings_; }
   const std::map<TxnId, Sighting>& sightings() const { return sightings_; }
@@ -93,12 +117,18 @@ class Survey {
  private:
   absl::Status Scan(RecoveryTime now, const Outages& outages);
   absl::Status ScanBranches(Database* database);
+  bool IsOverdue(const Database& database, BranchAges::FirstSight* sight) const;
   absl::Status ScanRows(Database* database);
+  void SpareYoungCommits();
   Sighting& See(const TxnId& id);
   bool HasNoBranchLeft(const TxnId& id, const Sighting& sighting);
 
   DatabaseSet& databases_;
   const absl::Duration patience_;
+  const RecoverySources& sources_;
+  ResourceWaiter& waiter_;
+  std::shared_ptr<BranchAges> ages_ = std::make_shared<BranchAges>();
+  RunBy run_by_ = RunBy::kBackground;
   bool is_first_ = true;
   RecoveryTime time_;
   // The sightings of earlier scans. Their ages are as of `time_`, which is the
@@ -111,6 +141,9 @@ class Survey {
   std::vector<Database*> tables_;
   Outages unreachable_;
   std::map<const Database*, std::set<TxnId>> listed_;
+  // The transactions with a branch that has no known age and is not due yet.
+  // The value tells whether that branch was in its database's first list.
+  std::map<TxnId, bool> young_;
   absl::Duration next_due_;
 };
 

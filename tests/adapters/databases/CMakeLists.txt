@@ -4,7 +4,7 @@ set(sources commit_spans_test.cc decision_rule_test.cc interleaving_test.cc
 set(deps trivet::databases)
 if(TARGET trivet_sqlite)
   list(APPEND sources resource_database_test.cc run_transaction_test.cc
-                      sqlite_database_test.cc)
+                      slow_resource_test.cc sqlite_database_test.cc)
   list(APPEND deps trivet::sqlite SQLite3::SQLite3)
 endif()
 trivet_test(NAME databases_test SOURCES ${sources} DEPS ${deps}

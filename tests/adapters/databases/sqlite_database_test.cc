@@ -238,7 +238,8 @@ TEST_F(SqliteDatabaseTest, TheBackgroundThreadFinishesAFailedApply) {
   const Outcome outcome = Commit("it's \xff");
   EXPECT_EQ(outcome.decision, Decision::kCommit);
   EXPECT_EQ(outcome.reason, "resource.files: disk");
-  const Databases other({sqlite.get(), &files}, {absl::Milliseconds(1)});
+  const Databases other({sqlite.get(), &files},
+                        {absl::Milliseconds(1), absl::Milliseconds(1)});
   EXPECT_EQ(applied.Wait(), "it's \xff");
 }
 

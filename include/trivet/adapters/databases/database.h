@@ -34,6 +34,10 @@
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 
+namespace internal {
+class ResourceCalls;
+}  // namespace internal
+
 // One database's part of one transaction, on the caller's own connection. The
 // destructor rolls it back unless it was prepared or committed.
 // Thread-compatible.
@@ -289,6 +293,10 @@ class TRIVET_EXPORT Database {
   // Returns a warning for each protection that is missing, because the server
   // refuses a check. Databases logs each warning once.
   virtual std::vector<std::string> ListRefusedChecks() { return {}; }
+
+  // Only for trivet: lets it call the resource of a ResourceDatabase without
+  // blocking. Do not override this method, except to forward it in a wrapper.
+  virtual internal::ResourceCalls* InternalResourceCalls() { return nullptr; }
 };
 
 TRIVET_NAMESPACE_END

@@ -118,6 +118,10 @@ class TRIVET_EXPORT Databases {
   // progress, the destructor stops that run after its current step. The
   // destructor then records in the decision tables that this object's
   // transactions have ended.
+  //
+  // A branch that a ResourceDatabase had when this object was created may be
+  // running or left by a crash. The destructor waits until each such branch has
+  // ended or is recovered, which can take `patience` from the first run.
   // REQUIRES: no DatabaseTransaction uses this object.
   ~Databases();
 
@@ -142,13 +146,18 @@ class TRIVET_EXPORT Databases {
   //                        this error.
   absl::StatusOr<std::optional<Decision>> OutcomeOf(const TxnId& id);
 
-  // Runs recovery once, on this thread. Returns the first error.
+  // Runs recovery once, on this thread. Returns what Health then returns.
+  //
+  // Unlike the recovery in the background, this call does not wait for
+  // `patience` before it aborts a branch that a ResourceDatabase had at the
+  // first run. It can thus abort another process's running transaction.
   absl::Status Recover();
 
-  // Returns the first error of the latest run of recovery, or OK. The error is
-  // kUnavailable until every database that was opened with OpenLazily has
-  // answered. An unfinished commit of another service is no error, as long as
-  // the commit locks no row in these databases.
+  // Returns kDataLoss if the latest run of recovery has found a lost branch,
+  // and otherwise that run's first error, or OK. The error is kUnavailable
+  // until every database that was opened with OpenLazily has answered. An
+  // unfinished commit of another service is no error, as long as the commit
+  // locks no row in these databases.
   //
   // Set up alerts on Health, Lost and Stuck. Each of them waits up to 2 s for
   // the first run of recovery.

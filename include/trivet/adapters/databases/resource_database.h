@@ -8,8 +8,14 @@
 // Resource::JoinDatabases.
 //
 // Recovery counts DatabasesOptions::patience from the time when it first finds
-// a branch in Resource::ListPrepared. Only the branches of its first list are
-// recovered at once.
+// a branch in Resource::ListPrepared. It calls Resource::Apply for up to 8
+// transactions at once. While it waits for the resource, it goes on finishing
+// the prepared branches of the other databases.
+//
+// If a transaction aborts before the resource has voted, because another branch
+// has failed or the vote has timed out, the resource gets a call of
+// Resource::InterruptAbortedBranch. After a vote with Vote::kOverload,
+// RunTransaction pauses for up to 2 s before it tries again.
 //
 // Thread safety: thread-safe.
 //
@@ -52,18 +58,25 @@ class TRIVET_EXPORT ResourceDatabase : public Database {
   // kInvalidArgument if `work` is too long.
   absl::Status Add(std::string work, DatabaseTransaction* txn);
 
+  // The log normally has only the code of an error from Resource::Apply,
+  // because the message may quote the work. If the message contains nothing
+  // private, report AllowInLog(error) instead, and the log shows it.
+  static absl::Status AllowInLog(absl::Status error);
+
   const std::string& id() const override { return id_; }
   absl::Status EnsureId() override;
   bool can_prepare() const override { return true; }
   absl::StatusOr<std::vector<PreparedBranch>> ListPrepared() override;
   absl::Status Finish(const TxnId& txn, Decision decision,
                       const std::string& receipt) override;
+  internal::ResourceCalls* InternalResourceCalls() override {
+    return calls_.get();
+  }
 
  private:
-  class Calls;
   class Part;
   const std::string id_;
-  const std::shared_ptr<Calls> calls_;
+  const std::shared_ptr<internal::ResourceCalls> calls_;
 };
 
 TRIVET_NAMESPACE_END

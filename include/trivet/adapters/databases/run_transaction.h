@@ -205,7 +205,9 @@ struct TRIVET_EXPORT TransactionRunner {
 //                      has not answered in time. See Databases::OutcomeOf.
 //   kDataLoss          It has committed, but a branch is lost.
 // After any other error, nothing has committed. If your own functions return
-// one of the last two codes, the result is kInternal.
+// one of the last two codes, the result is kInternal. To limit the attempts,
+// make `work` return kResourceExhausted. The call then adds to that error's
+// message why the last commit has failed.
 //
 // `work` must not commit by itself. If it does, those changes stay, the rest is
 // rolled back, and the call fails with kFailedPrecondition, without a retry.

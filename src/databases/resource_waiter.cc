@@ -1,0 +1,168 @@
+// SPDX-License-Identifier: Apache-2.0
+
+#include "src/databases/resource_waiter.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <map>
+#include <memory>
+#include <utility>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/time/time.h"
+#include "src/databases/recovery_clock.h"
+#include "src/databases/resource_calls.h"
+#include "src/internal/mutex.h"
+#include "trivet/adapters/databases/database.h"
+#include "trivet/txn/transaction.h"
+
+namespace trivet {
+TRIVET_NAMESPACE_BEGIN
+namespace internal {
+namespace {
+
+// The limit is small, because recovery shares the resource's threads and its
+// API's quota with the running transactions.
+constexpr size_t kResourceCallsMax = 8;
+
+// The longest time for which a wait for a resource delays other branches.
+constexpr absl::Duration kBriefWait = absl::Seconds(1);
+
+// After this time, a run starts no further call of one kind to a resource.
+constexpr absl::Duration kTimeForResource = absl::Seconds(5);
+
+}  // namespace
+
+// The state of one CallAll.
+struct ResourceWaiter::Round {
+  // The answers that have not been collected yet, by the number of their call.
+  // A resource may answer on any thread, also after the wait has ended.
+  struct Answers {
+    bool HasAny() const { return !by_call.empty(); }
+
+    Mutex mu;
+    std::map<size_t, absl::Status> by_call;
+  };
+
+  ResourceCalls::Done CallbackOf(size_t call) const {
+    return [shared = answers, call](absl::Status status) {
+      const MutexLock lock(&shared->mu);
+      shared->by_call[call] = std::move(status);
+    };
+  }
+
+  Results results;
+  std::map<size_t, RecoveryTime> running;  // The start of each awaited call.
+  std::shared_ptr<Answers> answers = std::make_shared<Answers>();
+};
+
+absl::StatusOr<std::vector<Database::PreparedBranch>>
+ResourceWaiter::ListPrepared(Database* database) {
+  ResourceCalls* const calls = database->InternalResourceCalls();
+  if (calls == nullptr) return database->ListPrepared();
+  const auto list = std::make_shared<std::vector<Database::PreparedBranch>>();
+  const auto start = [&](size_t /*call*/, ResourceCalls::Done done) {
+    calls->ListPrepared([list, reply = std::move(done)](const auto& branches) {
+      if (branches.ok()) *list = *branches;
+      reply(branches.status());
+    });
+  };
+  absl::Duration spent;
+  absl::Status status = CallAll(database, 1, start, &spent)
+                            .front()
+                            .value_or(NoAnswerFromResource(kBriefWait));
+  if (!status.ok()) return status;
+  return std::move(*list);
+}
+
+ResourceWaiter::Results ResourceWaiter::Finish(
+    Database* database, const std::vector<Database::BranchToFinish>& branches) {
+  ResourceCalls* const calls = database->InternalResourceCalls();
+  if (calls == nullptr) {
+    const std::vector<absl::Status> all = database->FinishBranchBatch(branches);
+    return {all.begin(), all.end()};
+  }
+  std::map<Kind, std::vector<size_t>> places;
+  for (size_t i = 0; i < branches.size(); ++i)
+    places[KindOf(branches[i])].push_back(i);
+  Results results(branches.size());
+  for (const auto& entry : places) {
+    const std::vector<size_t>& chosen = entry.second;
+    const auto start = [&](size_t call, ResourceCalls::Done done) {
+      const Database::BranchToFinish& branch = branches[chosen[call]];
+      calls->Finish(branch.id, branch.decision, branch.receipt,
+                    std::move(done));
+    };
+    const Results some = CallAll(database, chosen.size(), start,
+                                 &spent_[{database, entry.first}]);
+    for (size_t i = 0; i < some.size(); ++i) results[chosen[i]] = some[i];
+  }
+  return results;
+}
+
+ResourceWaiter::Kind ResourceWaiter::KindOf(
+    const Database::BranchToFinish& branch) {
+  if (branch.decision == Decision::kAbort) return Kind::kAbort;
+  return branch.is_listed ? Kind::kCommit : Kind::kCheck;
+}
+
+// Makes up to `count` calls, and adds their time to `spent`. The time in
+// `start` counts too, because a resource may do its work before it returns.
+ResourceWaiter::Results ResourceWaiter::CallAll(Database* resource,
+                                                size_t count, StartCall start,
+                                                absl::Duration* spent) {
+  Round round;
+  round.results.resize(count);
+  size_t next = 0;
+  while (true) {
+    const bool has_time =
+        interlude_ != nullptr
+            ? *spent < kTimeForResource
+            : *spent < kBriefWait / 2 && silent_.count(resource) == 0;
+    const RecoveryTime began = sources_->now();
+    if (next < count && has_time && round.running.size() < kResourceCallsMax) {
+      round.running[next] = began;
+      start(next, round.CallbackOf(next));
+      ++next;
+    } else if (!round.running.empty()) {
+      AwaitAnswer(resource, &round);
+    } else {
+      return std::move(round.results);
+    }
+    const absl::Duration elapsed = absl::FromChrono(sources_->now() - began);
+    *spent += elapsed;
+    if (interlude_ == nullptr) continue;
+    since_interlude_ += elapsed;
+    if (since_interlude_ < kBriefWait) continue;
+    interlude_(resource);
+    since_interlude_ = absl::ZeroDuration();
+  }
+}
+
+// Waits until a call has answered, the oldest call has timed out, or the next
+// interlude is due.
+void ResourceWaiter::AwaitAnswer(Database* resource, Round* round) {
+  absl::Duration timeout = resource->InternalResourceCalls()->timeout();
+  if (interlude_ == nullptr) timeout = std::min(timeout, kBriefWait);
+  const auto [oldest, began] = *round->running.begin();
+  const absl::Duration left =
+      timeout - absl::FromChrono(sources_->now() - began);
+  const absl::Duration wait = std::min(left, kBriefWait - since_interlude_);
+
+  Round::Answers& answers = *round->answers;
+  const MutexLock lock(&answers.mu);
+  sources_->Await(&answers.mu, When(&answers, &Round::Answers::HasAny), wait);
+  for (const auto& [call, status] : std::exchange(answers.by_call, {})) {
+    if (round->running.erase(call) > 0) round->results[call] = status;
+  }
+  if (left <= absl::ZeroDuration() && round->running.erase(oldest) > 0) {
+    round->results[oldest] = Loggable(NoAnswerFromResource(timeout));
+    silent_.insert(resource);
+  }
+}
+
+}  // namespace internal
+TRIVET_NAMESPACE_END
+}  // namespace trivet

@@ -1,0 +1,258 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Transactions and recovery with a resource that is slow, overloaded or
+// failing. The simulator's deploy_world.cc checks the times of recovery.
+
+#include <cstddef>
+#include <map>
+#include <memory>
+#include <string>
+#include <tuple>
+#include <utility>
+#include <vector>
+
+#include "absl/functional/any_invocable.h"
+#include "absl/status/status.h"
+#include "absl/time/clock.h"
+#include "absl/time/time.h"
+#include "gmock/gmock.h"
+#include "gtest/gtest.h"
+#include "src/databases/recovery_clock.h"
+#include "tests/support/file_resource.h"
+#include "tests/support/recorded_log.h"
+#include "tests/support/sqlite_file.h"
+#include "tests/support/temp_dir.h"
+#include "trivet/adapters/databases/database.h"
+#include "trivet/adapters/databases/databases.h"
+#include "trivet/adapters/databases/resource_database.h"
+#include "trivet/adapters/databases/run_transaction.h"
+#include "trivet/adapters/sqlite/sqlite_database.h"
+#include "trivet/txn/transaction.h"
+
+namespace trivet::slow_resource_test {
+namespace {
+
+using ::testing::ElementsAre;
+using ::testing::HasSubstr;
+using ::testing::IsEmpty;
+
+// The work "hang" gets a vote only when it is interrupted, and the work "busy"
+// gets Vote::kOverload.
+struct ScriptedResource : FileResource {
+  using FileResource::FileResource;
+
+  void Prepare(const TxnId& id, std::string work,
+               absl::AnyInvocable<void(Vote) &&> done) override {
+    if (work == "hang") {
+      hanging[id] = std::move(done);
+    } else if (work == "busy") {
+      Vote no(Vote::kNo, "all threads are busy");
+      no.obstacle = Vote::kOverload;
+      std::move(done)(no);
+    } else {
+      FileResource::Prepare(id, std::move(work), std::move(done));
+    }
+  }
+
+  void InterruptAbortedBranch(const TxnId& id) override {
+    interrupted.push_back(id);
+    std::move(hanging.at(id))({Vote::kNo, "interrupted"});
+  }
+
+  // Answers only when `group_size` calls are running.
+  void Apply(const TxnId& id, Decision decision, std::string work,
+             absl::AnyInvocable<void(absl::Status) &&> done) override {
+    group.emplace_back(
+        [this, id, decision, work, reply = std::move(done)]() mutable {
+          FileResource::Apply(id, decision, work, std::move(reply));
+        });
+    if (group.size() < group_size) return;
+    for (auto& call : std::exchange(group, {})) call();
+  }
+
+  std::map<TxnId, absl::AnyInvocable<void(Vote) &&>> hanging;
+  std::vector<TxnId> interrupted;
+  size_t group_size = 1;
+  std::vector<absl::AnyInvocable<void()>> group;
+};
+
+struct SlowResourceTest : ::testing::Test {
+  Outcome Commit(const std::string& card, const std::string& gift = "read") {
+    DatabaseTransaction txn(&all);
+    EXPECT_EQ(cards.Add(card, &txn), absl::OkStatus());
+    EXPECT_EQ(gifts.Add(gift, &txn), absl::OkStatus());
+    EXPECT_EQ(sqlite->Begin(db.get(), &txn), absl::OkStatus());
+    return txn.Commit().value();
+  }
+
+  // Leaves a committed transaction whose branch in `cards` is still prepared.
+  void CommitDuringOutage(const std::string& work) {
+    auto before = std::exchange(card_api.on_apply, [](const std::string&) {
+      return absl::UnavailableError("an outage");
+    });
+    EXPECT_EQ(Commit(work).decision, Decision::kCommit);
+    card_api.on_apply = std::move(before);
+  }
+
+  // Returns a process whose recovery takes its time from `now`.
+  std::unique_ptr<Databases> NewProcessOnFakeTime() {
+    const internal::RecoverySources sources = {[this] {
+      return internal::RecoveryTime() + absl::ToChronoSeconds(now);
+    }};
+    internal::RecoverySourcesOfThisThread() = &sources;
+    auto process = std::make_unique<Databases>(
+        std::vector<Database*>{sqlite.get(), &cards},
+        DatabasesOptions{absl::InfiniteDuration(), absl::ZeroDuration(), &log});
+    internal::RecoverySourcesOfThisThread() = nullptr;
+    return process;
+  }
+
+  TempDir folder{WhereSyncsAreCheap()};
+  SqliteFile db{folder.Sub("db")};
+  std::unique_ptr<SqliteDatabase> sqlite =
+      SqliteDatabase::Open(folder.Sub("db")).value();
+  ScriptedResource card_api{folder.Sub("cards")};
+  ScriptedResource gift_api{folder.Sub("gifts")};
+  ResourceDatabase cards{"cards", &card_api, absl::Milliseconds(100)};
+  ResourceDatabase gifts{"gifts", &gift_api, absl::InfiniteDuration()};
+  RecordedLog log;
+  absl::Duration now;
+  Databases all{{sqlite.get(), &cards, &gifts},
+                {absl::InfiniteDuration(), absl::ZeroDuration(), &log}};
+  std::vector<bool> reusable;
+  ConnectionSource<sqlite3> source{
+      sqlite.get(), [this] { return db.get(); },
+      [this](sqlite3*, bool is_reusable) { reusable.push_back(is_reusable); }};
+};
+
+TEST_F(SlowResourceTest, APrepareThatTimesOutIsInterrupted) {
+  const Outcome outcome = Commit("hang");
+  EXPECT_THAT(outcome.reason, HasSubstr("did not answer within 100ms"));
+  EXPECT_THAT(card_api.interrupted, ElementsAre(outcome.id));
+  EXPECT_THAT(gift_api.interrupted, IsEmpty());
+}
+
+TEST_F(SlowResourceTest, ANoVoteInterruptsTheOtherResource) {
+  const Outcome outcome = Commit("no", "hang");
+  EXPECT_EQ(outcome.reason, "resource.cards: refused");
+  EXPECT_THAT(card_api.interrupted, IsEmpty());
+  EXPECT_THAT(gift_api.interrupted, ElementsAre(outcome.id));
+}
+
+TEST_F(SlowResourceTest, AnOverloadIsRetriedAfterGrowingPauses) {
+  int tries = 0;
+  const auto buy = [&](sqlite3*, DatabaseTransaction* txn) {
+    return cards.Add(++tries < 4 ? "busy" : "work", txn);
+  };
+  const absl::Time began = absl::Now();
+  EXPECT_EQ(RunTransaction(&all, std::tie(source), absl::Minutes(1), buy),
+            absl::OkStatus());
+  // A busy machine can only lengthen the pauses of 50, 100 and 200 ms.
+  EXPECT_GE(absl::Now() - began, absl::Milliseconds(350));
+  EXPECT_THAT(reusable, ElementsAre(true, true, true, true));
+}
+
+TEST_F(SlowResourceTest, AFunctionThatLimitsItsTriesLearnsTheCause) {
+  int tries = 0;
+  const auto buy = [&](sqlite3*, DatabaseTransaction* txn) {
+    if (++tries == 1) return cards.Add("no", txn);
+    return tries == 2 ? absl::AbortedError("too soon")
+                      : absl::ResourceExhaustedError("2 tries have failed");
+  };
+  EXPECT_EQ(RunTransaction(&all, std::tie(source), absl::Minutes(1), buy),
+            absl::ResourceExhaustedError(
+                "2 tries have failed; the last commit: rolled back, and may be "
+                "run again: resource.cards: refused"));
+}
+
+TEST_F(SlowResourceTest, RecoveryMakesEightCallsAtOnce) {
+  for (int i = 0; i < 16; ++i) CommitDuringOutage("work");
+  card_api.group_size = 8;
+  EXPECT_EQ(all.Recover(), absl::OkStatus());
+  EXPECT_EQ(card_api.committed().size(), 16U);
+}
+
+TEST_F(SlowResourceTest, RecoveryAwaitsAtMostEightCalls) {
+  for (int i = 0; i < 9; ++i) CommitDuringOutage("work");
+  card_api.group_size = 9;
+  EXPECT_THAT(all.Recover().ToString(), HasSubstr("did not answer"));
+  EXPECT_THAT(log.Text(), HasSubstr("did not answer within 100ms"));
+}
+
+TEST_F(SlowResourceTest, ALossOutranksAnOutage) {
+  CommitDuringOutage("stuck");
+  CommitDuringOutage("expired");
+  card_api.on_apply = [](const std::string& work) {
+    return work == "stuck" ? absl::UnavailableError("HTTP 500")
+                           : absl::DataLossError("the hold has expired");
+  };
+  EXPECT_TRUE(absl::IsDataLoss(all.Recover()));
+  EXPECT_TRUE(absl::IsDataLoss(all.Health()));
+}
+
+TEST_F(SlowResourceTest, ACallThatUsesUpTheTimeHidesNoLoss) {
+  CommitDuringOutage("expired");
+  card_api.Apply(card_api.prepared().at(0), Decision::kAbort, "",
+                 [](const absl::Status&) {});
+  CommitDuringOutage("stuck");
+  card_api.on_apply = [this](const std::string& work) {
+    if (work == "expired") return absl::DataLossError("the hold has expired");
+    now += absl::Seconds(8);
+    return absl::UnavailableError("HTTP 504");
+  };
+  EXPECT_TRUE(absl::IsDataLoss(NewProcessOnFakeTime()->Recover()));
+}
+
+TEST_F(SlowResourceTest, ABacklogHidesNoLossOfAListedBranch) {
+  CommitDuringOutage("expired");
+  CommitDuringOutage("stuck");
+  card_api.on_apply = [this](const std::string& work) {
+    now += absl::Seconds(work == "stuck" ? 8 : 1);
+    return work == "stuck" ? absl::UnavailableError("HTTP 504")
+                           : absl::DataLossError("the hold has expired");
+  };
+  for (int i = 0; i < 3; ++i) CommitDuringOutage("stuck");
+  const std::unique_ptr<Databases> process = NewProcessOnFakeTime();
+  for (int run = 0; run < 5; ++run)
+    EXPECT_TRUE(absl::IsDataLoss(process->Recover())) << run;
+}
+
+TEST_F(SlowResourceTest, TheLogHasAMessageThatTheResourceAllows) {
+  CommitDuringOutage("work");
+  card_api.on_apply = [](const std::string&) {
+    return ResourceDatabase::AllowInLog(absl::UnavailableError("HTTP 500"));
+  };
+  EXPECT_EQ(all.Recover(), absl::UnavailableError("HTTP 500"));
+  EXPECT_THAT(log.Text(),
+              HasSubstr("UNAVAILABLE: HTTP 500 (runbook: database-branch-"));
+}
+
+TEST_F(SlowResourceTest, AStartAbortsNoRunningTransaction) {
+  // SQLite's write lock would keep the new process from storing an abort, so
+  // the transaction's branch is prepared by hand.
+  TxnId id = Commit("read").id;
+  ++id.number.sequence;
+  card_api.Prepare(id, "work", [](const Vote&) {});
+  const Databases next({sqlite.get(), &cards},
+                       {absl::Milliseconds(10), absl::Hours(1), &log});
+  EXPECT_EQ(next.Health(), absl::OkStatus());
+  EXPECT_THAT(card_api.prepared(), ElementsAre(id));
+  // The destructor returns once the branch has ended.
+  card_api.FileResource::Apply(id, Decision::kCommit, "work",
+                               [](const absl::Status&) {});
+}
+
+TEST_F(SlowResourceTest, AShortJobFinishesWhatACrashHasLeft) {
+  TxnId id = Commit("read").id;
+  ++id.number.sequence;
+  card_api.Prepare(id, "work", [](const Vote&) {});
+  {
+    const Databases job({sqlite.get(), &cards},
+                        {absl::Seconds(5), absl::Milliseconds(500), &log});
+  }
+  EXPECT_THAT(card_api.prepared(), IsEmpty());
+  EXPECT_THAT(log.Names(), IsEmpty());
+}
+
+}  // namespace
+}  // namespace trivet::slow_resource_test
