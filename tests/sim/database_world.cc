@@ -3,7 +3,8 @@
 // Histories of DatabaseTransaction. Three services run for up to 39 days,
 // through crashes, pauses, lost and late requests, restarts, fail-overs and
 // wrong clocks. Their calls block, so other events run nested inside each
-// request. A history ends with one disaster.
+// request. Then comes one disaster. A history ends with the deploys of
+// deploy_world.cc.
 //
 // The checked properties have these names:
 // * Split: a transaction has committed in part, or its caller was misinformed.
@@ -30,6 +31,7 @@
 #include "src/databases/decision_format.h"
 #include "src/databases/recovery_clock.h"
 #include "src/internal/runbooks.h"
+#include "tests/sim/deploy_world.h"
 #include "tests/sim/history.h"
 #include "tests/sim/sql_server.h"
 #include "trivet/adapters/databases/database.h"
@@ -61,6 +63,7 @@ class World {
     has_had_disaster_ = true;
     if (!Disaster()) CheckExpiry();
     for (Service& service : services_) service.all = nullptr;
+    RunDeploys(&sim_, &violations_);
     History history = sim_.Report(
         violations_, absl::StrCat("1 in ", calm_, " requests is disturbed"));
     history.counters = {{"begun", told_.size()}, {"ended well", commits_}};
