@@ -29,6 +29,7 @@
 #include "admission.h"
 #include "pool.h"
 #include "provider.h"
+#include "trivet/adapters/databases/resource_database.h"
 #include "trivet/host/executor.h"
 #include "trivet/txn/resource.h"
 #include "trivet/txn/transaction.h"
@@ -82,7 +83,9 @@ class Payments : public trivet::Resource {
   void Apply(const TxnId& id, Decision decision, std::string /*work*/,
              absl::AnyInvocable<void(absl::Status) &&> done) override {
     threads_->Post([this, id, decision, reply = std::move(done)]() mutable {
-      std::move(reply)(Finish(id.ToString(), decision == Decision::kCommit));
+      // The errors quote the provider's replies, but never a card.
+      std::move(reply)(trivet::ResourceDatabase::AllowInLog(
+          Finish(id.ToString(), decision == Decision::kCommit)));
     });
   }
 
