@@ -5,6 +5,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <typeinfo>
 #include <utility>
 #include <vector>
 
@@ -87,6 +88,16 @@ ResourceDatabase::ResourceDatabase(const std::string& name, Resource* resource,
 
 absl::Status ResourceDatabase::AllowInLog(absl::Status error) {
   return internal::Loggable(std::move(error));
+}
+
+// A subclass may override Finish or ListPrepared, so recovery must go on
+// calling those methods. Only addresses are compared, because a subclass that
+// was compiled without RTTI has no type_info to read.
+internal::ResourceCalls* ResourceDatabase::InternalResourceCalls() {
+#ifdef __cpp_rtti
+  if (&typeid(*this) != &typeid(ResourceDatabase)) return nullptr;
+#endif
+  return calls_.get();
 }
 
 absl::Status ResourceDatabase::EnsureId() {

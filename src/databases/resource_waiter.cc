@@ -11,7 +11,9 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "absl/strings/match.h"
 #include "absl/time/time.h"
+#include "src/databases/decision_format.h"
 #include "src/databases/recovery_clock.h"
 #include "src/databases/resource_calls.h"
 #include "src/internal/mutex.h"
@@ -80,7 +82,7 @@ ResourceWaiter::ListPrepared(Database* database) {
 ResourceWaiter::Results ResourceWaiter::Finish(
     Database* database, const std::vector<Database::BranchToFinish>& branches) {
   ResourceCalls* const calls = database->InternalResourceCalls();
-  if (calls == nullptr) {
+  if (!absl::StartsWith(database->id(), kResourceIdPrefix)) {
     const std::vector<absl::Status> all = database->FinishBranchBatch(branches);
     return {all.begin(), all.end()};
   }
@@ -92,6 +94,10 @@ ResourceWaiter::Results ResourceWaiter::Finish(
     const std::vector<size_t>& chosen = entry.second;
     const auto start = [&](size_t call, ResourceCalls::Done done) {
       const Database::BranchToFinish& branch = branches[chosen[call]];
+      // A user's wrapper or subclass of ResourceDatabase offers only the call
+      // that blocks.
+      if (calls == nullptr)
+        return done(database->FinishBranchBatch({branch}).at(0));
       calls->Finish(branch.id, branch.decision, branch.receipt,
                     std::move(done));
     };
@@ -144,7 +150,8 @@ ResourceWaiter::Results ResourceWaiter::CallAll(Database* resource,
 // Waits until a call has answered, the oldest call has timed out, or the next
 // interlude is due.
 void ResourceWaiter::AwaitAnswer(Database* resource, Round* round) {
-  absl::Duration timeout = resource->InternalResourceCalls()->timeout();
+  const ResourceCalls* const calls = resource->InternalResourceCalls();
+  absl::Duration timeout = calls == nullptr ? kBriefWait : calls->timeout();
   if (interlude_ == nullptr) timeout = std::min(timeout, kBriefWait);
   const auto [oldest, began] = *round->running.begin();
   const absl::Duration left =

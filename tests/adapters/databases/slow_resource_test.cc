@@ -179,6 +179,25 @@ TEST_F(SlowResourceTest, RecoveryAwaitsAtMostEightCalls) {
   EXPECT_THAT(log.Text(), HasSubstr("did not answer within 100ms"));
 }
 
+TEST_F(SlowResourceTest, RecoveryCallsTheOverridesOfASubclass) {
+  struct Counting : ResourceDatabase {
+    using ResourceDatabase::ResourceDatabase;
+    absl::Status Finish(const TxnId& txn, Decision decision,
+                        const std::string& receipt) override {
+      ++calls;
+      return ResourceDatabase::Finish(txn, decision, receipt);
+    }
+    int calls = 0;
+  };
+  CommitDuringOutage("work");
+  Counting counting("cards", &card_api);
+  Databases other({sqlite.get(), &counting},
+                  {absl::InfiniteDuration(), absl::ZeroDuration(), &log});
+  EXPECT_EQ(other.Recover(), absl::OkStatus());
+  EXPECT_EQ(counting.calls, 1);
+  EXPECT_EQ(card_api.committed().size(), 1U);
+}
+
 TEST_F(SlowResourceTest, ALossOutranksAnOutage) {
   CommitDuringOutage("stuck");
   CommitDuringOutage("expired");

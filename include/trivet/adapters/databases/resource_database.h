@@ -69,9 +69,7 @@ class TRIVET_EXPORT ResourceDatabase : public Database {
   absl::StatusOr<std::vector<PreparedBranch>> ListPrepared() override;
   absl::Status Finish(const TxnId& txn, Decision decision,
                       const std::string& receipt) override;
-  internal::ResourceCalls* InternalResourceCalls() override {
-    return calls_.get();
-  }
+  internal::ResourceCalls* InternalResourceCalls() override;
 
  private:
   class Part;
