@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-set(simulated failing_store_test.cc fault_test.cc history_test.cc request_test.cc
-              traffic_test.cc world.cc)
+set(simulated failing_store_test.cc fault_test.cc history_test.cc move_test.cc
+              request_test.cc traffic_test.cc world.cc)
 trivet_test(NAME replicas_test SOURCES ${simulated} format_test.cc loop_test.cc
             simulation_test.cc
             DEPS trivet::replicas trivet::testkit absl::strings TIMEOUT 600
@@ -21,6 +21,7 @@ set(bugs
     R6:rows_only:ManyHistories
     R6:fixed_credit:R6_ALargeRowThatMovesAllowsALargeWrite
     R6:no_credit:AMoveEndsThoughTheReceiverIsSlowerThanTheWrites
+    R6:no_pin:R6_ABusyShardMovesWithoutALog
     R7:no_receipt:ManyHistories
     R7:forgets_refusal:ManyHistories
     R8:no_lease:ADeposedLeaderNeitherReadsNorWrites

@@ -227,11 +227,17 @@ absl::StatusOr<bool> Copy::Sweep() {
   return true;
 }
 
+uint64_t Copy::FirstBatchToKeep() const {
+  const uint64_t newest = live().at.number;
+  return std::min(newest, pinned_after_.value_or(newest) + 1);
+}
+
 bool Copy::TrimLog() {
+  if (!CanTrimLog()) return false;
   Area& area = head_.live;
   Edit edit = context_.BeginReads();
   size_t bytes = 0;
-  edit.Scan(LogKey(area, area.log_first), LogKey(area, area.at.number),
+  edit.Scan(LogKey(area, area.log_first), LogKey(area, FirstBatchToKeep()),
             [&](const std::string& key, const std::string& batch) {
               context_.disk.unwritten[key] = std::nullopt;
               ++area.log_first;

@@ -54,6 +54,12 @@ class Copy {
   void DropDraft();
   void Drop();
 
+  // R6: makes TrimLog keep the batches whose numbers are above `number`, until
+  // the next call of either method.
+  void PinLogAfter(uint64_t number) { pinned_after_ = number; }
+  void UnpinLog() { pinned_after_.reset(); }
+  bool CanTrimLog() const { return live().log_first < FirstBatchToKeep(); }
+
   // Sweep deletes the entries of areas that are no longer in use. TrimLog
   // deletes the oldest batches from the log, but always keeps the newest batch.
   // Each call deletes only a limited amount, and returns false if there is
@@ -70,11 +76,13 @@ class Copy {
   void Fill(Position at, Edit& edit, Piece* piece) const;
   void Apply(Batch batch, std::string bytes, Area* area);
   void Save();
+  uint64_t FirstBatchToKeep() const;
 
   Context& context_;
   const std::string key_;
   Head head_;
   uint64_t counted_log_bytes_;
+  std::optional<uint64_t> pinned_after_;
   // The existence of a draft is recorded only here, in memory. After a restart,
   // the draft's area therefore counts as unused, and Sweep deletes its entries.
   std::optional<Area> draft_;

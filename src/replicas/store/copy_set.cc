@@ -48,6 +48,7 @@ Leader* CopySet::Wake(ShardId shard) {
 void CopySet::Resign(ShardId shard) {
   if (auto leader = leaders_.extract(shard))
     leader.mapped().DeferAll("the shard has a new epoch");
+  copies_[shard].UnpinLog();
   awake_.erase(shard);
   unswept_.insert(shard);
 }
@@ -184,8 +185,7 @@ void CopySet::Sweep() {
 
 void CopySet::TrimLogs() {
   const auto spare = [](const Copy& copy) {
-    const Area& area = copy.live();
-    return area.log_first < area.at.number ? area.log_bytes : 0;
+    return copy.CanTrimLog() ? copy.live().log_bytes : 0;
   };
   // If the user has lowered the option `log_bytes`, the logs can be far too
   // large, and the deletions must be spread over many turns. So call TrimLog at

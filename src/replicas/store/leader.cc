@@ -46,6 +46,7 @@ void Leader::Advance() {
   if (state_ == State::kLeveling) Level();
   if (state_ == State::kReplicating) Replicate();
   if (move_.has_value() && done_ != nullptr) AdvanceMove(*move_);
+  PinLogForMove();
 }
 
 // R10: reads run for at most kWorkSlice here, and writes get a separate
@@ -289,6 +290,20 @@ void Leader::AdvanceMove(Move& move) {
     move_.reset();
     Finish(error);
   }
+}
+
+// R6: the log must keep each batch that the receiver of a move still lacks, or
+// the transfer would restart from the beginning. The move's credit limits how
+// many such batches accumulate. That limit applies only once the receiver has
+// answered, so nothing is pinned before then.
+void Leader::PinLogForMove() {
+  if (!move_.has_value()) return copy_.UnpinLog();
+  const std::optional<Progress>& known = move_->link.known();
+  if (!known.has_value()) return copy_.UnpinLog();
+  // A receiver can be ahead of this replica if it has batches that were never
+  // confirmed. Such a receiver gets a draft, which starts at the goal or later.
+  copy_.PinLogAfter(
+      std::min(known->draft.value_or(known->at).number, move_->goal.number));
 }
 
 }  // namespace embed::replicas

@@ -112,6 +112,7 @@ class Leader {
   void BeginBatch();
   void Replicate();
   void AdvanceMove(Move& move);
+  void PinLogForMove();
   void Read(Incoming in);
   void Answer(const Incoming& in, const Reply& reply);
   void Defer(const Incoming& in, std::string_view why);
