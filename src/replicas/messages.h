@@ -262,7 +262,8 @@ std::optional<Message> Unpack(std::string_view bytes) {
 // that runs trivet 0.11 also answers it.
 struct Ping {
   uint64_t id = 0;
-  // The latest round-trip time that the pinging node has measured on this link.
+  // The latest round-trip time that the pinging node has measured on this link,
+  // or the time for which that node's handler delays its answers (R14).
   absl::Duration round_trip;
 };
 

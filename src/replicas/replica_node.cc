@@ -112,7 +112,10 @@ absl::Status ReplicaNode::Start(VersionedStore* table, LockBackend* locks,
       Settings{options_.name, options_.work, options_.groups, shards(),
                options_.key_retention, options_.log_bytes, access_.piece_bytes},
       access_.seed,
-      [this](std::vector<Letter> letters) { Send(std::move(letters)); });
+      [this](std::vector<Letter> letters) { Send(std::move(letters)); },
+      [this](std::string name, std::string message) {
+        Warn(std::move(name), std::move(message));
+      });
   store_->set_simulated(simulated);
   auto loaded = internal::Block<absl::Status>([&](const auto& done) {
     if (thread_ == nullptr || simulated != nullptr) return done(store_->Load());
@@ -346,10 +349,7 @@ bool ReplicaNode::Deliver(std::string_view bytes) {
     if (bundle.has_value())
       why = absl::StrCat("a message from node ", internal::Quoted(bundle->from),
                          " ", why);
-    CallBack([this, why] {
-      log_.Note(executor()->Now(), LogEvent::Level::kWarning, "bad_message",
-                why);
-    });
+    Warn("bad_message", std::move(why));
     return false;
   }
   std::vector<Letter> letters;
@@ -436,6 +436,13 @@ void ReplicaNode::CheckRulesOfPeers() {
   // this method has a current list of holders. A Hint with the highest possible
   // version forces that read.
   Enqueue(Hint{UINT64_MAX});
+}
+
+// Any thread may call this method, but only the executor may use `log_`.
+void ReplicaNode::Warn(std::string name, std::string message) {
+  CallBack([this, event = std::move(name), text = std::move(message)] {
+    log_.Note(executor()->Now(), LogEvent::Level::kWarning, event, text);
+  });
 }
 
 void ReplicaNode::Watch() {

@@ -85,6 +85,7 @@ class ReplicaNode : public internal::Pump<CallMachine> {
   void Receive(std::vector<Letter> letters);
   std::string WhyForeign(const Bundle& bundle);
   void CheckRulesOfPeers();
+  void Warn(std::string name, std::string message);
   void Watch();
 
   ReplicatedOptions options_;

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-set(simulated failing_store_test.cc fault_test.cc history_test.cc move_test.cc
-              request_test.cc traffic_test.cc world.cc)
+set(simulated failing_store_test.cc fault_test.cc handler_test.cc history_test.cc
+              move_test.cc request_test.cc traffic_test.cc world.cc)
 trivet_test(NAME replicas_test SOURCES ${simulated} format_test.cc loop_test.cc
             simulation_test.cc
             DEPS trivet::replicas trivet::testkit absl::strings TIMEOUT 600
@@ -40,7 +40,8 @@ set(bugs
     R12:ignores_pings:R12_ResultsThatEachTakeSecondsEvictNoNode
     R12:small_waits:R12_ASmallWriteOvertakesTheBacklogOfItsShard
     R13:no_probe:R12_LargeResultsDelayOnlyThemselves
-    R13:probe_overtakes:R13_AnImportSendsEachRowOnce)
+    R13:probe_overtakes:R13_AnImportSendsEachRowOnce
+    R14:silent_handler:R14_ASlowHandlerIsNamedAndEvictsNoNode)
 trivet_planted_tests(replicas ReplicasMutant SOURCES ${simulated} DEPS trivet::testkit
                      BUGS ${bugs})
 

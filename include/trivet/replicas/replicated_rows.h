@@ -69,10 +69,14 @@ struct ReplicatedOptions {
   // In particular, it must replace a connection that has fallen silent.
   std::function<void(const std::string& node, std::string bytes)> send;
 
-  // Your handler, which runs the payload of each request. A rejection by the
-  // handler is stored, and so is final for that idempotency key. Therefore
-  // return kUnavailable, which trivet retries, for a payload that only a later
-  // version of your program understands.
+  // Your handler, which runs the payload of each request. trivet retries the
+  // errors kUnavailable, kAborted, kDeadlineExceeded, kResourceExhausted and
+  // kInternal until the call times out. Any other error, or an exception,
+  // rejects the request. A rejection is stored, and so is final for that
+  // idempotency key. Therefore return kUnavailable for a payload that only a
+  // later version of your program understands.
+  //
+  // A node whose handler keeps taking over 2 s can lose its replicas.
   RowWork work;
 
   // Maps each row's key to its group, and must be the same on all nodes. Rows
@@ -103,6 +107,11 @@ struct ReplicatedOptions {
   // together. A node that returns after an absence catches up from its leaders'
   // logs. If it has missed more than the logs hold, it receives its shards in
   // full.
+  //
+  // The log can exceed this size in three ways. It keeps each shard's latest
+  // batch of writes. It keeps up to 4 MiB more for each shard that the node is
+  // sending. And while the node receives a shard in full, it logs all of that
+  // shard's writes.
   size_t log_bytes = size_t{256} << 20;
 };
 

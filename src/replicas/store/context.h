@@ -16,6 +16,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -35,8 +36,8 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace embed::replicas {
 
-// Gate: the interface through which the replication code reads the clock and
-// asks the ShardNode for permission to read or write a shard.
+// Gate: the interface through which the replication code reads the clock, logs
+// events, and asks the ShardNode for permission to read or write a shard.
 //
 // Other users of a ShardNode hold a ShardNode::Pass during a write, so that the
 // shard is not reopened or dropped meanwhile. The replication code need not
@@ -51,6 +52,8 @@ class Gate {
   // Returns the time since the current turn began. Most of that time is spent
   // in the user's request handler.
   virtual absl::Duration TurnTime() = 0;
+  // Logs the event `name` as a warning.
+  virtual void Warn(std::string name, std::string message) = 0;
 
  protected:
   ~Gate() = default;
@@ -77,19 +80,36 @@ inline constexpr absl::Duration kPatience = absl::Seconds(1);
 // used up the slice, the remaining shards wait for the next turn.
 inline constexpr absl::Duration kWorkSlice = absl::Milliseconds(20);
 
+// RecentDelay: the longest recent delay that is no fault of a disk or a link,
+// such as the wait behind a large message. Replication timeouts grow with such
+// delays (R12, R14).
+class RecentDelay {
+ public:
+  // The timeouts already allow for delays below kMin.
+  static constexpr absl::Duration kMin = absl::Milliseconds(500);
+  // This cap ensures that a broken link still times out.
+  static constexpr absl::Duration kMax = absl::Seconds(4);
+
+  void Note(MonotonicTime now, absl::Duration delay) {
+    longest_ = std::max(std::min(delay, kMax), At(now));
+    noted_at_ = now;
+  }
+
+  // After a delay, the result falls by 1 s every 8 s, down to zero.
+  absl::Duration At(MonotonicTime now) const {
+    return std::max(longest_ - (now - noted_at_) / 8, absl::ZeroDuration());
+  }
+
+ private:
+  absl::Duration longest_;
+  MonotonicTime noted_at_ = MonotonicTime::InfinitePast();
+};
+
 struct Context {
   struct Peer {
-    // Returns the longest recent round-trip time between this node and the
-    // peer. After a slow ping, the value falls by 1 s every 8 s, down to zero.
-    absl::Duration SlowestPing(MonotonicTime time) const {
-      return std::max(slow_ping - (time - slow_ping_at) / 8,
-                      absl::ZeroDuration());
-    }
-
     MonotonicTime answered_at = MonotonicTime::InfinitePast();
     absl::Duration piece_patience = kPatience;
-    absl::Duration slow_ping = absl::ZeroDuration();
-    MonotonicTime slow_ping_at = MonotonicTime::InfinitePast();
+    RecentDelay slow_ping;
   };
 
   // To read the store, use the Edit that BeginReads returns, which remembers
@@ -113,6 +133,13 @@ struct Context {
   Overlay disk = {};
   MonotonicTime now = {};
   std::map<std::string, Peer> peers = {};
+
+  // The time that the user's handler has taken in the current turn, without its
+  // reads of the store.
+  absl::Duration handler_time = {};
+  RecentDelay slow_handler = {};
+  // The leaders that have been told of the latest slow turn of the handler.
+  std::set<std::string> told_leaders = {};
 
   std::vector<Letter> letters = {};
   std::vector<absl::AnyInvocable<void()&&>> after_sync = {};

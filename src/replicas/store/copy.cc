@@ -86,8 +86,9 @@ void Copy::Apply(Batch batch, std::string bytes, Area* area) {
 // --- Pieces -----------------------------------------------------------------
 
 // Returns the batch `number`, or nullopt if the log does not have that batch.
-// A damaged batch fails the edit, so that Health() reports the fault on this
-// node. If the batch were sent, the healthy peer would seem to be stuck.
+// A damaged batch counts as a failed read, so that this node's Health() reports
+// the damage. If this node sent the batch instead, the peer would keep
+// rejecting it, and would be blamed for making no progress.
 KeyValueStore::Value Copy::ReadBatch(uint64_t number, Edit& edit) const {
   const std::string key = LogKey(live(), number);
   KeyValueStore::Value batch = edit.Get(key);

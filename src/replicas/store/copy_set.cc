@@ -7,6 +7,7 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <cstdint>
 #include <iterator>
 #include <string>
 #include <utility>
@@ -82,6 +83,7 @@ void CopySet::OnRequest(std::string from, Request request) {
 }
 
 void CopySet::OnSync(std::string from, Sync sync) {
+  TellOfSlowHandler(from);
   const ShardId shard = sync.stamp.shard;
   Synced synced = {sync.call, shard};
   absl::Status status = context_.write_error;
@@ -109,6 +111,17 @@ void CopySet::OnSync(std::string from, Sync sync) {
     // R2: the leader gets the confirmation only after the data is durable.
     context_.letters.push_back(std::move(letter));
   });
+}
+
+// R14: while this node runs its handler, it answers no Sync, so the leaders of
+// its other shards could take it for faulty. A ping that reports the handler's
+// time as a round trip makes those leaders wait longer.
+void CopySet::TellOfSlowHandler(const std::string& leader) {
+  const absl::Duration delay = context_.slow_handler.At(context_.now);
+  if (delay < RecentDelay::kMin) return;
+  if (!context_.told_leaders.insert(leader).second) return;
+  context_.letters.push_back(
+      {leader, PackPing({UINT64_MAX, delay}), UINT64_MAX});
 }
 
 // --- Calls of the ShardNode -------------------------------------------------

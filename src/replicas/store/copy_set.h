@@ -60,6 +60,7 @@ class CopySet {
  private:
   void OnRequest(std::string from, Request request);
   void OnSync(std::string from, Sync sync);
+  void TellOfSlowHandler(const std::string& leader);
   Leader* Wake(ShardId shard);
   void Resign(ShardId shard);
   void FinishAfterSync(Done done);

@@ -205,7 +205,8 @@ void Leader::OnOwnSync() {
   if (state_ != State::kReplicating || pending_.is_synced) return;
   absl::Status result = context_.write_error;
   pending_.is_synced = result.ok();
-  if (context_.now > pending_.began_at + kPatience)
+  // R14: the handler's time is not the fault of the disk.
+  if (context_.now > pending_.began_at + context_.handler_time + kPatience)
     result.Update(
         absl::UnavailableError("a sync took over 1s; check the disk"));
   Note(context_.settings.self, result);

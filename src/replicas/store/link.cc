@@ -23,9 +23,8 @@ TRIVET_NAMESPACE_BEGIN
 namespace embed::replicas {
 namespace {
 
-// The upper limit of the timeout for a Sync (a replication request) that
-// transfers much data. That timeout doubles each time it expires, so that a
-// replica can be rebuilt even over a slow network.
+// A large Sync (a replication request) can take long on a slow network. So its
+// timeout doubles each time it expires, up to this limit.
 constexpr absl::Duration kPiecePatienceMax = absl::Seconds(8);
 
 // The delay before the next Sync grows by this much with each failure.
@@ -36,8 +35,13 @@ constexpr absl::Duration kPausePerFailure = absl::Milliseconds(20);
 // Sync or its reply although the peer is healthy. A Sync can wait for one round
 // trip in the Outbox, and for another in the network, so the result is two
 // round trips.
-absl::Duration TimeInQueues(const Context::Peer& peer, MonotonicTime now) {
-  return 2 * peer.SlowestPing(now);
+//
+// R14: this node's own handler likewise delays the Sync in one turn, and the
+// reading of the reply in the next turn.
+absl::Duration TimeInQueues(const Context& context, const Context::Peer& peer) {
+  const absl::Duration ping = peer.slow_ping.At(context.now);
+  const absl::Duration handler = context.slow_handler.At(context.now);
+  return 2 * std::min(ping + handler, RecentDelay::kMax);
 }
 
 }  // namespace
@@ -100,13 +104,13 @@ absl::Status Link::Poll(const ShardStamp& stamp) {
     Context::Peer& peer = context_.peers[node_];
     const absl::Duration patience = is_large_ ? peer.piece_patience : kPatience;
     if (context_.now < std::max(asked_at_, peer.answered_at) + patience +
-                           TimeInQueues(peer, context_.now)) {
+                           TimeInQueues(context_, peer)) {
       next_at_ = context_.now + kAskAgain;
       context_.letters.push_back(LetterTo(node_, Sync{call_, stamp}));
     } else {
       if (is_large_)
         peer.piece_patience = std::min(2 * patience, kPiecePatienceMax);
-      Fail("does not answer; check its Health(), network and disk");
+      Fail("does not answer; check its log, handler, network and disk");
     }
   }
   return std::exchange(error_, absl::OkStatus());

@@ -25,6 +25,7 @@
 #include "src/internal/status.h"
 #include "src/replicas/entries.h"
 #include "src/replicas/messages.h"
+#include "src/replicas/store/context.h"
 #include "src/shards/table/key_hash.h"
 #include "trivet/embed/key_value_store.h"
 #include "trivet/embed/rows.h"
@@ -51,7 +52,12 @@ class BatchBuilder::Session final : public Rows {
   std::optional<std::string> Get(const std::string& key) override {
     if (!Allows(key)) return std::nullopt;
     const auto own = writes.find(kRow + key);
-    return own != writes.end() ? own->second : batch_.Get(kRow + key, edit_);
+    if (own != writes.end()) return own->second;
+    Gate& gate = *batch_.context_.gate;
+    const absl::Duration began = gate.TurnTime();
+    KeyValueStore::Value value = batch_.Get(kRow + key, edit_);
+    read_time += gate.TurnTime() - began;
+    return value;
   }
   void Put(const std::string& key, std::string value) override {
     if (Allows(key)) writes[kRow + key] = std::move(value);
@@ -63,6 +69,7 @@ class BatchBuilder::Session final : public Rows {
 
   KeyValueStore::Writes writes;
   absl::Status misuse;
+  absl::Duration read_time;
 
  private:
   bool Allows(const std::string& key) {
@@ -136,13 +143,21 @@ Reply BatchBuilder::RunWork(const Request& request, Edit& edit) {
   constexpr size_t kMessageBytesMax = 4096;
   Session rows(this, &request, &edit);
   bool has_returned = false;
+  const absl::Duration began = context_.gate->TurnTime();
   absl::StatusOr<std::string> result = internal::Guarded([&] {
     absl::StatusOr<std::string> returned =
         context_.settings.work(rows, request.work);
     has_returned = true;
     return returned;
   });
+  context_.handler_time += context_.gate->TurnTime() - began - rows.read_time;
   if (!edit.ok()) return {0, Code::kUnavailable, ""};
+  // The log omits the exception's text, because that text may quote a request.
+  if (!has_returned) {
+    context_.gate->Warn("work_threw",
+                        "the handler threw an exception, so its request is "
+                        "rejected; the caller gets the exception's text");
+  }
   if (!rows.misuse.ok()) result = rows.misuse;
   if (!result.ok()) {
     const bool is_retried =

@@ -51,11 +51,6 @@ constexpr absl::Duration kRewritePause = absl::Milliseconds(250);
 // returns the error of a failed read for this long after the failure.
 constexpr absl::Duration kLongProblem = absl::Seconds(5);
 
-// R12: a measured round-trip time is capped at this value. Replication timeouts
-// grow with the round-trip time, so the cap ensures that a broken link still
-// times out.
-constexpr absl::Duration kSlowPingMax = absl::Seconds(4);
-
 // R11: the node stops once its store has been failing for this long.
 constexpr absl::Duration kFailureMax = absl::Minutes(1);
 
@@ -87,9 +82,11 @@ absl::Status CheckHasNoRows(const GroupRule& rule, Edit& edit) {
 }  // namespace
 
 StoreDriver::StoreDriver(Executor* thread, KeyValueStore* store,
-                         Settings settings, uint64_t seed, Output send)
+                         Settings settings, uint64_t seed, Output send,
+                         Log warn)
     : thread_(thread),
       send_(std::move(send)),
+      warn_(std::move(warn)),
       context_{std::move(settings), this, seed / 2} {
   context_.disk.store = store;
 }
@@ -146,8 +143,13 @@ void StoreDriver::RunJobs() {
     job_bytes_ = 0;
   }
   context_.now = thread_->Now();
+  context_.handler_time = absl::ZeroDuration();
   for (Executor::Task& job : jobs) std::move(job)();
+  // R14: the leaders must hear of a slow handler before it runs again.
+  if (context_.slow_handler.At(context_.now) >= RecentDelay::kMin)
+    SendLetters();
   if (!has_given_up_) copies_.EndTurn();
+  NoteHandlerTime();
   // Send the messages before the local write, so that all replicas sync in
   // parallel.
   SendLetters();
@@ -156,6 +158,21 @@ void StoreDriver::RunJobs() {
                            WhileOpen(&StoreDriver::Write));
   }
   thread_->Post(WhileOpen(&StoreDriver::Write));
+}
+
+void StoreDriver::NoteHandlerTime() {
+  const absl::Duration time = context_.handler_time;
+  if (time < RecentDelay::kMin) return;
+  context_.slow_handler.Note(thread_->Now(), time);
+  context_.told_leaders.clear();
+  if (time < kPatience) return;
+  Warn("slow_handler",
+       absl::StrCat(
+           "the handler has held up this node's other requests and its "
+           "replication for ",
+           absl::FormatDuration(absl::Trunc(time, absl::Milliseconds(100))),
+           "; make it faster, because a node whose handler keeps taking over "
+           "2s can lose its replicas"));
 }
 
 // Messages can contain data that was read from the store, so they are sent only
@@ -256,17 +273,12 @@ void StoreDriver::Receive(std::vector<Letter> letters) {
 }
 
 void StoreDriver::NoteRoundTrip(const std::string& node, absl::Duration time) {
-  if (time < kPatience / 2) return;
+  if (time < RecentDelay::kMin) return;
   // Pass a nonzero size, so that Post drops this job if the queue is full.
   // Otherwise these jobs would pile up while the store hangs.
-  Post(
-      [this, name = node, time] {
-        Context::Peer& peer = context_.peers[name];
-        peer.slow_ping = std::max(std::min(time, kSlowPingMax),
-                                  peer.SlowestPing(context_.now));
-        peer.slow_ping_at = context_.now;
-      },
-      sizeof(Letter));
+  Post([this, name = node,
+        time] { context_.peers[name].slow_ping.Note(context_.now, time); },
+       sizeof(Letter));
 }
 
 // --- A failing store --------------------------------------------------------
@@ -333,8 +345,8 @@ ReplicatedStatus StoreDriver::StatusWithoutFailedReads() const {
   ReplicatedStatus status = status_;
   if (now > turn_began_.value_or(now) + kLongProblem)
     status.health = absl::UnavailableError(
-        "the KeyValueStore or your work has been busy for over 5s; check the "
-        "disk");
+        "your handler or the KeyValueStore has been busy for over 5s; check "
+        "the handler and the disk");
   return status;
 }
 
@@ -397,6 +409,10 @@ void StoreDriver::NoteWrite(const std::string& group, const std::string& node,
                             const absl::Status& result) {
   const auto pass = node_.load()->Write(group, /*seen=*/0);
   if (pass.ok()) node_.load()->NoteWrite(*pass, node, result);
+}
+
+void StoreDriver::Warn(std::string name, std::string message) {
+  warn_(std::move(name), std::move(message));
 }
 
 // --- ShardOptions::local ----------------------------------------------------

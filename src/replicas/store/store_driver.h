@@ -56,9 +56,10 @@ class StoreDriver final : public ShardHost,
                           public std::enable_shared_from_this<StoreDriver> {
  public:
   using Output = std::function<void(std::vector<Letter>)>;
+  using Log = std::function<void(std::string name, std::string message)>;
 
   StoreDriver(Executor* thread, KeyValueStore* store, Settings settings,
-              uint64_t seed, Output send);
+              uint64_t seed, Output send, Log warn);
 
   // Checks and reads the store. Call it first, on the store's thread.
   absl::Status Load();
@@ -112,10 +113,12 @@ class StoreDriver final : public ShardHost,
   void NoteWrite(const std::string& group, const std::string& node,
                  const absl::Status& result) override;
   absl::Duration TurnTime() override { return thread_->Now() - context_.now; }
+  void Warn(std::string name, std::string message) override;
 
   void Post(Executor::Task job, size_t bytes = 0);
   Executor::Task WhileOpen(void (StoreDriver::*step)());
   void RunJobs();
+  void NoteHandlerTime();
   void SendLetters();
   void Write();
   void EndTurn();
@@ -131,6 +134,7 @@ class StoreDriver final : public ShardHost,
   Executor* const thread_;
   internal::SimulatedProcess* simulated_ = nullptr;
   const Output send_;
+  const Log warn_;
   std::atomic<ShardNode*> node_{nullptr};
   internal::CallGate turns_;
   std::atomic<bool> has_given_up_{false};

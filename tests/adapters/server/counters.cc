@@ -3,7 +3,10 @@
 // The complete node of src/manual/shards/replicated-rows.md.
 
 // [node]
+#include <chrono>
+#include <cstdlib>
 #include <exception>
+#include <future>
 #include <iostream>
 #include <stdexcept>
 #include <string>
@@ -50,12 +53,16 @@ int main(int argc, char** argv) try {
 
   // Each line is "KEY COUNTER". After an error, repeat it on any node.
   const absl::Duration timeout = absl::Seconds(30);
-  for (std::string key, counter; std::cin >> key >> counter;) {
-    const auto count =
-        rows->RunOnceAsync(key, {counter, counter}, timeout, trivet::kFuture)
-            .get();
-    std::cout << count.value_or(count.status().ToString()) << "\n";
-    if (rows->node()->HasStopped()) return 1;
+  const auto input = std::async(std::launch::async, [&] {
+    for (std::string key, counter; std::cin >> key >> counter;) {
+      const auto count =
+          rows->RunOnceAsync(key, {counter, counter}, timeout, trivet::kFuture)
+              .get();
+      std::cout << count.value_or(count.status().ToString()) << "\n";
+    }
+  });
+  while (input.wait_for(std::chrono::seconds(1)) != std::future_status::ready) {
+    if (rows->node()->HasStopped()) std::_Exit(1);
   }
   rows->StopAsync(timeout, trivet::kFuture).wait();
   return 0;
