@@ -4,6 +4,7 @@
 
 #include "tests/cluster/repair_test.h"
 
+#include <algorithm>
 #include <cstddef>
 #include <iostream>
 #include <map>
@@ -153,6 +154,61 @@ TEST_F(ClusterRepairTest, R2_AnAbortIsReportedIfItsProofMayHaveExpired) {
   ASSERT_EQ(report.branches.size(), 1U);
   EXPECT_EQ(report.branches[0].decision, Decision::kAbort);
   EXPECT_TRUE(report.branches[0].may_be_incomplete);
+}
+
+TEST_F(ClusterRepairTest, R2_AnAbortIsReportedIfTheLogWasTrimmed) {
+  Bootstrap();
+  // The request has no other participant, so no other node gets its marker.
+  const Transfer transfer = NewTransfer(RowOn('c'), RowOn('c'));
+  drops_ = [this](const std::string& link, const Frame&) {
+    return link == "ac" && !EntriesOf('c', Table::kBranch).empty();
+  };
+  Launch(transfer, 'a');
+  const TestStore::Data backup = BackUpInDoubt('c');
+  drops_ = nullptr;
+  Settle("abc");
+  ASSERT_EQ(PartsOf(transfer), 2U);
+
+  const KeyValueStore::Entries records = EntriesOf('a', Table::kRecord);
+  const auto has_old_record = [&] {
+    return std::any_of(records.begin(), records.end(), [&](const auto& entry) {
+      return StoreOf('a').Get(entry.first).value().has_value();
+    });
+  };
+  const Transfer later = {"later", RowOn('a'), RowOn('b')};
+  for (int i = 0; has_old_record(); ++i) {
+    ASSERT_LT(i, 10'000);
+    ASSERT_TRUE(Request(later.key + std::to_string(i), later.parts()).ok());
+  }
+  Settle("abc");
+  Strike({{'c', backup}});
+
+  const ClusterRepairReport report = Repair("abc");
+  ASSERT_EQ(report.branches.size(), 1U);
+  EXPECT_EQ(report.branches[0].decision, Decision::kAbort);
+  EXPECT_TRUE(report.branches[0].may_be_incomplete);
+}
+
+TEST_F(ClusterRepairTest, R2_ATableOnAJoiningNodeProvesItsCommit) {
+  Bootstrap();
+  // The votes of "b" and "c" arrive, but the decision reaches neither node.
+  drops_ = [this](const std::string& link, const Frame& frame) {
+    return frame.kind == Frame::kToClusterParticipant && link != "aa" &&
+           !EntriesOf(link[1], Table::kBranch).empty();
+  };
+  Begin(2, "abcd");
+  RunUntil([this] { return At('d').Status().list.number == 2; });
+  Strike({{'a', {}}});
+
+  repair_.may_delete_copies = true;
+  const ClusterRepairReport report = Repair("abcd");
+  ASSERT_EQ(report.branches.size(), 2U);
+  for (const ClusterRepairReport::FinishedBranch& branch : report.branches)
+    EXPECT_EQ(branch.decision, Decision::kCommit) << branch.node;
+  Start("abcd");
+  Change(2, "abcd");
+  CheckAudits("abcd");
+  CheckRows("abcd");
 }
 
 TEST_F(ClusterRepairTest, R2_AnAbortIsReportedIfALaterTryHasCommitted) {

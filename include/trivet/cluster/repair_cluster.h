@@ -65,7 +65,8 @@ struct TRIVET_EXPORT ClusterRepairReport {
     std::string key;
     std::vector<Part> parts;
 
-    // True if the request may now have taken effect in only some of its groups.
+    // True if the request may now have taken effect in only some of its groups,
+    // or if the repair has aborted a request that may have succeeded.
     bool may_be_incomplete = false;
   };
 
@@ -79,7 +80,9 @@ struct TRIVET_EXPORT ClusterRepairReport {
 
   // What the damaged nodes have lost, as far as the stores show it. A lost
   // commit is incomplete if it also had parts on another node. A request whose
-  // groups were all on the node that received it is lost without a trace.
+  // groups were all on the damaged node usually leaves no trace, whichever node
+  // received it. So a count of lost commits can be far below the number of lost
+  // requests.
   std::vector<std::string> losses;
 };
 

@@ -17,7 +17,6 @@
 #include "src/cluster/repair/stopped_node.h"
 #include "src/cluster/store/survey.h"
 #include "src/cluster/table_view.h"
-#include "src/embed/journal/fields.h"
 #include "src/embed/journal/layout.h"
 #include "src/embed/rows/group_rule.h"
 #include "src/internal/quoted.h"
@@ -38,12 +37,6 @@ std::string DescribeList(const NodeTable& table) {
       absl::StrJoin(table.list.nodes, " ", absl::PairFormatter("=")), ")");
 }
 
-// Comparing table numbers is not enough, because a node that was started from a
-// backup may have used the same number for a different table.
-bool HasTable(const StoppedNode& node, const NodeTable& table) {
-  return Seal(node.table()) == Seal(table);
-}
-
 absl::StatusOr<NodeTable> FindNewestTable(const RepairState& repair) {
   const StoppedNode* newest = nullptr;
   for (const auto& [name, node] : repair.all) {
@@ -54,7 +47,7 @@ absl::StatusOr<NodeTable> FindNewestTable(const RepairState& repair) {
       return absl::FailedPreconditionError(absl::StrCat(
           "the stores of ", newest->Named(), " and ", node.Named(),
           " belong to different clusters; check their locations. If a node has "
-          "founded a new cluster after its loss, give it an empty store"));
+          "bootstrapped a new cluster after its loss, give it an empty store"));
     }
     if (table.number > newest->table().number ||
         (table.number == newest->table().number && !node.is_damaged()))
@@ -63,7 +56,7 @@ absl::StatusOr<NodeTable> FindNewestTable(const RepairState& repair) {
   if (newest != nullptr) return newest->table();
   return absl::FailedPreconditionError(
       "none of the stores belongs to a cluster; check their locations. If all "
-      "stores are lost, restore their backups, or found a new cluster");
+      "stores are lost, restore their backups, or bootstrap a new cluster");
 }
 
 absl::Status ListNodes(const NodeTable& newest, RepairState* repair) {
@@ -96,7 +89,7 @@ absl::Status ListNodes(const NodeTable& newest, RepairState* repair) {
 // on every table, so a member without the newest table must have lost data.
 absl::Status CheckIsCurrent(const StoppedNode& node, const NodeTable& newest) {
   if (node.is_damaged() || !newest.HasMember(node.name()) ||
-      HasTable(node, newest))
+      node.HasTable(newest))
     return absl::OkStatus();
   if (!node.table().is_founded())
     return UnexpectedLoss(node, "is empty, or was never in the cluster");
@@ -163,7 +156,7 @@ absl::Status CheckDeletesOnlyCopies(const RepairState& repair,
   }
   const TableView view(newest, TableView());
   for (StoppedNode* node : repair.nodes) {
-    if (HasTable(*node, newest)) continue;
+    if (node->HasTable(newest)) continue;
     absl::Status status = CheckHasNoLastCopy(repair, view, node);
     if (!status.ok()) return status;
   }
@@ -215,9 +208,9 @@ absl::Status RestoreMembership(RepairState* repair) {
         " will delete its copies, and then start again");
   }
   for (StoppedNode* node : repair->nodes) {
-    if (node->is_damaged() && !HasTable(*node, *newest))
+    if (node->is_damaged() && !node->HasTable(*newest))
       ReportOldTable(*node, *newest, &repair->report);
-    if (!HasTable(*node, next))
+    if (!node->HasTable(next))
       node->SetTable(next, /*has_copies=*/node->is_damaged());
   }
   return absl::OkStatus();

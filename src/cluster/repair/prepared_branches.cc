@@ -84,6 +84,8 @@ class CommitEvidence {
   bool IsUntouched(const OpenBranch& branch) const;
   bool NeedsReceipt(const OpenBranch& branch) const;
   bool IsConfirmed(const OpenBranch& branch) const;
+  bool IsTableInUse(const OpenBranch& branch) const;
+  bool MayBeTrimmed(const OpenBranch& branch) const;
   bool MayLackAPart(const TxnId& id) const;
   bool MayHaveOtherParts(const OpenBranch& branch) const;
 
@@ -202,6 +204,35 @@ bool CommitEvidence::IsConfirmed(const OpenBranch& branch) const {
                      });
 }
 
+// Returns whether the branch sets a table that some store already has. A
+// joining node takes a committed table from a report, without a vote or a
+// marker. So that node's table can be the only proof of the commit.
+//
+// The proof holds only for a branch on an undamaged node, where no other
+// attempt can have committed the table while this branch was prepared. A
+// damaged node needs no proof, because it gets the newest table anyway (R4).
+bool CommitEvidence::IsTableInUse(const OpenBranch& branch) const {
+  if (branch.node->is_damaged() || IsUntouched(branch)) return false;
+  const auto order = Unseal<TableOrder>(branch.entry->work);
+  if (!order.has_value() || order->verb != Verb::kSetTable) return false;
+  return std::any_of(repair_.all.begin(), repair_.all.end(),
+                     [&order](const auto& other) {
+                       return other.second.HasTable(order->table);
+                     });
+}
+
+// Returns whether the coordinator may have trimmed the branch's commit from its
+// log. A coordinator keeps a commit until the branch's node has applied it. So
+// the commit can be gone only if the node's store is older than the log. The
+// ids of the remaining commits prove nothing, because a compaction keeps old
+// commits that are still unacknowledged.
+bool CommitEvidence::MayBeTrimmed(const OpenBranch& branch) const {
+  StoppedNode* const coordinator = CoordinatorFor(branch.outcome.id);
+  return branch.node->is_damaged() && coordinator != nullptr &&
+         coordinator != branch.node &&
+         coordinator->coordinator_log().is_trimmed();
+}
+
 // Returns whether a damaged node may have lost its branch of the committed
 // transaction `id`.
 bool CommitEvidence::MayLackAPart(const TxnId& id) const {
@@ -222,12 +253,13 @@ bool CommitEvidence::MayLackAPart(const TxnId& id) const {
 // Returns whether the request of an aborted branch may have committed anyway.
 // That can happen in two ways. Another attempt of the request may have
 // committed. Or this attempt may have committed elsewhere, and the proof is
-// gone: the proof was on a node that has been removed, or the commit's marker
-// has been deleted.
+// gone: the proof was on a node that has been removed, or the commit's log
+// record or marker has been deleted.
 bool CommitEvidence::MayHaveOtherParts(const OpenBranch& branch) const {
   const TxnId& id = branch.outcome.id;
   if (IsUntouched(branch)) return false;
   if (committed_keys_.count(branch.outcome.key) > 0) return true;
+  if (MayBeTrimmed(branch)) return true;
   for (const auto& [member, weight] : branch.node->table().members) {
     if (repair_.all.count(member) == 0) return true;
   }
@@ -245,13 +277,14 @@ bool CommitEvidence::MayHaveOtherParts(const OpenBranch& branch) const {
   return false;
 }
 
-// R2: the branch commits if a log or marker proves the commit. Otherwise the
-// branch aborts.
+// R2: the branch commits if a log, marker or table proves the commit. Otherwise
+// the branch aborts.
 void CommitEvidence::Decide(OpenBranch* branch) {
   FinishedBranch& outcome = branch->outcome;
   const TxnId& id = outcome.id;
   const bool has_committed = HasCommittedAnywhere(id);
   bool commits = has_committed && IsConfirmed(*branch);
+  if (IsTableInUse(*branch)) commits = true;
   if (const Names* const voters = VotersOf(id))
     commits = voters->count(outcome.node) > 0;
   outcome.decision = branch->node->DecisionOn(id).value_or(

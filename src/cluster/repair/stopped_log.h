@@ -34,6 +34,8 @@ class StoppedLog {
 
   // Returns the records that Read has found. Append does not add to this list.
   const std::vector<LoggedRecord>& records() const { return records_; }
+  // Returns whether a compaction has deleted the log's oldest records.
+  bool is_trimmed() const { return head_.first > 1; }
   internal::PeerTable& peers() { return peers_; }
 
   // Returns the epoch with which the coordinator or participant last ran. Its

@@ -17,6 +17,7 @@
 #include "src/cluster/store/mover.h"
 #include "src/cluster/store/receipts.h"
 #include "src/embed/journal/edit.h"
+#include "src/embed/journal/fields.h"
 #include "src/embed/journal/layout.h"
 #include "src/embed/journal/store_check.h"
 #include "src/embed/network/frame.h"
@@ -158,6 +159,12 @@ absl::Status StoppedNode::Save() {
 }
 
 // --- The table --------------------------------------------------------------
+
+// Comparing table numbers is not enough, because a node that was started from a
+// backup may have used the same number for a different table.
+bool StoppedNode::HasTable(const NodeTable& table) const {
+  return Seal(table_) == Seal(table);
+}
 
 void StoppedNode::SetTable(const NodeTable& table, bool has_copies) {
   table_ = table;

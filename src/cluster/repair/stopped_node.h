@@ -61,6 +61,7 @@ class StoppedNode {
   // --- The table ------------------------------------------------------------
 
   const NodeTable& table() const { return table_; }
+  bool HasTable(const NodeTable& table) const;
 
   // `has_copies` means that any rows in this store that other nodes own are
   // only copies. The node then deletes those rows after its restart (N10).
