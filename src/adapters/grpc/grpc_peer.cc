@@ -108,11 +108,13 @@ class GrpcPeer::Stream final
 
 GrpcPeer::GrpcPeer(Executor* executor,
                    std::shared_ptr<const GrpcSettings> settings,
-                   const std::string& role, const std::string& address)
+                   const std::string& role, const std::string& address,
+                   Source source)
     : executor_(executor),
       settings_(std::move(settings)),
       validity_(settings_->CheckPeer(role, address)),
-      unix_path_(absl::StartsWith(address, "unix:") ? address.substr(5) : "") {
+      unix_path_(absl::StartsWith(address, "unix:") ? address.substr(5) : ""),
+      source_(source) {
   state_.role = role;
   state_.address = address;
   if (!validity_.ok()) {
@@ -124,7 +126,9 @@ GrpcPeer::GrpcPeer(Executor* executor,
 
 void GrpcPeer::Dial() {
   const MutexLock lock(&mu_);
-  if (!stopped_ && phase_ == Phase::kIdle) Schedule(absl::ZeroDuration());
+  if (stopped_ || is_forgotten_) return;
+  used_at_ = executor_->Now();
+  if (phase_ == Phase::kIdle) Schedule(absl::ZeroDuration());
 }
 
 void GrpcPeer::Push(Envelope envelope) {
@@ -136,7 +140,9 @@ void GrpcPeer::Push(Envelope envelope) {
       return;
     }
     queue_size_ += SizeOf(envelope);
-    queue_.push_back({std::move(envelope), executor_->Now()});
+    used_at_ = executor_->Now();
+    is_forgotten_ = false;
+    queue_.push_back({std::move(envelope), used_at_});
     while (queue_.size() > options.queue_length_max ||
            queue_size_ > options.queue_size_max) {
       Pop();
@@ -160,6 +166,17 @@ void GrpcPeer::Stop() {
   while (!mu_.AwaitWithTimeout(has_ended, absl::Milliseconds(250))) {
     if (!unix_path_.empty()) ShutDownFullSocketsTo(unix_path_);
   }
+}
+
+void GrpcPeer::NeverForget() {
+  const MutexLock lock(&mu_);
+  source_ = Source::kConfigured;
+  is_forgotten_ = false;
+}
+
+bool GrpcPeer::IsForgotten() const {
+  const MutexLock lock(&mu_);
+  return is_forgotten_;
 }
 
 GrpcPeerState GrpcPeer::State() const {
@@ -207,6 +224,14 @@ void GrpcPeer::DropStale() {
   }
 }
 
+// A sender that still needs the role repeats its envelopes well within this
+// time, so that sender keeps seeing the link's error.
+bool GrpcPeer::MayForget() const {
+  const absl::Duration unused_max = 6 * settings_->options().dead_after;
+  return source_ == Source::kAddressOf && queue_.empty() &&
+         executor_->Now() - used_at_ > unused_max;
+}
+
 void GrpcPeer::Connect() {
   const SignalsBlocked blocked;
   std::shared_ptr<Stream> stream;
@@ -214,7 +239,12 @@ void GrpcPeer::Connect() {
     const MutexLock lock(&mu_);
     stream.swap(stream_);
     DropStale();
-    if (stopped_) {
+    if (MayForget()) {
+      is_forgotten_ = true;
+      error_ = absl::OkStatus();
+      failures_ = 0;
+    }
+    if (stopped_ || is_forgotten_) {
       phase_ = Phase::kIdle;
       return;
     }

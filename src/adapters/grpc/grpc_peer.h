@@ -7,6 +7,9 @@
 //                       ^------------------backoff--------------------'
 //
 // It reconnects even with nothing to send, so that Link is never out of date.
+// The exception is a peer from address_of, whose role may have left for good.
+// If such a peer has no connection and has long been unused, it returns to
+// kIdle, and counts as *forgotten* until the next Push.
 //
 // gRPC may run reactions inside any call, so it is never called under the
 // mutex.
@@ -39,15 +42,21 @@ namespace internal {
 
 class GrpcPeer : public std::enable_shared_from_this<GrpcPeer> {
  public:
-  GrpcPeer(Executor* executor, std::shared_ptr<const GrpcSettings> settings,
-           const std::string& role, const std::string& address);
+  enum class Source { kConfigured, kAddressOf };
 
-  void Dial();
+  GrpcPeer(Executor* executor, std::shared_ptr<const GrpcSettings> settings,
+           const std::string& role, const std::string& address, Source source);
+
+  void Dial();                   // It leaves a forgotten peer alone.
   void Push(Envelope envelope);  // It dials too.
 
   // Cancels the stream and waits for its end, which does not need the executor.
   // Must be called before destruction.
   void Stop();
+
+  // Turns a peer from address_of into a configured peer.
+  void NeverForget();
+  bool IsForgotten() const;
 
   GrpcPeerState State() const;
   TransportStatus::Link Link() const;
@@ -66,6 +75,7 @@ class GrpcPeer : public std::enable_shared_from_this<GrpcPeer> {
   void Schedule(absl::Duration delay) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   Envelope Pop() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void DropStale() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  bool MayForget() const ABSL_SHARED_LOCKS_REQUIRED(mu_);
   bool HasNoStream() const ABSL_SHARED_LOCKS_REQUIRED(mu_) {
     return phase_ < Phase::kConnecting;
   }
@@ -90,6 +100,10 @@ class GrpcPeer : public std::enable_shared_from_this<GrpcPeer> {
   uint64_t writes_ ABSL_GUARDED_BY(mu_) = 0;  // How many have started.
   bool watching_ ABSL_GUARDED_BY(mu_) = false;  // WatchWrite is scheduled.
   uint32_t failures_ ABSL_GUARDED_BY(mu_) = 0;
+  Source source_ ABSL_GUARDED_BY(mu_);
+  // The time of the latest Push or Dial.
+  MonotonicTime used_at_ ABSL_GUARDED_BY(mu_);
+  bool is_forgotten_ ABSL_GUARDED_BY(mu_) = false;
   bool stopped_ ABSL_GUARDED_BY(mu_) = false;
 };
 

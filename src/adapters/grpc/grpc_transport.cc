@@ -180,14 +180,14 @@ class GrpcTransport::Impl : public internal::ForkGuard {
     PeerList peers;
     for (const auto& peer : PeersOf(role)) {
       if (added.erase(peer->State().address) > 0) {
+        peer->NeverForget();
         peers.push_back(peer);
       } else {
         peer->Stop();
       }
     }
     for (const std::string& address : added)
-      peers.push_back(
-          std::make_shared<GrpcPeer>(executor_, settings_, role, address));
+      peers.push_back(NewPeer(role, address, GrpcPeer::Source::kConfigured));
     const MutexLock lock(&mu_);
     if (is_own) own_roles_.insert(role);
     asked_at_.erase(role);  // A Send may have asked address_of meanwhile.
@@ -208,7 +208,7 @@ class GrpcTransport::Impl : public internal::ForkGuard {
 
   std::vector<GrpcPeerState> Peers() const {
     std::vector<GrpcPeerState> states;
-    for (const auto& peer : AllPeers()) states.push_back(peer->State());
+    for (const auto& peer : PeersInUse()) states.push_back(peer->State());
     return states;
   }
 
@@ -221,7 +221,7 @@ class GrpcTransport::Impl : public internal::ForkGuard {
 
   TransportStatus Diagnose() const {
     TransportStatus status;
-    for (const auto& peer : AllPeers()) status.links.push_back(peer->Link());
+    for (const auto& peer : PeersInUse()) status.links.push_back(peer->Link());
     // A peer rejects an expired certificate with a bare "Socket closed".
     const absl::Status own = settings_->CheckStillValid();
     status.certificate_has_expired = !own.ok();
@@ -244,6 +244,13 @@ class GrpcTransport::Impl : public internal::ForkGuard {
 
  private:
   using PeerList = std::vector<std::shared_ptr<GrpcPeer>>;
+
+  std::shared_ptr<GrpcPeer> NewPeer(const std::string& role,
+                                    const std::string& address,
+                                    GrpcPeer::Source source) const {
+    return std::make_shared<GrpcPeer>(executor_, settings_, role, address,
+                                      source);
+  }
 
   bool Deliver(Envelope envelope) {
     if (!IsServed(envelope.to)) return false;
@@ -279,7 +286,7 @@ class GrpcTransport::Impl : public internal::ForkGuard {
     if (address.empty() || stopped_) return {};
     PeerList& peers = peers_[role];
     if (peers.empty()) {
-      peers = {std::make_shared<GrpcPeer>(executor_, settings_, role, address)};
+      peers = {NewPeer(role, address, GrpcPeer::Source::kAddressOf)};
       asked_at_[role] = now;
     }
     return peers;
@@ -293,7 +300,7 @@ class GrpcTransport::Impl : public internal::ForkGuard {
     if (old == nullptr) return;
     const std::string address = AddressOf(role);
     if (address.empty() || address == old->State().address) return;
-    auto next = std::make_shared<GrpcPeer>(executor_, settings_, role, address);
+    auto next = NewPeer(role, address, GrpcPeer::Source::kAddressOf);
     if (!Replace(role, old, std::move(next))) return;
     // Send must not wait for the end of the old stream. A task that the
     // executor destroys without running it also stops the peer.
@@ -349,6 +356,14 @@ class GrpcTransport::Impl : public internal::ForkGuard {
     for (const auto& [role, peers] : peers_)
       all.insert(all.end(), peers.begin(), peers.end());
     return all;
+  }
+
+  PeerList PeersInUse() const {
+    PeerList peers = AllPeers();
+    peers.erase(std::remove_if(peers.begin(), peers.end(),
+                               std::mem_fn(&GrpcPeer::IsForgotten)),
+                peers.end());
+    return peers;
   }
 
   absl::Status RestartServer() ABSL_EXCLUSIVE_LOCKS_REQUIRED(control_mu_) {

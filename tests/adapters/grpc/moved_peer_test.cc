@@ -11,6 +11,7 @@
 #include "tests/adapters/grpc/grpc_side.h"
 #include "tests/support/real_time.h"
 #include "trivet/adapters/grpc/grpc_transport.h"
+#include "trivet/host/transport.h"
 
 namespace trivet {
 namespace moved_peer_test {
@@ -124,6 +125,32 @@ TEST_F(MovedPeerTest, SetPeerOverridesAddressOfUntilItIsUndone) {
   EXPECT_EQ(a_.peer().address, address);
   a_.net->SetPeer("b", "");
   EXPECT_TRUE(a_.Reach(first_, "after"));
+}
+
+TEST_F(MovedPeerTest, AnUnusedPeerThatHasLeftIsForgottenUntilTheNextSend) {
+  GrpcTransportOptions options = Asking();
+  options.dead_after = options.queue_age_max = absl::Milliseconds(200);
+  const GrpcSide sender("a", options);
+  Publish(first_.address());
+  // These two roles fall silent first, but their addresses are configured.
+  sender.net->SetPeer("c", first_.address());
+  sender.net->Send({"a", "c", "lost"});
+  sender.net->Send({"a", "d", "lost"});
+  sender.net->SetPeer("d", first_.address());
+  ASSERT_TRUE(sender.Reach(first_, "before"));
+
+  first_.net->Stop();
+  Eventually([&] { return sender.peer().role != "b"; });
+  sender.net->ConnectToAllPeers();
+  EXPECT_EQ(sender.net->Diagnose().links.size(), 2U);
+
+  Eventually([&] {
+    sender.net->Send({"a", "b", "lost"});
+    const TransportStatus::Link link = sender.net->Diagnose().links.at(0);
+    return link.role == "b" && !link.error.ok();
+  });
+  Publish(second_.address());
+  EXPECT_TRUE(sender.Reach(second_, "after"));
 }
 
 TEST_F(MovedPeerTest, TheTransportMayEndBeforeAReplacedPeerHasStopped) {

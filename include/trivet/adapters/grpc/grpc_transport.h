@@ -105,6 +105,10 @@ struct GrpcTransportOptions {
   // retry_max, so neither a new node nor a moved node needs a restart of the
   // others. If the new answer is "", the previous address stays in use. The
   // function must be thread-safe, and must not block.
+  //
+  // If such a role is unreachable, and neither Send nor ConnectToAllPeers has
+  // used it for 6 * dead_after, the transport stops dialling it. Peers and
+  // Diagnose then omit the role, until the next Send.
   std::function<std::string(const std::string& role)> address_of = nullptr;
 };
 
