@@ -211,6 +211,21 @@ function(trivet_test)
   endif()
 endfunction()
 
+# trivet_example_of_0_12(EXAMPLE PROGRAM VARIABLE)
+# Adds the fixture PROGRAM_0_12, which builds an example of release 0.12 from the git
+# history. Sets VARIABLE to the program's path.
+function(trivet_example_of_0_12 example program variable)
+  set(folder ${PROJECT_BINARY_DIR}/tests/release_0_12)
+  add_test(NAME Release0_12.Builds_${program}
+           COMMAND sh tests/shards/processes/build_release.sh a308b51b ${folder}
+                   ${example} ${program} "ring lock txn" ON
+           WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
+  set_tests_properties(Release0_12.Builds_${program} PROPERTIES
+                       LABELS servers-long TIMEOUT 1800 RESOURCE_LOCK release_0_12
+                       FIXTURES_SETUP ${program}_0_12)
+  set(${variable} ${folder}/${program} PARENT_SCOPE)
+endfunction()
+
 # trivet_planted_tests(COMPONENT SUITE [PROGRAM name] SOURCES ... [DEPS ...]
 #                      BUGS RULE:BUG:CASE ...)
 # Expects each GoogleTest case to fail with its bug, and all to pass without one.

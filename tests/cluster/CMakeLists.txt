@@ -132,3 +132,11 @@ add_test(NAME OwnServer.UpgradesAndRollsBackUnderLoad
 set_tests_properties(OwnServer.UpgradesAndRollsBackUnderLoad PROPERTIES
                      LABELS servers-long TIMEOUT 400 FIXTURES_REQUIRED release_0_11
                      ENVIRONMENT PYTHONPATH=${example})
+
+trivet_example_of_0_12(15_own_server kv_server old_program)
+add_test(NAME OwnServer.UpgradesFrom0_12UnderLoad
+         COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/upgrade.py
+                 ${old_program} $<TARGET_FILE:kv_server>)
+set_tests_properties(OwnServer.UpgradesFrom0_12UnderLoad PROPERTIES
+                     LABELS servers-long TIMEOUT 400 FIXTURES_REQUIRED kv_server_0_12
+                     ENVIRONMENT PYTHONPATH=${example})

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Upgrades example 15 from 0.11 under load, and rolls one node back.
+"""Upgrades example 15 under load, and rolls one node back.
 
 usage: upgrade.py OLD_SERVER NEW_SERVER
 """

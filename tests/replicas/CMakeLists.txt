@@ -64,3 +64,10 @@ add_test(NAME Devices.SurviveKillsAndAnEmptiedDisk
 set_tests_properties(Devices.SurviveKillsAndAnEmptiedDisk
                      PROPERTIES LABELS servers-long TIMEOUT 600
                                 ENVIRONMENT PYTHONPATH=${PROJECT_SOURCE_DIR}/bench/replicas)
+
+trivet_example_of_0_12(16_device_states devices old_program)
+add_test(NAME Devices.UpgradeFrom0_12UnderLoad
+         COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/upgrade.py ${old_program} ${programs})
+set_tests_properties(Devices.UpgradeFrom0_12UnderLoad
+                     PROPERTIES LABELS servers-long TIMEOUT 600 FIXTURES_REQUIRED devices_0_12
+                                ENVIRONMENT PYTHONPATH=${PROJECT_SOURCE_DIR}/bench/replicas)
