@@ -145,9 +145,9 @@ void GroupCalls::Transact(const std::string& group, const LocalWork& work,
       });
 }
 
-// Runs `retry` after a short delay. After Close, there is no delay: the
-// HostNode is about to close too, and must get the retried transaction first so
-// that it can cancel the transaction.
+// Runs `retry` after a short delay, or at once after Close. A retry hands its
+// transaction to the HostNode, which cancels all its transactions when it
+// closes. A delayed retry would miss that, and its caller would get no answer.
 void GroupCalls::RetrySoon(Executor::Task retry) {
   {
     const internal::MutexLock lock(&mu_);

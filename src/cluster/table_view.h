@@ -37,6 +37,7 @@ class TableView : public NodeTable {
         next_owners_(moves_rows() ? earlier.RingFor(table, list.nodes)
                                   : owners_) {}
 
+  // The next three methods need a ring, which a node without a table lacks.
   // REQUIRES: number > 0.
   Token TokenOf(std::string_view group) const {
     return owners_->TokenOf(group);

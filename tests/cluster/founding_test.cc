@@ -169,7 +169,7 @@ TEST_F(ClusterFoundingTest, AnotherRuleIsRefused) {
 TEST_F(ClusterFoundingTest, NewNodesFoundNoSecondCluster) {
   Found();
   auto on_new_node = Begin(2, "de", 'd');
-  AwaitWait(2, "only list 1 founds", 'd');
+  AwaitWait(2, "only version 1 of the list bootstraps", 'd');
   Change(2, "de");
   EXPECT_EQ(Await(on_new_node), absl::OkStatus());
   Audit("de");

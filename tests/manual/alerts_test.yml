@@ -251,5 +251,5 @@ tests:
         exp_alerts:
           - exp_labels: {name: bad, ending: overloaded, severity: warning}
             exp_annotations:
-              summary: Requests are turned away or time out. Their errors name the cause.
+              summary: Requests are rejected because of overload, or time out. Their errors name the cause.
               runbook: transactions/across-services.md#under-load

@@ -67,7 +67,8 @@ struct ClusterOptions {
   std::optional<HashRingOptions> ring;
 
   // If true, a refusal by your handler is stored, and so is final: for
-  // key_retention, each call with the same key and parts gets the same refusal.
+  // key_retention, each call with the same key and parts is refused again. If
+  // the request has several groups, a repeat may get another group's reason.
   // Set it if your clients use a new key to try again after a refusal. It costs
   // a sync for each refusal, and a read for each group of each request.
   //

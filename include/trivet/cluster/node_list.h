@@ -23,8 +23,9 @@ namespace embed {
 using NodeWeights = std::map<std::string, uint32_t>;
 
 struct NodeList {
-  // List 1 founds the cluster. Raise the number with each edit of `nodes`, so
-  // that a process with an old configuration cannot undo the edit.
+  // The version of this membership list. Version 1 bootstraps a new cluster.
+  // Raise the version with each edit of `nodes`, so that a process with an old
+  // configuration cannot undo the edit.
   uint64_t number = 0;
   NodeWeights nodes;
 };

@@ -190,9 +190,10 @@ NodeList ChangeMachine::ChooseList() const {
   const auto consider = [&](const NodeList& list) {
     const uint64_t begun = table().is_founded() ? table().list.number : 0;
     if (list.number <= begun || list.number < chosen.number) return;
-    // If `list` and `chosen` have the same version number, keep `chosen` only
-    // if this node could propose it right now. A list with a mistyped node name
-    // can never be proposed, and must not block the corrected list.
+    // An operator who has mistyped a node's name may correct the list without
+    // raising its version. The mistyped list waits for ever for that node. So
+    // of two lists with the same version, the first is kept only if it is ready
+    // to begin.
     if (list.number == chosen.number &&
         !reports_.AwaitBegin(chosen).has_value())
       return;
@@ -211,10 +212,11 @@ std::optional<Wait> ChangeMachine::Begin() {
     Propose(table().WithList(wanted_));
     return std::nullopt;
   }
-  // The bootstrap is blocked if a node stores a row that another node would
-  // own. The user can then restart the bootstrap by calling SetNodesAsync with
-  // different options. Each call may restart it only once. Otherwise two nodes
-  // with different options would keep replacing each other's table.
+  // A bootstrap cannot finish if the ring assigns a node's existing rows to
+  // another node. The user must then correct the options and call SetNodesAsync
+  // again, so a new call may replace an unfinished bootstrap. Each call does
+  // that at most once, or two nodes with different options would keep replacing
+  // each other's bootstrap.
   NodeTable first = reports_.Founding(wanted_, options_.ring);
   first.cluster = table().cluster;
   const bool is_shared = std::all_of(
@@ -350,9 +352,10 @@ void ChangeMachine::SendReports() {
   pages_.AskAgain(now_ - options_.interval / 2, now_, &effects_->letters);
 }
 
-// A dead node must not block writes. So a pause that another node has requested
-// ends when that node goes silent, because DropSilent then deletes its report.
-// Likewise, throttling ends when the copying of rows stalls.
+// Returns whether writes to the moving groups are free, throttled or paused.
+// Neither restriction may outlast the death of another node. A pause ends once
+// DropSilent has deleted the report of the node that requested it. Throttling
+// ends once the copy has made no progress for kThrottleTime.
 Flow ChangeMachine::CurrentFlow() const {
   if (is_stopped_ || !table().is_copying()) return Flow::kFree;
   if (is_paused()) return Flow::kPaused;

@@ -152,7 +152,7 @@ std::optional<Wait> Reports::AwaitBegin(const NodeList& list) const {
     if (list.number == 1) return std::nullopt;
     return Wait{
         "no listed node is in a cluster, so call on one of its members; only "
-        "list 1 founds a cluster, which is new and empty"};
+        "version 1 of the list bootstraps a cluster, which is new and empty"};
   }
   if (!newest.HasMember(self_))
     return Wait{

@@ -152,7 +152,7 @@ void Keeper::OnCommit(const TouchedRows& rows, Edit* edit) {
 
 void Keeper::SetTable(const NodeTable& table, bool is_new, Edit* edit) {
   TRIVET_INVARIANT(!view_->is_founded() || table.number >= view_->number,
-                   "N3: the number of a founded cluster's table never falls");
+                   "N3: after the bootstrap, a table's number never falls");
   const auto next = std::make_shared<const TableView>(table, *view_);
   {
     const internal::MutexLock lock(&mu_);
@@ -287,12 +287,11 @@ Keeper::Result Keeper::VoteOn(const GroupOrder& order, size_t size,
   // its rows, and then votes read-only.
   TouchedRows& rows = session.touched();
   if (!HasWrite(rows) && !core_->locks().HoldsAny(rows)) rows.clear();
-  // F5: a ticket lets the calling node forward its next attempts to this node.
-  // Forwarding may start only after the two nodes have committed a write
-  // together. If this node is later restored from an older backup, an audit (a
-  // comparison of the two nodes' counts of commits) then finds that commit
-  // missing. So a branch gets a ticket only if it comes from another node and
-  // writes rows.
+  // F5: a ticket lets the calling node forward its next requests to this node.
+  // The caller does not count forwarded commits, so it could not notice if a
+  // restore of this node lost them. But it does count each two-phase commit
+  // that writes rows. So only such a commit earns a ticket, and a restore to an
+  // earlier state shows up as a missing commit.
   std::string bytes = HasWrite(rows) && caller != self_
                           ? SealWithTicket(*std::move(results), size)
                           : Seal(*results);
@@ -334,10 +333,13 @@ Keeper::Result Keeper::VoteOn(const ForwardedTry& attempt, size_t size,
   return result;
 }
 
+// After the handler has rejected a request, a delayed attempt of that request
+// must not commit. So the attempts that were already forwarded lose their
+// tickets (F2). With `store_refusals`, the rejection is also stored (N11).
 void Keeper::OnRefusal(const std::string& key, const absl::Status& why,
                        Edit* edit) {
-  tickets_->RevokeFor(key);                      // F2
-  core_->Commit(refusals_.EntryFor(why), edit);  // N11
+  tickets_->RevokeFor(key);
+  core_->Commit(refusals_.EntryFor(why), edit);
 }
 
 Keeper::Result Keeper::RunLocal(Rows& rows, const std::string& group,

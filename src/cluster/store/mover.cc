@@ -175,15 +175,16 @@ std::string Mover::Sweep(Progress* progress, Edit* edit) const {
     const std::optional<Token> token = TokenOf(key);
     const bool is_foreign = token.has_value() && view_->Owner(*token) != self_;
     if (is_foreign && !progress->has_copies) {
-      obstacle = absl::StrCat(
-          "it has row ", internal::Quoted(key),
-          ", which the ring gives to node ",
-          internal::Quoted(view_->Owner(*token)),
-          view_->is_founded() ? "; that row was written directly to the store, "
-                                "so move it under KeyValueStore::kLocalPrefix"
-                              : "; found the cluster with the nodes, ring and "
-                                "groups that have placed the rows, and put a "
-                                "node's own entries in local_prefixes");
+      obstacle =
+          absl::StrCat("it has row ", internal::Quoted(key),
+                       ", which the ring gives to node ",
+                       internal::Quoted(view_->Owner(*token)),
+                       view_->is_founded()
+                           ? "; that row was written directly to the store, "
+                             "so move it under KeyValueStore::kLocalPrefix"
+                           : "; bootstrap the cluster with the nodes, ring and "
+                             "groups that have placed the rows, and put a "
+                             "node's own entries in local_prefixes");
       return false;
     }
     if (is_foreign && IsOwnKey(key)) Receipts(edit).Delete(key);

@@ -108,7 +108,7 @@ groups:
         expr: rate(trivet_txn_requests_total{ending=~"overloaded|unanswered"}[5m]) > 0.1
         labels: {severity: warning}
         annotations:
-          summary: Requests are turned away or time out. Their errors name the cause.
+          summary: Requests are rejected because of overload, or time out. Their errors name the cause.
           runbook: transactions/across-services.md#under-load
 
       - alert: TrivetTxnInDoubt

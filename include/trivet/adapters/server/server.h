@@ -22,7 +22,8 @@
 // Poll or Deliver. A callback must not throw or block. If a callback waits for
 // a future of the same object, it deadlocks, which trivet logs after 5 s. Any
 // other thread may wait for a future, or make a blocking call of
-// Cluster::locks().
+// Cluster::locks(). The exception to the one thread is the destructor, which
+// runs the callbacks of the calls that it cancels on the destroying thread.
 //
 // Destruction. The returned object keeps the node's network and the other
 // arguments alive, so the order of destruction does not matter. Call StopAsync
