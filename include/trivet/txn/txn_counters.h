@@ -59,7 +59,7 @@ struct TxnCounters {
   // The calls of RunOnce, by their ending.
   uint64_t requests_committed = 0;
   uint64_t requests_refused = 0;     // By a participant, or as invalid.
-  uint64_t requests_overloaded = 0;  // Turned away with kResourceExhausted.
+  uint64_t requests_overloaded = 0;  // Rejected with kResourceExhausted.
   uint64_t requests_unanswered = 0;  // Without a final answer in their time.
   uint64_t requests_not_served = 0;  // The coordinator stopped, or stands by.
 };

@@ -51,7 +51,7 @@ class RequestEndings {
     problems->push_back(
         {"requests_failing",
          absl::StrCat(lately_.requests_overloaded,
-                      " requests were turned away for overload and ",
+                      " requests were rejected because of overload, and ",
                       lately_.requests_unanswered,
                       " got no answer in time, while ",
                       lately_.requests_committed,

@@ -222,9 +222,11 @@ void Requests::Impl::Report(RequestMachine::Finished finished) {
       result = Named(result.status());
       break;
     case RequestMachine::Finished::kOverloaded:
-      result = Named(absl::ResourceExhaustedError(absl::StrCat(
-          "request ", Quoted(call.options.key),
-          " was turned away; repeat it later with the same key; ", cause)));
+      result = Named(absl::ResourceExhaustedError(
+          absl::StrCat("request ", Quoted(call.options.key),
+                       " was rejected because of overload; repeat it later "
+                       "with the same key; ",
+                       cause)));
       break;
     case RequestMachine::Finished::kDoubted:
       result = Named(absl::AbortedError(absl::StrCat(
