@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The contests of database_cost, in which each client is a thread.
+// Contests in which each client is a thread.
 
 #ifndef TRIVET_BENCH_LOCKS_CLIENT_THREADS_H_
 #define TRIVET_BENCH_LOCKS_CLIENT_THREADS_H_

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// DatabaseTransaction beside hand-written two-phase commit that stores its
-// decision, on two servers that sync.
-// With N clients, latency is N times the printed time per transaction.
+// RunTransaction and DatabaseTransaction beside hand-written two-phase commit
+// that stores its decision, on two servers that sync. With N clients, latency
+// is N times the printed time per transaction.
 //
 //   database_cost [postgres|mysql]
 
@@ -11,15 +11,18 @@
 #include <atomic>
 #include <memory>
 #include <string>
+#include <tuple>
 #include <utility>
 #include <vector>
 
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
+#include "absl/time/time.h"
 #include "bench/locks/client_threads.h"
 #include "bench/locks/contest.h"
 #include "tests/servers/postgres_server.h"
 #include "trivet/adapters/databases/databases.h"
+#include "trivet/adapters/databases/run_transaction.h"
 #include "trivet/adapters/postgres/postgres_database.h"
 
 namespace trivet {
@@ -121,11 +124,26 @@ void Compare() {
       if (!status.ok()) Fail(status);
     });
   };
+  const Contest::Side run = Threads(&clients, [&](const Client& client) {
+    const ConnectionSource<PGconn> to_east(
+        east_db.get(), [&] { return client.east.get(); }, [](PGconn*, bool) {});
+    const ConnectionSource<PGconn> to_west(
+        west_db.get(), [&] { return client.west.get(); }, [](PGconn*, bool) {});
+    const absl::Status status =
+        RunTransaction(&all, std::tie(to_east, to_west), absl::Minutes(1),
+                       [&](PGconn*, PGconn*) {
+                         client.Update();
+                         return absl::OkStatus();
+                       });
+    if (!status.ok()) Fail(status);
+  });
   // Rounds must be long enough for 16 clients to get out of step, and for the
   // decision rows to be marked within them.
   std::vector<Contest> contests;
-  for (const bool at_once : {false, true}) {
-    for (const auto& [count, times] : {std::pair(1, 200), {16, 640}}) {
+  for (const auto& [count, times] : {std::pair(1, 200), {16, 640}}) {
+    contests.push_back({"PostgreSQL, RunTransaction", "by hand", run,
+                        by_hand(/*at_once=*/true), count, times});
+    for (const bool at_once : {false, true}) {
       contests.push_back({at_once ? "PostgreSQL, BeginAll" : "PostgreSQL",
                           "by hand", ours(at_once), by_hand(at_once), count,
                           times});

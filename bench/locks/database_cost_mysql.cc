@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// DatabaseTransaction beside hand-written XA, on two servers with binary logs.
+// RunTransaction and DatabaseTransaction beside hand-written XA, on two servers
+// with binary logs.
 
 #include <mysql.h>
 
@@ -8,6 +9,7 @@
 #include <cstdio>
 #include <memory>
 #include <string>
+#include <tuple>
 #include <utility>
 #include <vector>
 
@@ -20,6 +22,7 @@
 #include "tests/servers/mysql_server.h"
 #include "tests/servers/tcp_proxy.h"
 #include "trivet/adapters/databases/databases.h"
+#include "trivet/adapters/databases/run_transaction.h"
 #include "trivet/adapters/mysql/mysql_database.h"
 
 namespace trivet {
@@ -67,7 +70,7 @@ struct MysqlClient {
   MYSQL* west;
 };
 
-// The three sides, on servers at these ports.
+// The sides of the contests, on servers at these ports.
 class MysqlSides {
  public:
   MysqlSides(const MysqlServer& east, int east_port, const MysqlServer& west,
@@ -103,6 +106,19 @@ class MysqlSides {
         status = txn.CommitOrError();
         if (!status.ok()) Fail(status);
       });
+  const Contest::Side run =
+      Threads(&clients_, [this](const MysqlClient& client) {
+        const ConnectionSource<MYSQL> east(
+            east_.get(), [&] { return client.east; }, [](MYSQL*, bool) {});
+        const ConnectionSource<MYSQL> west(
+            west_.get(), [&] { return client.west; }, [](MYSQL*, bool) {});
+        const absl::Status status = RunTransaction(
+            &all_, std::tie(east, west), absl::Minutes(1), [&](MYSQL*, MYSQL*) {
+              client.Update();
+              return absl::OkStatus();
+            });
+        if (!status.ok()) Fail(status);
+      });
 
  private:
   MYSQL* Connect(int port) {
@@ -135,6 +151,8 @@ void CompareOn(MysqlServer::Product product, const char* name) {
   const MysqlSides near(east, east.port(), west, west.port());
   std::vector<Contest> contests;
   for (const auto& [clients, times] : {std::pair(1, 100), {kClients, 320}}) {
+    contests.push_back({absl::StrCat(name, ", RunTransaction"), "by hand",
+                        near.run, near.deciding, clients, times});
     contests.push_back(
         {name, "by hand", near.ours, near.deciding, clients, times});
   }

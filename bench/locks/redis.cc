@@ -9,9 +9,14 @@
 #include <string_view>
 #include <vector>
 
+#include "absl/status/status.h"
+#include "absl/time/time.h"
+#include "bench/locks/client_threads.h"
+#include "bench/locks/contest.h"
 #include "bench/locks/stores.h"
 #include "src/adapters/redis/redis_scripts.h"
 #include "tests/servers/redis_server.h"
+#include "trivet/adapters/backends/locks.h"
 #include "trivet/adapters/redis/redis_lock_backend.h"
 #include "trivet/adapters/redis/redis_options.h"
 
@@ -98,6 +103,8 @@ struct Redis {
   RedisServer server;
   std::unique_ptr<LockBackend> backend;
   std::unique_ptr<LockBackend> other;
+  std::unique_ptr<Locks> locks;
+  std::vector<std::string> lock_of_thread;
   Hiredis raw{server.port()};
   Hiredis raw_waiter{server.port()};
   Hiredis raw_listener{server.port()};
@@ -113,6 +120,17 @@ Contest::Side WithSet(Hiredis* raw) {
            raw->Load(kCompareAndDelete)](const std::string& lock) -> Words {
         return {"EVALSHA", script, "1", lock, "me"};
       });
+}
+
+// Each call in flight has a thread and a lock of its own.
+Contest::Side WithRunLocked(Redis* redis) {
+  for (int i = 0; i < 32; ++i) redis->lock_of_thread.push_back(LockName(i));
+  return Threads(&redis->lock_of_thread, [redis](const std::string& lock) {
+    const absl::Status status = redis->locks->RunLocked(
+        lock, absl::Seconds(30),
+        [](const HeldLock& held) { return held.CheckHeld(); });
+    if (!status.ok()) Fail(status);
+  });
 }
 
 // As the backend's Acquire sends them with default options.
@@ -188,6 +206,9 @@ std::vector<Contest> RedisContests() {
   options.port = redis->server.port();
   redis->backend = *RedisLockBackend::Open(options);
   redis->other = *RedisLockBackend::Open(options);
+  redis->locks =
+      Locks::Open("redis://127.0.0.1:" + std::to_string(options.port)).value();
+  const Contest::Side run = WithRunLocked(redis.get());
   const Contest::Side ours = AcquireAndRelease(redis->backend.get());
   const auto kept = [redis](Contest::Side side) -> Contest::Side {
     return [redis, side](int in_flight, int times) {
@@ -196,13 +217,16 @@ std::vector<Contest> RedisContests() {
   };
   const Contest::Side same = kept(WithOurScripts(&redis->raw));
   const Contest::Side set = kept(WithSet(&redis->raw));
-  return {{"Redis", "hiredis, the same scripts", ours, same, 1},
-          {"Redis", "hiredis, the same scripts", ours, same, 32},
-          {"Redis", "hiredis, `SET NX`: no tokens", ours, set, 1},
-          {"Redis", "hiredis, `SET NX`: no tokens", ours, set, 32},
-          {"Redis, hand-over", "hiredis, the same scripts and a channel",
-           HandOver(redis->backend.get(), redis->other.get()),
-           kept(RawHandOver(redis.get())), 1}};
+  return {
+      {"Redis, RunLocked", "hiredis, `SET NX`: no tokens", run, set, 1, 1000},
+      {"Redis, RunLocked", "hiredis, `SET NX`: no tokens", run, set, 32, 3200},
+      {"Redis", "hiredis, the same scripts", ours, same, 1},
+      {"Redis", "hiredis, the same scripts", ours, same, 32},
+      {"Redis", "hiredis, `SET NX`: no tokens", ours, set, 1},
+      {"Redis", "hiredis, `SET NX`: no tokens", ours, set, 32},
+      {"Redis, hand-over", "hiredis, the same scripts and a channel",
+       HandOver(redis->backend.get(), redis->other.get()),
+       kept(RawHandOver(redis.get())), 1}};
 }
 
 }  // namespace bench
