@@ -33,6 +33,7 @@ trivet_library(
           shared/line_lookout.cc
           shared/shared_machine.cc
           shared/shared_names.cc
+          shared/slot_reader.cc
           shared/slot_sweep.cc
   PUBLIC_DEPS trivet::host absl::any_invocable
               absl::status absl::statusor absl::time

@@ -179,8 +179,10 @@ class LeaseGroup {
   uint64_t Random() { return random_.Next(); }
 
  private:
-  friend class JobExchange;  // Sends the requests of a OnceMachine.
-  friend class LineLookout;  // Likewise, of a SharedMachine.
+  // These send requests for a OnceMachine or a SharedMachine.
+  friend class JobExchange;
+  friend class LineLookout;
+  friend class SlotReader;
   friend class SlotSweep;
 
   void OnWhole(const LeaseMachine::Event& event);

@@ -6,6 +6,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <string>
 #include <utility>
 #include <variant>
 #include <vector>
@@ -14,7 +15,6 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
-#include "src/internal/backoff.h"
 #include "src/internal/status.h"
 #include "src/lock/assumptions.h"
 #include "src/lock/lease_group.h"
@@ -37,6 +37,15 @@ constexpr int kFirstAttemptsMax = 16;
 
 // How long a door may stand still before a caller without time gives up.
 constexpr absl::Duration kDoorPatience = absl::Seconds(1);
+
+// Between two holders a door has none. After more consecutive looks than this
+// have found no holder, the door counts as standing still.
+constexpr int kLooksAtNoHolderMax = 3;
+
+// A caller needs several round trips to pass a door, on a connection that it
+// shares. So two looks are this many round trips apart, up to a limit.
+constexpr int kRoundTripsPerLook = 30;
+constexpr absl::Duration kLookIntervalMax = absl::Seconds(5);
 
 // While a door moves, a caller waits this long in all, or this long beyond its
 // timeout.
@@ -72,7 +81,7 @@ void SharedMachine::Step(MonotonicTime now, PartId part, Event&& event,
                          Effects* effects) {
   BeginStep(now, effects);
   if (const auto* const found = std::get_if<Found>(&event)) {
-    if (IsPending() && part == read_) OnFound(found->reply);
+    if (IsPending() && reader_.Awaits(part)) OnFound(found->reply);
     if (IsPending()) lookout_.OnFound(this, part, found->reply);
   } else if (const auto* const look = std::get_if<Inspected>(&event)) {
     if (IsPending()) OnInspected(part, look->reply.value_or(std::nullopt));
@@ -83,10 +92,10 @@ void SharedMachine::Step(MonotonicTime now, PartId part, Event&& event,
   }
   if (IsPending()) Advance();
   EndStep();
-  if (is_store_fair_ || !HasTimeLeft() || place_.has_value()) return;
+  if (is_store_fair_ || !HasTimeLeft() || passing_ != Passing::kNo) return;
   // With this, a store without a queue can reserve the door for a long waiter.
   for (Request& request : effects->requests) {
-    if (request.target.part == door_)
+    if (request.target.part == door())
       request.target.intent =
           AcquireIntent{/*is_try=*/false, now - at_door_since_};
   }
@@ -95,13 +104,13 @@ void SharedMachine::Step(MonotonicTime now, PartId part, Event&& event,
 absl::Status SharedMachine::wait_status() const {
   if (!IsPending()) return absl::OkStatus();
   if (stage_ == Stage::kLine || stage_ == Stage::kGate) {
-    const absl::Status status = Of(door_).machine.wait_status();
+    const absl::Status status = Of(door()).machine.wait_status();
     return stage_ == Stage::kLine && has_line() &&
                    absl::IsDeadlineExceeded(status)
                ? SlotsAreHeld()
                : status;
   }
-  absl::Status status = error_;
+  absl::Status status = reader_.error();
   for (const auto& [part, slot] : slots_) {
     absl::Status attempt = Of(part).machine.wait_status();
     if (absl::IsUnavailable(attempt)) return attempt;
@@ -120,17 +129,17 @@ void SharedMachine::Advance() {
                  std::max(now() + kBurstPatience, give_up_at() + kOvertime));
     return Knock(has_line() ? Stage::kLine : Stage::kGate);
   }
-  if (const PartId place = place_.value_or(kWhole);
-      place != kWhole && !Of(place).IsWaiting() && !Of(place).IsHeld())
-    place_ = kWhole;
+  if (passing_ == Passing::kWithPlace && !Of(line_).IsWaiting() &&
+      !Of(line_).IsHeld())
+    passing_ = Passing::kWithoutPlace;
   if (stage_ == Stage::kLine && !short_line_ttl_.has_value() &&
-      lookout_.MayPass(this) && Of(door_).IsWaiting() && HasTimeLeft())
+      lookout_.MayPass(this) && Of(line_).IsWaiting() && HasTimeLeft())
     return PassLine();
   if (stage_ == Stage::kLine || stage_ == Stage::kGate) {
     AwaitDoor();
     if (!HasGateForSlots()) return;
   }
-  if (door_ != kWhole && !Of(door_).IsHeld()) return OnGateEnded();  // G2
+  if (gate_ != kWhole && !Of(gate_).IsHeld()) return OnGateEnded();  // G2
   const Stage stage = stage_;
   while (IsPending() && stage_ == stage) {
     const auto ended = std::find_if(
@@ -146,7 +155,7 @@ void SharedMachine::Advance() {
   if (IsPending() && slots_.empty() && untried_.none()) OnSlotsTried();
   if (IsPending() && IsSweeping())
     sweep_.Advance(this, slots_, watching_since_);
-  if (IsPending()) WakeAt(read_at_);
+  if (IsPending()) WakeAt(reader_.due_at());
 }
 
 // --- The line and the gate ---------------------------------------------------
@@ -159,25 +168,23 @@ void SharedMachine::DoorWatch::Begin(MonotonicTime first_look) {
 }
 
 void SharedMachine::DoorWatch::OnLook(MonotonicTime now, FencingToken seen) {
-  // Between two holders the door has none, and that may be seen again.
   looks_at_no_holder = seen == FencingToken() ? looks_at_no_holder + 1 : 0;
   has_moved = seen == FencingToken() || token.value_or(seen) != seen;
   const bool is_same = std::exchange(token, seen) == seen;
-  if (is_same && (looks_at_no_holder == 0 || looks_at_no_holder > 3))
+  if (is_same &&
+      (looks_at_no_holder == 0 || looks_at_no_holder > kLooksAtNoHolderMax))
     has_stalled = true;
   look = kWhole;
-  // A caller needs several round trips to pass, on a shared connection.
-  look_at = now + std::clamp(30 * (now - looked_at), kDoorPatience,
-                             5 * kDoorPatience);
+  look_at = now + std::clamp(kRoundTripsPerLook * (now - looked_at),
+                             kDoorPatience, kLookIntervalMax);
 }
 
 void SharedMachine::Knock(Stage stage) {
   stage_ = stage;
   at_door_since_ = now();
   lookout_.Reset(this);
-  read_ = kWhole;
-  read_at_ = MonotonicTime::InfiniteFuture();
-  held_.reset();
+  reader_.Stop();
+  reader_.ClearHeld();
   // Callers that start together must not refuse each other. The first look is
   // so early that a door that stands still is seen at the timeout.
   const MonotonicTime patient_until =
@@ -186,48 +193,50 @@ void SharedMachine::Knock(Stage stage) {
   watch_.Begin(is_hurried ? std::max(now(), give_up_at() - kDoorPatience)
                           : MonotonicTime::InfiniteFuture());
   const MonotonicTime until = is_hurried ? patient_until : give_up_at();
-  door_ = stage == Stage::kGate
-              ? StartPart(key().lock, key().owner, until)
-              : StartPart(LineName(key().lock, limit_), key().owner, until,
-                          /*poll=*/{}, short_line_ttl_);
+  if (stage == Stage::kGate) {
+    gate_ = StartPart(key().lock, key().owner, until);
+  } else {
+    line_ = StartPart(LineName(key().lock, limit_), key().owner, until,
+                      /*poll=*/{}, short_line_ttl_);
+  }
 }
 
 void SharedMachine::AwaitDoor() {
-  const Part& door = Of(door_);
-  if (place_.has_value()) {
-    if (!door.IsWaiting()) door.IsHeld() ? OnGateTaken() : ReturnToLine();
+  const Part& awaited = Of(door());
+  if (passing_ != Passing::kNo) {
+    if (!awaited.IsWaiting()) awaited.IsHeld() ? OnGateTaken() : ReturnToLine();
     return;
   }
   // Without a queue, a writer would be one among all readers at the gate.
-  if (door.IsWaiting() && limit_ == kSlots && !is_store_fair_ &&
-      !has_lined_up_ && absl::IsDeadlineExceeded(door.machine.wait_status())) {
+  if (awaited.IsWaiting() && limit_ == kSlots && !is_store_fair_ &&
+      !has_lined_up_ &&
+      absl::IsDeadlineExceeded(awaited.machine.wait_status())) {
     has_lined_up_ = true;
-    Drop(door_);
+    Drop(door());
     Knock(Stage::kLine);
-  } else if (door.IsWaiting()) {
+  } else if (awaited.IsWaiting()) {
     if (IsDoorMoving()) return KnockOften();
     const bool sees_free_slot =
-        has_read_ ? held_.count() < Bit(slots()) : !can_read_;
+        reader_.has_result() ? !reader_.AreAllHeld() : !reader_.can_read();
     if (stage_ != Stage::kLine || !sees_free_slot) return GiveUp(wait_status());
     // The first in line may have died, or newcomers pass it at the gate.
-    Drop(door_);
+    Drop(line_);
     Knock(Stage::kGate);
-  } else if (watch_.has_moved && can_read_ &&
-             absl::IsDeadlineExceeded(door.why) &&
-             held_.count() < Bit(slots())) {
+  } else if (watch_.has_moved && reader_.can_read() &&
+             absl::IsDeadlineExceeded(awaited.why) && !reader_.AreAllHeld()) {
     GiveUp(absl::DeadlineExceededError(
         "more callers arrive than the lock can admit, which is one in about "
         "four round trips to the store; allow more time, or hold the lock for "
         "longer and take it less often"));
   } else if (stage_ == Stage::kGate) {
-    door.IsHeld() ? OnGateTaken() : GiveUp(door.why);
-  } else if (door.IsHeld() || IsPermanent(door.why) ||
-             (has_line() && absl::IsDeadlineExceeded(door.why))) {
+    awaited.IsHeld() ? OnGateTaken() : GiveUp(awaited.why);
+  } else if (awaited.IsHeld() || IsPermanent(awaited.why) ||
+             (has_line() && absl::IsDeadlineExceeded(awaited.why))) {
     // The line gives only order, so it may also be lost. And the first in line
     // may have died, so the slots get one try.
     Knock(Stage::kGate);
   } else {
-    GiveUp(door.why);
+    GiveUp(awaited.why);
   }
 }
 
@@ -235,43 +244,43 @@ void SharedMachine::AwaitDoor() {
 void SharedMachine::PassLine() {
   lookout_.Reset(this);
   stage_ = Stage::kGate;
-  place_ = std::exchange(door_, StartPart(key().lock, key().owner, now()));
+  passing_ = Passing::kWithPlace;
+  gate_ = StartPart(key().lock, key().owner, now());
 }
 
 void SharedMachine::ReturnToLine() {
-  Drop(door_);
-  door_ = std::exchange(place_, std::nullopt).value_or(kWhole);
-  if (door_ == kWhole) return Knock(Stage::kLine);
+  Drop(gate_);
+  if (std::exchange(passing_, Passing::kNo) == Passing::kWithoutPlace)
+    return Knock(Stage::kLine);
   stage_ = Stage::kLine;
-  read_ = kWhole;
-  read_at_ = MonotonicTime::InfiniteFuture();
+  reader_.Stop();
   WakeAt(now() + options().retry_min);
 }
 
 // Without a queue, each newcomer would pass a caller that has backed off.
 void SharedMachine::KnockOften() {
   if (is_store_fair_ || !watch_.has_moved ||
-      Of(door_).machine.state() != LeaseState::kWaiting)
+      Of(door()).machine.state() != LeaseState::kWaiting)
     return;
   if (now() < watch_.knock_at) return WakeAt(watch_.knock_at);
   watch_.knock_at = now() + options().retry_min *
                                 (1 + static_cast<double>(Random() % 100) / 100);
-  Hint(door_);
+  Hint(door());
 }
 
-// A line that moves only as permits return does not count.
+// A line that moves only as permits return does not count as moving.
 bool SharedMachine::IsDoorMoving() {
-  if (Of(door_).machine.wait_status().ok()) return true;  // Its first attempt.
-  if (watch_.has_stalled ||
-      (watch_.token.has_value() && held_.count() == Bit(slots()) &&
-       now() >= watch_.look_at))
+  // The first attempt at a door is always finished.
+  if (Of(door()).machine.wait_status().ok()) return true;
+  if (watch_.has_stalled || (watch_.token.has_value() && reader_.AreAllHeld() &&
+                             now() >= watch_.look_at))
     return false;
   if (now() >= watch_.look_at) {
     if (watch_.look != kWhole && !HasTimeLeft()) return false;  // No answer.
-    watch_.look = Ask(Method::kInspect, {Of(door_).key->lock, "", ""});
+    watch_.look = Ask(Method::kInspect, {Of(door()).key->lock, "", ""});
     watch_.looked_at = now();
     watch_.look_at = now() + options().request_timeout;
-    if (can_read_) Read();
+    if (reader_.can_read()) reader_.Read(this);
   }
   WakeAt(watch_.look_at);
   return true;
@@ -280,21 +289,17 @@ bool SharedMachine::IsDoorMoving() {
 // A shared caller first tries one slot without a read.
 void SharedMachine::OnGateTaken() {
   stage_ = limit_ == kExclusive ? Stage::kDrain : Stage::kTry;
-  read_ = kWhole;
-  read_at_ = MonotonicTime::InfiniteFuture();
-  reads_ = 0;
-  has_read_ = was_refused_ = has_slot_failed_ = false;
-  error_ = absl::OkStatus();
-  held_.reset();
+  reader_.Reset();
+  was_refused_ = has_slot_failed_ = false;
   untried_.reset();
   for (int slot = 0; slot < slots(); ++slot) untried_.set(Bit(slot));  // G3, G4
-  if (stage_ == Stage::kDrain && can_read_) Read();
+  if (stage_ == Stage::kDrain && reader_.can_read()) reader_.Read(this);
 }
 
 void SharedMachine::OnGateEnded() {
   if (!HasTimeLeft()) {
     return GiveUp(absl::UnavailableError(absl::StrCat(
-        "lost its place while waiting for a slot: ", Of(door_).why.message())));
+        "lost its place while waiting for a slot: ", Of(gate_).why.message())));
   }
   DropSlots();
   Knock(Stage::kGate);
@@ -316,9 +321,9 @@ void SharedMachine::OnSlotEnded(PartId part, int slot) {
       return GiveUp(why);
   } else if (stage_ == Stage::kDrain) {
     Drop(part);
-    has_read_ = false;
-  } else if (door_ != kWhole) {
-    return Hold(part, Of(door_).machine.fencing_token(), slot);  // G5
+    reader_.OutdateResult();
+  } else if (gate_ != kWhole) {
+    return Hold(part, Of(gate_).machine.fencing_token(), slot);  // G5
   } else {                                                       // G2
     Drop(part);
     return TakeFreeSlot(slot);
@@ -326,9 +331,9 @@ void SharedMachine::OnSlotEnded(PartId part, int slot) {
   const bool needs_read = stage_ == Stage::kDrain
                               ? !was_refused_ && HasTimeLeft()
                               : stage_ == Stage::kTry;
-  if (needs_read && can_read_ && !has_read_ && read_ == kWhole &&
-      untried_.any())
-    Read();
+  if (needs_read && reader_.can_read() && !reader_.has_result() &&
+      !reader_.IsReading() && untried_.any())
+    reader_.Read(this);
 }
 
 void SharedMachine::AskForSlots() {
@@ -339,16 +344,18 @@ void SharedMachine::AskForSlots() {
     return StartSlots(~Slots(), /*is_singly=*/false, give_up_at(),
                       slots() > 1 ? poll : absl::ZeroDuration());
   }
-  if (read_at_ != MonotonicTime::InfiniteFuture()) return;
+  if (reader_.due_at() != MonotonicTime::InfiniteFuture()) return;
   if (stage_ == Stage::kTry) return TrySlots();
-  StartSlots(~Slots(), /*is_singly=*/can_read_ && HasTimeLeft(), give_up_at());
+  StartSlots(~Slots(), /*is_singly=*/reader_.can_read() && HasTimeLeft(),
+             give_up_at());
 }
 
 // One at a time, as long as that is likely to be enough.
 void SharedMachine::TrySlots() {
-  if (!was_refused_ || (can_read_ && (untried_ & ~held_).any())) {
-    StartSlots(~held_, /*is_singly=*/true, now());
-  } else if (!can_read_ || !HasTimeLeft()) {
+  if (!was_refused_ ||
+      (reader_.can_read() && (untried_ & ~reader_.held()).any())) {
+    StartSlots(~reader_.held(), /*is_singly=*/true, now());
+  } else if (!reader_.can_read() || !HasTimeLeft()) {
     StartSlots(~Slots(), /*is_singly=*/false, now());
   } else if (slots_.empty()) {
     untried_.reset();  // It will watch the held ones.
@@ -358,8 +365,8 @@ void SharedMachine::TrySlots() {
 // Watches the slots by reads alone.
 void SharedMachine::Poll() {
   if (!HasTimeLeft()) return GiveUp(wait_status());
-  for (int slot = 0; has_read_ && slot < slots(); ++slot) {
-    if (!held_[Bit(slot)]) return TakeFreeSlot(slot);
+  for (int slot = 0; reader_.has_result() && slot < slots(); ++slot) {
+    if (!reader_.held()[Bit(slot)]) return TakeFreeSlot(slot);
   }
   // A store may report a dead holder until an Acquire has replaced it.
   if (now() >= try_at_) {
@@ -368,14 +375,14 @@ void SharedMachine::Poll() {
     untried_.set(Bit(next_slot_));
     next_slot_ = (next_slot_ + 1) % slots();
   }
-  WakeAt(std::min(read_at_, give_up_at()));
+  WakeAt(std::min(reader_.due_at(), give_up_at()));
 }
 
 // A reader has kept the gate while it watched the slots.
 void SharedMachine::TakeFreeSlot(int slot) {
   DropSlots();
   next_slot_ = slot;
-  if (door_ == kWhole) return Knock(Stage::kGate);
+  if (gate_ == kWhole) return Knock(Stage::kGate);
   OnGateTaken();
   TrySlots();
 }
@@ -398,7 +405,7 @@ void SharedMachine::StartSlots(Slots wanted, bool is_singly,
       next_slot_ = (next_slot_ + 1) % slots();
     untried_.reset(Bit(next_slot_));
     const FencingToken token =
-        door_ == kWhole ? FencingToken() : Of(door_).machine.fencing_token();
+        gate_ == kWhole ? FencingToken() : Of(gate_).machine.fencing_token();
     std::string name = SlotName(key().lock, next_slot_);
     slots_[StartPart(std::move(name), SlotOwner(token, key().owner), until,
                      poll)] = next_slot_;
@@ -407,22 +414,24 @@ void SharedMachine::StartSlots(Slots wanted, bool is_singly,
 
 void SharedMachine::OnSlotsTried() {
   if (stage_ == Stage::kDrain && !was_refused_)
-    return Hold(door_, Of(door_).machine.fencing_token());
+    return Hold(gate_, Of(gate_).machine.fencing_token());
   if (stage_ != Stage::kTry || !HasTimeLeft()) return GiveUp(SlotsAreHeld());
-  if (place_.has_value()) return ReturnToLine();
+  if (passing_ != Passing::kNo) return ReturnToLine();
   stage_ = Stage::kWatch;
-  if (has_line()) Drop(std::exchange(door_, kWhole));
+  if (has_line()) Drop(std::exchange(gate_, kWhole));
   for (int slot = 0; slot < slots(); ++slot) untried_.set(Bit(slot));
-  read_ = kWhole;
   watching_since_ = std::min(watching_since_, now());
   if (IsPolling()) {
-    has_read_ = false;
+    reader_.OutdateResult();
     try_at_ = now() + options().ttl;
-    read_at_ = now() + PollInterval();
+    reader_.ReadAt(now() + PollInterval());
     return Poll();
   }
-  read_at_ = slots() == 1 || IsSweeping() ? MonotonicTime::InfiniteFuture()
-                                          : now() + options().retry_min;
+  if (slots() == 1 || IsSweeping()) {
+    reader_.Stop();
+  } else {
+    reader_.ReadAt(now() + options().retry_min);
+  }
   AskForSlots();
 }
 
@@ -446,15 +455,15 @@ bool SharedMachine::ReadsOnHint(PartId part, const Event& event) const {
   const auto* const plain = std::get_if<LeaseMachine::Event>(&event);
   return plain != nullptr &&
          std::holds_alternative<LeaseMachine::MaybeFreed>(*plain) &&
-         IsPending() && stage_ == Stage::kWatch && can_read_ && slots() > 1 &&
-         !is_store_fair_ && slots_.count(part) > 0 && Of(part).IsWaiting();
+         IsPending() && stage_ == Stage::kWatch && reader_.can_read() &&
+         slots() > 1 && !is_store_fair_ && slots_.count(part) > 0 &&
+         Of(part).IsWaiting();
 }
 
 void SharedMachine::OnHint(PartId part) {
   AwaitNextHint(part);
   if (IsSweeping()) return sweep_.OnHint(this, part);
-  is_read_outdated_ = true;
-  if (read_ == kWhole) read_at_ = now();
+  reader_.OnHint(now());
 }
 
 // A failed request counts as one that has found no holder.
@@ -466,53 +475,34 @@ void SharedMachine::OnInspected(PartId request,
   sweep_.OnInspected(this, slots_, request, holder.has_value());
 }
 
-void SharedMachine::Read() {
-  is_read_outdated_ = false;
-  read_ = Ask(Method::kFindHeld, {key().lock + ".", "", ""}, {}, slots());
-  HasProgressed(&progress_seen_);
-  read_at_ = now() + options().request_timeout;
-}
-
 void SharedMachine::ReadIfDue() {
-  if (now() < read_at_) return;
-  if (read_ != kWhole && HasProgressed(&progress_seen_) &&
-      now() < std::max(give_up_at(), started_at_ + options().ttl)) {
-    read_at_ = now() + options().request_timeout;
-    return;
+  if (now() < reader_.due_at()) return;
+  if (reader_.IsReading()) {
+    const bool may_wait =
+        now() < std::max(give_up_at(), started_at_ + options().ttl);
+    if (may_wait && reader_.ExtendRead(this)) return;
+    OnFound(absl::UnavailableError("timed out"));
   }
-  if (read_ != kWhole) OnFound(absl::UnavailableError("timed out"));
-  if (IsPending() && now() >= read_at_) Read();
+  if (IsPending() && now() >= reader_.due_at()) reader_.Read(this);
 }
 
 void SharedMachine::OnFound(const absl::StatusOr<std::vector<int>>& held) {
-  read_ = kWhole;
-  read_at_ = MonotonicTime::InfiniteFuture();
+  reader_.OnFound(held);
   const bool has_gate = HasGateForSlots();
   if (stage_ == Stage::kWatch || (has_gate && !held.ok()))
-    read_at_ = now() + BackoffDelay(options().retry_min, options().retry_max,
-                                    reads_++, Random());
-  error_ = absl::OkStatus();
-  if (IsPermanent(held.status())) {  // Acquire may still work, or say why not.
-    can_read_ = false;
-    read_at_ = MonotonicTime::InfiniteFuture();
-    return;
-  }
+    reader_.BackOff(this);
+  if (IsPermanent(held.status())) return reader_.Stop();
   if (!held.ok()) {
-    error_ = absl::UnavailableError(
-        absl::StrCat("cannot read the slots: ", held.status().message()));
-    if (has_gate && !HasTimeLeft()) GiveUp(error_);
+    if (has_gate && !HasTimeLeft()) GiveUp(reader_.error());
     return;
   }
-  held_.reset();
-  for (const int slot : *held) {
-    if (slot >= 0 && slot < slots()) held_.set(Bit(slot));
-  }
-  has_read_ = true;
-  if (IsPolling()) read_at_ = now() + PollInterval();
-  if (is_read_outdated_ && stage_ == Stage::kWatch) read_at_ = now();
-  if (stage_ == Stage::kDrain) untried_ &= held_;  // G3
+  if (IsPolling()) reader_.ReadAt(now() + PollInterval());
+  if (stage_ == Stage::kWatch && reader_.has_missed_hint())
+    reader_.ReadAt(now());
+  if (stage_ == Stage::kDrain) untried_ &= reader_.held();  // G3
   for (const auto& [part, slot] : slots_) {
-    if (stage_ == Stage::kWatch && !held_[Bit(slot)] && Of(part).IsWaiting())
+    if (stage_ == Stage::kWatch && !reader_.held()[Bit(slot)] &&
+        Of(part).IsWaiting())
       Hint(part);
   }
 }

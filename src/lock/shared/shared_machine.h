@@ -13,6 +13,9 @@
 // Releases before 0.8 know no lines, and take all 64 slots for an exclusive
 // lock.
 //
+// The line and the gate are the two *doors*. To *knock* at a door is to begin
+// to acquire its lock. A door *moves* while it passes from holder to holder.
+//
 // Invariants. Test names carry these labels.
 //
 //   G1  Every caller passes the gate. A writer keeps it while it waits.
@@ -33,7 +36,6 @@
 #ifndef TRIVET_SRC_LOCK_SHARED_SHARED_MACHINE_H_
 #define TRIVET_SRC_LOCK_SHARED_SHARED_MACHINE_H_
 
-#include <bitset>
 #include <cstdint>
 #include <map>
 #include <optional>
@@ -46,6 +48,7 @@
 #include "src/lock/lease_group.h"
 #include "src/lock/shared/line_lookout.h"
 #include "src/lock/shared/shared_names.h"
+#include "src/lock/shared/slot_reader.h"
 #include "src/lock/shared/slot_sweep.h"
 #include "trivet/config.h"
 #include "trivet/host/monotonic_time.h"
@@ -77,13 +80,19 @@ class SharedMachine : public LeaseGroup {
   // A caller that passes its line in vain returns to kLine.
   enum class Stage {
     kNew,
-    kLine,   // Waits for `door_`, which is the line.
-    kGate,   // Waits for `door_`, which is the gate.
+    kLine,   // Waits for the line.
+    kGate,   // Waits for the gate.
     kTry,    // A shared caller has the gate, and tries `untried_`.
     kDrain,  // A writer has the gate, and waits for each slot of `untried_`.
     kWatch,  // Waits for any of its slots.
   };
-  using Slots = std::bitset<kSlots>;
+  // Whether the caller has gone past the first in line, which seems dead (G6).
+  enum class Passing {
+    kNo,
+    kWithPlace,     // If it finds no slot, it returns to its place in line.
+    kWithoutPlace,  // Its place has ended, so it would have to line up again.
+  };
+  using Slots = SlotReader::Slots;
 
   // A caller with little time looks at the door's holder about once a second.
   // It waits beyond its timeout while other callers keep passing the door.
@@ -96,10 +105,10 @@ class SharedMachine : public LeaseGroup {
     MonotonicTime looked_at;
     MonotonicTime knock_at;
     PartId look = kWhole;               // The request that is awaited.
-    std::optional<FencingToken> token;  // At the previous look.
-    int looks_at_no_holder = 0;         // In a row.
+    std::optional<FencingToken> token;  // The holder at the previous look.
+    int looks_at_no_holder = 0;         // Counts only consecutive looks.
     bool has_stalled = false;
-    bool has_moved = false;  // Or it had no holder, at the last look.
+    bool has_moved = false;  // The last look found a new holder, or none.
   };
 
   void Advance();
@@ -124,23 +133,24 @@ class SharedMachine : public LeaseGroup {
   bool ReadsOnHint(PartId part, const Event& event) const;
   void OnHint(PartId part);
   void OnInspected(PartId request, const std::optional<LeaseHolder>& holder);
-  void Read();
   void ReadIfDue();
   void OnFound(const absl::StatusOr<std::vector<int>>& held);
 
   int slots() const { return limit_ == kExclusive ? kSlots : limit_; }
+  // Returns the door that the caller waits for or holds, or kWhole.
+  PartId door() const { return stage_ == Stage::kLine ? line_ : gate_; }
   bool HasGateForSlots() const {
     return stage_ == Stage::kTry || stage_ == Stage::kDrain;
   }
   bool has_line() const { return limit_ != kExclusive && limit_ < kSlots; }
   // G6. After an error, the waiting parts retry and report it instead.
   bool IsPolling() const {
-    return stage_ == Stage::kWatch && is_store_fair_ && can_read_ &&
+    return stage_ == Stage::kWatch && is_store_fair_ && reader_.can_read() &&
            !has_slot_failed_;
   }
   bool IsSweeping() const {
     return stage_ == Stage::kWatch && slots() > 1 && !IsPolling() &&
-           !(has_cheap_find_held_ && can_read_);
+           !(has_cheap_find_held_ && reader_.can_read());
   }
   absl::Duration PollInterval() const;
   absl::Status SlotsAreHeld() const;
@@ -150,35 +160,30 @@ class SharedMachine : public LeaseGroup {
   bool has_cheap_find_held_;
   // G6. If set, a dead caller's place expires soon, so `lookout_` is not used.
   std::optional<absl::Duration> short_line_ttl_;
-  bool has_lined_up_ = false;  // A reader, after the gate has refused it.
+
   Stage stage_ = Stage::kNew;
-  PartId door_ = kWhole;  // After kGate, the gate or none.
-  // While it passes the line: its place there, or kWhole once that has ended.
-  std::optional<PartId> place_;
+  MonotonicTime started_at_;
+
+  // The doors. `line_` is valid in kLine, and with Passing::kWithPlace. `gate_`
+  // is valid from kGate on, and is kWhole after the caller has left the gate.
+  PartId line_ = kWhole;
+  PartId gate_ = kWhole;
+  Passing passing_ = Passing::kNo;
+  bool has_lined_up_ = false;  // A reader does so once the gate has refused it.
+  MonotonicTime at_door_since_;
+  DoorWatch watch_;
   LineLookout lookout_{limit_};
 
-  SlotSweep sweep_{slots()};
+  // The slots.
   std::map<PartId, int> slots_;  // The waiting parts, and their slots.
-  Slots untried_;                // In this stage.
-  Slots held_;                   // As last read.
+  Slots untried_;                // The slots that this stage has yet to try.
   int next_slot_ = 0;
-  bool has_read_ = false;         // Under this gate.
-  bool was_refused_ = false;      // A part has given up.
-  bool has_slot_failed_ = false;  // Under the last gate.
-  absl::Status error_;            // Of the latest read or single try.
-
-  bool can_read_ = true;
-  PartId read_ = kWhole;  // The request that is awaited.
-  MonotonicTime read_at_ = MonotonicTime::InfiniteFuture();
-  bool is_read_outdated_ = false;  // A hint has come since it was sent.
-  uint32_t reads_ = 0;
-  uint64_t progress_seen_ = 0;
-
-  MonotonicTime started_at_;
-  MonotonicTime at_door_since_;
+  bool was_refused_ = false;      // A slot's part has given up.
+  bool has_slot_failed_ = false;  // A try under the last gate got an error.
   MonotonicTime watching_since_ = MonotonicTime::InfiniteFuture();
-  MonotonicTime try_at_;  // While it polls.
-  DoorWatch watch_;
+  MonotonicTime try_at_;  // When a caller that polls next tries a held slot.
+  SlotReader reader_{slots()};
+  SlotSweep sweep_{slots()};
 };
 
 }  // namespace internal
