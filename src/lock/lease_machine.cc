@@ -46,6 +46,12 @@ const LeaseGrant* GrantOf(const GrantReply& reply) {
   return grant.has_value() ? &*grant : nullptr;
 }
 
+// L7. The machine also waits at most this long for a renewal's reply.
+absl::Duration RenewalInterval(const LeaseOptions& options,
+                               const LeaseGrant& grant) {
+  return std::min(options.renew_after, grant.granted_ttl / 3);
+}
+
 // A backend may need longer than one request's timeout to find the cause, such
 // as a TLS handshake that gets no answer. Later timeouts must not hide it.
 absl::Status TimedOut(const absl::Status& last_reply) {
@@ -238,7 +244,10 @@ void LeaseMachine::OnAcquireReply(const Reply& reply, Effects* effects) {
     if (confirming_) return;
     // L1: if an earlier request may have created this grant, or the reply took
     // too long, the remaining validity is unknown. A renewal establishes it.
-    const bool sure = reply.current && !in_doubt_ && IsUsable(reply);
+    // It also refreshes a grant that could expire before its first renewal.
+    const bool is_fresh =
+        now_ + RenewalInterval(options_, *reply.grant) < ValidUntil(reply);
+    const bool sure = reply.current && !in_doubt_ && is_fresh;
     if (sure) return Hold(reply, effects);
     confirming_ = true;
     return SendNext(effects);
@@ -392,7 +401,7 @@ void LeaseMachine::Extend(const Reply& reply) {
   const MonotonicTime until = ValidUntil(reply);
   if (until <= valid_until_) return;  // L7: never shortens.
   valid_until_ = limit_at_ = until;
-  renew_every_ = std::min(options_.renew_after, reply.grant->granted_ttl / 3);
+  renew_every_ = RenewalInterval(options_, *reply.grant);
   if (current_ == 0) act_at_ = std::max(now_, reply.sent_at + renew_every_);
 }
 

@@ -45,6 +45,24 @@ TEST_F(LockClientWaitTest, AShortWaitFinishesItsFirstAttempt) {
   first->reset();
 }
 
+TEST_F(LockClientWaitTest, L1_AGrantThatHasNearlyExpiredIsRenewedFirst) {
+  LockClientOptions options;
+  options.lease.request_timeout = absl::Minutes(1);
+  const auto client = MakeClient(options);
+  flaky_.fate = [](Op op) {
+    return op == Op::kRelease ? Fate::kAnswer : Fate::kHoldRequest;
+  };
+  const Locked locked = Start(*client, "job", absl::Minutes(1));
+  executor_.AdvanceBy(absl::Milliseconds(14'800));
+  flaky_.DeliverHeld();  // The grant is valid for another 50 ms.
+  executor_.AdvanceBy(absl::Milliseconds(100));
+  flaky_.DeliverHeld();  // The renewal.
+  executor_.RunUntilIdle();
+  ASSERT_EQ(StatusOf(locked), absl::OkStatus());
+  EXPECT_EQ(client->Counters().losses, 0U);
+  locked->reset();
+}
+
 TEST_F(LockClientWaitTest, L5_ALateRefusalLeavesNoPlaceInTheQueue) {
   const auto client = MakeClient();
   const auto other = MakeClient();
