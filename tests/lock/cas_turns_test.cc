@@ -159,12 +159,39 @@ TEST_F(CasTurnsTest, ARetryOrAReleaseReplacesAWaitingAcquire) {
   EXPECT_TRUE(absl::IsUnavailable(replies[0])) << replies[0];
   EXPECT_TRUE(absl::IsUnavailable(replies[1])) << replies[1];
 
-  // An Acquire of a new lock takes three calls, and this Release takes one.
+  // An Acquire of a new lock takes three calls, and this Release takes none.
   loop.AdvanceBy(6 * kCallTime);
   EXPECT_TRUE(is_granted);
   EXPECT_EQ(replies.size(), 3U);
-  loop.AdvanceBy(4 * kCallTime);
+  loop.AdvanceBy(3 * kCallTime);
   EXPECT_EQ(replies.size(), 4U);
+}
+
+TEST_F(CasTurnsTest, CallersThatGiveUpBeforeTheirTurnCostTheStoreNothing) {
+  const auto locks = LockClient::Create(&loop, backend.get(), "me", {}).value();
+  StartAcquires(1);
+  for (int i = 0; i < 50; ++i) {
+    locks
+        ->LockAsync(absl::StrCat("lock ", i), absl::Minutes(1),
+                    [](const auto& /*lease*/) {})
+        .Cancel();
+  }
+  loop.AdvanceBy(absl::Minutes(1));
+  EXPECT_EQ(backend->Progress(), 1U);  // It counts the turns.
+}
+
+TEST_F(CasTurnsTest, L4_AReleaseThatWithdrawsARetryUndoesTheFirstAttempt) {
+  StartAcquires(1);
+  backend->Acquire(keys[0], absl::Minutes(1), loop.Now(),
+                   [](const auto& /*reply*/) {});
+  backend->Release(keys[0], loop.Now(), [](const auto& /*reply*/) {});
+  loop.AdvanceBy(absl::Seconds(1));
+  bool is_free = false;
+  backend->Inspect(keys[0], loop.Now(), [&](const auto& holder) {
+    is_free = holder.ok() && !holder->has_value();
+  });
+  loop.AdvanceBy(absl::Seconds(1));
+  EXPECT_TRUE(is_free);
 }
 
 TEST_F(CasTurnsTest, AnOutageFailsAllWaitingRequestsAtOnce) {

@@ -51,6 +51,11 @@ constexpr int kConflictsMax = 16;
 // several writes, and each can conflict.
 constexpr int kUsualConflicts = 4;
 
+// How many of the latest Acquires that have had their turn are remembered. A
+// retry follows its predecessor much sooner. If it did not, and its caller then
+// gave up, a lease might be left to expire.
+constexpr size_t kBegunMax = 1024;
+
 constexpr absl::Duration kTtlMax = absl::Nanoseconds(INT64_MAX);
 
 enum class Method { kAcquire, kRenew, kRelease, kBreak, kInspect };
@@ -93,6 +98,8 @@ class CasLockBackend::Impl
     int conflicts = 0;
     uint64_t number = 0;
     Line* line = nullptr;  // Null if the call does not take turns.
+    // While the call waits: no request for its lease has reached the store.
+    bool is_lease_unsent = false;
 
     // The result of an Inspect, which only reads. Null for other calls.
     std::optional<LeaseHolder>* holder = nullptr;
@@ -124,6 +131,9 @@ class CasLockBackend::Impl
   void Begin(const CallPtr& call);
   CallPtr ReplaceOutdated(const CallPtr& call)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  void WaitForTurn(const CallPtr& call) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  void NoteTurn(const Call& call) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  static std::deque<CallPtr> TakeNeedlessReleases(Line* line);
   void PassTurn(Line* line, const absl::Status& outage);
   void Read(const CallPtr& call);
   void OnRead(const CallPtr& call, uint64_t read,
@@ -163,6 +173,8 @@ class CasLockBackend::Impl
   // its reads before its first write, and free no lock for a long time.
   Line releases_;
   Line others_;
+  // The keys of the latest Acquires that have had their turn.
+  std::deque<LeaseKey> begun_ ABSL_GUARDED_BY(mu_);
 };
 
 void CasLockBackend::Impl::Start(Method method, const LeaseKey& key,
@@ -209,9 +221,11 @@ void CasLockBackend::Impl::Begin(const CallPtr& call) {
     call->number = ++last_call_;
     calls_.emplace(call->number, call);
     outdated = ReplaceOutdated(call);
-    if (outdated == nullptr && call->line != nullptr &&
-        std::exchange(call->line->is_turn_taken, true))
-      return call->line->waiting.push_back(call);
+    if (outdated == nullptr && call->line != nullptr) {
+      if (std::exchange(call->line->is_turn_taken, true))
+        return WaitForTurn(call);
+      NoteTurn(*call);
+    }
   }
   if (outdated == nullptr) return Read(call);
   Finish(outdated,
@@ -239,32 +253,65 @@ CasLockBackend::Impl::CallPtr CasLockBackend::Impl::ReplaceOutdated(
     if (place == line->waiting.end()) continue;
     CallPtr outdated = std::exchange(*place, call);
     call->line = std::exchange(outdated->line, nullptr);
+    call->is_lease_unsent = outdated->is_lease_unsent;
     calls_.erase(outdated->number);
     return outdated;
   }
   return nullptr;
 }
 
+void CasLockBackend::Impl::WaitForTurn(const CallPtr& call) {
+  const auto is_same_lease = [&](const LeaseKey& key) {
+    return key.lease_id == call->key.lease_id && key.lock == call->key.lock;
+  };
+  call->is_lease_unsent =
+      call->method == Method::kAcquire &&
+      std::none_of(begun_.begin(), begun_.end(), is_same_lease);
+  call->line->waiting.push_back(call);
+}
+
+void CasLockBackend::Impl::NoteTurn(const Call& call) {
+  if (call.method != Method::kAcquire) return;
+  if (begun_.size() == kBegunMax) begun_.pop_front();
+  begun_.push_back(call.key);
+}
+
+// A Release has nothing to undo if it has withdrawn its lease's only Acquire.
+// It still waits for the end of the current turn, because the reply to that
+// Acquire makes the client send a second Release (L5), which must replace it.
+std::deque<CasLockBackend::Impl::CallPtr>
+CasLockBackend::Impl::TakeNeedlessReleases(Line* line) {
+  std::deque<CallPtr> needless;
+  for (CallPtr& call : std::exchange(line->waiting, {})) {
+    const bool is_needless =
+        call->method == Method::kRelease && call->is_lease_unsent;
+    (is_needless ? needless : line->waiting).push_back(std::move(call));
+  }
+  return needless;
+}
+
 // Begins the next waiting call. After an `outage`, fails all waiting calls
 // instead, because each would otherwise wait for a timeout of its own.
 void CasLockBackend::Impl::PassTurn(Line* line, const absl::Status& outage) {
   CallPtr next;
-  std::deque<CallPtr> failed;
+  std::deque<CallPtr> ended;
   {
     const internal::MutexLock lock(&mu_);
-    if (!outage.ok()) failed.swap(line->waiting);
+    ended = outage.ok() ? TakeNeedlessReleases(line)
+                        : std::exchange(line->waiting, {});
     line->is_turn_taken = !line->waiting.empty();
     if (line->is_turn_taken) {
       next = std::move(line->waiting.front());
       line->waiting.pop_front();
     }
+    if (next != nullptr) NoteTurn(*next);
   }
   if (outage.ok()) ++progress_;
   if (next != nullptr) Read(next);
-  for (const CallPtr& call : failed) {
+  for (const CallPtr& call : ended) {
     if (!gate_.IsOpen()) return;  // Close has finished the rest.
     call->line = nullptr;
-    Finish(call, outage);
+    outage.ok() ? Finish(call, std::nullopt) : Finish(call, outage);
   }
 }
 
