@@ -208,6 +208,39 @@ TEST_F(CasTurnsTest, AnOutageFailsAllWaitingRequestsAtOnce) {
   EXPECT_EQ(replies, std::vector(2, absl::OkStatus()));
 }
 
+TEST_F(CasTurnsTest, TheNewestRequestGoesFirstOnceTheOldestIsLate) {
+  StartAcquires(20);
+  loop.AdvanceBy(absl::Seconds(2));
+  bool is_answered = false;
+  backend->Acquire({"new", "id", "owner"}, absl::Minutes(1), loop.Now(),
+                   [&](const auto& /*reply*/) { is_answered = true; });
+  loop.AdvanceBy(6 * kCallTime);  // The current turn, and its own.
+  EXPECT_TRUE(is_answered);
+  backend = nullptr;
+}
+
+TEST_F(CasTurnsTest, TheRequestsOfASharedLockKeepTheirOrder) {
+  std::vector<int> order;
+  for (int slot = 0; slot < 10; ++slot) {
+    backend->Acquire(
+        {absl::StrCat("gpu#shared.", slot), "id", "owner"}, absl::Minutes(1),
+        loop.Now(),
+        [&, slot](const auto& /*reply*/) { order.push_back(slot); });
+  }
+  loop.AdvanceBy(absl::Minutes(1));
+  EXPECT_EQ(order, std::vector({0, 1, 2, 3, 4, 5, 6, 7, 8, 9}));
+}
+
+TEST_F(CasTurnsTest, NewRequestsDoNotStarveAnOldOne) {
+  StartAcquires(10);
+  for (int i = 0; i < 100; ++i) {  // They arrive faster than they are served.
+    backend->Acquire({absl::StrCat("new ", i), "id", "owner"}, absl::Minutes(1),
+                     loop.Now(), [](const auto& /*reply*/) {});
+    loop.AdvanceBy(2 * kCallTime);
+  }
+  EXPECT_EQ(replies, std::vector(10, absl::OkStatus()));
+}
+
 TEST_F(CasTurnsTest, TheDestructorAnswersEachWaitingRequestOnce) {
   StartAcquires(10);
   backend = nullptr;

@@ -57,7 +57,8 @@
 // go first. Releases take turns with each other, and so do all other requests.
 // A renewal takes two calls of the store, which limits how many leases the
 // backend can keep. With the default options, that is about 1,000 if a call
-// takes 2 ms, and about 20 if a call takes 100 ms.
+// takes 2 ms, and about 20 if a call takes 100 ms. When requests have to wait
+// for more than a second, the newest usually goes first.
 //
 // The destructor first waits for the releases of the backend's clients, unless
 // it runs on a thread that may not block (see Executor::MayBlock). It then

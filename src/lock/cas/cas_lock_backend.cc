@@ -7,6 +7,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <iterator>
 #include <map>
 #include <memory>
 #include <optional>
@@ -17,6 +18,7 @@
 #include "absl/base/thread_annotations.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "absl/strings/match.h"
 #include "absl/time/time.h"
 #include "src/internal/call_gate.h"
 #include "src/internal/mutex.h"
@@ -27,6 +29,7 @@
 #include "src/lock/cas/cas_takeover.h"
 #include "src/lock/cas/cas_watch.h"
 #include "src/lock/inspect_all.h"
+#include "src/lock/shared/shared_names.h"
 #include "trivet/host/executor.h"
 #include "trivet/host/monotonic_time.h"
 #include "trivet/host/versioned_store.h"
@@ -57,6 +60,12 @@ constexpr int kUsualConflicts = 4;
 constexpr size_t kBegunMax = 1024;
 
 constexpr absl::Duration kTtlMax = absl::Nanoseconds(INT64_MAX);
+
+// Once the oldest call has waited for kLate, the newest goes first, because
+// only that call's caller is sure to be there at the end of its turn. A call
+// that has waited for kOverdue has a patient caller, and must not starve.
+constexpr absl::Duration kLate = absl::Seconds(1);
+constexpr absl::Duration kOverdue = absl::Seconds(15);
 
 enum class Method { kAcquire, kRenew, kRelease, kBreak, kInspect };
 
@@ -93,6 +102,7 @@ class CasLockBackend::Impl
     LeaseKey key;
     absl::Duration ttl;
     MonotonicTime deadline;
+    MonotonicTime since;  // When it, or the call that it replaces, lined up.
     std::string store_key;
     uint64_t token = 0;  // Of the lease to break.
     int conflicts = 0;
@@ -110,8 +120,14 @@ class CasLockBackend::Impl
 
   // Calls that run one after the other. `mu_` guards each Line.
   struct Line {
+    // Both require that a call is waiting.
+    CallPtr TakeNext(MonotonicTime now);
+    bool MayPassOldest(MonotonicTime now) const;
+
     std::deque<CallPtr> waiting;  // These calls have not begun yet.
     bool is_turn_taken = false;
+    // When the caller of an overdue call last gave up.
+    MonotonicTime abandoned_at = MonotonicTime::InfinitePast();
   };
 
   // What a read of the lock's register returned, and when.
@@ -210,11 +226,36 @@ void CasLockBackend::Impl::Inspect(const LeaseKey& key, HolderDone done,
   Begin(call);
 }
 
+// Releases go first, because they free locks.
+CasLockBackend::Impl::CallPtr CasLockBackend::Impl::Line::TakeNext(
+    MonotonicTime now) {
+  auto next = std::find_if(
+      waiting.begin(), waiting.end(),
+      [](const CallPtr& call) { return call->method == Method::kRelease; });
+  if (next == waiting.end())
+    next = MayPassOldest(now) ? std::prev(waiting.end()) : waiting.begin();
+  CallPtr call = std::move(*next);
+  waiting.erase(next);
+  return call;
+}
+
+bool CasLockBackend::Impl::Line::MayPassOldest(MonotonicTime now) const {
+  const Call& oldest = *waiting.front();
+  // The caller of a shared lock may hold its gate, for which all others wait.
+  if (oldest.method != Method::kAcquire ||
+      absl::StrContains(oldest.key.lock, internal::kSharedSuffix))
+    return false;
+  if (now < oldest.since + kOverdue) return now >= oldest.since + kLate;
+  // While even patient callers give up, each turn would end after its caller.
+  return now < abandoned_at + kOverdue;
+}
+
 void CasLockBackend::Impl::Begin(const CallPtr& call) {
   if (!gate_.IsOpen())
     return std::exchange(call->done, nullptr)(BackendDestroyedError());
   if (call->method != Method::kRenew && store_->ServesOneCallAtATime())
     call->line = call->method == Method::kRelease ? &releases_ : &others_;
+  if (call->line != nullptr) call->since = executor_->Now();
   CallPtr outdated;
   {
     const internal::MutexLock lock(&mu_);
@@ -251,6 +292,10 @@ CasLockBackend::Impl::CallPtr CasLockBackend::Impl::ReplaceOutdated(
     const auto place =
         std::find_if(line->waiting.begin(), line->waiting.end(), is_outdated);
     if (place == line->waiting.end()) continue;
+    if (call->method != (*place)->method &&
+        call->since - (*place)->since >= kOverdue)
+      line->abandoned_at = call->since;
+    call->since = (*place)->since;
     CallPtr outdated = std::exchange(*place, call);
     call->line = std::exchange(outdated->line, nullptr);
     call->is_lease_unsent = outdated->is_lease_unsent;
@@ -293,6 +338,7 @@ CasLockBackend::Impl::TakeNeedlessReleases(Line* line) {
 // Begins the next waiting call. After an `outage`, fails all waiting calls
 // instead, because each would otherwise wait for a timeout of its own.
 void CasLockBackend::Impl::PassTurn(Line* line, const absl::Status& outage) {
+  const MonotonicTime now = executor_->Now();
   CallPtr next;
   std::deque<CallPtr> ended;
   {
@@ -300,10 +346,7 @@ void CasLockBackend::Impl::PassTurn(Line* line, const absl::Status& outage) {
     ended = outage.ok() ? TakeNeedlessReleases(line)
                         : std::exchange(line->waiting, {});
     line->is_turn_taken = !line->waiting.empty();
-    if (line->is_turn_taken) {
-      next = std::move(line->waiting.front());
-      line->waiting.pop_front();
-    }
+    if (line->is_turn_taken) next = line->TakeNext(now);
     if (next != nullptr) NoteTurn(*next);
   }
   if (outage.ok()) ++progress_;
