@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "absl/status/status.h"
+#include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "src/internal/invariant.h"
 #include "src/lock/lease_group.h"
@@ -131,7 +132,11 @@ void LockQueues::Arrive(const LeaseTable::Opened& opened) {
   if (line->Holds() || (follows_waiter && !line->status.ok()))
     return GiveUpAt(caller->give_up_at, &*caller);
   caller->first_attempt = follows_waiter ? 1 : line->attempts + 1;  // Q3
+  caller->progress = backend_->Progress();
   line->unanswered.push_back(caller->id);
+  if (is_try) return;
+  GiveUpAt(std::max(caller->give_up_at, now_ + options_.request_timeout),  // Q6
+           &*caller);
 }
 
 bool LockQueues::OnSessionEvent(const LeaseTable::SessionEvent& routed) {
@@ -217,10 +222,10 @@ void LockQueues::OnAttemptBegun(Line* line) {
   line->state = State::kAsking;
   line->contender.may_meet_release = line->releases > 0;
   if (line->contender.may_meet_release) return;
-  // The attempt that answers a caller is never cut short.
+  // Q6: the attempt that answers a try is never cut short.
   for (const SessionId id : line->unanswered) {
     Caller* const caller = FindCaller(id);
-    if (caller != nullptr && caller->timer != kNever) GiveUpAt(kNever, caller);
+    if (caller != nullptr && caller->is_try) GiveUpAt(kNever, caller);
   }
 }
 
@@ -368,16 +373,34 @@ void LockQueues::GiveUpAt(MonotonicTime when, Caller* caller) {
     return;
   }
   Line* const line = caller->line;
-  if (caller->first_attempt != 0 && absl::IsDeadlineExceeded(line->status)) {
-    return Refuse(caller, absl::UnavailableError(  // Q3
-                              "the backend did not answer in time, after an "
-                              "earlier request for this lock"));
-  }
+  if (caller->first_attempt != 0 &&
+      (line->status.ok() || absl::IsDeadlineExceeded(line->status)))
+    return RefuseUnanswered(caller);
   const bool may_have_place = traits_.fair || traits_.notifies;
   if (!caller->is_try && may_have_place &&
       absl::IsDeadlineExceeded(line->status))
     line->linger_until = now_ + std::min(kLinger, now_ - caller->since);  // Q5
   Refuse(caller, line->status);
+}
+
+// Q3, Q6. No attempt has shown that the lock is held, so the code must not be
+// kDeadlineExceeded.
+void LockQueues::RefuseUnanswered(Caller* caller) {
+  if (backend_->Progress() != caller->progress) {
+    const absl::Duration waited =
+        absl::Trunc(now_ - caller->since, absl::Milliseconds(100));
+    return Refuse(caller,
+                  absl::UnavailableError(absl::StrCat(
+                      "the store answers, but this call was still in the queue "
+                      "of requests after ",
+                      absl::FormatDuration(waited),
+                      "; allow more time, or make fewer calls at once")));
+  }
+  Refuse(caller, absl::UnavailableError(
+                     caller->line->status.ok()
+                         ? "the backend did not answer: timed out"
+                         : "the backend did not answer in time, after an "
+                           "earlier request for this lock"));
 }
 
 void LockQueues::Refuse(Caller* caller, absl::Status why) {

@@ -22,6 +22,9 @@
 //       as long as that one waited, up to a second. It does so only if that
 //       waiter had followed another as closely, because a place without a
 //       caller wastes a grant.
+//   Q6  A waiter ends after its timeout, or after request_timeout if that is
+//       longer, even if its attempt is still under way. A try's attempt is
+//       never cut short.
 //
 // Thread safety: thread-compatible.
 
@@ -74,6 +77,7 @@ class LockQueues {
   LockQueues(const LeaseOptions& options, const LockBackend* backend)
       : options_(options),
         traits_(backend->Traits()),
+        backend_(backend),
         table_(options, backend) {}
 
   void Step(MonotonicTime now, Event&& event, Effects* effects);
@@ -100,6 +104,7 @@ class LockQueues {
     // The first attempt whose refusal answers it. 0 once it has an answer.
     uint64_t first_attempt = 0;
     MonotonicTime timer = kNever;
+    uint64_t progress = 0;  // LockBackend::Progress at its arrival.
   };
   // The state of a line's one acquisition. Earlier ones may still be releasing.
   //
@@ -189,6 +194,7 @@ class LockQueues {
   // further wait of the others.
   void AnswerCallers(uint64_t attempt, Line* line);
   void GiveUpAt(MonotonicTime when, Caller* caller);
+  void RefuseUnanswered(Caller* caller);
   void Refuse(Caller* caller, absl::Status why);
   void Remove(Caller* caller);
 
@@ -200,6 +206,7 @@ class LockQueues {
 
   LeaseOptions options_;
   LockBackendTraits traits_;
+  const LockBackend* backend_;
   LeaseTable table_;
   HashMap<std::string_view, std::unique_ptr<Line>> lines_;
   HashMap<SessionId, std::list<Caller>::iterator> callers_;

@@ -256,12 +256,14 @@ class TRIVET_EXPORT LockClient {
   // client then fail.
   ~LockClient();
 
-  // Waits up to `timeout` for `lock`. A zero timeout makes one attempt. The
-  // first attempt may outlast `timeout`. That attempt ends when the store
-  // answers, or when the store has been silent for
-  // LeaseOptions::request_timeout.
+  // Waits up to `timeout` for `lock`. To finish its first attempt, the call may
+  // take LeaseOptions::request_timeout even if `timeout` is shorter. A zero
+  // timeout makes one whole attempt, which can take 15 times request_timeout
+  // while the store answers other requests. So can the first attempt on a
+  // shared lock or a job.
   //   kDeadlineExceeded  Another lease still held the lock.
-  //   kUnavailable       The backend failed or did not reply in time.
+  //   kUnavailable       The backend failed, or did not reply in time. The
+  //                      message says if the store is merely busy.
   //   kInvalidArgument   The name is not 1 to Traits().lock_name_max bytes, or
   //                      `timeout` is negative.
   // A permanent backend error, such as kPermissionDenied or kDataLoss, ends the
