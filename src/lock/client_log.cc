@@ -27,9 +27,10 @@ TRIVET_NAMESPACE_BEGIN
 namespace internal {
 namespace {
 
-// An invalid argument is the caller's mistake, and the caller gets it.
+// Neither an invalid argument nor a busy store is an outage, and the caller
+// gets the error.
 bool ShowsFailure(const Observation& seen) {
-  return seen.kind == Observation::Kind::kGiveUp &&
+  return seen.kind == Observation::Kind::kGiveUp && !seen.is_store_busy &&
          !absl::IsInvalidArgument(seen.status) &&
          (absl::IsUnavailable(seen.status) || IsPermanent(seen.status));
 }

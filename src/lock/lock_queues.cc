@@ -20,6 +20,7 @@
 #include "src/lock/lease_table.h"
 #include "src/lock/observation.h"
 #include "trivet/host/monotonic_time.h"
+#include "trivet/lock/fencing_token.h"
 #include "trivet/lock/lease_machine.h"
 
 namespace trivet {
@@ -394,7 +395,8 @@ void LockQueues::RefuseUnanswered(Caller* caller) {
                       "the store answers, but this call was still in the queue "
                       "of requests after ",
                       absl::FormatDuration(waited),
-                      "; allow more time, or make fewer calls at once")));
+                      "; allow more time, or make fewer calls at once")),
+                  /*is_store_busy=*/true);
   }
   Refuse(caller, absl::UnavailableError(
                      caller->line->status.ok()
@@ -403,11 +405,11 @@ void LockQueues::RefuseUnanswered(Caller* caller) {
                            "earlier request for this lock"));
 }
 
-void LockQueues::Refuse(Caller* caller, absl::Status why) {
+void LockQueues::Refuse(Caller* caller, absl::Status why, bool is_store_busy) {
   TRIVET_INVARIANT(!why.ok(), "a caller gives up only after an answer");
-  table_.Observe(
-      {caller->id, Observation::Kind::kGiveUp, now_ - caller->since, why},
-      effects_);
+  table_.Observe({caller->id, Observation::Kind::kGiveUp, now_ - caller->since,
+                  why, FencingToken(), is_store_busy},
+                 effects_);
   effects_->answers.push_back({caller->id, std::move(why)});
   Remove(caller);
 }

@@ -195,7 +195,7 @@ class LockQueues {
   void AnswerCallers(uint64_t attempt, Line* line);
   void GiveUpAt(MonotonicTime when, Caller* caller);
   void RefuseUnanswered(Caller* caller);
-  void Refuse(Caller* caller, absl::Status why);
+  void Refuse(Caller* caller, absl::Status why, bool is_store_busy = false);
   void Remove(Caller* caller);
 
   void Send(SessionId session, LeaseMachine::Event event);

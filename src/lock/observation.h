@@ -37,6 +37,8 @@ struct Observation {
   absl::Duration duration = {};  // Of the wait, the renewal or the lease.
   absl::Status status = {};
   FencingToken token = {};
+  // For kGiveUp: the store has answered other requests during the wait.
+  bool is_store_busy = false;
 };
 
 }  // namespace internal

@@ -82,6 +82,12 @@ TEST_F(BusyStoreTest, L5_AGrantAfterTheTimeoutIsReleased) {
   EXPECT_TRUE(IsFree("job"));
 }
 
+TEST_F(BusyStoreTest, AWaitThatEndsInTheQueueRaisesNoAlarm) {
+  EXPECT_FALSE(ResultAfter(absl::Seconds(5), absl::Seconds(5)).ok());
+  executor_.AdvanceBy(absl::Minutes(1));
+  EXPECT_THAT(events.Names(), ::testing::IsEmpty());
+}
+
 TEST_F(BusyStoreTest, ASilentStoreIsNotCalledBusy) {
   store.is_silent = true;
   EXPECT_THAT(ResultAfter(absl::Seconds(2), absl::Seconds(1)).ToString(),
