@@ -305,9 +305,10 @@ class TRIVET_EXPORT LockClient {
   //
   // Shared leases on one lock are granted one after another, so a burst of
   // callers takes time to serve. As long as other callers keep getting leases,
-  // this call may therefore wait 2 s beyond `timeout`, or 5 s in total if that
-  // is longer. It gives up sooner once a second has passed without a grant. The
-  // call fails like LockAsync, and with:
+  // this call may therefore wait up to 5 s beyond `timeout`. It gives up sooner
+  // once a second has passed without a grant. On an overloaded store that
+  // serves one call at a time, it can take much longer. The call fails like
+  // LockAsync, and with:
   //   kInvalidArgument   The name does not end in "#shared", or `limit` is not
   //                      1 to kSharedHoldersMax.
   Waiting LockSharedAsync(std::string_view lock, absl::Duration timeout,

@@ -197,8 +197,8 @@ class TRIVET_EXPORT Locks {
   // the same time. None of them runs while a caller of RunLocked holds the
   // lock. The lock's name must end in "#shared". Fails like RunLocked.
   //
-  // As long as other callers keep getting the lock, this call can wait beyond
-  // `timeout`: for 2 s, or until 5 s after its start if that is later.
+  // As long as other callers keep getting the lock, this call can wait up to
+  // 5 s beyond `timeout`; see LockClient::LockSharedAsync.
   absl::Status RunShared(std::string_view lock, absl::Duration timeout,
                          Work work, int limit = kSharedHoldersMax);
 
