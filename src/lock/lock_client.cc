@@ -494,9 +494,9 @@ LockClient::Waiting LockClient::LockAsync(std::string_view lock,
       [this](const LeaseKey& key,
              uint64_t seed) -> std::unique_ptr<LeaseTable::Group> {
     if (!internal::IsSharedName(key.lock, impl_->traits())) return nullptr;
-    return std::make_unique<LeaseTable::Group>(
-        internal::SharedMachine(key, internal::SharedMachine::kExclusive,
-                                impl_->traits(), impl_->options(), seed));
+    return std::make_unique<LeaseTable::Group>(internal::SharedMachine(
+        key, internal::SharedMachine::kExclusive, impl_->traits(),
+        impl_->options(), seed, impl_->passed_callers()));
   };
   return impl_->Start(absl::OkStatus(), lock, timeout, make_group,
                       std::move(done));

@@ -37,6 +37,7 @@
 #include "src/lock/lease_table.h"
 #include "src/lock/lock_queues.h"
 #include "src/lock/observation.h"
+#include "src/lock/shared/line_lookout.h"
 #include "src/lock/shared/shared_names.h"
 #include "trivet/config.h"
 #include "trivet/host/ending.h"
@@ -160,6 +161,8 @@ class LockClient::Impl final : public internal::Pump<internal::LockQueues> {
   LockBackend* backend() const { return backend_; }
   const LeaseOptions& options() const { return options_; }
   const LockBackendTraits& traits() const { return traits_; }
+  // Only the machines may use the result, during their steps.
+  internal::PassedCallers* passed_callers() { return &passed_callers_; }
   using Pump::CallBack;
   using Pump::CallBackAfter;
   using Pump::executor;
@@ -195,6 +198,7 @@ class LockClient::Impl final : public internal::Pump<internal::LockQueues> {
   const uint64_t jitter_seed_;
   const std::shared_ptr<internal::LastReleases> last_releases_ =
       std::make_shared<internal::LastReleases>(traits_.fair);
+  internal::PassedCallers passed_callers_;
   std::atomic<bool> cancels_waits_{false};
   std::atomic<bool> has_shut_down_{false};
 

@@ -129,7 +129,7 @@ LockClient::Waiting LockClient::LockSharedAsync(std::string_view lock,
   const auto make_group = [&](const LeaseKey& key, uint64_t seed) {
     return std::make_unique<internal::LeaseTable::Group>(
         internal::SharedMachine(key, limit, impl_->traits(), impl_->options(),
-                                seed));
+                                seed, impl_->passed_callers()));
   };
   return impl_->Start(internal::CheckShared(lock, limit, impl_->traits()), lock,
                       timeout, make_group, std::move(done));

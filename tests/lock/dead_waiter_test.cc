@@ -3,9 +3,11 @@
 // Callers that die or give up while they wait.
 
 #include <set>
+#include <utility>
 #include <vector>
 
 #include "absl/status/status.h"
+#include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "gtest/gtest.h"
 #include "tests/lock/support/fate.h"
@@ -68,6 +70,38 @@ TEST_P(DeadWaiterTest, G6_ALongWaitDoesNotSlowTheSurvivorDown) {
   first.Die();
   held_.pop_front();
   EXPECT_TRUE(EndsWithin(survivor, Delay()));
+}
+
+TEST_P(DeadWaiterTest, G6_AClientIsDelayedOnlyOnce) {
+  Pod& first = Ask();
+  const Pod& survivor = Ask();
+  first.Die();
+  held_.pop_front();
+  ASSERT_TRUE(EndsWithin(survivor, Delay()));
+  for (const absl::Duration timeout : {absl::Hours(1), absl::ZeroDuration()}) {
+    survivor.permit->reset();
+    survivor.client->LockSharedAsync(
+        kPermits, timeout,
+        [permit = survivor.permit](absl::StatusOr<Lease> lease) {
+          *permit = std::move(lease);
+        },
+        limit_);
+    ASSERT_TRUE(EndsWithin(survivor, absl::ZeroDuration()));
+    EXPECT_EQ(survivor.client->Counters().held(), 1U);
+  }
+}
+
+TEST_P(DeadWaiterTest, G6_AClientThatMissesTheFreePermitIsNotDelayedAgain) {
+  Pod& first = Ask();
+  const Pod& one = Ask();
+  const Pod& other = Ask();
+  first.Die();
+  held_.pop_front();
+  executor_.AdvanceBy(Delay() + absl::Seconds(1));
+  ASSERT_NE(one.permit->has_value(), other.permit->has_value());
+  held_.pop_front();
+  EXPECT_TRUE(
+      EndsWithin(one.permit->has_value() ? other : one, absl::Seconds(2)));
 }
 
 TEST_P(DeadWaiterTest, CallersWithShortAndLongLinesShareThePermits) {

@@ -3,11 +3,14 @@
 #include "src/lock/shared/line_lookout.h"
 
 #include <cstdint>
+#include <iterator>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "absl/time/time.h"
 #include "src/lock/assumptions.h"
 #include "src/lock/lease_group.h"
 #include "src/lock/shared/shared_names.h"
@@ -18,19 +21,45 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
+// An entry outlasts a dead caller's place, even with a long ZooKeeper session.
+void PassedCallers::Add(MonotonicTime now, const std::string& line,
+                        FencingToken token) {
+  constexpr absl::Duration kRetention = absl::Minutes(2);
+  for (auto at = by_line_.begin(); at != by_line_.end();)
+    at = at->second.forget_at <= now ? by_line_.erase(at) : std::next(at);
+  by_line_[line] = {token, now + kRetention};
+}
+
+std::optional<FencingToken> PassedCallers::Find(MonotonicTime now,
+                                                const std::string& line) const {
+  const auto found = by_line_.find(line);
+  if (found == by_line_.end() || found->second.forget_at <= now)
+    return std::nullopt;
+  return found->second.token;
+}
+
+LineLookout::LineLookout(const std::string& lock, int limit,
+                         PassedCallers* passed)
+    : line_(LineName(lock, limit)), limit_(limit), passed_(passed) {}
+
 void LineLookout::Reset(LeaseGroup* group) {
   first_.reset();
   EndLook(group, /*has_room=*/false);
+  if (passed_->Find(group->now(), line_).has_value()) look_at_ = group->now();
 }
 
-bool LineLookout::MayPass(LeaseGroup* group) {
+LineLookout::Verdict LineLookout::Advance(LeaseGroup* group) {
   if (group->now() >= look_at_) {
     look_at_ = MonotonicTime::InfiniteFuture();
-    line_request_ = group->Ask(LeaseGroup::Method::kInspect,
-                               {LineName(group->key().lock, limit_), "", ""});
+    line_request_ = group->Ask(LeaseGroup::Method::kInspect, {line_, "", ""});
   }
   group->WakeAt(look_at_);
-  return may_pass_;
+  return verdict_;
+}
+
+// A look also finds the token 0 if it has failed, or if the line is free.
+void LineLookout::OnPassed(MonotonicTime now) {
+  if (suspect_ != FencingToken()) passed_->Add(now, line_, suspect_);
 }
 
 void LineLookout::OnInspected(LeaseGroup* group, PartId part,
@@ -41,9 +70,21 @@ void LineLookout::OnInspected(LeaseGroup* group, PartId part,
 
 void LineLookout::OnFirstInLine(LeaseGroup* group, FencingToken first) {
   using Method = LeaseGroup::Method;
+  if (passed_->Find(group->now(), line_) == first) {
+    verdict_ = Verdict::kHasPassed;
+    return;
+  }
   // G7: while the line moves, the slots change too, and may be costly to read.
   if (std::exchange(first_, first).value_or(first) != first)
     return EndLook(group, /*has_room=*/false);
+  // The room may be gone, because another client may have passed the line
+  // first.
+  if (had_room_) {
+    EndLook(group, /*has_room=*/false);
+    verdict_ = Verdict::kMayPass;
+    suspect_ = first;
+    return;
+  }
   const std::string& lock = group->key().lock;
   if (limit_ == kSlots) {  // Readers line up for the gate, and not for a slot.
     room_request_ = group->Ask(Method::kInspect, {lock, "", ""});
@@ -61,7 +102,8 @@ void LineLookout::OnFound(LeaseGroup* group, PartId part,
 
 void LineLookout::EndLook(LeaseGroup* group, bool has_room) {
   line_request_ = room_request_ = LeaseGroup::kWhole;
-  may_pass_ = std::exchange(had_room_, has_room) && has_room;
+  had_room_ = has_room;
+  verdict_ = Verdict::kWait;
   const auto percent =
       static_cast<int64_t>(has_room ? 110 : 75 + group->Random() % 25);
   look_at_ = group->now() + group->options().retry_max * percent / 100;

@@ -4,16 +4,19 @@
 // for a caller behind it (G6).
 //
 // A look finds out which caller is first in line, and then whether there is
-// room. A live caller takes a free slot within retry_max. So if two looks, that
-// far apart, find the same caller and room, that caller may be passed. A wrong
-// guess costs only order.
+// room. A live caller takes a free slot within retry_max. So if a look finds
+// room, and the same caller is still first that much later, it may be passed.
+// The client then remembers that caller, so that its other calls need only one
+// look. A wrong guess costs only order.
 //
 // No I/O, no clock, no threads. Thread-compatible.
 
 #ifndef TRIVET_SRC_LOCK_SHARED_LINE_LOOKOUT_H_
 #define TRIVET_SRC_LOCK_SHARED_LINE_LOOKOUT_H_
 
+#include <map>
 #include <optional>
+#include <string>
 #include <vector>
 
 #include "absl/status/statusor.h"
@@ -26,11 +29,35 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
+// The callers that one client has passed: at most one for each line, identified
+// by the token of its place.
+class PassedCallers {
+ public:
+  void Add(MonotonicTime now, const std::string& line, FencingToken token);
+  void Forget(const std::string& line) { by_line_.erase(line); }
+  std::optional<FencingToken> Find(MonotonicTime now,
+                                   const std::string& line) const;
+
+ private:
+  struct Entry {
+    FencingToken token;
+    MonotonicTime forget_at;
+  };
+  std::map<std::string, Entry> by_line_;
+};
+
 class LineLookout {
  public:
   using PartId = LeaseGroup::PartId;
 
-  explicit LineLookout(int limit) : limit_(limit) {}
+  enum class Verdict {
+    kWait,
+    kMayPass,    // The first in line seems dead.
+    kHasPassed,  // This client has already passed the first in line.
+  };
+
+  // Does not own `passed`.
+  LineLookout(const std::string& lock, int limit, PassedCallers* passed);
 
   // Ends the current look, and forgets the earlier ones.
   void Reset(LeaseGroup* group);
@@ -41,20 +68,31 @@ class LineLookout {
   void OnInspected(LeaseGroup* group, PartId part, FencingToken holder);
 
   // Call it in each step while the caller is in line.
-  bool MayPass(LeaseGroup* group);
+  Verdict Advance(LeaseGroup* group);
+
+  // Call it when the caller has got the gate after kMayPass. That shows that
+  // the first in line was not merely waiting for the gate.
+  void OnPassed(MonotonicTime now);
+
+  // Call it when the caller has become the first in line.
+  void OnLineTaken() { passed_->Forget(line_); }
 
  private:
   void OnFirstInLine(LeaseGroup* group, FencingToken first);
   void EndLook(LeaseGroup* group, bool has_room);
 
+  std::string line_;
   int limit_;
+  PassedCallers* passed_;
   PartId line_request_ = LeaseGroup::kWhole;
   PartId room_request_ = LeaseGroup::kWhole;
   MonotonicTime look_at_;  // Infinite during a look.
   // What the previous look has found.
   std::optional<FencingToken> first_;
   bool had_room_ = false;
-  bool may_pass_ = false;
+
+  Verdict verdict_ = Verdict::kWait;
+  FencingToken suspect_;  // The first in line at the latest kMayPass.
 };
 
 }  // namespace internal

@@ -18,6 +18,7 @@
 #include "src/internal/status.h"
 #include "src/lock/assumptions.h"
 #include "src/lock/lease_group.h"
+#include "src/lock/shared/line_lookout.h"
 #include "src/lock/shared/shared_names.h"
 #include "trivet/host/monotonic_time.h"
 #include "trivet/lock/fencing_token.h"
@@ -68,11 +69,13 @@ absl::Duration ShortTtl(const LeaseOptions& options,
 
 SharedMachine::SharedMachine(LeaseKey key, int limit,
                              const LockBackendTraits& store,
-                             const LeaseOptions& options, uint64_t jitter_seed)
+                             const LeaseOptions& options, uint64_t jitter_seed,
+                             PassedCallers* passed)
     : LeaseGroup(std::move(key), options, jitter_seed),
       limit_(limit),
       is_store_fair_(store.fair),
-      has_cheap_find_held_(store.has_cheap_find_held) {
+      has_cheap_find_held_(store.has_cheap_find_held),
+      lookout_(this->key().lock, limit, passed) {
   if (has_line() && !has_cheap_find_held_)
     short_line_ttl_ = ShortTtl(options, store);
 }
@@ -132,9 +135,7 @@ void SharedMachine::Advance() {
   if (passing_ == Passing::kWithPlace && !Of(line_).IsWaiting() &&
       !Of(line_).IsHeld())
     passing_ = Passing::kWithoutPlace;
-  if (stage_ == Stage::kLine && !short_line_ttl_.has_value() &&
-      lookout_.MayPass(this) && Of(line_).IsWaiting() && HasTimeLeft())
-    return PassLine();
+  if (stage_ == Stage::kLine && PassesLine()) return;
   if (stage_ == Stage::kLine || stage_ == Stage::kGate) {
     AwaitDoor();
     if (!HasGateForSlots()) return;
@@ -240,12 +241,25 @@ void SharedMachine::AwaitDoor() {
   }
 }
 
-// G6. It only tries the gate, because the first in line may wait there.
-void SharedMachine::PassLine() {
+// G6. Returns whether the caller has gone on to the gate. It keeps its place in
+// line, which counts again once the dead caller's place has expired.
+bool SharedMachine::PassesLine() {
+  using Verdict = LineLookout::Verdict;
+  if (short_line_ttl_.has_value()) return false;
+  if (Of(line_).IsHeld()) lookout_.OnLineTaken();
+  const Verdict verdict = lookout_.Advance(this);
+  if (verdict == Verdict::kWait || !Of(line_).IsWaiting()) return false;
+  if (verdict == Verdict::kHasPassed) {
+    Knock(Stage::kGate);
+    return true;
+  }
+  if (!HasTimeLeft()) return false;
+  // The gate is only tried, because the first in line may be waiting there.
   lookout_.Reset(this);
   stage_ = Stage::kGate;
   passing_ = Passing::kWithPlace;
   gate_ = StartPart(key().lock, key().owner, now());
+  return true;
 }
 
 void SharedMachine::ReturnToLine() {
@@ -289,6 +303,7 @@ bool SharedMachine::IsDoorMoving() {
 // A shared caller first tries one slot without a read.
 void SharedMachine::OnGateTaken() {
   stage_ = limit_ == kExclusive ? Stage::kDrain : Stage::kTry;
+  if (passing_ != Passing::kNo) lookout_.OnPassed(now());
   reader_.Reset();
   was_refused_ = has_slot_failed_ = false;
   untried_.reset();

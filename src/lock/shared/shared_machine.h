@@ -27,7 +27,7 @@
 //   G5  Every holder's token is the gate's.
 //   G6  A caller that waits for a slot keeps none from others if it dies. It
 //       has no place in a slot's queue. Its line passes it, or it holds the
-//       line with a short lease.
+//       line with a short lease. Either way, it delays each client only once.
 //   G7  An idle waiter's requests do not grow with the limit. Unless the store
 //       reads all slots with one request, only the first in line watches them.
 //
@@ -64,9 +64,11 @@ class SharedMachine : public LeaseGroup {
  public:
   static constexpr int kExclusive = 0;
 
-  // `limit` is 1 to kSlots, or kExclusive.
+  // `limit` is 1 to kSlots, or kExclusive. The machines of one client share
+  // `passed`, and use it only during their steps.
   SharedMachine(LeaseKey key, int limit, const LockBackendTraits& store,
-                const LeaseOptions& options, uint64_t jitter_seed);
+                const LeaseOptions& options, uint64_t jitter_seed,
+                PassedCallers* passed);
 
   // As in LeaseMachine.
   void Step(MonotonicTime now, PartId part, Event&& event, Effects* effects);
@@ -114,7 +116,7 @@ class SharedMachine : public LeaseGroup {
   void Advance();
   void Knock(Stage stage);
   void AwaitDoor();
-  void PassLine();
+  bool PassesLine();
   void ReturnToLine();
   void KnockOften();
   bool IsDoorMoving();
@@ -172,7 +174,7 @@ class SharedMachine : public LeaseGroup {
   bool has_lined_up_ = false;  // A reader does so once the gate has refused it.
   MonotonicTime at_door_since_;
   DoorWatch watch_;
-  LineLookout lookout_{limit_};
+  LineLookout lookout_;
 
   // The slots.
   std::map<PartId, int> slots_;  // The waiting parts, and their slots.
