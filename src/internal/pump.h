@@ -172,6 +172,20 @@ class Pump : public std::enable_shared_from_this<Pump<Machine>>,
     PostCallbacks();
   }
 
+  // CallBack for trivet's own code that wakes a blocked thread. `wake` keeps
+  // its place among the callbacks. But if no user's callback is ahead of it,
+  // this thread or the runner calls it, which saves a switch to the executor.
+  void WakeCaller(Callback wake) {
+    {
+      const MutexLock lock(&mu_);
+      if (leading_wakes_ == callbacks_.size()) ++leading_wakes_;
+      callbacks_.push_back(std::move(wake));
+      if (performing_ || !ClaimCallbackTask()) return;
+    }
+    const auto alive = this->shared_from_this();
+    WhileOpen([this] { StartCallbacks(); });
+  }
+
   // Calls CallBack after `delay`, unless the pump is closed by then. `callback`
   // does not run during Close either.
   void CallBackAfter(absl::Duration delay, Callback callback) {
@@ -266,7 +280,7 @@ class Pump : public std::enable_shared_from_this<Pump<Machine>>,
       }
       hand_over = steps >= kStepsPerRun;
       Perform(effects_);
-      if (EndPerform()) PostCallbacks();
+      if (EndPerform()) StartCallbacks();
       if (wakeup != MonotonicTime::InfiniteFuture()) Arm(wakeup);
     }
     if (hand_over && IsOpen()) PostRunner();
@@ -293,7 +307,7 @@ class Pump : public std::enable_shared_from_this<Pump<Machine>>,
     return count;
   }
 
-  // Returns whether the caller must call PostCallbacks.
+  // Returns whether the caller must call StartCallbacks.
   bool EndPerform() {
     const MutexLock lock(&mu_);
     performing_ = false;
@@ -334,6 +348,23 @@ class Pump : public std::enable_shared_from_this<Pump<Machine>>,
     Enqueue(typename Machine::Ticked{});
   }
 
+  // Runs the leading wakes, and leaves the other callbacks to the executor.
+  // REQUIRES: this thread has entered the gate, and claimed the callback task.
+  void StartCallbacks() {
+    while (true) {
+      Callback wake;
+      {
+        const MutexLock lock(&mu_);
+        calling_ = !callbacks_.empty();
+        if (!calling_) return;
+        if (leading_wakes_ == 0) break;
+        wake = PopCallback();
+      }
+      std::move(wake)();
+    }
+    PostCallbacks();
+  }
+
   // Enters the gate before dequeuing, so a dequeued callback always runs.
   void RunCallbacks() {
     for (size_t run = 0; run < kCallbacksPerTask; ++run) {
@@ -361,6 +392,11 @@ class Pump : public std::enable_shared_from_this<Pump<Machine>>,
       calling_ = false;
       return nullptr;
     }
+    return PopCallback();
+  }
+
+  Callback PopCallback() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) {
+    if (leading_wakes_ > 0) --leading_wakes_;
     Callback callback = std::move(callbacks_.front());
     callbacks_.pop_front();
     return callback;
@@ -392,9 +428,11 @@ class Pump : public std::enable_shared_from_this<Pump<Machine>>,
   Mutex mu_;  // Separate, so that Enqueue does not wait for a step.
   std::vector<Event> queue_ ABSL_GUARDED_BY(mu_);
   std::deque<Callback> callbacks_ ABSL_GUARDED_BY(mu_);
+  // So many of the first callbacks have come from WakeCaller.
+  size_t leading_wakes_ ABSL_GUARDED_BY(mu_) = 0;
   bool pumping_ ABSL_GUARDED_BY(mu_) = false;     // There is a runner.
   bool performing_ ABSL_GUARDED_BY(mu_) = false;  // EndPerform will run.
-  bool calling_ ABSL_GUARDED_BY(mu_) = false;     // RunCallbacks is pending.
+  bool calling_ ABSL_GUARDED_BY(mu_) = false;     // Callbacks are under way.
 };
 
 }  // namespace internal

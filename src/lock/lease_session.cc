@@ -19,6 +19,7 @@
 #include "src/lock/lease_table.h"
 #include "src/lock/lock_client_impl.h"
 #include "src/lock/lock_queues.h"
+#include "src/lock/recipient.h"
 #include "src/lock/shared/shared_names.h"
 #include "trivet/host/executor.h"
 #include "trivet/host/monotonic_time.h"
@@ -33,15 +34,9 @@ TRIVET_NAMESPACE_BEGIN
 using internal::LeaseGroup;
 using internal::LeaseTable;
 using internal::LockQueues;
+using internal::Recipient;
 
 namespace {
-
-template <typename Done>
-absl::AnyInvocable<void() &&> BindStatus(Done done, absl::Status status) {
-  return [done = std::move(done), status = std::move(status)]() mutable {
-    std::move(done)(std::move(status));
-  };
-}
 
 absl::Status MovedFrom() {
   return absl::FailedPreconditionError("a moved-from Lease holds nothing");
@@ -51,14 +46,26 @@ absl::Status MovedFrom() {
 
 // --- Session -----------------------------------------------------------------
 
+template <typename Done>
+Lease::Session::Callback Lease::Session::BindStatus(Done done,
+                                                    absl::Status status,
+                                                    Recipient recipient) {
+  auto run = [done = std::move(done), status = std::move(status)]() mutable {
+    std::move(done)(std::move(status));
+  };
+  return {std::move(run), recipient};
+}
+
 Lease::Session::Session(std::weak_ptr<LockClient::Impl> client,
                         const Executor* executor, Id session_id,
-                        LeaseKey lease_key, LockClient::LockDone done)
+                        LeaseKey lease_key, LockClient::LockDone done,
+                        Recipient recipient)
     : id(session_id),
       key(std::move(lease_key)),
       client_(std::move(client)),
       executor_(executor),
-      acquired_(std::move(done)) {}
+      acquired_(std::move(done)),
+      recipient_(recipient) {}
 
 // L8: a forked child holds nothing. Check this before locking a mutex, which
 // another thread of the parent may have held during fork().
@@ -136,10 +143,10 @@ void Lease::Session::OnLost(LostDone on_lost) {
     why = WithLockName(end_reason_);
   }
   if (client == nullptr) return;
-  client->CallBack(BindStatus(std::move(on_lost), std::move(why)));
+  client->Dispatch(BindStatus(std::move(on_lost), std::move(why)));
 }
 
-void Lease::Session::Release(ReleaseDone done) {
+void Lease::Session::Release(ReleaseDone done, Recipient recipient) {
   const bool has_callback = done != nullptr;
   if (IsForked()) {
     if (has_callback) std::move(done)(CheckHeld());
@@ -155,7 +162,7 @@ void Lease::Session::Release(ReleaseDone done) {
       valid_until_ = MonotonicTime::InfinitePast();
       end_reason_ = absl::FailedPreconditionError("the lease was released");
       if (has_callback && client != nullptr) {
-        releases_.push_back(std::exchange(done, nullptr));
+        releases_.push_back({std::exchange(done, nullptr), recipient});
       }
     }
   }
@@ -165,18 +172,20 @@ void Lease::Session::Release(ReleaseDone done) {
     client->Enqueue(
         LeaseTable::SessionEvent{id, LeaseMachine::ReleaseRequested{}});
   } else if (has_callback) {
-    client->CallBack(BindStatus(std::move(done), absl::OkStatus()));
+    client->Dispatch(BindStatus(std::move(done), absl::OkStatus(), recipient));
   }
 }
 
 absl::Status Lease::Session::BlockingRelease() {
   // The executor may have gone too.
   if (!IsForked() && OpenClient() == nullptr) return ClosedError();
-  return internal::BlockOn<absl::Status>(
-      executor_, [this](ReleaseDone done) { Release(std::move(done)); });
+  return internal::BlockOn<absl::Status>(executor_, [this](ReleaseDone done) {
+    Release(std::move(done), Recipient::kBlockedThread);
+  });
 }
 
-void Lease::Session::MarkDone(std::string failure, ReleaseDone done) {
+void Lease::Session::MarkDone(std::string failure, ReleaseDone done,
+                              Recipient recipient) {
   const auto client = OpenClient();
   if (client == nullptr)
     return std::move(done)(IsForked() ? CheckHeld() : ClosedError());
@@ -184,10 +193,12 @@ void Lease::Session::MarkDone(std::string failure, ReleaseDone done) {
   {
     const internal::MutexLock lock(&mu_);
     ended = end_reason_;
-    if (ended.ok()) markings_.push_back(std::exchange(done, nullptr));
+    if (ended.ok())
+      markings_.push_back({std::exchange(done, nullptr), recipient});
   }
   if (!ended.ok())
-    return client->CallBack(BindStatus(std::move(done), WithLockName(ended)));
+    return client->Dispatch(
+        BindStatus(std::move(done), WithLockName(ended), recipient));
   client->Enqueue(LeaseTable::GroupEvent{
       id, LeaseGroup::kWhole,
       LeaseGroup::MarkDoneRequested{std::move(failure)}});
@@ -195,8 +206,9 @@ void Lease::Session::MarkDone(std::string failure, ReleaseDone done) {
 
 absl::Status Lease::Session::BlockingMarkDone(const std::string& failure) {
   if (!IsForked() && OpenClient() == nullptr) return ClosedError();
-  return internal::BlockOn<absl::Status>(
-      executor_, [&](ReleaseDone done) { MarkDone(failure, std::move(done)); });
+  return internal::BlockOn<absl::Status>(executor_, [&](ReleaseDone done) {
+    MarkDone(failure, std::move(done), Recipient::kBlockedThread);
+  });
 }
 
 void Lease::Session::CountAsLost(absl::Status why) {
@@ -218,22 +230,23 @@ void Lease::Session::Cancel() {
   }
 }
 
-LockClient::LockDone Lease::Session::TakeCaller() {
+std::pair<LockClient::LockDone, Recipient> Lease::Session::TakeCaller() {
   const internal::MutexLock lock(&mu_);
-  return std::exchange(acquired_, nullptr);
+  return {std::exchange(acquired_, nullptr), recipient_};
 }
 
 Lease::Session::Callback Lease::Session::Refuse(const absl::Status& error) {
-  LockClient::LockDone done = TakeCaller();
-  if (done == nullptr) return [] {};
-  return BindStatus(std::move(done), WithLockName(error));
+  auto [done, recipient] = TakeCaller();
+  if (done == nullptr) return {[] {}};
+  return BindStatus(std::move(done), WithLockName(error), recipient);
 }
 
 void Lease::Session::PassCallerTo(Session* contender) {
-  LockClient::LockDone done = TakeCaller();
+  auto [done, recipient] = TakeCaller();
   const internal::MutexLock lock(&contender->mu_);
   TRIVET_INVARIANT(contender->acquired_ == nullptr, "Q1");
   contender->acquired_ = std::move(done);
+  contender->recipient_ = recipient;
 }
 
 std::vector<Lease::Session::Callback> Lease::Session::Apply(
@@ -253,11 +266,11 @@ std::vector<Lease::Session::Callback> Lease::Session::Apply(
         end_reason_ = absl::OkStatus();
       }
       if (acquired_ != nullptr) {
-        callbacks.push_back(
-            [self = shared_from_this(),
-             done = std::exchange(acquired_, nullptr)]() mutable {
-              self->Deliver(std::move(done));
-            });
+        auto deliver = [self = shared_from_this(),
+                        done = std::exchange(acquired_, nullptr)]() mutable {
+          self->Deliver(std::move(done));
+        };
+        callbacks.push_back({std::move(deliver), recipient_});
       }
       break;
     case LeaseState::kReleasing:
@@ -273,23 +286,23 @@ std::vector<Lease::Session::Callback> Lease::Session::Apply(
         callbacks.push_back(
             BindStatus(std::move(on_lost_), WithLockName(change.why)));
       }
-      for (ReleaseDone& release : releases_) {
+      for (auto& [done, recipient] : releases_) {
         // Releasing a lost lease succeeds.
-        callbacks.push_back(
-            BindStatus(std::move(release),
-                       lost_ ? absl::OkStatus() : WithLockName(change.why)));
+        callbacks.push_back(BindStatus(
+            std::move(done),
+            lost_ ? absl::OkStatus() : WithLockName(change.why), recipient));
       }
       releases_.clear();
-      for (ReleaseDone& marking : std::exchange(markings_, {})) {
+      for (auto& [done, recipient] : std::exchange(markings_, {})) {
         callbacks.push_back(
-            BindStatus(std::move(marking), WithLockName(end_reason_)));
+            BindStatus(std::move(done), WithLockName(end_reason_), recipient));
       }
       unneeded = std::exchange(on_lost_, nullptr);
       break;
   }
   if (acquired_ != nullptr) {
     callbacks.push_back(BindStatus(std::exchange(acquired_, nullptr),
-                                   WithLockName(change.why)));
+                                   WithLockName(change.why), recipient_));
   }
   return callbacks;
 }
@@ -298,8 +311,9 @@ std::vector<Lease::Session::Callback> Lease::Session::OnMarkedDone(
     const absl::Status& status) {
   std::vector<Callback> callbacks;
   const internal::MutexLock lock(&mu_);
-  for (ReleaseDone& marking : std::exchange(markings_, {}))
-    callbacks.push_back(BindStatus(std::move(marking), WithLockName(status)));
+  for (auto& [done, recipient] : std::exchange(markings_, {}))
+    callbacks.push_back(
+        BindStatus(std::move(done), WithLockName(status), recipient));
   return callbacks;
 }
 
@@ -311,7 +325,7 @@ void Lease::Session::Deliver(LockClient::LockDone done) {
 void Lease::Session::Orphan() {
   LockClient::LockDone acquired;
   LostDone unneeded;
-  std::vector<ReleaseDone> releases;
+  std::vector<Pending> releases;
   {
     const internal::MutexLock lock(&mu_);
     finished_ = true;
@@ -323,11 +337,11 @@ void Lease::Session::Orphan() {
     std::swap(acquired, acquired_);
     std::swap(unneeded, on_lost_);
     releases.swap(markings_);
-    for (ReleaseDone& release : std::exchange(releases_, {}))
+    for (Pending& release : std::exchange(releases_, {}))
       releases.push_back(std::move(release));
   }
   if (acquired != nullptr) std::move(acquired)(ClosedError());
-  for (ReleaseDone& release : releases) std::move(release)(ClosedError());
+  for (Pending& release : releases) std::move(release.done)(ClosedError());
 }
 
 absl::Status Lease::Session::ClosedError() const {
@@ -348,7 +362,7 @@ Lease& Lease::operator=(Lease&& other) noexcept {
 
 // NOLINTNEXTLINE(bugprone-exception-escape): bad_alloc ends the process.
 Lease::~Lease() {
-  if (session_ != nullptr) session_->Release(nullptr);
+  if (session_ != nullptr) session_->Release(nullptr, Recipient::kCallback);
 }
 
 std::string_view Lease::lock_name() const {
@@ -386,7 +400,7 @@ void Lease::CountAsLost(absl::Status why) {
 
 void Lease::MarkDoneAsync(absl::AnyInvocable<void(absl::Status) &&> done) {
   if (session_ == nullptr) return std::move(done)(MovedFrom());
-  session_->MarkDone("", std::move(done));
+  session_->MarkDone("", std::move(done), Recipient::kCallback);
 }
 
 absl::Status Lease::MarkDone() {
@@ -397,7 +411,7 @@ void Lease::MarkFailedAsync(std::string_view cause,
                             absl::AnyInvocable<void(absl::Status) &&> done) {
   if (session_ == nullptr) return std::move(done)(MovedFrom());
   session_->MarkDone(std::string(cause.empty() ? "error" : cause),
-                     std::move(done));
+                     std::move(done), Recipient::kCallback);
 }
 
 absl::Status Lease::MarkFailed(std::string_view cause) {
@@ -407,12 +421,18 @@ absl::Status Lease::MarkFailed(std::string_view cause) {
 }
 
 void Lease::ReleaseAsync(absl::AnyInvocable<void(absl::Status) &&> done) {
-  if (session_ == nullptr) return std::move(done)(absl::OkStatus());
-  session_->Release(std::move(done));
+  internal::LeaseAccess::Release(*this, std::move(done), Recipient::kCallback);
 }
 
 absl::Status Lease::Release() {
   return session_ == nullptr ? absl::OkStatus() : session_->BlockingRelease();
+}
+
+void internal::LeaseAccess::Release(
+    const Lease& lease, absl::AnyInvocable<void(absl::Status) &&> done,
+    Recipient recipient) {
+  if (lease.session_ == nullptr) return std::move(done)(absl::OkStatus());
+  lease.session_->Release(std::move(done), recipient);
 }
 
 TRIVET_NAMESPACE_END

@@ -18,6 +18,7 @@
 #include "src/internal/argument_checks.h"
 #include "src/internal/mutex.h"
 #include "src/lock/lock_client_impl.h"  // IWYU pragma: keep
+#include "src/lock/recipient.h"
 #include "src/lock/running_work.h"
 #include "trivet/host/monotonic_time.h"
 #include "trivet/lock/fencing_token.h"
@@ -26,12 +27,15 @@
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 
+using internal::Recipient;
+
 // Acquires the locks one at a time. Destroying it releases those acquired.
 class LockAllCall : public std::enable_shared_from_this<LockAllCall> {
  public:
   static LockAllWaiting Start(LockClient* client,
                               std::vector<std::string> locks,
-                              absl::Duration timeout, LockAllDone done);
+                              absl::Duration timeout, LockAllDone done,
+                              Recipient recipient);
 
   // The blocking form of Start.
   static absl::StatusOr<LeaseSet> Run(LockClient* client,
@@ -39,10 +43,11 @@ class LockAllCall : public std::enable_shared_from_this<LockAllCall> {
                                       absl::Duration timeout);
 
   LockAllCall(LockClient* client, std::vector<std::string> locks,
-              MonotonicTime deadline, LockAllDone done)
+              MonotonicTime deadline, LockAllDone done, Recipient recipient)
       : client_(*client),
         locks_(std::move(locks)),
         deadline_(deadline),
+        recipient_(recipient),
         done_(std::move(done)) {}
 
   // Ends the wait with the error `why`.
@@ -60,6 +65,7 @@ class LockAllCall : public std::enable_shared_from_this<LockAllCall> {
   LockClient& client_;
   const std::vector<std::string> locks_;
   const MonotonicTime deadline_;
+  const Recipient recipient_;
 
   // These need no mutex: only the client's serialized callbacks modify them.
   LockAllDone done_;
@@ -90,22 +96,24 @@ absl::Status LockAllCall::Check(const LockClient& client,
 
 LockAllWaiting LockAllCall::Start(LockClient* client,
                                   std::vector<std::string> locks,
-                                  absl::Duration timeout, LockAllDone done) {
+                                  absl::Duration timeout, LockAllDone done,
+                                  Recipient recipient) {
   absl::Status valid = Check(*client, locks, timeout);
   if (!valid.ok()) {
     client->impl_->Refuse(
         std::move(valid),
         [done = std::move(done)](const absl::StatusOr<Lease>& why) mutable {
           std::move(done)(why.status());
-        });
+        },
+        recipient);
     return {};
   }
   std::sort(locks.begin(), locks.end());
   locks.erase(std::unique(locks.begin(), locks.end()), locks.end());
   const MonotonicTime deadline = client->impl_->executor()->Now() + timeout;
   // Avoids make_shared: weak pointers in the leases would pin the memory.
-  const std::shared_ptr<LockAllCall> call(
-      new LockAllCall(client, std::move(locks), deadline, std::move(done)));
+  const std::shared_ptr<LockAllCall> call(new LockAllCall(
+      client, std::move(locks), deadline, std::move(done), recipient));
   call->AcquireNext();
   return LockAllWaiting(call);
 }
@@ -120,7 +128,8 @@ absl::StatusOr<LeaseSet> LockAllCall::Run(LockClient* client,
   }
   return internal::RunningWork::Await<absl::StatusOr<LeaseSet>>(
       client->impl_->executor(), [&](LockAllDone done) {
-        return Start(client, std::move(locks), timeout, std::move(done));
+        return Start(client, std::move(locks), timeout, std::move(done),
+                     Recipient::kBlockedThread);
       });
 }
 
@@ -132,11 +141,12 @@ void LockAllCall::AcquireNext() {
   }
   const absl::Duration left = std::max(
       deadline_ - client_.impl_->executor()->Now(), absl::ZeroDuration());
-  LockClient::Waiting waiting = client_.LockAsync(
+  LockClient::Waiting waiting = client_.impl_->StartLock(
       locks_[next], left,
       [self = shared_from_this()](absl::StatusOr<Lease> lease) {
         self->OnAcquired(std::move(lease));
-      });
+      },
+      recipient_);
   {
     const internal::MutexLock lock(&mu_);
     if (current_ != next) return;  // The request has already completed.
@@ -199,7 +209,8 @@ void LockAllWaiting::Cancel() {
 
 LockAllWaiting LockAllAsync(LockClient* client, std::vector<std::string> locks,
                             absl::Duration timeout, LockAllDone done) {
-  return LockAllCall::Start(client, std::move(locks), timeout, std::move(done));
+  return LockAllCall::Start(client, std::move(locks), timeout, std::move(done),
+                            Recipient::kCallback);
 }
 
 absl::StatusOr<LeaseSet> LockAll(LockClient* client,
@@ -262,6 +273,24 @@ struct CountdownCallback {
   }
 };
 
+void ReleaseAll(const std::vector<Lease>& leases,
+                absl::AnyInvocable<void(absl::Status) &&> done,
+                Recipient recipient) {
+  if (leases.empty()) return std::move(done)(absl::OkStatus());
+  const auto countdown = std::make_shared<CountdownCallback>();
+  {
+    const internal::MutexLock lock(&countdown->mu);
+    countdown->left = leases.size();
+    countdown->done = std::move(done);
+  }
+  for (const Lease& lease : leases) {
+    internal::LeaseAccess::Release(
+        lease,
+        [countdown](const absl::Status& status) { countdown->Call(status); },
+        recipient);
+  }
+}
+
 }  // namespace
 
 void LeaseSet::OnLost(absl::AnyInvocable<void(absl::Status) &&> on_lost) {
@@ -277,25 +306,17 @@ void LeaseSet::OnLost(absl::AnyInvocable<void(absl::Status) &&> on_lost) {
 }
 
 void LeaseSet::ReleaseAsync(absl::AnyInvocable<void(absl::Status) &&> done) {
-  if (leases_.empty()) return std::move(done)(absl::OkStatus());
-  const auto countdown = std::make_shared<CountdownCallback>();
-  {
-    const internal::MutexLock lock(&countdown->mu);
-    countdown->left = leases_.size();
-    countdown->done = std::move(done);
-  }
-  for (Lease& lease : leases_) {
-    lease.ReleaseAsync(
-        [countdown](const absl::Status& status) { countdown->Call(status); });
-  }
+  ReleaseAll(leases_, std::move(done), Recipient::kCallback);
 }
 
 // Releases in parallel. A lease's release callbacks run in order, so the
-// ReleaseAsync callback has run when the last blocking Release returns.
+// callback of ReleaseAll has run when the last blocking Release returns.
 absl::Status LeaseSet::Release() {
   const auto first_error = std::make_shared<absl::Status>();
-  ReleaseAsync(
-      [first_error](absl::Status status) { *first_error = std::move(status); });
+  ReleaseAll(
+      leases_,
+      [first_error](absl::Status status) { *first_error = std::move(status); },
+      Recipient::kBlockedThread);
   for (Lease& lease : leases_) (void)lease.Release();
   return *first_error;
 }

@@ -34,6 +34,7 @@
 #include "src/lock/lock_client_impl.h"
 #include "src/lock/lock_queues.h"
 #include "src/lock/observation.h"
+#include "src/lock/recipient.h"
 #include "src/lock/running_work.h"
 #include "src/lock/shared/shared_machine.h"
 #include "src/lock/shared/shared_names.h"
@@ -65,6 +66,7 @@ absl::Status ForkedClientError() {
 using internal::LeaseGroup;
 using internal::LeaseTable;
 using internal::LockQueues;
+using internal::Recipient;
 
 // --- Impl --------------------------------------------------------------------
 
@@ -153,8 +155,8 @@ absl::Status LockClient::Impl::CheckName(std::string_view lock) const {
 LockClient::Waiting LockClient::Impl::Start(absl::Status valid,
                                             std::string_view lock,
                                             absl::Duration timeout,
-                                            MakeGroup make_group,
-                                            LockDone done) {
+                                            MakeGroup make_group, LockDone done,
+                                            Recipient recipient) {
   valid.Update(CheckName(lock));
   if (timeout < absl::ZeroDuration()) {
     valid.Update(internal::InvalidValue(
@@ -166,7 +168,7 @@ LockClient::Waiting LockClient::Impl::Start(absl::Status valid,
     valid = absl::CancelledError("the LockClient is being destroyed");
   if (IsForked()) valid = ForkedClientError();
   if (!valid.ok()) {
-    Refuse(std::move(valid), std::move(done));
+    Refuse(std::move(valid), std::move(done), recipient);
     return Waiting();
   }
   LeaseMachine::Started started{MonotonicTime::InfiniteFuture(),
@@ -175,12 +177,40 @@ LockClient::Waiting LockClient::Impl::Start(absl::Status valid,
     started = {executor()->Now() + timeout, /*wait=*/true,
                /*finish_first_attempt=*/true};
   }
-  return Waiting(Open(lock, started, make_group, std::move(done)));
+  return Waiting(Open(lock, started, make_group, std::move(done), recipient));
+}
+
+LockClient::Waiting LockClient::Impl::StartLock(std::string_view lock,
+                                                absl::Duration timeout,
+                                                LockDone done,
+                                                Recipient recipient) {
+  const auto make_group =
+      [this](const LeaseKey& key,
+             uint64_t seed) -> std::unique_ptr<LeaseTable::Group> {
+    if (!internal::IsSharedName(key.lock, traits_)) return nullptr;
+    return std::make_unique<LeaseTable::Group>(
+        internal::SharedMachine(key, internal::SharedMachine::kExclusive,
+                                traits_, options_, seed, &passed_callers_));
+  };
+  return Start(absl::OkStatus(), lock, timeout, make_group, std::move(done),
+               recipient);
+}
+
+void LockClient::Impl::StartTry(std::string_view lock, TryLockDone done,
+                                Recipient recipient) {
+  auto convert = [done = std::move(done)](absl::StatusOr<Lease> lease) mutable {
+    if (lease.ok())
+      return std::move(done)(std::optional<Lease>(*std::move(lease)));
+    if (absl::IsDeadlineExceeded(lease.status()))
+      return std::move(done)(std::optional<Lease>());
+    std::move(done)(lease.status());
+  };
+  StartLock(lock, absl::ZeroDuration(), std::move(convert), recipient);
 }
 
 std::shared_ptr<Lease::Session> LockClient::Impl::Open(
     std::string_view lock, LeaseMachine::Started started, MakeGroup make_group,
-    LockDone done) {
+    LockDone done, Recipient recipient) {
   const int64_t nanos =
       absl::ToInt64Nanoseconds(executor()->Now() - MonotonicTime());
   const auto self = std::static_pointer_cast<Impl>(shared_from_this());
@@ -189,8 +219,9 @@ std::shared_ptr<Lease::Session> LockClient::Impl::Open(
   std::shared_ptr<Lease::Session> session;
   {
     const internal::MutexLock guard(&sessions_mu_);
-    session = std::make_shared<Lease::Session>(
-        self, executor(), ++last_session_, std::move(key), std::move(done));
+    session = std::make_shared<Lease::Session>(self, executor(),
+                                               ++last_session_, std::move(key),
+                                               std::move(done), recipient);
     sessions_.emplace(session->id, session);
   }
   const uint64_t seed = internal::SplitMix64::Mix(jitter_seed_ ^ session->id ^
@@ -208,11 +239,19 @@ void LockClient::Impl::CancelWaits() {
   for (const auto& session : AllSessions()) session->Cancel();
 }
 
-void LockClient::Impl::Refuse(absl::Status status, LockDone done) {
+void LockClient::Impl::Refuse(absl::Status status, LockDone done,
+                              Recipient recipient) {
   if (!IsOpen()) return std::move(done)(std::move(status));
-  CallBack([status = std::move(status), done = std::move(done)]() mutable {
+  auto run = [status = std::move(status), done = std::move(done)]() mutable {
     std::move(done)(std::move(status));
-  });
+  };
+  Dispatch({std::move(run), recipient});
+}
+
+void LockClient::Impl::Dispatch(Lease::Session::Callback callback) {
+  if (callback.recipient == Recipient::kBlockedThread)
+    return WakeCaller(std::move(callback.run));
+  CallBack(std::move(callback.run));
 }
 
 void LockClient::Impl::Log(
@@ -251,19 +290,19 @@ void LockClient::Impl::Perform(LockQueues::Effects& effects) {
   }
   for (const auto& [session, status] : effects.marked_done) {
     for (auto& callback : Find(session)->OnMarkedDone(status)) {
-      CallBack(std::move(callback));
+      Dispatch(std::move(callback));
     }
   }
   for (const LockQueues::Answer& answer : effects.answers) {
     if (answer.error.ok()) {
       Find(answer.caller)->PassCallerTo(Find(answer.contender).get());
     } else {
-      CallBack(Find(answer.caller)->Refuse(answer.error));
+      Dispatch(Find(answer.caller)->Refuse(answer.error));
     }
   }
   for (const LeaseTable::Change& change : effects.changes) {
     for (auto& callback : Find(change.session)->Apply(change)) {
-      CallBack(std::move(callback));
+      Dispatch(std::move(callback));
     }
   }
   for (const LeaseTable::Request& request : effects.requests) {
@@ -490,16 +529,7 @@ void LockClient::CancelWaits() {
 LockClient::Waiting LockClient::LockAsync(std::string_view lock,
                                           absl::Duration timeout,
                                           LockDone done) {
-  const auto make_group =
-      [this](const LeaseKey& key,
-             uint64_t seed) -> std::unique_ptr<LeaseTable::Group> {
-    if (!internal::IsSharedName(key.lock, impl_->traits())) return nullptr;
-    return std::make_unique<LeaseTable::Group>(internal::SharedMachine(
-        key, internal::SharedMachine::kExclusive, impl_->traits(),
-        impl_->options(), seed, impl_->passed_callers()));
-  };
-  return impl_->Start(absl::OkStatus(), lock, timeout, make_group,
-                      std::move(done));
+  return impl_->StartLock(lock, timeout, std::move(done), Recipient::kCallback);
 }
 
 absl::StatusOr<Lease> LockClient::Lock(std::string_view lock,
@@ -508,28 +538,22 @@ absl::StatusOr<Lease> LockClient::Lock(std::string_view lock,
       this, lock, timeout, internal::RunningWork::Mode::kExclusive);
   if (!may_wait.ok()) return may_wait;
   return internal::RunningWork::Await<absl::StatusOr<Lease>>(
-      impl_->executor(),
-      [&](LockDone done) { return LockAsync(lock, timeout, std::move(done)); });
+      impl_->executor(), [&](LockDone done) {
+        return impl_->StartLock(lock, timeout, std::move(done),
+                                Recipient::kBlockedThread);
+      });
 }
 
 void LockClient::TryLockAsync(std::string_view lock, TryLockDone done) {
-  LockAsync(lock, absl::ZeroDuration(),
-            [done = std::move(done)](absl::StatusOr<Lease> lease) mutable {
-              if (lease.ok()) {
-                return std::move(done)(std::optional<Lease>(*std::move(lease)));
-              }
-              if (absl::IsDeadlineExceeded(lease.status())) {
-                return std::move(done)(std::optional<Lease>());
-              }
-              std::move(done)(lease.status());
-            });
+  impl_->StartTry(lock, std::move(done), Recipient::kCallback);
 }
 
 absl::StatusOr<std::optional<Lease>> LockClient::TryLock(
     std::string_view lock) {
   return internal::BlockOn<absl::StatusOr<std::optional<Lease>>>(
-      impl_->executor(),
-      [&](TryLockDone done) { TryLockAsync(lock, std::move(done)); });
+      impl_->executor(), [&](TryLockDone done) {
+        impl_->StartTry(lock, std::move(done), Recipient::kBlockedThread);
+      });
 }
 
 TRIVET_NAMESPACE_END

@@ -19,6 +19,7 @@
 #include <memory>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "absl/base/thread_annotations.h"
@@ -37,6 +38,7 @@
 #include "src/lock/lease_table.h"
 #include "src/lock/lock_queues.h"
 #include "src/lock/observation.h"
+#include "src/lock/recipient.h"
 #include "src/lock/shared/line_lookout.h"
 #include "src/lock/shared/shared_names.h"
 #include "trivet/config.h"
@@ -57,12 +59,19 @@ class Lease::Session : public std::enable_shared_from_this<Lease::Session>,
                        private internal::ForkGuard {
  public:
   using Id = internal::LeaseTable::SessionId;
-  using Callback = absl::AnyInvocable<void() &&>;
+  using Recipient = internal::Recipient;
   using LostDone = absl::AnyInvocable<void(absl::Status) &&>;
   using ReleaseDone = absl::AnyInvocable<void(absl::Status) &&>;
 
+  // A callback with its arguments, ready to run.
+  struct Callback {
+    absl::AnyInvocable<void() &&> run;
+    Recipient recipient = Recipient::kCallback;
+  };
+
   Session(std::weak_ptr<LockClient::Impl> client, const Executor* executor,
-          Id session_id, LeaseKey lease_key, LockClient::LockDone done);
+          Id session_id, LeaseKey lease_key, LockClient::LockDone done,
+          Recipient recipient);
 
   // --- For the Lease ---------------------------------------------------------
   FencingToken token() const;
@@ -71,10 +80,10 @@ class Lease::Session : public std::enable_shared_from_this<Lease::Session>,
   absl::Duration ValidFor() const;
   absl::Status RenewalStatus() const;
   void OnLost(LostDone on_lost);
-  void Release(ReleaseDone done);  // `done` may be null.
+  void Release(ReleaseDone done, Recipient recipient);  // `done` may be null.
   absl::Status BlockingRelease();
   // An empty `failure` is a success.
-  void MarkDone(std::string failure, ReleaseDone done);
+  void MarkDone(std::string failure, ReleaseDone done, Recipient recipient);
   absl::Status BlockingMarkDone(const std::string& failure);
   void CountAsLost(absl::Status why);
   void Cancel();
@@ -97,7 +106,16 @@ class Lease::Session : public std::enable_shared_from_this<Lease::Session>,
   const LeaseKey key;
 
  private:
-  LockClient::LockDone TakeCaller();
+  // A call that waits for a release, or for the record of a job.
+  struct Pending {
+    ReleaseDone done;
+    Recipient recipient;
+  };
+
+  template <typename Done>
+  static Callback BindStatus(Done done, absl::Status status,
+                             Recipient recipient = Recipient::kCallback);
+  std::pair<LockClient::LockDone, Recipient> TakeCaller();
   void Deliver(LockClient::LockDone done);
   absl::Status WithLockName(const absl::Status& status) const;
   absl::Status ClosedError() const;
@@ -118,9 +136,10 @@ class Lease::Session : public std::enable_shared_from_this<Lease::Session>,
   bool lost_ ABSL_GUARDED_BY(mu_) = false;
   bool finished_ ABSL_GUARDED_BY(mu_) = false;  // Lost or released.
   LockClient::LockDone acquired_ ABSL_GUARDED_BY(mu_);
+  Recipient recipient_ ABSL_GUARDED_BY(mu_);  // Belongs to `acquired_`.
   LostDone on_lost_ ABSL_GUARDED_BY(mu_);
-  std::vector<ReleaseDone> releases_ ABSL_GUARDED_BY(mu_);
-  std::vector<ReleaseDone> markings_ ABSL_GUARDED_BY(mu_);
+  std::vector<Pending> releases_ ABSL_GUARDED_BY(mu_);
+  std::vector<Pending> markings_ ABSL_GUARDED_BY(mu_);
 };
 
 // Thread safety: thread-safe.
@@ -129,22 +148,24 @@ class LockClient::Impl final : public internal::Pump<internal::LockQueues> {
   Impl(Executor* executor, LockBackend* backend, std::string owner,
        const LockClientOptions& options);
 
-  // Returns the machine for an acquisition with this key and jitter seed, or
-  // null for a plain lock.
-  using MakeGroup =
-      absl::FunctionRef<std::unique_ptr<internal::LeaseTable::Group>(
-          const LeaseKey&, uint64_t)>;
+  using Recipient = internal::Recipient;
 
-  // Starts an acquisition, unless `valid` or a common check fails.
-  Waiting Start(absl::Status valid, std::string_view lock,
-                absl::Duration timeout, MakeGroup make_group, LockDone done);
-
+  // These serve both the asynchronous and the blocking methods of LockClient.
+  Waiting StartLock(std::string_view lock, absl::Duration timeout,
+                    LockDone done, Recipient recipient);
+  void StartTry(std::string_view lock, TryLockDone done, Recipient recipient);
+  Waiting StartShared(std::string_view lock, int limit, absl::Duration timeout,
+                      LockDone done, Recipient recipient);
   Waiting StartJob(std::string_view lock, const internal::OnceMachine::Job& job,
-                   absl::Duration timeout, TryLockDone done);
+                   absl::Duration timeout, TryLockDone done,
+                   Recipient recipient);
 
-  // Calls `done` with `status` on the executor. In a forked child or during
-  // destruction, calls it inline instead.
-  void Refuse(absl::Status status, LockDone done);
+  // Calls `done` with `status` like any other callback. In a forked child or
+  // during destruction, calls it inline instead.
+  void Refuse(absl::Status status, LockDone done, Recipient recipient);
+
+  // Queues `callback` behind the earlier ones.
+  void Dispatch(Lease::Session::Callback callback);
 
   void CancelWaits();
 
@@ -161,9 +182,6 @@ class LockClient::Impl final : public internal::Pump<internal::LockQueues> {
   LockBackend* backend() const { return backend_; }
   const LeaseOptions& options() const { return options_; }
   const LockBackendTraits& traits() const { return traits_; }
-  // Only the machines may use the result, during their steps.
-  internal::PassedCallers* passed_callers() { return &passed_callers_; }
-  using Pump::CallBack;
   using Pump::CallBackAfter;
   using Pump::executor;
   using Pump::Inspect;
@@ -173,9 +191,20 @@ class LockClient::Impl final : public internal::Pump<internal::LockQueues> {
   template <typename ReplyEvent>
   class Reply;
 
+  // Returns the machine for an acquisition with this key and jitter seed, or
+  // null for a plain lock.
+  using MakeGroup =
+      absl::FunctionRef<std::unique_ptr<internal::LeaseTable::Group>(
+          const LeaseKey&, uint64_t)>;
+
+  // Starts an acquisition, unless `valid` or a common check fails.
+  Waiting Start(absl::Status valid, std::string_view lock,
+                absl::Duration timeout, MakeGroup make_group, LockDone done,
+                Recipient recipient);
   std::shared_ptr<Lease::Session> Open(std::string_view lock,
                                        LeaseMachine::Started started,
-                                       MakeGroup make_group, LockDone done);
+                                       MakeGroup make_group, LockDone done,
+                                       Recipient recipient);
   template <typename MachineEvent>
   void Deliver(Lease::Session::Id session, internal::LeaseGroup::PartId part,
                MachineEvent event, MonotonicTime sent_at = {});
@@ -198,7 +227,7 @@ class LockClient::Impl final : public internal::Pump<internal::LockQueues> {
   const uint64_t jitter_seed_;
   const std::shared_ptr<internal::LastReleases> last_releases_ =
       std::make_shared<internal::LastReleases>(traits_.fair);
-  internal::PassedCallers passed_callers_;
+  internal::PassedCallers passed_callers_;  // Only steps use it.
   std::atomic<bool> cancels_waits_{false};
   std::atomic<bool> has_shut_down_{false};
 

@@ -22,6 +22,7 @@
 #include "src/lock/jobs/once_machine.h"
 #include "src/lock/lease_table.h"
 #include "src/lock/lock_client_impl.h"
+#include "src/lock/recipient.h"
 #include "src/lock/running_work.h"
 #include "src/lock/shared/shared_machine.h"
 #include "src/lock/shared/shared_names.h"
@@ -106,33 +107,44 @@ OnceMachine::Job JobOf(absl::Duration length, bool is_interval,
 }  // namespace
 }  // namespace internal
 
+using internal::Recipient;
+
 LockClient::Waiting LockClient::Impl::StartJob(
     std::string_view lock, const internal::OnceMachine::Job& job,
-    absl::Duration timeout, TryLockDone done) {
+    absl::Duration timeout, TryLockDone done, Recipient recipient) {
   const auto make_group = [&](const LeaseKey& key, uint64_t seed) {
     return std::make_unique<internal::LeaseTable::Group>(
         internal::OnceMachine(key, job, traits_, options_, seed));
   };
+  auto convert = [done = std::move(done)](absl::StatusOr<Lease> lease) mutable {
+    if (absl::IsAlreadyExists(lease.status()))
+      return std::move(done)(std::optional<Lease>());
+    if (!lease.ok()) return std::move(done)(lease.status());
+    std::move(done)(std::optional<Lease>(*std::move(lease)));
+  };
   return Start(internal::CheckJob(lock, job, traits_), lock, timeout,
-               make_group,
-               [done = std::move(done)](absl::StatusOr<Lease> lease) mutable {
-                 if (absl::IsAlreadyExists(lease.status()))
-                   return std::move(done)(std::optional<Lease>());
-                 if (!lease.ok()) return std::move(done)(lease.status());
-                 std::move(done)(std::optional<Lease>(*std::move(lease)));
-               });
+               make_group, std::move(convert), recipient);
+}
+
+LockClient::Waiting LockClient::Impl::StartShared(std::string_view lock,
+                                                  int limit,
+                                                  absl::Duration timeout,
+                                                  LockDone done,
+                                                  Recipient recipient) {
+  const auto make_group = [&](const LeaseKey& key, uint64_t seed) {
+    return std::make_unique<internal::LeaseTable::Group>(
+        internal::SharedMachine(key, limit, traits_, options_, seed,
+                                &passed_callers_));
+  };
+  return Start(internal::CheckShared(lock, limit, traits_), lock, timeout,
+               make_group, std::move(done), recipient);
 }
 
 LockClient::Waiting LockClient::LockSharedAsync(std::string_view lock,
                                                 absl::Duration timeout,
                                                 LockDone done, int limit) {
-  const auto make_group = [&](const LeaseKey& key, uint64_t seed) {
-    return std::make_unique<internal::LeaseTable::Group>(
-        internal::SharedMachine(key, limit, impl_->traits(), impl_->options(),
-                                seed, impl_->passed_callers()));
-  };
-  return impl_->Start(internal::CheckShared(lock, limit, impl_->traits()), lock,
-                      timeout, make_group, std::move(done));
+  return impl_->StartShared(lock, limit, timeout, std::move(done),
+                            Recipient::kCallback);
 }
 
 absl::StatusOr<Lease> LockClient::LockShared(std::string_view lock,
@@ -143,7 +155,8 @@ absl::StatusOr<Lease> LockClient::LockShared(std::string_view lock,
   if (!may_wait.ok()) return may_wait;
   auto lease = internal::RunningWork::Await<absl::StatusOr<Lease>>(
       impl_->executor(), [&](LockDone done) {
-        return LockSharedAsync(lock, timeout, std::move(done), limit);
+        return impl_->StartShared(lock, limit, timeout, std::move(done),
+                                  Recipient::kBlockedThread);
       });
   if (!absl::IsDeadlineExceeded(lease.status()) ||
       internal::RunningWork::Find(this, lock) == nullptr)
@@ -161,7 +174,7 @@ LockClient::Waiting LockClient::LockOncePerAsync(std::string_view lock,
                                                  const OnceOptions& options) {
   return impl_->StartJob(
       lock, internal::JobOf(period, /*is_interval=*/false, options), timeout,
-      std::move(done));
+      std::move(done), Recipient::kCallback);
 }
 
 absl::StatusOr<std::optional<Lease>> LockClient::LockOncePer(
@@ -172,8 +185,9 @@ absl::StatusOr<std::optional<Lease>> LockClient::LockOncePer(
   if (!may_wait.ok()) return may_wait;
   return internal::RunningWork::Await<absl::StatusOr<std::optional<Lease>>>(
       impl_->executor(), [&](TryLockDone done) {
-        return LockOncePerAsync(lock, period, timeout, std::move(done),
-                                options);
+        return impl_->StartJob(
+            lock, internal::JobOf(period, /*is_interval=*/false, options),
+            timeout, std::move(done), Recipient::kBlockedThread);
       });
 }
 
@@ -182,7 +196,7 @@ LockClient::Waiting LockClient::LockAtMostEveryAsync(
     TryLockDone done, const OnceOptions& options) {
   return impl_->StartJob(
       lock, internal::JobOf(interval, /*is_interval=*/true, options), timeout,
-      std::move(done));
+      std::move(done), Recipient::kCallback);
 }
 
 absl::StatusOr<std::optional<Lease>> LockClient::LockAtMostEvery(
@@ -193,8 +207,9 @@ absl::StatusOr<std::optional<Lease>> LockClient::LockAtMostEvery(
   if (!may_wait.ok()) return may_wait;
   return internal::RunningWork::Await<absl::StatusOr<std::optional<Lease>>>(
       impl_->executor(), [&](TryLockDone done) {
-        return LockAtMostEveryAsync(lock, interval, timeout, std::move(done),
-                                    options);
+        return impl_->StartJob(
+            lock, internal::JobOf(interval, /*is_interval=*/true, options),
+            timeout, std::move(done), Recipient::kBlockedThread);
       });
 }
 

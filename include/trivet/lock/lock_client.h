@@ -71,6 +71,7 @@ TRIVET_NAMESPACE_BEGIN
 
 namespace internal {
 class LastReleases;
+class LeaseAccess;
 }  // namespace internal
 
 // The largest number of holders that a shared lock can have.
@@ -190,6 +191,7 @@ class TRIVET_EXPORT Lease {
 
  private:
   friend class LockClient;
+  friend class internal::LeaseAccess;
   class Session;
   explicit Lease(std::shared_ptr<Session> session);
   std::shared_ptr<Session> session_;

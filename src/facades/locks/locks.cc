@@ -33,6 +33,7 @@
 #include "src/internal/wait.h"
 #include "src/lock/last_releases.h"
 #include "src/lock/lease_timing.h"
+#include "src/lock/recipient.h"
 #include "src/lock/running_work.h"
 #include "trivet/adapters/thread/thread_executor.h"
 #include "trivet/host/event_log.h"
@@ -335,8 +336,10 @@ absl::Status Locks::RunWithLease(Lease lease, internal::StopState& stop,
     // An error of the release is ignored, and does not change the work's
     // result. The lease then expires by itself.
     internal::BlockUpTo<absl::Status>(
-        waits ? timing.request_timeout : absl::ZeroDuration(),
-        [&](auto done) { lease.ReleaseAsync(std::move(done)); });
+        waits ? timing.request_timeout : absl::ZeroDuration(), [&](auto done) {
+          internal::LeaseAccess::Release(lease, std::move(done),
+                                         internal::Recipient::kBlockedThread);
+        });
   };
   absl::Status result = RunWork(lease, stop, work, until_success);
   if (!until_success.has_value() || impl_->IsForked()) return result;
