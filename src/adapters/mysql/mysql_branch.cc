@@ -43,6 +43,7 @@ absl::Status AbortOf(const MysqlReply& reply) {
   if (reply.is_lost || reply.error == ER_OPTION_PREVENTS_STATEMENT ||
       reply.error == ER_SERVER_SHUTDOWN ||
       reply.error == ER_QUERY_INTERRUPTED ||
+      reply.error == ER_USER_LIMIT_REACHED ||
       reply.error == kMysqlPrimaryIsChanging)
     cause = RetryCause::kUnavailable;
   if (reply.error == ER_CHECKREAD) cause = RetryCause::kSerializationFailure;

@@ -50,9 +50,12 @@ absl::Status MysqlDatabase::StatusOfErrorNumber(unsigned number,
     case CR_SSL_CONNECTION_ERROR:
     case ER_CONNECTION_KILLED:
     case ER_CON_COUNT_ERROR:
+    case ER_NEED_REPREPARE:
     case ER_OPTION_PREVENTS_STATEMENT:  // The server is read-only.
     case ER_READ_ONLY_MODE:
     case ER_SERVER_SHUTDOWN:
+    case ER_TOO_MANY_USER_CONNECTIONS:
+    case ER_USER_LIMIT_REACHED:  // The limit is on connections, or for an hour.
     case kIdleTimeout:
     case internal::kMysqlPrimaryIsChanging:
       return absl::UnavailableError(text);

@@ -18,6 +18,7 @@
 #include "trivet/adapters/databases/databases.h"
 #include "trivet/adapters/databases/run_transaction.h"
 #include "trivet/adapters/mysql/mysql_database.h"
+#include "trivet/txn/transaction.h"
 
 namespace trivet::mysql_retry_test {
 namespace {
@@ -103,6 +104,34 @@ TEST_P(MysqlRetryTest, AStalePreparedStatementDoesNotFailTheCall) {
   root.Must("ALTER TABLE account ADD note int");
   EXPECT_EQ(Add(read), absl::OkStatus());
   EXPECT_EQ(root.Run("SELECT money FROM account"), "2");
+}
+
+// A server gives this error if its tables are flushed again and again.
+TEST_P(MysqlRetryTest, AStatementThatMustBePreparedAgainIsRetried) {
+  int tries = 0;
+  const auto fail_once = [&](Link* taken) {
+    if (++tries > 1) return absl::OkStatus();
+    return taken->Run("SIGNAL SQLSTATE 'HY000' SET MYSQL_ERRNO = 1615");
+  };
+  EXPECT_EQ(Add(fail_once), absl::OkStatus());
+  EXPECT_EQ(tries, 2);
+  EXPECT_EQ(root.Run("SELECT money FROM account"), "1");
+}
+
+TEST_P(MysqlRetryTest, AUsersResourceLimitIsAnOutage) {
+  root.Must(
+      "CREATE USER limited IDENTIFIED BY 'secret' WITH MAX_UPDATES_PER_HOUR 1; "
+      "GRANT ALL ON shop.* TO limited");
+  const MysqlSession limited(server, "limited");
+  DatabaseTransaction txn(&all);
+  ASSERT_EQ(database->Begin(limited.get(), &txn), absl::OkStatus());
+  limited.Must("UPDATE account SET money = 1");
+  ASSERT_EQ(limited.Run("UPDATE account SET money = 2"), "error 1226");
+  EXPECT_TRUE(
+      absl::IsUnavailable(MysqlDatabase::StatusOfStatement(limited.get())));
+  const Outcome outcome = txn.Commit().value();
+  EXPECT_THAT(outcome.reason, HasSubstr("error 1226"));
+  EXPECT_EQ(outcome.retry_cause, RetryCause::kUnavailable);
 }
 
 TEST_P(MysqlRetryTest, TheServerRejectsTheFunctionsCommit) {
