@@ -7,6 +7,7 @@
 #include <mysqld_error.h>
 
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 
@@ -18,6 +19,7 @@
 #include "absl/time/time.h"
 #include "src/adapters/mysql/assumptions.h"
 #include "src/adapters/mysql/libmariadb.h"
+#include "src/adapters/mysql/mysql_branch_statements.h"
 #include "src/adapters/mysql/mysql_connection.h"
 #include "src/adapters/mysql/mysql_own_connection.h"
 #include "src/adapters/mysql/mysql_prepared.h"
@@ -59,27 +61,18 @@ absl::Status TryAgainLater(const char* why) {
   return WithRetryCause(absl::AbortedError(why), RetryCause::kUnavailable);
 }
 
-// With jitter, one side of a deadlock gives up first and the other succeeds.
-// wait_timeout ends the connection of a client that is frozen or cut off.
-constexpr char kLimitWaits[] =
-    "@trivet_wait = @@innodb_lock_wait_timeout, @trivet_table_wait = "
-    "@@lock_wait_timeout, @trivet_idle = @@wait_timeout, "
-    "innodb_lock_wait_timeout = CAST(LEAST(@@innodb_lock_wait_timeout, $0) AS "
-    "UNSIGNED), "
-    "lock_wait_timeout = CAST(LEAST(@@lock_wait_timeout, $0) AS UNSIGNED), "
-    "wait_timeout = CAST(LEAST(@@wait_timeout, 60) AS UNSIGNED)";
-constexpr char kRestoreWaits[] =
-    "SET innodb_lock_wait_timeout = CAST(IFNULL(@trivet_wait, "
-    "@@innodb_lock_wait_timeout) AS UNSIGNED), "
-    "lock_wait_timeout = CAST(IFNULL(@trivet_table_wait, @@lock_wait_timeout) "
-    "AS UNSIGNED), "
-    "wait_timeout = CAST(IFNULL(@trivet_idle, @@wait_timeout) AS UNSIGNED), "
-    "@trivet_xid = NULL";
-
 // A write after a commit of MariaDB. It returns when that commit is on disk and
 // on the required replicas. If its wait is killed, the next statement fails,
 // but only if the write has committed by autocommit.
 constexpr char kConfirm[] = "BEGIN NOT ATOMIC UPDATE $0; DO 0; END";
+
+// Makes `statement` fail like a write on a read-only server. It needs MariaDB.
+std::string OnlyIfWritable(const std::string& statement) {
+  return absl::Substitute(
+      "BEGIN NOT ATOMIC IF $0 THEN $1; ELSE SIGNAL SQLSTATE 'HY000' SET "
+      "MYSQL_ERRNO = $2, MESSAGE_TEXT = 'the server is read-only'; END IF; END",
+      kMysqlIsWritable, statement, ER_OPTION_PREVENTS_STATEMENT);
+}
 
 // Begin sets variables whose names start with @trivet_. They are gone if the
 // caller has reset the connection, which ends the transaction.
@@ -99,7 +92,7 @@ class MysqlBranch final : public DatabaseBranch {
     RollBack().IgnoreError();  // Commit has asked for it, if it was called.
     // If this fails, the connection is broken or keeps the shorter timeouts.
     if (has_limits_)
-      query_.Run(absl::StrCat(kRestoreWaits,
+      query_.Run(absl::StrCat(statements_.RestoreSql(),
                               has_autocommit_ ? "" : ", autocommit = 0"));
   }
 
@@ -113,7 +106,8 @@ class MysqlBranch final : public DatabaseBranch {
   absl::Status AwaitBegin() override {
     const MysqlReply started = query_.Await();
     if (seems_busy_ && started.status.ok()) SendLimits();
-    const MysqlReply limited = query_.Await();
+    const MysqlReply limited =
+        has_limits_ ? statements_.AwaitLimits(&server_at_begin_) : MysqlReply();
     if (started.error == ER_XAER_OUTSIDE || started.error == ER_XAER_RMFAIL ||
         started.error == CR_COMMANDS_OUT_OF_SYNC) {
       return Named(absl::FailedPreconditionError(
@@ -126,26 +120,38 @@ class MysqlBranch final : public DatabaseBranch {
   }
 
   // Even a branch without changes writes its row. MariaDB would forget it.
+  //
+  // XA PREPARE normally follows the checks without waiting for their replies,
+  // so that all branches prepare in one round trip. A branch that fails the
+  // checks gets no receipt, so no decision names it, and it is rolled back.
   void StartPrepare(const TxnId& id) override {
-    receipt_ =
-        Insert(absl::StrCat("trivet_branch SELECT ", MysqlBytes(word_), ", ",
-                            MysqlBytes(id.ToString()), ", ", kMysqlNow));
-    if (!receipt_.ok()) return;
-    query_.Send(Xa("XA END"));
+    SendIfIntact(
+        InsertSql(absl::StrCat("trivet_branch SELECT ", MysqlBytes(word_), ", ",
+                               MysqlBytes(id.ToString()), ", ", kMysqlNow)));
+    if (!ExpectsChecksToPass()) {
+      receipt_ = AwaitIfIntact();
+      if (!receipt_->ok()) return;
+    }
+    // A read-only MariaDB would prepare the branch, and then refuse to roll it
+    // back. Without XA END, it refuses to prepare.
+    query_.Send(is_mariadb_ ? OnlyIfWritable(Xa("XA END")) : Xa("XA END"));
     query_.Send(Xa("XA PREPARE"));
-    query_.Send("SET " + SetAutocommitIfWritable());
+    statements_.Send(Statement::kCheckWritable);
   }
 
   absl::StatusOr<std::string> AwaitPrepare() override {
-    if (!receipt_.ok()) return NeverPrepared(receipt_.status());
+    if (receipt_.has_value() && !receipt_->ok())
+      return NeverPrepared(receipt_->status());
+    absl::StatusOr<std::string> receipt =
+        receipt_.has_value() ? *receipt_ : AwaitIfIntact();
     const MysqlReply ended = query_.Await();
     const MysqlReply prepared = AwaitStep();
-    if (!prepared.status.ok()) {
-      const absl::Status error = AbortOf(ended.status.ok() ? prepared : ended);
-      const bool was_not_idle =
-          prepared.error == ER_XAER_RMFAIL || prepared.error == ER_XAER_NOTA;
-      return was_not_idle ? NeverPrepared(error) : error;
-    }
+    absl::Status error = receipt.status();
+    if (!prepared.status.ok())
+      error.Update(AbortOf(ended.status.ok() ? prepared : ended));
+    if (prepared.error == ER_XAER_RMFAIL || prepared.error == ER_XAER_NOTA)
+      return NeverPrepared(error);
+    if (!error.ok()) return error;
     // A later write waits until the replica has all that is before it.
     if (prepares_without_replica_) {
       const absl::Status confirmed = own_.Sync();
@@ -155,7 +161,7 @@ class MysqlBranch final : public DatabaseBranch {
                               RetryCause::kUnavailable);
     }
     state_ = State::kPrepared;
-    return receipt_;
+    return receipt;
   }
 
   void StartFinish(Decision decision) override {
@@ -184,9 +190,12 @@ class MysqlBranch final : public DatabaseBranch {
 
   absl::Status CommitWithDecision(const TxnId& id,
                                   const std::string& parts) override {
-    const auto inserted = Insert(
-        absl::StrCat("trivet_decision (txn, parts) SELECT ",
-                     MysqlBytes(id.ToString()), ", ", MysqlBytes(parts)));
+    SendIfIntact(InsertSql(absl::StrCat("trivet_decision (txn, parts) SELECT ",
+                                        MysqlBytes(id.ToString()), ", ",
+                                        MysqlBytes(parts))));
+    // A failed statement does not doom the transaction, so the commit must wait
+    // for these replies.
+    const auto inserted = AwaitIfIntact();
     if (!inserted.ok()) return inserted.status();
     // The former primary would take this transaction for one of its own.
     if (GenerationOf(id) < own_.generation())
@@ -197,9 +206,10 @@ class MysqlBranch final : public DatabaseBranch {
   }
 
   // Recovery would take a row of trivet_branch for a prepared branch's, so this
-  // writes none, and only makes the checks of Insert.
+  // writes none, and only makes the checks.
   absl::Status CommitWithoutDecision() override {
-    const auto checked = RunIfIntact("SELECT 1", " LIMIT 1");
+    SendIfIntact("SELECT 1", " LIMIT 1");
+    const auto checked = AwaitIfIntact();
     if (!checked.ok()) return checked.status();
     return CommitInOnePhase(
         "trivet_sync SET writes = writes + 1 WHERE name = 'sync'");
@@ -209,7 +219,7 @@ class MysqlBranch final : public DatabaseBranch {
     if (state_ != State::kOpen) return remains_;
     query_.Send(Xa("XA END"));
     query_.Send(Xa("XA ROLLBACK"));
-    query_.Await();  // It fails if the branch was ended before.
+    query_.Await();  // It fails if the branch was ended or prepared before.
     const MysqlReply undone = AwaitRollBack();
     if (!undone.status.ok() && undone.error != ER_XAER_NOTA) query_.HangUp();
     state_ = State::kEnded;
@@ -217,6 +227,8 @@ class MysqlBranch final : public DatabaseBranch {
   }
 
  private:
+  using Column = MysqlBranchStatements::Column;
+  using Statement = MysqlBranchStatements::Statement;
   enum class State { kNew, kOpen, kPrepared, kEnded };
 
   absl::Status Named(const absl::Status& status) const {
@@ -261,47 +273,36 @@ class MysqlBranch final : public DatabaseBranch {
 
   void SendLimits() {
     has_limits_ = true;
-    query_.Send(absl::StrCat(
-        "SET @trivet_xid = ", MysqlBytes(word_), ", @trivet_began = ",
-        kMysqlNow, ", ", absl::Substitute(kLimitWaits, 4 + RandomSeed() % 3)));
+    statements_.SendLimits(word_);
   }
 
-  // Adds a row to one of trivet's tables, and returns the branch's receipt. A
-  // failed statement does not doom the transaction, so the replies must be read
-  // before the branch is prepared or committed.
-  absl::StatusOr<std::string> Insert(const std::string& table_and_values) {
-    return RunIfIntact(absl::StrCat("INSERT INTO ", tables_, table_and_values));
+  std::string InsertSql(const std::string& table_and_values) const {
+    return absl::StrCat("INSERT INTO ", tables_, table_and_values);
   }
 
-  // `select` gets a condition that holds only in Begin's transaction.
-  absl::StatusOr<std::string> RunIfIntact(const std::string& select,
-                                          const char* limit = "") {
-    // It reads no table, because a prepared branch keeps its tables locked.
-    query_.Send(absl::StrCat(
-        "SELECT ", kMysqlInstance, ", ", kMysqlNow, ", ", kMysqlIsWritable,
-        ", ", kMysqlIsDurable, ", @@log_bin, ",
-        is_mariadb_ ? "@@rpl_semi_sync_master_enabled" : "0",
-        ", @@autocommit, ",
-        is_mariadb_ ? "@@rpl_semi_sync_master_wait_point = 'AFTER_COMMIT'"
-                    : "0",
-        " LIMIT 1"));
+  // Sends the checks of the server, and then `select` with a condition that
+  // holds only in Begin's transaction.
+  void SendIfIntact(const std::string& select, const char* limit = "") {
+    statements_.Send(Statement::kDescribeServer);
     // An older transaction could overturn an abort whose row has expired.
     query_.Send(absl::StrCat(
         select, " FROM DUAL WHERE @trivet_xid = ", MysqlBytes(word_), " AND ",
         kMysqlNow, " < @trivet_began + ", kMysqlTransactionAgeMax, limit));
+  }
+
+  // Returns the branch's receipt.
+  absl::StatusOr<std::string> AwaitIfIntact() {
     const MysqlReply server = query_.Await();
     const MysqlReply row = query_.Await();
+    if (server.error == ER_UNKNOWN_STMT_HANDLER)
+      return absl::AbortedError("the connection was reset after Begin");
     if (!server.status.ok()) return AbortOf(WithIdleHint(server));
-    if (server.Number(2) == 0)
-      return TryAgainLater("the connection's server is read-only; reconnect");
-    if (const absl::Status same = own_.CheckPeer(server.Ascii(0)); !same.ok())
-      return WithRetryCause(absl::AbortedError(same.message()),
-                            RetryCauseOf(same));
-    has_binary_log_ = server.Number(4) == 1;
-    awaits_replicas_ = server.Number(5) == 1;
-    prepares_without_replica_ = awaits_replicas_ && server.Number(7) == 1;
-    has_autocommit_ = server.Number(6) == 1;
-    if (server.Number(3) == 0) return absl::AbortedError(kMysqlNotDurable);
+    has_binary_log_ = server.Number(Column::kHasBinaryLog) == 1;
+    has_autocommit_ = server.Number(Column::kHasAutocommit) == 1;
+    awaits_replicas_ = server.Number(Column::kAwaitsReplicas) == 1;
+    prepares_without_replica_ =
+        awaits_replicas_ && server.Number(Column::kAwaitsThemAfterCommit) == 1;
+    if (absl::Status fit = CheckServer(server); !fit.ok()) return fit;
     if (row.error == ER_DUP_ENTRY)
       return TryAgainLater("the commit took so long that recovery aborted it");
     if (!row.status.ok()) return AbortOf(row);
@@ -310,16 +311,33 @@ class MysqlBranch final : public DatabaseBranch {
           "the connection was reset after Begin, or the transaction is older "
           "than 12 hours");
     }
-    return absl::StrCat(word_, ".", server.Number(1));
+    return absl::StrCat(word_, ".", server.Number(Column::kNow));
+  }
+
+  // If this is false, the branch must pass its checks before it prepares.
+  // Recovery would not find a prepared branch on another server. And while an
+  // earlier write waits for a replica, each prepare would use up a connection.
+  bool ExpectsChecksToPass() {
+    return server_at_begin_.Number(Column::kIsWritable) == 1 &&
+           server_at_begin_.Number(Column::kIsDurable) == 1 &&
+           own_.IsAt(server_at_begin_.Ascii(Column::kInstance));
+  }
+
+  absl::Status CheckServer(const MysqlReply& server) {
+    if (server.Number(Column::kIsWritable) == 0)
+      return TryAgainLater("the connection's server is read-only; reconnect");
+    const absl::Status same = own_.CheckPeer(server.Ascii(Column::kInstance));
+    if (!same.ok())
+      return WithRetryCause(absl::AbortedError(same.message()),
+                            RetryCauseOf(same));
+    if (server.Number(Column::kIsDurable) == 0)
+      return absl::AbortedError(kMysqlNotDurable);
+    return absl::OkStatus();
   }
 
   // MySQL accepts XA COMMIT on a primary that was just made read-only, and its
   // successor may never get that. So a step counts only if the server is still
-  // writable after it. Otherwise this assignment fails.
-  std::string SetAutocommitIfWritable() const {
-    return absl::StrCat("autocommit = IF(", kMysqlIsWritable, ", ",
-                        has_autocommit_ ? 1 : 0, ", 2)");
-  }
+  // writable after it, which the last of these replies tells.
   MysqlReply AwaitStep() {
     MysqlReply step = query_.Await();
     if (step.is_lost) own_.NoteLostWrite();
@@ -341,9 +359,13 @@ class MysqlBranch final : public DatabaseBranch {
       query_.Send(statement);
       ++confirmations_;
     };
-    if (!update.empty() && !has_autocommit_) confirm("SET autocommit = 1");
+    const bool switches_autocommit = !update.empty() && !has_autocommit_;
+    if (switches_autocommit) confirm("SET autocommit = 1");
     if (!update.empty()) confirm(absl::Substitute(kConfirm, tables_ + update));
-    query_.Send(absl::StrCat(kRestoreWaits, ", ", SetAutocommitIfWritable()));
+    if (!switches_autocommit)
+      return statements_.Send(Statement::kCheckWritableAndRestore);
+    query_.Send(absl::StrCat(statements_.RestoreSql(), ", autocommit = IF(",
+                             kMysqlIsWritable, ", 0, 2)"));
   }
   MysqlReply AwaitCommit() {
     MysqlReply step = AwaitStep();
@@ -370,8 +392,10 @@ class MysqlBranch final : public DatabaseBranch {
   const std::string tables_;  // The connection may have another default.
   const std::string word_ = UniqueId();
   MysqlQuery query_;
+  MysqlBranchStatements statements_{&query_};
   State state_ = State::kNew;
   const MonotonicTime began_ = PollLoop::Now();
+  MysqlReply server_at_begin_;
   bool seems_busy_ = false;
   bool has_limits_ = false;  // On the caller's waits.
   bool has_binary_log_ = false;
@@ -380,7 +404,8 @@ class MysqlBranch final : public DatabaseBranch {
   bool has_autocommit_ = true;
   bool commits_ = false;
   int confirmations_ = 0;  // Statements in flight.
-  absl::StatusOr<std::string> receipt_;
+  // It is set if StartPrepare has waited for the checks.
+  std::optional<absl::StatusOr<std::string>> receipt_;
   absl::Status remains_;
 };
 

@@ -77,6 +77,9 @@ class MysqlOwnConnection {
   // and has found the known identity there.
   absl::Status CheckPeer(const std::string& instance);
 
+  // Whether CheckPeer would succeed without asking the server.
+  bool IsAt(const std::string& instance);
+
   // A write had no answer. It may still wait for a replica, and use up one of
   // the server's connections, so CheckPeer fails until it has ended.
   void NoteLostWrite() { has_lost_write_ = true; }
@@ -94,7 +97,6 @@ class MysqlOwnConnection {
 
  private:
   MysqlReply InLane(absl::FunctionRef<MysqlReply(MysqlConnection&)> call);
-  bool IsAt(const std::string& instance);
   absl::Status SetUp(MysqlQuery& query, bool is_durable);
   absl::Status SetUpIdentity(MysqlQuery& query);
 

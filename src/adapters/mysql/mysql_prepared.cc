@@ -105,8 +105,9 @@ bool IsInconclusive(const MysqlReply& reply) {
          reply.error == ER_XA_RBROLLBACK;
 }
 
-// No decision names a branch without a row: trivet prepares only after the row.
-// MariaDB leaves one if it crashes during a commit point's XA COMMIT ONE PHASE.
+// A branch without a row has no receipt, so no decision names it. A client that
+// crashes after a failed INSERT leaves such a branch. So does a MariaDB that
+// crashes during a commit point's XA COMMIT ONE PHASE.
 absl::Status RollBackRowless(MysqlOwnConnection& own, const Branches& found) {
   for (const auto& [word, branch] : found) {
     if (branch.has_value()) continue;

@@ -16,7 +16,8 @@ trivet_test(NAME mysql_servers_test
             SOURCES mysql_administration_test.cc mysql_application_test.cc
                     mysql_and_postgres.cc mysql_crash_test.cc mysql_database_test.cc
                     mysql_guide_test.cc mysql_lease_batch_test.cc mysql_replica_test.cc
-                    mysql_managed_test.cc mysql_recovery_test.cc mysql_retry_test.cc
+                    mysql_managed_test.cc mysql_prepare_test.cc
+                    mysql_recovery_test.cc mysql_retry_test.cc
                     mysql_store_test.cc mysql_tool_test.cc unusable_connection_test.cc
                     ../databases/servers/two_servers.cc
             DEPS ${deps} trivet_cli_txn PostgreSQL::PostgreSQL SQLite3::SQLite3
@@ -25,7 +26,7 @@ trivet_test(NAME mysql_servers_test
             LONG */MysqlCrashTest.* MysqlGuideTest.* */MysqlAdministrationTest.*/Mysql
                  */MysqlReplicaTest.*/Mysql MysqlMoveTest.* MysqlIdleTest.*
                  */MysqlRecoveryTest.*/Mysql */MysqlApplicationTest.*/Mysql
-                 */MysqlRetryTest.*/Mysql
+                 */MysqlRetryTest.*/Mysql */MysqlPrepareTest.*/Mysql
                  *.TheManualsRebuildKeepsAReplicaRunning/*
                  *.AnIdleBranchsErrorNamesTheLimitOfBegin/*
                  *.APlannedFailOverDuringACommitLosesNothing/Mysql

@@ -61,6 +61,10 @@ class TRIVET_EXPORT MysqlDatabase : public Database {
   // 4 to 6 s. This limit ends deadlocks that span several databases. Until the
   // transaction ends, the connection's wait_timeout is also limited to 60 s.
   //
+  // Begin keeps four prepared statements on the connection, whose names start
+  // with "trivet_". They count towards the server's max_prepared_stmt_count.
+  // Begin also works if the server refuses them, or after a reset.
+  //
   // Fails like DatabaseTransaction::Join, and with:
   //   kFailedPrecondition  The connection has an open transaction or an unread
   //                        result, has MYSQL_OPT_RECONNECT set, or comes from
