@@ -267,7 +267,10 @@ class MysqlBranch final : public DatabaseBranch {
     return {absl::UnavailableError(absl::StrCat(
                 reply.status.message(),
                 "; Begin limits wait_timeout to 60 s. If this branch must be "
-                "idle for longer, run SET wait_timeout after Begin")),
+                "idle for longer, run SET wait_timeout after Begin",
+                is_mariadb_ ? ", and raise idle_transaction_timeout and its "
+                              "variants unless they are 0"
+                            : "")),
             reply.error, true};
   }
 

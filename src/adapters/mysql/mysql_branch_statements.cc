@@ -56,15 +56,24 @@ struct SessionTimeout {
 };
 
 // wait_timeout ends the connection of a client that is frozen or cut off.
-std::vector<SessionTimeout> TimeoutsToLimit() {
-  return {{"innodb_lock_wait_timeout", "@trivet_lock_wait"},
-          {"lock_wait_timeout", "@trivet_lock_wait"},
-          {"wait_timeout", "60"}};
+// Inside a transaction, MariaDB's other idle timeouts override it unless they
+// are 0.
+std::vector<SessionTimeout> TimeoutsToLimit(bool is_mariadb) {
+  std::vector<SessionTimeout> all = {
+      {"innodb_lock_wait_timeout", "@trivet_lock_wait"},
+      {"lock_wait_timeout", "@trivet_lock_wait"},
+      {"wait_timeout", "60"}};
+  if (is_mariadb) {
+    all.push_back({"idle_transaction_timeout", "60"});
+    all.push_back({"idle_readonly_transaction_timeout", "60"});
+    all.push_back({"idle_write_transaction_timeout", "60"});
+  }
+  return all;
 }
 
-std::string LimitWaitsSql() {
+std::string LimitWaitsSql(bool is_mariadb) {
   std::string sql = absl::StrCat("SET @trivet_began = ", kMysqlNow);
-  for (const SessionTimeout& timeout : TimeoutsToLimit()) {
+  for (const SessionTimeout& timeout : TimeoutsToLimit(is_mariadb)) {
     absl::SubstituteAndAppend(
         &sql, ", @trivet_$0 = @@$0, $0 = CAST(LEAST(@@$0, $1) AS UNSIGNED)",
         timeout.name, timeout.seconds_max);
@@ -137,7 +146,7 @@ void MysqlBranchStatements::Send(Statement statement) {
 
 std::string MysqlBranchStatements::RestoreSql() const {
   std::string sql = "SET @trivet_xid = NULL";
-  for (const SessionTimeout& timeout : TimeoutsToLimit()) {
+  for (const SessionTimeout& timeout : TimeoutsToLimit(is_mariadb_)) {
     absl::SubstituteAndAppend(
         &sql, ", $0 = CAST(IFNULL(@trivet_$0, @@$0) AS UNSIGNED)",
         timeout.name);
@@ -150,7 +159,7 @@ std::string MysqlBranchStatements::SqlOf(Statement statement) const {
       absl::StrCat("autocommit = IF(", kMysqlIsWritable, ", @@autocommit, 2)");
   switch (statement) {
     case Statement::kLimitWaits:
-      return LimitWaitsSql();
+      return LimitWaitsSql(is_mariadb_);
     case Statement::kDescribeServer:
       return DescribeServerSql(is_mariadb_);
     case Statement::kCheckWritable:

@@ -58,7 +58,9 @@ constexpr char kSessionSettings[] =
     "sql_big_selects = 1, sql_auto_is_null = 0, unique_checks = 1, "
     "foreign_key_checks = 1, group_concat_max_len = 1024, "
     "innodb_lock_wait_timeout = 1, lock_wait_timeout = 1, wait_timeout = 60, ";
-constexpr char kMariadbSettings[] = "max_statement_time = 0";
+constexpr char kMariadbSettings[] =
+    "max_statement_time = 0, idle_transaction_timeout = 0, "
+    "idle_readonly_transaction_timeout = 0, idle_write_transaction_timeout = 0";
 constexpr char kMysqlSettings[] = "max_execution_time = 0";
 
 constexpr ServerCheck kDurabilityCheck = {

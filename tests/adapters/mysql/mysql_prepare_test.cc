@@ -255,5 +255,33 @@ TEST(MariaDbPrepareTest, NoPrepareStartsBehindOneThatWaitsForAReplica) {
   admin.Must("SET GLOBAL rpl_semi_sync_master_enabled = 0");
 }
 
+TEST(MariaDbPrepareTest, NoIdleTimeoutOverridesTheLimitOfAMinute) {
+  constexpr char kTimeouts[] =
+      "SELECT CONCAT_WS(' ', @@idle_transaction_timeout, "
+      "@@idle_readonly_transaction_timeout, @@idle_write_transaction_timeout)";
+  const MysqlAndPostgres servers(MysqlServer::Product::kMariaDb);
+  MysqlSession(servers.mysql)
+      .Must(
+          "SET GLOBAL idle_transaction_timeout = 700, GLOBAL "
+          "idle_readonly_transaction_timeout = 800, GLOBAL "
+          "idle_write_transaction_timeout = 900");
+  std::string of_trivets_connection;
+  BeforeMysql("XA RECOVER", [&](MYSQL* own, std::string*) {
+    of_trivets_connection = LastColumn(own, kTimeouts);
+  });
+  Bank bank(servers);
+  EXPECT_EQ(of_trivets_connection, "0 0 0");
+
+  const auto expect_move = [&](const char* during, const char* after) {
+    const auto look = [&] { EXPECT_EQ(bank.my.Run(kTimeouts), during); };
+    EXPECT_EQ(bank.Move(MysqlRole::kBranch, look).value().reason, "");
+    EXPECT_EQ(bank.my.Run(kTimeouts), after);
+  };
+  expect_move("60 60 60", "700 800 900");
+  bank.my.Must(
+      "SET idle_transaction_timeout = 0, idle_write_transaction_timeout = 55");
+  expect_move("0 60 55", "0 800 55");
+}
+
 }  // namespace
 }  // namespace trivet::mysql_prepare_test

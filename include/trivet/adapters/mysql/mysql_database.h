@@ -60,6 +60,7 @@ class TRIVET_EXPORT MysqlDatabase : public Database {
   // Until the transaction ends, a wait for a locked row or table lasts at most
   // 4 to 6 s. This limit ends deadlocks that span several databases. Until the
   // transaction ends, the connection's wait_timeout is also limited to 60 s.
+  // So are MariaDB's idle_transaction_timeout and its variants.
   //
   // Begin keeps four prepared statements on the connection, whose names start
   // with "trivet_". They count towards the server's max_prepared_stmt_count.
