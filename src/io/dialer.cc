@@ -279,10 +279,7 @@ Dialer::Candidate* Dialer::StartNext(MonotonicTime now,
       if (best == nullptr || rank(one) < rank(*best)) best = &one;
     }
     if (best == nullptr) return nullptr;
-    if (goal_ == Goal::kAddress &&
-        (candidates_.size() == 1 || hosts_[best->host].endpoint.is_path)) {
-      return best;
-    }
+    if (!NeedsConnection(*best)) return best;
     absl::StatusOr<Socket> socket = Socket::Dial(best->address);
     if (!socket.ok()) {
       FailToConnect(best, socket.status());
@@ -294,6 +291,13 @@ Dialer::Candidate* Dialer::StartNext(MonotonicTime now,
   }
   wake_at_ = std::min(wake_at_, next_start_);
   return nullptr;
+}
+
+bool Dialer::NeedsConnection(const Candidate& candidate) const {
+  if (goal_ == Goal::kSocket) return true;
+  if (candidates_.size() == 1 || hosts_[candidate.host].endpoint.is_path)
+    return false;
+  return goal_ == Goal::kAddress || candidate.is_postponed;
 }
 
 void Dialer::FailToConnect(Candidate* candidate, const absl::Status& why) {
@@ -332,6 +336,11 @@ void Dialer::Postpone(MonotonicTime now) {
   wake_at_ = now;
 }
 
+void Dialer::Unreachable(const absl::Status& why, MonotonicTime now) {
+  FailToConnect(&candidates_[winner_], why);
+  ContinueRound(now);
+}
+
 void Dialer::Established() {
   Candidate& winner = candidates_[winner_];
   winner.logged_error.clear();
@@ -361,6 +370,10 @@ void Dialer::PassOver(const absl::Status& why, MonotonicTime now) {
   AvoidWinner();
   if (IsPermanent(why)) hosts_[candidates_[winner_].host].is_unfit = true;
   if (!IsPermanent(error_) && !keeps_error_) error_ = why;
+  ContinueRound(now);
+}
+
+void Dialer::ContinueRound(MonotonicTime now) {
   if (Untried() == 0 && !AwaitsFirstAddresses()) return FailAllAddresses(now);
   wake_at_ = now;
 }

@@ -68,6 +68,10 @@ class TRIVET_EXPORT Dialer {
     // For a client library that opens its own socket. The dialer connects only
     // if there are several addresses to choose from.
     kAddress,
+    // Like kAddress, for a server that counts each trial connection against the
+    // client. The dialer connects only to addresses that were postponed, so the
+    // owner must apply patience() to its own attempt to connect.
+    kUntestedAddress,
   };
   struct Winner {
     size_t endpoint;      // Its index.
@@ -98,6 +102,10 @@ class TRIVET_EXPORT Dialer {
   // The owner has closed the winner's connection, and wants another. The round
   // goes on, and the winner stays a candidate.
   void Redial(MonotonicTime now) { wake_at_ = now; }
+
+  // The owner could not connect to the winner. The round goes on, and the error
+  // of a server that has answered outranks `why`.
+  void Unreachable(const absl::Status& why, MonotonicTime now);
 
   // The winner has completed its handshake.
   void Established();
@@ -184,6 +192,8 @@ class TRIVET_EXPORT Dialer {
   void SetAddresses(size_t host, const std::vector<SocketAddress>& addresses);
   Candidate* FindConnected(MonotonicTime now);
   Candidate* StartNext(MonotonicTime now, absl::Duration timeout);
+  bool NeedsConnection(const Candidate& candidate) const;
+  void ContinueRound(MonotonicTime now);
   size_t Untried() const;
   bool AwaitsFirstAddresses() const;
   void Pause(MonotonicTime now);

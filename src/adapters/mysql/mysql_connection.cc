@@ -127,7 +127,7 @@ MysqlConnection::MysqlConnection(std::shared_ptr<const MysqlTarget> target,
                                  SetUp set_up)
     : target_(std::move(target)),
       set_up_(std::move(set_up)),
-      dialer_(target_->name, target_->endpoints, Dialer::Goal::kAddress,
+      dialer_(target_->name, target_->endpoints, Dialer::Goal::kUntestedAddress,
               CredentialSource::Of(target_->options), target_->options.log),
       timeout_(target_->options.answer_timeout) {}
 
@@ -261,8 +261,12 @@ void MysqlConnection::Try(const Dialer::Winner& server) {
   }
   if (login.error == CR_CONNECTION_ERROR) {
     // Its text has a useless errno, unless the server has refused before TLS.
-    if (!absl::StrContains(login.status.message(), "Received error packet"))
-      login.status = absl::UnavailableError("cannot connect to the server");
+    if (!absl::StrContains(login.status.message(), "Received error packet")) {
+      mysql_ = nullptr;
+      return dialer_.Unreachable(
+          absl::UnavailableError("cannot connect to the server"),
+          PollLoop::Now());
+    }
   } else if (login.error != CR_UNKNOWN_HOST) {
     // Later, the files may be in the middle of an update.
     const bool is_first = !target_->is_address_trusted.exchange(true);
