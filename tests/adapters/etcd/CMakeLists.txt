@@ -15,7 +15,8 @@ trivet_test(
   LABELS servers TIMEOUT 300 LONG *)
 
 # Speaks as a server, in etcd's words.
-trivet_test(NAME etcd_hostile_test SOURCES etcd_hostile_test.cc
+trivet_test(NAME etcd_hostile_test
+            SOURCES etcd_hostile_test.cc etcd_watch_order_test.cc
             DEPS trivet::etcd absl::strings gRPC::grpc++ protobuf::libprotobuf
             LABELS servers)
 # A shared library does not export the messages.

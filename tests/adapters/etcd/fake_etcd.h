@@ -34,6 +34,7 @@ class FakeEtcd {
   struct Answer {
     std::vector<std::string> messages;
     grpc::Status status;
+    bool awaits_next = false;  // The stream's next message gets an answer too.
   };
   using Answers =
       std::function<Answer(const std::string& method, const std::string& said)>;
@@ -49,7 +50,7 @@ class FakeEtcd {
   int port() const { return port_; }
 
  private:
-  // Listens to one message and answers it.
+  // Listens to a message and answers it.
   class Call final : public grpc::ServerGenericBidiReactor {
    public:
     Call(const Answers* answers, std::string method)
@@ -64,6 +65,7 @@ class FakeEtcd {
       answer_ = answers_(
           method_, std::string(reinterpret_cast<const char*>(slice.begin()),
                                slice.size()));
+      written_ = 0;
       GoOn();
     }
     void OnWriteDone(bool ok) override {
@@ -87,6 +89,7 @@ class FakeEtcd {
         message_ = grpc::ByteBuffer(&slice, 1);
         return StartWrite(&message_);
       }
+      if (answer_.awaits_next) return StartRead(&read_);
       is_open_ = answer_.status.ok() && absl::EndsWith(method_, "/Watch");
       if (!is_open_) Finish(answer_.status);
     }
