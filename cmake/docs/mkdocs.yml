@@ -106,6 +106,7 @@ nav:
       - runbooks/shard-node-down.md
       - runbooks/shard-table-lost.md
       - runbooks/shard-last-copy-lost.md
+      - runbooks/rocksdb-damaged.md
   - Reference:
       - reference/urls.md
       - reference/components.md

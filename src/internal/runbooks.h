@@ -42,6 +42,8 @@ inline constexpr char kOwnServerRepairByHand[] = "own-server-repair-by-hand";
 inline constexpr char kShardNodeDown[] = "shard-node-down";
 inline constexpr char kShardTableLost[] = "shard-table-lost";
 inline constexpr char kShardLastCopyLost[] = "shard-last-copy-lost";
+// RocksDbStore consists of public headers, so it repeats this name.
+inline constexpr char kRocksDbDamaged[] = "rocksdb-damaged";
 
 }  // namespace runbook
 

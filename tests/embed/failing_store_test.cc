@@ -85,6 +85,17 @@ TEST_F(HostStoreTest, AnotherFailedReadDoesNotHideAnUnreadableRow) {
   AwaitHealth("OK");
 }
 
+TEST_F(HostStoreTest, AnIdleNodeReportsKnownDamageAndKeepsServing) {
+  disk().is_damaged = true;
+  AwaitHealth("a bad block");
+  RunUntil([&] { return absl::StrContains(warnings.Text(), "a bad block"); });
+  EXPECT_EQ(Hosts::Run("a", "k", {{"a", "x 1"}}), "1;");
+  EXPECT_THAT(Health(), HasSubstr("a bad block"));
+  EXPECT_EQ(FailedFor(), absl::ZeroDuration());
+  disk().is_damaged = false;
+  AwaitHealth("OK");
+}
+
 TEST_F(HostStoreTest, E6_AnIdleNodeReportsAMountUntilItIsOpenedAgain) {
   disk().mounted_at_sync = 0;
   AwaitHealth("another volume");

@@ -82,6 +82,10 @@ class TestStore : public KeyValueStore {
     return absl::DataLossError("another volume");
   }
 
+  absl::Status CheckKnownDamage() const override {
+    return is_damaged ? absl::DataLossError("a bad block") : absl::OkStatus();
+  }
+
   // Get fails for this key. The empty key stands for none.
   void SetUnreadable(std::string key) {
     const std::scoped_lock lock(mu_);
@@ -109,6 +113,7 @@ class TestStore : public KeyValueStore {
   std::atomic<size_t> mounted_at_sync{SIZE_MAX};
   std::atomic<bool> fails_gets{false};
   std::atomic<bool> fails_once{false};
+  std::atomic<bool> is_damaged{false};
 
  private:
   std::mutex mu_;

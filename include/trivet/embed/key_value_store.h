@@ -110,6 +110,12 @@ class TRIVET_EXPORT KeyValueStore {
   // a Host or Cluster reports the error in Health() and in
   // HostStatus::store_failed_for.
   virtual absl::Status CheckStoreMedium() const { return absl::OkStatus(); }
+
+  // Returns an error if the store has found damage in its files, for example in
+  // a background compaction. The node keeps using the store, and reports the
+  // error in Health(). trivet calls this method often, so the method should
+  // only return what the store already knows.
+  virtual absl::Status CheckKnownDamage() const { return absl::OkStatus(); }
 };
 
 }  // namespace embed

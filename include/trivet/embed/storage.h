@@ -112,6 +112,7 @@ class TRIVET_EXPORT Storage {
   // * An entry is unreadable. trivet repeats a failed read about once a second,
   //   and reports the entry from the first failed repeat until it can be read.
   //   trivet remembers up to 256 such reads.
+  // * KeyValueStore::CheckKnownDamage fails.
   absl::Status Health() const;
 
  private:

@@ -18,6 +18,7 @@
 #include "src/internal/guarded.h"
 #include "src/internal/problem_log.h"
 #include "src/internal/quoted.h"
+#include "src/internal/runbooks.h"
 #include "trivet/embed/key_value_store.h"
 #include "trivet/host/monotonic_time.h"
 
@@ -66,10 +67,14 @@ absl::Status FailedReads::Repeat(const Read& read, KeyValueStore& store) {
 bool FailedReads::RepeatIfDue(KeyValueStore& store,
                               absl::FunctionRef<MonotonicTime()> now) {
   constexpr absl::Duration kPause = absl::Seconds(1);
-  if (reads_.empty()) return false;
+  const auto check_damage = [&] { return store.CheckKnownDamage(); };
+  const bool is_scheduled = due_at_ != MonotonicTime::InfiniteFuture();
+  if (!is_scheduled && reads_.empty() && internal::Guarded(check_damage).ok())
+    return false;
   const MonotonicTime start = now();
-  if (due_at_ == MonotonicTime::InfiniteFuture()) due_at_ = start + kPause;
+  if (!is_scheduled) due_at_ = start + kPause;
   if (start < due_at_) return false;
+  damage_ = internal::Guarded(check_damage);
   while (!reads_.empty()) {
     Read read = std::move(reads_.front());
     reads_.pop_front();
@@ -88,18 +93,26 @@ bool FailedReads::RepeatIfDue(KeyValueStore& store,
     due_at_ = end + std::max(kPause, 10 * (end - start));
     return true;
   }
-  due_at_ = MonotonicTime::InfiniteFuture();
+  due_at_ = damage_.ok() ? MonotonicTime::InfiniteFuture() : start + kPause;
   return true;
 }
 
 absl::Status FailedReads::Health() const {
-  if (error_.ok()) return error_;
-  return {error_.code(), absl::StrCat("the store cannot read ", place_, ": ",
-                                      error_.message(), "; check its disk")};
+  if (!error_.ok()) {
+    return {error_.code(), internal::WithRunbookLast(absl::StrCat(
+                               "the store cannot read ", place_, ": ",
+                               error_.message(), "; check its disk"))};
+  }
+  if (damage_.ok()) return damage_;
+  return absl::UnavailableError(
+      absl::StrCat("the store reports damage: ", damage_.message()));
 }
 
 std::optional<internal::Problem> FailedReads::ToProblem() const {
-  if (error_.ok()) return std::nullopt;
+  if (error_.ok() && damage_.ok()) return std::nullopt;
+  if (error_.ok())
+    return internal::Problem{"store_unreadable",
+                             std::string(Health().message())};
   return internal::Problem{
       "store_unreadable",
       absl::StrCat("requests fail if they need an entry that the store cannot "

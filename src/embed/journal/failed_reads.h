@@ -3,7 +3,8 @@
 // FailedReads: remembers the reads of a store that have failed, and retries
 // them until they succeed. The retries show when the fault has ended. The
 // user's requests cannot show that, because an unhealthy node may get no
-// requests, and a damaged row may be read only rarely.
+// requests, and a damaged row may be read only rarely. FailedReads also polls
+// for damage that the store has found in reads of its own.
 //
 // Thread safety: only the store's thread may use it.
 
@@ -47,7 +48,8 @@ class TRIVET_EXPORT FailedReads {
 
   // Returns OK until the retry of a failed read fails too. From then on,
   // returns an error until all remembered reads have succeeded. The error's
-  // code is kDataLoss for a damaged entry, and kUnavailable otherwise.
+  // code is kDataLoss for a damaged entry, and kUnavailable otherwise. Also
+  // fails while KeyValueStore::CheckKnownDamage does.
   absl::Status Health() const;
 
   // Returns the same error as Health, worded for the log, or nullopt if Health
@@ -70,8 +72,9 @@ class TRIVET_EXPORT FailedReads {
 
   std::deque<Read> reads_;
   MonotonicTime due_at_ = MonotonicTime::InfiniteFuture();
-  absl::Status error_;  // The result of the latest retry.
-  std::string place_;   // Names the key of the latest failed retry.
+  absl::Status error_;   // The result of the latest retry.
+  std::string place_;    // Names the key of the latest failed retry.
+  absl::Status damage_;  // The latest result of CheckKnownDamage.
 };
 
 }  // namespace embed

@@ -10,12 +10,15 @@
 #include <rocksdb/status.h>
 #include <rocksdb/version.h>
 
+#include <cstddef>
+#include <cstdint>
 #include <filesystem>
 #include <fstream>
 #include <ios>
 #include <map>
 #include <memory>
 #include <mutex>
+#include <random>
 #include <sstream>
 #include <string>
 #include <utility>
@@ -23,6 +26,7 @@
 
 #include "absl/status/status.h"
 #include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "tests/support/real_time.h"
@@ -69,6 +73,25 @@ inline std::string NewestFile(const std::string& folder, const char* part) {
     if (absl::StrContains(name, part)) newest = name;
   }
   return folder + "/" + newest;
+}
+
+inline void FlipABit(const std::string& path, size_t offset) {
+  std::fstream file(path, std::ios::in | std::ios::out | std::ios::binary);
+  const auto place = static_cast<std::streamoff>(offset);
+  const int byte = file.seekg(place).get();
+  file.seekp(place).put(static_cast<char>(byte ^ 1));
+}
+
+inline std::string RowKey(size_t number) {
+  return absl::StrCat("row ", 1000000 + number);
+}
+
+// Returns bytes that do not compress, and that are the same for each `seed`.
+inline std::string Noise(size_t seed, size_t size) {
+  std::mt19937_64 random(seed);
+  std::vector<uint64_t> words(size / sizeof(uint64_t) + 1);
+  for (uint64_t& word : words) word = random();
+  return {reinterpret_cast<const char*>(words.data()), size};
 }
 
 // Opens a database without trivet, as the examples of 0.11 do.
@@ -120,6 +143,32 @@ class RocksDbTest : public ::testing::Test {
   std::string Get(const std::string& key) {
     const auto value = store_->Get(key);
     return value.ok() ? value->value_or("missing") : value.status().ToString();
+  }
+
+  // Writes the rows with the numbers from `first` up to `end`.
+  void PutRows(size_t first, size_t end, size_t size) {
+    RocksDbStore::Writes writes;
+    for (size_t row = first; row < end; ++row)
+      writes[RowKey(row)] = Noise(row, size);
+    EXPECT_EQ(store_->WriteAndSync(writes), absl::OkStatus());
+  }
+
+  absl::Status Flush() {
+    return store_->Use([](rocksdb::DB& db, const auto&) {
+      rocksdb::FlushOptions options;
+      options.allow_write_stall = true;
+      return db.Flush(options);
+    });
+  }
+
+  uint64_t Property(const std::string& name) {
+    uint64_t value = 0;
+    const auto read = [&](rocksdb::DB& db, const auto&) {
+      EXPECT_TRUE(db.GetIntProperty(name, &value));
+      return rocksdb::Status::OK();
+    };
+    EXPECT_EQ(store_->Use(read), absl::OkStatus());
+    return value;
   }
 
   std::vector<LogEvent> Events() {

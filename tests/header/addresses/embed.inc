@@ -23,6 +23,7 @@ ADDRESS(embed::Host::TransactAsync);
 ADDRESS(embed::Host::executor);
 ADDRESS(embed::Host::fd);
 ADDRESS(embed::Host::locks);
+ADDRESS(embed::KeyValueStore::CheckKnownDamage);
 ADDRESS(embed::KeyValueStore::CheckStoreMedium);
 ADDRESS(embed::KeyValueStore::Get);
 ADDRESS(embed::KeyValueStore::KeySizeMax);

@@ -4,6 +4,7 @@
 
 #include "trivet/adapters/rocksdb/rocksdb_store.h"
 
+ADDRESS(RocksDbStore::CheckKnownDamage);
 ADDRESS(RocksDbStore::CheckStoreMedium);
 ADDRESS(RocksDbStore::Get);
 ADDRESS(RocksDbStore::KeySizeMax);

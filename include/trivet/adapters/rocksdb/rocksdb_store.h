@@ -164,6 +164,14 @@ class RocksDbStore final : public embed::KeyValueStore {
     return database_.folder().CheckIsInPlace();
   }
 
+  // Fails with kDataLoss once a read or a compaction has met a damaged file, or
+  // three compactions in a row have failed on a disk that has room. The error
+  // lasts until the store is destroyed. Intact rows can still be read and
+  // written, but the store may stop compacting, and then only grows.
+  absl::Status CheckKnownDamage() const override {
+    return database_.damage().Check();
+  }
+
  private:
   RocksDbStore(std::string folder, RocksDbOptions options)
       : database_(std::move(folder), std::move(options)) {}

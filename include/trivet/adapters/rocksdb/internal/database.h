@@ -37,6 +37,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
+#include "trivet/adapters/rocksdb/internal/damage.h"
 #include "trivet/adapters/rocksdb/internal/folder.h"
 #include "trivet/adapters/rocksdb/internal/hooks.h"
 #include "trivet/adapters/rocksdb/internal/loans.h"
@@ -60,11 +61,13 @@ class RocksDbDatabase {
   RocksDbDatabase(std::string folder, RocksDbOptions options)
       : folder_(std::move(folder)),
         synced_(&folder_),
+        damage_(&folder_),
         options_(std::move(options)) {
     rocksdb::Options& tuning = options_.tuning;
     // Later listeners then hear of no recovery that will not happen.
-    tuning.listeners.insert(tuning.listeners.begin(),
-                            std::make_shared<RocksDbErrorListener>(&loans_));
+    tuning.listeners.insert(
+        tuning.listeners.begin(),
+        std::make_shared<RocksDbErrorListener>(&loans_, &damage_));
     if (tuning.info_log != nullptr) return;
     const EventLog* const log =
         options_.event_log != nullptr ? options_.event_log : ProcessLog();
@@ -87,6 +90,7 @@ class RocksDbDatabase {
   }
 
   const RocksDbFolder& folder() const { return folder_; }
+  const RocksDbDamage& damage() const { return damage_; }
 
   // Calls `read` with a database that may be open only for reading.
   absl::Status Read(absl::FunctionRef<rocksdb::Status(rocksdb::DB&)> read) {
@@ -95,30 +99,19 @@ class RocksDbDatabase {
       absl::Status status = Reopen();
       if (session_ == nullptr) return status;
     }
-    return FromRocksDb(folder_, read(session_->db()));
+    const rocksdb::Status result = read(session_->db());
+    damage_.NoteRead(result);
+    return FromRocksDb(folder_, result);
   }
 
   // Writes and syncs `batch`. An error that another thread has met fails one
-  // write too, so that the node hears of it.
+  // write too, so that the node hears of it. A failed compaction is the
+  // exception, because a node with a damaged file could otherwise never start.
   absl::Status Write(rocksdb::WriteBatch* batch) {
     const std::scoped_lock lock(mu_);
-    absl::Status status = folder_.CheckIsInPlace();
-    if (status.ok() && state_ != State::kWritable) status = Reopen();
-    if (!status.ok()) return status;
-
-    rocksdb::DB& db = session_->db();
-    // After the write, the latest number could belong to an unsynced write of a
-    // borrower. So could this one, if the batch is empty.
-    const uint64_t sequence = db.GetLatestSequenceNumber() + batch->Count();
-    rocksdb::WriteOptions options;
-    options.sync = true;
-    status = FromRocksDb(folder_, db.Write(options, batch));
-    if (!status.ok()) {
-      state_ = State::kFailed;
-      loans_.Suspend();
-    } else if (batch->Count() > 0) {
-      synced_.Record(sequence);
-    }
+    absl::Status status = TryWrite(batch);
+    while (!status.ok() && damage_.TakeFailedCompaction())
+      status = TryWrite(batch);
     return status;
   }
 
@@ -141,6 +134,28 @@ class RocksDbDatabase {
     kWritable,
     kFailed,  // A write of the session has failed. Reads still work.
   };
+
+  // Needs the lock.
+  absl::Status TryWrite(rocksdb::WriteBatch* batch) {
+    absl::Status status = folder_.CheckIsInPlace();
+    if (status.ok() && state_ != State::kWritable) status = Reopen();
+    if (!status.ok()) return status;
+
+    rocksdb::DB& db = session_->db();
+    // After the write, the latest number could belong to an unsynced write of a
+    // borrower. So could this one, if the batch is empty.
+    const uint64_t sequence = db.GetLatestSequenceNumber() + batch->Count();
+    rocksdb::WriteOptions options;
+    options.sync = true;
+    status = FromRocksDb(folder_, db.Write(options, batch));
+    if (!status.ok()) {
+      state_ = State::kFailed;
+      loans_.Suspend();
+    } else if (batch->Count() > 0) {
+      synced_.Record(sequence);
+    }
+    return status;
+  }
 
   // Reopens a failed database, because an idle node makes no write that would.
   absl::Status BeginLoan() {
@@ -258,12 +273,22 @@ class RocksDbDatabase {
     return status;
   }
 
+  // Without compactions, RocksDB also stops delaying writes for their sake.
+  RocksDbOptions SessionOptions() const {
+    RocksDbOptions options = options_;
+    if (damage_.Check().ok()) return options;
+    options.tuning.disable_auto_compactions = true;
+    for (rocksdb::ColumnFamilyDescriptor& family : options.families)
+      family.options.disable_auto_compactions = true;
+    return options;
+  }
+
   // Closes the current session first, so that no two share the files.
   absl::Status StartSession(Mode mode) {
     session_ = nullptr;
     state_ = State::kClosed;
     loans_.ForgetFailure();
-    auto session = RocksDbSession::Open(folder_, options_, mode);
+    auto session = RocksDbSession::Open(folder_, SessionOptions(), mode);
     if (!session.ok()) return session.status();
     absl::Status status =
         synced_.CheckNothingIsLost((*session)->db().GetLatestSequenceNumber());
@@ -276,6 +301,7 @@ class RocksDbDatabase {
 
   RocksDbFolder folder_;
   RocksDbSyncedFile synced_;
+  RocksDbDamage damage_;
   RocksDbOptions options_;
   RocksDbLoans loans_;
 

@@ -21,6 +21,7 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
+#include "trivet/adapters/rocksdb/internal/damage.h"
 #include "trivet/adapters/rocksdb/internal/folder.h"
 #include "trivet/adapters/rocksdb/internal/loans.h"
 #include "trivet/config.h"
@@ -100,11 +101,21 @@ class RocksDbLogger final : public rocksdb::Logger {
 // failed. The store reopens the database instead.
 class RocksDbErrorListener final : public rocksdb::EventListener {
  public:
-  explicit RocksDbErrorListener(RocksDbLoans* loans) : loans_(loans) {}
+  RocksDbErrorListener(RocksDbLoans* loans, RocksDbDamage* damage)
+      : loans_(loans), damage_(damage) {}
 
-  void OnBackgroundError(rocksdb::BackgroundErrorReason /*reason*/,
+  void OnBackgroundError(rocksdb::BackgroundErrorReason reason,
                          rocksdb::Status* error) override {
-    if (error->severity() >= rocksdb::Status::kHardError) loans_->Suspend();
+    if (error->severity() < rocksdb::Status::kHardError) return;
+    if (reason == rocksdb::BackgroundErrorReason::kCompaction &&
+        !error->IsNoSpace())
+      damage_->NoteFailedCompaction(*error);
+    loans_->Suspend();
+  }
+
+  void OnCompactionCompleted(rocksdb::DB* /*db*/,
+                             const rocksdb::CompactionJobInfo& job) override {
+    if (job.status.ok()) damage_->NoteFinishedCompaction();
   }
 
   void OnErrorRecoveryBegin(rocksdb::BackgroundErrorReason /*reason*/,
@@ -115,6 +126,7 @@ class RocksDbErrorListener final : public rocksdb::EventListener {
 
  private:
   RocksDbLoans* const loans_;
+  RocksDbDamage* const damage_;
 };
 
 }  // namespace internal

@@ -26,11 +26,16 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
+inline constexpr char kRocksDbDamageRunbook[] = " (runbook: rocksdb-damaged)";
+
 inline absl::Status FromRocksDb(const RocksDbFolder& folder,
                                 const rocksdb::Status& status) {
   if (status.ok()) return absl::OkStatus();
+  if (status.IsCorruption()) {
+    return folder.Error(absl::StatusCode::kDataLoss,
+                        status.ToString() + kRocksDbDamageRunbook);
+  }
   absl::StatusCode code = absl::StatusCode::kUnavailable;
-  if (status.IsCorruption()) code = absl::StatusCode::kDataLoss;
   if (status.IsNoSpace()) code = absl::StatusCode::kResourceExhausted;
   if (status.IsNotFound()) code = absl::StatusCode::kNotFound;
   if (status.IsInvalidArgument()) code = absl::StatusCode::kInvalidArgument;
