@@ -10,7 +10,8 @@
 //
 // The store recovers by itself from a full disk or a failed sync, and refuses
 // to open a database if it finds that acknowledged writes are lost. A volume
-// that is mounted on the folder later is never touched.
+// that is mounted on the folder later is never touched. After many deletions,
+// as when rows have moved away, the store compacts its files in the background.
 // src/manual/stores/rocksdb.md covers backups, tuning and limits.
 //
 // Link trivet::rocksdb. It consists of headers, so it uses your own RocksDB.
@@ -27,7 +28,6 @@
 #include <rocksdb/options.h>
 #include <rocksdb/slice.h>
 #include <rocksdb/status.h>
-#include <rocksdb/write_batch.h>
 
 #include <cstddef>
 #include <memory>
@@ -40,7 +40,6 @@
 #include "absl/status/statusor.h"
 #include "trivet/adapters/rocksdb/internal/database.h"
 #include "trivet/adapters/rocksdb/internal/option_checks.h"
-#include "trivet/adapters/rocksdb/internal/session.h"
 #include "trivet/adapters/rocksdb/rocksdb_options.h"  // IWYU pragma: export
 #include "trivet/config.h"
 #include "trivet/embed/key_value_store.h"
@@ -147,13 +146,7 @@ class RocksDbStore final : public embed::KeyValueStore {
   // then writes. Writes nothing while CheckStoreMedium fails. Blocks while
   // RocksDB stalls writes, as when compactions lack room.
   absl::Status WriteAndSync(const Writes& writes) override {
-    rocksdb::WriteBatch batch;
-    for (const auto& [key, value] : writes) {
-      const rocksdb::Status status =
-          value.has_value() ? batch.Put(key, *value) : batch.Delete(key);
-      if (!status.ok()) return Convert(status);
-    }
-    return database_.Write(&batch);
+    return database_.Write(writes);
   }
 
   size_t KeySizeMax() const override { return 65536; }
@@ -175,10 +168,6 @@ class RocksDbStore final : public embed::KeyValueStore {
  private:
   RocksDbStore(std::string folder, RocksDbOptions options)
       : database_(std::move(folder), std::move(options)) {}
-
-  absl::Status Convert(const rocksdb::Status& status) const {
-    return internal::FromRocksDb(database_.folder(), status);
-  }
 
   internal::RocksDbDatabase database_;
 };

@@ -22,12 +22,14 @@
 #include <rocksdb/write_batch.h>
 
 #include <chrono>
+#include <condition_variable>
 #include <cstdint>
 #include <filesystem>
 #include <memory>
 #include <mutex>
 #include <set>
 #include <string>
+#include <thread>
 #include <utility>
 #include <vector>
 
@@ -43,6 +45,7 @@
 #include "trivet/adapters/rocksdb/internal/loans.h"
 #include "trivet/adapters/rocksdb/internal/log_gaps.h"
 #include "trivet/adapters/rocksdb/internal/session.h"
+#include "trivet/adapters/rocksdb/internal/space.h"
 #include "trivet/adapters/rocksdb/internal/synced_file.h"
 #include "trivet/adapters/rocksdb/rocksdb_options.h"
 #include "trivet/config.h"
@@ -62,7 +65,8 @@ class RocksDbDatabase {
       : folder_(std::move(folder)),
         synced_(&folder_),
         damage_(&folder_),
-        options_(std::move(options)) {
+        options_(std::move(options)),
+        space_(&options_.tuning) {
     rocksdb::Options& tuning = options_.tuning;
     // Later listeners then hear of no recovery that will not happen.
     tuning.listeners.insert(
@@ -72,6 +76,16 @@ class RocksDbDatabase {
     const EventLog* const log =
         options_.event_log != nullptr ? options_.event_log : ProcessLog();
     tuning.info_log = std::make_shared<RocksDbLogger>(&folder_, log);
+  }
+
+  ~RocksDbDatabase() {
+    if (!reclaimer_.joinable()) return;
+    {
+      const std::scoped_lock lock(mu_);
+      is_closing_ = true;
+    }
+    closing_.notify_one();
+    reclaimer_.join();
   }
 
   // Call it once. After an error, call no other method.
@@ -86,6 +100,9 @@ class RocksDbDatabase {
     // An earlier process may have died before it synced the new folder.
     if (status.ok()) status = folder_.SyncParent();
     if (status.ok()) status = synced_.Create();
+    if (!status.ok()) return status;
+    space_.Load(session_->db());
+    reclaimer_ = std::thread([this] { ReclaimUntilClosed(); });
     return status;
   }
 
@@ -104,14 +121,20 @@ class RocksDbDatabase {
     return FromRocksDb(folder_, result);
   }
 
-  // Writes and syncs `batch`. An error that another thread has met fails one
+  // Applies and syncs `writes`. An error that another thread has met fails one
   // write too, so that the node hears of it. A failed compaction is the
   // exception, because a node with a damaged file could otherwise never start.
-  absl::Status Write(rocksdb::WriteBatch* batch) {
+  absl::Status Write(const RocksDbSpace::Writes& writes) {
+    rocksdb::WriteBatch batch;
+    for (const auto& [key, value] : writes) {
+      const rocksdb::Status added =
+          value.has_value() ? batch.Put(key, *value) : batch.Delete(key);
+      if (!added.ok()) return FromRocksDb(folder_, added);
+    }
     const std::scoped_lock lock(mu_);
-    absl::Status status = TryWrite(batch);
+    absl::Status status = TryWrite(writes, &batch);
     while (!status.ok() && damage_.TakeFailedCompaction())
-      status = TryWrite(batch);
+      status = TryWrite(writes, &batch);
     return status;
   }
 
@@ -135,13 +158,15 @@ class RocksDbDatabase {
     kFailed,  // A write of the session has failed. Reads still work.
   };
 
-  // Needs the lock.
-  absl::Status TryWrite(rocksdb::WriteBatch* batch) {
+  // Needs the lock. `batch` has the contents of `writes`.
+  absl::Status TryWrite(const RocksDbSpace::Writes& writes,
+                        rocksdb::WriteBatch* batch) {
     absl::Status status = folder_.CheckIsInPlace();
     if (status.ok() && state_ != State::kWritable) status = Reopen();
     if (!status.ok()) return status;
 
     rocksdb::DB& db = session_->db();
+    const uint64_t deleted = space_.EstimateDeleted(db, writes);
     // After the write, the latest number could belong to an unsynced write of a
     // borrower. So could this one, if the batch is empty.
     const uint64_t sequence = db.GetLatestSequenceNumber() + batch->Count();
@@ -153,8 +178,23 @@ class RocksDbDatabase {
       loans_.Suspend();
     } else if (batch->Count() > 0) {
       synced_.Record(sequence);
+      space_.NoteWritten(writes, deleted);
     }
     return status;
+  }
+
+  // This work has a thread of its own, because no write may follow the last
+  // deletion. TryBegin keeps the thread away from a database that has failed.
+  void ReclaimUntilClosed() {
+    std::unique_lock lock(mu_);
+    while (!closing_.wait_for(lock, std::chrono::seconds(1),
+                              [this] { return is_closing_; })) {
+      if (!space_.MayReclaim() || !damage_.Check().ok() ||
+          !folder_.CheckIsInPlace().ok() || !loans_.TryBegin())
+        continue;
+      space_.Reclaim(session_->db());
+      loans_.End();
+    }
   }
 
   // Reopens a failed database, because an idle node makes no write that would.
@@ -304,9 +344,13 @@ class RocksDbDatabase {
   RocksDbDamage damage_;
   RocksDbOptions options_;
   RocksDbLoans loans_;
+  std::thread reclaimer_;
 
   // Guards `synced_` and the members below. A loan runs without this lock.
   std::mutex mu_;
+  RocksDbSpace space_;
+  std::condition_variable closing_;
+  bool is_closing_ = false;
   State state_ = State::kClosed;
   absl::Status reopening_error_;
   Clock::time_point next_reopening_at_;
