@@ -4,7 +4,7 @@ trivet_test(
   NAME rocksdb_test
   SOURCES rocksdb_conformance_test.cc rocksdb_disk_test.cc rocksdb_folder_test.cc
           rocksdb_golden_test.cc rocksdb_options_test.cc simulated_disk.cc
-          rocksdb_damage_test.cc rocksdb_space_test.cc
+          rocksdb_backup_test.cc rocksdb_damage_test.cc rocksdb_space_test.cc
   DEPS trivet::rocksdb trivet::testkit
   TIMEOUT 300
   LONG *.ThousandsOfPowerCutsAreHarmless)

@@ -28,7 +28,6 @@ using ::absl::OkStatus;
 using ::absl::StatusCode;
 namespace fs = ::std::filesystem;
 
-// [checkpoint]
 absl::Status TakeCheckpoint(RocksDbStore& store, const std::string& target) {
   return store.Use([&](rocksdb::DB& db, const RocksDbStore::Families&) {
     rocksdb::Checkpoint* created = nullptr;
@@ -38,7 +37,6 @@ absl::Status TakeCheckpoint(RocksDbStore& store, const std::string& target) {
     return checkpoint->CreateCheckpoint(target);
   });
 }
-// [/checkpoint]
 
 class RocksDbFolderTest : public RocksDbTest {
  protected:

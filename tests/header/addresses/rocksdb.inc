@@ -4,6 +4,7 @@
 
 #include "trivet/adapters/rocksdb/rocksdb_store.h"
 
+ADDRESS(RocksDbStore::BackUp);
 ADDRESS(RocksDbStore::CheckKnownDamage);
 ADDRESS(RocksDbStore::CheckStoreMedium);
 ADDRESS(RocksDbStore::Get);
@@ -11,4 +12,5 @@ ADDRESS(RocksDbStore::KeySizeMax);
 ADDRESS(RocksDbStore::Open);
 ADDRESS(RocksDbStore::Scan);
 ADDRESS(RocksDbStore::Use);
+ADDRESS(RocksDbStore::VerifyBackup);
 ADDRESS(RocksDbStore::WriteAndSync);

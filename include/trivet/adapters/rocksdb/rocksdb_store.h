@@ -38,8 +38,10 @@
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "trivet/adapters/rocksdb/internal/backup.h"
 #include "trivet/adapters/rocksdb/internal/database.h"
 #include "trivet/adapters/rocksdb/internal/option_checks.h"
+#include "trivet/adapters/rocksdb/internal/verify.h"
 #include "trivet/adapters/rocksdb/rocksdb_options.h"  // IWYU pragma: export
 #include "trivet/config.h"
 #include "trivet/embed/key_value_store.h"
@@ -52,7 +54,7 @@ class RocksDbStore final : public embed::KeyValueStore {
   // The handles of RocksDbOptions::families, in the same order.
   using Families = std::vector<rocksdb::ColumnFamilyHandle*>;
 
-  // Opens the database in `folder`, which may also be a checkpoint or a
+  // Opens the database in `folder`, which may also be a backup or a
   // database that plain RocksDB has written. Blocks while RocksDB replays its
   // write-ahead log. The store must outlive the node that uses it. Fails with:
   //
@@ -65,10 +67,7 @@ class RocksDbStore final : public embed::KeyValueStore {
   //   kUnavailable         Any other error.
   static absl::StatusOr<std::unique_ptr<RocksDbStore>> Open(
       std::string folder, RocksDbOptions options = {}) {
-    if (folder.empty()) {
-      return absl::InvalidArgumentError(
-          "RocksDbStore: the path is empty; name a folder");
-    }
+    if (folder.empty()) return EmptyPathError();
     absl::Status status = internal::CheckRocksDbOptions(options);
     if (!status.ok()) return status;
     std::unique_ptr<RocksDbStore> store(
@@ -78,10 +77,43 @@ class RocksDbStore final : public embed::KeyValueStore {
     return store;
   }
 
-  // Lends the database to `work`, on the calling thread: for checkpoints,
-  // statistics, direct reads and your own column families. All calls must
-  // return before the store is destroyed, and none may come from a listener or
-  // a log of the store. The store cannot check these rules for `work`:
+  // Makes a backup in the new folder `target`, and verifies it. The backup has
+  // all column families, and every write that was acknowledged before the call.
+  // On the store's file system, the backup shares its table files with the
+  // store. The call blocks until it has read the whole backup, and the node
+  // keeps running meanwhile. Do not call it from a callback of the node.
+  //
+  // `target` appears only once the backup is verified. A crash can leave a
+  // folder TARGET.partial-XXXXXX, which you should delete. Fails with:
+  //
+  //   kAlreadyExists      `target` exists.
+  //   kNotFound           The parent of `target` is missing.
+  //   kInvalidArgument    `target` is empty.
+  //   kDataLoss           A file of the store, or its copy, is damaged.
+  //   kResourceExhausted  A disk is full.
+  //   kUnavailable        Any other error, including those of Use.
+  absl::Status BackUp(const std::string& target) {
+    if (target.empty()) return EmptyPathError();
+    return internal::RocksDbBackup(&database_, target).Make();
+  }
+
+  // Reads every file of a backup or of a stopped store, and checks the
+  // checksums. Changes no file, so the folder may be read-only. Pass `options`
+  // only if RocksDB needs them to read the database, as with a family that has
+  // its own comparator. Fails like Open: with kDataLoss if a file is damaged or
+  // missing, and with kNotFound if the folder has no database.
+  static absl::Status VerifyBackup(std::string folder,
+                                   RocksDbOptions options = {}) {
+    if (folder.empty()) return EmptyPathError();
+    absl::Status status = internal::CheckRocksDbOptions(options);
+    if (!status.ok()) return status;
+    return internal::VerifyRocksDbBackup(std::move(folder), std::move(options));
+  }
+
+  // Lends the database to `work`, on the calling thread: for statistics, direct
+  // reads and your own column families. All calls must return before the store
+  // is destroyed, and none may come from a listener or a log of the store. The
+  // store cannot check these rules for `work`:
   //
   // * Return as soon as a write, flush or checkpoint has failed.
   // * Set WriteOptions::sync instead of calling SyncWAL, FlushWAL or LockWAL.
@@ -168,6 +200,11 @@ class RocksDbStore final : public embed::KeyValueStore {
  private:
   RocksDbStore(std::string folder, RocksDbOptions options)
       : database_(std::move(folder), std::move(options)) {}
+
+  static absl::Status EmptyPathError() {
+    return absl::InvalidArgumentError(
+        "RocksDbStore: the path is empty; name a folder");
+  }
 
   internal::RocksDbDatabase database_;
 };

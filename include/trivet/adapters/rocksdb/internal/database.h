@@ -108,6 +108,13 @@ class RocksDbDatabase {
 
   const RocksDbFolder& folder() const { return folder_; }
   const RocksDbDamage& damage() const { return damage_; }
+  const RocksDbOptions& options() const { return options_; }
+
+  // Returns the sequence number of the last acknowledged write.
+  uint64_t LastSynced() {
+    const std::scoped_lock lock(mu_);
+    return synced_.sequence();
+  }
 
   // Calls `read` with a database that may be open only for reading.
   absl::Status Read(absl::FunctionRef<rocksdb::Status(rocksdb::DB&)> read) {
@@ -303,16 +310,6 @@ class RocksDbDatabase {
     return reopening_error_;
   }
 
-  absl::Status CheckLogsHaveNoGap() const {
-    const absl::StatusOr<RocksDbFolder::Contents> contents = folder_.List();
-    if (!contents.ok()) return contents.status();
-    absl::Status status;
-    for (const std::filesystem::path& log : contents->logs) {
-      status.Update(CheckRocksDbLogHasNoGap(folder_, log, synced_.sequence()));
-    }
-    return status;
-  }
-
   // Without compactions, RocksDB also stops delaying writes for their sake.
   RocksDbOptions SessionOptions() const {
     RocksDbOptions options = options_;
@@ -332,7 +329,8 @@ class RocksDbDatabase {
     if (!session.ok()) return session.status();
     absl::Status status =
         synced_.CheckNothingIsLost((*session)->db().GetLatestSequenceNumber());
-    if (status.ok() && mode == Mode::kRead) status = CheckLogsHaveNoGap();
+    if (status.ok() && mode == Mode::kRead)
+      status = CheckRocksDbLogsHaveNoGap(folder_, synced_.sequence());
     if (!status.ok()) return status;
     session_ = *std::move(session);
     state_ = mode == Mode::kRead ? State::kReadOnly : State::kWritable;

@@ -20,6 +20,7 @@
 #include <string_view>
 
 #include "absl/status/status.h"
+#include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "trivet/adapters/rocksdb/internal/folder.h"
 #include "trivet/config.h"
@@ -96,6 +97,16 @@ inline absl::Status CheckRocksDbLogHasNoGap(const RocksDbFolder& folder,
     has_gap = has_gap || block.HasZerosForARecord();
   }
   return absl::OkStatus();
+}
+
+inline absl::Status CheckRocksDbLogsHaveNoGap(const RocksDbFolder& folder,
+                                              uint64_t synced) {
+  const absl::StatusOr<RocksDbFolder::Contents> contents = folder.List();
+  if (!contents.ok()) return contents.status();
+  absl::Status status;
+  for (const std::filesystem::path& log : contents->logs)
+    status.Update(CheckRocksDbLogHasNoGap(folder, log, synced));
+  return status;
 }
 
 }  // namespace internal

@@ -42,6 +42,14 @@ inline absl::Status FromRocksDb(const RocksDbFolder& folder,
   return folder.Error(code, status.ToString());
 }
 
+// The folder is there, so "not found" means that a file of it is missing.
+inline absl::Status FromOpeningRocksDb(const RocksDbFolder& folder,
+                                       const rocksdb::Status& status) {
+  if (status.IsNotFound() || status.IsPathNotFound())
+    return folder.Error(absl::StatusCode::kDataLoss, status.ToString());
+  return FromRocksDb(folder, status);
+}
+
 class RocksDbSession {
  public:
   enum class Mode { kCreate, kWrite, kRead };
@@ -54,11 +62,7 @@ class RocksDbSession {
     const rocksdb::Status status =
         session->OpenDb(folder.pinned_path(), options, mode);
     if (status.ok()) return session;
-    if (status.IsNotFound() || status.IsPathNotFound()) {
-      // The folder is there, so one of the database's files is missing.
-      return folder.Error(absl::StatusCode::kDataLoss, status.ToString());
-    }
-    return FromRocksDb(folder, status);
+    return FromOpeningRocksDb(folder, status);
   }
 
   rocksdb::DB& db() const { return *db_; }

@@ -45,10 +45,11 @@ class RocksDbSyncedFile {
     if (fd_ >= 0) close(fd_);
   }
 
-  // Reads the number. A checkpoint has no such file, and a power cut can leave
-  // the file empty or garbled, so all of those count as zero.
-  absl::Status Load() {
-    fd_ = openat(folder_->fd(), kName, O_RDWR | O_CLOEXEC);
+  // Reads the number. A plain checkpoint has no such file, and a power cut can
+  // leave the file empty or garbled, so all of those count as zero. After a
+  // call with O_RDONLY, do not call Create or Record.
+  absl::Status Load(int access = O_RDWR) {
+    fd_ = openat(folder_->fd(), kName, access | O_CLOEXEC);
     if (fd_ < 0 && errno == ENOENT) return absl::OkStatus();
     std::string line(Encode(0).size(), '\0');
     if (fd_ < 0 || pread(fd_, line.data(), line.size(), 0) < 0) {
