@@ -7,6 +7,7 @@
 #include <exception>
 #include <future>
 #include <iostream>
+#include <memory>
 #include <sstream>
 #include <stdexcept>
 #include <string>
@@ -45,7 +46,8 @@ absl::StatusOr<std::string> Work(trivet::embed::Rows& rows,
   return absl::StrCat(reports);
 }
 
-ReplicatedRows::Result Serve(ReplicatedRows& node, const std::string& line) {
+ReplicatedRows::Result Serve(ReplicatedRows& node, trivet::RocksDbStore& store,
+                             const std::string& line) {
   std::string verb;
   std::string device;
   std::string state;
@@ -57,9 +59,10 @@ ReplicatedRows::Result Serve(ReplicatedRows& node, const std::string& line) {
   if (verb == "get")
     return node.ReadAsync({device, line}, kTimeout, kFuture).get();
   // [/calls]
+  if (verb == "backup") return store.BackUp(/*target=*/device).ToString();
   if (verb != "status")
     return absl::InvalidArgumentError(
-        "use report DEVICE STATE ID, get DEVICE, or status");
+        "use report DEVICE STATE ID, get DEVICE, backup FOLDER, or status");
   const auto status = node.Status();
   if (!status.health.ok()) return status.health;
   return absl::StrCat(node.node()->Counters().copies, " copies, ",
@@ -75,15 +78,24 @@ void ExitIfStopped(ReplicatedRows* node,
   }
 }
 
+int Verify(const std::string& backup) {
+  const absl::Status status = trivet::RocksDbStore::VerifyBackup(backup);
+  (status.ok() ? std::cout : std::cerr) << status << "\n";
+  return status.ok() ? 0 : 1;
+}
+
 }  // namespace
 
 int main(int argc, char** argv) try {
+  if (argc == 3 && std::string_view(argv[1]) == "--verify")
+    return Verify(argv[2]);
   const bool keep_serving =
       argc > 1 && std::string_view(argv[argc - 1]) == "--keep-serving";
   if (keep_serving) --argc;
   if (argc != 5 && argc != 8)
     throw std::runtime_error(
-        "usage: devices URL DIR NAME LISTEN [CA CERT KEY] [--keep-serving]");
+        "usage: devices URL DIR NAME LISTEN [CA CERT KEY] [--keep-serving]\n"
+        "       devices --verify BACKUP");
   const std::string url = argv[1];
   Input input(keep_serving);
 
@@ -99,6 +111,8 @@ int main(int argc, char** argv) try {
 
   trivet::RocksDbOptions rocks;
   rocks.create = true;  // trivet notices an emptied disk, and refills it.
+  const std::shared_ptr<trivet::RocksDbStore> store =
+      trivet::RocksDbStore::Open(argv[2], rocks).value();
   trivet::embed::ReplicatedOptions options;
   options.name = argv[3];
   options.work = Work;
@@ -107,20 +121,23 @@ int main(int argc, char** argv) try {
   const auto node =
       trivet::OpenReplicatedRows(
           *process, trivet::OpenVersionedStore(url).value(),
-          trivet::OpenLockBackend(url, process->executor()).value(),
-          trivet::RocksDbStore::Open(argv[2], rocks).value(), options)
+          trivet::OpenLockBackend(url, process->executor()).value(), store,
+          options)
           .value();
 
   std::promise<void> end_of_input;
   std::thread watch(ExitIfStopped, node.get(), end_of_input.get_future());
   while (const auto line = input.NextLine()) {
-    const ReplicatedRows::Result result = Serve(*node, *line);
+    const ReplicatedRows::Result result = Serve(*node, *store, *line);
     std::cout << result.value_or(result.status().ToString()) << "\n";
   }
   end_of_input.set_value();
   watch.join();
   node->StopAsync(kTimeout, kFuture).wait();
   return node->node()->HasStopped() ? 1 : 0;
+} catch (const absl::BadStatusOrAccess& error) {
+  std::cerr << error.status() << "\n";
+  return 1;
 } catch (const std::exception& error) {
   std::cerr << error.what() << "\n";
   return 1;

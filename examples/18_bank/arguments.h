@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The bank's two command lines.
+// The bank's command lines.
 
 #ifndef BANK_ARGUMENTS_H_
 #define BANK_ARGUMENTS_H_
@@ -25,6 +25,7 @@ inline absl::Status UsageError(const std::string& why) {
       why +
       "\nusage: bank NAME FOLDER NODES_FILE [--create] [--tls FOLDER] "
       "[--keep-serving]"
+      "\n       bank --verify FOLDER"
       "\n       bank --repair NAME=FOLDER... [--damaged NAME,...] [--dry-run] "
       "[--delete-copies]");
 }

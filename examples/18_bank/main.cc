@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <exception>
 #include <iostream>
+#include <memory>
 #include <string>
 #include <vector>
 
@@ -96,8 +97,14 @@ Cluster::Result SetNodes(Cluster& bank, const std::string& nodes_file) {
   return absl::StrCat("list ", file->list.number);
 }
 
-Cluster::Result Serve(Cluster& bank, const std::string& line,
-                      const std::string& nodes_file) {
+Cluster::Result BackUp(trivet::RocksDbStore& store, const std::string& folder) {
+  absl::Status saved = store.BackUp(folder);
+  if (!saved.ok()) return saved;
+  return "verified";
+}
+
+Cluster::Result Serve(Cluster& bank, trivet::RocksDbStore& store,
+                      const std::string& line, const std::string& nodes_file) {
   const std::vector<std::string> words = WordsOf(line);
   const auto is = [&](const char* verb, int size) {
     return static_cast<int>(words.size()) == size && words[0] == verb;
@@ -109,10 +116,12 @@ Cluster::Result Serve(Cluster& bank, const std::string& line,
   if (is("get", 2)) return Balance(bank, words[1]);
   if (is("owner", 2)) return bank.OwnerOf(words[1]);
   if (is("nodes", 1)) return SetNodes(bank, nodes_file);
+  if (is("backup", 2)) return BackUp(store, words[1]);
   if (!is("health", 1)) {
     return absl::InvalidArgumentError(
         "use move KEY FROM TO AMOUNT, book KEY ACCOUNT CHANGE, get ACCOUNT, "
-        "owner ACCOUNT, nodes or health; AMOUNT is 0 to 4294967295");
+        "owner ACCOUNT, nodes, backup FOLDER or health; AMOUNT is 0 to "
+        "4294967295");
   }
   const absl::Status health = bank.Health();
   return health.ok() ? Cluster::Result("serving") : health;
@@ -133,11 +142,10 @@ int RunNode(const NodeArguments& args) {
 
   trivet::RocksDbOptions rocks;
   rocks.create = args.create;
+  const std::shared_ptr<trivet::RocksDbStore> store =
+      trivet::RocksDbStore::Open(args.folder, rocks).value();
   const auto bank =
-      trivet::OpenCluster(
-          *node, trivet::RocksDbStore::Open(args.folder, rocks).value(),
-          BankOptions(args.name))
-          .value();
+      trivet::OpenCluster(*node, store, BankOptions(args.name)).value();
   // [/open]
 
   // [nodes]
@@ -148,7 +156,7 @@ int RunNode(const NodeArguments& args) {
   // [/nodes]
 
   while (const auto line = input.NextLine()) {
-    const Cluster::Result answer = Serve(*bank, *line, args.nodes_file);
+    const Cluster::Result answer = Serve(*bank, *store, *line, args.nodes_file);
     std::cout << (answer.ok() ? "OK " + *answer : answer.status().ToString())
               << "\n";
   }
@@ -159,10 +167,19 @@ int RunNode(const NodeArguments& args) {
   return absl::IsDeadlineExceeded(stopped) ? 2 : 1;
 }
 
+int Verify(const std::vector<std::string>& words) {
+  const absl::Status status = words.size() == 2
+                                  ? trivet::RocksDbStore::VerifyBackup(words[1])
+                                  : UsageError("--verify needs one folder");
+  (status.ok() ? std::cout : std::cerr) << status << "\n";
+  return status.ok() ? 0 : 1;
+}
+
 }  // namespace
 
 int main(int argc, char** argv) try {
   const std::vector<std::string> words(argv + 1, argv + argc);
+  if (!words.empty() && words[0] == "--verify") return Verify(words);
   if (words.empty() || words[0] != "--repair")
     return RunNode(NodeArguments::Parse(words).value());
   std::cout << Repair(RepairArguments::Parse(words).value(), BankOptions(""));

@@ -113,6 +113,8 @@ def bad_input(bank):
             ("a data nodes --tls --create", "--tls needs a folder"),
             ("a data nodes --dry-run", "no option --dry-run"),
             ("a data absent", "cannot read absent"),
+            ("--verify", "--verify needs one folder"),
+            ("--verify absent", "there is no backup"),
             ("--repair", "give each node's folder"),
             ("--repair a", '"a" is not NAME=FOLDER'),
             ("--repair a=x a=y", "node a has two folders"),
@@ -154,6 +156,21 @@ def bad_input(bank):
         "OK 970", "OK serving"], f"got {result}")
 
 
+def back_up(bank, name):
+    """Leaves the folder "backup", and checks that damage would be found."""
+    answer = bank.nodes[name].ask("backup backup")
+    require(answer.startswith("OK"), answer)
+    answer = bank.nodes[name].ask("backup backup")
+    require(answer.startswith("ALREADY_EXISTS"), answer)
+    verified = run_once(bank, ["--verify", "backup"])
+    require(verified.returncode == 0, f"got {verified}")
+
+    copy = shutil.copytree(bank.folder / "backup", bank.folder / "damaged")
+    with open(next(copy.glob("*.sst")), "r+b") as table:
+        table.write(b"damage")
+    expect_error(bank, ["--verify", "damaged"], "DATA_LOSS")
+
+
 def repair(bank):
     """Node c comes back from a backup, and then with an empty disk."""
     command = ["--repair", "a=data-a", "b=data-b", "c=data-c"]
@@ -184,8 +201,8 @@ def repair(bank):
                      if bank.call(f"owner {account}") == "OK c"]
     expect_error(bank, [*command, "--damaged", "c"], "FAILED_PRECONDITION")
     bank.audit()
+    back_up(bank, "c")
     bank.stop()
-    shutil.copytree(data, backup)
     at_the_backup = dict(bank.balances)
     restart()
 
@@ -301,6 +318,9 @@ def devices_in_a_container(bank):
         while not (answer := other.ask(line)).startswith(start):
             require(time.monotonic() < deadline, f"{line}: {answer}")
             time.sleep(0.1)
+    back_up(bank, "b")
+    twin = run_once(bank, arguments("b"))
+    require(twin.stderr.startswith("FAILED_PRECONDITION"), f"got {twin}")
     expect_clean_stop(bank.nodes["a"], signal.SIGTERM, is_pid_1=True)
     expect_clean_stop(other, signal.SIGTERM)  # Its input is open.
 
