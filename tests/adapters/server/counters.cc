@@ -66,6 +66,9 @@ int main(int argc, char** argv) try {
   }
   rows->StopAsync(timeout, trivet::kFuture).wait();
   return 0;
+} catch (const absl::BadStatusOrAccess& error) {
+  std::cerr << error.status() << "\n";
+  return 1;
 } catch (const std::exception& error) {
   std::cerr << error.what() << "\n";
   return 1;
