@@ -34,7 +34,6 @@ nav:
       - start/first-ring.md
       - start/first-transaction.md
       - start/first-request.md
-      - start/own-adapters.md
   - Examples: examples/README.md
   - Concepts:
       - concepts/guarantees.md
@@ -57,14 +56,13 @@ nav:
       - transactions/outside-api.md
       - transactions/across-services.md
       - transactions/over-grpc.md
-      - transactions/own-server.md
-      - transactions/change-the-nodes.md
-      - transactions/own-resource.md
-  - Shards:
-      - shards/replicated-rows.md
-      - shards/build-a-service.md
-      - shards/replication.md
-      - shards/operate.md
+  - Your own data:
+      - data/cluster.md
+      - data/rebalancing.md
+      - data/replicated-rows.md
+      - data/operate-replicas.md
+      - data/rocksdb.md
+      - data/backups.md
   - Stores:
       - stores/choose.md
       - stores/managed-services.md
@@ -76,14 +74,12 @@ nav:
       - stores/kubernetes.md
       - stores/s3.md
       - stores/sqlite.md
-      - stores/rocksdb.md
   - Operate:
       - operate/troubleshooting.md
       - operate/logging.md
       - operate/containers.md
       - operate/stuck-transactions.md
       - operate/lost-data.md
-      - operate/back-up-a-cluster.md
       - operate/upgrading.md
   - Runbooks:
       - runbooks/index.md
@@ -107,12 +103,16 @@ nav:
       - runbooks/shard-table-lost.md
       - runbooks/shard-last-copy-lost.md
       - runbooks/rocksdb-damaged.md
+  - Extend:
+      - extend/own-adapters.md
+      - extend/host-interfaces.md
+      - extend/own-resource.md
+      - extend/testkit.md
+      - extend/shard-node.md
   - Reference:
       - reference/urls.md
       - reference/components.md
       - reference/tool.md
       - reference/threads.md
-      - reference/host-interfaces.md
-      - reference/testkit.md
       - reference/glossary.md
   - Changelog: CHANGELOG.md

@@ -2,7 +2,7 @@
 //
 // The header to include for spreading your own server's rows over several
 // nodes, with transactions and locks across them. Start with embed::Cluster.
-// Link trivet::cluster. The guide is src/manual/transactions/own-server.md.
+// Link trivet::cluster. The guide is src/manual/data/cluster.md.
 
 #ifndef TRIVET_CLUSTER_H_
 #define TRIVET_CLUSTER_H_

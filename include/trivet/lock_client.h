@@ -2,7 +2,7 @@
 //
 // The header to include for distributed locks on your own adapters. You supply
 // an Executor and a LockBackend. Start with LockClient. Link trivet::lock. The
-// guide is src/manual/start/own-adapters.md.
+// guide is src/manual/extend/own-adapters.md.
 //
 // For locks in a store that you name by a URL, such as a PostgreSQL or Redis
 // server, include trivet/locks.h instead.

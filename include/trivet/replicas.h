@@ -2,7 +2,7 @@
 //
 // The header to include for rows that survive the loss of a node. Start with
 // embed::ReplicatedRows. Link trivet::replicas. The guide is
-// src/manual/shards/replicated-rows.md.
+// src/manual/data/replicated-rows.md.
 
 #ifndef TRIVET_REPLICAS_H_
 #define TRIVET_REPLICAS_H_

@@ -2,7 +2,7 @@
 //
 // The header to include for a sharded service in which your own code replicates
 // the data, and trivet decides when shards move. Its main class is ShardNode.
-// Link trivet::trivet. The guide is src/manual/shards/build-a-service.md.
+// Link trivet::trivet. The guide is src/manual/extend/shard-node.md.
 //
 // For rows in a key-value store, start with embed::ReplicatedRows instead, in
 // trivet/replicas.h, which replicates them for you.

@@ -3,7 +3,7 @@
 // The header to include for two-phase commit on your own adapters. You supply
 // an Executor, a Transport, a LogStore and a Resource. Start with Coordinator
 // and Participant. Link trivet::txn. The guide is
-// src/manual/start/own-adapters.md.
+// src/manual/extend/own-adapters.md.
 //
 // For transactions on ready-made adapters, include trivet/databases.h or
 // trivet/service.h instead.

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The callback of src/manual/transactions/own-server.md, and what it needs.
+// The callback of src/manual/data/cluster.md, and what it needs.
 
 #include <algorithm>
 #include <cstdint>

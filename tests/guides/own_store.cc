@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The store that src/manual/reference/host-interfaces.md shows.
+// The store that src/manual/extend/host-interfaces.md shows.
 
 // [store]
 #include <sqlite3.h>

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The code that src/manual/shards/build-a-service.md shows.
+// The code that src/manual/extend/shard-node.md shows.
 
 #include <array>
 #include <cstdint>

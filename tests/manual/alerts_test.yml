@@ -63,7 +63,7 @@ tests:
           - exp_labels: {name: bad, severity: warning}
             exp_annotations:
               summary: A node has an unsafe setting. Run trivet shards status.
-              runbook: shards/operate.md#watch
+              runbook: data/operate-replicas.md#watch
   - interval: 1m
     input_series:
       - {series: 'trivet_shards_cluster_short_of_copies{name="bad"}', values: 1+0x20}
@@ -89,7 +89,7 @@ tests:
           - exp_labels: {name: bad, severity: warning}
             exp_annotations:
               summary: Shards could be spread over more zones.
-              runbook: shards/replication.md#spread-over-zones
+              runbook: data/operate-replicas.md#spread-over-zones
   - interval: 1m
     input_series:
       - {series: 'trivet_shards_read_only{name="bad"}', values: 1+0x20}
@@ -115,7 +115,7 @@ tests:
           - exp_labels: {name: bad, severity: warning}
             exp_annotations:
               summary: A call of the ShardHost fails or hangs.
-              runbook: shards/operate.md#a-sick-node
+              runbook: data/operate-replicas.md#a-sick-node
   - interval: 1m
     input_series:
       - {series: 'trivet_shards_healthy{name="bad"}', values: 0+0x20}

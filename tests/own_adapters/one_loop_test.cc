@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The stop that src/manual/start/own-adapters.md shows for a server with one
+// The stop that src/manual/extend/own-adapters.md shows for a server with one
 // event loop.
 
 #include <sys/poll.h>

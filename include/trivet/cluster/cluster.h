@@ -3,7 +3,7 @@
 // Cluster: one node of a server whose rows are spread over several nodes. A
 // ring gives each group of rows one *owner*, a request commits on all its
 // groups or on none, and one call changes the nodes. It needs no outside store.
-// Rows have no replicas. See src/manual/transactions/own-server.md and
+// Rows have no replicas. See src/manual/data/cluster.md and
 // examples/18_bank.
 //
 // Requests and reads are strictly serializable. Calls that overlap may take

@@ -39,7 +39,7 @@
 // waiting for a disk or a server, because the coordinator or participant that
 // calls them handles no message or timeout in the meantime. If your store's
 // client blocks, queue the calls for a thread of your own; see
-// src/manual/start/own-adapters.md.
+// src/manual/extend/own-adapters.md.
 //
 // To wrap a LogStore, derive from LogStoreWrapper.
 //

@@ -40,7 +40,7 @@
 // store, the holder of a lock would not be told that its lease has ended, and
 // would go on working beside the next holder. If your store's client blocks,
 // implement BlockingStore instead, or queue the calls for a thread of your own;
-// see src/manual/start/own-adapters.md.
+// see src/manual/extend/own-adapters.md.
 //
 // Thread safety: implementations must allow every method from any thread, also
 // from inside a request's callback.

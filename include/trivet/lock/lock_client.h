@@ -2,7 +2,7 @@
 //
 // LockClient provides distributed locks with fencing tokens. Use it with your
 // own adapters: it does all I/O through an Executor and a LockBackend that you
-// supply. See src/manual/start/own-adapters.md. Locks, in trivet/locks.h,
+// supply. See src/manual/extend/own-adapters.md. Locks, in trivet/locks.h,
 // combines a LockClient with ready-made adapters.
 //
 //   auto locks = LockClient::Create(&executor, &backend, "worker-7", {});

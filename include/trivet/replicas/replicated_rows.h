@@ -11,7 +11,7 @@
 // The handler runs on the shard's leader, on the thread that calls the store.
 // trivet replicates the handler's writes, so it need not be deterministic.
 //
-// Start with src/manual/shards/replicated-rows.md and
+// Start with src/manual/data/replicated-rows.md and
 // examples/16_device_states. To run a node over gRPC, use OpenReplicatedRows in
 // trivet/adapters/server/server.h.
 //

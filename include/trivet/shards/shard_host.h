@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // ShardHost: the part of your service that stores and copies shards. A
-// ShardNode calls it. See src/manual/shards/build-a-service.md for a guide.
+// ShardNode calls it. See src/manual/extend/shard-node.md for a guide.
 
 #ifndef TRIVET_SHARDS_SHARD_HOST_H_
 #define TRIVET_SHARDS_SHARD_HOST_H_

@@ -6,7 +6,7 @@
 // These two methods are all that trivet's locks and shards need from a store.
 //
 // RegisterStore in trivet/adapters/backends/register_store.h gives your store a
-// URL scheme. src/manual/reference/host-interfaces.md has a complete example.
+// URL scheme. src/manual/extend/host-interfaces.md has a complete example.
 
 #ifndef TRIVET_STORE_BLOCKING_STORE_H_
 #define TRIVET_STORE_BLOCKING_STORE_H_

@@ -95,7 +95,7 @@ class TRIVET_EXPORT SimHost {
 
   // Returns a store on this host's disk, for an embed::Cluster, Host or
   // ReplicatedRows. A node that you open on this store starts no thread, and
-  // runs in the simulation; see src/manual/reference/testkit.md.
+  // runs in the simulation; see src/manual/extend/testkit.md.
   //
   // The process may crash inside WriteAndSync, before or after the sync. An
   // unsynced write survives a crash. After a power loss, such a write is either

@@ -2,9 +2,9 @@
 //
 // Coordinator runs transactions by two-phase commit. Use it with your own
 // adapters: it does all I/O through an Executor, a Transport and a LogStore
-// that you supply. See src/manual/start/own-adapters.md. ElectedCoordinator, in
-// trivet/service.h, builds on this class: it adds standbys, and reopens itself
-// after a failure.
+// that you supply. See src/manual/extend/own-adapters.md. ElectedCoordinator,
+// in trivet/service.h, builds on this class: it adds standbys, and reopens
+// itself after a failure.
 //
 //   auto coordinator =
 //       Coordinator::Open(&executor, &net, &log, "bank-1", {});

@@ -2,7 +2,7 @@
 //
 // Participant lets one Resource take part in two-phase commits. Use it with
 // your own adapters: it does all I/O through an Executor, a Transport and a
-// LogStore that you supply. See src/manual/start/own-adapters.md.
+// LogStore that you supply. See src/manual/extend/own-adapters.md.
 // ElectedParticipant, in trivet/service.h, builds on this class: it adds
 // standbys, and reopens itself after a failure.
 //

@@ -2,7 +2,7 @@
 //
 // Resource: the data that a transaction changes, such as tables, files or
 // balances. Implement this interface, and pass it to ElectedParticipant::Start.
-// See src/manual/transactions/own-resource.md and examples/03_transfer_money.
+// See src/manual/extend/own-resource.md and examples/03_transfer_money.
 //
 // You must implement ListPrepared, Prepare and Apply. Also implement
 // PrepareOnce, or every request with a key is refused, which includes all
@@ -45,7 +45,7 @@ class ResourceData;
 // its work and return without waiting for a disk, a server or a row, because
 // blocking stalls all of the participant's transactions. If your store's client
 // blocks, queue the calls for a thread of your own; see
-// src/manual/start/own-adapters.md.
+// src/manual/extend/own-adapters.md.
 //
 // Call `done` exactly once, on any thread, before or after the method returns.
 // Report kYes or OK only once the result is durable. `done` may call the

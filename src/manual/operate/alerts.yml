@@ -35,7 +35,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: A node has an unsafe setting. Run trivet shards status.
-          runbook: shards/operate.md#watch
+          runbook: data/operate-replicas.md#watch
       - alert: TrivetShardsShortOfCopies
         expr: trivet_shards_cluster_short_of_copies > 0
         for: 5m
@@ -49,7 +49,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: Shards could be spread over more zones.
-          runbook: shards/replication.md#spread-over-zones
+          runbook: data/operate-replicas.md#spread-over-zones
       - alert: TrivetShardsReadOnly
         expr: trivet_shards_read_only > 0
         for: 5m
@@ -63,7 +63,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: A call of the ShardHost fails or hangs.
-          runbook: shards/operate.md#a-sick-node
+          runbook: data/operate-replicas.md#a-sick-node
       - alert: TrivetShardsUnhealthy
         expr: trivet_shards_healthy == 0
         for: 5m

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The code of "Take a lock" in src/manual/transactions/own-server.md.
+// The code of "Take a lock" in src/manual/data/cluster.md.
 
 #include <cstdint>
 #include <string>

@@ -109,7 +109,7 @@ std::vector<Unsafe> UnsafeOptions() {
 #undef UNSAFE
 
 TEST_F(RocksDbOptionsTest, EachUnsafeOptionIsRefusedByNameAndIsInTheManual) {
-  const std::string manual = ReadFile("src/manual/stores/rocksdb.md");
+  const std::string manual = ReadFile("src/manual/data/rocksdb.md");
   for (const Unsafe& unsafe : UnsafeOptions()) {
     options_.tuning = RocksDbOptions().tuning;
     unsafe.set(options_.tuning);

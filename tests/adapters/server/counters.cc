@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The complete node of src/manual/shards/replicated-rows.md.
+// The complete node of src/manual/data/replicated-rows.md.
 
 // [node]
 #include <chrono>

@@ -27,7 +27,7 @@ namespace {
 
 using testing::SimHost;
 
-// Follows src/manual/reference/testkit.md, and returns the trace's hash.
+// Follows src/manual/extend/testkit.md, and returns the trace's hash.
 uint64_t CommitAndCutThePower(uint64_t seed) {
   testing::Simulation sim(seed);
   ClusterOptions options;

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// An operator follows src/manual/shards/operate.md and the runbooks for shards,
-// with the tool and real processes.
+// An operator follows src/manual/data/operate-replicas.md and the runbooks for
+// shards, with the tool and real processes.
 
 #include <csignal>
 #include <cstddef>

@@ -2,7 +2,7 @@
 //
 // RegisterStore: gives a store of your own a URL scheme. Locks::Open,
 // OpenLockBackend and OpenVersionedStore then open it like trivet's stores.
-// src/manual/reference/host-interfaces.md has a complete example.
+// src/manual/extend/host-interfaces.md has a complete example.
 //
 // The implementation is in src/facades/urls.
 

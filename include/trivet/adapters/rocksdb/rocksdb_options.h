@@ -50,7 +50,7 @@ struct RocksDbOptions {
   // trivet's rows. The default is RocksDB's, with a Bloom filter, at most 512
   // open files, and without `allow_fallocate`. Open refuses the settings that
   // can lose or hide rows, and ignores the limits on the manifest's size.
-  // src/manual/stores/rocksdb.md lists both.
+  // src/manual/data/rocksdb.md lists both.
   rocksdb::Options tuning = internal::DefaultRocksDbTuning();
 
   // Further column families, for your own data. Open creates the missing ones,

@@ -12,7 +12,7 @@
 // to open a database if it finds that acknowledged writes are lost. A volume
 // that is mounted on the folder later is never touched. After many deletions,
 // as when rows have moved away, the store compacts its files in the background.
-// src/manual/stores/rocksdb.md covers backups, tuning and limits.
+// src/manual/data/rocksdb.md covers backups, tuning and limits.
 //
 // Link trivet::rocksdb. It consists of headers, so it uses your own RocksDB.
 //

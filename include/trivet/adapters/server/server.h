@@ -3,7 +3,7 @@
 // OpenCluster and OpenReplicatedRows run an embed::Cluster or an
 // embed::ReplicatedRows on the gRPC network of a Node, so that your program
 // needs no event loop and no network code. Link trivet::server. See
-// src/manual/transactions/own-server.md, src/manual/shards/replicated-rows.md
+// src/manual/data/cluster.md, src/manual/data/replicated-rows.md
 // and examples/18_bank.
 //
 // Addresses. Give the Node the other nodes' addresses in NodeOptions::net, as

@@ -70,7 +70,7 @@ class TRIVET_EXPORT KeyValueStoreSubject {
   //
   // Return true for kPowerLoss only if unsynced writes are really discarded.
   // Otherwise a store that omits a sync passes the suite; see "Power cuts" in
-  // src/manual/reference/testkit.md.
+  // src/manual/extend/testkit.md.
   virtual bool Stop(End how) = 0;
 
   // Opens the store again after Stop. An error breaks the promise, because a

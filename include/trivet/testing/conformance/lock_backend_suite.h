@@ -106,14 +106,14 @@ class TRIVET_EXPORT LockBackendSubject {
   // Optional hook: like Restart, but also discards every write that was not
   // synced, as a power cut does. Closing the store or killing its process does
   // not discard such writes. Without this hook, a missing sync goes unnoticed;
-  // see "Power cuts" in src/manual/reference/testkit.md. Returns false if
+  // see "Power cuts" in src/manual/extend/testkit.md. Returns false if
   // unsupported.
   virtual bool RestartWithoutUnsyncedWrites() { return false; }
 
   // Optional hook: while `held` is true, makes the store stop answering, as in
   // a network partition or on a hung disk. Without this hook, a call that waits
   // for the store goes unnoticed; see "Calls that block" in
-  // src/manual/reference/testkit.md. The suite may end the hold from another
+  // src/manual/extend/testkit.md. The suite may end the hold from another
   // thread. Returns false if unsupported.
   virtual bool HoldUpStore(bool /*held*/) { return false; }
 };

@@ -77,7 +77,7 @@ class TRIVET_EXPORT LogStoreSubject {
   //
   // Return true for kPowerLoss only if unsynced writes are really discarded.
   // Otherwise a store that omits a sync passes the suite; see "Power cuts" in
-  // src/manual/reference/testkit.md.
+  // src/manual/extend/testkit.md.
   virtual bool Stop(End how) = 0;
 
   // Reopens the log after Stop. The suite never calls Start inside the callback
@@ -96,7 +96,7 @@ class TRIVET_EXPORT LogStoreSubject {
   // Optional hook: while `held` is true, makes the store stop answering, as in
   // a network partition or on a hung disk. Without this hook, a call that waits
   // for the store goes unnoticed; see "Calls that block" in
-  // src/manual/reference/testkit.md. The suite may end the hold from another
+  // src/manual/extend/testkit.md. The suite may end the hold from another
   // thread. Returns false if unsupported.
   virtual bool HoldUpStore(bool /*held*/) { return false; }
 };

@@ -19,8 +19,9 @@
 // The suite runs two or three nodes with one shard, and calls each node's
 // ShardHost directly. LatePieceIsRefused and WriteDuringAPieceIsSent need the
 // hook SetWire. The promises for three copies need the hooks SetWire and Write.
-// See src/manual/shards/replication.md for the rules. The promises for ids and
-// shards need AcceptsAnyNodeIdAndShard, and the last one needs HoldUpStore.
+// See examples/11_iot_gateways/REPLICATION.md for the rules. The promises for
+// ids and shards need AcceptsAnyNodeIdAndShard, and the last one needs
+// HoldUpStore.
 //
 // The suite uses no concurrent calls and no crashes. So check yourself that:
 //   * data is durable before you acknowledge it;
@@ -105,7 +106,7 @@ class TRIVET_EXPORT ShardHostSubject {
   // Optional hook: while `held` is true, makes the hosts' disks and the network
   // between the hosts stop answering. Without this hook, a call that waits for
   // either goes unnoticed; see "Calls that block" in
-  // src/manual/reference/testkit.md. The suite may end the hold from another
+  // src/manual/extend/testkit.md. The suite may end the hold from another
   // thread. Returns false if unsupported.
   virtual bool HoldUpStore(bool /*held*/) { return false; }
 
