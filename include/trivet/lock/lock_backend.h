@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // LockBackend: the interface to a store of leases. Implement it to run trivet's
-// locks on another store.
+// locks on another store. You must implement Traits, Acquire, Renew and
+// Release. The other methods are optional. To wrap a backend, derive from
+// LockBackendWrapper, which forwards every method.
 //
 //   LeaseMachine  --Acquire, Renew, Release-->  LockBackend
 //   (policy)      <--grant, refusal, error----  (lock state)
@@ -170,6 +172,8 @@ class TRIVET_EXPORT LockBackend {
 
   virtual ~LockBackend() = default;
 
+  // --- Required --------------------------------------------------------------
+
   // Returns the backend's guarantees and limits, which must never change.
   virtual LockBackendTraits Traits() const = 0;
 
@@ -200,12 +204,32 @@ class TRIVET_EXPORT LockBackend {
   virtual void Release(const LeaseKey& key, MonotonicTime deadline,
                        Done<bool> done) = 0;
 
+  // --- Optional: for fairer and faster waits ---------------------------------
+
+  // Like Acquire, but also tells the backend whether the caller will wait. The
+  // default calls Acquire. A LockClient uses this method for exclusive locks.
+  // `intent` may affect only fairness and speed, never exclusion. The backend
+  // may refuse a free lock while that lock is briefly reserved for another
+  // waiter.
+  virtual void AcquireWithIntent(const LeaseKey& key, absl::Duration ttl,
+                                 AcquireIntent intent, MonotonicTime deadline,
+                                 Done<std::optional<LeaseGrant>> done);
+
   // Calls `done` at most once, when another Acquire with `key` may succeed. The
   // call of `done` is only a hint: it may be late, spurious or missing. A
   // Release of the same lease_id ends the wait. Clients call AwaitRelease only
   // after a refusal, and only if Traits().notifies. The default does nothing.
   virtual void AwaitRelease(const LeaseKey& key,
                             absl::AnyInvocable<void() &&> done);
+
+  // Returns a number that changes whenever the backend hears from a server,
+  // even during a handshake. One Acquire may take a series of round trips, so a
+  // LockClient waits beyond the request's `deadline` while the number keeps
+  // changing. This method must not block or call trivet. The default always
+  // returns 0.
+  virtual uint64_t Progress() const { return 0; }
+
+  // --- Optional: for cron jobs, shared locks and LeaderObserver --------------
 
   // Reports the holder of `key.lock`, or nullopt if the lock is free. Ignores
   // the other fields of `key`. The result may be stale on arrival, and a
@@ -215,6 +239,26 @@ class TRIVET_EXPORT LockBackend {
   // run. The default reports kUnimplemented.
   virtual void Inspect(const LeaseKey& key, MonotonicTime deadline,
                        Done<std::optional<LeaseHolder>> done);
+
+  // Reports the time of day on the server that stores `key.lock`. The default
+  // reports kUnimplemented, and LockClient::LockAtMostEvery then uses the
+  // caller's clock.
+  virtual void ReadClock(const LeaseKey& key, MonotonicTime deadline,
+                         Done<absl::Time> done);
+
+  // Checks the `count` locks whose names are `prefix` followed by a number from
+  // 0 to `count` - 1. Reports the numbers of the locks that may be held, in any
+  // order. The result must include every lease that was granted before this
+  // call and has not ended. `count` is at most 64.
+  //
+  // A LockClient builds a shared lock from such numbered locks, one for each
+  // possible holder. It uses this method to find the numbered locks that are
+  // held. The default reports kUnimplemented, and the client then tries to
+  // acquire each numbered lock instead.
+  virtual void FindHeld(const std::string& prefix, int count,
+                        MonotonicTime deadline, Done<std::vector<int>> done);
+
+  // --- Optional: for operators -----------------------------------------------
 
   // Describes settings of the store that can give a lock two holders, such as a
   // Redis that evicts keys. A LockClient logs these warnings. The warnings
@@ -246,40 +290,6 @@ class TRIVET_EXPORT LockBackend {
   // kUnimplemented.
   virtual void BreakLease(const LeaseKey& key, FencingToken token,
                           MonotonicTime deadline, Done<bool> done);
-
-  // Returns a number that changes whenever the backend hears from a server,
-  // even during a handshake. One Acquire may take a series of round trips, so a
-  // LockClient waits beyond the request's `deadline` while the number keeps
-  // changing. This method must not block or call trivet. The default always
-  // returns 0.
-  virtual uint64_t Progress() const { return 0; }
-
-  // Checks the `count` locks whose names are `prefix` followed by a number from
-  // 0 to `count` - 1. Reports the numbers of the locks that may be held, in any
-  // order. The result must include every lease that was granted before this
-  // call and has not ended. `count` is at most 64.
-  //
-  // A LockClient builds a shared lock from such numbered locks, one for each
-  // possible holder. It uses this method to find the numbered locks that are
-  // held. The default reports kUnimplemented, and the client then tries to
-  // acquire each numbered lock instead.
-  virtual void FindHeld(const std::string& prefix, int count,
-                        MonotonicTime deadline, Done<std::vector<int>> done);
-
-  // Reports the time of day on the server that stores `key.lock`. The default
-  // reports kUnimplemented, and LockClient::LockAtMostEvery then uses the
-  // caller's clock.
-  virtual void ReadClock(const LeaseKey& key, MonotonicTime deadline,
-                         Done<absl::Time> done);
-
-  // Like Acquire, but also tells the backend whether the caller will wait. The
-  // default calls Acquire. A LockClient uses this method for exclusive locks.
-  // `intent` may affect only fairness and speed, never exclusion. The backend
-  // may refuse a free lock while that lock is briefly reserved for another
-  // waiter. LockBackendWrapper forwards this method, like all others.
-  virtual void AcquireWithIntent(const LeaseKey& key, absl::Duration ttl,
-                                 AcquireIntent intent, MonotonicTime deadline,
-                                 Done<std::optional<LeaseGrant>> done);
 
  protected:
   // Call this first in your backend's destructor. Each LockClient that still

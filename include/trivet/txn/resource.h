@@ -1,12 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Resource: the data that a transaction changes, such as tables, files or
-// balances. Implement this interface, and pass it to ElectedParticipant::Start.
-// See src/manual/extend/own-resource.md and examples/03_transfer_money.
+// balances. Implement this interface, and pass it to Participant::Open or to
+// ElectedParticipant::Start. See src/manual/extend/own-resource.md and
+// examples/03_transfer_money.
 //
 // You must implement ListPrepared, Prepare and Apply. Also implement
 // PrepareOnce, or every request with a key is refused, which includes all
-// requests of an ElectedCoordinator. The other methods are optional.
+// requests of an ElectedCoordinator. Implement Fence if the participant has
+// standbys. The other methods are optional.
 //
 //   participant                     resource
 //        | -- Prepare(id, work) ------> |   reserve, persist, sync
@@ -70,9 +72,13 @@ class ResourceData;
 // vote no on such an id, and fail the Fence of such a name or epoch.
 //
 // To wrap a Resource, derive from ResourceWrapper, which forwards every method.
+// A wrapper that derives directly from Resource must forward every method
+// itself, because a default would replace the wrapped resource's version.
 class TRIVET_EXPORT Resource {
  public:
   virtual ~Resource() = default;
+
+  // --- Required --------------------------------------------------------------
 
   // Lists the transactions that are prepared for this participant. The
   // participant calls this method when it opens, and then at the interval
@@ -121,34 +127,7 @@ class TRIVET_EXPORT Resource {
   virtual void Apply(const TxnId& id, Decision decision, std::string work,
                      absl::AnyInvocable<void(absl::Status) &&> done) = 0;
 
-  // Prevents all processes that have earlier served as `participant` from
-  // changing the data. Implement it if the participant has standbys. Without
-  // Fence, a process that has been replaced but is still running goes on
-  // preparing and applying at the same time as its successor.
-  //
-  // `epoch` is the epoch of the participant's log. Participant::Open calls
-  // Fence once it has become the log's only writer, and before it calls any
-  // method that takes a `done`. Fence may block.
-  //
-  // Fence must store `epoch` durably with the data, unless the stored epoch is
-  // at least as large. It must also remember `epoch` in this object. Every
-  // other method must copy the remembered epoch as soon as it is called, and
-  // not when its queued work runs. The method must then compare its copy with
-  // the durably stored epoch, in the same atomic step in which it changes the
-  // data.
-  //
-  // After Fence has returned OK, no call whose copy of the epoch is smaller may
-  // change anything, in any process. For such a call, Prepare votes no, and
-  // Apply and ListPrepared fail with kAborted. kAborted stops the participant,
-  // so do not return that code for any other failure. A wrapper around a
-  // Resource must forward this method.
-  //   kAborted          An epoch at or above `epoch` was stored before.
-  //   kInvalidArgument  The resource cannot store so large an epoch or name.
-  //   kUnimplemented    The resource has no fence. Open continues without one.
-  virtual absl::Status Fence(const std::string& /*participant*/,
-                             Epoch /*epoch*/) {
-    return absl::UnimplementedError("the resource does not implement Fence");
-  }
+  // --- For requests with an idempotency key ----------------------------------
 
   // Replaces Prepare for a transaction with an idempotency key
   // (RunOptions::key). Store the key, the work and Vote::result atomically with
@@ -160,7 +139,6 @@ class TRIVET_EXPORT Resource {
   //   Another id is prepared with the key    kNo, with kKeyInProgress
   //   The key cannot be looked up            kNo, not as a refusal
   //   Otherwise                              as Prepare, but never kReadOnly
-  // A wrapper around a Resource must forward this method.
   // NOLINTBEGIN(performance-unnecessary-value-param): overrides keep them.
   virtual void PrepareOnce(const TxnId& /*id*/, std::string /*key*/,
                            std::string /*work*/,
@@ -180,6 +158,51 @@ class TRIVET_EXPORT Resource {
   // that the resource is failing.
   static constexpr char kKeyInProgress[] =
       "another transaction with this key is in progress";
+
+  // Returns the Vote::result that PrepareOnce has stored with the idempotency
+  // key `key`, or nullopt if the key has not committed. Fails with kUnavailable
+  // while a branch with the key is prepared.
+  // NOLINTBEGIN(performance-unnecessary-value-param): overrides keep them.
+  virtual void FindKey(
+      std::string /*key*/,
+      absl::AnyInvocable<void(absl::StatusOr<std::optional<std::string>>) &&>
+          done) {
+    std::move(done)(
+        absl::UnimplementedError("the resource does not implement FindKey"));
+  }
+  // NOLINTEND(performance-unnecessary-value-param)
+
+  // --- For a participant with standbys ---------------------------------------
+
+  // Prevents all processes that have earlier served as `participant` from
+  // changing the data. Implement it if the participant has standbys. Without
+  // Fence, a process that has been replaced but is still running goes on
+  // preparing and applying at the same time as its successor.
+  //
+  // `epoch` is the epoch of the participant's log. Participant::Open calls
+  // Fence once it has become the log's only writer, and before it calls any
+  // method that takes a `done`. Fence may block.
+  //
+  // Fence must store `epoch` durably with the data, unless the stored epoch is
+  // at least as large. It must also remember `epoch` in this object. Every
+  // other method must copy the remembered epoch as soon as it is called, and
+  // not when its queued work runs. The method must then compare its copy with
+  // the durably stored epoch, in the same atomic step in which it changes the
+  // data.
+  //
+  // After Fence has returned OK, no call whose copy of the epoch is smaller may
+  // change anything, in any process. For such a call, Prepare votes no, and
+  // Apply and ListPrepared fail with kAborted. kAborted stops the participant,
+  // so do not return that code for any other failure.
+  //   kAborted          An epoch at or above `epoch` was stored before.
+  //   kInvalidArgument  The resource cannot store so large an epoch or name.
+  //   kUnimplemented    The resource has no fence. Open continues without one.
+  virtual absl::Status Fence(const std::string& /*participant*/,
+                             Epoch /*epoch*/) {
+    return absl::UnimplementedError("the resource does not implement Fence");
+  }
+
+  // --- Optional: to detect lost data -----------------------------------------
 
   // The result of Identify.
   struct Identity {
@@ -211,50 +234,16 @@ class TRIVET_EXPORT Resource {
   // another installation, or was restored from a backup that is older than the
   // last Open.
   //
-  // Identify may block. Implement it only together with Fence. A wrapper must
-  // forward this method.
+  // Identify may block. Implement it only together with Fence.
   //   kUnimplemented  The resource has no identity. Open checks nothing.
   virtual absl::StatusOr<Identity> Identify(
       const std::string& /*participant*/) {
     return absl::UnimplementedError("the resource does not implement Identify");
   }
 
-  // A resource can also be used without a Participant: the adapter
-  // ResourceDatabase lets it take part in a DatabaseTransaction. This method
-  // marks the resource as used in that way, under the name `database`.
-  // ResourceDatabase calls this method in place of Identify and Fence, and
-  // repeats the call until it succeeds.
-  //
-  // After this method has succeeded, all processes that pass the same
-  // `database` may use the data concurrently. The resource must then refuse to
-  // serve a Participant, because a Participant would abort the branches of
-  // those processes. This method may block. A wrapper must forward this method.
-  //   kFailedPrecondition  The resource serves a Participant.
-  virtual absl::Status JoinDatabases(const std::string& /*database*/) {
-    return absl::OkStatus();
-  }
-
-  // Returns one warning for each unsafe condition that does not stop the
-  // resource. Each warning names the remedy. Participant::Status shows the
-  // warnings. This method must not block.
-  virtual std::vector<std::string> SafetyWarnings() const { return {}; }
-
-  // Returns the Vote::result that PrepareOnce has stored with the idempotency
-  // key `key`, or nullopt if the key has not committed. Fails with kUnavailable
-  // while a branch with the key is prepared. A wrapper must forward this
-  // method.
-  // NOLINTBEGIN(performance-unnecessary-value-param): overrides keep them.
-  virtual void FindKey(
-      std::string /*key*/,
-      absl::AnyInvocable<void(absl::StatusOr<std::optional<std::string>>) &&>
-          done) {
-    std::move(done)(
-        absl::UnimplementedError("the resource does not implement FindKey"));
-  }
-
   // FenceWithMarkers and Audit let a participant notice a lost commit.
   // PostgresResource and SqliteResource implement them, by the rules under
-  // "Markers and audits" in src/txn/DESIGN.md. A wrapper must forward both.
+  // "Markers and audits" in src/txn/DESIGN.md.
   //
   // FenceWithMarkers does all that Fence does, and turns markers on. If it
   // returns kUnimplemented, Participant::Open calls Fence instead.
@@ -281,6 +270,7 @@ class TRIVET_EXPORT Resource {
   // and durably stores any difference that it finds. Calls for one coordinator
   // never overlap. Like ListPrepared, this method fails with kAborted after
   // another process has called Fence with a larger epoch.
+  // NOLINTBEGIN(performance-unnecessary-value-param): overrides keep them.
   virtual void Audit(
       const std::string& /*coordinator*/, AuditRequest /*request*/,
       absl::AnyInvocable<void(absl::StatusOr<AuditResult>) &&> done) {
@@ -289,16 +279,12 @@ class TRIVET_EXPORT Resource {
   }
   // NOLINTEND(performance-unnecessary-value-param)
 
-  using RepairAccess = std::shared_ptr<internal::ResourceData>;
+  // --- Optional: warnings and hints ------------------------------------------
 
-  // Gives the functions of repair.h access to the markers of a resource that
-  // trivet supplies. Do not implement this method in your own resource. The
-  // method may block. A wrapper must forward this method.
-  virtual absl::StatusOr<RepairAccess> OpenForRepair(
-      const std::string& /*participant*/) {
-    return absl::UnimplementedError(
-        "the resource does not implement OpenForRepair");
-  }
+  // Returns one warning for each unsafe condition that does not stop the
+  // resource. Each warning names the remedy. Participant::Status shows the
+  // warnings. This method must not block.
+  virtual std::vector<std::string> SafetyWarnings() const { return {}; }
 
   // A hint that transaction `id` has aborted while its Prepare or PrepareOnce
   // may still be queued or running. The resource may drop or cancel that work,
@@ -307,8 +293,38 @@ class TRIVET_EXPORT Resource {
   //
   // Unlike the other methods, this one may overlap with another call for `id`.
   // Ignore the hint if the resource has already voted on `id`. This method must
-  // not block. A wrapper should forward this method.
+  // not block.
   virtual void InterruptAbortedBranch(const TxnId& /*id*/) {}
+
+  // --- Optional: for use without a Participant -------------------------------
+
+  // A resource can also be used without a Participant: the adapter
+  // ResourceDatabase lets it take part in a DatabaseTransaction. This method
+  // marks the resource as used in that way, under the name `database`.
+  // ResourceDatabase calls this method in place of Identify and Fence, and
+  // repeats the call until it succeeds.
+  //
+  // After this method has succeeded, all processes that pass the same
+  // `database` may use the data concurrently. The resource must then refuse to
+  // serve a Participant, because a Participant would abort the branches of
+  // those processes. This method may block.
+  //   kFailedPrecondition  The resource serves a Participant.
+  virtual absl::Status JoinDatabases(const std::string& /*database*/) {
+    return absl::OkStatus();
+  }
+
+  // --- Only for trivet's own resources ---------------------------------------
+
+  using RepairAccess = std::shared_ptr<internal::ResourceData>;
+
+  // Gives the functions of repair.h access to the markers of a resource that
+  // trivet supplies. Do not implement this method in your own resource. The
+  // method may block.
+  virtual absl::StatusOr<RepairAccess> OpenForRepair(
+      const std::string& /*participant*/) {
+    return absl::UnimplementedError(
+        "the resource does not implement OpenForRepair");
+  }
 };
 
 // Returns the RunOptions::trace of `id`, while this thread is inside the call
