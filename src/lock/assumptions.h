@@ -13,23 +13,25 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
-// Clocks of the same name differ by at most this; see Executor::ClockName.
-// Beyond it, a process that continues another's watch takes over a
-// compare-and-set lease that is still valid.
+// Two clocks with the same Executor::ClockName differ by at most this much. If
+// they differed by more, a process that continues another process's watch (see
+// cas/cas_watch.h) could take over a lease that is still valid.
 inline constexpr absl::Duration kSameClockError = absl::Seconds(1);
 
-// A deleted register counts as held if this process saw a holder within the
-// ttl plus this time. Beyond it, the register counts as free and cleaned up, so
-// the lock is granted at once, although that holder may have renewed.
+// If a lock's register is deleted, this process treats the lock as held if it
+// saw a holder within the ttl plus this time. After that time it takes the
+// deletion for a cleanup, and grants the lock at once, although that holder may
+// have renewed its lease meanwhile.
 inline constexpr absl::Duration kRemembersHolderFor = absl::Minutes(10);
 
-// A job's record lasts as long as the store allows, and at least for its period
-// and this long. Beyond it, a caller that asks for a finished period may run
-// that period again.
+// A job's record lasts as long as the store allows, and at least for the job's
+// period plus this time. Once the record has expired, a caller that asks for a
+// finished period may run that period again.
 inline constexpr absl::Duration kRecordRetention = absl::Hours(24);
 
-// Every process, of any release, gives a shared lock this many slots. An
-// exclusive holder would overlook a shared holder in a slot beyond them.
+// The number of slots of a shared lock, which must be the same in every
+// release. An exclusive caller checks only this many slots, so it would
+// overlook a shared holder in a higher slot.
 inline constexpr int kSlots = 64;
 
 }  // namespace internal

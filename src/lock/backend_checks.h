@@ -34,11 +34,12 @@ inline constexpr absl::Duration kStoreTtlMax = absl::Hours(24 * 365);
 // Starts the key of each register that holds a lease of CasLockBackend.
 inline constexpr char kLockRegisterPrefix[] = "trivet/lock/";
 
-// BreakLease gives a lease this id, so that its holder's requests miss it. It
-// is a stored format.
+// BreakLease replaces a lease's id with this one, so that the holder's requests
+// no longer match the lease. The value is a stored format.
 inline constexpr char kBrokenLeaseId[] = "broken";
 
-// The limit of ListHeld.
+// Enforces LockBackend::kListedMax for one call of ListHeld. The records of
+// jobs are counted separately, and never cause an error.
 class ListLimit {
  public:
   // Counts `lock`, and returns whether to report it.
@@ -70,7 +71,8 @@ inline void AddNumberOf(const std::string& lock, const std::string& prefix,
     numbers->push_back(number);
 }
 
-// Turns the callback of FindHeld into one for the held leases below `prefix`.
+// Adapts the callback of FindHeld, so that it can be given the held leases
+// whose names start with `prefix`.
 inline LockBackend::Done<std::vector<HeldLease>> ThenNumbers(
     const std::string& prefix, int count,
     LockBackend::Done<std::vector<int>> done) {

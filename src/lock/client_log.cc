@@ -88,7 +88,8 @@ bool ClientLog::Add(MonotonicTime now, const Observation& seen,
                     std::string_view lock) {
   if (seen.kind == Observation::Kind::kLoss) {
     refusals_count_from_ = now + 2 * ttl_;
-    // A pause or an operator also ends a lease.
+    // The runbook is named only if the store is failing, because a pause or an
+    // operator can also end a lease.
     const std::string text = MessageOf(seen, lock);
     log_.Note(
         now, LogEvent::Level::kWarning, EventNameOf(seen.kind),
@@ -117,7 +118,8 @@ void ClientLog::Update(MonotonicTime now,
     has_ended_call_ = false;
   } else {
     awaits_reply_ = true;
-    // A reconnect fails one request, and its retry succeeds.
+    // The warning is delayed unless a call has failed, because an ordinary
+    // reconnect also fails one request, whose retry then succeeds.
     problems.push_back(
         {event_name::kStoreFailing,
          WithRunbook(runbook::kLockStoreDown,

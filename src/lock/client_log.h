@@ -35,7 +35,8 @@ class ClientLog {
   // a healthy lock cycle. Call it once for each observation, in order.
   bool IsNews(const Observation& seen);
 
-  // Returns whether to call Update now, without `retries`.
+  // Logs `seen`. Returns whether the caller should now call Update, with
+  // nullopt for `retries`.
   bool Add(MonotonicTime now, const Observation& seen, std::string_view lock);
 
   // `retries` is the result of LeaseTable::StatusOfRetries.
@@ -49,14 +50,19 @@ class ClientLog {
  private:
   ProblemLog log_;
   const absl::Duration ttl_;
-  // A store that fails only writes refuses the lock while the lost lease lasts.
+  // After a lease is lost, a refusal does not count as a recovery of the store
+  // until this time. A store that fails only its writes still refuses the lock,
+  // for as long as it has the lost lease.
   MonotonicTime refusals_count_from_ = MonotonicTime::InfinitePast();
-  // Until the first reply, which brings the store's safety warnings, and after
-  // each failure.
+  // True if the store's next reply is news. That holds for the first reply,
+  // after which the store's safety warnings are known, and for the first reply
+  // after each failure.
   std::atomic<bool> awaits_reply_{true};
   bool has_replied_ = false;
-  absl::Status failure_;         // The last one, if no reply has followed.
-  bool has_ended_call_ = false;  // That failure has.
+  // The store's latest failure, or OK if the store has answered since.
+  absl::Status failure_;
+  // True if the current failure has made a user's call fail.
+  bool has_ended_call_ = false;
 };
 
 }  // namespace internal

@@ -28,7 +28,8 @@ struct Inspection {
   size_t batch = 0;
   LockBackend::Done<std::vector<HeldLease>> done;
   std::vector<LeaseKey> keys;
-  std::vector<Answer> answers;  // Each callback writes its own.
+  // Each callback writes only its own element, so no mutex is needed.
+  std::vector<Answer> answers;
   std::atomic<size_t> unanswered{0};
   std::vector<HeldLease> held;
 };
@@ -36,7 +37,8 @@ struct Inspection {
 // Collects the answers from `collected` to `begin`, and asks for the next ones.
 void ContinueInspection(const std::shared_ptr<Inspection>& all,
                         size_t collected, size_t begin) {
-  // A distant store with few connections refuses the end of a long queue.
+  // A distant store with few connections fails the last requests of a large
+  // batch. Those requests are then repeated in batches of this size.
   constexpr size_t kSmallBatch = 16;
   for (size_t i = collected; i < begin; ++i) {
     if (absl::IsUnavailable(all->answers[i].status()) && i > collected &&

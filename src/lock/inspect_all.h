@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Inspects many locks.
+// Helpers that inspect many locks, for backends that implement ListHeld or
+// FindHeld with one request for each lock.
 
 #ifndef TRIVET_SRC_LOCK_INSPECT_ALL_H_
 #define TRIVET_SRC_LOCK_INSPECT_ALL_H_
@@ -30,7 +31,8 @@ TRIVET_EXPORT void InspectAll(LockBackend* backend,
                               MonotonicTime deadline,
                               LockBackend::Done<std::vector<HeldLease>> done);
 
-// The same with a function in place of LockBackend::Inspect.
+// InspectEach is like InspectAll, but calls `inspect` in place of
+// LockBackend::Inspect, for at most `batch` locks at a time.
 using InspectOne = std::function<void(
     const LeaseKey&, LockBackend::Done<std::optional<LeaseHolder>>)>;
 TRIVET_EXPORT void InspectEach(InspectOne inspect,

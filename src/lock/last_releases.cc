@@ -160,8 +160,10 @@ std::string LastReleases::Repeat(LockBackend* backend,
   return "the store has not answered the last requests";
 }
 
-// Gives up when the backend has heard nothing for 1 s. With a place in a queue,
-// it has 3 s to reach another server. Other traffic extends that up to 10 s.
+// Returns whether all pending requests were answered. Gives up when the backend
+// has heard nothing for 1 s. On a store with a queue that limit is 3 s, so that
+// the backend can reach another server. While the backend hears other replies,
+// the wait goes on for about 10 s.
 bool LastReleases::AwaitReplies(const LockBackend& backend) {
   const MutexLock lock(&mu_);
   const auto pending = [this]() ABSL_NO_THREAD_SAFETY_ANALYSIS {

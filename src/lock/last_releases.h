@@ -3,9 +3,9 @@
 // LastReleases: the releases that a LockClient sends when it shuts down. Until
 // then, each LeaseMachine repeats its own release.
 //
-// Without a wait for them, a process that exits would leave its locks held for
-// their ttl. A place in a store's queue counts as a lock, because it would
-// later get one.
+// A process that exited without waiting for these releases would leave its
+// locks held for their ttl. A place in a store's queue must be released too,
+// because the store would later grant the lock to that place.
 //
 // Thread safety: thread-safe. The client and each pending request share it.
 
@@ -40,8 +40,9 @@ class TRIVET_EXPORT LastReleases
  public:
   using Key = std::shared_ptr<const LeaseKey>;
 
-  // Shuts `client` down, and repeats its releases for a few seconds, as a
-  // failover needs. Warns of one that stays unconfirmed. `log` may be null.
+  // Shuts `client` down, and repeats its releases for a few seconds, so that
+  // they can outlast a failover. Warns if a release stays unconfirmed. `log`
+  // may be null.
   static void Finish(LockClient* client, const EventLog* log);
 
   explicit LastReleases(bool has_queue) : has_queue_(has_queue) {}
@@ -51,12 +52,14 @@ class TRIVET_EXPORT LastReleases
   LastReleases(const LastReleases&) = delete;
   LastReleases& operator=(const LastReleases&) = delete;
 
-  // The client reports each Acquire, because a release may overtake it.
+  // The client reports each Acquire, because a release that overtakes an
+  // Acquire must be sent again.
   void BeginAcquire();
   void EndAcquire(const LeaseKey& key,
                   const absl::StatusOr<std::optional<LeaseGrant>>& reply);
 
-  // If `backend` is null, only records that the release is unconfirmed.
+  // Sends the release of `key`. If `backend` is null, only records that the
+  // release is unconfirmed.
   void Send(LockBackend* backend, const Key& key, MonotonicTime deadline);
 
   // Waits for the replies to the releases, but repeats none. Gives up once no
@@ -76,7 +79,7 @@ class TRIVET_EXPORT LastReleases
  private:
   struct Release {
     Key key;
-    absl::Status problem;  // Why it must be sent again.
+    absl::Status problem;  // Why the release must be sent again, or OK.
     bool is_confirmed = false;
   };
 
@@ -85,7 +88,8 @@ class TRIVET_EXPORT LastReleases
   bool AwaitReplies(const LockBackend& backend);
 
   const bool has_queue_;
-  std::atomic<bool> may_hold_{false};  // The client has ever had a lock.
+  // True once the client has had a lock, or a place in a store's queue.
+  std::atomic<bool> may_hold_{false};
   Ending::Listener listener_;
   const EventLog* later_log_ = nullptr;
 

@@ -65,8 +65,10 @@ class LeaderElection::Impl
   uint64_t attempt_ ABSL_GUARDED_BY(mu_) = 0;  // Detects stale callbacks.
   LockClient::Waiting waiting_ ABSL_GUARDED_BY(mu_);
   std::optional<Lease> lease_ ABSL_GUARDED_BY(mu_);  // May already be lost.
-  absl::Status error_ ABSL_GUARDED_BY(mu_);   // It has ended the latest wait.
-  uint32_t errors_ ABSL_GUARDED_BY(mu_) = 0;  // In a row.
+  // The error that ended the latest wait for the lock, or OK.
+  absl::Status error_ ABSL_GUARDED_BY(mu_);
+  // The number of consecutive errors, for the back-off.
+  uint32_t errors_ ABSL_GUARDED_BY(mu_) = 0;
 };
 
 void LeaderElection::Impl::Campaign() {
@@ -80,7 +82,9 @@ void LeaderElection::Impl::Campaign() {
   RequestLock(attempt);
 }
 
-// Reports each outage once. It ends no wait, because the client retries it.
+// Checks periodically whether the store is unreachable, and reports each outage
+// once. The check is needed because the LockClient retries during an outage, so
+// the wait for the lock never ends with that error.
 void LeaderElection::Impl::WatchStore(uint64_t attempt, bool was_failing) {
   constexpr absl::Duration kInterval = absl::Seconds(5);
   client_.impl_->CallBackAfter(
@@ -167,7 +171,8 @@ void LeaderElection::Impl::OnError(uint64_t attempt,
 void LeaderElection::Impl::OnLost(uint64_t attempt, absl::Status why) {
   if (!IsCurrent(attempt)) return;
   events_.OnDeposed(std::move(why));
-  std::optional<Lease> lost;  // Destroyed unlocked.
+  // `lost` is destroyed after the mutex is unlocked.
+  std::optional<Lease> lost;
   {
     const internal::MutexLock lock(&mu_);
     if (attempt != attempt_) return;  // Resigned or destroyed.

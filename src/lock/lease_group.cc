@@ -188,7 +188,8 @@ void LeaseGroup::StepPart(PartId id, Part* part, LeaseMachine::Event&& event) {
   part->machine.Step(now_, std::move(event), &own);
   if (own.entered.has_value()) part->why = std::move(own.why);
   for (const LeaseMachine::Request& request : own.requests) {
-    // L6: after Hint, the store's own hint is still to come.
+    // L6: at most one AwaitRelease may be outstanding. After a call of Hint,
+    // the part asks for another, although the store has not answered the first.
     if (request.method == LeaseMachine::Method::kAwaitRelease &&
         std::exchange(part->awaits_hint, true))
       continue;

@@ -45,7 +45,8 @@ namespace internal {
 class LeaseGroup {
  public:
   using PartId = uint64_t;
-  static constexpr PartId kWhole = 0;  // For events that are no replies.
+  // Addresses an event to the whole group, and not to one part.
+  static constexpr PartId kWhole = 0;
 
   // --- Events ----------------------------------------------------------------
   struct Inspected {
@@ -72,7 +73,8 @@ class LeaseGroup {
     PartId part = kWhole;
     std::shared_ptr<const LeaseKey> key = nullptr;
     absl::Duration ttl = {};
-    int count = 0;  // For kFindHeld, whose prefix is the key's lock.
+    // For kFindHeld: the number of locks. `key->lock` is their prefix.
+    int count = 0;
     std::optional<AcquireIntent> intent = {};  // For kAcquire.
   };
   // LeaseMachine's methods, and those that only a group needs.
@@ -102,7 +104,7 @@ class LeaseGroup {
     std::optional<absl::Status> marked_done;  // Answers MarkDoneRequested.
   };
 
-  // As in LeaseMachine.
+  // These methods work like those of LeaseMachine.
   LeaseState state() const { return state_; }
   FencingToken fencing_token() const { return token_; }
   MonotonicTime valid_until() const;
@@ -114,7 +116,7 @@ class LeaseGroup {
   PartId kept() const { return kept_; }
   int slot() const { return slot_; }
 
-  // Of all parts that the store may still have.
+  // Returns the keys of all parts whose leases the store may still have.
   std::vector<std::shared_ptr<const LeaseKey>> Keys() const;
 
  protected:
@@ -138,35 +140,40 @@ class LeaseGroup {
   void Deliver(PartId part, Event&& event);
   void EndStep();
 
-  // Starts a part that waits until `give_up_at`. It makes at least one attempt.
-  // With `poll`, it makes the next one only after about that time, or a hint.
-  // `ttl` replaces that of the options.
+  // Starts a part that waits for its lock until `give_up_at`, and makes at
+  // least one attempt. If `poll` is set, the part waits about that long between
+  // attempts, unless it gets a hint. `ttl` overrides LeaseOptions::ttl.
   PartId StartPart(std::string lock, std::string owner,
                    MonotonicTime give_up_at, absl::Duration poll = {},
                    std::optional<absl::Duration> ttl = std::nullopt);
-  void Hint(PartId part);           // Makes a waiting part try again now.
-  void AwaitNextHint(PartId part);  // After one that the part did not get.
+  void Hint(PartId part);  // Makes a waiting part try again now.
+  // Asks the store for another hint, after the group has handled one itself
+  // instead of passing it to the part.
+  void AwaitNextHint(PartId part);
   const Part& Of(PartId part) const { return parts_.at(part); }
   void Drop(PartId part);
 
-  // Both drop all other parts. REQUIRES: IsPending().
+  // Both methods end the acquisition, and drop every part that is not kept.
+  // REQUIRES: IsPending().
   void Hold(PartId part, FencingToken token, int slot = kNoSlot);
   void GiveUp(absl::Status why);
 
-  // For requests that belong to no LeaseMachine.
+  // These methods serve single requests that belong to no LeaseMachine.
   PartId NewPartId() { return ++last_part_; }
   std::string LeaseIdOf(PartId part) const;
   PartId Ask(Method method, LeaseKey key, absl::Duration ttl = {},
              int count = 0);
   void WakeAt(MonotonicTime when) { wakeup_ = std::min(wakeup_, when); }
 
-  // Returns whether the backend was heard from since `*seen`, and updates that.
+  // Returns whether LockBackend::Progress differs from `*seen`, and stores its
+  // current value there.
   bool HasProgressed(uint64_t* seen) const {
     return std::exchange(*seen, progress_) != progress_;
   }
 
-  // The deadline of the wait, but at least a second from now. It is for a lock
-  // that other callers hold only briefly, which must not fail a single try.
+  // Returns the deadline of the wait, but at least a second from now. Use it
+  // for a lock that other callers hold only briefly, so that a caller with a
+  // timeout of zero does not fail because of them.
   MonotonicTime PatientDeadline() const;
 
   bool IsPending() const { return state_ == LeaseState::kAcquiring; }
@@ -203,7 +210,7 @@ class LeaseGroup {
   MonotonicTime give_up_at_;
   MonotonicTime wakeup_ = MonotonicTime::InfiniteFuture();
 
-  // Of the current step.
+  // These members describe the current step.
   MonotonicTime now_;
   uint64_t progress_ = 0;
   Effects* effects_ = nullptr;

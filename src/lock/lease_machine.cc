@@ -30,7 +30,8 @@ namespace {
 // older request cannot establish or extend the validity.
 constexpr size_t kSentMax = 8;
 
-// Other requests can show progress while this one is stuck.
+// An Acquire's timeout is extended while the backend shows progress, but at
+// most this often, because the progress may belong to other requests.
 constexpr int kExtensionsMax = 14;
 
 // For how many ttls the release of an ended lease is repeated. PostgreSQL and
@@ -52,8 +53,10 @@ absl::Duration RenewalInterval(const LeaseOptions& options,
   return std::min(options.renew_after, grant.granted_ttl / 3);
 }
 
-// A backend may need longer than one request's timeout to find the cause, such
-// as a TLS handshake that gets no answer. Later timeouts must not hide it.
+// Returns the error for a timeout, and includes the backend's last error. A
+// backend may need longer than one request's timeout to find the cause, such as
+// a TLS handshake that gets no answer, and later timeouts must not hide that
+// cause.
 absl::Status TimedOut(const absl::Status& last_reply) {
   const std::string text = "the backend did not answer: timed out";
   if (last_reply.ok()) return absl::UnavailableError(text);
@@ -226,7 +229,8 @@ void LeaseMachine::On(Released&& event, Effects* effects) {
     if (is_current) HandleError(event.reply.status(), effects);
     return;
   }
-  if (event.request < release_from_) return;  // L5: may have been overtaken.
+  // L5: an Acquire may have reached the store after this older Release.
+  if (event.request < release_from_) return;
   // L8: a refusal means that there was nothing to release.
   Enter(LeaseState::kReleased, absl::OkStatus(), effects);
 }
@@ -257,7 +261,8 @@ void LeaseMachine::OnAcquireReply(const Reply& reply, Effects* effects) {
     in_doubt_ = true;
     return HandleError(reply.error, effects);
   }
-  // A store that restarts may also revive a place in its queue.
+  // The release of a waiter is repeated too, because a store that restarts may
+  // revive the waiter's place in its queue.
   repeat_until_ = now_ + kRepeatTtls * options_.ttl;
   last_error_ = absl::DeadlineExceededError("someone else holds the lock");
   ScheduleRetry(effects);
@@ -376,7 +381,8 @@ void LeaseMachine::ScheduleRetry(Effects* effects) {
   }
 }
 
-// L1: counts from the moment of sending, on the faster of the two clocks.
+// L1: the validity counts from the moment when the request was sent, and allows
+// for a backend whose clock runs faster than this one.
 MonotonicTime LeaseMachine::ValidUntil(const Reply& reply) const {
   const double rate = options_.clock_rate_bound;
   return reply.sent_at + (reply.grant->granted_ttl / rate - options_.margin);
@@ -418,9 +424,9 @@ void LeaseMachine::SendRelease(Effects* effects) {
   release_from_ = current_;
 }
 
-// Also releases, because the lease may still block other clients at the
-// backend. That holds even after a refusal, which may refer to an earlier
-// grant.
+// A lost lease is also released, because it may still block other clients at
+// the backend. That holds even after a refused renewal, because the refusal may
+// refer to an earlier grant.
 void LeaseMachine::Lose(absl::Status why, Effects* effects) {
   Enter(LeaseState::kLost, std::move(why), effects);
   Send(Method::kRelease, now_ + options_.request_timeout, effects);

@@ -177,7 +177,7 @@ void Lease::Session::Release(ReleaseDone done, Recipient recipient) {
 }
 
 absl::Status Lease::Session::BlockingRelease() {
-  // The executor may have gone too.
+  // Once the client is closed, its executor may have been destroyed too.
   if (!IsForked() && OpenClient() == nullptr) return ClosedError();
   return internal::BlockOn<absl::Status>(executor_, [this](ReleaseDone done) {
     Release(std::move(done), Recipient::kBlockedThread);

@@ -250,7 +250,8 @@ absl::Duration LeaseSet::ValidFor() const {
 
 namespace {
 
-// Calls `done` with the first error after `left` calls, and ignores later ones.
+// Calls `done` once Call has run `left` times, and passes it the first error,
+// if any. Further calls are ignored.
 struct CountdownCallback {
   internal::Mutex mu;
   size_t left ABSL_GUARDED_BY(mu) = 1;

@@ -54,8 +54,10 @@ class TRIVET_EXPORT LeaseTable {
     uint64_t jitter_seed;
     LeaseMachine::Started started;
     std::unique_ptr<Group> group = nullptr;  // Null for a plain lock.
-    std::string_view lock = {};  // For LockQueues. Valid while the session is.
-    bool is_observed = true;     // Otherwise only after ObserveLease.
+    // The lock's name, for LockQueues. It stays valid as long as the session.
+    std::string_view lock = {};
+    // If false, the session is observed only after ObserveLease.
+    bool is_observed = true;
   };
   struct SessionEvent {
     SessionId session;
@@ -81,8 +83,9 @@ class TRIVET_EXPORT LeaseTable {
     SessionId session;
     LeaseGroup::Call request;
     MonotonicTime sent_at;
-    LeaseGroup::Target target = {};  // Without a key, that of the session.
-    AcquireIntent intent = {};       // Set by LockQueues.
+    // If `target.key` is null, the request uses the session's key.
+    LeaseGroup::Target target = {};
+    AcquireIntent intent = {};  // Set by LockQueues.
   };
   // A session's new state, after a step that changed its state or validity.
   struct Change {
@@ -124,18 +127,21 @@ class TRIVET_EXPORT LeaseTable {
   // Observes the renewals and the end of a lease that was granted at `now`.
   void ObserveLease(SessionId session, MonotonicTime now);
 
-  // As in LeaseMachine. OK for a removed session.
+  // These methods work like those of LeaseMachine, and return OK for a removed
+  // session.
   absl::Status WaitStatus(SessionId session) const;
   absl::Status RenewalStatus(SessionId session) const;
 
-  // Returns an error of the store that a wait or a renewal is retrying. Without
-  // one, returns OK if the store answers a waiter, and otherwise nullopt.
+  // If a wait or a renewal is retrying after an error of the store, returns
+  // that error. Otherwise returns OK if the store has answered a waiter, and
+  // nullopt if nothing is known.
   std::optional<absl::Status> StatusOfRetries() const;
 
-  // The leases of all groups that the store may still have.
+  // Returns the keys of all groups' leases that the store may still have.
   std::vector<std::shared_ptr<const LeaseKey>> GroupKeys() const;
 
-  // How each open wait and lease ends if the client is destroyed at `now`.
+  // Returns how each open wait and lease ends if the client is destroyed at
+  // `now`.
   std::vector<Observation> FinalObservations(MonotonicTime now) const;
 
  private:
@@ -156,8 +162,9 @@ class TRIVET_EXPORT LeaseTable {
     MonotonicTime valid_until = MonotonicTime::InfinitePast();
     MonotonicTime wakeup = MonotonicTime::InfiniteFuture();
     MonotonicTime since;  // When the wait or the lease began.
-    size_t index = 0;     // In wakeups_.
-    absl::Status loss;    // If not OK, a release counts as this loss.
+    size_t index = 0;     // The entry's position in wakeups_.
+    // If this is an error, a release is reported as a loss with this cause.
+    absl::Status loss;
     bool is_observed = true;
   };
 

@@ -25,25 +25,27 @@ namespace internal {
 
 inline constexpr absl::Duration kDefaultLeaseTtl = LeaseOptions().ttl;
 
-// How long before its lease expires work is asked to stop. A larger margin
-// would stop it between two successful renewals.
+// Returns how long before its lease expires the work is asked to stop. A margin
+// above ttl / 3 could stop the work between two successful renewals.
 inline absl::Duration StopMarginFor(absl::Duration ttl, absl::Duration wanted) {
   return std::min(wanted, ttl / 3);
 }
 
-// How long a store's connection may be silent while a renewal is pending. Below
-// the minimum, a busy machine would replace healthy connections.
+// Returns how long a store's connection may be silent while a renewal is
+// pending. The time has a minimum, because a busy machine would otherwise
+// replace healthy connections.
 inline absl::Duration RenewalTimeoutFor(std::string_view lock,
                                         absl::Duration ttl) {
-  // A semaphore's line can have a short lease, but gives only order. It is not
-  // worth a connection on which other leases depend.
+  // The lease on a semaphore's line can be short, but losing it only changes
+  // the order of the waiters. That does not justify closing a connection on
+  // which other leases depend.
   if (IsLineName(lock)) ttl = std::max(ttl, kDefaultLeaseTtl);
   return std::max(ttl / 8, absl::Milliseconds(250));
 }
 
-// For callers whose users set only the ttl. Shortens the default timeouts
-// until `polls` polls fit into `ttl`. A request gets a little less than two of
-// their intervals.
+// Returns options for a component whose users set only the ttl. The default
+// timeouts are shortened until `polls` polls fit into `ttl`. A request may then
+// take a little less than two polling intervals.
 inline LeaseOptions LeaseOptionsFor(absl::Duration ttl, int polls) {
   const absl::Duration interval = ttl / polls;
   LeaseOptions lease;

@@ -229,8 +229,8 @@ std::shared_ptr<Lease::Session> LockClient::Impl::Open(
   Enqueue(LeaseTable::Opened{session->id, seed, started,
                              make_group(session->key, seed),
                              session->key.lock});
-  if (cancels_waits_)
-    session->Cancel();  // CancelWaits may have come too early.
+  // CancelWaits may have run before this session was added.
+  if (cancels_waits_) session->Cancel();
   return session;
 }
 
@@ -266,7 +266,8 @@ void LockClient::Impl::Log(
   }
 }
 
-// Only a step leads to a poll, so an idle client sets no timer.
+// A poll is scheduled only after a step, or while a problem is pending, so an
+// idle client sets no timer.
 void LockClient::Impl::PollProblemsSoon() {
   if (is_poll_due_ || is_poll_due_.exchange(true)) return;
   CallBackAfter(internal::kProblemPoll, [this] {
@@ -310,7 +311,8 @@ void LockClient::Impl::Perform(LockQueues::Effects& effects) {
     Send(request);
   }
   for (const LeaseTable::SessionId id : effects.removed) {
-    std::shared_ptr<Lease::Session> last;  // Destroyed unlocked.
+    // `last` is destroyed after the mutex is unlocked.
+    std::shared_ptr<Lease::Session> last;
     const internal::MutexLock lock(&sessions_mu_);
     const auto found = sessions_.find(id);
     last = std::move(found->second);
@@ -443,7 +445,8 @@ void LockClient::Impl::Shutdown(LockBackend* backend) {
   }
 }
 
-// The backend is about to fail its requests, so this waits for the releases.
+// Runs when the backend or the executor is destroyed before the client. It
+// waits for the releases, because pending requests are about to fail.
 void LockClient::Impl::ShutDownEarly(bool is_backend_usable) {
   if (IsForked() || has_shut_down_) return;
   Shutdown(is_backend_usable ? backend_ : nullptr);
@@ -451,8 +454,9 @@ void LockClient::Impl::ShutDownEarly(bool is_backend_usable) {
   last_releases_->Warn(log_of_releases());
 }
 
-// A simulated process that has crashed still runs its destructors, and a
-// simulation ends without waiting for any reply.
+// A simulation gets no warnings about unconfirmed releases. A simulated process
+// that has crashed still runs its destructors, and a simulation ends without
+// waiting for any reply, so the warnings would be false alarms.
 const EventLog* LockClient::Impl::log_of_releases() const {
   return is_simulated_ ? nullptr : event_log_;
 }
@@ -493,15 +497,16 @@ LockClient::LockClient(std::shared_ptr<Impl> impl) : impl_(std::move(impl)) {}
 
 LockClient::~LockClient() {
   if (impl_->IsForked() || impl_->has_shut_down()) return;
-  // The releases keep the listener, which makes the backend's end wait for
-  // them.
+  // The listener makes the backend's destructor wait for this client's
+  // releases. The pending releases keep the listener alive.
   const auto listener =
       impl_->last_releases().NewListener(impl_->options().request_timeout);
   for (LockBackend* layer = impl_->backend(); layer != nullptr;
        layer = layer->NextToAwaitReleases()) {
     layer->releases_.Add(listener);
   }
-  // The client's own log need not outlive this destructor.
+  // A late warning goes to the process's log, because the client's own log may
+  // be destroyed as soon as this destructor returns.
   if (impl_->log_of_releases() != nullptr)
     impl_->last_releases().WarnLater(ProcessLog());
   impl_->Shutdown(impl_->backend());

@@ -82,7 +82,7 @@ class Lease::Session : public std::enable_shared_from_this<Lease::Session>,
   void OnLost(LostDone on_lost);
   void Release(ReleaseDone done, Recipient recipient);  // `done` may be null.
   absl::Status BlockingRelease();
-  // An empty `failure` is a success.
+  // An empty `failure` means that the job has succeeded.
   void MarkDone(std::string failure, ReleaseDone done, Recipient recipient);
   absl::Status BlockingMarkDone(const std::string& failure);
   void CountAsLost(absl::Status why);
@@ -132,7 +132,8 @@ class Lease::Session : public std::enable_shared_from_this<Lease::Session>,
   FencingToken token_ ABSL_GUARDED_BY(mu_);
   int slot_ ABSL_GUARDED_BY(mu_) = internal::kNoSlot;
   absl::Status end_reason_ ABSL_GUARDED_BY(mu_);  // OK while held.
-  bool released_ ABSL_GUARDED_BY(mu_) = false;    // By the user.
+  // The user has released the lease.
+  bool released_ ABSL_GUARDED_BY(mu_) = false;
   bool lost_ ABSL_GUARDED_BY(mu_) = false;
   bool finished_ ABSL_GUARDED_BY(mu_) = false;  // Lost or released.
   LockClient::LockDone acquired_ ABSL_GUARDED_BY(mu_);
@@ -169,7 +170,7 @@ class LockClient::Impl final : public internal::Pump<internal::LockQueues> {
 
   void CancelWaits();
 
-  // Only the first call acts.
+  // Closes the client, and sends its last releases. Later calls do nothing.
   void Shutdown(LockBackend* backend);
   internal::LastReleases& last_releases() { return *last_releases_; }
   // Returns the log for releases that stay unconfirmed, or null.
@@ -227,7 +228,8 @@ class LockClient::Impl final : public internal::Pump<internal::LockQueues> {
   const uint64_t jitter_seed_;
   const std::shared_ptr<internal::LastReleases> last_releases_ =
       std::make_shared<internal::LastReleases>(traits_.fair);
-  internal::PassedCallers passed_callers_;  // Only steps use it.
+  // Needs no mutex, because only the pump's steps use it.
+  internal::PassedCallers passed_callers_;
   std::atomic<bool> cancels_waits_{false};
   std::atomic<bool> has_shut_down_{false};
 

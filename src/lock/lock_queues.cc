@@ -30,9 +30,10 @@ namespace {
 
 constexpr absl::Duration kLinger = absl::Seconds(1);  // Q5
 
-// On a store without a queue, a client with callers would always win its own
-// release. After a turn it leaves the lock free: for long enough that another
-// client hears of it, or else polls.
+// On a store without a queue, a client with waiting callers would always win
+// the lock again after its own release. So after kTurn of consecutive grants,
+// it leaves the lock free for long enough that another client can get a hint,
+// or can poll.
 constexpr absl::Duration kTurn = absl::Seconds(1);
 constexpr absl::Duration kYieldForHint = absl::Milliseconds(10);
 constexpr absl::Duration kYieldForPoll = absl::Milliseconds(150);
@@ -52,7 +53,7 @@ void LockQueues::Step(MonotonicTime now, Event&& event, Effects* effects) {
   effects_ = effects;
   next_change_ = effects->changes.size();
   next_request_ = effects->requests.size();
-  // First, so that no expired lease or wait counts.
+  // The timers run first, so that the event meets no expired lease or wait.
   if (NextWakeup() <= now) RunTimers();
   if (std::holds_alternative<Ticked>(event)) return;
   const auto* const opened = std::get_if<LeaseTable::Opened>(&event);
@@ -105,7 +106,9 @@ void LockQueues::RunTimers() {
     WakeAt(kNever, line);
     MarkDirty(line);
   }
-  Settle();  // A contender that is no longer needed sends no attempt.
+  // Settle runs before the tick, so that a contender that is no longer needed
+  // sends no further attempt.
+  Settle();
   table_.Step(now_, Ticked{}, effects_);
   Settle();
 }
@@ -268,8 +271,8 @@ void LockQueues::OnLeaseEnded(Line* line) {
   if (traits_.fair || line->callers.empty() || now_ < line->turn_began + kTurn)
     return;
   line->turn_began = kNever;
-  line->yield_until =
-      now_ + options_.request_timeout;  // The release's end shortens it.
+  // OnChange shortens this pause when the release has ended.
+  line->yield_until = now_ + options_.request_timeout;
 }
 
 bool LockQueues::OnRequest(LeaseTable::Request* request, Line* line) const {
@@ -281,7 +284,9 @@ bool LockQueues::OnRequest(LeaseTable::Request* request, Line* line) const {
                        now_ - contender.since};
   }
   if (request->request.method != LeaseGroup::Method::kAwaitRelease) return true;
-  // L6: after a hint of this class's own, the machine would await a second one.
+  // L6: at most one AwaitRelease may be outstanding. After Advance has sent the
+  // machine a hint, the machine asks for another, although the store has not
+  // answered the first.
   if (!line->Contends() || contender.place != Contender::kQueued) return false;
   contender.place = Contender::kAwaitsHint;
   return true;
@@ -299,7 +304,8 @@ void LockQueues::Advance(Line* line) {
     line->unanswered.clear();
     line->yield_until = MonotonicTime::InfinitePast();
     if (is_free) line->status = absl::OkStatus();
-    // Without a contender, the line stays only to see whether it is busy.
+    // Q5: the line lingers after its last caller has left. If it has no
+    // contender, it stays only to notice whether another waiter follows soon.
     if (now_ < line->linger_until && (is_free || line->is_busy)) {
       WakeAt(line->linger_until, line);
     } else if (!is_free) {
@@ -316,8 +322,8 @@ void LockQueues::Advance(Line* line) {
   } else if (is_free) {
     return StartContender(line);  // Q2
   } else {
-    // A machine that is confirming a grant ignores this, and keeps its own
-    // time.
+    // The hint makes the machine try again now. A machine that is confirming a
+    // grant ignores the hint, and follows its own timer.
     Send(line->session, LeaseMachine::MaybeFreed{});
     if (next_change_ < effects_->changes.size()) return;
   }
@@ -336,14 +342,16 @@ void LockQueues::StartContender(Line* line) {
   table_.Step(now_, std::move(opened), effects_);
 }
 
-// The contender's own retries come in addition.
+// Returns when the line's callers need the next attempt. The contender also
+// retries on its own schedule.
 MonotonicTime LockQueues::NextAttempt(const Line& line) const {
   if (line.state == State::kFree) return line.yield_until;
   if (line.contender.may_meet_release) return line.releases > 0 ? kNever : now_;
   if (!line.unanswered.empty()) return now_;
   if (traits_.notifies || line.last_arrival <= line.contender.since)
     return kNever;
-  // A new caller polls as often as it would by itself.
+  // After a new caller has arrived, the line polls as often as that caller
+  // would have polled alone.
   return line.attempt_ended +
          std::max(options_.retry_min, line.attempt_ended - line.last_arrival);
 }
@@ -419,7 +427,7 @@ void LockQueues::Remove(Caller* caller) {
   if (caller->timer != kNever)
     caller_timers_.erase({caller->timer, caller->id});
   if (!caller->is_try) --line->waiters;
-  // The table removes the contender's session.
+  // If the contender uses this caller's session, the table removes it later.
   if (!line->IsContender(caller->id)) effects_->removed.push_back(caller->id);
   line->callers.erase(callers_.extract(caller->id).mapped());
   MarkDirty(line);

@@ -1,14 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// LockQueues: a client's whole machine. It queues the callers of each exclusive
-// lock in front of the LeaseTable, so that the store sees one of them.
+// LockQueues: the top-level state machine of a LockClient. It queues the
+// callers of each exclusive lock in front of the LeaseTable, so that the store
+// sees only one acquisition for all of them.
 //
 //   callers --> Line, one for each name --> contender --> holder --> release
 //               first come, first served    acquisitions in the LeaseTable
 //
 // The contender is an acquisition without a deadline. It has the session and
 // the key of the caller that was first when it began, and may outlast that
-// caller. Shared locks and jobs go straight to the table.
+// caller. Shared locks and jobs go straight to the table. A *try* is a caller
+// with a timeout of zero, and every other caller is a *waiter*.
 //
 //   Q1  A grant goes to the first caller that still waits, and to no other. A
 //       grant that has no caller is released.
@@ -61,15 +63,16 @@ class LockQueues {
   using Event = LeaseTable::Event;
   using Ticked = LeaseTable::Ticked;
 
-  // Ends a caller's wait with `error`. Without one, the caller gets the lease
-  // of the session `contender`, which is not its own.
+  // Ends a caller's wait with `error`. If `error` is OK, the caller instead
+  // gets the lease of `contender`, which is another caller's session.
   struct Answer {
     SessionId caller;
     absl::Status error;
     SessionId contender = 0;
   };
   struct Effects : LeaseTable::Effects {
-    std::vector<Answer> answers;  // Perform them before the changes.
+    // The client must perform these answers before the changes.
+    std::vector<Answer> answers;
 
     void Clear();
   };
@@ -83,7 +86,7 @@ class LockQueues {
   void Step(MonotonicTime now, Event&& event, Effects* effects);
   MonotonicTime NextWakeup() const;
 
-  // As in LeaseTable.
+  // These methods work like those of LeaseTable.
   absl::Status WaitStatus(SessionId session) const;
   std::vector<Observation> FinalObservations(MonotonicTime now) const;
 
@@ -101,10 +104,11 @@ class LockQueues {
     bool is_try;
     MonotonicTime since;
     MonotonicTime give_up_at;
-    // The first attempt whose refusal answers it. 0 once it has an answer.
+    // The number of the first attempt whose refusal counts for this caller
+    // (Q3). It is 0 once the caller has an answer.
     uint64_t first_attempt = 0;
     MonotonicTime timer = kNever;
-    uint64_t progress = 0;  // LockBackend::Progress at its arrival.
+    uint64_t progress = 0;  // LockBackend::Progress when the caller arrived.
   };
   // The state of a line's one acquisition. Earlier ones may still be releasing.
   //
@@ -124,12 +128,15 @@ class LockQueues {
   };
 
   struct Contender {
-    // How far it has gone in the store. It stays a try until a waiter arrives.
+    // The contender's standing in the store. It only tries the lock until a
+    // waiter arrives, and then joins the store's queue.
     enum Place { kTries, kQueued, kAwaitsHint };
 
     MonotonicTime since;
     Place place = kTries;
-    bool may_meet_release = false;  // Its latest attempt began during one.
+    // True if the latest attempt began while one of this client's releases was
+    // under way, so that a refusal may be due to the client's own lease.
+    bool may_meet_release = false;
   };
 
   struct Line {
@@ -146,26 +153,30 @@ class LockQueues {
     }
 
     std::string lock;
-    uint64_t serial = 0;  // Orders timers.
+    uint64_t serial = 0;  // Orders timers that are due at the same time.
     std::list<Caller> callers;
-    size_t waiters = 0;  // The callers that are no tries.
-    // The callers that may not give up yet. Some may have left.
+    size_t waiters = 0;  // The number of callers that are not tries.
+    // The callers that no attempt has answered yet. The list may still contain
+    // callers that have left.
     std::vector<SessionId> unanswered;
 
     State state = State::kFree;
-    SessionId session = kNone;  // Of the contender or the holder.
+    SessionId session = kNone;  // The session of the contender or the holder.
     Contender contender;        // Valid while Contends().
     uint64_t attempts = 0;
-    size_t releases = 0;  // Under way.
-    absl::Status status;  // What a caller gets that gives up now.
+    size_t releases = 0;  // The number of releases that are under way.
+    absl::Status status;  // The error for a caller that gives up now.
 
     MonotonicTime last_arrival;
     MonotonicTime attempt_ended;
-    MonotonicTime turn_began = kNever;  // Of grants in a row.
+    // When this client's current series of consecutive grants began.
+    MonotonicTime turn_began = kNever;
     MonotonicTime linger_until = MonotonicTime::InfinitePast();
     MonotonicTime yield_until = MonotonicTime::InfinitePast();
     MonotonicTime timer = kNever;
-    bool is_busy = false;  // Q5: its latest waiter followed another closely.
+    // Q5: true if the latest waiter arrived while another was waiting, or soon
+    // afterwards.
+    bool is_busy = false;
     bool is_dirty = false;
   };
   using Timer = std::pair<MonotonicTime, uint64_t>;
@@ -190,8 +201,8 @@ class LockQueues {
   void StartContender(Line* line);
   MonotonicTime NextAttempt(const Line& line) const;
 
-  // Lets the callers give up that `attempt` has answered, and limits the
-  // further wait of the others.
+  // Lets the callers that `attempt` has answered give up at their timeouts. The
+  // other callers wait for an answer for at least request_timeout.
   void AnswerCallers(uint64_t attempt, Line* line);
   void GiveUpAt(MonotonicTime when, Caller* caller);
   void RefuseUnanswered(Caller* caller);
@@ -210,7 +221,8 @@ class LockQueues {
   LeaseTable table_;
   HashMap<std::string_view, std::unique_ptr<Line>> lines_;
   HashMap<SessionId, std::list<Caller>::iterator> callers_;
-  // Contenders, holders, and the releases that a line counts.
+  // The line of each session that is a contender, a holder, or a release that
+  // is counted in Line::releases.
   HashMap<SessionId, Line*> acquisitions_;
   std::map<Timer, Caller*> caller_timers_;
   std::map<Timer, Line*> line_timers_;
@@ -221,7 +233,7 @@ class LockQueues {
       "another call in this process has released the lock, and the store has "
       "not answered since");
 
-  // Of the current step.
+  // These members describe the current step.
   MonotonicTime now_;
   Effects* effects_ = nullptr;
   size_t next_change_ = 0;

@@ -34,7 +34,8 @@ struct Observation {
 
   uint64_t session;
   Kind kind;
-  absl::Duration duration = {};  // Of the wait, the renewal or the lease.
+  // How long the wait, the renewal or the lease has lasted.
+  absl::Duration duration = {};
   absl::Status status = {};
   FencingToken token = {};
   // For kGiveUp: the store has answered other requests during the wait.

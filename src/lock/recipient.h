@@ -25,7 +25,7 @@ enum class Recipient {
 // Lets trivet's own blocking calls name the recipient of a release.
 class TRIVET_EXPORT LeaseAccess {
  public:
-  // Otherwise like Lease::ReleaseAsync.
+  // Like Lease::ReleaseAsync, but with a `recipient`.
   static void Release(const Lease& lease,
                       absl::AnyInvocable<void(absl::Status) &&> done,
                       Recipient recipient);

@@ -21,14 +21,17 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
-// It is not thread-local, because work on a fiber may end on another thread.
+// The registry is not thread-local, because work on a fiber may end on another
+// thread.
 struct RunningWork::Registry : ForkGuard {
   Mutex mu;
   Entries entries ABSL_GUARDED_BY(mu);
-  const Registry* of_parent = nullptr;  // So that no leak is reported.
+  // Keeps the parent process's registry reachable, so that no leak is reported.
+  const Registry* of_parent = nullptr;
 };
 
-// A forked child gets a new one, because the parent's mutex may be locked.
+// A forked child gets a new registry, because the mutex of the parent's
+// registry may have been locked at the fork.
 RunningWork::Registry* RunningWork::RegistryOfProcess() {
   static std::atomic<Registry*> current{nullptr};
   Registry* seen = current;

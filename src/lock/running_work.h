@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// RunningWork: records that this thread runs under a lease, so that its
-// blocking calls can refuse to wait for that lease, and end at its stop. A bare
-// Lease is not recorded, because it can move between threads.
+// RunningWork: records that this thread runs under a lease, as inside
+// Locks::RunLocked. The thread's blocking calls can then refuse to wait for
+// that same lease, and can end when the work is asked to stop. A bare Lease is
+// not recorded, because it can move between threads.
 //
 // Thread safety: each object belongs to the thread that made it.
 
@@ -29,18 +30,21 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
-// What a wait needs of the work around it. Thread-safe.
+// Tells a nested wait for a lock when the enclosing work must stop.
+// Thread-safe.
 class WorkStop {
  public:
-  // Fails if the lease of the work, or of work around it, has ended.
+  // Fails if the lease of this work, or of any enclosing work, has ended.
   virtual absl::Status CheckLeases() = 0;
 
-  // Returns the time at which a call that begins now must end. It is infinite
-  // before the work's stop, and such a call ends at the stop instead.
+  // Returns the time at which a call that begins now must end. Until the work
+  // is asked to stop, the result is infinite, and the call ends at that request
+  // instead. Afterwards, the work has a limited time to clean up.
   virtual MonotonicTime CleanUpEnd() = 0;
   virtual bool MustEnd(MonotonicTime clean_up_end) = 0;
 
-  // Calls `cancel` once MustEnd. Null ends the wait.
+  // Registers a wait. `cancel` is called as soon as MustEnd(clean_up_end) is
+  // true. Pass null when the wait has ended.
   virtual void SetWait(std::function<void()> cancel,
                        MonotonicTime clean_up_end) = 0;
 
@@ -50,8 +54,8 @@ class WorkStop {
 
 class TRIVET_EXPORT RunningWork {
  public:
-  // A job whose record is written before its work answers a nested call of the
-  // job without the lock.
+  // kRecordedJob is a job that has written its record before its work began. A
+  // nested call of that job finds the record, and so needs no lock.
   enum class Mode { kExclusive, kShared, kRecordedJob };
 
   // The arguments must outlive this object.
@@ -64,15 +68,16 @@ class TRIVET_EXPORT RunningWork {
   // Returns this thread's innermost work under `lock`, or null.
   static const RunningWork* Find(LockClient* client, std::string_view lock);
 
-  // kFailedPrecondition if this thread would wait for its own lease.
+  // Fails with kFailedPrecondition if this thread would wait for its own lease.
   static absl::Status CheckMayWait(LockClient* client, std::string_view lock,
                                    absl::Duration timeout, Mode mode);
 
-  // Returns the stop of this thread's innermost work under any lock, or null.
+  // Returns the WorkStop of this thread's innermost work under any lock, or
+  // null.
   static std::shared_ptr<WorkStop> Innermost();
 
-  // BlockOn for a wait that ends when the work around it must stop. `start`
-  // returns a handle with a method Cancel.
+  // Like BlockOn, but cancels the wait when the enclosing work must stop.
+  // `start` must return a handle with a method Cancel.
   template <typename T, typename Start>
   static T Await(const Executor* executor, Start start) {
     const std::shared_ptr<WorkStop> outer = Innermost();

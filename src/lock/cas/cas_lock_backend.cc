@@ -50,20 +50,23 @@ using HolderDone = LockBackend::Done<std::optional<LeaseHolder>>;
 
 // Limits the compare-and-set attempts of one call.
 constexpr int kConflictsMax = 16;
-// So many are retried even after the deadline. The first grant of a lock takes
-// several writes, and each can conflict.
+// A call retries after this many conflicts even if its deadline has passed,
+// because the first grant of a lock takes several writes, and each can
+// conflict.
 constexpr int kUsualConflicts = 4;
 
-// How many of the latest Acquires that have had their turn are remembered. A
-// retry follows its predecessor much sooner. If it did not, and its caller then
-// gave up, a lease might be left to expire.
+// The backend remembers this many of the Acquires that it has most recently
+// begun, so that it can recognize their retries. A retry normally arrives long
+// before its entry is dropped. If it came later, and its caller then gave up,
+// the release might be skipped, and the lease would stay until it expires.
 constexpr size_t kBegunMax = 1024;
 
 constexpr absl::Duration kTtlMax = absl::Nanoseconds(INT64_MAX);
 
-// Once the oldest call has waited for kLate, the newest goes first, because
-// only that call's caller is sure to be there at the end of its turn. A call
-// that has waited for kOverdue has a patient caller, and must not starve.
+// Once the oldest waiting call has waited for kLate, the newest call goes
+// first, because its caller is the most likely to be still waiting for the
+// result. A call that has waited for kOverdue goes first again, so that it does
+// not starve.
 constexpr absl::Duration kLate = absl::Seconds(1);
 constexpr absl::Duration kOverdue = absl::Seconds(15);
 
@@ -86,12 +89,13 @@ class CasLockBackend::Impl
 
   void Start(Method method, const LeaseKey& key, absl::Duration ttl,
              MonotonicTime deadline, GrantDone done, uint64_t token = 0);
-  // With `by_watch`, a lease has ended only if this process has seen that.
+  // With `by_watch`, a lease counts as expired only if this process has itself
+  // seen it unchanged for its ttl.
   void Inspect(const LeaseKey& key, HolderDone done, bool by_watch = false);
   void Close();
 
   uint64_t progress() const { return progress_; }
-  // Whether calls are pending, and this thread can wait for them.
+  // Returns whether calls are pending, and this thread may wait for them.
   bool CanAwaitCalls();
 
  private:
@@ -102,13 +106,15 @@ class CasLockBackend::Impl
     LeaseKey key;
     absl::Duration ttl;
     MonotonicTime deadline;
-    MonotonicTime since;  // When it, or the call that it replaces, lined up.
+    // When this call, or the call that it replaces, began to wait.
+    MonotonicTime since;
     std::string store_key;
-    uint64_t token = 0;  // Of the lease to break.
+    uint64_t token = 0;  // For kBreak: the token of the lease to break.
     int conflicts = 0;
     uint64_t number = 0;
     Line* line = nullptr;  // Null if the call does not take turns.
-    // While the call waits: no request for its lease has reached the store.
+    // True if no request for this call's lease has reached the store. It is
+    // valid only while the call waits for its turn.
     bool is_lease_unsent = false;
 
     // The result of an Inspect, which only reads. Null for other calls.
@@ -118,15 +124,17 @@ class CasLockBackend::Impl
   };
   using CallPtr = std::shared_ptr<Call>;
 
-  // Calls that run one after the other. `mu_` guards each Line.
+  // A queue of calls that take turns, so that only one runs at a time. `mu_`
+  // guards each Line.
   struct Line {
-    // Both require that a call is waiting.
+    // Both methods require that a call is waiting.
     CallPtr TakeNext(MonotonicTime now);
     bool MayPassOldest(MonotonicTime now) const;
 
     std::deque<CallPtr> waiting;  // These calls have not begun yet.
     bool is_turn_taken = false;
-    // When the caller of an overdue call last gave up.
+    // The last time that a caller gave up on a call that had waited for
+    // kOverdue.
     MonotonicTime abandoned_at = MonotonicTime::InfinitePast();
   };
 
@@ -207,7 +215,8 @@ void CasLockBackend::Impl::Start(Method method, const LeaseKey& key,
   Begin(call);
 }
 
-// Unless the store knows ages, reports the holder of an expired lease too.
+// Unless the store reports the age of its values, this also reports the holder
+// of a lease that has expired.
 void CasLockBackend::Impl::Inspect(const LeaseKey& key, HolderDone done,
                                    bool by_watch) {
   const auto holder = std::make_shared<std::optional<LeaseHolder>>();
@@ -241,12 +250,15 @@ CasLockBackend::Impl::CallPtr CasLockBackend::Impl::Line::TakeNext(
 
 bool CasLockBackend::Impl::Line::MayPassOldest(MonotonicTime now) const {
   const Call& oldest = *waiting.front();
-  // The caller of a shared lock may hold its gate, for which all others wait.
+  // A request for a shared lock is never passed, because its caller may hold
+  // the lock's gate, for which all other callers wait.
   if (oldest.method != Method::kAcquire ||
       absl::StrContains(oldest.key.lock, internal::kSharedSuffix))
     return false;
   if (now < oldest.since + kOverdue) return now >= oldest.since + kLate;
-  // While even patient callers give up, each turn would end after its caller.
+  // The oldest call is overdue, and normally goes first. But if the callers of
+  // overdue calls have recently given up, its result would come too late as
+  // well.
   return now < abandoned_at + kOverdue;
 }
 
@@ -429,7 +441,8 @@ void CasLockBackend::Impl::OnRelease(const CallPtr& call, uint64_t read,
   Watch(*call, read, seen);
   if (seen.lease.lease_id != call->key.lease_id)
     return Finish(call, std::nullopt);
-  // A process that exits waits only while it sees that the store answers.
+  // A process that is exiting waits for its releases only while Progress
+  // changes, so the read of a release counts as progress too.
   if (call->line != nullptr) ++progress_;
   Write(call, seen.version, {});
 }
@@ -438,7 +451,7 @@ void CasLockBackend::Impl::OnBreak(const CallPtr& call, CasObservation seen) {
   CasRegister& lease = seen.lease;
   if (lease.IsFree() || lease.token != call->token || call->token == 0)
     return Finish(call, std::nullopt);
-  // Contenders then watch the new version for the whole ttl.
+  // The write changes the version, so contenders wait for a whole ttl again.
   lease.lease_id = internal::kBrokenLeaseId;
   ++lease.beat;
   Write(call, seen.version, lease);
@@ -452,7 +465,9 @@ void CasLockBackend::Impl::OnInspect(const CallPtr& call, uint64_t read,
     const MonotonicTime now = executor_->Now();
     const internal::MutexLock lock(&mu_);
     CasWatch& watch = watches_.Use(call->store_key);
-    // The first keeps the store's age for an Acquire, which can check it.
+    // The first Observe stores the reported age in the watch, for a later
+    // Acquire. The second ignores that age, and returns only the time that this
+    // process has measured itself.
     watch.Observe(read, seen, now);
     seen.age.reset();
     age = watch.Observe(read, seen, now);
@@ -463,7 +478,8 @@ void CasLockBackend::Impl::OnInspect(const CallPtr& call, uint64_t read,
 
 void CasLockBackend::Impl::Watch(const Call& call, uint64_t read,
                                  const CasObservation& seen) {
-  if (seen.version == 0) return;  // The watch remembers an erased holder.
+  // A missing register must not make the watch forget its last holder.
+  if (seen.version == 0) return;
   const MonotonicTime now = executor_->Now();
   const internal::MutexLock lock(&mu_);
   watches_.Use(call.store_key).Observe(read, seen, now);
@@ -488,7 +504,8 @@ void CasLockBackend::Impl::Create(const CallPtr& call, uint64_t replaced,
       }));
 }
 
-// The note only hastens a takeover, so after any error the refusal stands.
+// The note (see cas_watch.h) can only make a takeover earlier, so after any
+// error it is safe to refuse the lock.
 void CasLockBackend::Impl::ReadNote(const CallPtr& call, const Seen& seen) {
   const std::string clock = executor_->ClockName();
   if (clock.empty() || clock.size() > CasWatchNote::kClockNameMax)
@@ -543,8 +560,9 @@ void CasLockBackend::Impl::Write(const CallPtr& call, uint64_t version,
 void CasLockBackend::Impl::OnWriteFailed(const CallPtr& call,
                                          const absl::Status& error) {
   if (!absl::IsAborted(error)) return Finish(call, error);
-  // A conflict is not a refusal: an earlier request for this lease may have
-  // won. A distant store may need all the time until the deadline for one try.
+  // A conflict is not a refusal, because the conflicting write may be an
+  // earlier request for this same lease. The first retries ignore the deadline,
+  // because a single try on a distant store may use up all the time.
   ++call->conflicts;
   if (call->conflicts < kConflictsMax && (call->conflicts <= kUsualConflicts ||
                                           executor_->Now() < call->deadline)) {
@@ -558,7 +576,8 @@ void CasLockBackend::Impl::OnWriteFailed(const CallPtr& call,
 
 void CasLockBackend::Impl::Finish(
     const CallPtr& call, absl::StatusOr<std::optional<LeaseGrant>> result) {
-  GrantDone done = std::move(call->done);  // Frees its captures on return.
+  // The move ensures that the callback's captures are freed on return.
+  GrantDone done = std::move(call->done);
   {
     const internal::MutexLock lock(&mu_);
     calls_.erase(call->number);
@@ -600,13 +619,14 @@ CasLockBackend::CasLockBackend(Executor* executor, VersionedStore* store)
 
 CasLockBackend::~CasLockBackend() {
   ShutDownClients();
-  // The write of a release follows a read, so it has probably not been sent.
+  // A release reads the register before it writes, so the releases that the
+  // clients have just begun have probably not sent their writes yet.
   if (impl_->CanAwaitCalls()) AwaitLastReleases();
   impl_->Close();
 }
 
-// A request that waits for its turn must not time out, because its retry would
-// make the queue longer still.
+// Progress changes with each finished turn, which keeps a request that waits
+// for its turn from timing out. Its retry would only lengthen the queue.
 uint64_t CasLockBackend::Progress() const { return impl_->progress(); }
 
 LockBackendTraits CasLockBackend::Traits() const {
@@ -637,7 +657,8 @@ void CasLockBackend::Renew(const LeaseKey& key, absl::Duration ttl,
 
 void CasLockBackend::Release(const LeaseKey& key, MonotonicTime deadline,
                              Done<bool> done) {
-  const LockBackendTraits traits = Traits();  // A subclass may narrow them.
+  // A subclass may have narrower limits.
+  const LockBackendTraits traits = Traits();
   const absl::Status valid =
       internal::CheckLease(traits, key, traits.ttl_max, internal::kOwnerMax);
   if (!valid.ok()) return std::move(done)(valid);
@@ -674,7 +695,7 @@ void CasLockBackend::BreakLease(const LeaseKey& key, FencingToken token,
 
 void CasLockBackend::FindHeld(const std::string& prefix, int count,
                               MonotonicTime, Done<std::vector<int>> done) {
-  // More would wait too long for the few connections of a distant store.
+  // A distant store has few connections, so further reads would wait too long.
   constexpr size_t kReadsAtOnce = 8;
   internal::InspectEach(
       [impl = impl_](const LeaseKey& key, HolderDone one) {

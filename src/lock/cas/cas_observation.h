@@ -25,9 +25,9 @@ namespace internal {
 
 struct TRIVET_EXPORT CasObservation {
   enum class Origin {
-    kClient,   // A client of the lock wrote it, or it was never written.
-    kCopy,     // Another program put it back, perhaps over another lease.
-    kStandIn,  // It stands for a holder whose register was erased.
+    kClient,  // A client of the lock wrote the value, or nobody has written it.
+    kCopy,  // Another program has put back a copy, perhaps over a newer lease.
+    kStandIn,  // The value stands in for a holder whose register was erased.
   };
 
   // Fails as DecodeCasRegister does.
@@ -40,11 +40,13 @@ struct TRIVET_EXPORT CasObservation {
   std::optional<absl::Duration> age = std::nullopt;
 };
 
-// Returns a lease whose origin is kStandIn. It may be stored.
+// Returns a lease whose origin is kStandIn. Such a lease may be written to the
+// store.
 TRIVET_EXPORT CasRegister StandInLease(std::string owner, absl::Duration ttl,
                                        uint64_t token);
 
-// Returns the value that a store reports for a copy. It is never stored.
+// Returns the value that a store reports if it finds that `lease` is a copy.
+// This value is never written to the store.
 TRIVET_EXPORT std::string ReportCopy(CasRegister lease);
 
 // Returns the VersionedValue::age for a measured `age`, which may be negative.

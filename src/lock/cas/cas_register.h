@@ -31,11 +31,14 @@ inline constexpr size_t kLockNameMax = 512;
 inline constexpr size_t kLeaseIdMax = 512;
 inline constexpr size_t kOwnerMax = 512;
 
-// The stored form of a stand-in; see cas_observation.h.
+// The lease id and the owner of a *stand-in*, which is a lease that blocks the
+// lock in place of a holder whose register was erased.
 inline constexpr char kDeletedLeaseId[] = "deleted";
 inline constexpr char kDeletedOwner[] = "a holder whose register was deleted";
 
-// Starts the lease id of another client, whose name follows. It is not stored.
+// If a program that does not use trivet holds the lock, the store reports a
+// lease id with this prefix, followed by the holder's name. That id is never
+// stored.
 inline constexpr std::string_view kForeignLeaseId = "not trivet: ";
 
 struct CasRegister {

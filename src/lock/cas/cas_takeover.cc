@@ -27,8 +27,9 @@ Takeover DecideTakeover(const LeaseKey& key, absl::Duration ttl,
   const auto decide = [&](Action action) {
     return Takeover{action, std::move(lease), std::move(watch)};
   };
-  // A register that was lately seen held comes back as held if it was deleted,
-  // or has gone back to an earlier version.
+  // If a register that was recently seen held is now deleted, or has gone back
+  // to an earlier version, its holder may still be working. So a stand-in lease
+  // blocks the lock for a ttl.
   const bool was_held = !watch.lease_id.empty() &&
                         now - watch.read_at < watch.ttl + kRemembersHolderFor;
   if (lease.IsFree() && was_held && seen.version < watch.version &&
@@ -36,7 +37,8 @@ Takeover DecideTakeover(const LeaseKey& key, absl::Duration ttl,
     lease = StandInLease(kDeletedOwner, std::max(watch.ttl, ttl), watch.token);
     return decide(Action::kCreate);
   }
-  // A grant at version 0 would have the token 1, also after a deletion.
+  // The register is created before the grant. Otherwise the token would be 1
+  // again after each deletion of the register.
   if (seen.version == 0) return decide(Action::kCreate);
   // The ttl of an erased holder is unknown; the caller's is the best guess.
   if (seen.origin != CasObservation::Origin::kClient &&
@@ -46,8 +48,8 @@ Takeover DecideTakeover(const LeaseKey& key, absl::Duration ttl,
   const absl::Duration watched = watch.Observe(read, seen, now);
   if (lease.lease_id == key.lease_id) return decide(Action::kRenew);
   if (lease.IsFree() || watched >= lease.ttl) return decide(Action::kGrant);
-  // A store that measures ages needs no note. Elsewhere one read of it is
-  // enough, because this process then has its own watch.
+  // The note is not needed if the store measures ages. Otherwise it is read
+  // only once, because from then on this process has its own watch.
   if (seen.age.has_value() || watch.has_read_note)
     return decide(Action::kRefuse);
   watch.has_read_note = true;

@@ -23,26 +23,30 @@ namespace internal {
 
 struct Takeover {
   enum class Action {
-    kCreate,    // Write `lease`, which is free or a stand-in, and decide again.
-    kGrant,     // The lock is free, or `lease` has ended.
-    kRenew,     // `lease` is the contender's own.
-    kReadNote,  // Refuse, unless the note proves that `lease` has ended.
+    kCreate,  // Write `lease`, which is free or a stand-in, and decide again.
+    kGrant,   // The lock is free, or `lease` has ended.
+    kRenew,   // `lease` is the contender's own.
+    // Refuse, unless the CasWatchNote proves that `lease` has ended.
+    kReadNote,
     kRefuse,
   };
 
   Action action;
-  CasRegister lease;  // With the ttl that contenders must wait for.
-  CasWatch watch;     // For the next decision. kCreate leaves it unchanged.
+  // The register's lease, with the ttl for which contenders must wait.
+  CasRegister lease;
+  // The watch for the next decision. kCreate leaves it unchanged.
+  CasWatch watch;
 };
 
-// `key` asks for a lease of `ttl`. Its read, number `read`, has returned `seen`
-// at `now`. `watch` is what this process knew of the register before.
+// Decides the next step for `key`, which asks for a lease of `ttl`. The read
+// with the serial number `read` has returned `seen` at `now`. `watch` is what
+// this process knew of the register before that read.
 TRIVET_EXPORT Takeover DecideTakeover(const LeaseKey& key, absl::Duration ttl,
                                       CasObservation seen, uint64_t read,
                                       MonotonicTime now, CasWatch watch);
 
-// Whether `lease` has ended, if another process with this clock saw it at
-// `noted`.
+// Returns whether `lease` has certainly ended, given that a process with the
+// same clock has already seen it at the time `noted`.
 TRIVET_EXPORT bool NoteProvesEnd(const CasRegister& lease, MonotonicTime noted,
                                  MonotonicTime now);
 

@@ -47,7 +47,10 @@ absl::Duration CasWatch::Observe(uint64_t number, const CasObservation& seen,
     version = seen.version;
     lease_id = seen.lease.lease_id;
     since = now;
-    // A process that polls needs no clock, and its reads can refute one.
+    // The store's clock is trusted only if this process has not read the
+    // register for a ttl, because a process that polls can measure the time
+    // itself. An age above `gap` must be wrong, because the previous read saw
+    // other content.
     const absl::Duration gap = now - read_at;
     age = gap >= seen.lease.ttl && reported <= gap ? reported
                                                    : absl::ZeroDuration();
@@ -78,7 +81,8 @@ CasWatch* CasWatches::Find(const std::string& key) {
   return found == by_key_.end() ? nullptr : &found->second->second;
 }
 
-// The prefix is as long as a lock's, so the key fits wherever that one does.
+// The prefix is as long as kLockRegisterPrefix, so a store that accepts the
+// lock's key also accepts the note's key.
 std::string CasWatchNote::KeyOf(std::string_view lock_key) {
   lock_key.remove_prefix(std::string_view(kLockRegisterPrefix).size());
   return std::string("trivet/seen/").append(lock_key);

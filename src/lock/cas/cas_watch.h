@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A watch: since when a lock's register has been seen with the same content.
+// A *watch* records since when a lock's register has had the same content. A
+// lease that stays unchanged for its whole ttl has expired.
 //
 // CasWatches are the watches of one process. CasWatchNote is the register in
 // which a process leaves the start of its watch, so that a later process with
@@ -42,10 +43,12 @@ struct CasWatch {
   uint64_t version = 0;
   std::string lease_id;  // After a restore, another lease can reuse a version.
   MonotonicTime since;
-  absl::Duration age;  // What the store's clock said then, if it is believed.
+  // The age that the store reported at `since`, or zero if that is not trusted.
+  absl::Duration age;
   MonotonicTime read_at = MonotonicTime::InfinitePast();
 
-  // Of the lease that was seen then, which may outlive a deleted register.
+  // The ttl and the token of the lease that was seen at `read_at`. They are
+  // kept because that lease may outlive a deleted register.
   absl::Duration ttl;
   uint64_t token = 0;
 

@@ -140,7 +140,8 @@ JobExchange::Result JobExchange::Advance(LeaseGroup* group) {
   if (unanswered_.none()) return OnPhaseDone(group);
   if (IsPermanent(error_) || group->now() >= limit_at_) return Result::kFailed;
   if (group->now() >= resend_at_) {
-    // A store that is heard from is slow, and has not lost the requests.
+    // If the store has answered other requests, it is only slow, and has not
+    // lost these requests. They are then not sent again.
     const bool is_slow = group->HasProgressed(&progress_seen_) && error_.ok();
     resend_at_ = group->now() + group->options().request_timeout;
     if (!is_slow) SendUnanswered(group);
@@ -172,7 +173,8 @@ JobExchange::Result JobExchange::OnPhaseDone(LeaseGroup* group) {
       if (!was_granted_) return Result::kExpired;
       break;
   }
-  // O3. If a release is lost, the next writer evicts that record.
+  // O3: the old records are released only now. If a release is lost, the next
+  // writer evicts that record.
   for (size_t place = 0; place < kRecordPlaces; ++place) {
     if (records_[place].has_value()) Send(group, Phase::kEvict, place);
   }

@@ -4,7 +4,8 @@
 // pending requests and their retries. OnceMachine decides what to write, and
 // lists the invariants.
 //
-// `group` sends the requests, and must be within a step.
+// Each method sends its requests through `group`, so call it only during a step
+// of that group. job_record.h explains *places* and *notes*.
 //
 // No I/O, no clock, no threads. Thread-compatible.
 
@@ -46,27 +47,30 @@ class JobExchange {
     bool clock = false;
   };
 
-  // After any but kPending, the caller must read, write or stop.
+  // After any result but kPending, the caller must call Read, Write or Stop.
   enum class Result {
     kPending,
-    kRead,  // Also after Write, if the newest record has ended meanwhile.
+    // The records were read. This can also follow Write, if the newest record
+    // has ended meanwhile.
+    kRead,
     kWritten,
     kFailed,   // error() is permanent, or the time is up.
     kExpired,  // The new record ended before it got its full ttl.
     kBlocked,  // Every place has refused the new record.
   };
 
-  // `period` is as in the names of the places.
+  // `period` is the length that appears in the names of the places.
   JobExchange(absl::Duration period, const LockBackendTraits& store);
 
-  // `limit` covers the read and all that follows it.
+  // `limit` is the time allowed for the read, and for the write that follows
+  // it.
   void Read(LeaseGroup* group, Extras extras, absl::Duration limit);
 
   // REQUIRES: the last result was kRead.
   void ReadAgainWithClock(LeaseGroup* group);
   void Write(LeaseGroup* group, JobRecord successor);
 
-  // Replies to earlier requests no longer count.
+  // Ends the current phase. Replies to its requests are ignored from now on.
   void Stop();
 
   // Returns false if `event` answers none of the pending requests.
@@ -84,7 +88,7 @@ class JobExchange {
   }
   const absl::Status& error() const { return error_; }
 
-  // The newest record that was read; after Write, its successor.
+  // Returns the newest record that was read, or after Write its successor.
   const JobRecord& record() const { return own_; }
   const Notes& notes() const { return notes_; }
 
@@ -98,14 +102,15 @@ class JobExchange {
   // Each phase repeats its requests until all are answered.
   enum class Phase {
     kIdle,
-    kRead,      // The records; and the notes and the clock, if they matter.
-    kProtect,   // O5, for the newest record.
-    kEvict,     // An old record, to make room.
-    kWrite,     // The new record.
-    kExtend,    // O5, for the new record.
-    kWithdraw,  // A refused write, from a fair store's queue.
+    kRead,      // Reads the records, and the Extras.
+    kProtect,   // Extends the newest record's lease (O5).
+    kEvict,     // Releases an old record, to make room.
+    kWrite,     // Acquires the new record's lease.
+    kExtend,    // Extends the new record's lease (O5).
+    kWithdraw,  // Removes a refused write from a fair store's queue.
   };
-  // Requests go to the places of the records and the notes, and to the clock.
+  // The index of the request for the store's clock. Lower indexes are the
+  // places of the records and the notes.
   static constexpr size_t kClock = kRecordPlaces + kNotePlaces;
 
   absl::Status OnReply(size_t place, const LeaseGroup::Event& event,
@@ -120,29 +125,33 @@ class JobExchange {
   void Send(LeaseGroup* group, Phase phase, size_t place);
 
   absl::Duration period_;
-  bool is_store_fair_;  // Whether it queues the requests for records.
+  bool is_store_fair_;  // True if the store queues the requests for records.
   absl::Duration record_ttl_;
   Extras extras_;
 
-  // As read.
+  // The results of the latest read.
   std::array<std::optional<JobRecord>, kRecordPlaces> records_;
   Notes notes_;
   std::optional<absl::Time> store_time_;
   MonotonicTime store_time_at_;
 
   JobRecord own_;
-  size_t newest_ = 0;           // Its place.
-  std::vector<size_t> places_;  // For own_. The last is being tried.
+  size_t newest_ = 0;  // The place of the newest record that was read.
+  // The places that may take `own_`. The last one is being tried.
+  std::vector<size_t> places_;
   bool was_granted_ = false;
-  std::string unrenewable_;  // A record that has ended, or predates a reboot.
+  // The lease id of a record that the store has refused to renew, because the
+  // record has ended or was written before a reboot.
+  std::string unrenewable_;
 
   Phase phase_ = Phase::kIdle;
   std::bitset<kClock + 1> unanswered_;
   std::map<PartId, size_t> sent_;  // The place of each request of this phase.
-  absl::Status error_;             // The latest of this phase.
+  absl::Status error_;             // The latest error of this phase.
   uint32_t failures_ = 0;
   MonotonicTime resend_at_;
-  MonotonicTime limit_at_;  // Of the read and the phases after it.
+  // The deadline of the read and of the phases after it.
+  MonotonicTime limit_at_;
   uint64_t progress_seen_ = 0;
 };
 

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Tells the leases that store a job's records and notes from locks, by their
-// names. job_record.h describes that stored format.
+// A job's records and notes are stored as leases. These functions use the names
+// of those leases to distinguish them from real locks. job_record.h describes
+// the stored format.
 
 #ifndef TRIVET_SRC_LOCK_JOBS_JOB_NAMES_H_
 #define TRIVET_SRC_LOCK_JOBS_JOB_NAMES_H_
@@ -20,11 +21,13 @@ namespace internal {
 
 inline constexpr char kJobInfix[] = "#once.";
 
-// One place has the current record, and one takes its successor. The third
-// stands in for a place that a crashed process has left blocked.
+// A *place* is a lock name under which a record or a note can be stored. One
+// place holds the current record, and one takes its successor. The third is a
+// spare, in case a crashed process has left a place blocked.
 inline constexpr size_t kRecordPlaces = 3;
 
-inline constexpr size_t kNotePlaces = 3;  // They follow those of the records.
+// The places of the notes are numbered after those of the records.
+inline constexpr size_t kNotePlaces = 3;
 
 struct JobPlace {
   bool IsRecord() const { return place < kRecordPlaces; }
@@ -37,7 +40,7 @@ struct JobPlace {
 TRIVET_EXPORT std::string JobPlaceName(std::string_view lock,
                                        absl::Duration period, size_t place);
 
-// Returns nullopt for the name of a lock.
+// Returns nullopt if `name` belongs to an ordinary lock.
 TRIVET_EXPORT std::optional<JobPlace> ParseJobPlace(std::string_view name);
 
 inline bool IsJobPlace(std::string_view name) {
@@ -49,14 +52,16 @@ inline bool IsJobRecord(std::string_view name) {
   return place.has_value() && place->IsRecord();
 }
 
-// Whether contenders wait for a holder that a deletion or a copy may have
-// erased. A job's record excludes nothing, and would block the job for a year.
+// Returns whether contenders for `name` must wait for a holder that a deletion
+// or a restored copy may have erased. They do not for a job's record, because
+// the record provides no exclusion, and the wait would block the job for a
+// year.
 inline bool AwaitsErasedHolder(std::string_view name) {
   return !IsJobPlace(name);
 }
 
-// Whether ListHeld counts `name` apart from the locks. Only kJobInfix decides,
-// so that a store can sort by the same rule in SQL.
+// Returns whether ListHeld counts `name` separately from the locks. The rule
+// looks only for kJobInfix, so that a store can apply the same rule in SQL.
 inline bool IsListedAsJob(std::string_view name) {
   return name.find(kJobInfix) != name.npos;
 }

@@ -33,7 +33,8 @@ constexpr size_t kRecordHeadWords = 5;
 
 constexpr char kNoteHead[] = "wait1 ";
 
-// The result fits into any store's lease id, and into one word of a record.
+// Shortens `text` and replaces its special characters, so that it is valid in
+// any store's lease id, and is a single word in a record.
 std::string WordOf(std::string text, size_t size_max) {
   text.resize(std::min(text.size(), size_max));
   for (char& c : text) {
@@ -93,7 +94,8 @@ absl::StatusOr<JobRecord> JobRecord::Decode(const std::string& text) {
         absl::StrCat("a newer trivet wrote it, in format ", format));
   }
   JobRecord record;
-  if (text == kDeletedOwner) {  // A release before 0.8 has put that here.
+  // Releases before 0.8 stored this text in place of a deleted record.
+  if (text == kDeletedOwner) {
     record.lease_id = kDeletedLeaseId;
     return record;
   }

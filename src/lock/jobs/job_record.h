@@ -1,20 +1,22 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// JobRecord: the record of the periods in which a job has run. It is the owner
-// of a long lease, in one of three places:
+// JobRecord: the record of the periods in which a job has run. The record is
+// stored as the owner text of a long-lived lease, under one of three lock
+// names, which are called *places*:
 //
 //   lock    NAME#once.3600s.0, NAME#once.3600s.1 or NAME#once.3600s.2
 //   owner   once1 GENERATION TOKEN LEASE-ID FIRST-KNOWN FIRST-LAST ...
 //
-// Periods are numbered from 1970 in UTC, and "1-0" is no period. A job with an
-// interval has the length 0s, and its one period is the millisecond in which
-// its last run began. LEASE-ID may end in "~START~RESULT~HOST" about the latest
-// run. A waiter shows its period in one of three notes:
+// Periods are numbered from 1970 in UTC, and the range "1-0" means that no
+// period is done. A job with a minimum interval has the length 0s in its names,
+// and records only the millisecond in which its last run began. LEASE-ID may
+// end in "~START~RESULT~HOST", which describes the latest run. A waiting caller
+// announces its period to the other callers in one of three *notes*:
 //
 //   lock    NAME#once.3600s.3, NAME#once.3600s.4 or NAME#once.3600s.5
 //   owner   wait1 PERIOD
 //
-// All these are a stored format.
+// These names and texts are a stored format.
 
 #ifndef TRIVET_SRC_LOCK_JOBS_JOB_RECORD_H_
 #define TRIVET_SRC_LOCK_JOBS_JOB_RECORD_H_
@@ -44,24 +46,26 @@ struct TRIVET_EXPORT JobRun {
   static constexpr char kStarted[] = "started";
   static constexpr char kSucceeded[] = "ok";
 
-  // Returns nullopt for the id of a release that recorded no run.
+  // Parses the run at the end of `lease_id`. Returns nullopt if the id has no
+  // such suffix, as when an older release of trivet wrote it.
   static std::optional<JobRun> In(const std::string& lease_id);
   std::string AsSuffix() const;
 
-  // Such as "2027-01-04T02:30:00Z on web1:812, and succeeded".
+  // Returns a text such as "2027-01-04T02:30:00Z on web1:812, and succeeded".
   std::string Describe() const;
 
   absl::Time start;
-  std::string result;  // One of the two above, or the cause of a failure.
+  std::string result;  // kStarted, kSucceeded, or the cause of a failure.
   std::string host;
 };
 
 struct TRIVET_EXPORT JobRecord {
-  // With this many, any record fits into an owner. It keeps more while they
-  // fit.
+  // This many ranges always fit into a lease's owner text. A record keeps more
+  // ranges as long as they fit.
   static constexpr size_t kRangesMin = 12;
 
-  // kDataLoss: `text` is no record. kUnimplemented: it has a newer format.
+  // Fails with kDataLoss if `text` is not a record, and with kUnimplemented if
+  // it has a newer format.
   static absl::StatusOr<JobRecord> Decode(const std::string& text);
   std::string Encode() const;
 
@@ -70,22 +74,30 @@ struct TRIVET_EXPORT JobRecord {
   // REQUIRES: !Has(period).
   void Add(int64_t period);
 
-  // Until the record fits, drops the first range and raises `first_known` above
-  // it. It spares the periods `present` and their neighbors.
+  // Drops the earliest ranges until the record fits into an owner text, and
+  // raises `first_known` above them. Keeps each range that contains or adjoins
+  // a period in `present`.
   void Shorten(const std::vector<int64_t>& present = {});
   bool IsTooLong() const;
 
-  // Two records have one generation if a former holder's write arrived late.
+  // The token breaks ties, because two records can have the same generation if
+  // a former holder's write has arrived late.
   bool IsOlderThan(const JobRecord& other) const {
     return std::tie(generation, token) <
            std::tie(other.generation, other.token);
   }
 
-  uint64_t generation = 0;  // One more than that of its predecessor.
-  uint64_t token = 0;       // Of the job's lock, as its writer held it.
-  std::string lease_id;     // With it, any process can release the record.
-  int64_t first_known = 0;  // It may have run in any earlier one. Never falls.
-  std::map<int64_t, int64_t> ranges;  // The last period by the first.
+  uint64_t generation = 0;  // One more than the previous record's generation.
+  // The fencing token with which the record's writer held the job's lock.
+  uint64_t token = 0;
+  // The id of the record's lease, so that any process can release that lease.
+  std::string lease_id;
+  // The record may have dropped the periods before this one, so the job may
+  // have run in any of them. The value never decreases, or a host with a slow
+  // clock could repeat a period.
+  int64_t first_known = 0;
+  // The periods that are done. Maps the first period of each range to its last.
+  std::map<int64_t, int64_t> ranges;
 };
 
 }  // namespace internal

@@ -60,7 +60,8 @@ absl::Status OnceMachine::wait_status() const {
 }
 
 void OnceMachine::OnMarkDoneRequested(const std::string& failure) {
-  if (is_marking_done_) return;  // One answer serves both.
+  // The write that is under way answers this request too.
+  if (is_marking_done_) return;
   const bool matters = job_.until_success && failure.empty();
   if (state() != LeaseState::kHeld && matters) {
     effects().marked_done =
@@ -115,7 +116,9 @@ void OnceMachine::FollowLock() {
   }
   const Part& lock = Of(lock_);
   if (lock.IsHeld()) {
-    // Giving up may use up the period, so a busy store gets the caller's time.
+    // A write that times out may still record the period as done, although the
+    // job has not run. So a busy store gets the rest of the caller's timeout,
+    // but at least one ttl and at most ten.
     const absl::Duration limit =
         std::clamp(give_up_at() - now(), options().ttl, 10 * options().ttl);
     if (!std::exchange(had_lock_, true)) StartReading(limit);
@@ -127,7 +130,8 @@ void OnceMachine::FollowLock() {
     exchange_.Stop();
     lock_ = StartPart(key().lock, key().owner, give_up_at());
   } else if (lock.IsWaiting()) {
-    // The holder may be running this very period, and for a long time.
+    // A waiter reads the records from time to time, because the holder may be
+    // running this same period, and may keep the lock for a long time.
     if (!exchange_.IsIdle() || now() < read_at_ ||
         !absl::IsDeadlineExceeded(lock.machine.wait_status()))
       return;
@@ -156,8 +160,8 @@ bool OnceMachine::MayBeUsedUp() const {
   return exchange_.MayHaveWritten() && !is_marking_done_ && !job_.until_success;
 }
 
-// A caller that retried after kUnavailable would skip its own period in
-// silence.
+// Returns kAborted if the write may have used up the period. After kUnavailable
+// the caller would retry, find the period done, and silently skip its run.
 absl::Status OnceMachine::Unrecorded(const std::string& why) const {
   if (!MayBeUsedUp()) return absl::UnavailableError(why);
   return absl::AbortedError(
@@ -182,7 +186,9 @@ void OnceMachine::OnRead() {
       return exchange_.Stop();
     }
     run_ = {TimeNow(job_.called_at), JobRun::kStarted, key().owner};
-    // Without the store's clock, either of the last two hosts may be right.
+    // The record must keep the current period. Without the store's clock, it is
+    // unknown whether this host's clock or the previous run's is right, so the
+    // record keeps the periods of both.
     present_ = {PeriodOf(run_.start),
                 PeriodOf(JobRun::In(newest.lease_id).value_or(run_).start)};
   }
@@ -191,9 +197,9 @@ void OnceMachine::OnRead() {
   exchange_.Write(this, std::move(successor));
 }
 
-// Of the callers that start together, one takes the lock and the others should
-// find its record. On a distant store, it takes a few times as long to write
-// that as they took to read.
+// When several callers start together, one takes the lock, and the others
+// should find its record instead of timing out. So they wait a little longer,
+// because on a distant store the write takes a few times as long as their read.
 void OnceMachine::OutwaitTheWinner() {
   if (!patient_until_.has_value())
     patient_until_ = began_ + std::min(5 * (now() - began_), options().ttl);
@@ -208,10 +214,12 @@ absl::Status OnceMachine::WhyNotToRun() {
     return UtcText(absl::UnixEpoch() + period * job_.length);
   };
   if (job_.is_interval && !newest.ranges.empty()) {
-    // A start far in the future is from a clock that was wrong.
+    // A start that is far in the future came from a wrong clock, and is
+    // ignored.
     const absl::Time start = absl::FromUnixMillis(newest.ranges.begin()->first);
     const absl::Duration since = absl::FromUnixMillis(period_) - start;
-    // A run that has overlapped this call may have outlasted the interval.
+    // The interval is measured up to the time of the call, because the caller
+    // may have waited for a run that took longer than the interval.
     const absl::Duration at_the_call = since - (now() - began_);
     if (since > -job_.length && at_the_call < job_.length)
       return Skipped(
@@ -221,8 +229,9 @@ absl::Status OnceMachine::WhyNotToRun() {
   } else if (newest.Has(period_)) {
     return Skipped("the period from " + start_of(period_) + " is done");
   }
-  // A clock that was ahead has filled the record, which never drops the
-  // present.
+  // A clock that was ahead can push `first_known` beyond the present. The
+  // periods around the present may still run then, because the record never
+  // drops them.
   const int64_t present = PeriodOf(TimeNow(job_.called_at));
   const bool is_spared = present < newest.first_known &&
                          period_ >= present - 1 && period_ <= present + 1;
@@ -246,10 +255,13 @@ bool OnceMachine::IsOvertaken() {
   const int64_t own = PeriodOf(job_.at);
   const int64_t latest =
       std::max_element(notes.begin(), notes.end())->value_or(own);
-  // A caller whose clock is ahead is not later.
+  // A note counts only once its period has begun on this caller's clock, or
+  // this caller's own period has ended, because its writer's clock may be
+  // ahead.
   const int64_t present = PeriodOf(job_.at + (now() - began_));
   if (job_.is_interval) {
-    // Callers that start together find the holder's record within a ttl.
+    // A caller that started at nearly the same time is not a later caller. It
+    // counts as one only after a ttl, by which time the holder's record exists.
     return latest > own && latest <= present && !had_lock_ &&
            (absl::Milliseconds(latest - own) >= job_.length ||
             now() - began_ >= options().ttl);
@@ -257,7 +269,8 @@ bool OnceMachine::IsOvertaken() {
   if (!first_seen_.has_value()) first_seen_ = newest;
   if (present == own) return false;
   if (latest > own) return true;
-  // A later period that was there before is from a clock that was ahead.
+  // A later period counts only if it was recorded during this wait. One that
+  // was there before came from a clock that was ahead.
   const JobRecord& before = *first_seen_;
   return std::any_of(newest.ranges.begin(), newest.ranges.end(),
                      [&](const auto& range) {
@@ -265,7 +278,8 @@ bool OnceMachine::IsOvertaken() {
                      });
 }
 
-// A skip would hide that the holder hangs, and that no run takes place.
+// An overtaken caller normally gets an error. If it reported a skipped run,
+// nobody would notice that the holder hangs and that the job no longer runs.
 absl::Status OnceMachine::Overtaken() const {
   std::string why =
       "this run is missed, because a later caller waits or has run";
@@ -289,7 +303,8 @@ absl::Status OnceMachine::Skipped(const std::string& why) const {
                        : why);
 }
 
-// A caller that will not wait must not make others leave.
+// Announces this caller's period in a note, which makes the waiters for earlier
+// periods give up. A caller that will not wait itself therefore writes no note.
 void OnceMachine::ShowPeriod() {
   const JobExchange::Notes& notes = exchange_.notes();
   const int64_t own = PeriodOf(job_.at);

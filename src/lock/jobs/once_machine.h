@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // OnceMachine: one acquisition of a job's lock, and the record of that run (see
-// job_record.h). A job has either periods, or a least interval between its
+// job_record.h). A job has either periods, or a minimum interval between its
 // runs.
 //
 //   take the lock --> read the records --> write a new one --> release the old
@@ -50,7 +50,7 @@ namespace internal {
 class OnceMachine : public LeaseGroup {
  public:
   struct Job {
-    // As in the names of the records.
+    // Returns the length that appears in the names of the records.
     absl::Duration period() const {
       return is_interval ? absl::ZeroDuration() : length;
     }
@@ -59,14 +59,14 @@ class OnceMachine : public LeaseGroup {
     bool is_interval;
     absl::Time at;
     bool is_explicit;      // The caller has chosen `at`.
-    absl::Time called_at;  // On the host's clock.
+    absl::Time called_at;  // The time of the call, on the host's clock.
     bool until_success;
   };
 
   OnceMachine(LeaseKey key, const Job& job, const LockBackendTraits& store,
               const LeaseOptions& options, uint64_t jitter_seed);
 
-  // As in LeaseMachine.
+  // These methods work like those of LeaseMachine.
   void Step(MonotonicTime now, PartId part, Event&& event, Effects* effects);
   absl::Status wait_status() const;
 
@@ -88,7 +88,8 @@ class OnceMachine : public LeaseGroup {
   JobRecord BuildRecord();
   void Conclude(absl::Status status);
 
-  // On the store's clock if it was read, and otherwise from `at_the_call`.
+  // Returns the time on the store's clock, if that was read. Otherwise returns
+  // `at_the_call` plus the time that has passed since the call.
   absl::Time TimeNow(absl::Time at_the_call) const;
   int64_t PeriodOf(absl::Time time) const;
 
@@ -99,17 +100,22 @@ class OnceMachine : public LeaseGroup {
   MonotonicTime began_;
   PartId lock_ = kWhole;
   bool had_lock_ = false;
-  absl::Status timed_out_;  // Once the wait has ended; one more read follows.
-  std::optional<MonotonicTime> patient_until_;  // From the first read on.
-  MonotonicTime read_at_ = MonotonicTime::InfinitePast();  // While it waits.
+  // The error of a wait that has timed out. The records are read once more
+  // before the caller gets that error.
+  absl::Status timed_out_;
+  // The end of the extra wait in OutwaitTheWinner. The first read sets it.
+  std::optional<MonotonicTime> patient_until_;
+  // When a caller that waits for the lock next reads the records.
+  MonotonicTime read_at_ = MonotonicTime::InfinitePast();
   uint32_t reads_ = 0;
 
-  std::optional<JobRecord> first_seen_;  // The newest when the wait began.
+  // The newest record that the caller saw when it began to wait.
+  std::optional<JobRecord> first_seen_;
   bool reads_clock_ = job_.is_interval;
-  PartId note_ = kWhole;  // Its own.
+  PartId note_ = kWhole;  // The part that holds this caller's note, if any.
 
   JobRun run_;
-  int64_t period_ = 0;            // That the run uses up.
+  int64_t period_ = 0;            // The period that this run uses up.
   std::vector<int64_t> present_;  // The periods that the record must not drop.
   bool is_marking_done_ = false;
   bool has_marked_done_ = false;

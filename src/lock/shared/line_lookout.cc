@@ -21,7 +21,8 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
-// An entry outlasts a dead caller's place, even with a long ZooKeeper session.
+// An entry is kept for longer than a dead caller's place in line can last, even
+// with a long ZooKeeper session.
 void PassedCallers::Add(MonotonicTime now, const std::string& line,
                         FencingToken token) {
   constexpr absl::Duration kRetention = absl::Minutes(2);
@@ -57,7 +58,8 @@ LineLookout::Verdict LineLookout::Advance(LeaseGroup* group) {
   return verdict_;
 }
 
-// A look also finds the token 0 if it has failed, or if the line is free.
+// The token 0 identifies no caller, so it is not remembered. A look finds that
+// token if its request has failed, or if the line is free.
 void LineLookout::OnPassed(MonotonicTime now) {
   if (suspect_ != FencingToken()) passed_->Add(now, line_, suspect_);
 }
@@ -74,11 +76,13 @@ void LineLookout::OnFirstInLine(LeaseGroup* group, FencingToken first) {
     verdict_ = Verdict::kHasPassed;
     return;
   }
-  // G7: while the line moves, the slots change too, and may be costly to read.
+  // G7: if the first in line has changed, that caller is not stuck. The slots
+  // are then not read, because reading them can be costly while they change.
   if (std::exchange(first_, first).value_or(first) != first)
     return EndLook(group, /*has_room=*/false);
-  // The room may be gone, because another client may have passed the line
-  // first.
+  // The previous look has found room, and the same caller is still first. The
+  // room is not checked again, because another client may have passed the line
+  // and taken it.
   if (had_room_) {
     EndLook(group, /*has_room=*/false);
     verdict_ = Verdict::kMayPass;

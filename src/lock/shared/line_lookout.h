@@ -1,13 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// LineLookout: notices that the first caller in a shared lock's line has died,
-// for a caller behind it (G6).
+// LineLookout: lets a caller that waits in a shared lock's line notice that the
+// first caller in that line has died (G6).
 //
-// A look finds out which caller is first in line, and then whether there is
-// room. A live caller takes a free slot within retry_max. So if a look finds
-// room, and the same caller is still first that much later, it may be passed.
-// The client then remembers that caller, so that its other calls need only one
-// look. A wrong guess costs only order.
+// A *look* finds out which caller is first in line, and then whether there is
+// *room*, which means a free slot, or for readers a free gate. A live caller
+// takes a free slot within retry_max. So if a look finds room, and the same
+// caller is still first that much later, it may be passed. The client then
+// remembers that caller, so that its other calls need only one look. A wrong
+// guess only changes the order of the callers.
 //
 // No I/O, no clock, no threads. Thread-compatible.
 
@@ -67,14 +68,14 @@ class LineLookout {
                const absl::StatusOr<std::vector<int>>& held);
   void OnInspected(LeaseGroup* group, PartId part, FencingToken holder);
 
-  // Call it in each step while the caller is in line.
+  // Call this method in each step while the caller is in line.
   Verdict Advance(LeaseGroup* group);
 
-  // Call it when the caller has got the gate after kMayPass. That shows that
-  // the first in line was not merely waiting for the gate.
+  // Call this method when the caller has got the gate after kMayPass. The free
+  // gate shows that the first in line was not merely waiting for the gate.
   void OnPassed(MonotonicTime now);
 
-  // Call it when the caller has become the first in line.
+  // Call this method when the caller has become the first in line.
   void OnLineTaken() { passed_->Forget(line_); }
 
  private:
@@ -86,7 +87,7 @@ class LineLookout {
   PassedCallers* passed_;
   PartId line_request_ = LeaseGroup::kWhole;
   PartId room_request_ = LeaseGroup::kWhole;
-  MonotonicTime look_at_;  // Infinite during a look.
+  MonotonicTime look_at_;  // When the next look begins. Infinite during a look.
   // What the previous look has found.
   std::optional<FencingToken> first_;
   bool had_room_ = false;

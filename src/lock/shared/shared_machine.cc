@@ -36,27 +36,30 @@ namespace {
 // otherwise time out the last ones.
 constexpr int kFirstAttemptsMax = 16;
 
-// How long a door may stand still before a caller without time gives up.
+// A caller whose timeout has passed gives up once the door has not moved for
+// this long.
 constexpr absl::Duration kDoorPatience = absl::Seconds(1);
 
-// Between two holders a door has none. After more consecutive looks than this
-// have found no holder, the door counts as standing still.
+// A door briefly has no holder between two callers. If more consecutive looks
+// than this find no holder, the door counts as standing still.
 constexpr int kLooksAtNoHolderMax = 3;
 
-// A caller needs several round trips to pass a door, on a connection that it
-// shares. So two looks are this many round trips apart, up to a limit.
+// A caller needs several round trips to pass a door, and shares its connection
+// with other callers. So two looks at a door are this many round trips apart,
+// but at most kLookIntervalMax.
 constexpr int kRoundTripsPerLook = 30;
 constexpr absl::Duration kLookIntervalMax = absl::Seconds(5);
 
-// While a door moves, a caller waits this long in all, or this long beyond its
-// timeout.
+// While a door moves, a caller waits for kBurstPatience in all, or for
+// kOvertime beyond its timeout, whichever ends later, but at most for a ttl.
 constexpr absl::Duration kBurstPatience = absl::Seconds(5);
 constexpr absl::Duration kOvertime = absl::Seconds(2);
 
 size_t Bit(int slot) { return static_cast<size_t>(slot); }
 
 // Returns the shortest ttl that outlasts a slow request, and two polls of a
-// place in a store's queue. A caller that loses its line loses only its order.
+// place in a store's queue. A short ttl is safe, because a caller that loses
+// its lease on the line loses only its position.
 absl::Duration ShortTtl(const LeaseOptions& options,
                         const LockBackendTraits& store) {
   LeaseOptions brief = options;
@@ -96,7 +99,8 @@ void SharedMachine::Step(MonotonicTime now, PartId part, Event&& event,
   if (IsPending()) Advance();
   EndStep();
   if (is_store_fair_ || !HasTimeLeft() || passing_ != Passing::kNo) return;
-  // With this, a store without a queue can reserve the door for a long waiter.
+  // The intent lets a store without a queue reserve the door for the caller
+  // that has waited longest.
   for (Request& request : effects->requests) {
     if (request.target.part == door())
       request.target.intent =
@@ -186,8 +190,9 @@ void SharedMachine::Knock(Stage stage) {
   lookout_.Reset(this);
   reader_.Stop();
   reader_.ClearHeld();
-  // Callers that start together must not refuse each other. The first look is
-  // so early that a door that stands still is seen at the timeout.
+  // Callers that start together must not make each other fail, so a caller with
+  // a short timeout waits while the door moves. Its first look comes early
+  // enough that, by its timeout, it knows whether the door stands still.
   const MonotonicTime patient_until =
       std::max(watch_.until, now() + kDoorPatience);
   const bool is_hurried = limit_ != kExclusive && give_up_at() < patient_until;
@@ -208,7 +213,8 @@ void SharedMachine::AwaitDoor() {
     if (!awaited.IsWaiting()) awaited.IsHeld() ? OnGateTaken() : ReturnToLine();
     return;
   }
-  // Without a queue, a writer would be one among all readers at the gate.
+  // On a store without a queue, refused readers wait in a line. Otherwise a
+  // writer would have to compete with all of them for the gate.
   if (awaited.IsWaiting() && limit_ == kSlots && !is_store_fair_ &&
       !has_lined_up_ &&
       absl::IsDeadlineExceeded(awaited.machine.wait_status())) {
@@ -220,7 +226,9 @@ void SharedMachine::AwaitDoor() {
     const bool sees_free_slot =
         reader_.has_result() ? !reader_.AreAllHeld() : !reader_.can_read();
     if (stage_ != Stage::kLine || !sees_free_slot) return GiveUp(wait_status());
-    // The first in line may have died, or newcomers pass it at the gate.
+    // The line stands still although a slot may be free, so the caller goes to
+    // the gate. The first in line may have died, or newcomers may be overtaking
+    // it.
     Drop(line_);
     Knock(Stage::kGate);
   } else if (watch_.has_moved && reader_.can_read() &&
@@ -233,8 +241,9 @@ void SharedMachine::AwaitDoor() {
     awaited.IsHeld() ? OnGateTaken() : GiveUp(awaited.why);
   } else if (awaited.IsHeld() || IsPermanent(awaited.why) ||
              (has_line() && absl::IsDeadlineExceeded(awaited.why))) {
-    // The line gives only order, so it may also be lost. And the first in line
-    // may have died, so the slots get one try.
+    // The line only orders the callers, so a caller may go on without it. Even
+    // after a timeout the slots get one try, because the first in line may have
+    // died.
     Knock(Stage::kGate);
   } else {
     GiveUp(awaited.why);
@@ -271,7 +280,8 @@ void SharedMachine::ReturnToLine() {
   WakeAt(now() + options().retry_min);
 }
 
-// Without a queue, each newcomer would pass a caller that has backed off.
+// Retries often while the door moves. On a store without a queue, each newcomer
+// would otherwise overtake a caller that has backed off.
 void SharedMachine::KnockOften() {
   if (is_store_fair_ || !watch_.has_moved ||
       Of(door()).machine.state() != LeaseState::kWaiting)
@@ -282,7 +292,8 @@ void SharedMachine::KnockOften() {
   Hint(door());
 }
 
-// A line that moves only as permits return does not count as moving.
+// Returns whether the caller should keep waiting at the door. If all slots are
+// held, the line advances only when a holder leaves, which does not count.
 bool SharedMachine::IsDoorMoving() {
   // The first attempt at a door is always finished.
   if (Of(door()).machine.wait_status().ok()) return true;
@@ -300,7 +311,8 @@ bool SharedMachine::IsDoorMoving() {
   return true;
 }
 
-// A shared caller first tries one slot without a read.
+// A writer begins by reading the slots. A shared caller first tries one slot
+// without a read, which saves a request if that slot is free.
 void SharedMachine::OnGateTaken() {
   stage_ = limit_ == kExclusive ? Stage::kDrain : Stage::kTry;
   if (passing_ != Passing::kNo) lookout_.OnPassed(now());
@@ -353,7 +365,8 @@ void SharedMachine::OnSlotEnded(PartId part, int slot) {
 
 void SharedMachine::AskForSlots() {
   if (stage_ == Stage::kWatch) {
-    // The reads or the sweep watch all slots, so each part polls rarely.
+    // The reads or the sweep already watch all slots, so each part needs to
+    // poll its own slot only rarely.
     const absl::Duration poll =
         options().retry_max * slots() * (IsSweeping() ? 2 : 1);
     return StartSlots(~Slots(), /*is_singly=*/false, give_up_at(),
@@ -365,7 +378,8 @@ void SharedMachine::AskForSlots() {
              give_up_at());
 }
 
-// One at a time, as long as that is likely to be enough.
+// Tries one slot at a time while a free slot is likely to be found that way.
+// Otherwise tries all remaining slots at once, or goes on to watch them.
 void SharedMachine::TrySlots() {
   if (!was_refused_ ||
       (reader_.can_read() && (untried_ & ~reader_.held()).any())) {
@@ -373,17 +387,19 @@ void SharedMachine::TrySlots() {
   } else if (!reader_.can_read() || !HasTimeLeft()) {
     StartSlots(~Slots(), /*is_singly=*/false, now());
   } else if (slots_.empty()) {
-    untried_.reset();  // It will watch the held ones.
+    // The remaining slots are held, so the caller goes on to watch them.
+    untried_.reset();
   }
 }
 
-// Watches the slots by reads alone.
+// Watches the slots by reading them, without a place in any slot's queue (G6).
 void SharedMachine::Poll() {
   if (!HasTimeLeft()) return GiveUp(wait_status());
   for (int slot = 0; reader_.has_result() && slot < slots(); ++slot) {
     if (!reader_.held()[Bit(slot)]) return TakeFreeSlot(slot);
   }
-  // A store may report a dead holder until an Acquire has replaced it.
+  // The caller tries one slot in each ttl, because a store may keep reporting a
+  // dead holder until an Acquire has replaced it.
   if (now() >= try_at_) {
     try_at_ = now() + options().ttl;
     StartSlots(~Slots(), /*is_singly=*/true, now());
@@ -393,7 +409,8 @@ void SharedMachine::Poll() {
   WakeAt(std::min(reader_.due_at(), give_up_at()));
 }
 
-// A reader has kept the gate while it watched the slots.
+// A slot can be taken only under the gate (G2). A reader has kept the gate
+// while it watched the slots, but any other caller must take the gate again.
 void SharedMachine::TakeFreeSlot(int slot) {
   DropSlots();
   next_slot_ = slot;
@@ -402,7 +419,8 @@ void SharedMachine::TakeFreeSlot(int slot) {
   TrySlots();
 }
 
-// So a slot stays free for only a small part of the time that it was awaited.
+// The interval grows with the wait, so that noticing a free slot adds only a
+// small fraction to the time that the caller has already waited.
 absl::Duration SharedMachine::PollInterval() const {
   return std::clamp((now() - watching_since_) / 8, options().retry_min / 25,
                     options().retry_max / 2);
@@ -464,8 +482,10 @@ absl::Status SharedMachine::SlotsAreHeld() const {
 
 // --- Reads -------------------------------------------------------------------
 
-// A store may hint whenever a lease was due to expire. One read answers that
-// for all slots. On a fair store it would also find this caller's own places.
+// Returns whether to answer a hint with a read instead of an Acquire. A store
+// may send a hint whenever a lease was due to expire, and one read checks all
+// slots. That does not work on a fair store, where the read would also find
+// this caller's own places in the queues.
 bool SharedMachine::ReadsOnHint(PartId part, const Event& event) const {
   const auto* const plain = std::get_if<LeaseMachine::Event>(&event);
   return plain != nullptr &&

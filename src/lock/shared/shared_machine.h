@@ -70,7 +70,7 @@ class SharedMachine : public LeaseGroup {
                 const LeaseOptions& options, uint64_t jitter_seed,
                 PassedCallers* passed);
 
-  // As in LeaseMachine.
+  // These methods work like those of LeaseMachine.
   void Step(MonotonicTime now, PartId part, Event&& event, Effects* effects);
   absl::Status wait_status() const;
 
@@ -96,8 +96,9 @@ class SharedMachine : public LeaseGroup {
   };
   using Slots = SlotReader::Slots;
 
-  // A caller with little time looks at the door's holder about once a second.
-  // It waits beyond its timeout while other callers keep passing the door.
+  // Watches whether a door moves. A caller with a short timeout inspects the
+  // door's holder about once a second, and waits beyond its timeout as long as
+  // other callers keep passing the door.
   struct DoorWatch {
     void Begin(MonotonicTime first_look);
     void OnLook(MonotonicTime now, FencingToken seen);
@@ -145,7 +146,9 @@ class SharedMachine : public LeaseGroup {
     return stage_ == Stage::kTry || stage_ == Stage::kDrain;
   }
   bool has_line() const { return limit_ != kExclusive && limit_ < kSlots; }
-  // G6. After an error, the waiting parts retry and report it instead.
+  // G6: on a store with a queue, the caller polls the slots instead of queueing
+  // for them. After an error it starts a part for each slot after all, so that
+  // those parts retry and report the error.
   bool IsPolling() const {
     return stage_ == Stage::kWatch && is_store_fair_ && reader_.can_read() &&
            !has_slot_failed_;
@@ -160,7 +163,8 @@ class SharedMachine : public LeaseGroup {
   int limit_;
   bool is_store_fair_;
   bool has_cheap_find_held_;
-  // G6. If set, a dead caller's place expires soon, so `lookout_` is not used.
+  // G6: a short ttl for the lease on the line. If it is set, a dead caller's
+  // place expires soon, so `lookout_` is not used.
   std::optional<absl::Duration> short_line_ttl_;
 
   Stage stage_ = Stage::kNew;
@@ -171,7 +175,8 @@ class SharedMachine : public LeaseGroup {
   PartId line_ = kWhole;
   PartId gate_ = kWhole;
   Passing passing_ = Passing::kNo;
-  bool has_lined_up_ = false;  // A reader does so once the gate has refused it.
+  // A reader joins the line only after the gate has refused it.
+  bool has_lined_up_ = false;
   MonotonicTime at_door_since_;
   DoorWatch watch_;
   LineLookout lookout_;

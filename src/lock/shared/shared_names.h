@@ -29,7 +29,7 @@ inline constexpr int kNoSlot = -1;
 inline constexpr size_t kSlotSuffixMax = 3;  // ".63"
 static_assert(kSlots <= 100, "a slot's number has at most two digits");
 
-// Whether `lock` can have shared holders in a store with these limits.
+// Returns whether `lock` can have shared holders in a store with these limits.
 TRIVET_EXPORT bool IsSharedName(std::string_view lock,
                                 const LockBackendTraits& traits = {});
 
@@ -42,15 +42,18 @@ TRIVET_EXPORT std::string SlotOwner(FencingToken gate, std::string_view owner);
 TRIVET_EXPORT std::vector<std::string> LeaseNamesOf(
     std::string_view lock, const LockBackendTraits& traits);
 
-// A stored lease as its holder sees it.
+// Translates a stored lease into the lock that its holder has asked for. A
+// lease on a slot or a line is thus reported under the shared lock's name.
 struct TRIVET_EXPORT Holding {
   explicit Holding(HeldLease lease);
 
-  std::string lock;  // For a slot, the name of the gate.
+  // The shared lock's name, without the suffix of a slot or a line.
+  std::string lock;
   int slot = kNoSlot;
-  LeaseHolder holder;  // For a slot, with the token of the gate.
+  // For a slot, this has the gate's token, and the owner without that token.
+  LeaseHolder holder;
   HeldLease stored;
-  bool is_in_line = false;  // `lock` is then the name of the gate too.
+  bool is_in_line = false;  // True if the stored lease is on a line.
 };
 
 }  // namespace internal

@@ -60,7 +60,8 @@ void SlotReader::OnFound(const absl::StatusOr<std::vector<int>>& held) {
   Stop();
   error_ = absl::OkStatus();
   if (IsPermanent(held.status())) {
-    // This is no error yet, because an Acquire may still work, or say why not.
+    // No error is reported yet, because an Acquire may still work. If it does
+    // not, its own error gives the reason.
     can_read_ = false;
     return;
   }

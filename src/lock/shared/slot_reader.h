@@ -54,7 +54,7 @@ class SlotReader {
 
   void Read(LeaseGroup* group);
 
-  // Both stop waiting for the current read.
+  // Both methods stop waiting for the current read.
   void ReadAt(MonotonicTime when);
   void Stop() { ReadAt(MonotonicTime::InfiniteFuture()); }
 
@@ -65,7 +65,8 @@ class SlotReader {
   // Returns whether it did.
   bool ExtendRead(LeaseGroup* group);
 
-  // Makes a read due now, or marks the awaited one as sent before the hint.
+  // Makes a read due now. If a read is already under way, only notes that it
+  // was sent before the hint, so that its result may be out of date.
   void OnHint(MonotonicTime now);
   bool has_missed_hint() const { return has_missed_hint_; }
 

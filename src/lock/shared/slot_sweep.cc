@@ -22,7 +22,8 @@ void SlotSweep::Advance(LeaseGroup* group, const Parts& parts,
     last_tried_ = (next == parts.end() ? parts.begin() : next)->first;
     group->Hint(last_tried_);
 
-    // The caller must not time out beside a slot that has long been free.
+    // The sweep speeds up shortly before the caller's timeout, so that the
+    // caller does not give up while a slot has long been free.
     const absl::Duration retry_max = group->options().retry_max;
     const MonotonicTime last_round = group->give_up_at() - retry_max;
     const absl::Duration watched = now - watching_since;
@@ -34,7 +35,8 @@ void SlotSweep::Advance(LeaseGroup* group, const Parts& parts,
   group->WakeAt(try_at_);
 }
 
-// Until a round takes retry_max, it grows as fast as a plain waiter's back-off.
+// Returns how long one round over all slots takes. Up to retry_max, that time
+// grows as fast as the back-off of a plain lock's waiter.
 absl::Duration SlotSweep::Round(const LeaseGroup& group,
                                 absl::Duration watched) const {
   const LeaseOptions& options = group.options();

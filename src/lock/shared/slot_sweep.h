@@ -31,7 +31,7 @@ class SlotSweep {
 
   explicit SlotSweep(int slots) : slots_(slots) {}
 
-  // Call it in each step while the caller watches the slots.
+  // Call this method in each step while the caller watches the slots.
   void Advance(LeaseGroup* group, const Parts& parts,
                MonotonicTime watching_since);
 
