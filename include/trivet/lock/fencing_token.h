@@ -48,10 +48,11 @@ enum class FenceStrength {
 TRIVET_EXPORT std::string_view ToString(FenceStrength strength);
 
 // Tokens are partially ordered. `value` rises with each grant of a lock.
-// `generation` changes when the store that keeps the locks is rebuilt, as when
-// Redis has lost its data. Tokens of different generations cannot be compared.
-// A FencingGate therefore refuses a token whose generation differs from that of
-// the highest token it has admitted. There is no operator<; use CheckFence.
+// `generation` changes when an etcd cluster is rebuilt under a new cluster id.
+// On trivet's other stores it stays the same, even if the store loses its data.
+// Tokens of different generations cannot be compared. A FencingGate therefore
+// refuses a token whose generation differs from that of the highest token it
+// has admitted. There is no operator<; use CheckFence.
 struct FencingToken {
   uint64_t generation = 0;
   uint64_t value = 0;  // 0 is smaller than every granted token.
