@@ -151,6 +151,9 @@ class TRIVET_EXPORT Coordinator {
     return RunAsync(std::move(branches), RunOptions(), token);
   }
 
+  // Advanced: prefer RunOnceOrErrorAsync, which succeeds only if the request
+  // has committed. This call also reports a refusal with an OK status.
+  //
   // Runs `branches` as a transaction, and retries after conflicts, timeouts
   // and overload. All tries carry the request key options.key, which ensures
   // that at most one of them takes effect. options.prepare_timeout limits each
