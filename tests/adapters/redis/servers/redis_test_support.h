@@ -59,9 +59,9 @@ inline std::unique_ptr<RedisLockBackend> Open(RedisOptions options) {
   return *std::move(backend);
 }
 
-// Runs the manual's script that removes the fences of older releases.
+// Runs the changelog's script that removes the fences of older releases.
 inline void SweepAsInTheManual(int port) {
-  std::ifstream page("src/manual/stores/redis.md");
+  std::ifstream page("CHANGELOG.md");
   std::string line;
   while (std::getline(page, line) && line != "```lua") {
   }
