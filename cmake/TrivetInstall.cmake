@@ -110,7 +110,7 @@ endif()
 # copy of trivet may lack some.
 set(root ${PROJECT_SOURCE_DIR})
 file(GLOB_RECURSE guides RELATIVE ${root} ${root}/src/*.md ${root}/src/manual/*.svg
-     ${root}/src/manual/*.yml)
+     ${root}/src/manual/*.sql ${root}/src/manual/*.yml)
 # The guides tell their readers to copy the examples. A build folder inside an
 # example is left out.
 file(GLOB example_files LIST_DIRECTORIES false RELATIVE ${root} ${root}/examples/[0-9]*/*)

@@ -325,7 +325,7 @@ TEST_P(MysqlAdministrationTest, TheManualsBackupHasThePreparedBranches) {
 }
 
 TEST_P(MysqlAdministrationTest, TheManualsTablesSuffice) {
-  MysqlSession(mysql).Must(SqlAfter(kPage, "## Tables") +
+  MysqlSession(mysql).Must(TextOfSource("src/manual/stores/mysql_tables.sql") +
                            " REVOKE CREATE ON shop.* FROM app");
   StoreClient client(mysql.Url());
   EXPECT_GT(TokenOf(client.Take("job")), 0U);

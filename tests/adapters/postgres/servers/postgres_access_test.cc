@@ -4,7 +4,6 @@
 
 #include <filesystem>
 #include <fstream>
-#include <iterator>
 #include <memory>
 #include <string>
 #include <vector>
@@ -23,6 +22,7 @@
 #include "tests/servers/postgres_server.h"
 #include "tests/servers/server_process.h"
 #include "tests/support/lease_calls.h"
+#include "tests/support/manual_sql.h"
 #include "tests/support/real_time.h"
 #include "tests/support/temp_dir.h"
 #include "trivet/adapters/postgres/postgres_lock_backend.h"
@@ -71,14 +71,6 @@ TEST(PostgresAccessTest, APasswordIsAskedForAndNeverShown) {
   EXPECT_TRUE(absl::IsNotFound(ErrorOf(options))) << ErrorOf(options);
 }
 
-// The statements of the adapter's README.
-std::string StatementsOfReadme() {
-  std::ifstream file("src/manual/stores/postgres.md");
-  const std::string text{std::istreambuf_iterator<char>(file), {}};
-  const size_t begin = text.find("```sql\n") + 7;
-  return text.substr(begin, text.find("```\n", begin) - begin);
-}
-
 TEST(PostgresAccessTest, AUserNeedsNoMoreRightsThanSaid) {
   PostgresServer server;
   Session other(server);
@@ -87,7 +79,9 @@ TEST(PostgresAccessTest, AUserNeedsNoMoreRightsThanSaid) {
   options.connection = absl::StrCat(
       "host=127.0.0.1 dbname=postgres user=locks port=", server.port());
   EXPECT_TRUE(absl::IsPermissionDenied(ErrorOf(options))) << ErrorOf(options);
-  EXPECT_EQ(other.Run(StatementsOfReadme()), "");
+  const std::string tables =
+      TextOfSource("src/manual/stores/postgres_lock_tables.sql");
+  EXPECT_EQ(other.Run(tables), "");
   const auto backend = Open(options);
   const uint64_t token = TokenOf(Acquire(backend.get(), kKey, kTtl));
   EXPECT_NE(token, 0U);
