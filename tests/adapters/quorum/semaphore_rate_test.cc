@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Prints the table of src/manual/locks/semaphores.md: how well a busy semaphore
-// on lock nodes uses its permits. Time is virtual, so every machine gets the
-// same figures.
+// Prints the table in "A semaphore on a quorum" of src/lock/DESIGN.md: how well
+// a busy semaphore on lock nodes uses its permits. Time is virtual, so every
+// machine gets the same figures.
 
 #include <cstddef>
 #include <cstdint>
