@@ -66,12 +66,10 @@ absl::Status Serve(const std::string& database_url,
   const auto locks = trivet::Locks::Open(database_url);
   if (!locks.ok()) return locks.status();
   Pool pool(database_url);
-  // [worker]
   const auto relay = [&](const trivet::HeldLock& held) {
     return Relay(pool, mail_url, held);
   };
   const trivet::LockedWorker worker(locks->get(), "outbox", relay);
-  // [/worker]
   int received = 0;
   sigwait(&stop, &received);
   return absl::OkStatus();

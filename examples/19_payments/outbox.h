@@ -36,7 +36,6 @@ inline absl::Status Deliver(Pool& pool, const std::string& url,
 }
 
 // The work of a LockedWorker, which calls it again a second after an error.
-// [relay]
 inline absl::Status Relay(Pool& pool, const std::string& url,
                           const trivet::HeldLock& held) {
   while (!held.StopRequested()) {
@@ -53,6 +52,5 @@ inline absl::Status Relay(Pool& pool, const std::string& url,
   }
   return absl::OkStatus();
 }
-// [/relay]
 
 #endif  // TRIVET_EXAMPLES_19_PAYMENTS_OUTBOX_H_

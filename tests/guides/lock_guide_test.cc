@@ -65,7 +65,6 @@ absl::Status RunJob(const std::string& url, sqlite3* db) {
   // [/take]
 }
 
-// [read]
 absl::Status ReadReport(sqlite3* db, FencingToken token) {
   absl::Status status = Exec(db, "BEGIN IMMEDIATE");
   if (!status.ok()) return status;
@@ -74,7 +73,6 @@ absl::Status ReadReport(sqlite3* db, FencingToken token) {
   status.Update(Exec(db, "ROLLBACK"));  // A commit would refuse other readers.
   return status;
 }
-// [/read]
 
 absl::Status RunOneStep(const Lease& lease, sqlite3* db) {
   if (absl::Status held = lease.CheckHeld(); !held.ok()) return held;

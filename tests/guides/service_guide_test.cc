@@ -68,7 +68,6 @@ TEST(ServiceGuideTest, PaysOnceOverRestarts) {
   const TempDir folder(WhereSyncsAreCheap());
   const std::string& dir = folder.path();
   for (int start = 0; start < 2; ++start) {
-    // [start]
     const auto threads = ThreadExecutor::Create().value();
     InProcessTransport transport(threads.get());
     const RoleNetwork net(threads.get(), &transport);
@@ -81,7 +80,6 @@ TEST(ServiceGuideTest, PaysOnceOverRestarts) {
     const auto west =
         ElectedParticipant::Start(net, "west", west_data.get(), where).value();
     const auto bank = ElectedCoordinator::Start(net, "bank", where).value();
-    // [/start]
     EXPECT_EQ(Pay(*bank, "request-1", "60"), "paid; east has 40");
     EXPECT_EQ(Pay(*bank, "request-2", "60"),
               "refused: participant \"east\": no funds");

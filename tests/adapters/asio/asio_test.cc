@@ -79,11 +79,9 @@ struct AsioLockTest : ::testing::Test {
     return LockClient::Create(executor.get(), &backend, "me", options).value();
   }
 
-  // [executor]
   asio::io_context io;
   const std::unique_ptr<AsioExecutor> executor =
       AsioExecutor::Create(io).value();
-  // [/executor]
   MemoryLockBackend backend{executor.get()};
 };
 

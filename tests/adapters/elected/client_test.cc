@@ -97,13 +97,11 @@ TEST_F(ClientTest, ARequestInALineGetsARefusalAsAnError) {
   StartAll();
   const auto client = NewClient();
   const auto pay = [&](const std::string& id, const std::string& work) {
-    // [line]
     RunOptions options;
     options.key = id;
     options.line = "east's account";  // All payments need this one row.
     absl::StatusOr<std::vector<std::string>> results =
         client->RunOnceWithOrError(options, {{"east", work}}, absl::Minutes(1));
-    // [/line]
     return results;
   };
   EXPECT_THAT(pay("rent", "rent -40").value(), ElementsAre("99960"));

@@ -154,7 +154,6 @@ TEST_F(OwnLogTest, TheGuidesCodeRuns) {
   const ElectedOptions::OpenLog open_my_log = options.open_log;
   std::string answer;
   const auto reply = [&](const std::string& text) { answer = text; };
-  // [start]
   ElectedOptions where;
   where.create = true;
   where.locks = locks.get();
@@ -162,8 +161,6 @@ TEST_F(OwnLogTest, TheGuidesCodeRuns) {
   const auto bank =
       ElectedCoordinator::StartOnOwnLog({&loop, &transport}, "bank", where)
           .value();
-  // [/start]
-  // [request]
   RunOptions how;
   how.key = "order-17";
   bank->RunOnceOrErrorAsync(
@@ -171,7 +168,6 @@ TEST_F(OwnLogTest, TheGuidesCodeRuns) {
       [reply](const absl::StatusOr<std::vector<std::string>>& results) {
         reply(results.ok() ? "paid" : results.status().ToString());
       });
-  // [/request]
   RunUntil([&] { return !answer.empty(); });
   EXPECT_EQ(answer, "paid");
 }

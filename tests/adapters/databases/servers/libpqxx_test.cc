@@ -45,7 +45,6 @@ absl::Status Transfer(Link* east, Link* west) try {
 }
 // [/transfer]
 
-// [work]
 struct AdoptedWork {
   explicit AdoptedWork(Link& link) : raw(link.raw), work(link.connection) {}
   ~AdoptedWork() {
@@ -54,7 +53,6 @@ struct AdoptedWork {
   PGconn* raw;
   pqxx::work work;
 };
-// [/work]
 
 struct LibpqxxTest : TwoServers {
   ConnectionSource<Link> Source(PostgresDatabase* database, Link* link) {
