@@ -108,6 +108,7 @@ nav:
       - extend/host-interfaces.md
       - extend/own-resource.md
       - extend/testkit.md
+      - extend/host.md
       - extend/shard-node.md
   - Reference:
       - reference/urls.md
