@@ -2,7 +2,7 @@
 //
 // The header to include for embed::Host, which runs transactions and locks on
 // your own server's event loop, network and key-value store. Link
-// trivet::embed. The guide is src/manual/data/cluster.md.
+// trivet::embed. The guide is src/manual/extend/host.md.
 //
 // Most servers should start with embed::Cluster, in trivet/cluster.h, which
 // also decides which node owns each row. Use Host if your own code decides

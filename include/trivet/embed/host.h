@@ -4,7 +4,7 @@
 // its own part of such transactions, and takes locks. You supply a
 // KeyValueStore, a function that sends bytes to another node, and a function
 // that wakes your event loop. To spread rows by a ring, use Cluster instead.
-// See src/manual/data/cluster.md.
+// See src/manual/extend/host.md.
 //
 // HostOptions::send and each `done` callback run inside Poll, and may call or
 // destroy the Host. If one of them throws, the exception propagates out of
