@@ -1,4 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
+//
+// Labels such as FE-1 refer to the rules in src/txn/DESIGN.md.
 
 #include "src/txn/calls/call_desk.h"
 
@@ -25,14 +27,15 @@ TRIVET_NAMESPACE_BEGIN
 namespace internal {
 namespace {
 
-// A refusal is forgotten when all stamps from before it have expired, so any
-// value is safe. An idle client then needs one more round trip.
+// How long a stamp is accepted (FE-3). Any value is safe, because a refusal is
+// remembered until all earlier stamps have expired. A client that was idle for
+// longer needs one more round trip, to get a new stamp.
 constexpr uint64_t kStampLifeMicros = 60'000'000;
 
 RemoteReply::Kind KindOfResult(const absl::StatusOr<Outcome>& result) {
   if (result.ok())
     return result->is_refusal ? RemoteReply::kRefused : RemoteReply::kCommitted;
-  // Only the end of the term gives these.
+  // The coordinator returns these two codes only when its term has ended.
   const bool has_ended = absl::IsCancelled(result.status()) ||
                          absl::IsUnavailable(result.status());
   return has_ended ? RemoteReply::kNotServing : RemoteReply::kFailed;
@@ -49,7 +52,8 @@ CallDesk::CallDesk(const Coordinator& role, const Executor* clock, With with)
 
 void CallDesk::Serve(RemoteCall call, Done done) {
   const absl::Duration timeout = call.timeout;
-  // RQ-9. Only a copy that might commit has to wait for the others of its key.
+  // Only a copy that might commit has to wait for the other copies with its
+  // key. A look-up cannot commit, and an invalid call must fail at once (RQ-9).
   const bool takes_turns =
       !call.options.is_look_up &&
       CheckRequest(call.coordinator, call.options, call.branches, limits_).ok();

@@ -2,11 +2,13 @@
 //
 // CallDesk: runs the calls of front ends in one term of a coordinator.
 //
-// A client sends its call again after a lost reply, and any copy can arrive
-// late. The request key prevents a second commit. But refusals are not stored,
-// so a late copy could commit after its caller has heard a refusal. Each reply
-// therefore has a new stamp, and each call carries a stamp from an earlier one.
-// DESIGN.md has the rules, under "Calls of front ends".
+// A client sends another *copy* of its call after a lost reply, and any copy
+// can arrive late. The request key prevents a second commit. But refusals are
+// not stored, so a late copy could commit after its caller was told of a
+// refusal. Each reply therefore has a new *stamp* (the coordinator's epoch and
+// time). Each copy carries the stamp of an earlier reply, so that the desk can
+// reject a copy that predates a refusal. DESIGN.md has the rules FE-1 to FE-4,
+// under "Calls of front ends".
 //
 // Thread safety: thread-safe.
 
@@ -38,14 +40,16 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
-// A shared_ptr must own it.
+// A CallDesk must be owned by a shared_ptr.
 class TRIVET_EXPORT CallDesk : public std::enable_shared_from_this<CallDesk> {
  public:
-  // Calls its argument if any coordinator is open, and must not block.
+  // A function that calls its argument with the open coordinator, if there is
+  // one. It must not block.
   using With = std::function<void(absl::FunctionRef<void(Coordinator&)>)>;
   using Done = absl::AnyInvocable<void(const RemoteReply&) &&>;
 
-  // Serves only the term of `role`, which `with` must pass until that ends.
+  // The desk serves only the current term of `role`. Until that term ends,
+  // `with` must pass `role` to its argument.
   CallDesk(const Coordinator& role, const Executor* clock, With with);
 
   // Calls `done` once, on any thread or inside the call.
@@ -56,12 +60,14 @@ class TRIVET_EXPORT CallDesk : public std::enable_shared_from_this<CallDesk> {
     RemoteCall call;
     MonotonicTime deadline;
     Done done;
-    bool takes_turns = false;  // With the other copies of its key.
+    // Whether the copy must wait for the other copies with its key (FE-1).
+    bool takes_turns = false;
   };
 
-  // Runs `copy`, and after it the others of its key.
+  // Runs `copy`, and then the waiting copies with the same key, one at a time.
   void RunInTurn(Copy copy);
-  // Returns false if the copy has ended already.
+  // Passes the copy to the coordinator. Returns false if the copy was rejected
+  // instead, in which case its `done` has been called.
   bool Start(Copy* copy);
   void Answer(Copy* copy, absl::StatusOr<Outcome> result);
   bool TakeNext(const std::string& key, Copy* next);
@@ -76,9 +82,11 @@ class TRIVET_EXPORT CallDesk : public std::enable_shared_from_this<CallDesk> {
 
   Mutex mu_;
   uint64_t last_stamp_ ABSL_GUARDED_BY(mu_) = 0;  // Microseconds since began_.
-  // By key, while a copy with that key runs.
+  // The copies that wait for their turn, by key. A key has an entry as long as
+  // one of its copies runs.
   std::map<std::string, std::deque<Copy>> waiting_ ABSL_GUARDED_BY(mu_);
-  // The stamp of each key's latest refusal, and the same by age.
+  // `refused_at_` has the stamp of each key's latest refusal. `refusals_` has
+  // the same entries ordered by stamp, so that the oldest can be expired.
   std::map<std::string, uint64_t> refused_at_ ABSL_GUARDED_BY(mu_);
   std::map<uint64_t, std::string> refusals_ ABSL_GUARDED_BY(mu_);
 };

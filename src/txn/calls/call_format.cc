@@ -82,7 +82,8 @@ class ProtoWriter {
   std::string bytes_;
 };
 
-// Of a field that is repeated but single, the last value counts.
+// If a singular field occurs several times, its last value counts, as in
+// protobuf.
 class ProtoReader {
  public:
   explicit ProtoReader(std::string_view bytes) : rest_(bytes) {

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A front end's call and the coordinator's reply. Their bytes are the protocol
-// buffers of src/adapters/grpc/coordinator.proto. They are encoded by hand,
-// because this module may not depend on that library.
+// A front end's call and the coordinator's reply. On the wire, they are the
+// protocol buffers of src/adapters/grpc/coordinator.proto. They are encoded by
+// hand, because this module must not depend on the protobuf library.
 //
 // Thread safety: values.
 
@@ -26,8 +26,8 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
-// A term's epoch, and a reading of that term's clock. Each is issued once, and
-// a later one is larger.
+// The epoch of a coordinator's term, and the microseconds since its CallDesk
+// was made. No stamp is issued twice, and a later stamp is larger.
 using Stamp = std::pair<uint64_t, uint64_t>;
 
 // A longer timeout is shortened to this.
@@ -44,7 +44,7 @@ struct RemoteCall {
 struct RemoteReply {
   enum Kind { kNotServing, kNewStamp, kCommitted, kRefused, kFailed };
   Kind kind = kNotServing;
-  // An Outcome for kCommitted and kRefused, and otherwise the cause.
+  // The Outcome for kCommitted and kRefused, and an error for the other kinds.
   absl::StatusOr<Outcome> result;
   Stamp stamp = {};
 };

@@ -28,10 +28,12 @@ namespace {
 constexpr absl::Duration kSilenceMax = absl::Seconds(1);
 constexpr absl::Duration kRoundPauseMin = absl::Milliseconds(20);
 constexpr absl::Duration kRoundPauseMax = absl::Milliseconds(500);
-// The leader gives up this much earlier, so that its cause arrives.
+// The leader's timeout is up to this much shorter than the caller's, so that
+// the leader's error, which names the cause, arrives before the caller gives
+// up.
 constexpr absl::Duration kReplyTimeMax = absl::Milliseconds(500);
 
-// An error of the transport that a retry would repeat.
+// Whether a retry would get the same error from the transport.
 bool IsLasting(const absl::Status& error) {
   return absl::IsPermissionDenied(error) || absl::IsUnauthenticated(error) ||
          absl::IsUnimplemented(error) || absl::IsInvalidArgument(error);
@@ -82,8 +84,9 @@ std::optional<CallMachine::Copy> CallMachine::Advance(MonotonicTime now) {
   return std::nullopt;
 }
 
-// A leader that answers other calls is not frozen. If all calls in a long line
-// kept asking its standby, their copies would add to the overload.
+// Whether this call awaits a leader that has answered other calls since the
+// last check. Such a leader is busy and not frozen, so the standbys are not
+// asked. Copies from all waiting calls would only add to the overload.
 bool CallMachine::AwaitsBusyLeader() {
   Peer& leader = peers_[known_.first];
   const uint64_t served = known_.all[known_.first].served;
@@ -116,14 +119,16 @@ void CallMachine::OnReply(size_t candidate,
 }
 
 void CallMachine::Accept(size_t candidate, RemoteReply reply) {
-  // Within a term, replies can overtake each other. An earlier term follows a
-  // later one only if the log was restored.
+  // Within a term, keep the largest stamp, because replies can overtake each
+  // other. A stamp from another term always replaces it, even from an earlier
+  // term, because the coordinator's log may have been restored.
   Stamp& stamp = known_.all[candidate].stamp;
   if (reply.stamp.first != stamp.first || reply.stamp > stamp)
     stamp = reply.stamp;
   if (reply.kind == RemoteReply::kNotServing)
     return Fail(candidate, reply.result.status());
-  // FE-4: a later term may still run another copy.
+  // FE-4: a refusal is not final if a copy with a newer stamp has been sent,
+  // because that copy may still commit.
   const bool is_outdated = reply.stamp < latest_sent_;
   if (is_outdated &&
       (reply.kind == RemoteReply::kNewStamp ||

@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// CallMachine: one call of a CoordinatorClient. It sends copies to the
-// candidates in turn, until the leader has answered or its time is up.
+// CallMachine: one call of a CoordinatorClient. The *candidates* are the
+// processes that may be the elected coordinator. The machine sends a copy of
+// the call to each in turn, until the leader has answered or the call times
+// out.
 //
 // Thread safety: thread-compatible.
 
@@ -31,11 +33,11 @@ namespace internal {
 struct KnownCandidates {
   struct Candidate {
     std::string address;
-    Stamp stamp = {};     // Of its latest reply.
-    uint64_t served = 0;  // The replies that it has given as the leader.
+    Stamp stamp = {};     // The stamp of the candidate's latest reply.
+    uint64_t served = 0;  // How many replies it has given as the leader.
   };
   std::vector<Candidate> all;
-  size_t first = 0;  // The one to ask first.
+  size_t first = 0;  // The index of the candidate to ask first.
 };
 
 class TRIVET_EXPORT CallMachine {
@@ -46,12 +48,13 @@ class TRIVET_EXPORT CallMachine {
     absl::Duration timeout;
   };
 
-  // Does not own `known`, which must not be empty, and which it updates.
+  // `known` must list at least one candidate. The machine updates it, but does
+  // not own it.
   CallMachine(RemoteCall call, KnownCandidates* known, MonotonicTime now,
               uint64_t seed);
 
-  // Returns the copy to send now. Call it at first, after each OnReply and at
-  // NextWakeup, each time until it returns nullopt.
+  // Returns a copy to send now, if there is one. Call it after construction,
+  // after each OnReply and at NextWakeup, each time until it returns nullopt.
   std::optional<Copy> Advance(MonotonicTime now);
   void OnReply(size_t candidate, const absl::StatusOr<std::string>& bytes);
   MonotonicTime NextWakeup() const;
@@ -62,10 +65,10 @@ class TRIVET_EXPORT CallMachine {
  private:
   struct Peer {
     bool is_awaited = false;
-    bool was_asked = false;  // In this round.
+    bool was_asked = false;  // Whether it was asked in the current round.
     absl::Status error;      // Why its latest reply did not end the call.
     bool is_error_lasting = false;
-    uint64_t served = 0;  // Of the candidate, as last seen.
+    uint64_t served = 0;  // Candidate::served, when this call last read it.
   };
 
   bool AwaitsBusyLeader();

@@ -69,7 +69,8 @@ class CoordinatorClient::Impl : public internal::ForkGuard {
  private:
   using Replies = std::vector<std::pair<size_t, absl::StatusOr<std::string>>>;
 
-  // The replies to one call, which may arrive after its end.
+  // Collects the replies to one call. It is shared with the carrier's
+  // callbacks, because a reply may arrive after the call has ended.
   class Inbox {
    public:
     void Add(size_t candidate, absl::StatusOr<std::string> reply) {
@@ -108,7 +109,8 @@ class CoordinatorClient::Impl : public internal::ForkGuard {
   const std::vector<std::string> addresses_;
   const Carrier carry_;
   internal::Mutex mu_;
-  internal::KnownCandidates known_;  // The machines use it only under mu_.
+  // All calls share `known_`, and their machines use it only under `mu_`.
+  internal::KnownCandidates known_;
 };
 
 absl::StatusOr<std::unique_ptr<CoordinatorClient>> CoordinatorClient::Create(

@@ -27,8 +27,9 @@ void Admission::StartSlowly(size_t backlog) {
 
 void Admission::Leave(const Ticket& ticket, Ending ending, MonotonicTime now,
                       const std::string& cause) {
-  // If others pass quickly, only this request is slow. A last try may be too
-  // short to have seen any of them.
+  // A timeout indicates overload only if no other try has recently been
+  // answered quickly. Otherwise just this request is slow. "Recently" covers at
+  // least a second, because a request's last try may have a very short timeout.
   const absl::Duration lately = std::max(ticket.timeout / 2, absl::Seconds(1));
   const bool meets_overload =
       ending == kTurnedAway ||
@@ -37,12 +38,15 @@ void Admission::Leave(const Ticket& ticket, Ending ending, MonotonicTime now,
     ++answers_;
     const absl::Duration took = now - ticket.begin;
     if (ticket.cuts == cuts_) fastest_ = std::min(fastest_, took);
-    // A try may also be slow without any queue.
+    // Only a try that has not queued for long raises the limit. If the work
+    // itself is slow, every try may need more than half of its timeout, so a
+    // try that is nearly as fast as the fastest one also counts.
     if (took <= std::max(ticket.timeout / 2, fastest_ * 1.25))
       limit_ += limit_ < proven_ ? 1 : 1 / limit_;
     if (took <= std::max(ticket.timeout / 4, fastest_ * 1.25))
       last_quick_answer_ = now;
-  } else if (meets_overload && ticket.cuts == cuts_) {  // Once per round.
+  } else if (meets_overload && ticket.cuts == cuts_) {
+    // Tries that began before the last cut do not cut the limit again.
     ++cuts_;
     limit_ = std::max(1.0, std::min(limit_, static_cast<double>(running_)) / 2);
     if (ending == kTurnedAway || answers_ != ticket.answers) proven_ = limit_;

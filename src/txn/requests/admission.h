@@ -1,12 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Admission: limits the tries that run at one set of participants, so that
-// their branches do not time out in the participants' queues.
+// Admission: limits how many tries (attempts of requests) run at once at one
+// set of participants, so that their branches do not time out in the
+// participants' queues.
 //
-// There is no limit at first. A try that meets overload sets it to half of the
-// running tries. It then grows by one per round of answers, or by one per
-// answer after an outage. It stops growing once tries queue for half of their
-// time, because those that time out waste the participants' work.
+// There is no limit at first. When a try meets overload, the limit is cut to
+// half of the running tries. As in TCP's congestion control, it then grows by
+// one for each full window of answers, or by one for each answer after an
+// outage. It stops growing once tries take more than half of their timeout,
+// because a try that times out wastes the participants' work.
 //
 // Thread safety: thread-compatible.
 
@@ -29,28 +31,31 @@ namespace internal {
 class TRIVET_EXPORT Admission {
  public:
   enum Ending {
-    kAnswered,    // With a commit or a refusal.
-    kTurnedAway,  // By a participant that is overloaded.
+    kAnswered,    // The try ended with a commit or a refusal.
+    kTurnedAway,  // A participant or the coordinator was overloaded.
     kTimedOut,
-    kFailed,  // In a way that says nothing about the load.
+    kFailed,  // The failure says nothing about the load.
   };
 
   // One running try.
   struct Ticket {
     MonotonicTime begin;
     absl::Duration timeout;
-    uint64_t answers = 0;  // This and the next: the counts at `begin`.
+    // The values of `answers_` and `cuts_` when the try began.
+    uint64_t answers = 0;
     uint64_t cuts = 0;
   };
 
   bool HasRoom() const { return static_cast<double>(running_ + 1) <= limit_; }
 
-  // REQUIRES: Leave follows.
+  // Counts a try as running. The caller must pass the ticket to Leave when the
+  // try ends.
   Ticket Enter(MonotonicTime now, absl::Duration timeout);
   void Leave(const Ticket& ticket, Ending ending, MonotonicTime now,
              const std::string& cause);
 
-  // Lowers the limit before `backlog` requests come at once after an outage.
+  // Lowers the limit when an outage ends, because `backlog` waiting requests
+  // are about to start at once.
   void StartSlowly(size_t backlog);
 
   size_t running() const { return running_; }
@@ -63,7 +68,9 @@ class TRIVET_EXPORT Admission {
 
   size_t running_ = 0;
   double limit_ = kNoLimit;
-  double proven_ = kNoLimit;  // Growth slows down here.
+  // The limit grows quickly up to this value, and slowly above it, like TCP's
+  // slow-start threshold.
+  double proven_ = kNoLimit;
   uint64_t answers_ = 0;
   uint64_t cuts_ = 0;
   MonotonicTime last_quick_answer_ = MonotonicTime::InfinitePast();

@@ -64,7 +64,8 @@ class RequestEndings {
 
   mutable Mutex mu_;
   TxnCounters all_ ABSL_GUARDED_BY(mu_);
-  TxnCounters lately_ ABSL_GUARDED_BY(mu_);  // Since it was last calm.
+  // The counts since the last period of kCalmAfter without a failure.
+  TxnCounters lately_ ABSL_GUARDED_BY(mu_);
   MonotonicTime calm_at_ ABSL_GUARDED_BY(mu_) = MonotonicTime::InfinitePast();
 };
 

@@ -18,7 +18,8 @@ void RequestLine::StepAside(Rank rank) {
   placed_.erase(rank);
 }
 
-// A repeat goes first, because it has already waited for its turn.
+// A repeat (a request that has failed a try) goes first, because it has already
+// waited for its turn once. But repeats get only one of the two places.
 std::optional<uint64_t> RequestLine::Next() const {
   constexpr size_t kPlaces = 2;
   constexpr Rank kFirstRepeat = {1, 0};
@@ -32,8 +33,9 @@ std::optional<uint64_t> RequestLine::Next() const {
 }
 
 absl::Duration RequestLine::Patience() const {
-  // A try that waits for its predecessor takes twice as long as one that does
-  // not. The minimum keeps a slow sync from letting many tries in.
+  // A normal try takes up to twice the usual time if it has to wait for the
+  // row, so the limit is three times. The minimum keeps one slow disk sync from
+  // letting many tries start at once.
   constexpr int kUsualTries = 3;
   constexpr absl::Duration kPatienceMin = absl::Milliseconds(250);
   return std::max(kPatienceMin, kUsualTries * usual_try_);

@@ -1,4 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
+//
+// Labels such as RQ-1 refer to the rules in src/txn/DESIGN.md.
 
 #include "src/txn/requests/request_machine.h"
 
@@ -36,7 +38,9 @@ constexpr absl::Duration kLastWaitInQueue = absl::Milliseconds(10);
 constexpr absl::Duration kPauseOfLateRequest = absl::Milliseconds(200);
 constexpr uint32_t kRoundsBeforeHurry = 4;
 constexpr uint32_t kDoubtedRefusalsMax = 4;
-constexpr uint32_t kRoundsBeforeProbe = 2;  // A conflict rarely lasts longer.
+// A participant that votes no is probed only after this many rounds, because a
+// mere conflict between transactions rarely lasts longer.
+constexpr uint32_t kRoundsBeforeProbe = 2;
 
 // RQ-1: whether trying again would give the same answer.
 bool IsFinal(const absl::StatusOr<Outcome>& outcome) {
@@ -55,13 +59,15 @@ Admission::Ending EndingOf(const absl::StatusOr<Outcome>& outcome,
   return is_late ? Admission::kTimedOut : Admission::kFailed;
 }
 
-// Neither a held row nor a failing commit will change soon.
+// Returns the pause before the next try. It is longer if a held row or a
+// failing commit was the obstacle, because neither goes away quickly.
 absl::Duration PauseAfter(const absl::StatusOr<Outcome>& outcome,
                           uint32_t round, bool is_late, uint64_t random) {
   int first_ms = 2;
   if (outcome.ok() && outcome->obstacle == Vote::kFailingCommit) first_ms = 100;
   if (outcome.ok() && outcome->obstacle == Vote::kHeldRow) {
-    // Newer requests for the row pause briefly, and would pass a late one.
+    // A request that is running out of time gets a short pause. Otherwise newer
+    // requests, whose backoff is still short, would keep taking the row first.
     if (is_late && round >= kRoundsBeforeHurry) return kPauseOfLateRequest;
     first_ms = 500;
   }
@@ -121,7 +127,8 @@ void RequestMachine::On(Submitted event) {
   BeginRound(&request);
 }
 
-// RQ-7
+// RQ-7: the new participants apply from the request's next round, which begins
+// at once unless a try is running.
 void RequestMachine::On(Rerouted event) {
   const auto found = requests_.find(event.call);
   if (found == requests_.end()) return;
@@ -174,7 +181,8 @@ void RequestMachine::On(HealthChanged event) {
     BeginRound(request);
 }
 
-// RQ-5: a running try can still commit while its coordinator drains.
+// RQ-5: ends all requests except those with a running try, because that try can
+// still commit while its coordinator drains.
 void RequestMachine::On(const Closed& event) {
   closed_.Update(event.why);
   for (auto next = requests_.begin(); next != requests_.end();) {
@@ -205,7 +213,8 @@ void RequestMachine::OnDue(Request* request) {
     case Stage::kQueued:
       return KeepQueued(request);
     case Stage::kTrying:
-      if (now_ < request->deadline + kGrace) {  // RQ-8: the try is slow.
+      if (now_ < request->deadline + kGrace) {
+        // RQ-8: the try is slow, so it loses its place in the line and runs on.
         FreePlaceInLine(*request);
         return Enter(request, Stage::kTrying, request->deadline + kGrace);
       }
@@ -222,7 +231,8 @@ void RequestMachine::OnDue(Request* request) {
 RequestMachine::Lanes::iterator RequestMachine::JoinLane(
     std::vector<std::string> participants) {
   std::sort(participants.begin(), participants.end());
-  // A request can wait for a participant's probe only once.
+  // Duplicates are removed, because a request must not wait twice for the same
+  // participant's probe.
   participants.erase(std::unique(participants.begin(), participants.end()),
                      participants.end());
   const auto lane = lanes_.try_emplace(std::move(participants)).first;
@@ -247,8 +257,9 @@ void RequestMachine::BeginRound(Request* request) {
   effects_->check_links = true;
 }
 
-// RQ-3: a try would lock rows at the other participants until its timeout. A
-// look-up locks none, and also makes the transport connect again.
+// RQ-3: if a participant may be down, the request first waits for a probe of
+// it. A try would lock rows at the other participants until it timed out. A
+// probe locks no rows, and also makes the transport reconnect.
 void RequestMachine::ProbeOrQueue(Request* request) {
   if (now_ >= request->deadline) return Expire(request);
   if (!request->to_probe.empty())
@@ -257,9 +268,11 @@ void RequestMachine::ProbeOrQueue(Request* request) {
   Enter(request, Stage::kInLine, request->deadline);
 }
 
-// RQ-4. A whole backlog, or only its oldest requests, would time out. That
-// would look like the next outage. So the late requests come last, newest
-// first.
+// RQ-4: empties `waiting`, and returns its requests in the order in which they
+// should go on. Those that have used half of their time come last, newest
+// first. After an outage, the requests also start gradually. If the whole
+// backlog started at once, or its oldest requests first, their timeouts would
+// look like another outage.
 std::vector<RequestMachine::Request*> RequestMachine::Release(
     std::set<uint64_t>* waiting, bool ends_outage) {
   std::vector<Request*> order;
@@ -275,8 +288,9 @@ std::vector<RequestMachine::Request*> RequestMachine::Release(
   return order;
 }
 
-// RQ-3: a probe for each request would keep a participant that has just
-// returned too busy to answer any in time.
+// RQ-3: sends the probes that are due, one at a time for each participant. With
+// one probe for each request, a participant that has just come back would be
+// too busy to answer any of them in time.
 void RequestMachine::AdvanceProbes() {
   for (auto& [participant, probe] : probes_) {
     if (probe.waiting.empty() || now_ < probe.due) continue;
@@ -296,8 +310,9 @@ void RequestMachine::EndProbe(const std::string& participant,
                               const absl::StatusOr<Outcome>& outcome) {
   Probe& probe = probes_.at(participant);
   if (!IsFinal(outcome)) {
-    // A participant whose database is down votes no at first, and falls silent
-    // when its term ends. New requests must be probing it by then.
+    // A no vote also marks the participant as silent. If its database is down,
+    // a participant votes no at first, and stops answering when its term ends.
+    // New requests must already be probing it by then, instead of locking rows.
     silent_.insert(participant);
     probe = {std::move(probe.waiting), 0, now_ + kPauseAfterProbe,
              probe.failures + 1, CauseOf(outcome)};
@@ -312,8 +327,9 @@ void RequestMachine::EndProbe(const std::string& participant,
   probes_.erase(probes_.find(participant));
 }
 
-// RQ-8. If the line is too long, each request would otherwise get its turn with
-// too little time left, and none would commit.
+// RQ-8: gives the line's free places to waiting requests. If others are
+// waiting, a request with too little time left is rejected. Otherwise, in a
+// long line, every request would get its turn too late, and none would commit.
 void RequestMachine::AdvanceLine(const std::string& name) {
   const auto found = lines_.find(name);
   if (found == lines_.end()) return;
@@ -354,8 +370,11 @@ void RequestMachine::Queue(Request* request) {
   Admit(&lane);
 }
 
-// RQ-4: if half of its time has passed while others were answered, a later try
-// would have too little.
+// RQ-4: runs when a request enters the queue, and whenever its timer fires
+// there, which first happens when half of its time is used. If other tries were
+// answered while the request waited, the service is overloaded, and the request
+// is rejected because too little time would remain for its try. Otherwise the
+// request waits on.
 void RequestMachine::KeepQueued(Request* request) {
   Lane& lane = request->lane->second;
   const absl::Duration left = request->deadline - now_;
@@ -379,14 +398,16 @@ void RequestMachine::KeepQueued(Request* request) {
     lane.late.splice(lane.late.end(), lane.queue, request->place);
 }
 
-// A late request would probably time out, so it runs only if no other waits.
+// Returns the queued request that may start now, or null. A request that has
+// used half of its time would probably time out, so the others go first.
 RequestMachine::Request* RequestMachine::NextToAdmit(const Lane& lane) {
   if (lane.queue.empty() && lane.late.empty()) return nullptr;
   if (lane.admission.HasRoom())
     return &requests_.at(lane.queue.empty() ? lane.late.back()
                                             : lane.queue.front());
-  // RQ-4: the running requests may be slow by themselves. Only another one can
-  // tell that from overload.
+  // RQ-4: the limit is reached, but the running requests may be timing out
+  // because their own work is slow, and not because of overload. To find out,
+  // start a request that has timed out less often than all of them.
   const uint32_t fewest = *lane.time_outs.begin();
   if (fewest == 0) return nullptr;
   for (const std::list<uint64_t>* const waiting : {&lane.queue, &lane.late}) {
@@ -401,12 +422,13 @@ void RequestMachine::Admit(Lane* lane) {
   while (Request* const next = NextToAdmit(*lane)) {
     Request& request = *next;
     if (now_ >= request.deadline) {
-      Pause(&request, absl::ZeroDuration());  // That ends it in this step.
+      // The pause is over at once, so the request expires within this step.
+      Pause(&request, absl::ZeroDuration());
       request.cause = lane->admission.cause();
       continue;
     }
-    // RQ-2: a try that outlived its call could commit after the next call's
-    // refusal.
+    // RQ-2: a try must time out by its request's deadline. Otherwise it could
+    // commit after the caller has repeated the request and got a refusal.
     const absl::Duration timeout =
         std::min(request.per_try, request.deadline - now_);
     request.ticket = lane->admission.Enter(now_, timeout);
@@ -436,8 +458,9 @@ void RequestMachine::EndTry(Request* request, absl::StatusOr<Outcome> outcome) {
     usual_try_ = took;
     if (!request->line.empty()) lines_.at(request->line).set_usual_try(took);
   }
-  // A branch in a long queue for a row gives up just before the timeout, so
-  // that its vote can name the row. That is as much a sign of overload.
+  // A try that ends just before its timeout also counts as timed out. A branch
+  // that waits long for a row gives up slightly early, so that its vote can
+  // name the row, and that is just as much a sign of overload.
   const bool is_late = took >= request->ticket.timeout * 7 / 8;
   LeaveLane(request, EndingOf(outcome, is_late), cause);
   if (outcome.ok()) NoteWhoFailed(request, *outcome);
@@ -455,14 +478,20 @@ void RequestMachine::EndTry(Request* request, absl::StatusOr<Outcome> outcome) {
     request->cause.clear();
   } else if (now_ < request->deadline ||
              (request->cause.empty() && request->cause_of_time_out.empty())) {
-    request->cause = cause;  // A try that was cut short says less.
+    // A try that the request's deadline has cut short says little, so it does
+    // not replace an earlier cause.
+    request->cause = cause;
   }
   Pause(request, PauseAfter(outcome, request->round, now_ >= request->half_time,
                             random_.Next()));
-  ++request->failed_tries;  // Only now, because it changes the rank.
+  // This comes after Pause, because a request's rank must not change while the
+  // request has a place in its line.
+  ++request->failed_tries;
 }
 
-// RQ-3. A participant that has answered other tries meanwhile is only busy.
+// RQ-3: records which participants must be probed before further tries. If
+// other tries of this lane were answered meanwhile, the participants are only
+// busy, and need no probe.
 void RequestMachine::NoteWhoFailed(Request* request, const Outcome& outcome) {
   auto& [participants, lane] = *request->lane;
   request->failing.clear();
@@ -480,7 +509,8 @@ void RequestMachine::NoteWhoFailed(Request* request, const Outcome& outcome) {
   const size_t known = silent_.size();
   silent_.insert(outcome.silent.begin(), outcome.silent.end());
   if (silent_.size() == known) return;
-  // Those in the queue have not probed it.
+  // A participant has newly fallen silent. The queued requests start over, so
+  // that they probe it before they run.
   for (const std::list<uint64_t>* const waiting : {&lane.queue, &lane.late}) {
     while (!waiting->empty())
       Pause(&requests_.at(waiting->front()), absl::ZeroDuration());

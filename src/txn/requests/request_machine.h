@@ -1,14 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// RequestMachine: repeats each keyed request until it commits, is refused or
-// runs out of time. Each try is one transaction of a coordinator.
+// RequestMachine: repeats each request that has a key until it commits, is
+// refused or runs out of time. Each attempt is called a *try*, and is one
+// transaction of a coordinator. A request passes through these stages:
 //
 // kAwaitingTerm -> kAwaitingLinks -> kProbing -> kInLine -> kQueued -> kTrying
 //       ^                                                                |
 //       +-------------------------- kPausing <---------------------------+
 //
-// A request skips each stage in which it has nothing to wait for. DESIGN.md has
-// the rules, under "Repeats of a request".
+// Before a try, a request waits for a coordinator to serve (a *term*), for the
+// transport's report on its links, and for each participant that may be down to
+// answer a look-up (a *probe*). It then waits for a place in its RequestLine,
+// and for Admission to let it run. It skips each stage in which it has nothing
+// to wait for. DESIGN.md has the rules RQ-1 to RQ-9, under "Repeats of a
+// request".
 //
 // Thread safety: thread-compatible.
 
@@ -42,7 +47,9 @@ namespace internal {
 
 class TRIVET_EXPORT RequestMachine {
  public:
-  // Lets a try's own timeout arrive, which names the missing voters.
+  // The machine waits this much longer than a try's timeout, so that the
+  // coordinator's answer can arrive. That answer names the participants that
+  // have not voted.
   static constexpr absl::Duration kGrace = absl::Milliseconds(100);
 
   struct Submitted {
@@ -52,8 +59,9 @@ class TRIVET_EXPORT RequestMachine {
     absl::Duration per_try;
     std::string line = {};
   };
-  // The later tries go to other participants. An error ends the request, unless
-  // its running try does.
+  // Rerouted sends a request's later tries to other participants. If it carries
+  // an error instead, the request ends with that error, unless a try that is
+  // already running brings a final answer.
   using Participants = absl::StatusOr<std::vector<std::string>>;
   struct Rerouted {
     uint64_t call = 0;
@@ -69,12 +77,13 @@ class TRIVET_EXPORT RequestMachine {
   struct LinksChecked {
     std::set<std::string> cut_off;
   };
-  // The answer to `check_standby`. An error ends the requests that await a
-  // term.
+  // The answer to `check_standby`. If it is an error, the requests that are
+  // waiting for a coordinator end with that error.
   struct StandbyChecked {
     absl::Status refusal;
   };
-  // OK while a coordinator serves, as it does at first.
+  // `health` is OK while a coordinator serves. The machine starts out assuming
+  // that one does.
   struct HealthChanged {
     absl::Status health;
   };
@@ -91,16 +100,22 @@ class TRIVET_EXPORT RequestMachine {
     uint64_t call = 0;
     uint64_t serial = 0;
     absl::Duration timeout;
-    // If set, look any key up at this participant. `call` is then 0.
+    // If set, this Try is a probe: the driver must look up an arbitrary key at
+    // this participant. `call` is then 0.
     std::optional<std::string> probe;
   };
   struct Finished {
     enum Kind {
-      kAnswer,      // `result` is the coordinator's final answer.
-      kNotServed,   // It is the error of Closed, Rerouted or StandbyChecked.
-      kOverloaded,  // This and the next two: its message is the cause.
+      kAnswer,  // `result` is the coordinator's final answer.
+      // `result` is the error from Closed, Rerouted or StandbyChecked.
+      kNotServed,
+      // For kOverloaded, kExpired and kDoubted, the message of `result` has
+      // only the cause, and the driver completes it.
+      kOverloaded,
       kExpired,
-      kDoubted,  // Its refusal depends on a commit that keeps failing.
+      // The request was refused, but possibly only because an earlier commit
+      // keeps failing to apply (RQ-6).
+      kDoubted,
     };
     uint64_t call = 0;
     Kind kind = kAnswer;
@@ -114,8 +129,8 @@ class TRIVET_EXPORT RequestMachine {
     bool check_standby = false;
   };
 
-  // While requests await a term, `check_standby` is set every `standby_poll`.
-  // If that is infinite, it is never set.
+  // While requests wait for a coordinator, the machine sets `check_standby`
+  // once every `standby_poll`. An infinite duration turns that off.
   RequestMachine(uint64_t seed, absl::Duration standby_poll)
       : random_(seed), standby_poll_(standby_poll) {}
 
@@ -133,21 +148,27 @@ class TRIVET_EXPORT RequestMachine {
     kPausing
   };
 
-  // The requests for one set of participants.
+  // The requests that have the same set of participants. They share one
+  // Admission and one queue.
   struct Lane {
     size_t requests = 0;
     Admission admission;
     std::list<uint64_t> queue;
-    std::list<uint64_t> late;  // Those that have used half of their time.
-    std::multiset<uint32_t> time_outs;  // Of the requests in kTrying.
+    // The queued requests that have used half of their time. They run after
+    // those in `queue`.
+    std::list<uint64_t> late;
+    // For each request in kTrying, the number of its tries that have timed out.
+    std::multiset<uint32_t> time_outs;
   };
   using Lanes = std::map<std::vector<std::string>, Lane>;
 
   // The requests that wait for one participant's answer to a look-up.
   struct Probe {
     std::set<uint64_t> waiting;
-    uint64_t serial = 0;  // Of the running look-up, or 0 during a pause.
-    MonotonicTime due = MonotonicTime::InfinitePast();  // The end of either.
+    // Identifies the running look-up. It is 0 during the pause between two.
+    uint64_t serial = 0;
+    // When the running look-up times out, or the pause ends.
+    MonotonicTime due = MonotonicTime::InfinitePast();
     uint32_t failures = 0;
     std::string cause;
   };
@@ -165,18 +186,27 @@ class TRIVET_EXPORT RequestMachine {
     Stage stage = Stage::kPausing;
     MonotonicTime due;  // When the stage times out.
     uint32_t round = 0;
-    uint64_t serial = 0;                  // Of the latest Try.
-    std::vector<std::string> to_probe;    // In kProbing, which awaits the last.
-    std::list<uint64_t>::iterator place;  // In kQueued.
-    bool is_late = false;                 // In kQueued: the list of `place`.
-    uint64_t answers_before = 0;          // In kQueued.
-    Admission::Ticket ticket;             // In kTrying.
+    uint64_t serial = 0;  // Identifies the request's latest Try.
+    // In kProbing: the participants that have yet to answer a probe. The
+    // request is waiting for the last one in the list.
+    std::vector<std::string> to_probe;
+    // In kQueued: the request's position in Lane::queue, or in Lane::late if
+    // `is_late` is set.
+    std::list<uint64_t>::iterator place;
+    bool is_late = false;
+    // The lane's count of answered tries when the request entered kQueued.
+    uint64_t answers_before = 0;
+    Admission::Ticket ticket;  // Valid in kTrying.
     uint32_t failed_tries = 0;
     uint32_t time_outs = 0;
     uint32_t doubted_refusals = 0;
-    std::string failing;  // The participant that has failed its latest try.
+    // The participant whose no vote failed the latest try, if it must be probed
+    // before the next try.
+    std::string failing;
     std::string cause;
-    // Later tries may only meet the branches that such a try has left running.
+    // Why a try last timed out. It is kept apart from `cause`, because later
+    // tries may fail merely on the branches that this try has left running,
+    // which would hide the real cause.
     std::string cause_of_time_out;
   };
 
@@ -223,13 +253,19 @@ class TRIVET_EXPORT RequestMachine {
   std::map<std::string, Probe> probes_;
   uint64_t last_probe_ = 0;
   std::map<std::string, RequestLine> lines_;
-  absl::Duration usual_try_;  // Of any request, as a guess for a new line.
-  std::set<std::string> moved_lines_;  // Within a step.
+  // The duration of the latest answered try of any request. A new line starts
+  // with this estimate.
+  absl::Duration usual_try_;
+  // The lines that the current step must advance, because their places or their
+  // waiting requests have changed.
+  std::set<std::string> moved_lines_;
   std::set<std::pair<MonotonicTime, uint64_t>> timers_;
   std::set<uint64_t> awaiting_term_;
   std::set<uint64_t> awaiting_links_;
-  std::set<std::string> silent_;  // Until they answer a look-up or a try.
-  // Infinite while a check is under way.
+  // The participants that may be down. Each stays here until it answers a probe
+  // or a try.
+  std::set<std::string> silent_;
+  // When to set `check_standby` next. It is infinite while a check is running.
   MonotonicTime next_standby_check_ = standby_poll_ == absl::InfiniteDuration()
                                           ? MonotonicTime::InfiniteFuture()
                                           : MonotonicTime::InfinitePast();

@@ -71,7 +71,8 @@ class Requests::Impl final : public Pump<RequestMachine> {
     std::shared_ptr<void> keeps_running = nullptr;
   };
 
-  // A stopped role keeps this object, and must not keep its loop running.
+  // A role keeps this object after it has stopped, so the pump must not keep
+  // the executor's loop running. Each pending Call does that instead.
   explicit Impl(Ports ports)
       : Pump(ports.executor,
              RequestMachine(Crc32c(ports.name), ports.standby_poll),
@@ -107,9 +108,10 @@ class Requests::Impl final : public Pump<RequestMachine> {
   uint64_t last_call_ ABSL_GUARDED_BY(calls_mu_) = 0;
 };
 
-// RQ-9
+// RQ-9: an invalid request fails before it waits for anything.
 absl::Status Requests::Impl::Validate(const Call& call) const {
-  // A route gives other branches for each try, which the coordinator checks.
+  // A route can change the branches between tries, so the coordinator checks
+  // them for each try instead.
   if (call.route != nullptr) return CheckRequestOptions(call.options);
   return CheckRequest(
       ports_.name, call.options, call.branches,
@@ -119,7 +121,8 @@ absl::Status Requests::Impl::Validate(const Call& call) const {
 void Requests::Impl::Submit(Call call) {
   if (IsForked()) return std::move(call.done)(Named(CheckNotForked()));
   bool is_taken = false;
-  WhileOpen([&] {  // So that Shutdown finds the call.
+  WhileOpen([&] {
+    // Shutdown waits for this block, so it cannot miss the new call.
     is_taken = true;
     if (absl::Status valid = Validate(call); !valid.ok())
       return Complete(std::move(call), std::move(valid));
@@ -211,7 +214,8 @@ void Requests::Impl::Report(RequestMachine::Finished finished) {
     const MutexLock lock(&calls_mu_);
     taken = calls_.extract(finished.call);
   }
-  if (taken.empty()) return;  // Shutdown has run on this thread.
+  // The call is gone if a callback on this thread has run Shutdown.
+  if (taken.empty()) return;
   Call& call = taken.mapped();
   absl::StatusOr<Outcome>& result = finished.result;
   const std::string cause(result.status().message());
@@ -263,7 +267,8 @@ void Requests::Impl::Start(const RequestMachine::Try& attempt) {
   } else {
     const MutexLock lock(&calls_mu_);
     const auto found = calls_.find(attempt.call);
-    if (found == calls_.end()) return;  // It has ended in the same batch.
+    // The request may have finished in the same batch of effects.
+    if (found == calls_.end()) return;
     options = found->second.options;
     branches = found->second.branches;
   }

@@ -32,13 +32,15 @@ namespace internal {
 
 class TRIVET_EXPORT Requests {
  public:
-  // None of the functions may block. Any method of Requests may call them.
+  // None of these functions may block, because any method of Requests may call
+  // them.
   struct Ports {
     Executor* executor;
     const Transport* transport;
-    std::string name;            // The coordinator's.
-    CoordinatorOptions options;  // Those of the coordinator in every term.
-    RequestEndings* endings;     // Used until Close returns.
+    std::string name;  // The coordinator's name.
+    // The coordinator's options, which are the same in every term.
+    CoordinatorOptions options;
+    RequestEndings* endings;  // Must stay valid until Close returns.
 
     // Calls its argument if a coordinator is open, and returns whether it did.
     std::function<bool(absl::FunctionRef<void(Coordinator&)>)> with;
@@ -48,8 +50,9 @@ class TRIVET_EXPORT Requests {
                               const std::string& cause)>
         explain = nullptr;
 
-    // Optional: called every `standby_poll` while requests wait for a term. An
-    // error ends them.
+    // Optional: called every `standby_poll` while requests wait for a
+    // coordinator. If it passes an error to its callback, those requests end
+    // with that error.
     std::function<void(absl::AnyInvocable<void(absl::Status) &&>)>
         check_standby = nullptr;
     absl::Duration standby_poll = absl::InfiniteDuration();
@@ -59,11 +62,12 @@ class TRIVET_EXPORT Requests {
         run_try = nullptr;
   };
 
-  // Returns a request's present branches, or the error that ends the request.
-  // It must not block, or call this object.
+  // Returns a request's current branches, or an error that ends the request. It
+  // must neither block nor call this object.
   using Route = std::function<absl::StatusOr<std::vector<Branch>>()>;
 
-  // The key of a request that stores nothing. Its caller has chosen no key.
+  // The placeholder key for a read-only request, which stores no key and so
+  // needs none from its caller.
   static constexpr char kKeyOfRead[] = "(read)";
 
   explicit Requests(Ports ports);
@@ -71,18 +75,20 @@ class TRIVET_EXPORT Requests {
   Requests(const Requests&) = delete;
   Requests& operator=(const Requests&) = delete;
 
-  // Calls `done` on the executor, with the result of
-  // ElectedCoordinator::RunOnce.
+  // Runs a request as ElectedCoordinator::RunOnce does, and calls `done` on the
+  // executor with the result.
   void Run(RunOptions options, std::vector<Branch> branches,
            absl::Duration timeout, Coordinator::RunDone done);
 
-  // Like Run, but `done` runs on any thread, or inside the call. It must only
-  // pass the result on. If `route` is set, its result replaces `branches`.
+  // Like Run, but `done` may run on any thread, or inside this call, so it must
+  // do no more than pass the result on. If `route` is set, its result replaces
+  // `branches`.
   void RunDirectly(RunOptions options, std::vector<Branch> branches,
                    absl::Duration timeout, Coordinator::RunDone done,
                    Route route = nullptr);
 
-  // Calls each request's `route` again, and ends its pause.
+  // Calls each request's `route` again. A request without a running try then
+  // starts over at once, with the new branches.
   void Reroute();
 
   // Like Run, but blocks. It returns even if the executor no longer runs.
@@ -90,10 +96,12 @@ class TRIVET_EXPORT Requests {
                                 std::vector<Branch> branches,
                                 absl::Duration timeout);
 
-  // While `health` is not OK, requests wait, and its message is their cause.
+  // While `health` is not OK, requests wait. If they time out, their errors
+  // give the message of `health` as the cause.
   void SetHealth(absl::Status health);
 
-  // From now on, requests fail with `why`, unless their running try ends them.
+  // Makes all pending and later requests fail with `why`. A try that is already
+  // running can still end its request with a commit or a refusal.
   void End(absl::Status why);
 
   // Runs all pending callbacks, with kCancelled if their requests are

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Turns the result of a run into what the short calls return.
+// Converts the Outcome of a run into the simpler results that LookUp and the
+// OrError methods return.
 
 #ifndef TRIVET_SRC_TXN_REQUESTS_RESULTS_H_
 #define TRIVET_SRC_TXN_REQUESTS_RESULTS_H_
@@ -32,7 +33,7 @@ inline std::string CauseOf(const absl::StatusOr<Outcome>& outcome) {
                       outcome->reason);
 }
 
-// Either cause may be empty.
+// Joins the latest cause of a failure with an earlier one. Either may be empty.
 inline std::string JoinCauses(const std::string& last,
                               const std::string& earlier) {
   return WithRunbookLast(
@@ -40,7 +41,8 @@ inline std::string JoinCauses(const std::string& last,
       earlier);
 }
 
-// For the final outcome of a look-up at one participant.
+// Converts the final outcome of a look-up at one participant into the stored
+// result, or into nullopt if the participant does not have the key.
 inline absl::StatusOr<std::optional<std::string>> LookUpResultOf(
     absl::StatusOr<Outcome> outcome) {
   if (!outcome.ok()) return outcome.status();
@@ -50,10 +52,12 @@ inline absl::StatusOr<std::optional<std::string>> LookUpResultOf(
   return absl::UnimplementedError(CauseOf(outcome));
 }
 
-// OK only for a commit.
+// Returns the branches' results after a commit, and an error in all other
+// cases.
 inline absl::StatusOr<std::vector<std::string>> ResultsOf(
     absl::StatusOr<Outcome> outcome) {
-  // In the result, this code means a refusal.
+  // Callers take kFailedPrecondition to mean a refusal, so an error with that
+  // code, as from a stopped coordinator, becomes kUnavailable.
   if (absl::IsFailedPrecondition(outcome.status()))
     return absl::UnavailableError(outcome.status().message());
   if (!outcome.ok()) return outcome.status();
