@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// AuditRound: holds back a coordinator's first presumed aborts for an earlier
-// epoch, until its participants have audited this epoch's log (CO-37). If the
-// log has lost a commit, one of them then stops the coordinator (CO-35) before
-// it aborts the other half.
+// AuditRound: after a restart, holds back the coordinator's presumed aborts for
+// transactions of earlier epochs, until the participants have audited the log
+// (CO-37). If the log has lost a commit, a participant that has applied that
+// commit stops the coordinator (CO-35), before the coordinator aborts the
+// commit's other branches.
 //
 // Thread safety: thread-compatible.
 
@@ -33,7 +34,8 @@ class AuditRound {
   explicit AuditRound(const std::vector<PeerId>& participants)
       : awaited_(participants.begin(), participants.end()) {}
 
-  // Returns whether the answer must wait. The first call begins the round.
+  // Holds an inquiry back if an audit is still awaited, and returns whether it
+  // did. The first inquiry that is held begins the round.
   bool Hold(PeerId from, TxnNumber number, MonotonicTime now) {
     if (awaited_.empty()) return false;
     if (held_.empty()) due_ = began_ = now;
@@ -47,7 +49,8 @@ class AuditRound {
   }
   void NoteAuditPassed(PeerId participant) { awaited_.erase(participant); }
 
-  // Returns the participants to ask now. It gives up those that are late.
+  // Returns the participants that must be asked for an audit now. Stops waiting
+  // for participants whose time is up.
   std::set<PeerId> Advance(MonotonicTime now) {
     if (held_.empty() || now < due_) return {};
     due_ = now + kSilentAuditWait / 4;

@@ -31,8 +31,9 @@ constexpr TxnNumber kSinceTheFirstRecord = {0, 1};
 
 }  // namespace
 
-// A copy of a commit follows its original. Counts are valid only behind an
-// identity, because the log then has every original since their compaction.
+// A compaction copies commits, and each must be counted only once. So stored
+// counts are adopted only if the log still has the LogIdentity that began their
+// compaction. The log then also has the first record of every later commit.
 CommitCounts::CommitCounts(absl::Span<const LoggedRecord> recovered) {
   if (recovered.empty() || recovered.front().index == 1)
     origin_ = kSinceTheFirstRecord;
@@ -64,7 +65,7 @@ void CommitCounts::Adopt(const std::vector<const CommitDecided*>& records) {
   commits_.clear();
   for (const CommitDecided* const record : records) {
     const std::vector<uint64_t>& counts = record->counts;
-    // A host's own encoding may lack the field.
+    // A host that encodes the records itself may have dropped `counts`.
     if (counts.size() != kOriginFields + record->yes_voters.size())
       return origin_.reset();
     origin_ = {counts[0], counts[1]};

@@ -2,14 +2,15 @@
 //
 // CommitCounts: how many commits a coordinator has logged for each participant.
 //
-// Each compaction ends with the counts, and replay adds the later commits.
-// Release 0.7 refuses unknown records, so they look like a finished transaction
-// with the number 0.0:
+// Each compaction ends by writing the counts, and a replay adds the commits
+// that follow them. Release 0.7 refuses a log with unknown record types, so the
+// counts are disguised as a finished transaction with the number 0.0:
 //
 //   Ended(0.0)  CommitDecided(0.0)...  Ended(0.0)
 //
-// CommitDecided::counts has the origin's two numbers, and then one for each
-// voter. In the log these are further voters, in decimal digits.
+// CommitDecided::counts has the origin's epoch and sequence number, and then
+// one count for each voter. In the log, these numbers are encoded as further
+// voters, whose names are decimal digits.
 //
 // Thread safety: thread-compatible.
 
@@ -41,10 +42,12 @@ class TRIVET_EXPORT CommitCounts {
  public:
   explicit CommitCounts(absl::Span<const LoggedRecord> recovered);
 
-  // Missing if the log has lost count, as after a compaction by release 0.7.
+  // The transaction number at which counting began. It is nullopt if the log
+  // has lost its counts, as after a compaction by release 0.7.
   const std::optional<TxnNumber>& origin() const { return origin_; }
-  // The identity record from which a replay needs the log to count again, or 0.
-  // After a torn compaction, that is not the last one.
+  // The index of the LogIdentity record from which the log must be kept, so
+  // that the next replay can recover the counts; 0 if there are no counts.
+  // After an interrupted compaction, this is not the last LogIdentity.
   LogIndex needed_from() const {
     return origin_.has_value() ? needed_from_ : 0;
   }
@@ -70,7 +73,8 @@ class TRIVET_EXPORT CommitCounts {
 
 inline bool HoldsCounts(const TxnKey& txn) { return txn.number == TxnNumber(); }
 
-// For the codec. The second leaves any other record as it is.
+// The codec uses these functions to encode the counts as voters, and to decode
+// them. SplitCountsFromVoters does not change a record that holds no counts.
 std::vector<std::string> VotersWithCounts(const CommitDecided& record,
                                           const PeerTable& peers);
 void SplitCountsFromVoters(const PeerTable& peers, CommitDecided* record);

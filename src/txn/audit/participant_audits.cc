@@ -1,4 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
+//
+// Labels such as PA-42 refer to rows of the state table in src/txn/DESIGN.md.
 
 #include "src/txn/audit/participant_audits.h"
 
@@ -155,7 +157,8 @@ bool ParticipantAudits::Hurry(PeerId coordinator, MonotonicTime now) {
   return true;
 }
 
-// With markers, a reply without a statement must mean an older release.
+// A participant with markers always asks for a statement, by setting `seen`. A
+// reply without a statement can then only come from an older release.
 HorizonRequest ParticipantAudits::RequestTo(PeerId coordinator,
                                             TxnNumber horizon) const {
   if (!has_markers_) return {coordinator};
@@ -170,8 +173,10 @@ bool ParticipantAudits::WantForTerm(PeerId coordinator, TxnNumber first,
   Auditor& auditor = auditors_[coordinator];
   if (auditor.agreed_next >= first) return true;
   auditor.awaited_term = first;
-  if (auditor.IsInResource()) return false;  // The coordinator asks again.
-  // Its earlier requests may have gone to no coordinator.
+  // Do not interrupt a running audit. The coordinator will repeat its request.
+  if (auditor.IsInResource()) return false;
+  // Reset the backoff, because no coordinator may have been running when the
+  // earlier requests were sent.
   auditor.asks = 0;
   next_wakeup_ = auditor.due = now;
   return false;
@@ -183,7 +188,8 @@ std::optional<TxnNumber> ParticipantAudits::TakePassedTerm(PeerId coordinator) {
   return std::exchange(auditor.awaited_term, std::nullopt);
 }
 
-// PA-42
+// PA-42: a pending waiver goes first. Otherwise the coordinator is asked for a
+// statement, or the last commit is checked if the coordinator is silent.
 std::vector<PeerId> ParticipantAudits::RunDue(
     MonotonicTime now, std::vector<ParticipantMachine::Audit>* calls) {
   std::vector<PeerId> to_ask;
@@ -268,7 +274,9 @@ std::vector<TxnKey> ParticipantAudits::OnAudited(
     released = EndWaiver(coordinator, &auditor);
   } else if (result.ok()) {
     auditor.seen = result->seen;
-    // The next request shows the coordinator that it may be outdated (CO-35).
+    // If the data is ahead of the statement, the audit is repeated. Its next
+    // HorizonRequest shows the coordinator that its log may be outdated
+    // (CO-35).
     const bool is_ahead =
         !auditor.has_passed && IsAheadOfStatement(coordinator, auditor.seen);
     has_passed = result->is_conclusive && !is_ahead && !auditor.is_outrun;

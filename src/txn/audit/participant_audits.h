@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // ParticipantAudits: decides when a participant with markers audits each
-// coordinator, and holds back what must wait for that. The resource makes the
-// comparison; see tally.h.
+// coordinator, and holds back the requests and verdicts that must wait for an
+// audit. An audit compares the resource's markers with the coordinator's
+// *statement* of its commits. The resource makes that comparison; see tally.h.
 //
 //   due --> asked for a statement --> running in the resource --> idle
 //            (again, with backoff)
@@ -18,8 +19,9 @@
 //   * A verdict is applied only after the resource has stored its waiver.
 //   * Without markers, every coordinator is open, and nothing is due or waits.
 //
-// It knows no branch, and sends and writes nothing. ParticipantMachine reports
-// events to it, acts on the results, and calls RunDue at the end of each step.
+// This class does not track branches, and neither sends nor writes anything.
+// ParticipantMachine reports events to it, acts on the results, and calls
+// RunDue at the end of each step.
 //
 // Thread safety: thread-compatible.
 
@@ -63,24 +65,28 @@ class ParticipantAudits {
 
   // Whether the coordinator's requests and aborts may reach the resource.
   bool IsOpenTo(PeerId coordinator) const;
-  // Closes the coordinator until an audit that begins from now on has passed.
+  // Makes IsOpenTo false until a new audit has passed. An audit that is already
+  // running does not count.
   void Distrust(PeerId coordinator, MonotonicTime now);
 
-  // Keeps `request`, up to max_in_flight of them, and drops those below
-  // `horizon`. If the awaited scan or audit has failed, returns its error
-  // instead.
+  // Holds `request` back, unless max_in_flight requests are held already. Drops
+  // the held requests below `horizon`. If the awaited scan or audit has failed,
+  // holds nothing and returns that error.
   absl::Status Hold(PrepareRequest request, TxnNumber horizon,
                     const absl::Status& scan_error);
   void DropHeld(const TxnKey& txn);
   Requests TakeHeld(PeerId coordinator);
 
-  // Whether the verdict on `txn` must wait. OnAudited then returns it later.
+  // Returns whether an operator's verdict on `txn` must wait until the resource
+  // has stored a waiver, which exempts the branch from audits. If so, OnAudited
+  // returns `txn` once the waiver is stored.
   bool HoldVerdict(const TxnKey& txn, MonotonicTime now);
   void OnBranchDropped(const TxnKey& txn) { waived_.erase(txn); }
 
   // --- Scans ----------------------------------------------------------------
 
-  // Each scan audits the coordinators that any method has been given.
+  // Each scan starts an audit of every known coordinator. Other methods that
+  // take a coordinator also make it known.
   void AddCoordinator(PeerId coordinator);
   void OnScanBegun(MonotonicTime now);
   void OnScanPassed();
@@ -92,7 +98,9 @@ class ParticipantAudits {
   void SetLastCommit(const TxnKey& txn);
   std::vector<TxnKey> LastCommits() const;
 
-  // The commits that replay has dropped. They are kept until a scan has passed.
+  // A passed commit is one that the replay has dropped for being below the
+  // horizon. It is remembered until a scan has succeeded, in case the resource
+  // still has its branch prepared (PA-41).
   void AddPassedCommit(const TxnKey& txn);
   bool IsPassedCommit(const TxnKey& txn) const {
     return passed_commits_.count(txn) > 0;
@@ -104,28 +112,33 @@ class ParticipantAudits {
   void Want(PeerId coordinator, MonotonicTime when);
   MonotonicTime next_wakeup() const { return next_wakeup_; }
 
-  // Adds the calls that need no statement. Returns the coordinators to which
-  // the caller must send RequestTo.
+  // Starts the audits that are due. Those that need no statement are added to
+  // `calls`. For the others, returns the coordinators to which the caller must
+  // send the message from RequestTo.
   std::vector<PeerId> RunDue(MonotonicTime now,
                              std::vector<ParticipantMachine::Audit>* calls);
-  // For a coordinator that is up and waiting, which a backoff would only delay.
-  // Returns whether the caller must send RequestTo.
+  // Skips the backoff, because a message from the coordinator shows that it is
+  // up and waiting. Returns whether the caller must send the message from
+  // RequestTo.
   bool Hurry(PeerId coordinator, MonotonicTime now);
   HorizonRequest RequestTo(PeerId coordinator, TxnNumber horizon) const;
 
-  // PA-54: a coordinator awaits an audit of the term that begins at `first`.
-  // Returns true if that has passed, or none is possible. Otherwise it asks for
-  // a statement, and TakePassedTerm returns `first` after that audit.
+  // PA-54: notes that a coordinator awaits an audit of its term, whose first
+  // transaction number is `first`. Returns true if such an audit has passed, or
+  // if the resource has no markers. Otherwise schedules an audit, and
+  // TakePassedTerm returns `first` once that audit has passed.
   bool WantForTerm(PeerId coordinator, TxnNumber first, MonotonicTime now);
   std::optional<TxnNumber> TakePassedTerm(PeerId coordinator);
 
-  // Returns nullopt unless a statement was asked for. The caller adds its
-  // unapplied branches to the request, and must pass that to the resource.
+  // Returns the request for Resource::Audit, or nullopt if no statement was
+  // asked for. The caller must add its unapplied branches to the request, and
+  // pass it to the resource.
   std::optional<AuditRequest> OnStatement(HorizonNotice notice);
 
   bool IsInResource(PeerId coordinator) const;
   bool IsAnyInResource() const;
-  // Whether the data has `seen` numbers that the last statement has not issued.
+  // Whether the resource has seen transaction numbers that, according to the
+  // last statement, the coordinator has not issued yet. See AuditResult::seen.
   bool IsAheadOfStatement(PeerId coordinator, TxnNumber seen) const;
 
   // Returns the verdicts that may now be applied, in order.
@@ -141,7 +154,7 @@ class ParticipantAudits {
   struct Auditor {
     enum class Phase { kIdle, kAsked, kRunning, kWaiving, kChecking };
 
-    // After as many, the coordinator counts as silent.
+    // After this many unanswered requests, the coordinator counts as silent.
     static constexpr uint32_t kAsksWithoutAnswer = 5;
 
     bool IsInResource() const {
@@ -149,31 +162,41 @@ class ParticipantAudits {
     }
 
     Phase phase = Phase::kIdle;
-    // Idle: when to ask. Asked: when to ask again.
+    // When to ask for a statement (in kIdle), or to ask again (in kAsked).
     MonotonicTime due = MonotonicTime::InfiniteFuture();
     MonotonicTime due_afterwards = MonotonicTime::InfiniteFuture();
     MonotonicTime asked_at = MonotonicTime::InfinitePast();
-    uint32_t asks = 0;   // Since the last statement.
-    uint32_t tries = 0;  // Since the last conclusive audit.
+    uint32_t asks = 0;   // Requests sent since the last statement.
+    uint32_t tries = 0;  // Failed or inconclusive audits, for the backoff.
 
-    bool has_passed = false;  // In this term, since the last unrecorded branch.
-    bool is_outrun = false;   // Such a branch appeared during this audit.
-    bool may_advance = false;  // A scan has come since the last audit.
-    TxnNumber seen;            // See AuditResult.
-    std::optional<TxnNumber> stated_next;  // Of the running audit's statement.
-    absl::Status error;                    // Of the last call of the resource.
-    TxnNumber agreed_next;  // Of the last statement that the data agreed with.
+    // An audit has passed in this term, and Distrust has not been called since.
+    bool has_passed = false;
+    // Distrust was called during the running audit, so that audit does not
+    // count.
+    bool is_outrun = false;
+    // A scan has begun since the last audit passed, so the next audit may
+    // advance the tally's horizon.
+    bool may_advance = false;
+    TxnNumber seen;  // See AuditResult.
+    // The `next` of the statement that the latest audit was given.
+    std::optional<TxnNumber> stated_next;
+    absl::Status error;  // The result of the last call of Resource::Audit.
+    // The `next` of the last statement that agreed with the resource's data.
+    TxnNumber agreed_next;
     std::optional<TxnNumber> awaited_term;  // See WantForTerm.
 
-    // The commit that was applied last. It stands in for a missing count.
+    // The commit that was applied last. Audits check that it has a marker,
+    // which reveals a restore even if there is no count to compare (PA-52).
     std::optional<TxnNumber> last_commit;
 
-    std::optional<TxnNumber>
-        waiver;        // Verdicts below it wait for their waiver.
-    TxnNumber waived;  // The last one that the resource was given.
-    absl::btree_set<TxnNumber> verdicts;  // Those that wait.
+    // An upper bound of the verdicts that wait. The next waiver reaches up to
+    // it.
+    std::optional<TxnNumber> waiver;
+    TxnNumber waived;  // The bound of the last waiver passed to the resource.
+    // The verdicts that wait for a waiver.
+    absl::btree_set<TxnNumber> verdicts;
 
-    // They wait until an audit has passed.
+    // The requests that are held until a scan and an audit have passed.
     Requests requests;
   };
 
@@ -189,7 +212,8 @@ class ParticipantAudits {
   MonotonicTime next_wakeup_ = MonotonicTime::InfiniteFuture();
   bool has_scanned_ = false;  // ListPrepared has succeeded in this term.
   HashSet<TxnKey> passed_commits_;
-  absl::btree_set<TxnKey> waived_;  // The data no longer audits these verdicts.
+  // The verdicts whose waiver the resource has stored.
+  absl::btree_set<TxnKey> waived_;
 };
 
 }  // namespace internal

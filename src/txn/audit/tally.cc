@@ -28,19 +28,24 @@ namespace internal {
 
 namespace {
 
-// How the data differs from a coordinator's account.
+// How the resource's data differs from what the coordinator has recorded.
 struct Difference {
   bool IsEmpty() const { return !IsInData() && missing == 0; }
   bool IsInData() const {
     return !lost.empty() || missing > 0 || last.has_value();
   }
 
-  std::vector<TxnNumber> lost;  // Committed, but neither prepared nor marked.
-  int64_t missing = 0;          // Negative if the data has more commits.
+  // The commits that have neither a prepared branch nor a marker.
+  std::vector<TxnNumber> lost;
+  // The number of commits that the data lacks. It is negative if the data has
+  // more commits than the coordinator has counted.
+  int64_t missing = 0;
   bool is_counted = true;
-  // The participant's last commit, if it is gone and not in `lost`.
+  // The participant's last commit, if the data has lost it and `lost` does not
+  // list it.
   std::optional<TxnNumber> last = std::nullopt;
-  bool counts_last = false;  // The statement would count its marker.
+  // Whether the statement's count covers the number `last`.
+  bool counts_last = false;
 };
 
 std::vector<TxnNumber> PendingIn(const CommitStatement& statement) {
@@ -50,7 +55,8 @@ std::vector<TxnNumber> PendingIn(const CommitStatement& statement) {
   return pending;
 }
 
-// The coordinator's count, less the markers that it includes.
+// Returns the count that the tally should have: the coordinator's count of
+// acknowledged commits, minus those that have a marker at or above the horizon.
 int64_t CountBelowHorizon(const Tally& tally, const CommitStatement& statement,
                           MarkerTables* tables) {
   return static_cast<int64_t>(
@@ -59,12 +65,14 @@ int64_t CountBelowHorizon(const Tally& tally, const CommitStatement& statement,
                                                  PendingIn(statement))));
 }
 
-// Branches are read before markers, so a commit in between shows in the latter.
+// Returns the commits that have neither a prepared branch nor a marker. The
+// branches are read first, so that a branch that commits between the two reads
+// is found by its marker.
 std::vector<TxnNumber> FindLost(const Tally& tally, const AuditRequest& request,
                                 MarkerTables* tables) {
   std::set<TxnNumber> lost(request.lost.begin(), request.lost.end());
   if (const std::optional<CommitStatement>& statement = request.statement) {
-    // The count covers the others.
+    // A loss below the coordinator's horizon shows in the count instead.
     lost.erase(lost.begin(), lost.lower_bound(request.horizon));
     lost.insert(statement->unacknowledged.begin(),
                 statement->unacknowledged.end());
@@ -79,7 +87,8 @@ std::vector<TxnNumber> FindLost(const Tally& tally, const AuditRequest& request,
   return unmarked;
 }
 
-// The counts also agree if the coordinator's log has gone back with the data.
+// Checks that the participant's last commit is still in the data. The counts
+// miss its loss if the coordinator's log was restored together with the data.
 void CompareLastCommit(const Tally& tally, const CommitStatement& statement,
                        TxnNumber last, MarkerTables* tables,
                        Difference* difference) {
@@ -155,7 +164,9 @@ std::string Explain(const std::string& coordinator,
   return absl::StrJoin(facts, "; ");
 }
 
-// A horizon that passed a prepared branch would hide its commit by hand.
+// Advances the tally's horizon towards `limit`, but never past a prepared
+// branch. Otherwise no audit would notice if an operator committed that branch
+// directly in the database.
 void Advance(TxnNumber limit, Tally* tally, MarkerTables* tables) {
   if (limit <= tally->horizon) return;
   for (const TxnNumber prepared : tables->ListBranches())
@@ -166,7 +177,8 @@ void Advance(TxnNumber limit, Tally* tally, MarkerTables* tables) {
   tally->horizon = limit;
 }
 
-// The only evidence then is an earlier finding, and the last commit.
+// Audits the data when there is no count to compare. A loss can then show only
+// in an earlier finding, or in a missing marker of the last commit.
 absl::StatusOr<std::string> CheckWithoutCount(const std::string& coordinator,
                                               const AuditRequest& request,
                                               Tally tally,
@@ -184,7 +196,7 @@ absl::StatusOr<std::string> CheckWithoutCount(const std::string& coordinator,
   return Explain(coordinator, difference);
 }
 
-// What still differs of the stored finding.
+// Repeats the comparison of the stored finding, and returns what still differs.
 absl::StatusOr<Difference> CompareAgain(const Tally& tally,
                                         MarkerTables* tables) {
   if (!tables->status().ok()) return tables->status();
@@ -196,7 +208,8 @@ absl::StatusOr<Difference> CompareAgain(const Tally& tally,
       "one");
 }
 
-// The participant looks for the marker of its last commit, whatever the count.
+// Adds a marker for the participant's last commit if it has none, because every
+// audit looks for that marker. The count is lowered to keep the total the same.
 void AcceptLastCommit(std::optional<TxnNumber> last, Tally* tally,
                       MarkerTables* tables) {
   if (!last || *last < tally->horizon || tables->HasMarker(*last)) return;
@@ -215,8 +228,9 @@ void Accept(const Difference& difference, Tally* tally, MarkerTables* tables) {
   tally->finding.clear();
 }
 
-// The request that a coordinator would cause if it knew the data's horizon, and
-// had nothing undecided.
+// Builds an audit's request from the logs. It is the request that would result
+// if the coordinator had the same horizon as the tally, and no undecided
+// transactions.
 AuditRequest RequestFor(const LoggedAccount& account, const Tally& tally,
                         bool has_count) {
   AuditRequest request;
@@ -253,7 +267,8 @@ absl::StatusOr<AuditResult> RunAudit(const std::string& coordinator,
     return result;
   }
   const std::optional<Tally> stored = tables->ReadTally();
-  Tally tally = stored.value_or(Tally());  // New data counts from 0.
+  // A resource without a tally starts with a count of 0.
+  Tally tally = stored.value_or(Tally());
   const std::optional<CommitStatement>& statement = request.statement;
   const bool is_current = request.horizon >= tally.horizon;
   const bool adopts =
@@ -263,7 +278,8 @@ absl::StatusOr<AuditResult> RunAudit(const std::string& coordinator,
     const auto finding = CheckWithoutCount(coordinator, request, tally, tables);
     if (!finding.ok()) return finding.status();
     result.finding = *finding;
-    // A silent coordinator has sent no horizon either.
+    // Without a statement or a horizon, the coordinator has not answered at
+    // all, so there is nothing more to compare.
     if (!finding->empty() || (!statement && request.horizon == TxnNumber()))
       return result;
   }
@@ -282,7 +298,9 @@ absl::StatusOr<AuditResult> RunAudit(const std::string& coordinator,
   }
   const std::optional<TxnNumber> last = tables->LastMarker();
   result.seen = last ? std::max(tally.horizon, After(*last)) : tally.horizon;
-  // No id shows that the log is outdated if it has lost only the end of a term.
+  // The coordinator's log lacks commits, so the coordinator must stop (CO-35).
+  // If the log has lost only the end of a term, no marker is above its next
+  // number. So `seen` is set to a number in an epoch that has not begun.
   if (statement && difference.missing < 0 && difference.lost.empty())
     result.seen = std::max(result.seen, {statement->next.epoch + 1, 0});
   if (!stored || !IsSame(*stored, tally)) tables->WriteTally(tally);
@@ -297,7 +315,8 @@ void Waive(TxnNumber end, MarkerTables* tables) {
   tables->WriteTally(tally);
 }
 
-// The marker is read first, because it is deleted only below the horizon.
+// The marker is read before the horizon. If the marker is deleted concurrently,
+// the horizon has already passed it, and the second read sees that.
 bool MayHaveCommitted(TxnNumber number, MarkerTables* tables) {
   return tables->HasMarker(number) ||
          number < tables->ReadTally().value_or(Tally()).horizon;
@@ -360,7 +379,8 @@ absl::StatusOr<Review> ReviewAgainstLogs(const std::string& coordinator,
       has_count || earlier->IsEmpty()
           ? Compare(tally, RequestFor(account, tally, has_count), tables)
           : *earlier;
-  // Data that fits the log again has still lost what an audit has found.
+  // Even if the data now agrees with the logs, a loss that an earlier audit has
+  // found in the data must still be reported.
   const bool shows_earlier = difference.IsEmpty() && earlier->IsInData();
   const Difference& shown = shows_earlier ? *earlier : difference;
   const bool lacks_last = has_count && shown.last && difference.missing == 0;

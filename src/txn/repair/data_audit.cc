@@ -101,7 +101,8 @@ absl::StatusOr<Review> DataAudit::Run(const std::string& coordinator,
       });
   if (!status.ok()) return status;
   if (review->text.empty() || !accepted.empty()) return review;
-  // A participant that goes on committing makes its own audits.
+  // If the count has changed meanwhile, the participant is still committing,
+  // and the difference is unreliable. Such a participant runs its own audits.
   const absl::StatusOr<LoggedAccount> later = ReadAccount(coordinator);
   if (!later.ok()) return later.status();
   return later->commits == account->commits ? review : Review();

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// DataAudit: the audit of one participant's data, made from the logs. It lets
-// one `accept` cover what the restarted roles would find one after the other.
+// DataAudit: audits one participant's data directly against the logs, without
+// running the roles. A single `trivet txn accept` can thus cover all the losses
+// that the restarted roles would otherwise find one after the other.
 
 #ifndef TRIVET_SRC_TXN_REPAIR_DATA_AUDIT_H_
 #define TRIVET_SRC_TXN_REPAIR_DATA_AUDIT_H_
@@ -26,12 +27,14 @@ class DataAudit {
   DataAudit(const TxnSources* sources, ResourceData* data, StoredLog* log)
       : sources_(sources), data_(data), log_(log) {}
 
-  // Those that the data knows. If `is_replaced`, the data may be new or old, so
-  // those of the logs are added.
+  // Returns the coordinators that have a tally in the data. `is_replaced` means
+  // that the data does not match its log, and so may be new or a backup. The
+  // coordinators that the logs name are then added.
   absl::StatusOr<std::set<std::string>> Coordinators(bool is_replaced) const;
 
-  // Describes how the data differs from the logs, or else its stored finding.
-  // If that is `accepted`, also corrects the data's markers and count.
+  // Describes how the data differs from the logs, or else the finding that is
+  // stored in the data. If that description equals `accepted`, also corrects
+  // the data's markers and count.
   absl::StatusOr<Review> Run(const std::string& coordinator,
                              const std::string& accepted) const;
 
@@ -45,7 +48,8 @@ class DataAudit {
   StoredLog* log_;
 };
 
-// Returns null if no source is that log.
+// Returns the source that is the log of `coordinator`, or null if there is
+// none.
 TRIVET_EXPORT TxnSource* LogOf(const TxnSources& sources,
                                const std::string& coordinator);
 

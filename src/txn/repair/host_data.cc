@@ -45,7 +45,8 @@ absl::Status HostData::Open() {
                        identity.status());
   }
   fenced_ = log_.FenceResource(&self_);
-  // Without an identity, a lost log shows only in the fence.
+  // These two errors indicate a loss, which ReviewOtherLoss reports. If the
+  // resource has no identity, a rejected fence is the only sign of a lost log.
   if ((absl::IsDataLoss(fenced_) && self_.has_markers) ||
       (absl::IsAborted(fenced_) && !identity.ok()))
     return absl::OkStatus();
@@ -93,7 +94,8 @@ absl::StatusOr<std::string> HostData::ReviewOtherLoss(bool accept) {
                                   Brief(role_.name) + kHowToReachMarkers);
 }
 
-// The resource does not tell its epoch, so the log's is doubled until it fits.
+// Raises the log's epoch above the resource's. The resource does not reveal its
+// epoch, so the log's epoch is doubled until Fence succeeds.
 absl::Status HostData::PassLostEpochs() {
   constexpr Epoch kDoubledMax = Epoch{1} << 61;
   while (absl::IsAborted(fenced_) && log_.epoch() <= kDoubledMax) {
@@ -131,7 +133,8 @@ absl::Status HostData::RestoreCommit(const TxnId& id, const std::string& work) {
     return refuse("its log has an abort");
   if (logged.prepared.record != nullptr && logged.prepared.record->work != work)
     return refuse("its log has other work, which InspectTransaction returns");
-  // P3: the records allow an acknowledgement, so Apply comes first.
+  // P3: Apply comes first, because the participant acknowledges the commit once
+  // it finds the records that are written below.
   if (prepared_.count(id) > 0 ||
       (logged.prepared.record != nullptr && !logged.IsApplied())) {
     const auto applied =

@@ -2,9 +2,10 @@
 //
 // HostData: the data of a Resource without OpenForRepair, as a repair sees it.
 //
-// Such a resource lists its branches only after Fence. A fence from the wrong
-// log would make the right one look like a backup, so a resource that does not
-// fit its log is left alone.
+// Such a resource lists its branches only after Fence. Fencing it with the
+// wrong log's epoch would make the right log look like an old backup. So a
+// resource that does not match its log is not fenced, and its branches are not
+// listed.
 //
 // Thread safety: thread-compatible.
 
@@ -33,14 +34,15 @@ namespace internal::repair {
 
 class HostData final : public ResourceData {
  public:
-  // Does not own its arguments. `log` is the role's, and is open.
+  // Does not own its arguments. `log` is the log of `role`, and must be open.
   HostData(const StoppedRole* role, const RepairOptions* options, HostLog* log)
       : role_(*role), options_(*options), log_(*log) {}
 
   // Fences the resource and lists its branches, unless a loss prevents that.
   absl::Status Open();
 
-  // Whether a commit of `id` needs work that the log no longer supplies.
+  // Whether committing `id` needs RestoreCommit, because the resource has the
+  // branch prepared but the log no longer supplies its work.
   bool NeedsRestoreCommit(const TxnId& id);
   absl::Status RestoreCommit(const TxnId& id, const std::string& work);
 
@@ -67,9 +69,12 @@ class HostData final : public ResourceData {
   const StoppedRole& role_;
   const RepairOptions& options_;
   HostLog& log_;
-  Resource::Identity identity_;  // Without an id if the resource has none.
+  // Its id is empty if the resource does not implement Identify.
+  Resource::Identity identity_;
   RoleIdentity self_;
-  absl::Status fenced_;  // An error is a loss.
+  // The result of fencing the resource. After a successful Open, an error here
+  // indicates a loss.
+  absl::Status fenced_;
   bool is_listed_ = false;
   std::set<TxnId> prepared_;
 };

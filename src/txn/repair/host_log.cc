@@ -30,7 +30,8 @@ namespace internal::repair {
 
 namespace {
 
-// Completes each append inside the call, so that no caller can hang on one.
+// Wraps the host's log so that each append completes, or times out, before
+// Append returns. A repair thus cannot hang on a log that never calls back.
 class AwaitedLog final : public LogStore {
  public:
   AwaitedLog(const StoppedRole* role, const RepairOptions* options)
@@ -57,7 +58,8 @@ class AwaitedLog final : public LogStore {
   const RepairOptions& options_;
 };
 
-// Returns "" if `record` may be in the log of `role`.
+// Describes the other role to which `record` belongs. Returns "" if the record
+// may belong to `role`.
 std::string DescribeOtherOwner(const TxnRecord& record,
                                const StoppedRole& role) {
   if (const auto* owner = std::get_if<LogOwner>(&record)) {

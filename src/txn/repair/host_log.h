@@ -29,8 +29,9 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal::repair {
 
-// Calls `start` with a callback that takes a T, which is a Status or StatusOr.
-// Returns its argument, or an error that names `call`.
+// Calls `start` with a callback that takes a T, which is a Status or StatusOr,
+// and waits for that callback. Returns the callback's argument, or after a
+// timeout an error that names `call`.
 template <typename T, typename Start>
 T Await(const RepairOptions& options, const std::string& call, Start start) {
   const PendingResult<T> pending;
@@ -53,8 +54,9 @@ T Await(const RepairOptions& options, const std::string& call, Start start) {
       ". If it is only slow, raise RepairOptions.timeout"));
 }
 
-// It is claimed once, so a repair uses up one epoch, as an Open does. If a role
-// opens it meanwhile, the next append fails with kAborted.
+// A HostLog claims its log only once, so a repair uses up one epoch, as an Open
+// does. If a role opens the log meanwhile, the repair's next append fails with
+// kAborted.
 class HostLog final : public StoredLog {
  public:
   // Does not own its arguments.
@@ -64,9 +66,11 @@ class HostLog final : public StoredLog {
   absl::Status Open();
 
   Epoch epoch() const { return epoch_; }
-  LogOwner owner() const;  // Without a name if no participant has written one.
+  // Returns the last LogOwner record, or an empty one if the log has none.
+  LogOwner owner() const;
 
-  // Fences the role's resource at epoch(), with the records of an Open.
+  // Fences the role's resource at epoch(), and writes the same LogOwner records
+  // as Participant::Open does.
   absl::Status FenceResource(RoleIdentity* self);
 
   absl::Status Read() override { return absl::OkStatus(); }

@@ -38,8 +38,10 @@ void AddBranch(const std::string& name, const LoggedBranch& logged,
   const std::optional<Decision> answer = logged.answer();
   const std::optional<Decision> verdict = logged.verdict();
   BranchReport& branch = report->branches[name];
-  if (branch.is_in_reach && logged.IsApplied()) {  // The data knows better.
-    // The participant would commit it again (PA-41).
+  if (branch.is_in_reach && logged.IsApplied()) {
+    // The log says that the branch is applied, but the data still has it
+    // prepared, so the state from the data stands. A logged commit is still the
+    // decision, because the participant would apply it again (PA-41).
     if (answer == Decision::kCommit && !verdict.has_value())
       report->decision = answer;
     return;
@@ -89,7 +91,8 @@ class LogSource : public TxnSource {
       return (*reports)[{peers.Name(key.coordinator), key.number}];
     };
 
-    // A coordinator's records. Compaction may have repeated or trimmed some.
+    // First read the records that a coordinator writes. Compaction may have
+    // repeated or trimmed some of them.
     std::set<TxnKey> ended;
     std::map<TxnKey, const CommitDecided*> commits;  // The last copy of each.
     for (const LoggedRecord& logged : records) {
@@ -134,8 +137,9 @@ class LogSource : public TxnSource {
   }
 
   absl::Status LockCoordinator(const TxnReport& report) override {
-    // Its participant may be gone for good, so Settle shuts the coordinator
-    // out.
+    // A branch that is prepared in a database must be resolvable even if its
+    // participant is gone for good. Settle then deposes the coordinator, so
+    // that the coordinator cannot decide differently.
     must_depose_ = !report.decision.has_value() &&
                    std::any_of(report.branches.begin(), report.branches.end(),
                                [](const auto& branch) {
@@ -167,7 +171,8 @@ class LogSource : public TxnSource {
     return Decide<Heuristic>(id, decision);
   }
 
-  // After a verdict, the participant would ask the coordinator for ever.
+  // Writes Resolved instead of Heuristic. After a Heuristic record, the
+  // participant would keep asking a coordinator that never answers.
   absl::Status Conclude(const TxnId& id, Decision decision) override {
     return Decide<Resolved>(id, decision);
   }

@@ -58,7 +58,8 @@ bool IsCoordinators(const StoredLog& log) {
       });
 }
 
-// An empty log belongs to the participant after which it is named.
+// Returns the log's last LogOwner record. An empty log has none, and is taken
+// to belong to the participant that has the same name as the log.
 LogOwner OwnerOf(const StoredLog& log) {
   const LogOwner* const owner = LoggedBranches(log.records()).owner.record;
   if (owner != nullptr) return *owner;
@@ -67,7 +68,8 @@ LogOwner OwnerOf(const StoredLog& log) {
 
 // --- A coordinator's log -----------------------------------------------------
 
-// Raises `epoch` to the highest that `witness` knows of `coordinator`.
+// Raises `*epoch` to the highest epoch of `coordinator` that appears in the log
+// or the data of `witness`.
 absl::Status RaiseEpoch(const TxnSource& coordinator, TxnSource& witness,
                         Epoch* epoch) {
   const auto note = [&](const std::string& name, TxnNumber number) {
@@ -90,7 +92,9 @@ absl::Status RaiseEpoch(const TxnSource& coordinator, TxnSource& witness,
       });
 }
 
-// The next term's ids must be above those of the lost past.
+// Raises the epoch of an outdated coordinator's log to the highest that any
+// source has seen, so that the ids of its lost terms are not reused. Also
+// cancels the record that marks the log as outdated.
 absl::Status PassLostTerms(const TxnSources& sources, TxnSource* source,
                            Epoch epoch) {
   absl::Status status;
@@ -131,7 +135,8 @@ absl::StatusOr<std::string> MismatchOf(const StoredLog& log,
 
 absl::Status Bind(StoredLog* log, ResourceData* data,
                   const std::string& mismatch) {
-  // A participant with that data would have stopped. This one has its own.
+  // A participant would have stopped on this mismatch. If it is still running,
+  // it uses other data, and the user has named the wrong database.
   if (const absl::Status running = log->CheckIsStopped(); !running.ok()) {
     return WithContext(absl::StrCat("check that ", data->place(),
                                     " is the participant's database"),
@@ -153,7 +158,8 @@ struct Named {
   bool is_mismatched = false;
 };
 
-// An audit needs the participant's log or the coordinator's as a second party.
+// Appends a warning to `text` for each coordinator whose log is not among the
+// sources, because the data cannot be compared with that coordinator's count.
 absl::Status AddWhatNoAuditCovers(const TxnSources& sources,
                                   const Advice& advice, ResourceData* data,
                                   std::string* text) {
@@ -169,7 +175,9 @@ absl::Status AddWhatNoAuditCovers(const TxnSources& sources,
       });
 }
 
-// With several logs or databases of one name, the tool cannot tell the pairs.
+// Adds a repair if the participant's log and data do not belong together. If
+// several logs or databases have the participant's name, it is unclear which
+// form a pair, so nothing is checked.
 absl::Status AddMismatch(const TxnSources& sources, const Advice& advice,
                          const Named& participant,
                          std::vector<Repair>* repairs) {
@@ -178,7 +186,8 @@ absl::Status AddMismatch(const TxnSources& sources, const Advice& advice,
   StoredLog* const log = participant.logs.front();
   ResourceData* const data = participant.data.front();
   absl::StatusOr<std::string> mismatch = MismatchOf(*log, data);
-  // A term may have begun since the log was read.
+  // Read the log again, because the participant may have restarted and raised
+  // its epoch since the log was read.
   if (mismatch.ok() && !mismatch->empty() && log->Read().ok())
     mismatch = MismatchOf(*log, data);
   if (!mismatch.ok() || mismatch->empty()) return mismatch.status();
@@ -199,7 +208,8 @@ absl::Status AcceptFinding(const TxnSources& sources, const DataAudit& audit,
   if (now->text != text) return Changed();
   TxnSource* const source = LogOf(sources, coordinator);
   if (!now->log_lacks_commits || source == nullptr) return absl::OkStatus();
-  // A coordinator that runs on a file log notices lost terms by itself.
+  // A running coordinator keeps its log file locked, so the log cannot be
+  // amended. That coordinator notices its lost terms by itself.
   if (absl::IsFailedPrecondition(source->log()->Lock("")))
     return absl::OkStatus();
   return PassLostTerms(sources, source, 0);
@@ -207,7 +217,8 @@ absl::Status AcceptFinding(const TxnSources& sources, const DataAudit& audit,
 
 absl::Status AddFindings(const TxnSources& sources, const Named& participant,
                          std::vector<Repair>* repairs) {
-  // With several databases of one name, the logs may belong to another one.
+  // If several databases have the participant's name, it is unclear which of
+  // them the logs describe. Each is then audited without the logs.
   static const auto* const no_logs = new TxnSources;
   const bool is_clear = participant.data.size() == 1;
   for (ResourceData* const data : participant.data) {
@@ -266,8 +277,9 @@ absl::Status AddLosses(const TxnSources& sources, const Advice& advice,
 
 // --- Retirement --------------------------------------------------------------
 
-// Returns the unfinished commits that name `participant`, without that name. At
-// replay, the last copy of a commit counts.
+// Returns copies of the unfinished commits that name `participant`, with that
+// participant removed. Once appended, they replace the originals, because a
+// replay uses the last copy of a commit.
 Records CommitsWithout(StoredLog* log, const std::string& participant) {
   Records records;
   const PeerId retired = log->peers().Intern(participant);
@@ -281,8 +293,9 @@ Records CommitsWithout(StoredLog* log, const std::string& participant) {
   return records;
 }
 
-// Returns records that end the unfinished branches of a participant's log, one
-// for each. A branch in doubt gets no decision, because none is known.
+// Returns one record for each unfinished branch in a participant's log, which
+// ends that branch. A branch in doubt is ended by a horizon above it, because
+// its decision is not known.
 Records EndsOfBranches(const StoredLog& log) {
   Records records;
   const LoggedBranches logged(log.records());
@@ -309,7 +322,8 @@ void AddLeftBranches(StoredLog* log, const Advice& advice,
        }});
 }
 
-// Nothing audits a retired participant, so its losses would go unreported.
+// Fails if the participant is running or has a loss. No audit runs after the
+// retirement, so the loss would never be reported.
 absl::Status CheckMayRetire(const TxnSources& sources, const Advice& advice,
                             const Named& participant) {
   std::vector<Repair> losses;
@@ -325,8 +339,9 @@ absl::Status CheckMayRetire(const TxnSources& sources, const Advice& advice,
       "a copy for another participant, name only the copy");
 }
 
-// The file gets a new id, so the log must forget the old one. Its name could
-// otherwise not return.
+// Frees the database file for another participant. The file gets a new id, so
+// the old id is also removed from the participant's log. Otherwise no
+// participant with that name could open the log again.
 absl::Status Release(const std::vector<StoredLog*>& logs, ResourceData* data) {
   const absl::StatusOr<Resource::Identity> identity = data->Identify();
   if (!identity.ok()) return identity.status();
@@ -410,8 +425,9 @@ absl::Status CheckAllDataIsNamed(const TxnSources& sources,
   return absl::OkStatus();
 }
 
-// The coordinator would presume abort for such a branch, or an audit would
-// count it as lost and then find it.
+// Fails if a committed transaction still has a prepared branch that accepting
+// the loss would harm. Either the coordinator would presume an abort for the
+// branch, or the branch would be counted as lost and then commit after all.
 absl::Status CheckNothingToSave(const TxnReports& reports,
                                 const Advice& advice) {
   for (const auto& [id, report] : reports) {
@@ -432,7 +448,9 @@ absl::Status CheckNothingToSave(const TxnReports& reports,
   return absl::OkStatus();
 }
 
-// Without its commit in the coordinator's log, such a branch would roll back.
+// Fails if the participant's log has a prepared branch that may have committed,
+// and its database is not among the sources. Once the coordinator's log no
+// longer lists the participant for that commit, the branch would roll back.
 absl::Status CheckDataIsNamed(const TxnSources& sources, const Advice& advice,
                               const TxnReports& reports,
                               const std::string& participant) {
@@ -492,7 +510,8 @@ absl::StatusOr<std::vector<Repair>> PlanRetirement(
     ResourceData* const data = source->data();
     if (data == nullptr) continue;
     const absl::StatusOr<bool> sends = data->SendsTo(participant);
-    // The other steps do not depend on this one. The next call has the error.
+    // The other steps do not depend on this one, so an error is returned only
+    // if there are none. Otherwise the user gets it on repeating the command.
     if (!sends.ok() && repairs->empty()) return sends.status();
     if (!sends.value_or(false)) continue;
     repairs->push_back(

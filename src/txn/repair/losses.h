@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The losses that stop a role, which `accept` accepts, and the commits that
-// `retire` gives up. Each function needs the sources after Collect, and writes
-// nothing.
+// Plans the repairs of `trivet txn accept`, which accepts the losses that stop
+// a role, and of `trivet txn retire`, which stops waiting for a participant.
+// Call Collect on the sources first. These functions write nothing; only
+// Repair::perform does.
 
 #ifndef TRIVET_SRC_TXN_REPAIR_LOSSES_H_
 #define TRIVET_SRC_TXN_REPAIR_LOSSES_H_
@@ -21,17 +22,20 @@ TRIVET_NAMESPACE_BEGIN
 namespace internal::repair {
 
 struct Repair {
-  std::string text;                       // What is wrong.
-  std::function<absl::Status()> perform;  // It refers to the sources.
-  bool presumes_aborts = false;  // For the commits that a log has lost.
+  std::string text;  // What is wrong.
+  // Makes the repair. It refers to the sources, which must still exist.
+  std::function<absl::Status()> perform;
+  // Whether the commits that a coordinator's log has lost count as aborted
+  // after this repair.
+  bool presumes_aborts = false;
 };
 
 TRIVET_EXPORT absl::StatusOr<std::vector<Repair>> FindLosses(
     const TxnSources& sources, const Advice& advice);
 
-// Both return the steps, which must be performed in order.
-//   kNotFound            There is nothing to do.
-//   kFailedPrecondition  The steps could destroy a commit that has survived.
+// Both functions return the steps, which must be performed in order. They fail
+// with kNotFound if there is nothing to do, and with kFailedPrecondition if the
+// steps could destroy a commit that has survived.
 TRIVET_EXPORT absl::StatusOr<std::vector<Repair>> PlanAcceptance(
     const TxnSources& sources, const TxnReports& reports, const Advice& advice);
 TRIVET_EXPORT absl::StatusOr<std::vector<Repair>> PlanRetirement(

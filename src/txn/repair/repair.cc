@@ -74,7 +74,8 @@ absl::Status CheckArguments(const std::vector<StoppedRole>& roles,
   return absl::OkStatus();
 }
 
-// The roles of one call. It refers to that call's arguments.
+// The logs and data of the roles that were passed to one function of repair.h.
+// This object refers to that function's arguments, and must not outlive them.
 struct HostRoles {
   absl::Status Open(const std::vector<StoppedRole>& roles,
                     const RepairOptions& options) {
@@ -111,7 +112,7 @@ struct HostRoles {
     return texts;
   }
 
-  // What was not read may be the reason for an error.
+  // Adds to an error what could not be read, because that may be its cause.
   absl::Status Explain(const absl::Status& status) const {
     const std::vector<std::string> unread = Unread();
     if (status.ok() || unread.empty()) return status;
@@ -206,7 +207,8 @@ absl::StatusOr<RepairReport> AcceptLoss(const std::vector<StoppedRole>& roles,
   repair::HostRoles host;
   if (absl::Status status = host.Open(roles, options); !status.ok())
     return status;
-  // New data gets its id here, if no Open has been tried on it.
+  // A new resource creates its id in Identify, and the repair needs that id.
+  // Participant::Open may never have been called with this resource.
   for (const StoppedRole& role : roles) {
     if (role.resource == nullptr) continue;
     absl::Status status = role.resource->Identify(role.name).status();

@@ -32,14 +32,16 @@ namespace internal {
 class ParticipantMarkers {
  public:
   struct Marker {
-    std::optional<absl::Duration> age;  // By the clock of the data.
-    bool is_of_loss = false;            // See AddMarkerOfLoss.
+    // The marker's age, measured by the database's clock.
+    std::optional<absl::Duration> age;
+    bool is_of_loss = false;  // True if AddMarkerOfLoss has added the marker.
   };
 
-  virtual std::vector<std::string> Coordinators() = 0;  // Those with a tally.
+  // Returns the coordinators that have a tally.
+  virtual std::vector<std::string> Coordinators() = 0;
 
-  // Whether the term `epoch`, which is the last one, has written markers. True
-  // for 0.
+  // Whether the participant's last term, whose epoch is `epoch`, ran with
+  // markers. Returns true for epoch 0, when there has been no term yet.
   virtual bool CoverTerm(Epoch epoch) = 0;
 
   // The result is valid until the next call of Of or FindMarker.
@@ -50,9 +52,10 @@ class ParticipantMarkers {
     return Marker();
   }
 
-  // For Resource::FenceWithMarkers, before the new epoch is stored. If the term
-  // `previous` has written no markers, the counts of commits start again. That
-  // would erase the evidence of a stored loss, so such a loss is returned.
+  // Resource::FenceWithMarkers calls this before it stores the new epoch. If
+  // the term `previous` ran without markers, the counts of commits are reset. A
+  // reset would erase the evidence of a loss that an audit has stored, so this
+  // method first checks for such a loss, and returns it as an error.
   absl::Status FollowTerm(Epoch previous, const std::vector<TxnId>& waivers,
                           const char* own_remedy = nullptr) {
     const std::vector<std::string> coordinators = Coordinators();
@@ -81,18 +84,22 @@ class ResourceData {
   virtual ~ResourceData() = default;
 
   virtual const std::string& participant() const = 0;
-  virtual std::string place() const = 0;  // For people.
+  // Describes where the data is, for use in messages.
+  virtual std::string place() const = 0;
 
-  // What this user may not read, if that can hide a loss.
+  // Describes any data that could reveal a loss but could not be read, for
+  // example for lack of permission. Returns "" if there is none.
   virtual std::string unread() const { return ""; }
 
-  // Without an id if the participant has no row, or this user may not read it.
+  // The identity's id is empty if the data has no row for the participant, or
+  // if the database user may not read that row.
   virtual absl::StatusOr<Resource::Identity> Identify() = 0;
 
   virtual absl::StatusOr<std::vector<Branch>> ListPrepared() = 0;
 
-  // Calls `use` within one transaction, unless the data has no markers that
-  // this user may read. If `use` returns OK, its writes are then durable.
+  // Calls `use` within one transaction. If `use` returns OK, its writes are
+  // durable on return. Does not call `use` if the data has no markers, or if
+  // the database user may not read them.
   virtual absl::Status WithMarkers(
       bool may_write,
       absl::FunctionRef<absl::Status(ParticipantMarkers&)> use) = 0;
@@ -103,21 +110,24 @@ class ResourceData {
     return std::string();
   }
 
-  // False if only the participant's own functions can finish a branch. A
-  // repair then logs the decision, and adds the marker of a commit at once. So
-  // Apply must commit a prepared branch even if that has a marker.
+  // Whether Finish can commit or abort a branch without the participant. If
+  // not, a repair writes the decision to the participant's log, and adds the
+  // marker of a commit at once. The resource's Apply must therefore commit a
+  // prepared branch even if the branch already has a marker.
   virtual bool can_finish() const { return false; }
   virtual absl::Status Finish(const TxnId& /*id*/, Decision /*decision*/) {
     return absl::FailedPreconditionError(
         "only the participant can finish a branch in " + place());
   }
 
-  // Whether no other participant can use the data, and how to allow that.
+  // is_exclusive returns whether the data is reserved for this participant, so
+  // that no other participant can use it. Release ends that reservation.
   virtual bool is_exclusive() const { return false; }
   virtual absl::Status Release() { return absl::OkStatus(); }
 
-  // For the data of an embed::Host, whose peers also coordinate: whether the
-  // Host may send messages to `node`, and how to end that.
+  // These two methods are for the data of an embed::Host, whose peers are also
+  // coordinators. SendsTo returns whether the Host may still send messages to
+  // `node`, and StopSendingTo makes it stop.
   virtual absl::StatusOr<bool> SendsTo(const std::string& /*node*/) {
     return false;
   }

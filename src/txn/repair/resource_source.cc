@@ -25,9 +25,11 @@ namespace internal::repair {
 
 namespace {
 
-// A coordinator whose log has gone back issues its ids again. The branches of
-// one transaction begin within its prepare_timeout, so a much older marker
-// belongs to another transaction. Each age is from its own database's clock.
+// Whether a marker is too old to belong to the transaction of `report`. That
+// can happen because a coordinator with a restored log reuses ids. The branches
+// of one transaction begin within its prepare_timeout, so a much older marker
+// belongs to an earlier transaction. Ages are compared instead of times,
+// because each database has its own clock.
 bool PredatesABranch(absl::Duration marker_age, const TxnReport& report) {
   const absl::Duration margin =
       CoordinatorOptions().prepare_timeout + absl::Seconds(1);
@@ -69,7 +71,8 @@ class ResourceSource final : public TxnSource {
       logged->second.has_markers = has_markers_;
     const bool is_expected =
         logged != report->branches.end() && logged->second.is_prepared;
-    // A running participant may have prepared it since Read.
+    // A running participant may have prepared the branch since Read listed
+    // them.
     if (is_expected && prepared_.count(id) == 0) {
       const auto prepared = data_->ListPrepared();
       if (!prepared.ok()) return prepared.status();
@@ -123,8 +126,8 @@ class ResourceSource final : public TxnSource {
                                    : absl::OkStatus();
   }
 
-  // The marker of a branch that only its participant can commit is written
-  // now, so that `accept` counts it.
+  // If only the participant can commit the branch, its marker is written now,
+  // so that `trivet txn accept` does not count the commit as lost.
   absl::Status Conclude(const TxnId& id, Decision decision) override {
     if (data_->can_finish()) return Resolve(id, decision);
     if (decision == Decision::kAbort) return absl::OkStatus();

@@ -29,37 +29,49 @@ class Database;
 namespace internal::repair {
 
 struct BranchReport {
-  // The log has it as prepared, but the database has neither it nor its marker.
+  // The state of a branch that the log lists as prepared, although the database
+  // has neither the prepared branch nor its marker.
   static constexpr char kGone[] = "gone from its database";
 
   std::string state = "not read";
-  bool is_prepared = false;  // It awaits the decision.
+  bool is_prepared = false;  // The branch awaits the decision.
   std::optional<Decision> decision;
   std::optional<absl::Duration> age;
   std::optional<std::string> work;
-  std::string display_name = {};  // Of a database that was read.
-  // The participant's database has it, and can finish it without the
-  // participant.
+  std::string display_name = {};  // Set if the branch's database was read.
+  // The branch is prepared in the participant's database, and a repair can
+  // finish it there without the participant.
   bool is_in_reach = false;
-  bool is_in_data = false;  // The participant's database has it.
-  // Its participant's log has not finished it. The data may know better.
+  // The branch is prepared in the participant's database.
+  bool is_in_data = false;
+  // The participant's log lists the branch as unfinished, although it may have
+  // finished in the database.
   bool is_open_in_log = false;
-  // Its database was read, and its last term had markers.
+  // The participant's database was read, and its last term ran with markers.
   bool has_markers = false;
-  // Only its participant can finish it, and an audit does not count it yet.
+  // The branch is prepared and has no marker, so an audit does not count it
+  // yet. Set only if the participant alone can finish the branch.
   bool lacks_marker = false;
-  // It has a marker, but its participant's log still awaits the decision.
+  // The branch has a marker, so it has committed, but the participant's log
+  // still awaits the decision.
   bool is_doubted = false;
-  bool is_awaited = false;  // Its coordinator's log awaits an acknowledgement.
+  // The coordinator's log still awaits the branch's acknowledgement.
+  bool is_awaited = false;
 };
 
 // What the sources together record about one transaction.
 struct TxnReport {
-  std::optional<Decision> decision;  // The coordinator's or the commit point's.
+  // The decision that the sources record. In a DatabaseTransaction, it is
+  // stored in one of the databases, the *commit point*.
+  std::optional<Decision> decision;
   bool is_unfinished = false;
-  bool is_resent = false;    // Its coordinator's log has the unfinished commit.
-  bool has_marker = false;   // In a participant's database.
-  std::string commit_point;  // Its display name, if it was read.
+  // The coordinator's log has the commit as unfinished, so the coordinator will
+  // resend it.
+  bool is_resent = false;
+  // A participant's database has a marker of the transaction.
+  bool has_marker = false;
+  // The display name of the commit point, if that database was read.
+  std::string commit_point;
   std::map<std::string, BranchReport> branches;  // By participant or database.
 };
 
@@ -69,15 +81,17 @@ class TRIVET_EXPORT TxnSource {
  public:
   virtual ~TxnSource() = default;
 
-  // Adds its transactions. Writes nothing.
+  // Adds the source's transactions to `reports`. Writes nothing to the source.
   virtual absl::Status Read(TxnReports* reports) = 0;
 
-  // The remaining methods need Read first.
+  // Call Read before any of the remaining methods.
 
-  // What Read had to leave out, and why. Empty: nothing.
+  // Describes what Read had to leave out, and why. Returns "" if it read
+  // everything.
   virtual std::string unread() const { return ""; }
 
-  // Adds what Read leaves out, such as a decision that is marked as finished.
+  // Adds details about one transaction that Read does not collect, such as a
+  // decision that is already marked as finished.
   virtual absl::Status ReadDecision(const TxnId&, TxnReport*) {
     return absl::OkStatus();
   }
@@ -86,11 +100,12 @@ class TRIVET_EXPORT TxnSource {
   virtual void FindLosses(const std::vector<Database*>& /*databases*/,
                           TxnReports*) {}
 
-  // Its key in TxnReport::branches.
+  // Returns the source's key in TxnReport::branches.
   virtual std::string name() const = 0;
-  virtual std::string display_name() const { return ""; }  // If it differs.
+  // Returns the name to show to the user, or "" if that is name().
+  virtual std::string display_name() const { return ""; }
 
-  // Null unless the source is of that kind.
+  // Each of these returns null unless the source is of that kind.
   virtual StoredLog* log() { return nullptr; }
   virtual Database* database() { return nullptr; }
   virtual ResourceData* data() { return nullptr; }
@@ -98,17 +113,19 @@ class TRIVET_EXPORT TxnSource {
   // Whether a commit of `id` would be recorded here.
   virtual bool Decides(const TxnId& id) const = 0;
 
-  // Fails unless Resolve is possible, and keeps a participant from starting.
+  // Prepares for Resolve, and fails if Resolve is not possible. Also keeps the
+  // source's participant from starting meanwhile.
   virtual absl::Status Lock() { return absl::OkStatus(); }
 
-  // Fails if the coordinator may still be at work on `report`, and keeps it
-  // from starting. REQUIRES: Decides.
+  // Fails if the coordinator may still be working on the transaction. Otherwise
+  // keeps the coordinator from starting, where the source can.
+  // REQUIRES: Decides is true for the transaction.
   virtual absl::Status LockCoordinator(const TxnReport&) {
     return absl::OkStatus();
   }
 
-  // Makes `decision` final and durable, where the source can. REQUIRES:
-  // Decides.
+  // Makes the decision final and durable, where the source can.
+  // REQUIRES: Decides is true for the transaction.
   virtual absl::Status Settle(const TxnId&, Decision) {
     return absl::OkStatus();
   }
@@ -119,15 +136,16 @@ class TRIVET_EXPORT TxnSource {
   // Like Lock, but lets Resolve and Conclude depose a participant.
   virtual absl::Status LockOrDepose() { return Lock(); }
 
-  // Replaces Resolve if no coordinator will ever answer for `id`. REQUIRES: a
-  // marker proves the commit, or the participant has markers, which notice a
-  // later answer that differs.
+  // Like Resolve, but the participant does not wait for the coordinator's
+  // answer afterwards. Use it if that answer may never come.
+  // REQUIRES: a marker proves the commit, or the participant has markers, so
+  // that an audit would notice a later answer that differs.
   virtual absl::Status Conclude(const TxnId& id, Decision decision) {
     return Resolve(id, decision);
   }
 
-  // Whether it has an unfinished commit of `id`, and how to stop waiting for
-  // the remaining branches of that.
+  // CanGiveUp returns whether the source has an unfinished commit of the
+  // transaction. GiveUp stops waiting for that commit's remaining branches.
   virtual bool CanGiveUp(const TxnId&) const { return false; }
   virtual absl::Status GiveUp(const TxnId&) { return absl::OkStatus(); }
 };
@@ -136,17 +154,19 @@ using TxnSources = std::vector<std::unique_ptr<TxnSource>>;
 
 // The parts of a message that differ between `trivet txn` and repair.h.
 struct Advice {
-  const char* run_accept;   // A verb, and the name of that repair.
-  const char* resolve;      // Only the name.
-  const char* show_prints;  // The name, and a verb.
+  const char* run_accept;   // Such as "call AcceptLoss".
+  const char* resolve;      // Such as "ResolveTransaction".
+  const char* show_prints;  // Such as "InspectTransaction returns".
   const char* if_no_loss;
-  const char* if_nothing_audits;  // The coordinator's log is not a source.
+  // Used if the coordinator's log is not among the sources.
+  const char* if_nothing_audits;
   const char* accept_without_data;
   const char* retire_without_data;
 };
 
-// `found_as` describes a log that the user has not named, and is otherwise
-// empty. If such a log is unreadable, it is only reported as unread.
+// If the user has not named the log, `found_as` describes how it was found. An
+// error in reading such a log is only reported by unread(). For a log that the
+// user has named, pass "".
 TRIVET_EXPORT std::unique_ptr<TxnSource> NewLogSource(
     std::unique_ptr<StoredLog> log, std::string found_as);
 

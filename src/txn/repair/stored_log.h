@@ -33,50 +33,57 @@ class TRIVET_EXPORT StoredLog {
   explicit StoredLog(std::string name) : name_(std::move(name)) {}
   virtual ~StoredLog() = default;
 
-  const std::string& name() const { return name_; }  // An elected role's too.
+  // Returns the log's name. For an elected role, it is also the role's name.
+  const std::string& name() const { return name_; }
   bool is_read() const { return is_read_; }
   const std::vector<LoggedRecord>& records() const { return records_; }
   PeerTable& peers() { return peers_; }
 
-  // The last copy of each commit that a coordinator has not ended.
+  // Returns the last copy of each CommitDecided that has no Ended record.
   std::map<TxnKey, CommitDecided> UnendedCommits() const;
 
-  // Brings records() up to date, without a claim.
+  // Brings records() up to date without claiming the log, so a running role is
+  // not deposed.
   virtual absl::Status Read() = 0;
 
-  // The last record of an elected role's log NAME.home, or "".
+  // An elected role NAME has a second log, NAME.home, which records where its
+  // log and data are. Returns the last record of that log, or "" if it has
+  // none.
   virtual std::string ReadHome() const { return ""; }
-  // Appends a record to that log.
+  // Appends a record to the log NAME.home.
   virtual absl::Status WriteHome(const std::string& /*record*/) {
     return absl::UnimplementedError("only the tool can record a move");
   }
-  // Where this log is, as a home records it. "" for a file, or if unknown.
+  // Returns this log's location, in the form that NAME.home records. Returns ""
+  // for a file, or if the location is unknown.
   virtual absl::StatusOr<std::string> ReadPlace() { return std::string(); }
 
-  // Whether its role cannot be running once Lock has succeeded.
+  // Whether a successful Lock proves that the log's role is not running.
   virtual bool is_exclusive() const = 0;
 
-  // Fails if its role is known to be running. Locks an exclusive log.
+  // Fails if the log's role is known to be running. Also locks the log if it is
+  // exclusive.
   virtual absl::Status CheckIsStopped() = 0;
 
-  // Keeps the role of an exclusive log from starting. If that is running, fails
-  // with `if_in_use` in the message.
+  // If the log is exclusive, keeps its role from starting. If the role is
+  // already running, fails with `if_in_use` in the message.
   virtual absl::Status Lock(const char* if_in_use) = 0;
 
   // Claims the log at `epoch_min` or above, which deposes its role, and reads
-  // it again. Then forces the records that `amendment` returns.
+  // it again. Then durably appends the records that `amendment` returns.
   absl::Status Amend(
       Epoch epoch_min,
       absl::FunctionRef<absl::StatusOr<std::vector<TxnRecord>>()> amendment);
 
  protected:
-  // Makes this object the log's writer, by Claim unless it is so already.
+  // Makes this object the log's writer, and returns the store to write to. It
+  // calls Claim, unless the log is already claimed.
   virtual absl::StatusOr<LogStore*> TakeOver() = 0;
 
   absl::Status Load(absl::FunctionRef<absl::Status(LogStore::Visitor)> read);
   absl::Status Claim(LogStore* store, Epoch wanted);
 
-  Epoch epoch_ = 0;  // Of the last Claim.
+  Epoch epoch_ = 0;  // The epoch from the last Claim.
   std::vector<LoggedRecord> records_;
 
  private:

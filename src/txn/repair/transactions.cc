@@ -22,7 +22,8 @@ namespace internal::repair {
 
 namespace {
 
-// A branch that is gone needs nothing more, unless it had to commit.
+// Whether the transaction still needs attention. A branch that is gone from its
+// database counts as finished if the coordinator's log shows no commit.
 bool IsUnfinished(const TxnSources& sources, const TxnId& id,
                   const TxnReport& report) {
   const bool is_uncommitted =
@@ -44,8 +45,9 @@ bool IsPreparedIn(const TxnSource& source, const TxnReport& report) {
   return branch != report.branches.end() && branch->second.is_prepared;
 }
 
-// A participant's branch shows in its log and in its data. The data comes first
-// if it can finish the branch, because that needs no running participant.
+// Whether `source` is the one through which its branch is finished. A branch
+// appears in both the participant's log and its data. The data is preferred if
+// it can finish the branch, because that needs no running participant.
 bool FinishesBranch(TxnSource& source, const TxnSources& sources,
                     const TxnReport& report) {
   if (!IsPreparedIn(source, report)) return false;
@@ -98,8 +100,10 @@ absl::Status GiveUp(const TxnSources& sources, const TxnId& id,
       "it has no prepared branch in these sources");
 }
 
-// Ends the doubt of an old log about a branch that has committed, if no
-// coordinator can. Returns nullopt if there is no such log.
+// Handles a branch whose marker proves the commit, while an outdated log of its
+// participant still has it in doubt. Writes the commit to that log. Returns
+// nullopt if there is no such log, or if the coordinator's log is among the
+// sources, since the coordinator can then answer.
 std::optional<absl::Status> EndDoubt(const TxnSources& sources, const TxnId& id,
                                      const TxnReport& report,
                                      Confirmation confirm) {
@@ -135,7 +139,8 @@ absl::StatusOr<TxnReports> Collect(const TxnSources& sources,
     if (wanted != nullptr ? id != *wanted : !IsUnfinished(sources, id, report))
       continue;
     for (const auto& source : sources) {
-      // `list` names such a source instead of failing.
+      // When all transactions are listed, a source that is partly unreadable is
+      // skipped here. The listing names that source instead of failing.
       if (wanted != nullptr || source->unread().empty())
         status.Update(source->ReadDecision(id, &report));
     }
@@ -179,7 +184,8 @@ absl::Status Resolve(const TxnSources& sources, const TxnId& id,
   if (!reports.ok()) return reports.status();
   absl::Status status = CheckAgrees(sources, id, reports->at(id), decision);
   const TxnReport before = reports->at(id);
-  // The commit is proved, and no coordinator's log here has it.
+  // Whether the participants prove the commit, but no coordinator's log among
+  // the sources will resend it.
   const bool is_lost =
       !before.is_resent &&
       (before.has_marker ||
@@ -192,17 +198,20 @@ absl::Status Resolve(const TxnSources& sources, const TxnId& id,
     if (!status.ok() || is_lost || !source->Decides(id)) continue;
     status = source->LockCoordinator(before);
   }
-  std::vector<TxnSource*> locked;     // These finish their branch.
-  std::vector<TxnSource*> concluded;  // These also end its doubt.
+  std::vector<TxnSource*> locked;     // These sources get a call of Resolve.
+  std::vector<TxnSource*> concluded;  // These sources get a call of Conclude.
   for (const auto& source : sources) {
     if (!status.ok() || !IsPreparedIn(*source, before)) continue;
     const BranchReport& branch = before.branches.at(source->name());
     if (IsLostCommit(branch, decision)) continue;
-    // After a verdict, the participant would wait for a coordinator that may
-    // never return. With markers, it notices a differing answer without one.
+    // Conclude is preferred where it is safe, because after Resolve the
+    // participant waits for a coordinator that may never return. With markers
+    // it is safe, because an audit notices a later answer that differs.
     const bool is_final = is_lost || branch.has_markers;
     if (FinishesBranch(*source, sources, before)) {
-      // Only the participant can finish such a branch, and it may have stopped.
+      // In these cases the repair may depose the participant. The decision must
+      // go into its log, and it may have stopped, so that Participant::Resolve
+      // is not available.
       status = is_final || branch.is_in_data ? source->LockOrDepose()
                                              : source->Lock();
       (is_final ? concluded : locked).push_back(source.get());
@@ -222,7 +231,9 @@ absl::Status Resolve(const TxnSources& sources, const TxnId& id,
   status = confirm(before, Danger::kDecides);
   if (!status.ok()) return status;
 
-  reports = Collect(sources, &id);  // It may have been decided meanwhile.
+  // Read the sources again, because the transaction may have been decided
+  // since.
+  reports = Collect(sources, &id);
   if (!reports.ok()) return reports.status();
   status = CheckAgrees(sources, id, reports->at(id), decision);
   for (const auto& source : sources) {
@@ -234,7 +245,8 @@ absl::Status Resolve(const TxnSources& sources, const TxnId& id,
     if (IsPreparedIn(*source, reports->at(id)))
       status.Update(source->Resolve(id, decision));
   }
-  // No log or marker may record what its database has failed to do.
+  // The sources that finish a branch go first, so that no log or marker records
+  // a decision that its database has failed to apply.
   std::stable_partition(concluded.begin(), concluded.end(),
                         [&](TxnSource* source) {
                           return FinishesBranch(*source, sources, before);

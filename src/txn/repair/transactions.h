@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Lists the transactions of some sources, and decides one by hand.
+// Lists the transactions that a set of sources records, and lets an operator
+// decide one of them.
 
 #ifndef TRIVET_SRC_TXN_REPAIR_TRANSACTIONS_H_
 #define TRIVET_SRC_TXN_REPAIR_TRANSACTIONS_H_
@@ -23,15 +24,20 @@ namespace internal::repair {
 TRIVET_EXPORT absl::StatusOr<TxnReports> Collect(const TxnSources& sources,
                                                  const TxnId* wanted);
 
-// Nothing can commit such a branch. Only `accept` ends it.
+// Whether the transaction has committed, but the branch is gone from a database
+// with markers. Such a branch can no longer be committed, so the operator has
+// to accept the loss.
 bool IsLostCommit(const BranchReport& branch, std::optional<Decision> decision);
 
-// Whether it has committed, and one of its branches is gone.
+// Whether the transaction has committed, and one of its branches is gone from
+// its database.
 TRIVET_EXPORT bool LacksCommit(const TxnReport& report);
 
 enum class Danger {
   kDecides,  // Prepared branches get the decision.
-  kGivesUp,  // None is prepared, and recovery stops waiting for the others.
+  // No branch is prepared in the sources, and recovery will stop waiting for
+  // the remaining branches.
+  kGivesUp,
 };
 
 // Called once, before anything is written. An error cancels the repair.

@@ -26,10 +26,11 @@ class TRIVET_EXPORT AppendWatch {
   // Returns the number of the new append.
   uint64_t Begin(MonotonicTime now);
   void Complete(uint64_t append, bool is_ok);
-  // Its callback was destroyed without a call.
+  // Notes that the log has destroyed an append's callback without calling it.
   void Drop();
 
-  // Adds the warnings. One that stalls the role also becomes the obstacle.
+  // Adds the warnings to `report`. A problem that stalls the role also becomes
+  // the report's RoleStatus::obstacle.
   void Warn(MonotonicTime now, RoleReport* report) const;
 
  private:

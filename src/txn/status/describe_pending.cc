@@ -97,7 +97,8 @@ void DescribePending(const std::vector<PendingBranch>& pending,
   const TransportStatus network = transport.Diagnose();
   status->certificate_expiry = network.certificate_expiry;
   symptoms.Warn(now, report);
-  for (Problem& problem : report->problems) {  // A key names a silent peer.
+  for (Problem& problem : report->problems) {
+    // The key of a problem about a silent peer is that peer's name.
     if (IsCutOff(network, problem.key))
       absl::StrAppend(&problem.message, "; ",
                       ErrorOfLinks(network, problem.key).message());

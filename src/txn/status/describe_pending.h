@@ -21,7 +21,7 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
-// Sets all but `health` for the role at address `self`.
+// Fills in `report`, except for its `health`, for the role at address `self`.
 void DescribePending(const std::vector<PendingBranch>& pending,
                      MonotonicTime now, const SharedPeers& peers,
                      const Transport& transport, const std::string& self,
@@ -31,18 +31,20 @@ void DescribePending(const std::vector<PendingBranch>& pending,
 TRIVET_EXPORT bool IsConnected(const TransportStatus& network,
                                const std::string& role);
 
-// Whether it has none, and an attempt to connect has failed.
+// Whether the transport has no connection to any candidate of `role`, and an
+// attempt to connect has failed.
 TRIVET_EXPORT bool IsCutOff(const TransportStatus& network,
                             const std::string& role);
 
-// Fails if no link of the role `self` is connected, and one that it needs has
-// failed.
+// Fails if the role `self` is connected to no other role, and its link to a
+// role in another process has failed.
 TRIVET_EXPORT absl::Status CheckReachesAPeer(const TransportStatus& network,
                                              const std::string& self);
 
 TRIVET_EXPORT absl::Status CheckNotExpired(const TransportStatus& network);
 
-// The RoleStatus::obstacle of a role that its peers may be unable to reach.
+// Returns the RoleStatus::obstacle for a role that is connected to its peers,
+// but receives no message from them.
 absl::Status NotHeard();
 
 }  // namespace internal

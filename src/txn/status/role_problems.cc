@@ -23,8 +23,9 @@ TRIVET_NAMESPACE_BEGIN
 namespace internal {
 namespace {
 
-// Twice the default prepare_timeout, for which a healthy branch can be in
-// doubt.
+// An unfinished branch is logged as a problem from this age on. A healthy
+// branch can be in doubt for prepare_timeout, so this is twice that option's
+// default.
 constexpr absl::Duration kOldBranch = absl::Seconds(10);
 
 // `branch` is the first of `count` with the same state and peer.
@@ -93,7 +94,7 @@ std::vector<Problem> RoleReport::TakeProblems() {
 }
 
 void LogStop(const ProblemLog& log, const absl::Status& why) {
-  // A deposed role has a successor.
+  // Being deposed is only a warning, because a successor has taken over.
   log.Write(absl::IsAborted(why) ? LogEvent::Level::kWarning
                                  : LogEvent::Level::kError,
             event_name::kStopped, "it has stopped for good: " + LogText(why));

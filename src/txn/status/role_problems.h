@@ -26,15 +26,18 @@ namespace internal {
 class RequestEndings;
 struct RequestLimits;
 
-// With this problem, RoleStatus::obstacle has the resource's text too.
+// The name of the problem that a resource fails all branches.
+// RoleStatus::obstacle may then quote the resource's error too.
 inline constexpr char kResourceFailing[] = "resource_failing";
 
 // A RoleStatus, and its warnings in the form that the log needs.
 struct TRIVET_EXPORT RoleReport {
-  // Only `status` gets `resource_text`, which ends the warning.
+  // Adds a warning. `resource_text` is appended to it in `status`, but is
+  // withheld from the log, because a resource's error may quote user data.
   void Warn(Problem warning, const std::string& resource_text = "");
 
-  // Returns the warnings, and the unfinished branches that are old.
+  // Returns the problems to log: the warnings, and the branches that have been
+  // unfinished for a long time or have a mixed outcome.
   std::vector<Problem> TakeProblems();
 
   RoleStatus status;
@@ -44,23 +47,25 @@ struct TRIVET_EXPORT RoleReport {
 // Logs that a role has stopped for good.
 TRIVET_EXPORT void LogStop(const ProblemLog& log, const absl::Status& why);
 
-// What elected roles and the desk for front ends need of a role's private
-// state.
+// Gives the elected roles and CallDesk access to the private state of a
+// Coordinator or Participant.
 struct TRIVET_EXPORT RoleAccess {
   static RoleReport Of(const Coordinator& role);
   static RoleReport Of(const Participant& role);
 
-  // The roles that it has worked with, and itself.
+  // Returns the participant's own address, and those of the coordinators that
+  // it has worked with.
   static std::set<std::string> KnownTo(const Participant& role);
 
   static Epoch EpochOf(const Coordinator& role);
   static RequestLimits LimitsOf(const Coordinator& role);
   static RequestEndings* EndingsOf(Coordinator& role);
 
-  // Work has committed in the resource without a branch, so it is not failing.
+  // Tells the participant that work has committed directly in its resource,
+  // without a branch. That shows that the resource is not failing.
   static void NoteCommitBeside(Participant& role);
 
-  // After Drain: whether its callback has run or is about to.
+  // Returns whether the callback of an earlier Drain has run or is about to.
   static bool HasDrained(const Coordinator& role);
   static bool HasDrained(const Participant& role);
 };

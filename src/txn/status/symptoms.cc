@@ -32,7 +32,9 @@ namespace {
 constexpr absl::Duration kLately = absl::Seconds(10);
 constexpr absl::Duration kLongestFailure = absl::Seconds(30);
 constexpr absl::Duration kWarningLifetime = absl::Minutes(2);
-// Below the default prepare_timeout, so that a dead peer is reported at once.
+// A participant that has sent nothing for this long may be reported as silent.
+// It is less than the default prepare_timeout, so that a dead peer is reported
+// without further delay.
 constexpr absl::Duration kShortestSilence = absl::Seconds(3);
 constexpr uint64_t kFailuresForWarning = 10;
 constexpr uint64_t kSilencesForWarning = 2;
@@ -105,7 +107,8 @@ void Symptoms::NoteOwnVote(Vote* vote, size_t request, MonotonicTime now) {
     failures_ = {};
     return;
   }
-  // The resource names a held row itself.
+  // A conflict with another transaction, over a row or a key, is not a failure
+  // of the resource.
   if (vote->obstacle == Vote::kHeldRow || vote->obstacle == Vote::kConflict ||
       VoteCauseOf(vote->reason) == VoteCause::kKeyIsBusy)
     return;
@@ -128,7 +131,9 @@ void Symptoms::ForgetFailures() {
 }
 
 std::string Symptoms::FailuresText(MonotonicTime now) const {
-  // A failure that takes a timeout repeats only slowly. Rarer ones are apart.
+  // Failures that each take a whole timeout add up slowly, so a few also count
+  // as steady if they span several seconds. But failures that are on average
+  // kLongestFailure or more apart count as unrelated.
   const absl::Duration span = failures_.last - failures_.first;
   const bool is_steady = failures_.count >= kFailuresForWarning ||
                          (failures_.count > 1 && span >= kLately / 2 &&
@@ -142,7 +147,8 @@ std::string Symptoms::FailuresText(MonotonicTime now) const {
 std::optional<std::string> Symptoms::DescribeFailures(MonotonicTime now) const {
   const MutexLock lock(&mu_);
   const std::string text = FailuresText(now);
-  // A failure has the time at which its branch arrived, and may take long.
+  // A failure is dated by the arrival of its branch, and the branch may have
+  // taken long to fail. So it counts as recent for kLongestFailure.
   if (text.empty() || !failures_.HasSeveralRequests() ||
       now - failures_.last >= kLongestFailure)
     return std::nullopt;
@@ -201,7 +207,8 @@ void Symptoms::Warn(MonotonicTime now, RoleReport* report) const {
   }
   for (const auto& [participant, streak] : silent_) {
     if (streak.count < kSilencesForWarning || !streak.IsRecent(now)) continue;
-    // Short timeouts also end while a live participant waits for a row.
+    // Do not warn yet about a participant that was heard from recently. It may
+    // only be waiting for a row, for longer than a short timeout allows.
     const auto heard = heard_.find(participant);
     if (heard != heard_.end() &&
         streak.last - heard->second.at < kShortestSilence &&

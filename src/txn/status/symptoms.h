@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Symptoms: what a driver observes of its peers and its resource. It changes no
-// decision, and only explains a role that runs but gets nothing done.
+// Symptoms: what a driver observes of its peers and its resource. These
+// observations never change a transaction's outcome. They explain why a role
+// that is running gets nothing done.
 //
 // Thread safety: thread-safe.
 
@@ -42,25 +43,29 @@ class TRIVET_EXPORT Symptoms {
 
   bool HeardAnyoneLately(MonotonicTime now) const;
 
-  // Says so if the address of `coordinator` now speaks for another log.
+  // Returns a warning if the last message from the address of `coordinator` had
+  // another log's id, which means that the coordinator's log was replaced.
   std::optional<std::string> DescribeReplacement(
       const std::string& coordinator) const;
 
-  // Identifies a request across its tries. Failures are an obstacle only if
-  // several requests have them, since one request may fail for its content.
+  // Returns a hash that identifies a request across its tries. Failures count
+  // as an obstacle only if several requests have them, because a single request
+  // may fail on account of its own content.
   static size_t RequestOf(std::string_view key, std::string_view work) {
     return std::hash<std::string_view>()(key.empty() ? work : key);
   }
 
-  // For a participant.
-  // Adds the earlier failures to a vote that blames the queue behind them.
+  // Records a participant's own vote. If the vote reports overload and branches
+  // have failed lately, appends the last failure to the vote's reason, because
+  // those failures may be what has filled the resource's queue.
   void NoteOwnVote(Vote* vote, size_t request, MonotonicTime now);
   void ForgetFailures();
 
-  // Says so if the resource has failed all branches, and one of them lately.
+  // Returns a description if the resource is steadily failing all branches, for
+  // several different requests, and the last failure is recent.
   std::optional<std::string> DescribeFailures(MonotonicTime now) const;
 
-  // For a coordinator.
+  // Only a coordinator uses the next four methods.
   void NoteSilence(const std::string& participant, size_t request,
                    MonotonicTime now);
   std::vector<std::string> SilentParticipants(MonotonicTime now) const;
@@ -76,7 +81,7 @@ class TRIVET_EXPORT Symptoms {
     std::string name;
     MonotonicTime at;
   };
-  // Failures with no success in between.
+  // A series of failures with no success in between.
   struct Streak {
     void Add(MonotonicTime now, size_t request = 0);
     bool HasSeveralRequests() const { return requests.size() >= 3; }
@@ -84,10 +89,11 @@ class TRIVET_EXPORT Symptoms {
     uint64_t count = 0;
     MonotonicTime first;
     MonotonicTime last;
-    std::set<size_t> requests;  // The first few.
+    std::set<size_t> requests;  // Up to three different results of RequestOf.
   };
 
-  // Empty unless they deserve a warning. `last_failure_` completes it.
+  // Returns the start of the warning about `failures_`, to which the caller
+  // appends `last_failure_`. Returns "" if the failures deserve no warning.
   std::string FailuresText(MonotonicTime now) const
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
 
@@ -97,7 +103,8 @@ class TRIVET_EXPORT Symptoms {
   std::map<std::string, Streak> silent_ ABSL_GUARDED_BY(mu_);
   Streak failures_ ABSL_GUARDED_BY(mu_);
   std::string last_failure_ ABSL_GUARDED_BY(mu_);
-  Streak overloads_ ABSL_GUARDED_BY(mu_);  // Successes do not end it.
+  // Unlike the other streaks, this one is not ended by a success.
+  Streak overloads_ ABSL_GUARDED_BY(mu_);
   std::string last_overload_ ABSL_GUARDED_BY(mu_);
   Streak other_log_ ABSL_GUARDED_BY(mu_);
   std::string other_log_text_ ABSL_GUARDED_BY(mu_);

@@ -25,7 +25,8 @@ void TxnTracker::Report(MonotonicTime now, const TxnId& id,
   if (found == open_.end()) return;
   ObservedTxn& txn = found->second.txn;
   txn.elapsed = now - found->second.began;
-  // The log gets no reason, because that may quote the work.
+  // The reasons of votes and decisions are not logged, because they may quote
+  // the work, which is user data.
   switch (step.kind) {
     case TxnStep::kBegin:
       Log("begin", txn, "it begins");

@@ -3,7 +3,8 @@
 // TxnTracker: reports the steps of a role's transactions to its TxnObserver,
 // and to its log at the level "debug".
 //
-// Thread safety: thread-compatible. It runs as the role's callbacks.
+// Thread safety: thread-compatible. The role calls it from its callbacks, which
+// run one at a time.
 
 #ifndef TRIVET_SRC_TXN_STATUS_TXN_TRACKER_H_
 #define TRIVET_SRC_TXN_STATUS_TXN_TRACKER_H_
@@ -23,8 +24,8 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
-// A participant has the same steps. Their `number` and `participant` are
-// unused.
+// A participant reports its steps in the same type as a coordinator, but leaves
+// the fields `number` and `participant` unused.
 using TxnStep = CoordinatorMachine::Observed;
 
 class TxnTracker {
@@ -39,7 +40,7 @@ class TxnTracker {
   TxnTracker(const TxnTracker&) = delete;
   TxnTracker& operator=(const TxnTracker&) = delete;
 
-  // Whether the steps have a receiver. Thread-safe.
+  // Whether an observer or a debug log receives the steps. Thread-safe.
   bool is_on() const { return observer_ != &ignores_all_ || log_ != nullptr; }
 
   // Ignores a transaction that has not begun here, and a repeated decision.
