@@ -6,13 +6,14 @@
 //   from the log     #8  #9  #7
 //   to the machine           #7 #8 #9
 //
-// To the machine, a completion that was held back looks like a slow append. It
-// never acts on a record before it knows that all earlier records were written,
-// so an error of an earlier append stops it first.
+// To the machine, a completion that was held back looks like a slow append. The
+// machine never acts on a record before all earlier records are known to be
+// written, so it stops first if an earlier append has failed.
 //
 // A log that has also *stored* the records out of order breaks the clause
-// Prefix, and a trim would discard records that are still needed. AppendOrder
-// turns such a completion into an error, which stops the machine.
+// Prefix of LogStore's contract, and a trim would discard records that are
+// still needed. AppendOrder turns such a completion into an error, which stops
+// the machine.
 //
 // Thread safety: thread-compatible.
 
@@ -35,8 +36,9 @@ class TRIVET_EXPORT AppendOrder {
  public:
   using Deliver = absl::FunctionRef<void(Appended&&)>;
 
-  // Call it before each append, with the ticket of the append's first write.
-  // A machine's tickets are consecutive, but a replay uses up the first ones.
+  // Call Begin before each append, with the ticket of the append's first write.
+  // A machine numbers its writes with consecutive tickets. They may not start
+  // at 1, because the replay of the log uses up the first tickets.
   void Begin(uint64_t ticket) {
     if (next_ == 0) next_ = ticket;
   }
@@ -50,7 +52,8 @@ class TRIVET_EXPORT AppendOrder {
 
   uint64_t next_ = 0;  // The ticket to deliver next; 0 before the first write.
   LogIndex last_index_ = 0;
-  std::map<uint64_t, Appended> early_;  // By ticket.
+  // The completions that are held back, by ticket.
+  std::map<uint64_t, Appended> early_;
 };
 
 }  // namespace internal

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// How a coordinator learns that its log is older than a participant's.
+// How a coordinator learns that its log is outdated, which means that the log
+// has lost transactions that a participant has already seen.
 
 #ifndef TRIVET_SRC_TXN_BELOW_HORIZON_H_
 #define TRIVET_SRC_TXN_BELOW_HORIZON_H_
@@ -39,7 +40,9 @@ inline absl::Status OutdatedLogError(TxnNumber missing,
       own_remedy));
 }
 
-// Returns the number in CO-28's record, unless a later one has accepted it.
+// Returns the transaction number at which the coordinator found its log to be
+// outdated (CO-28). Returns nullopt if that has never happened, or if an
+// operator has since accepted the loss.
 inline std::optional<TxnNumber> OutdatedAt(
     absl::Span<const LoggedRecord> records) {
   TxnNumber last;

@@ -36,11 +36,12 @@ namespace internal {
 namespace {
 
 constexpr uint8_t kVersion = 1;
-constexpr char kVersionWithLastCommit = 2;  // Of an audit's finding.
+// EncodeAudit writes this version if the request has a last commit.
+constexpr char kVersionWithLastCommit = 2;
 constexpr size_t kFrameHeadSize = 10;
 
-// These are no alternatives of TxnMessage or TxnRecord, because a new one would
-// break programs that visit the variants.
+// These types have no alternative of their own in TxnMessage or TxnRecord,
+// because a new alternative would break programs that visit those variants.
 constexpr uint8_t kVoteDetailFrame = 8;
 constexpr uint8_t kKeyedPrepareFrame = 9;
 constexpr uint8_t kSeenFrame = 10;
@@ -90,7 +91,7 @@ struct KindOfNo {
   V* vote;
 };
 
-// The same for the types with optional fields.
+// Like FieldsOf, but for the frame and record types that carry optional fields.
 template <typename T>
 auto AllFieldsOf(T& s) {
   if constexpr (kIs<T, VoteReply>) {
@@ -113,7 +114,8 @@ auto LookUpFieldsOf(Request& s) {
   return std::tie(s.txn, s.horizon, s.key);
 }
 
-// The kinds of no from 2 on. kConflict concerns only the participant.
+// The obstacles that are encoded as the kinds of no 2, 3 and 4. kConflict is
+// not sent, because only the participant uses it.
 constexpr Vote::Obstacle kObstacles[] = {Vote::kOverload, Vote::kHeldRow,
                                          Vote::kFailingCommit};
 
@@ -124,7 +126,7 @@ uint8_t KindOf(const Vote& vote) {
   return found == end ? 0 : static_cast<uint8_t>(2 + (found - kObstacles));
 }
 
-// An error code that every release of abseil has.
+// Whether `code` is an error code that every release of abseil knows.
 bool IsCodeToSend(uint64_t code) {
   using Code = absl::StatusCode;
   return code != 0 && code <= static_cast<uint64_t>(Code::kUnauthenticated);
@@ -143,7 +145,8 @@ bool NeedsRefusalFrame(const Vote& vote) {
           CodeOf(vote) != CodeOf(Vote()));
 }
 
-// Whether a value needs such a type. Each value has exactly one encoding.
+// Whether a value has an optional field set, and so needs one of the types that
+// AllFieldsOf describes. Each value has exactly one encoding.
 bool NeedsAllFields(const VoteReply& m) {
   return KindOf(m.vote) != 0 || !m.vote.result.empty();
 }
@@ -201,7 +204,8 @@ class FieldWriter {
     bytes_.Varint(list.size());
     for (const T& item : list) Write(item);
   }
-  // The type of its frame, or a flag before it, tells that it is set.
+  // Writes no flag for presence. The reader learns whether the value is set
+  // from the frame's type, or from a preceding field.
   template <typename T>
   void Write(const std::optional<T>& value) {
     if (value.has_value()) Write(*value);
@@ -381,12 +385,16 @@ bool IsDetail(uint8_t type) {
          type == kTraceFrame || type == kRefusalFrame;
 }
 
-// Whether a detail of this type may follow another detail of its message.
+// A detail is a frame that carries optional fields for the message after it.
+// Returns whether a detail of this type may follow another detail of the same
+// message.
 bool IsSecondDetail(uint8_t type) {
   return type == kAfterFrame || type == kVoteDetailFrame;
 }
 
-// Adds frame 15 to frame 8. Returns false if no vote is encoded like that.
+// Merges the code and the whole reason of a refusal (frame 15) into the vote's
+// other detail (frame 8). Returns false if the encoder would never write this
+// pair of frames.
 bool AddRefusal(VoteReply* refusal, Vote* detail) {
   if (NeedsAllFields(*refusal)) return false;
   Vote both = *detail;
@@ -471,7 +479,8 @@ bool ReadRecord(uint8_t type, FieldReader* reader, TxnRecord* record) {
 void AppendFrame(const TxnMessage& message, const PeerTable& peers,
                  std::string* payload) {
   if (const auto* request = std::get_if<PrepareRequest>(&message)) {
-    // First, because an unknown frame makes 0.8 drop the detail before it.
+    // The trace goes first. Release 0.8 does not know this frame, and would
+    // drop a detail that came before it.
     if (!request->trace.empty())
       WriteFrame(kTraceFrame, std::tie(request->txn, request->trace), peers,
                  payload);
@@ -507,7 +516,9 @@ void AppendFrame(const TxnMessage& message, const PeerTable& peers,
 
 size_t PrepareFrameSizeMax(size_t name_size, size_t work_size, size_t key_size,
                            size_t trace_size) {
-  constexpr size_t kVarints = 2 + 4 * 10 + 5;  // Two sizes and two numbers.
+  // The most bytes that the varints take: two sizes, and two transaction
+  // numbers.
+  constexpr size_t kVarints = 2 + 4 * 10 + 5;
   const size_t frame = kFrameHeadSize + kVarints + name_size;
   return frame + work_size + (key_size == 0 ? 0 : 2 + key_size) +
          (trace_size == 0 ? 0 : frame + trace_size);
@@ -525,7 +536,8 @@ DecodedPayload DecodePayload(std::string_view payload,
   decoded.messages.reserve(
       std::min<size_t>(payload.size() / kUsualFrameSize, 256));
   ByteReader frames(payload);
-  // From the previous frame. g++ 14 warns falsely of a std::optional here.
+  // The detail from the previous frame, valid if `has_detail` is set. It is not
+  // a std::optional, because g++ 14 would give a false warning.
   TxnMessage detail;
   bool has_detail = false;
   while (frames.remaining() > 0) {
@@ -550,7 +562,8 @@ DecodedPayload DecodePayload(std::string_view payload,
     if (ok && IsSecondDetail(type) && has_detail &&
         AddDetail(&detail, &message))
       --decoded.dropped;
-    ++decoded.dropped;  // For a detail: unless its message follows.
+    // A detail counts as dropped until it has been merged into its message.
+    ++decoded.dropped;
     has_detail = ok;
     if (ok) detail = std::move(message);
     decoded.messages.pop_back();

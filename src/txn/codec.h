@@ -24,12 +24,15 @@
 //   record 11  txn, work, result              replaces a Prepared
 //   record 12  participant, resource, epochs  replaces a LogOwner
 //
-// The kind of no is 1 for a refusal, 2 for overload, 3 for a held row, 4 for a
-// failing commit, or 0. The code is the number of an absl::StatusCode. A
-// list of numbers follows its size. A statement is origin, next, two lists and
-// the count. A release that lacks these types or kinds reads the frames after
-// 8, 10, 11 and 13 to 15, never runs 9 or 12, and refuses a log with an unknown
-// record.
+// The "kind of no" is 1 for a refusal, 2 for overload, 3 for a held row, 4 for
+// a failing commit, and otherwise 0. The code is the number of an
+// absl::StatusCode. A list of numbers is preceded by its length. A statement
+// has the fields origin, next, undecided, unacknowledged and acknowledged.
+//
+// An older release skips a frame whose type or kind of no it does not know. So
+// it still reads the message that follows frame 8, 10, 11, 13, 14 or 15, but it
+// never runs the request in frame 9 or 12. It refuses to open a log that has an
+// unknown record.
 //
 // A body must have no trailing bytes. Lengths are
 // checked against the remaining input before any allocation.
@@ -77,7 +80,8 @@ using CoordinatorResolver =
 
 struct DecodedPayload {
   std::vector<TxnMessage> messages;
-  // Dropped frames. A damaged frame and everything after it count as one.
+  // The number of dropped frames. A damaged frame and everything after it count
+  // as one frame.
   size_t dropped = 0;
 };
 
@@ -89,15 +93,19 @@ TRIVET_EXPORT DecodedPayload DecodePayload(std::string_view payload,
 TRIVET_EXPORT std::string EncodeRecord(const TxnRecord& record,
                                        const PeerTable& peers);
 
-// Interns names without a limit, because the log is trusted. Returns
-// kUnimplemented for a record from a newer trivet, and kDataLoss for a
-// malformed one.
+// Adds the record's names to `peers` without a limit, because the log is
+// trusted. Returns kUnimplemented for a record from a newer trivet, and
+// kDataLoss for a malformed one.
 TRIVET_EXPORT absl::StatusOr<TxnRecord> DecodeRecord(std::string_view bytes,
                                                      PeerTable* peers);
 
-// What an audit stores with a finding: u8 version | horizon | lost | u8 1 and
-// the statement, or u8 0 | in version 2, the last commit. The second returns
-// nullopt for any other bytes.
+// An audit that finds a loss stores its request in this format, so that the
+// comparison can be repeated later:
+//
+//   u8 version | horizon | lost | u8 has_statement | statement, if any |
+//   last commit, only in version 2
+//
+// DecodeAudit returns nullopt for any other bytes.
 TRIVET_EXPORT std::string EncodeAudit(const AuditRequest& request);
 TRIVET_EXPORT std::optional<AuditRequest> DecodeAudit(std::string_view bytes);
 

@@ -85,7 +85,7 @@ class LiveRecords {
     return tag;
   }
 
-  // Nothing before this index is needed.
+  // Returns the index before which no record is needed.
   LogIndex TrimBefore() const {
     const bool oldest_is_in_flight = entries_.empty() || first_ == unappended_;
     if (oldest_is_in_flight) return last_index_ + 1;
@@ -93,9 +93,9 @@ class LiveRecords {
   }
 
   // Returns whether the oldest live record lags by more than both the minimum
-  // in `lag_` and kFactor times the live count. `piggyback` means that the step
-  // already forces a write. The copies then cost no extra sync, so a lower
-  // minimum applies.
+  // in `lag_` and kFactor times the number of live records. `piggyback` means
+  // that the machine's current step already forces a write. The copies then
+  // cost no extra sync, so a lower minimum applies.
   bool CompactionIsDue(bool piggyback) const {
     return copies_last_ == 0 && first_ < unappended_ &&
            last_index_ - entries_.front().index >
@@ -114,7 +114,7 @@ class LiveRecords {
 
  private:
   struct Entry {
-    LogIndex index;  // 0: in flight.
+    LogIndex index;  // 0 while the write is in flight.
     bool live;
     Tag tag;
   };
@@ -144,7 +144,8 @@ class LiveRecords {
   uint64_t next_ = 1;
   uint64_t live_ = 0;
   uint64_t copies_first_ = 0;
-  uint64_t copies_last_ = 0;  // 0: no compaction is in flight.
+  // The ticket of the running compaction's last copy, or 0 if none is running.
+  uint64_t copies_last_ = 0;
   LogIndex last_index_ = 0;
 };
 

@@ -18,10 +18,13 @@ TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 struct LogLag {
-  static constexpr uint64_t kFactor = 4;  // Times the number of live records.
+  // The lag may always reach this multiple of the number of live records.
+  static constexpr uint64_t kFactor = 4;
 
   uint64_t min = 1024;
-  uint64_t min_riding = 64;  // Applies if the step already forces a write.
+  // Replaces `min` if the machine's current step already forces a write,
+  // because the compaction then needs no sync of its own.
+  uint64_t min_riding = 64;
 
   // Returns the lag for machines that the calling thread constructs.
   TRIVET_EXPORT static LogLag Current();

@@ -30,7 +30,8 @@ TRIVET_NAMESPACE_BEGIN
 namespace internal {
 namespace {
 
-// These delay only an ack or garbage collection, and no caller.
+// Whether the record can wait for the sync of a later append. Delaying these
+// records delays only an ack or garbage collection, and never a caller.
 bool CanWait(const TxnRecord& record) {
   return std::holds_alternative<Resolved>(record) ||
          std::holds_alternative<HorizonPassed>(record);

@@ -55,14 +55,15 @@ TRIVET_EXPORT absl::StatusOr<ClaimedLog> ClaimLog(
 TRIVET_EXPORT absl::Status LogReplayError(std::string_view owner,
                                           const absl::Status& why);
 
-// Limits a blocking wait for a log, which may need the waiting thread.
+// Limits a blocking wait for an append. Without a limit, the wait would never
+// end if the log needs the waiting thread to complete the append.
 struct AppendWait {
   absl::Duration timeout = absl::Minutes(1);
   std::function<bool()> is_cancelled = nullptr;  // Polled, if set.
 };
 
-// Forces one record. After kDeadlineExceeded or kCancelled, the record may
-// still be written.
+// Appends one record, and blocks until it is durable. After kDeadlineExceeded
+// or kCancelled, the record may still be written.
 TRIVET_EXPORT absl::StatusOr<LogIndex> AppendAndWait(LogStore* log, Epoch epoch,
                                                      std::string record,
                                                      const AppendWait& wait);

@@ -29,9 +29,10 @@ TRIVET_NAMESPACE_BEGIN
 namespace internal {
 namespace {
 
-// The coordinator has checked the size of the work before it began. So the
-// usual cause is the list of unacknowledged commits, which gets shorter if the
-// coordinator runs fewer requests at once.
+// Returns the no vote that stands in for a request that is too large to send.
+// The coordinator checked the size of the work before it began the transaction,
+// so the usual cause is the list of unacknowledged commits. That counts as
+// overload, because the list gets shorter if fewer requests run at once.
 Vote NoForUnsent(const PrepareRequest& request, const absl::Status& too_large) {
   Vote no(Vote::kNo, std::string(too_large.message()));
   if (!request.after.empty()) {
@@ -122,7 +123,9 @@ std::vector<Mailer::Batch> Mailer::Pack(const std::vector<Outgoing>& messages,
     if (!route.last_batch.has_value() || is_full(batches[*route.last_batch])) {
       route.last_batch = batches.size();
       batches.push_back({{from_, route.address, {}}, route.limit, &outgoing});
-      if (batches.size() <= 2) {  // Few peers share most batches.
+      if (batches.size() <= 2) {
+        // Messages usually go to only a few peers, so the first batches are
+        // likely to grow large.
         batches.back().envelope.payload.reserve(
             std::min(messages.size() * frame.size(), kEnvelopeBytesMax / 16));
       }

@@ -35,7 +35,8 @@ class TRIVET_EXPORT Mailer {
   // Only an envelope with a single message may exceed this size.
   static constexpr size_t kEnvelopeBytesMax = RouteLimits::kBatchBytesMax;
 
-  // A coordinator's name ends in a log id, which is not part of its address.
+  // The role of the recipients. The Mailer needs to know it, because a
+  // coordinator's name ends in a log id, which is not part of its address.
   enum class Peers { kParticipants, kCoordinators };
 
   struct Sent {
@@ -43,7 +44,8 @@ class TRIVET_EXPORT Mailer {
     // For each PrepareRequest that was too large to be sent, a no vote that the
     // coordinator's machine must receive in place of the participant's vote.
     std::vector<Received> no_votes;
-    // The refusals of the transport that no caller hears of, for the log.
+    // Warnings for the event log, about messages that the transport refuses. No
+    // caller gets an error for those messages.
     std::vector<std::string> warnings;
   };
 
@@ -67,7 +69,8 @@ class TRIVET_EXPORT Mailer {
   struct Route {
     std::string address;
     RouteLimits::Limit limit;
-    std::optional<size_t> last_batch;  // Pack sets this index.
+    // The index of the batch that Pack is filling for this peer.
+    std::optional<size_t> last_batch;
   };
 
   struct Batch {

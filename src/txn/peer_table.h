@@ -37,7 +37,8 @@ class PeerTable {
   PeerTable() = default;
   PeerTable(const PeerTable&) = delete;
   PeerTable& operator=(const PeerTable&) = delete;
-  PeerTable(PeerTable&&) noexcept = default;  // Keeps the views in ids_ valid.
+  // A move keeps the views in `ids_` valid, whereas a copy would not.
+  PeerTable(PeerTable&&) noexcept = default;
 
   // For trusted names, from the host or the log. Never fails.
   PeerId Intern(std::string_view name) {

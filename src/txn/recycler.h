@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Recycler: reuses the memory of finished transactions. They end in batches
-// that overflow malloc's thread cache.
+// Recycler: reuses the memory of finished transactions. Transactions end in
+// large batches, so freeing them would overflow malloc's thread cache.
 //
 // Thread safety: thread-compatible.
 
@@ -32,7 +32,8 @@ class Recycler {
 
   void Recycle(std::unique_ptr<T> used) {
     if (spare_.size() >= kSpareMax) return;
-    std::exchange(*used, T());  // Assignment would keep its strings' memory.
+    // A plain assignment would not free the memory of the object's strings.
+    std::exchange(*used, T());
     spare_.push_back(std::move(used));
   }
 

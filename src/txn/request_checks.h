@@ -36,8 +36,8 @@ absl::Status CheckRequest(const std::string& coordinator,
 // The part of CheckRequest that needs no branches.
 absl::Status CheckRequestOptions(const RunOptions& options);
 
-// The checks below are the parts that also apply to a single transaction, which
-// needs no key and has no line.
+// The checks below also apply to a single transaction (Coordinator::RunAsync),
+// whose key is optional and which ignores RunOptions::line.
 absl::Status CheckTransactionOptions(const RunOptions& options);
 absl::Status CheckParticipants(const std::vector<Branch>& branches);
 absl::Status CheckBranchCount(size_t count, size_t max_branches);

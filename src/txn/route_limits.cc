@@ -22,8 +22,8 @@ RouteLimits::Limit RouteLimits::Of(const std::string& to, MonotonicTime now) {
   return known.limit;
 }
 
-// Asks only one question if the transport has no limit, and four if its limit
-// has not changed.
+// Finds the limit by binary search. As a shortcut, it calls CheckRoute only
+// once if the transport has no limit, and four times if the limit is unchanged.
 RouteLimits::Limit RouteLimits::Search(const std::string& to,
                                        size_t previous) const {
   const auto fits = [&](size_t size) { return Check(to, size).ok(); };
@@ -46,7 +46,8 @@ absl::Status RouteLimits::Check(const std::string& to, size_t size) const {
 
 absl::Status RouteLimits::CheckSize(const std::string& to, size_t size) const {
   if (Check(to, size).ok() || !Check(to, 0).ok()) return absl::OkStatus();
-  // Ask again, because the route may have appeared between the two questions.
+  // Check the size again, because the first call may have failed only for lack
+  // of a route, which has appeared since.
   return WithContext(absl::StrCat("a message of ", size,
                                   " bytes is too large for the transport"),
                      Check(to, size));

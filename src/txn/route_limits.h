@@ -48,10 +48,12 @@ class TRIVET_EXPORT RouteLimits {
               const CallWatch* watch)
       : transport_(transport), from_(std::move(from)), watch_(watch) {}
 
-  // Returns the limit for the address `to`. It may be kKeepFor old.
+  // Returns the limit for the address `to`. The result may have been cached for
+  // up to kKeepFor.
   Limit Of(const std::string& to, MonotonicTime now);
 
-  // Returns the transport's current answer.
+  // Asks the transport whether it carries `size` bytes to `to`, without using
+  // the cache.
   absl::Status Check(const std::string& to, size_t size) const;
 
   // Like Check, but returns an error only if `size` is its cause. The error

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// SharedPeers: a PeerTable behind a mutex. A driver decodes envelopes on any
-// thread while the pump's runner encodes records and messages.
+// SharedPeers: a PeerTable behind a mutex. The mutex is needed because a driver
+// decodes envelopes on any thread, while the thread that runs its machine
+// encodes records and messages.
 //
 // Thread safety: thread-safe.
 

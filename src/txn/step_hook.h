@@ -22,13 +22,15 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
-// Called instead of Machine::Step, which it must call once.
+// A driver calls the hook instead of Machine::Step. The hook must call
+// Machine::Step exactly once.
 template <typename Machine>
 using StepHook = absl::AnyInvocable<void(
     Machine* machine, MonotonicTime now, typename Machine::Event&& event,
     typename Machine::Effects* effects, const SharedPeers& peers)>;
 
-// Gets the arguments of the machine's constructor. May return null.
+// Makes the hook for a new machine, from the arguments of that machine's
+// constructor. It may return null.
 template <typename Machine, typename Options>
 using StepHookFactory = StepHook<Machine> (*)(
     const RoleIdentity& self, const Options& options, uint64_t jitter_seed,

@@ -30,8 +30,8 @@ class TimerQueue {
     Key key;
   };
 
-  // `is_current(timer)` returns false for a stale timer.
-  // REQUIRES: the owner has already stored `when`.
+  // Adds a timer. `is_current(timer)` must return false for a stale timer.
+  // REQUIRES: the owner has already stored `when` as the timer's due time.
   template <typename IsCurrent>
   void Arm(MonotonicTime when, const Key& key, IsCurrent is_current) {
     if (when == MonotonicTime::InfiniteFuture()) return;

@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// TxnDriver: the base of both roles' drivers. It performs the shared effects,
-// decodes envelopes and keeps the counters.
+// TxnDriver: the base class of the coordinator's and the participant's drivers.
+// It performs the effects that both roles have, decodes envelopes and keeps the
+// counters. The *runner* is the thread that currently steps the machine and
+// performs its effects; see Pump.
 //
 // Thread safety: thread-safe.
 
@@ -56,18 +58,20 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
-// A role's host interfaces and its address.
+// The interfaces that the host has passed to a role, and the role's address.
 struct TxnPorts {
   Executor* executor;
   Transport* transport;
   LogStore* log;
   std::string address;
-  const EventLog* event_log;  // This and the next two may be null.
+  // `event_log`, `observer` and `loss_remedy` may be null.
+  const EventLog* event_log;
   TxnObserver* observer;
   const char* loss_remedy;
 };
 
-// Differs between roles and restarts, but is reproducible in a simulation.
+// Returns a seed that differs between roles and between restarts, but is
+// reproducible in a simulation.
 inline uint64_t JitterSeed(std::string_view address, Epoch epoch) {
   return SplitMix64::Mix(SplitMix64::Mix(epoch) ^ Crc32c(address));
 }
@@ -114,7 +118,7 @@ class TxnDriver : public Pump<Machine> {
     return counters_;
   }
 
-  // After Drain: whether its callback has run or is about to.
+  // Returns whether the callback of an earlier Drain has run or is about to.
   bool HasDrained() const {
     const MutexLock lock(&mu_);
     return drains_.empty();
@@ -134,7 +138,7 @@ class TxnDriver : public Pump<Machine> {
     return report;
   }
 
-  // Call it once, when a shared_ptr owns the driver.
+  // Call Start once, after a shared_ptr has taken ownership of the driver.
   void Start() {
     if (problem_log_.Accepts(LogEvent::Level::kError))
       PollProblems(absl::ZeroDuration());
@@ -161,7 +165,8 @@ class TxnDriver : public Pump<Machine> {
   const std::string& address() const { return address_; }
   const Transport& transport() const { return *transport_; }
   RouteLimits& route_limits() { return mailer_.limits(); }
-  MonotonicTime stepped_at() const { return stepped_at_; }  // For the runner.
+  // The time of the machine's latest step. Only the runner may call this.
+  MonotonicTime stepped_at() const { return stepped_at_; }
   Symptoms& symptoms() { return symptoms_; }
   const Symptoms& symptoms() const { return symptoms_; }
   SharedPeers& peers() { return peers_; }
@@ -173,8 +178,9 @@ class TxnDriver : public Pump<Machine> {
     counters_.*counter += by;
   }
 
-  // Performs the writes, messages and trim. Must precede any other host call in
-  // Perform: a host call may destroy the role, and Write does not check IsOpen.
+  // Performs the writes, messages and trim. Perform must call this method
+  // before any other call into the host's code, because such a call may destroy
+  // the role, and Write does not check IsOpen.
   void WriteAndSend(const TxnEffects& effects) {
     if (!effects.writes.empty()) Write(effects.writes);
     if (!effects.messages.empty()) Send(effects.messages);
@@ -183,7 +189,7 @@ class TxnDriver : public Pump<Machine> {
     }
   }
 
-  // For a machine that has stopped, and so writes nothing more.
+  // Sends the last messages of a machine that has stopped, without its writes.
   void SendOnly(const TxnEffects& effects) {
     if (!effects.messages.empty()) Send(effects.messages);
   }
@@ -202,7 +208,8 @@ class TxnDriver : public Pump<Machine> {
   }
 
   void Stop(const absl::Status& why) {
-    LogStop(problem_log_, why);  // First: a host may exit once it sees `why`.
+    // Log first, because the host may exit as soon as it sees `why`.
+    LogStop(problem_log_, why);
     std::vector<absl::AnyInvocable<void() &&>> callbacks;
     {
       const MutexLock lock(&mu_);
@@ -241,8 +248,12 @@ class TxnDriver : public Pump<Machine> {
       Count(&TxnCounters::misaddressed);
       return;
     }
-    size_t refused = 0;          // Frames that `resolve` rejected and counted.
-    std::string_view last_name;  // The frames nearly always share one name.
+    // The number of frames that `resolve` has rejected. It updates the counters
+    // for those frames itself.
+    size_t refused = 0;
+    // The frames of an envelope nearly always name the same coordinator, so the
+    // last name and its PeerId are cached.
+    std::string_view last_name;
     std::optional<PeerId> peer;
     DecodedPayload decoded = DecodePayload(
         envelope.payload,
@@ -286,7 +297,8 @@ class TxnDriver : public Pump<Machine> {
     }
 
    private:
-    std::weak_ptr<Pump<Machine>> driver_;  // Empty after the call.
+    // Reset once the log has called this callback.
+    std::weak_ptr<Pump<Machine>> driver_;
     uint64_t append_;
   };
 
@@ -299,7 +311,9 @@ class TxnDriver : public Pump<Machine> {
     });
   }
 
-  // With fewer transactions, a task would add latency and gather nothing.
+  // A busy pump steps its machine in a separate task, to batch events. With
+  // only a few transactions, that task would add latency and find nothing to
+  // batch.
   bool IsBusy(const Machine& machine) const final {
     return machine.in_flight() >= 8;
   }
@@ -310,8 +324,9 @@ class TxnDriver : public Pump<Machine> {
     Appended* const appended = std::get_if<Appended>(&event);
     if (appended == nullptr)
       return StepMachine(machine, now, std::move(event), effects);
-    // Only here is the order certain: two threads of a log may call `done` in
-    // order, and still overtake each other on the way into the queue.
+    // The order of completions is restored here, after the event queue. Even if
+    // a log's threads call `done` in order, they can overtake each other on the
+    // way into that queue.
     append_order_.Complete(std::move(*appended), [&](Appended&& next) {
       StepMachine(machine, now, std::move(next), effects);
     });
@@ -367,7 +382,8 @@ class TxnDriver : public Pump<Machine> {
   AppendOrder append_order_;  // Used only by the pump's runner.
   LogWriter log_writer_;      // Used only by the pump's runner.
   Mailer mailer_;             // Used only by the pump's runner.
-  ProblemLog problem_log_;    // This and the next: changed only by callbacks.
+  // Only the role's callbacks change `problem_log_` and `tracker_`.
+  ProblemLog problem_log_;
   TxnTracker tracker_;
 
   mutable Mutex mu_;

@@ -3,8 +3,8 @@
 // VoteCause: the reasons of a no vote that are part of the protocol.
 //
 // Released peers, a host's Resource, and hosts that carry a machine's messages
-// themselves all pass these causes only as Vote::reason. So the texts never
-// change, and only VoteCauseOf reads them.
+// themselves can pass these causes only as text in Vote::reason. So those texts
+// must never change, and only VoteCauseOf parses them.
 
 #ifndef TRIVET_SRC_TXN_VOTE_CAUSE_H_
 #define TRIVET_SRC_TXN_VOTE_CAUSE_H_
@@ -19,14 +19,14 @@ namespace internal {
 
 enum class VoteCause {
   kOther,          // The reason is only for people.
-  kPastThisId,     // The participant is past this id (PA-18).
+  kPastThisId,     // The id is below the horizon, or reused (PA-18, PA-47).
   kOtherWork,      // The key has committed with other work.
   kKeyIsBusy,      // Another transaction has the key.
   kKeyNotFound,    // A look-up has not found the key.
   kNoPrepareOnce,  // The resource does not support keys.
 };
 
-// `reason` is that of a Vote, or of the Outcome that the vote has caused.
+// `reason` is a Vote::reason, or the Outcome::reason that was copied from it.
 TRIVET_EXPORT VoteCause VoteCauseOf(std::string_view reason);
 
 }  // namespace internal

@@ -17,7 +17,8 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
-// Whether the reason is meant for the request's caller.
+// Whether the vote's reason is meant for the request's caller, and may
+// therefore be longer than Vote::kReasonBytesMax.
 inline bool KeepsWholeReason(const Vote& vote) {
   return vote.kind == Vote::kNo &&
          (vote.is_refusal || vote.obstacle == Vote::kFailingCommit);

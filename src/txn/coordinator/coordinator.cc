@@ -60,7 +60,8 @@ namespace {
 
 using ::trivet::internal::PeerTable;
 
-constexpr size_t kNameBytesMax = PeerTable::kNameBytesMax - 33;  // '#' and id.
+// The full name adds '#' and the 32 digits of the log's id.
+constexpr size_t kNameBytesMax = PeerTable::kNameBytesMax - 33;
 
 bool BelongsToCoordinator(const TxnRecord& record) {
   return std::holds_alternative<LogIdentity>(record) ||
@@ -78,11 +79,11 @@ const TxnKey* TxnOf(const TxnRecord& record) {
   return nullptr;
 }
 
-// Checks that `self` could have written all of `records`. Resending another
-// coordinator's commits would stop the participants (PA-21). A record from the
-// epoch just claimed means that ids would be reused. A record from a later
-// epoch is not damage: a store that scans after claiming may show a successor's
-// writes.
+// Checks that `self` could have written all of `records`, because resending
+// another coordinator's commits would stop the participants (PA-21). A record
+// from the epoch just claimed is an error too, because ids would be reused. A
+// record from a later epoch means that this process is already deposed: a store
+// that reads the log after claiming it may return a successor's writes.
 absl::Status CheckLogOwner(const std::vector<LoggedRecord>& records,
                            const RoleIdentity& self, const PeerTable& peers) {
   for (const LoggedRecord& logged : records) {
@@ -106,9 +107,10 @@ absl::Status CheckLogOwner(const std::vector<LoggedRecord>& records,
   return absl::OkStatus();
 }
 
-// CO-28. Each Open raises the epoch, so without this record a few restarts
-// would pass the participants' horizons, and then presume abort for lost
-// commits.
+// Fails if an earlier term has recorded that the log is outdated (CO-28). Each
+// Open raises the epoch. Without this check, a few restarts would lift the
+// epoch above the participants' horizons, and the coordinator would then
+// presume an abort for the commits that it has lost.
 absl::Status CheckNotOutdated(const std::vector<LoggedRecord>& records,
                               const char* own_remedy) {
   const std::optional<TxnNumber> missing = internal::OutdatedAt(records);
@@ -182,7 +184,9 @@ class Coordinator::Impl final : public internal::TxnDriver<CoordinatorMachine> {
   struct Call {
     RunDone done;
     bool is_look_up;
-    size_t request;  // For Symptoms. Each look-up counts, as it has no content.
+    // Identifies the request for Symptoms. A look-up has no work that could
+    // make it fail, so each look-up counts as a different request.
+    size_t request;
   };
   using Calls = absl::btree_map<uint64_t, Call>;
 
@@ -201,7 +205,8 @@ class Coordinator::Impl final : public internal::TxnDriver<CoordinatorMachine> {
   internal::RequestEndings endings_;
 
   internal::Mutex calls_mu_;
-  Calls calls_ ABSL_GUARDED_BY(calls_mu_);  // Awaiting their outcome.
+  // The calls that await their outcome.
+  Calls calls_ ABSL_GUARDED_BY(calls_mu_);
   uint64_t next_call_ ABSL_GUARDED_BY(calls_mu_) = 1;
   bool draining_ ABSL_GUARDED_BY(calls_mu_) = false;
   // Made by the first RunOnceAsync.
@@ -215,7 +220,8 @@ absl::Status Coordinator::Impl::CheckRoutes(const std::vector<Branch>& branches,
                                             const RunOptions& options) {
   for (size_t i = 0; i < branches.size() && IsOpen(); ++i) {
     const Branch& branch = branches[i];
-    if (branch.work.size() > options_.max_work_bytes) continue;  // See CO-25.
+    // The machine rejects oversized work with a more precise error (CO-25).
+    if (branch.work.size() > options_.max_work_bytes) continue;
     const size_t size =
         internal::PrepareFrameSizeMax(self_.name.size(), branch.work.size(),
                                       options.key.size(), options.trace.size());
@@ -225,7 +231,8 @@ absl::Status Coordinator::Impl::CheckRoutes(const std::vector<Branch>& branches,
     const absl::Status too_large =
         route_limits().CheckSize(branch.participant, size);
     if (!too_large.ok()) {
-      // After most other codes, a request with a key would be repeated in vain.
+      // A request with a key is retried after most errors, which cannot help
+      // here. kInvalidArgument ends the request at once.
       route = options.key.empty()
                   ? too_large
                   : absl::InvalidArgumentError(too_large.message());
@@ -313,7 +320,8 @@ void Coordinator::Impl::RunOnceAsync(Coordinator* owner, RunOptions options,
       });
 }
 
-// Returns null if there never was a request.
+// Ends the pending RunOnce requests with `why`, and makes later ones fail.
+// Returns `requests_`, which is null if RunOnceAsync was never called.
 internal::Requests* Coordinator::Impl::EndRequests(const absl::Status& why) {
   internal::Requests* requests = nullptr;
   {
@@ -355,7 +363,8 @@ void Coordinator::Impl::Forget(const TxnId& id) {
 }
 
 void Coordinator::Impl::Receive(Envelope&& envelope) {
-  std::optional<PeerId> from;  // Interned at the first frame that names us.
+  // The sender is interned only once a frame names this coordinator.
+  std::optional<PeerId> from;
   bool names_other_log = false;
   HandleEnvelope(
       envelope,
@@ -378,7 +387,9 @@ void Coordinator::Impl::Receive(Envelope&& envelope) {
   if (names_other_log) OnMessageForOtherLog(envelope);
 }
 
-// The sender gets a notice under this log's id, so that it can warn too.
+// Handles an envelope that has this coordinator's address, but another log's
+// id. The sender gets a HorizonNotice with the current log's id, so that it too
+// can warn that the log was replaced.
 void Coordinator::Impl::OnMessageForOtherLog(const Envelope& envelope) {
   const std::optional<PeerId> from = peers().InternBounded(envelope.from);
   if (!from.has_value()) return;
@@ -410,10 +421,11 @@ void Coordinator::Impl::Drain(Callback done) {
 // --- Effects ----------------------------------------------------------------
 
 void Coordinator::Impl::Perform(Effects& effects) {
-  // Stop first, so that Health() explains an unknown outcome by the time its
-  // callback runs. Report only queues callbacks, so they survive if a host call
-  // destroys the coordinator. Writes in the same batch as a stop still go to
-  // the log: their failure is the event that completes their callers.
+  // Stop comes first, so that Health() already explains an unknown outcome when
+  // the caller's callback runs. Report comes before any call into the host's
+  // code, so that the callbacks are queued even if such a call destroys the
+  // coordinator. The batch's writes go to the log even after a stop, because
+  // their callers are answered only when those appends complete.
   if (effects.stopped.has_value()) {
     Stop(*effects.stopped);
     EndRequests(absl::UnavailableError("the coordinator has stopped: " +
@@ -459,7 +471,8 @@ void Coordinator::Impl::Report(Effects& effects) {
   }
 }
 
-// The reason then ends like `: "a", "b"`.
+// Adds a participant that has not voted in time to `outcome`. The reason then
+// ends with a list of such participants, like `: "a", "b"`.
 void Coordinator::Impl::AddSilent(PeerId participant, size_t request,
                                   Outcome* outcome) {
   std::string name = peers().Read([participant](const PeerTable& table) {
@@ -482,8 +495,8 @@ void Coordinator::Impl::CheckDrained() {
   if (in_flight == 0 || !Health().ok()) CompleteDrains();
 }
 
-// After the first Close only callbacks can queue more callbacks, and Close runs
-// those too.
+// The first Close stops the machine. The second Close runs the callbacks that
+// were queued in between, and any further callbacks that those queue.
 void Coordinator::Impl::Shutdown() {
   Close();
   if (auto* const requests =

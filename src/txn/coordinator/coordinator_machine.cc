@@ -242,7 +242,8 @@ class CoordinatorMachine::Impl : private internal::CoordinatorState {
       return OnBelowHorizon(number, txn);
     }
     const bool is_no = vote.kind == Vote::kNo;
-    // CO-33: another participant may know that the key has committed.
+    // CO-33: a refusal does not abort the transaction yet, because another
+    // participant's vote may show that the key has already committed.
     const bool may_hide_commit =
         vote.is_refusal && !txn->key.empty() &&
         internal::VoteCauseOf(vote.reason) != internal::VoteCause::kOtherWork;
@@ -272,7 +273,9 @@ class CoordinatorMachine::Impl : private internal::CoordinatorState {
     out_->finished.back().key_has_committed = key_has_committed;
   }
 
-  // This machine holds the horizon back for `txn`, so another one has moved it.
+  // Handles a no vote that says that the participant is already past this id.
+  // This machine never sends a horizon above a Preparing transaction, so some
+  // other term of the coordinator has used the id.
   void OnBelowHorizon(TxnNumber number, CoordinatorTxn* txn) {
     Abort(number, txn,
           "a participant is past this id: the coordinator was deposed, or its "
@@ -280,9 +283,10 @@ class CoordinatorMachine::Impl : private internal::CoordinatorState {
     Probe(number);
   }
 
-  // CO-27: another machine has issued `number`. That is a successor, or else a
-  // past that the log has lost. The append tells them apart, and makes the
-  // finding outlast a restart.
+  // CO-27: another term of this coordinator has issued `number`. It is either a
+  // successor, or an earlier term whose records the log has lost. An append
+  // tells which, because a successor would have fenced the log. If the append
+  // succeeds, its record keeps the coordinator from restarting on this log.
   void Probe(TxnNumber number) {
     if (std::exchange(probing_, true)) return;
     Write(Durability::kForced, HorizonPassed{self_.self, number},
@@ -347,11 +351,14 @@ class CoordinatorMachine::Impl : private internal::CoordinatorState {
     Abort(*found, table_.Find(*found), "abort requested");  // CO-5
   }
 
-  // Logs nothing, because no record means abort. Possible yes-voters are
-  // notified once, and inquire if the notice is lost.
+  // An abort is not logged, because a transaction without a record counts as
+  // aborted. Each participant that may have voted yes is notified only once,
+  // since it sends an inquiry if the notice is lost.
   void Abort(TxnNumber number, CoordinatorTxn* txn, std::string reason) {
     ReportOutcome(number, txn, Decision::kAbort, std::move(reason));
-    if (identity_durable_) {  // Otherwise no request was sent.
+    if (identity_durable_) {
+      // No PrepareRequest is sent before the log's id is durable, so until then
+      // there is nobody to notify.
       for (const Member& member : txn->members) {
         if (!member.vote || member.vote == Vote::kYes) {
           SendAbort(member.participant, number, txn, &member);
@@ -389,7 +396,7 @@ class CoordinatorMachine::Impl : private internal::CoordinatorState {
     });
   }
 
-  // The commit point. CO-11
+  // CO-11: the transaction has committed, now that its record is durable.
   void OnDecisionDurable(TxnNumber number, CoordinatorTxn* txn) {
     txn->state = State::kCommitting;
     txn->decided_durable = true;
@@ -507,7 +514,8 @@ class CoordinatorMachine::Impl : private internal::CoordinatorState {
     if (txn == nullptr) {
       // CO-18: the number is a successor's, or has not been used yet.
       if (number >= table_.Next()) return;
-      if (probing_) return;  // The log may have lost the commit.
+      // While the log is suspected of having lost commits, presume no abort.
+      if (probing_) return;
       if (number.epoch < self_.epoch && audit_round_.Hold(to, number, now_))
         return;                                     // CO-37
       SendAbort(to, number, nullptr, nullptr);      // CO-17
@@ -520,7 +528,8 @@ class CoordinatorMachine::Impl : private internal::CoordinatorState {
     }
   }
 
-  // CO-37
+  // CO-37: asks the participants for their audits. Once the round is over,
+  // answers the inquiries that were held back.
   void AdvanceAuditRound() {
     for (const PeerId participant : audit_round_.Advance(now_))
       Send(participant, HorizonRequest{self_.self, FirstOfEpoch()});
@@ -594,7 +603,8 @@ class CoordinatorMachine::Impl : private internal::CoordinatorState {
 
   template <typename Message>
   void Send(PeerId to, Message&& message) {
-    // Built in place: g++ 14 takes a temporary's variant to be uninitialized.
+    // The message is built in place, because g++ 14 falsely warns that the
+    // variant in a temporary is uninitialized.
     auto& outgoing = out_->messages.emplace_back();
     outgoing.to = to;
     outgoing.message = std::forward<Message>(message);
@@ -613,7 +623,8 @@ class CoordinatorMachine::Impl : private internal::CoordinatorState {
     // C1: from CommitDecided durable until Ended, no abort goes to a yes-voter.
     TRIVET_INVARIANT(txn == nullptr || !txn->decided_durable || !yes_voter,
                      "C1");
-    // C3: an unknown id means abort only if it was begun, in epochs up to this.
+    // C3: an abort is presumed only for a number that is from an earlier epoch,
+    // or that this epoch has already issued.
     TRIVET_INVARIANT(txn != nullptr || number < table_.Next(), "C3");
     Send(to, DecisionNotice{Key(number), Decision::kAbort});
   }
@@ -643,7 +654,8 @@ class CoordinatorMachine::Impl : private internal::CoordinatorState {
       Write(Durability::kForced, Forgotten{Key(number)}, {},
             &txn.forgotten_ticket);
     });
-    // With its count, a voter takes at most twice the room.
+    // A participant's name and count take at most twice the room of its name
+    // alone. So a record of counts with half of max_branches fits into the log.
     for (TxnRecord& record :
          counts_.ToRecords(self_.self, (options_.max_branches + 1) / 2)) {
       uint64_t until_next_compaction = 0;
@@ -654,7 +666,8 @@ class CoordinatorMachine::Impl : private internal::CoordinatorState {
     log_.EndCopies();
   }
 
-  // Returns the step to complete, or null if `txn` is not observed.
+  // Adds a step for the observer, and returns it so that the caller can fill in
+  // the details. Returns null if `txn` is not observed.
   Observed* Observe(Observed::Kind kind, TxnNumber number,
                     const CoordinatorTxn& txn) {
     if (!txn.is_observed) return nullptr;
@@ -696,7 +709,7 @@ class CoordinatorMachine::Impl : private internal::CoordinatorState {
   internal::SplitMix64 random_;
   internal::AuditRound audit_round_;
   bool started_ = false;
-  bool probing_ = false;  // CO-27 has written its record.
+  bool probing_ = false;  // Whether Probe has issued its append (CO-27).
   std::optional<absl::Status> stopped_;
   LogIndex trimmed_ = 1;
 

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Rebuilds the coordinator's state from its log, and states it for an audit.
-// Every CommitDecided without an Ended resumes as Committing, even if it was
-// already reported (CO-19).
+// Rebuilds the coordinator's state from its log, and makes the statements that
+// participants need for their audits. Every CommitDecided without an Ended
+// resumes as Committing, even if its outcome was already reported (CO-19).
 //
 // Compaction can duplicate records and trim a prefix, so an Ended or Forgotten
 // without its CommitDecided is ignored.
@@ -31,7 +31,8 @@ TRIVET_NAMESPACE_BEGIN
 namespace internal {
 namespace {
 
-// The records of one transaction. An index is that of the last copy, or 0.
+// What the log has about one transaction. Each index is that of the record's
+// last copy, or 0 if the log has no such record.
 struct Facts {
   LogIndex decided = 0;
   LogIndex forgotten = 0;
@@ -41,7 +42,8 @@ struct Facts {
 
 void Restore(const CommitDecided& record, CoordinatorTxn* txn) {
   txn->state = CoordinatorTxn::State::kCommitting;
-  txn->decided_durable = true;  // Claim visits only durable records.
+  // Every record that LogStore::Claim returns is durable.
+  txn->decided_durable = true;
   txn->unacked = record.yes_voters.size();
   for (const PeerId voter : record.yes_voters) {
     Member& member = txn->members.emplace_back();

@@ -46,10 +46,10 @@ namespace internal {
 // A participant's part in one transaction.
 struct Member {
   PeerId participant{};
-  // The work until the member votes. Then its result, or the reason of its
-  // refusal, until that is reported.
+  // Holds the work until the member votes. Afterwards it holds the vote's
+  // result or the reason of its refusal, until the outcome is reported.
   std::string bytes;
-  std::optional<Vote::Kind> vote;  // The first one.
+  std::optional<Vote::Kind> vote;  // Only the first vote counts (C5).
   bool acked = false;
   absl::StatusCode refusal_code = absl::StatusCode::kFailedPrecondition;
 };
@@ -74,7 +74,8 @@ struct CoordinatorTxn {
   size_t missing_votes = 0;
   size_t unacked = 0;  // Yes-voters without an ack.
 
-  uint64_t decided_ticket = 0;  // Tickets of live records, or 0.
+  // The tickets of the transaction's live log records, or 0 if there is none.
+  uint64_t decided_ticket = 0;
   uint64_t forgotten_ticket = 0;
 
   bool ReportedOrForgotten() const { return reported || forgotten; }
@@ -88,7 +89,7 @@ struct CoordinatorTxn {
   }
 };
 
-// Identifies the state that waits for a write to complete.
+// Tells the machine what to do when a log write completes.
 struct CoordinatorWriteTag {
   enum Kind { kNone, kLogIdentity, kCommitDecided, kOutdated };
   Kind kind = kNone;
@@ -113,7 +114,8 @@ class CoordinatorState {
     if (it == pins_.end() || it->second.empty()) return table_.Next();
     return *it->second.begin();
   }
-  // `number` is nearly always the largest, and the hint then saves the search.
+  // Inserts `number` with a hint at the end of the set. It is nearly always the
+  // largest number, so the hint saves a search.
   static void AddLatest(TxnNumber number, absl::btree_set<TxnNumber>* numbers) {
     numbers->insert(numbers->end(), number);
   }
@@ -124,7 +126,9 @@ class CoordinatorState {
     pins_[participant].erase(number);
   }
 
-  // The limit keeps a deep pipeline of requests linear in time and size.
+  // Returns the oldest commits that `participant` has not acknowledged (CO-36).
+  // Every request carries this list, so without a limit the cost would grow
+  // quadratically with the number of outstanding requests.
   std::vector<TxnNumber> UnackedAt(PeerId participant) {
     const absl::btree_set<TxnNumber>& all = unacked_[participant];
     std::vector<TxnNumber> oldest(std::min(all.size(), kNamedCommitsMax));

@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// BranchTrace: sets the result of TraceOfBranch on this thread, while it
-// exists.
+// BranchTrace: while an instance exists, it provides the result of
+// TraceOfBranch on the current thread.
 //
-// The trace is no argument of a new method of Resource, because that method
-// would bypass, or stop at, the wrappers that hosts have already written.
+// The trace is passed this way instead of through a new method of Resource,
+// because the wrappers that hosts have already written would not handle a new
+// method.
 
 #ifndef TRIVET_SRC_TXN_PARTICIPANT_BRANCH_TRACE_H_
 #define TRIVET_SRC_TXN_PARTICIPANT_BRANCH_TRACE_H_

@@ -34,25 +34,28 @@ namespace internal {
 class LocalBranch {
  public:
   enum class State {
-    kQueued,      // It waits for the commits that it must see.
-    kVoting,      // The host is preparing.
-    kLogging,     // The host voted yes; Prepared is in flight.
+    kQueued,      // Waits for earlier commits (PA-50) or its turn (PA-55).
+    kVoting,      // The resource is preparing the branch.
+    kLogging,     // The resource voted yes; Prepared is being written.
     kInDoubt,     // The yes vote was sent.
-    kOverriding,  // An operator's Heuristic is in flight.
+    kOverriding,  // An operator's decision is being written.
     kDecided,     // Apply awaits a retry or an audit.
-    kApplying,    // The host is applying.
+    kApplying,    // The resource is applying the decision.
     kDone,        // Applied; kept until a horizon passes it.
   };
 
-  // The fields of kQueued and kVoting.
+  // The fields that are valid in kQueued and kVoting.
   struct Order {
-    bool may_miss_commit = false;  // It runs before an earlier one is applied.
-    TxnNumber missed_commit;       // That commit, if it is known.
+    // The branch may run before an earlier commit has been applied (PA-51).
+    bool may_miss_commit = false;
+    TxnNumber missed_commit;  // That commit, if its Apply has failed.
   };
-  // The fields of kInDoubt.
+  // The fields that are valid in kInDoubt.
   struct Doubt {
     bool may_vote_yes = false;
-    bool checks_claim = false;  // An abort waits for an append.
+    // An abort has arrived, and waits for the append that checks whether this
+    // process still owns the log (PA-53).
+    bool checks_claim = false;
   };
 
   State state() const { return state_; }
@@ -62,7 +65,8 @@ class LocalBranch {
     Become(State::kQueued);
     order.may_miss_commit = may_miss_commit;
   }
-  void BecomeVoting() { state_ = State::kVoting; }  // It keeps `order`.
+  // Unlike the other transitions, this one keeps `order`.
+  void BecomeVoting() { state_ = State::kVoting; }
   void BecomeLogging(std::string result_of_vote) {
     Become(State::kLogging);
     result = std::move(result_of_vote);
@@ -114,26 +118,31 @@ class LocalBranch {
 
   Order order;
   Doubt doubt;
-  MonotonicTime retry_at = MonotonicTime::InfiniteFuture();  // In kDecided.
+  // When to call Apply again. It is set only in kDecided.
+  MonotonicTime retry_at = MonotonicTime::InfiniteFuture();
 
-  bool is_recorded = true;           // False if the log has no Prepared for it.
-  bool was_requested_again = false;  // A PrepareRequest came before its vote.
-  std::string work;                  // Until kDone.
-  std::string result;                // Until kDone.
+  bool is_recorded = true;  // False if the log has no Prepared for it.
+  // A repeated PrepareRequest has arrived (PA-57).
+  bool was_requested_again = false;
+  std::string work;    // Cleared in kDone.
+  std::string result;  // Cleared in kDone.
 
-  std::optional<Decision> answer;   // The coordinator's decision.
-  bool answer_durable = false;      // Set only for a commit.
+  std::optional<Decision> answer;  // The coordinator's decision.
+  // Whether the Resolved record of a commit is durable. Never set for an abort.
+  bool answer_durable = false;
   std::optional<Decision> verdict;  // An operator's decision.
-  bool forgotten = false;           // By the operator.
+  bool forgotten = false;  // The operator has removed the verdict (PA-28).
 
-  absl::Status apply_error;  // Of the last Apply, until one succeeds.
+  absl::Status apply_error;  // The result of the latest Apply.
 
-  MonotonicTime since;  // When it began, became in doubt or was decided.
+  // When the branch began, became in doubt or was decided, whichever was last.
+  MonotonicTime since;
   MonotonicTime inquire_at = MonotonicTime::InfiniteFuture();
   uint32_t inquiries = 0;
   uint32_t retries = 0;
 
-  uint64_t prepared_ticket = 0;  // Tickets of live records, or 0.
+  // The tickets of the branch's live log records, or 0 if there is none.
+  uint64_t prepared_ticket = 0;
   uint64_t heuristic_ticket = 0;
   uint64_t resolved_ticket = 0;
   uint64_t forgotten_ticket = 0;

@@ -3,8 +3,9 @@
 // What a participant's log says about its branches, for the participant's
 // replay and for `trivet txn`.
 //
-// Compaction can duplicate records and trim a prefix. It copies Prepared until
-// Apply has returned OK, so a transaction without a Prepared has been applied.
+// Compaction can duplicate records and trim a prefix of the log. It keeps
+// copying a branch's Prepared record until Apply has returned OK. So a decided
+// branch without a Prepared record has been applied.
 
 #ifndef TRIVET_SRC_TXN_PARTICIPANT_LOGGED_BRANCHES_H_
 #define TRIVET_SRC_TXN_PARTICIPANT_LOGGED_BRANCHES_H_
@@ -56,7 +57,8 @@ struct LoggedBranch {
   bool applied = false;
 };
 
-// Points into the records, which must outlive it.
+// The branches of a whole log. This object points into the records, so they
+// must outlive it.
 class LoggedBranches {
  public:
   explicit LoggedBranches(absl::Span<const LoggedRecord> records) {
@@ -93,7 +95,8 @@ class LoggedBranches {
   LastCopy<LogOwner> owner;
 
  private:
-  // Whether these are only the last records of a branch that was dropped.
+  // Whether the records are only leftovers of a branch that the participant has
+  // already dropped.
   bool IsRemnant(const TxnKey& key, const LoggedBranch& branch) const {
     if (branch.IsDecided()) return false;
     if (branch.prepared.record == nullptr) return true;
@@ -122,7 +125,8 @@ class LoggedBranches {
       last = {&r, i};
   }
   void Add(const LogOwner& r, LogIndex i) { owner = {&r, i}; }
-  void Add(const LogIdentity&, LogIndex) {}  // A coordinator's.
+  // A participant's log does not have the records of a coordinator.
+  void Add(const LogIdentity&, LogIndex) {}
   void Add(const CommitDecided&, LogIndex) {}
   void Add(const Ended&, LogIndex) {}
 };

@@ -122,8 +122,9 @@ class Participant::Impl final : public internal::TxnDriver<ParticipantMachine> {
     };
   }
 
-  // For the runner. Valid until the next call. Copies the coordinator's name
-  // only when it changes.
+  // Returns the full id of `txn`, which is valid until the next call. To save
+  // allocations, the coordinator's name is copied only when it changes. Only
+  // the pump's runner may call this method.
   const TxnId& IdOf(const TxnKey& txn) {
     if (std::exchange(id_coordinator_, txn.coordinator) != txn.coordinator) {
       id_ = peers().IdOf(txn);
@@ -295,7 +296,7 @@ void Participant::Impl::Shutdown() {
   Close();
   EndObservations();
   CompleteDrains();
-  Close();  // Runs them.
+  Close();  // Runs the callbacks that were just queued.
 }
 
 // --- Effects ----------------------------------------------------------------
@@ -303,7 +304,8 @@ void Participant::Impl::Shutdown() {
 void Participant::Impl::Perform(Effects& effects) {
   if (effects.stopped.has_value()) {
     if (absl::IsDataLoss(*effects.stopped)) SendOnly(effects);  // PA-45
-    // RestoreCommit needs the whole id, but the machine knows no names.
+    // The operator needs the full id for RestoreCommit. The driver adds it to
+    // the error, because the machine does not know the coordinator's name.
     if (const std::optional<TxnKey>& lost = effects.unlogged_commit) {
       effects.stopped =
           internal::WithContext(IdOf(*lost).ToString(), *effects.stopped);
@@ -314,7 +316,8 @@ void Participant::Impl::Perform(Effects& effects) {
   const bool draining = draining_;
   WriteAndSend(effects);
   if (effects.list_prepared && IsOpen()) ListPrepared();
-  // Decisions go first, because a branch of this batch may need to see one.
+  // Apply is called before Prepare, because a new branch in this batch may need
+  // to see a commit from the same batch.
   for (Machine::Apply& apply : effects.applies) {
     if (IsOpen()) Apply(std::move(apply));
   }
@@ -336,8 +339,10 @@ void Participant::Impl::Perform(Effects& effects) {
   if (draining) CheckDrained(effects.prepares.size());
 }
 
-// The machine counts the branches just refused until their votes arrive. They
-// are excluded, or a steady stream of requests could delay the drain for ever.
+// `refused` is the number of branches that Perform has just voted no on because
+// of the drain. The machine counts them as in flight until it gets those votes.
+// They are ignored here, because a steady stream of requests could otherwise
+// delay the drain for ever.
 void Participant::Impl::CheckDrained(size_t refused) {
   const bool is_idle = Inspect([refused](const Machine& machine) {
     return machine.in_flight() == refused && !machine.awaits_host();
@@ -400,13 +405,16 @@ void Participant::Impl::Prepare(Machine::Prepare prepare) {
   }
 }
 
-// Only the runner may look the limit up, but a vote arrives on any thread.
+// Returns the transport's limit for the vote on `txn`. It is looked up before
+// the resource is called, because only the pump's runner may use the cache of
+// limits, and the vote can arrive on any thread.
 size_t Participant::Impl::VoteSizeMax(const TxnKey& txn) {
   const std::string to(internal::AddressOf(IdOf(txn).coordinator));
   return route_limits().Of(to, stepped_at()).bytes;
 }
 
-// PA-56. The transport is asked only about a result that may exceed `size_max`.
+// PA-56: marks the vote as undeliverable if its result is too large for the
+// transport. The transport is asked only if the vote may exceed `size_max`.
 Machine::Voted Participant::Impl::CheckedVote(const TxnKey& txn, Vote vote,
                                               size_t size_max) {
   Machine::Voted voted = {txn, std::move(vote)};
@@ -481,7 +489,8 @@ absl::StatusOr<std::unique_ptr<Participant>> Participant::Open(
     Executor* executor, Transport* transport, LogStore* log, Resource* resource,
     std::string name, ParticipantOptions options) {
   internal::AppendWait wait;
-  // The log may need this thread, so the error should come soon.
+  // If this thread must not block, the log may need it to complete the append.
+  // The wait would then never succeed, so it gets a short timeout.
   if (!executor->MayBlock()) wait.timeout = absl::Seconds(10);
   return internal::ParticipantOpening(executor, transport, log, resource,
                                       std::move(name), options)

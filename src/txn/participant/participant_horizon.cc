@@ -81,8 +81,9 @@ Peer* ParticipantState::ObserveHorizon(PeerId coordinator, TxnNumber horizon) {
   return peer;
 }
 
-// A horizon normally shares the next forced append. It gets its own only if it
-// is needed and no forced write follows within horizon_delay.
+// A horizon is normally written together with the next forced append. It gets
+// an append of its own only if something waits for it to be durable, and no
+// forced write follows within horizon_delay.
 void ParticipantState::ArmHorizonWrite(const Peer& peer) {
   if (peer.received > peer.issued && peer.NeedsHorizonWrite()) {
     horizon_at_ = std::min(horizon_at_, now_ + options_.horizon_delay);
@@ -180,7 +181,8 @@ void ParticipantState::Write(Durability durability, TxnRecord record,
   }
 }
 
-// PA-30. An applied branch no longer needs its Prepared.
+// PA-30: copies all live records to the end of the log. The Prepared record of
+// an applied branch is no longer needed, and is left out.
 void ParticipantState::Compact() {
   log_.BeginCopies();
   const auto copy = [this](TxnRecord record, uint64_t* ticket) {
@@ -202,7 +204,8 @@ void ParticipantState::Compact() {
     }
     copy(Forgotten{txn}, &branch->forgotten_ticket);
   }
-  // These are not live, but they are trimmed only by the next compaction.
+  // The records of the last commits are not tracked as live. They still last
+  // until the next compaction, because they follow the live LogOwner record.
   for (const TxnKey& last : audits_.LastCommits())  // PA-52
     Write(Durability::kForced, Resolved{last, Decision::kCommit}, {}, nullptr);
   log_.EndCopies();

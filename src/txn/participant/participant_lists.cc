@@ -64,7 +64,8 @@ std::vector<PendingBranch> ParticipantState::Unfinished() const {
         add(UnfinishedBranch::kUnapplied,
             absl::DeadlineExceededError("preparing the branch has not ended"));
       } else if (branch.answer) {
-        // An abort overtakes Prepare whenever another participant votes no.
+        // The abort arrived before Prepare returned. That is no error: it
+        // happens whenever another participant votes no first.
         add(UnfinishedBranch::kUnapplied, {});
       }
     }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Labels such as PA-1 refer to rows of the state table in src/txn/DESIGN.md.
+// Labels such as PA-1 refer to rows of the state table in src/txn/DESIGN.md. An
+// *answer* is the coordinator's decision, and a *verdict* is an operator's.
 
 #include "trivet/txn/participant_machine.h"
 
@@ -95,7 +96,7 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
  private:
   using State = LocalBranch::State;
 
-  // PA-25
+  // PA-25: resumes the branches that the replay has found in the log.
   void Start() {
     if (owner_ticket_ == 0) {  // PA-33
       Write(Durability::kLazy, owner_, {}, &owner_ticket_);
@@ -104,7 +105,9 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
     for (const TxnKey& key : SortedKeys()) {
       LocalBranch* const branch = Find(key);
       branch->since = now_;
-      if (!branch->answer) Inquire(key, branch);  // It has voted yes.
+      // An unanswered branch in the log may have voted yes, so ask its
+      // coordinator.
+      if (!branch->answer) Inquire(key, branch);
       if (branch->state() == State::kDecided) Apply(key, branch);
     }
     for (auto& [coordinator, peer] : peers_)
@@ -175,7 +178,8 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
         return SendVote(txn, {Vote::kNo, internal::kBelowHorizon});  // PA-47
       }
       if (branch.doubt.may_vote_yes) return SendYes(txn, branch);  // PA-8
-      // The coordinator does not send its abort to a no-voter.
+      // The coordinator sends no abort to a participant that has voted no, so
+      // an inquiry must follow the vote.
       SendVote(txn, {Vote::kNo, "the participant has restarted"});  // PA-48
       Send(txn.coordinator, DecisionInquiry{txn});
     } else if (branch.Aborting()) {
@@ -205,8 +209,10 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
           {ParticipantWriteTag::kPrepared, txn}, &branch->prepared_ticket);
   }
 
-  // PA-57: under overload, many repeated requests cross their votes. Each would
-  // run the work again, and even lock its rows, for a transaction that is over.
+  // PA-57: remembers to ignore the branch's next PrepareRequest. Under
+  // overload, the coordinator often repeats a request while the vote is on its
+  // way. The repeat would run the work again, and even lock its rows, for a
+  // transaction that is already over.
   void NoteSlowVote(const TxnKey& txn) {
     Peer& peer = peers_[txn.coordinator];
     absl::btree_set<TxnNumber>& slow = peer.voted_slowly;
@@ -215,7 +221,9 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
     if (slow.size() > options_.max_in_flight) slow.erase(slow.begin());
   }
 
-  // PA-39: the log would reject the record, which stops the participant.
+  // PA-39: votes no because the work and the result are too large together. The
+  // log could reject their Prepared record, and a failed append stops the
+  // participant.
   void RejectResult(const TxnKey& txn, LocalBranch* branch, Vote::Kind vote,
                     size_t size) {
     RejectVote(
@@ -224,7 +232,9 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
                      " bytes; max_work_bytes is ", options_.max_work_bytes));
   }
 
-  // A read-only vote may repeat a committed request, so that is no refusal.
+  // Sends a no in place of the resource's `vote`. The no counts as a refusal
+  // only if the resource voted yes. A read-only vote may mean that the request
+  // has committed earlier, and the caller must not be told that it was refused.
   void RejectVote(const TxnKey& txn, LocalBranch* branch, Vote::Kind vote,
                   std::string reason) {
     Vote no(Vote::kNo, std::move(reason));
@@ -238,8 +248,9 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
         internal::VoteCause::kPastThisId) {
       vote->reason.insert(0, "the resource says: ");
     }
-    // PA-36: a fence shows in Prepare only as a no vote, and those would abort
-    // the successor's transactions until the next scan.
+    // PA-36: scan soon, to find out whether this process is deposed. A fenced
+    // resource answers Prepare with an ordinary no vote. Such votes would keep
+    // aborting the successor's transactions until a scan notices the fence.
     if (has_fence_ && !listing_) {
       scan_at_ = std::min(scan_at_, now_ + options_.inquire_min);
     }
@@ -257,7 +268,9 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
       case State::kQueued:
       case State::kVoting:
       case State::kLogging:
-        // PA-6. A commit is ignored here; the coordinator resends it (PA-31).
+        // PA-6: an abort is only noted here, and is carried out once the
+        // resource or the log has responded. A commit is ignored, because it is
+        // resent (PA-31).
         if (notice.decision == Decision::kAbort) {
           SetAnswer(branch, Decision::kAbort);
           if (branch->state() == State::kVoting)
@@ -275,7 +288,8 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
         SetAnswer(branch, notice.decision);
         return Apply(notice.txn, branch);  // PA-9, PA-10
       case State::kOverriding:
-        return SetAnswer(branch, notice.decision);  // PA-13: logged later.
+        // PA-13: OnVerdictDurable logs the answer, after the verdict.
+        return SetAnswer(branch, notice.decision);
       case State::kDecided:
       case State::kApplying:
       case State::kDone:
@@ -285,8 +299,10 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
     }
   }
 
-  // PA-53: during a long doubt, `trivet txn resolve` may have claimed the log
-  // to save a commit that the coordinator has lost. An append then fails.
+  // PA-53: before an abort is applied, an append checks that this process still
+  // owns the log. The coordinator may have lost the commit, and during the long
+  // wait an operator may have committed the branch with `trivet txn resolve`.
+  // That command claims the log, so the append then fails.
   void CheckClaim(const TxnKey& txn, LocalBranch* branch) {
     if (!std::exchange(branch->doubt.checks_claim, true))
       Write(Durability::kForced, owner_, {ParticipantWriteTag::kClaim, txn},
@@ -305,8 +321,8 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
     branch->inquire_at = MonotonicTime::InfiniteFuture();
   }
 
-  // Logs the coordinator's decision, if known. An abort is lazy: if the record
-  // is lost, a new inquiry yields abort again.
+  // Logs the coordinator's decision, if it is known. An abort is written
+  // lazily, because a new inquiry yields abort again if the record is lost.
   void WriteResolved(const TxnKey& txn, LocalBranch* branch) {
     if (!branch->answer) return;
     const bool commit = branch->answer == Decision::kCommit;
@@ -318,11 +334,14 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
   }
 
   void OnRepeatedDecision(const DecisionNotice& notice, LocalBranch* branch) {
-    if (notice.decision == Decision::kAbort) return;  // PA-17: it may be stale.
+    // PA-17: a repeated abort needs no action, and one after a commit is stale.
+    if (notice.decision == Decision::kAbort) return;
     if (branch->answer == Decision::kCommit)
       return AcknowledgeIfDone(notice.txn, *branch);  // PA-15
     if (!audits_.has_markers() || !branch->IsDone() || branch->verdict) return;
-    // PA-44: the abort was stale, or the branch is lost. The marker tells.
+    // PA-44: a commit has arrived for an aborted branch. Either the abort was
+    // stale and the branch had already committed, or the commit is lost. Apply
+    // finds out which from the branch's marker.
     log_.Retire(&branch->resolved_ticket);
     SetAnswer(branch, Decision::kCommit);
     ApplyAgain(notice.txn, branch);
@@ -341,8 +360,9 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
   }
 
   void Probe(const TxnKey& txn) {
-    // PA-21: either the log was lost, or a successor voted. Only an append can
-    // tell, so the owner's record is written again.
+    // PA-21: the log has no yes vote for this commit. Either the log was lost,
+    // or a successor cast the vote. A successor would have fenced the log, so
+    // writing the LogOwner record again tells which.
     data_loss_ = absl::DataLossError(internal::DescribeLoss(
         internal::runbook::kParticipantDataLost,
         absl::StrCat("transaction ", txn.number.epoch, ".", txn.number.sequence,
@@ -416,7 +436,8 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
     CheckFinished(txn, branch);
   }
 
-  // The rows must be free soon after an outage has ended.
+  // The pause is shorter during an outage of the resource, so that the branch
+  // releases its locks soon after the outage has ended.
   absl::Duration ApplyPauseMax(const absl::Status& error) const {
     return absl::IsUnavailable(error) ? std::min(options_.apply_retry_max,
                                                  20 * options_.apply_retry_min)
@@ -507,7 +528,8 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
     WriteResolved(txn, branch);  // PA-13
   }
 
-  // PA-35. From a resource without a fence, kAborted is an ordinary error.
+  // PA-35: a resource with a fence reports a successor with kAborted. From any
+  // other resource, kAborted is an ordinary error.
   bool IsDeposedBy(const absl::Status& resource_status) const {
     return has_fence_ && absl::IsAborted(resource_status);
   }
@@ -555,8 +577,9 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
 
   void OnListed(const TxnKey& txn) {
     if (LocalBranch* const known = Find(txn)) {
-      // PA-41: the data has gone back, or a crash came before a verdict's
-      // Apply.
+      // PA-41: the resource still has a finished branch prepared. Either its
+      // data was restored from a backup, or the process crashed before it had
+      // applied an operator's verdict.
       if (known->IsDone() &&
           (audits_.has_markers() || known->decision() == Decision::kAbort))
         ApplyAgain(txn, known);
@@ -568,7 +591,8 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
       SetAnswer(branch, Decision::kCommit);
       return Apply(txn, branch);
     }
-    // PA-23: the log may have lost its yes vote, so only the coordinator knows.
+    // PA-23: the branch may have voted yes before the log lost its record, so
+    // only the coordinator can decide it.
     branch->BecomeInDoubt(now_, /*may_vote_yes=*/false);
     audits_.Distrust(txn.coordinator, now_);
     Inquire(txn, branch);
@@ -576,7 +600,8 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
 
   // --- Audits --------------------------------------------------------------
 
-  // PA-43
+  // PA-43: holds `request` back until a scan and an audit have passed, or votes
+  // no if one of them has failed.
   void Hold(PrepareRequest request, const Peer& peer) {
     const TxnKey txn = request.txn;
     Hurry(txn.coordinator);
@@ -589,8 +614,10 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
     if (audits_.Hurry(coordinator, now_)) SendHorizonRequest(coordinator);
   }
 
-  // Runs, refuses or keeps the requests that were held. An abort is asked for
-  // again, because it may have come from an outdated log.
+  // Handles the held requests again, after a scan or an audit has returned. If
+  // the coordinator is now trusted, also repeats the inquiries for the branches
+  // in doubt. Their earlier aborts were ignored, because those could have come
+  // from an outdated log.
   void Release(PeerId coordinator, const Peer& peer) {
     for (auto& [number, request] : audits_.TakeHeld(coordinator)) {
       if (number >= peer.received) OnMessage(coordinator, request);
@@ -608,7 +635,8 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
     if (IsDeposedBy(audited.result.status()))
       return Stop(audited.result.status());
     if (audited.result.ok() && !audited.result->finding.empty()) {  // PA-45
-      // An outdated coordinator would abort the other halves of those commits.
+      // If the coordinator's log has lost commits, make the coordinator stop
+      // (CO-35). It would otherwise abort their branches at other participants.
       const TxnNumber seen = audited.result->seen;
       if (audits_.IsAheadOfStatement(coordinator, seen))
         Send(coordinator, HorizonRequest{coordinator, seen});
@@ -701,7 +729,9 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
   const bool has_fence_;
   bool started_ = false;
   bool stopped_ = false;
-  absl::Status data_loss_;  // Reported unless the probe is fenced (PA-21).
+  // The error with which the participant stops, unless the append of Probe
+  // shows that it was deposed instead (PA-21).
+  absl::Status data_loss_;
   absl::Status scan_error_;
   MonotonicTime scan_at_ = MonotonicTime::InfiniteFuture();
   Effects* out_ = nullptr;  // Valid during Step.

@@ -121,7 +121,8 @@ absl::StatusOr<std::unique_ptr<Participant>> ParticipantOpening::Await(
   }
 }
 
-// Each step is a task. An append and its timer race to start the next one.
+// Runs each step as a task on the executor. After an append, either its
+// completion or its timeout posts the next task, whichever comes first.
 class ParticipantOpening::Background
     : public std::enable_shared_from_this<Background> {
  public:
@@ -137,7 +138,8 @@ class ParticipantOpening::Background
     if (!record.ok()) return Finish(record.status());
     if (record->empty()) return Finish(opening_->Start());
     const int append = settled_appends_;
-    // The timer owns this object, so a log may outlive the executor.
+    // The timer owns this object, and the log's callback has only a weak
+    // pointer. So a log that outlives the executor can still call back safely.
     executor_->PostAt(executor_->Now() + AppendWait().timeout,
                       [self = shared_from_this(), append] {
                         self->Settle(append,

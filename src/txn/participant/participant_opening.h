@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// ParticipantOpening: the steps of Participant::Open. Up to two forced appends
-// lie between them, for which a caller can wait in either of two ways.
+// ParticipantOpening: the steps of Participant::Open. They include up to two
+// forced appends. Await blocks on those appends, whereas Run continues on the
+// executor when they complete.
 //
 // Thread safety: thread-compatible.
 
@@ -43,7 +44,7 @@ class TRIVET_EXPORT ParticipantOpening {
         name_(std::move(name)),
         options_(options) {}
 
-  // Call one of these, once.
+  // Call either Await or Run, and only once.
   absl::StatusOr<std::unique_ptr<Participant>> Await(const AppendWait& wait);
   static void Run(std::unique_ptr<ParticipantOpening> opening,
                   Participant::OpenDone done);
@@ -51,8 +52,8 @@ class TRIVET_EXPORT ParticipantOpening {
  private:
   class Background;
 
-  // Takes steps until one needs an append, and returns its record. Returns an
-  // empty one when only Start remains.
+  // Runs steps until one needs an append, and returns the record to append.
+  // Returns an empty string when only Start remains.
   absl::StatusOr<std::string> Advance();
   ResourceClaim::Step Claim();
   absl::Status NoteAppend(const absl::StatusOr<LogIndex>& index);

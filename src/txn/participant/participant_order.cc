@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A request with a key sees the commits that were reported before it began.
+// Makes a request with a key see the commits that were reported before it
+// began. The request waits in a queue until those commits are applied. This
+// file also has the queue of look-ups.
 
 #include <algorithm>
 #include <cstddef>
@@ -29,15 +31,17 @@ void ParticipantState::NoteEpochOf(const TxnKey& txn) {
 
 void ParticipantState::Queue(PrepareRequest request) {
   LocalBranch* const branch = Find(request.txn);
-  // A deposed coordinator cannot name its successor's commits.
+  // A request from an earlier epoch may miss commits, because a deposed
+  // coordinator cannot list the commits of its successor.
   branch->BecomeQueued(/*may_miss_commit=*/
                        request.txn.number.epoch <
                        peers_[request.txn.coordinator].last_epoch);
   queue_.push_back(std::move(request));
 }
 
-// PA-50. The requests keep their order, so that all participants lock rows in
-// the same one.
+// PA-50: starts the queued requests whose earlier commits have been applied.
+// The requests keep their order, so that all participants lock rows in the same
+// order.
 void ParticipantState::RunQueue(
     std::vector<ParticipantMachine::Prepare>* prepares) {
   for (; !queue_.empty(); queue_.pop_front()) {
@@ -52,8 +56,9 @@ void ParticipantState::RunQueue(
       const LocalBranch* const earlier =
           Find({request.txn.coordinator, request.after.back()});
       if (earlier == nullptr || !earlier->answer || earlier->IsDone()) continue;
-      // One commit that always fails must not stop all requests. If the wait
-      // were shorter than a slow commit, no refusal would ever be final.
+      // The wait is limited, because one commit that always fails must not
+      // block all requests. But the limit must outlast a slow commit, because a
+      // refusal after a timed-out wait is not final (PA-51).
       const int limit_ms = earlier->apply_error.ok() ? 2500 : 500;
       queue_at_ = earlier->since +
                   std::max(options_.inquire_min, absl::Milliseconds(limit_ms));
@@ -75,8 +80,9 @@ void ParticipantState::QueueLookUp(PrepareRequest request) {
   look_ups_.push_back(std::move(request));
 }
 
-// PA-55. A resource cannot drop a look-up that has expired, so a long queue of
-// them there would delay its commits and health checks.
+// PA-55: limits the look-ups that run in the resource. The others wait here,
+// where they can be dropped once they are aborted. A resource cannot drop them,
+// so a long queue there would delay its commits and health checks.
 void ParticipantState::RunLookUps(
     std::vector<ParticipantMachine::Prepare>* prepares) {
   constexpr size_t kRunningMax = 8;

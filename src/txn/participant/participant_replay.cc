@@ -57,14 +57,15 @@ ParticipantState::ParticipantState(const RoleIdentity& self,
   Replay(recovered);
 }
 
-// PA-25
+// PA-25: restores the horizons and the branches that are still needed.
 void ParticipantState::Replay(absl::Span<const LoggedRecord> recovered) {
   const LoggedBranches facts(recovered);
   std::vector<LiveRecords<ParticipantWriteTag>::Found> live;
   const auto keep = [&live](const auto& last, uint64_t* ticket) {
     if (last.record != nullptr) live.push_back({last.index, ticket});
   };
-  uint64_t last_commit_ticket = 0;  // Never retired.
+  // This ticket is discarded, so its records stay live until a compaction.
+  uint64_t last_commit_ticket = 0;
   keep(facts.owner, &owner_ticket_);
   if (facts.owner.record != nullptr) owner_ = *facts.owner.record;  // PA-40
   for (const auto& [coordinator, last] : facts.horizons) {
@@ -75,13 +76,15 @@ void ParticipantState::Replay(absl::Span<const LoggedRecord> recovered) {
   for (const auto& [coordinator, number] : facts.LastCommits()) {  // PA-52
     if (!audits_.has_markers()) continue;
     audits_.SetLastCommit({coordinator, number});
-    // It precedes this term's LogOwner, and must last until a compaction.
+    // Keep the last commit's record live until the next compaction copies it. A
+    // trim up to this term's LogOwner record would otherwise discard it.
     keep(facts.branches.at({coordinator, number}).resolved,
          &last_commit_ticket);
   }
   for (const auto& [key, fact] : facts.branches) {
-    // A restored coordinator may have issued the id again, and the resource may
-    // have committed the branch under its first use.
+    // With markers, a recovered branch does not repeat its yes vote (PA-48). A
+    // coordinator with a restored log may have reused the id, and the resource
+    // may already have committed the first transaction with that id.
     std::unique_ptr<LocalBranch> branch =
         RestoreBranch(fact, /*may_vote_yes=*/!audits_.has_markers());
     Peer& peer = peers_[key.coordinator];

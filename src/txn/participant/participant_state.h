@@ -53,7 +53,8 @@ struct Peer {
   uint64_t horizon_ticket = 0;
   bool dirty = false;
 
-  absl::btree_set<TxnNumber> finished;  // Dropped once below `durable`.
+  // The finished branches. Each is dropped once it is below `durable`.
+  absl::btree_set<TxnNumber> finished;
   bool refused = false;  // A PrepareRequest went unanswered (PA-19).
   // These forgotten branches were slow to vote, so the coordinator may have
   // repeated their PrepareRequests while their votes were on the way (PA-57).
@@ -63,7 +64,8 @@ struct Peer {
   uint32_t requests = 0;
   bool received_since_armed = false;
 
-  Epoch last_epoch = 0;  // Of the branches that this term has known.
+  // The latest epoch among the branches that this term has seen.
+  Epoch last_epoch = 0;
 
   // Returns whether making `received` durable would drop a branch or allow a no
   // vote.
@@ -75,7 +77,7 @@ struct Peer {
   }
 };
 
-// Identifies the state that waits for a write to complete.
+// Tells the machine what to do when a log write completes.
 struct ParticipantWriteTag {
   enum Kind {
     kNone,
@@ -87,8 +89,10 @@ struct ParticipantWriteTag {
     kClaim
   };
   Kind kind = kNone;
-  TxnKey txn;             // kHorizon: the coordinator, and its horizon.
-  uint64_t replaces = 0;  // kHorizon: the previous horizon's ticket.
+  // For kHorizon, `txn` holds the coordinator and its new horizon, and
+  // `replaces` is the ticket of the previous horizon's record.
+  TxnKey txn;
+  uint64_t replaces = 0;
 };
 
 class ParticipantState {
@@ -111,10 +115,12 @@ class ParticipantState {
   LocalBranch* Add(const TxnKey& txn);
   // Erases the branch and retires its log records.
   void Drop(const TxnKey& txn, LocalBranch* branch);
-  // Sorted, because hash order would make runs irreproducible.
+  // Returns the keys of all branches. They are sorted, because the hash table's
+  // order would make runs irreproducible.
   std::vector<TxnKey> SortedKeys() const;
 
-  // Without markers, Apply needs the work.
+  // Whether Apply can commit the branch. A resource without markers needs the
+  // work for that, and only a branch that is recorded in the log has it.
   bool CanCommit(const LocalBranch& branch) const {
     return branch.is_recorded || audits_.has_markers();
   }
@@ -153,7 +159,8 @@ class ParticipantState {
   void RunQueue(std::vector<ParticipantMachine::Prepare>* prepares);
   void QueueLookUp(PrepareRequest request);
   void RunLookUps(std::vector<ParticipantMachine::Prepare>* prepares);
-  // Makes a refusal a retry if a commit that it has not seen may be its cause.
+  // PA-51: turns a refusal into a no vote that is retried, if the branch may
+  // have run before an earlier commit was applied.
   void DoubtRefusal(const TxnKey& txn, const LocalBranch& branch,
                     Vote* vote) const;
 
@@ -164,8 +171,9 @@ class ParticipantState {
     outgoing.to = to;
     outgoing.message = std::forward<Message>(message);
   }
-  // Stores the ticket in `*live_ticket`. If that is null, the record is dead at
-  // once.
+  // Writes `record`, and stores its ticket in `*live_ticket`. If `live_ticket`
+  // is null, the record is not tracked as live, so it may be trimmed at any
+  // time.
   void Write(Durability durability, TxnRecord record, ParticipantWriteTag tag,
              uint64_t* live_ticket);
   MonotonicTime AfterBackoff(absl::Duration delay_min, absl::Duration delay_max,
@@ -191,7 +199,7 @@ class ParticipantState {
   std::deque<PrepareRequest> queue_;
   std::deque<PrepareRequest> look_ups_;
   std::set<TxnKey> running_look_ups_;
-  // When its first request stops waiting.
+  // When the first request in `queue_` stops waiting for an earlier commit.
   MonotonicTime queue_at_ = MonotonicTime::InfiniteFuture();
 
   MonotonicTime now_;  // Valid during a step.

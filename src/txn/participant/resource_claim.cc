@@ -41,7 +41,9 @@ LogOwner LastOwner(const ClaimedLog& claimed) {
   return last;
 }
 
-// For each coordinator, the id above all branches that the log has known.
+// Returns, for each coordinator, an id above all branches that the log has
+// seen. If the previous term wrote no markers, audits skip the branches below
+// that id.
 std::vector<TxnId> WaiversFor(const ClaimedLog& claimed,
                               const PeerTable& peers) {
   const LoggedBranches log(claimed.records);
@@ -137,10 +139,12 @@ absl::Status ResourceClaim::Identify() {
       status);
 }
 
-// P8
+// P8: fails unless the resource belongs to the log whose last record of
+// ownership is `owner`.
 absl::Status ResourceClaim::Compare(const LogOwner& owner) {
   if (owner.resource == identity_.id && identity_.epoch < owner.epoch_min) {
-    // Another process may have opened between Begin and the claim.
+    // The identity may be outdated, because another process may have opened the
+    // participant between Begin and the claim of the log.
     absl::Status again = Identify();
     if (!again.ok() ||
         (identity_.id == owner.resource && identity_.epoch >= owner.epoch_min))

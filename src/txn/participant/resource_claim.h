@@ -26,22 +26,23 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
-// P8: says why the log of `owner` and the data of `data` do not belong
-// together. Empty if they do.
+// P8: describes why the log with the record `owner` does not belong to the
+// resource with the identity `data`. Returns "" if they belong together.
 TRIVET_EXPORT std::string DescribeMismatch(const LogOwner& owner,
                                            const Resource::Identity& data);
 
 class ResourceClaim {
  public:
-  // Reads the resource's identity. Call it before claiming the log: the claim
-  // then finds the record of any epoch that it sees. Does not own `resource`.
+  // Reads the resource's identity. Call it before claiming the log. Then the
+  // claimed log has a LogOwner record for the epoch that was read, even if
+  // another process opens the participant meanwhile. Does not own `resource`.
   static absl::StatusOr<ResourceClaim> Begin(Resource* resource,
                                              const std::string& participant,
                                              const char* own_remedy = nullptr);
 
-  // Call these two in order. Each returns the record, if any, that must be
-  // forced before the next step. `peers` has the names of `claimed`. Fence sets
-  // `has_fence` and `has_markers` of `self`.
+  // Call Check, and then Fence. If either returns a record, the caller must
+  // make it durable before going on. `peers` has the names that `claimed`
+  // refers to. Fence sets `has_fence` and `has_markers` of `self`.
   using Step = absl::StatusOr<std::optional<LogOwner>>;
   Step Check(const ClaimedLog& claimed);
   Step Fence(const ClaimedLog& claimed, const PeerTable& peers,
@@ -58,8 +59,10 @@ class ResourceClaim {
 
   Resource* resource_;
   std::string participant_;
-  const char* own_remedy_ = nullptr;  // See DescribeLoss.
-  Resource::Identity identity_;       // Without an id if the resource has none.
+  // The role's option loss_remedy, or null; see DescribeLoss.
+  const char* own_remedy_ = nullptr;
+  // Its id is empty if the resource does not implement Identify.
+  Resource::Identity identity_;
 };
 
 }  // namespace internal
