@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-//
-// The constants on which the safety of XA branches depends, each with what
-// breaks beyond it. See also those of src/databases and src/io.
+// The time limits on which the safety of XA branches depends. Each comment says
+// what happens once its limit has passed. src/databases and src/io have further
+// limits, and mysql_prepared.h explains rows and receipts.
 
 #ifndef TRIVET_SRC_ADAPTERS_MYSQL_ASSUMPTIONS_H_
 #define TRIVET_SRC_ADAPTERS_MYSQL_ASSUMPTIONS_H_
@@ -17,13 +17,14 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
-// Finished rows are deleted after this many microseconds. Beyond it, a branch
+// Finished rows are deleted after this many microseconds. After that, a branch
 // that was rolled back by hand is no longer reported as lost.
 inline constexpr uint64_t kMysqlRetention =
     std::chrono::microseconds(kDecisionRetention).count();
 
-// A transaction that is older than this many microseconds cannot commit. Beyond
-// the retention, it could overturn an abort whose row has expired.
+// A transaction that is older than this many microseconds cannot commit. If a
+// transaction could outlive kMysqlRetention, it could commit after recovery has
+// aborted it, because the abort row would have expired.
 inline constexpr uint64_t kMysqlTransactionAgeMax = kMysqlRetention / 2;
 static_assert(kMysqlTransactionAgeMax < kMysqlRetention);
 

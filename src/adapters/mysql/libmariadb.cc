@@ -72,12 +72,15 @@ Libmariadb FindLibmariadb() {
         "link libmariadb as a shared library, so that trivet can use it beside "
         "that one");
   } else if (const VersionFunction first = VersionFunctionIn(RTLD_DEFAULT)) {
-    api.has_rival = first() != linked;  // trivet is a shared library.
+    // If trivet is a shared library, the rest of the program may be bound to
+    // another client library than trivet is.
+    api.has_rival = first() != linked;
   }
   return api;
 }
 
-// libmariadb starts by ignoring SIGPIPE, even if the host has a handler.
+// When libmariadb initializes, it sets SIGPIPE to be ignored, even if the
+// application has a handler. This function restores that handler.
 Libmariadb StartLibmariadb() {
   Libmariadb api = FindLibmariadb();
   if (!api.status.ok()) return api;
@@ -88,7 +91,7 @@ Libmariadb StartLibmariadb() {
   return api;
 }
 
-// The handle's last error tells why a login has failed.
+// The message includes the handle's last error, which tells why a login failed.
 absl::Status NotOpen(MYSQL* connection) {
   std::string text = "the connection is not open; reconnect it";
   if (connection != nullptr && Mariadb().error_number(connection) != 0) {

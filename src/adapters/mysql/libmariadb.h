@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-//
-// Libmariadb: the functions of libmariadb whose names Oracle's libmysqlclient
-// has too. In a program that links both, the linker may bind these names to
-// Oracle's, whose connections have another layout. Call them only through
-// Mariadb().
+// Libmariadb: pointers to the functions that have the same names in libmariadb
+// and in Oracle's libmysqlclient. In a program that links both libraries, the
+// linker may bind these names to Oracle's functions, which expect another
+// layout of MYSQL. So call them only through Mariadb().
 
 #ifndef TRIVET_SRC_ADAPTERS_MYSQL_LIBMARIADB_H_
 #define TRIVET_SRC_ADAPTERS_MYSQL_LIBMARIADB_H_
@@ -48,12 +47,12 @@ struct Libmariadb {
   decltype(&mysql_use_result) use_result = &mysql_use_result;
   decltype(&mysql_warning_count) warning_count = &mysql_warning_count;
 
-  absl::Status status;  // If they cannot be found.
-  // The program's own connections are those of another library.
+  absl::Status status;  // An error if libmariadb's functions cannot be found.
+  // Whether the program's own connections come from another client library.
   bool has_rival = false;
 };
 
-// The first call starts the library.
+// Returns libmariadb's functions. The first call initializes the library.
 const Libmariadb& Mariadb();
 
 using MysqlHandle = std::unique_ptr<MYSQL, void (*)(MYSQL*)>;
@@ -61,9 +60,10 @@ inline MysqlHandle NewMysqlHandle() {
   return {Mariadb().init(nullptr), Mariadb().close};
 }
 
-// kFailedPrecondition: the caller's connection is not libmariadb's, or its
-// statements after a reconnect would commit on their own.
-// kUnavailable: it is null or closed, or has not connected.
+// Returns kFailedPrecondition if the caller's connection is not libmariadb's,
+// or if it reconnects automatically, since later statements would then commit
+// on their own. Returns kUnavailable if the connection is null, is closed, or
+// has never connected.
 absl::Status CheckCallersConnection(MYSQL* connection);
 
 }  // namespace internal

@@ -39,7 +39,8 @@ TRIVET_NAMESPACE_BEGIN
 namespace internal {
 namespace {
 
-// For an error before the commit, after which the branch cannot have committed.
+// Converts an error from before the commit into kAborted, because the branch
+// cannot have committed.
 absl::Status AbortOf(const MysqlReply& reply) {
   RetryCause cause = RetryCause::kNone;
   if (reply.is_lost || reply.error == ER_OPTION_PREVENTS_STATEMENT ||
@@ -61,12 +62,14 @@ absl::Status TryAgainLater(const char* why) {
   return WithRetryCause(absl::AbortedError(why), RetryCause::kUnavailable);
 }
 
-// A write after a commit of MariaDB. It returns when that commit is on disk and
-// on the required replicas. If its wait is killed, the next statement fails,
-// but only if the write has committed by autocommit.
+// A write that confirms the preceding commit on MariaDB. The write returns only
+// when that commit is on disk and on the required replicas. If the wait for a
+// replica is killed, the next statement (DO 0) fails. That works only if the
+// write commits by autocommit.
 constexpr char kConfirm[] = "BEGIN NOT ATOMIC UPDATE $0; DO 0; END";
 
-// Makes `statement` fail like a write on a read-only server. It needs MariaDB.
+// Wraps `statement` so that a read-only server rejects it as it rejects a
+// write. Only MariaDB has this syntax.
 std::string OnlyIfWritable(const std::string& statement) {
   return absl::Substitute(
       "BEGIN NOT ATOMIC IF $0 THEN $1; ELSE SIGNAL SQLSTATE 'HY000' SET "
@@ -74,8 +77,9 @@ std::string OnlyIfWritable(const std::string& statement) {
       kMysqlIsWritable, statement, ER_OPTION_PREVENTS_STATEMENT);
 }
 
-// Begin sets variables whose names start with @trivet_. They are gone if the
-// caller has reset the connection, which ends the transaction.
+// Begin sets session variables whose names start with @trivet_. If they are
+// missing later, the caller has reset the connection, which ends the
+// transaction.
 class MysqlBranch final : public DatabaseBranch {
  public:
   MysqlBranch(MYSQL* connection, MysqlOwnConnection& own)
@@ -86,18 +90,22 @@ class MysqlBranch final : public DatabaseBranch {
         query_(connection, own.target().options.answer_timeout) {}
 
   ~MysqlBranch() override {
-    // In MariaDB, no other connection can finish it while this one lives.
+    // MariaDB lets no other connection finish a prepared branch while the
+    // branch's own connection is open.
     if (state_ == State::kPrepared) query_.HangUp();
     if (state_ == State::kPrepared) return;
-    RollBack().IgnoreError();  // Commit has asked for it, if it was called.
-    // If this fails, the connection is broken or keeps the shorter timeouts.
+    // If Commit was called, it has already seen the result of this rollback.
+    RollBack().IgnoreError();
+    // An error is ignored here. The connection is then either broken, or keeps
+    // the shorter timeouts.
     if (has_limits_)
       query_.Run(absl::StrCat(statements_.RestoreSql(),
                               has_autocommit_ ? "" : ", autocommit = 0"));
   }
 
   void StartBegin() {
-    // The variables of an open transaction must stay, so XA START fails first.
+    // If a transaction seems to be open, the limits wait until XA START has
+    // succeeded. Otherwise they would overwrite that transaction's variables.
     seems_busy_ = IsInTransaction(query_.connection());
     query_.Send(Xa("XA START"));
     if (!seems_busy_) SendLimits();
@@ -119,7 +127,8 @@ class MysqlBranch final : public DatabaseBranch {
     return Named(limited.status);
   }
 
-  // Even a branch without changes writes its row. MariaDB would forget it.
+  // Even a branch without changes inserts its row into trivet_branch, because
+  // MariaDB would forget a prepared branch that has written nothing.
   //
   // XA PREPARE normally follows the checks without waiting for their replies,
   // so that all branches prepare in one round trip. A branch that fails the
@@ -133,7 +142,8 @@ class MysqlBranch final : public DatabaseBranch {
       if (!receipt_->ok()) return;
     }
     // A read-only MariaDB would prepare the branch, and then refuse to roll it
-    // back. Without XA END, it refuses to prepare.
+    // back. So XA END runs only on a writable server, and without XA END, the
+    // prepare fails.
     query_.Send(is_mariadb_ ? OnlyIfWritable(Xa("XA END")) : Xa("XA END"));
     query_.Send(Xa("XA PREPARE"));
     statements_.Send(Statement::kCheckWritable);
@@ -152,10 +162,12 @@ class MysqlBranch final : public DatabaseBranch {
     if (prepared.error == ER_XAER_RMFAIL || prepared.error == ER_XAER_NOTA)
       return NeverPrepared(error);
     if (!error.ok()) return error;
-    // A later write waits until the replica has all that is before it.
+    // The prepare has not waited for a replica. A later write does wait, until
+    // the replica has everything that precedes the write.
     if (prepares_without_replica_) {
       const absl::Status confirmed = own_.Sync();
-      // Any other cause would mean that nothing was prepared.
+      // The retry cause must be kUnavailable, because any other cause would
+      // tell the caller that nothing was prepared.
       if (!confirmed.ok())
         return WithRetryCause(absl::AbortedError(confirmed.message()),
                               RetryCause::kUnavailable);
@@ -167,7 +179,8 @@ class MysqlBranch final : public DatabaseBranch {
   void StartFinish(Decision decision) override {
     commits_ = decision == Decision::kCommit;
     if (!commits_) return query_.Send(Xa("XA ROLLBACK"));
-    // MariaDB does not show that XA COMMIT's wait for a replica was killed.
+    // MariaDB reports success even if XA COMMIT's wait for a replica was
+    // killed, so an update confirms the commit.
     SendCommit(Xa("XA COMMIT"),
                awaits_replicas_
                    ? "trivet_branch SET prepared = prepared + 1 WHERE xid = " +
@@ -182,8 +195,10 @@ class MysqlBranch final : public DatabaseBranch {
       return status;
     }
     query_.HangUp();
-    // Database::Finish follows. It must not race with the server's handling of
-    // the disconnect (see mysql_prepared.cc), of whose end there is no sign.
+    // Database::Finish will now finish the branch on another connection. That
+    // must not race with the server's handling of this disconnect (see
+    // mysql_prepared.cc). Nothing shows when the server is done, so this waits
+    // for a fixed time.
     PollLoop::Pause(kMysqlDisconnectTime);
     return status;
   }
@@ -193,11 +208,12 @@ class MysqlBranch final : public DatabaseBranch {
     SendIfIntact(InsertSql(absl::StrCat("trivet_decision (txn, parts) SELECT ",
                                         MysqlBytes(id.ToString()), ", ",
                                         MysqlBytes(parts))));
-    // A failed statement does not doom the transaction, so the commit must wait
-    // for these replies.
+    // A failed statement does not abort the XA transaction, so the commit must
+    // not be sent until the insert is known to have succeeded.
     const auto inserted = AwaitIfIntact();
     if (!inserted.ok()) return inserted.status();
-    // The former primary would take this transaction for one of its own.
+    // The id has the generation of the former primary, so recovery on that
+    // server would assume that it may decide this transaction.
     if (GenerationOf(id) < own_.generation())
       return TryAgainLater("the database has just failed over");
     return CommitInOnePhase(
@@ -205,8 +221,8 @@ class MysqlBranch final : public DatabaseBranch {
         MysqlBytes(id.ToString()));
   }
 
-  // Recovery would take a row of trivet_branch for a prepared branch's, so this
-  // writes none, and only makes the checks.
+  // This only makes the checks, and inserts no row into trivet_branch. Recovery
+  // would mistake such a row for that of a prepared branch.
   absl::Status CommitWithoutDecision() override {
     SendIfIntact("SELECT 1", " LIMIT 1");
     const auto checked = AwaitIfIntact();
@@ -219,7 +235,8 @@ class MysqlBranch final : public DatabaseBranch {
     if (state_ != State::kOpen) return remains_;
     query_.Send(Xa("XA END"));
     query_.Send(Xa("XA ROLLBACK"));
-    query_.Await();  // It fails if the branch was ended or prepared before.
+    // XA END fails harmlessly if the branch is already ended or prepared.
+    query_.Await();
     const MysqlReply undone = AwaitRollBack();
     if (!undone.status.ok() && undone.error != ER_XAER_NOTA) query_.HangUp();
     state_ = State::kEnded;
@@ -243,7 +260,8 @@ class MysqlBranch final : public DatabaseBranch {
   absl::Status CommitInOnePhase(const std::string& confirming_update) {
     query_.Send(Xa("XA END"));
     // With a binary log, MariaDB answers before InnoDB has this commit on disk,
-    // and a crash leaves it prepared.
+    // and a crash would leave the branch prepared. So an update confirms the
+    // commit.
     SendCommit(Xa("XA COMMIT") + " ONE PHASE",
                is_mariadb_ && has_binary_log_ ? confirming_update : "");
     const MysqlReply ended = query_.Await();
@@ -252,15 +270,17 @@ class MysqlBranch final : public DatabaseBranch {
       state_ = State::kEnded;
       return absl::OkStatus();
     }
-    // This unlocks the decision's row.
+    // The rollback releases the lock on the decision's row.
     RollBack().IgnoreError();
-    // After a deadlock both fail. Any other error may follow the commit.
+    // After a deadlock, both XA END and XA COMMIT fail, so the transaction has
+    // aborted. After any other error, it may have committed.
     if (RetryCauseOf(AbortOf(ended)) == RetryCause::kDeadlock)
       return AbortOf(ended);
     return absl::UnavailableError(committed.status.message());
   }
 
-  // MariaDB closes an idle connection without a message.
+  // MariaDB closes an idle connection without saying why. If the branch is old
+  // enough for that, this adds the likely cause to the error.
   MysqlReply WithIdleHint(MysqlReply reply) const {
     if (PollLoop::Now() - began_ < absl::Seconds(60) || !reply.is_lost)
       return reply;
@@ -283,17 +303,19 @@ class MysqlBranch final : public DatabaseBranch {
     return absl::StrCat("INSERT INTO ", tables_, table_and_values);
   }
 
-  // Sends the checks of the server, and then `select` with a condition that
-  // holds only in Begin's transaction.
+  // Sends the checks of the server, and then `select` with an added condition.
+  // The condition holds only while the transaction that Begin started is still
+  // open.
   void SendIfIntact(const std::string& select, const char* limit = "") {
     statements_.Send(Statement::kDescribeServer);
-    // An older transaction could overturn an abort whose row has expired.
+    // The age is limited because an older transaction could commit after
+    // recovery has aborted it and the abort row has expired.
     query_.Send(absl::StrCat(
         select, " FROM DUAL WHERE @trivet_xid = ", MysqlBytes(word_), " AND ",
         kMysqlNow, " < @trivet_began + ", kMysqlTransactionAgeMax, limit));
   }
 
-  // Returns the branch's receipt.
+  // Reads the replies to SendIfIntact, and returns the branch's receipt.
   absl::StatusOr<std::string> AwaitIfIntact() {
     const MysqlReply server = query_.Await();
     const MysqlReply row = query_.Await();
@@ -317,9 +339,11 @@ class MysqlBranch final : public DatabaseBranch {
     return absl::StrCat(word_, ".", server.Number(Column::kNow));
   }
 
-  // If this is false, the branch must pass its checks before it prepares.
-  // Recovery would not find a prepared branch on another server. And while an
-  // earlier write waits for a replica, each prepare would use up a connection.
+  // Whether the checks of the server will probably pass, so that XA PREPARE may
+  // be sent without waiting for them. Otherwise a premature prepare would do
+  // harm. Recovery would not find a branch that was prepared on another server.
+  // And while an earlier write waits for a replica, each prepare would use up a
+  // connection.
   bool ExpectsChecksToPass() {
     return server_at_begin_.Number(Column::kIsWritable) == 1 &&
            server_at_begin_.Number(Column::kIsDurable) == 1 &&
@@ -338,9 +362,10 @@ class MysqlBranch final : public DatabaseBranch {
     return absl::OkStatus();
   }
 
-  // MySQL accepts XA COMMIT on a primary that was just made read-only, and its
-  // successor may never get that. So a step counts only if the server is still
-  // writable after it, which the last of these replies tells.
+  // Reads the replies to a prepare or a commit. MySQL accepts XA COMMIT on a
+  // primary that was just made read-only, and the new primary may never receive
+  // that commit. So the step succeeds only if the last reply shows that the
+  // server is still writable.
   MysqlReply AwaitStep() {
     MysqlReply step = query_.Await();
     if (step.is_lost) own_.NoteLostWrite();
@@ -355,7 +380,9 @@ class MysqlBranch final : public DatabaseBranch {
             ER_OPTION_PREVENTS_STATEMENT};
   }
 
-  // `update` is the rest of an UPDATE that confirms the commit, or empty.
+  // Sends the commit statement `sql`. Unless `update` is empty, a write then
+  // confirms the commit (see kConfirm). `update` is the text of that write from
+  // the table's name onwards.
   void SendCommit(const std::string& sql, const std::string& update) {
     query_.Send(sql);
     const auto confirm = [this](const std::string& statement) {
@@ -392,7 +419,9 @@ class MysqlBranch final : public DatabaseBranch {
   MysqlOwnConnection& own_;
   const MysqlIdentity& database_;
   const bool is_mariadb_;
-  const std::string tables_;  // The connection may have another default.
+  // The database's name, as a prefix for table names. The caller's connection
+  // may have another default database.
+  const std::string tables_;
   const std::string word_ = UniqueId();
   MysqlQuery query_;
   MysqlBranchStatements statements_{&query_};
@@ -400,14 +429,18 @@ class MysqlBranch final : public DatabaseBranch {
   const MonotonicTime began_ = PollLoop::Now();
   MysqlReply server_at_begin_;
   bool seems_busy_ = false;
-  bool has_limits_ = false;  // On the caller's waits.
+  // Whether the session's timeouts are shortened, and must be restored.
+  bool has_limits_ = false;
   bool has_binary_log_ = false;
   bool awaits_replicas_ = false;
-  bool prepares_without_replica_ = false;  // With MariaDB's default wait point.
+  // Whether XA PREPARE returns without waiting for a semi-synchronous replica,
+  // as it does with MariaDB's default wait point.
+  bool prepares_without_replica_ = false;
   bool has_autocommit_ = true;
   bool commits_ = false;
-  int confirmations_ = 0;  // Statements in flight.
-  // It is set if StartPrepare has waited for the checks.
+  // The number of confirming statements whose replies are still unread.
+  int confirmations_ = 0;
+  // The result of the checks, if StartPrepare has waited for them.
   std::optional<absl::StatusOr<std::string>> receipt_;
   absl::Status remains_;
 };

@@ -6,8 +6,8 @@
 //   a branch       INSERT INTO trivet_branch; XA END; XA PREPARE; XA COMMIT
 //   commit point   INSERT INTO trivet_decision; XA END; XA COMMIT ONE PHASE
 //
-// The commit point uses XA too. In a plain transaction, DDL would commit, and
-// the statements after a deadlock would each commit alone.
+// The commit point uses XA too. In a plain transaction, a DDL statement would
+// commit implicitly, and each statement after a deadlock would commit alone.
 
 #ifndef TRIVET_SRC_ADAPTERS_MYSQL_MYSQL_BRANCH_H_
 #define TRIVET_SRC_ADAPTERS_MYSQL_MYSQL_BRANCH_H_

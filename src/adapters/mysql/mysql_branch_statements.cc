@@ -32,9 +32,10 @@ std::string PreparedNameOf(BranchStatement statement) {
   return absl::StrCat("trivet_", static_cast<int>(statement));
 }
 
-// The caller's MYSQL keeps the address of one of these marks, so the mark ends
-// with the connection. Another copy of trivet in the process has other
-// addresses, so it prepares its own text of the statements.
+// A connection's user data points to one of these marks, which says whether the
+// statements are prepared on it. So the mark disappears with the connection.
+// Marks are compared by address, so another copy of trivet in the process
+// prepares its own version of the statements.
 constexpr char kMarkKey[] = "trivet.statements";
 constexpr char kPreparedMark[] = "prepared";
 constexpr char kTextMark[] = "text";
@@ -52,7 +53,7 @@ void SetMark(MYSQL* connection, const void* mark) {
 
 struct SessionTimeout {
   const char* name;
-  const char* seconds_max;  // An expression.
+  const char* seconds_max;  // An SQL expression for the upper limit.
 };
 
 // wait_timeout ends the connection of a client that is frozen or cut off.
@@ -81,7 +82,8 @@ std::string LimitWaitsSql(bool is_mariadb) {
   return sql;
 }
 
-// It reads no table, because a prepared branch keeps its tables locked.
+// This statement reads no table, because a prepared branch would keep that
+// table locked.
 std::string DescribeServerSql(bool is_mariadb) {
   return absl::StrCat(
       "SELECT ", kMysqlInstance, ", ", kMysqlNow, ", ", kMysqlIsWritable, ", ",
@@ -99,7 +101,8 @@ MysqlBranchStatements::MysqlBranchStatements(MysqlQuery* query)
       is_mariadb_(mariadb_connection(query->connection()) != 0) {}
 
 void MysqlBranchStatements::SendLimits(const std::string& word) {
-  // With jitter, one side of a deadlock gives up first and the other succeeds.
+  // The lock timeout has jitter, so that one side of a deadlock gives up first
+  // and the other succeeds.
   query_.Send(absl::StrCat("SET @trivet_xid = ", MysqlBytes(word),
                            ", @trivet_lock_wait = ", 4 + RandomSeed() % 3));
   const void* const mark = MarkOf(query_.connection());
@@ -134,7 +137,8 @@ MysqlReply MysqlBranchStatements::AwaitLimits(MysqlReply* server) {
   are_prepared &= limited.status.ok();
   mode_ = are_prepared ? Mode::kExecute : Mode::kText;
   SetMark(query_.connection(), are_prepared ? kPreparedMark : kTextMark);
-  // A second run after a success would save the shortened timeouts.
+  // kLimitWaits is repeated only if it has failed. After a success, a second
+  // run would save the shortened timeouts as the original ones.
   if (limited.status.ok()) return limited;
   return query_.Run(SqlOf(Statement::kLimitWaits));
 }

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
-//
 // MysqlBranchStatements: the statements that are the same in every branch.
 //
-// The server needs longer to parse them than to run them, so they stay prepared
-// on the caller's connection. If the server refuses that, or if the caller
-// resets the connection, then that connection gets their text from then on.
+// The server needs longer to parse these statements than to run them, so they
+// are kept as prepared statements on the caller's connection. If the server
+// refuses to prepare them, or if the caller resets the connection, they are
+// sent as text from then on.
 //
 // Thread safety: thread-compatible.
 
@@ -25,11 +25,11 @@ class MysqlBranchStatements {
   enum class Statement {
     // Saves and shortens the session's timeouts, and sets @trivet_began.
     kLimitWaits,
-    // Returns one row, whose columns are those of Column.
+    // Returns one row, whose columns are listed in the enum Column.
     kDescribeServer,
     // Fails with ER_WRONG_VALUE_FOR_VAR if the server is read-only.
     kCheckWritable,
-    // Does the same, and otherwise restores the timeouts.
+    // Like kCheckWritable, but also restores the timeouts on success.
     kCheckWritableAndRestore,
   };
   enum Column {
@@ -51,8 +51,9 @@ class MysqlBranchStatements {
   void SendLimits(const std::string& word);
   MysqlReply AwaitLimits(MysqlReply* server);
 
-  // Needs one MysqlQuery::Await. The error ER_UNKNOWN_STMT_HANDLER means that
-  // the connection was reset. REQUIRES: AwaitLimits has returned.
+  // Each call must be followed by one MysqlQuery::Await. The error
+  // ER_UNKNOWN_STMT_HANDLER means that the connection was reset. REQUIRES:
+  // AwaitLimits has returned.
   void Send(Statement statement);
 
   // Returns a SET that restores the timeouts, and to which more assignments can

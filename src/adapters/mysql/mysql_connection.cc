@@ -41,14 +41,15 @@ TRIVET_NAMESPACE_BEGIN
 namespace internal {
 namespace {
 
-// Proxies forget idle connections despite TCP keep-alives, so an older one is
-// tested before its use. It is not replaced at once, because the server may
-// refuse new logins.
+// Proxies forget idle connections despite TCP keep-alives, so a connection that
+// has been idle this long is tested before its use. It is not simply replaced,
+// because the server may refuse new logins.
 constexpr absl::Duration kIdleMax = absl::Seconds(20);
 
-// No default of the server, and no init_connect, may keep a transaction open,
-// stop the clock, cut a name short, replace an engine, hide rows, or end a
-// statement early. A frozen client keeps nothing for longer than wait_timeout.
+// These settings override the server's defaults and its init_connect. Those
+// could otherwise keep a transaction open, stop the clock, truncate a name,
+// replace an engine, hide rows, or end a statement early. wait_timeout limits
+// how long a frozen client keeps its locks.
 constexpr char kSessionSettings[] =
     "ROLLBACK AND NO CHAIN NO RELEASE; SET NAMES utf8mb4; "
     "SET SESSION TRANSACTION ISOLATION LEVEL READ COMMITTED, READ WRITE; "
@@ -80,7 +81,8 @@ absl::StatusOr<bool> SetUpSession(MysqlQuery& query, SkippedChecks& skipped) {
   const MysqlReply reply =
       query.Run(absl::StrCat(settings, "; SELECT ", kMysqlIsDurable));
   if (reply.IsRefusal()) {
-    // Unlike the check, the settings are indispensable.
+    // The durability check may be skipped, but the settings are required. So
+    // they are sent again without the check.
     const MysqlReply alone = query.Run(settings);
     if (!alone.status.ok()) return alone.status;
   }
@@ -95,8 +97,9 @@ bool SaysReadOnly(const MysqlReply& reply) {
          reply.error == ER_READ_ONLY_MODE || reply.error == ER_OPEN_AS_READONLY;
 }
 
-// A write that waits for a replica keeps its connection after its client has
-// left. More of them would leave none for the replica.
+// Fails while an earlier commit waits for a replica. Such a commit keeps its
+// connection on the server after its client has left. If more of them piled up,
+// no connection would be left for the replica.
 absl::Status CheckNoCommitWaits(MysqlQuery& query, absl::Duration timeout) {
   const MysqlReply waiting = query.RunCheck(
       kWaitingCommitsCheck,
@@ -165,7 +168,8 @@ MysqlReply MysqlConnection::ExchangeWith(
     used_at_ = PollLoop::Now();
     const bool has_not_run = reply.error == ER_WRONG_VALUE_FOR_VAR;
     if (has_not_run) reply.status = ReadOnlyError(target_->use);
-    // The set-up of the next connection deals with a missing table.
+    // A missing table also drops the connection, because the set-up of the next
+    // connection creates or reports the table.
     if (reply.is_lost || SaysReadOnly(reply) ||
         reply.error == ER_NO_SUCH_TABLE) {
       mysql_ = nullptr;
@@ -181,7 +185,7 @@ MysqlReply MysqlConnection::ExchangeWith(
   }
 }
 
-// It also ends a SET TRANSACTION whose statement has failed.
+// The ROLLBACK also clears a SET TRANSACTION whose next statement has failed.
 void MysqlConnection::EndTransaction() {
   MysqlQuery query(mysql_.get(), timeout_.At(PollLoop::Now()));
   if (!query.Run("ROLLBACK").status.ok()) Close();
@@ -206,7 +210,8 @@ void MysqlConnection::ShortenTimeout(absl::Duration limit) {
   timeout_.Shorten(limit, PollLoop::Now());
 }
 
-// Input between requests means that the server has closed the connection.
+// Closes the connection if it is no longer usable. Input that arrives between
+// requests means that the server has closed it.
 void MysqlConnection::DropIfStale() {
   if (mysql_ == nullptr) return;
   pollfd input = {Mariadb().get_socket(mysql_.get()), POLLIN, 0};
@@ -245,7 +250,7 @@ absl::Status MysqlConnection::Connect() {
   return absl::OkStatus();
 }
 
-// Leaves `mysql_` null unless the server is fit.
+// Connects to `server`. Leaves `mysql_` null unless the server is usable.
 void MysqlConnection::Try(const Dialer::Winner& server) {
   const absl::Duration timeout = target_->options.answer_timeout;
   mysql_ = NewMysqlHandle();
@@ -260,7 +265,8 @@ void MysqlConnection::Try(const Dialer::Winner& server) {
     is_slow = deadline.has_passed();
   }
   if (login.error == CR_CONNECTION_ERROR) {
-    // Its text has a useless errno, unless the server has refused before TLS.
+    // libmariadb's message has only a useless errno, so it is replaced. The
+    // exception is an error that the server sent before the TLS handshake.
     if (!absl::StrContains(login.status.message(), "Received error packet")) {
       mysql_ = nullptr;
       return dialer_.Unreachable(
@@ -268,7 +274,8 @@ void MysqlConnection::Try(const Dialer::Winner& server) {
           PollLoop::Now());
     }
   } else if (login.error != CR_UNKNOWN_HOST) {
-    // Later, the files may be in the middle of an update.
+    // A TLS error is permanent only on the first connection. Later, it may just
+    // mean that the certificate files are being updated.
     const bool is_first = !target_->is_address_trusted.exchange(true);
     if (is_first && login.error == CR_SSL_CONNECTION_ERROR)
       login.status = Permanent(login.status);

@@ -1,10 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
+// MysqlConnection: a blocking connection that trivet opens for its own use. It
+// connects on first use, to whichever of the listed servers is the primary.
 //
-// MysqlConnection: one of trivet's own connections, which blocks. It connects
-// when it is used, to the listed server that is the primary.
-//
-// Thread safety: thread-compatible. Use it in a lane, whose thread blocks the
-// SIGPIPE that a write with TLS can raise.
+// Thread safety: thread-compatible. Use it on a thread of Lanes, because those
+// threads block the SIGPIPE that a write with TLS can raise.
 
 #ifndef TRIVET_SRC_ADAPTERS_MYSQL_MYSQL_CONNECTION_H_
 #define TRIVET_SRC_ADAPTERS_MYSQL_MYSQL_CONNECTION_H_
@@ -36,11 +35,12 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
-// Marks the error of an inspection that has reached a read-only server.
+// This payload marks the error of a connection with
+// MysqlTarget::Use::kInspection that has reached a read-only server.
 inline constexpr char kMysqlReadOnlyPayload[] = "trivet/read-only";
 
-// SQL for whether a reported commit survives a power loss, and what to say if
-// it does not.
+// An SQL condition for whether a reported commit survives a power loss, and the
+// error message for a server where it does not.
 inline constexpr char kMysqlIsDurable[] =
     "(@@innodb_flush_log_at_trx_commit IN (1, 3) AND "
     "(CONCAT(@@log_bin) IN ('0', 'OFF') OR @@sync_binlog = 1))";
@@ -48,9 +48,9 @@ inline constexpr char kMysqlNotDurable[] =
     "the server can lose reported commits in a crash; set "
     "innodb_flush_log_at_trx_commit = 1, and with a binary log sync_binlog = 1";
 
-// A read-only server answers reads, and lets an administrator write. On one,
-// this first statement fails with ER_WRONG_VALUE_FOR_VAR, and `sql` does not
-// run.
+// Prefixes `sql` with a statement that fails with ER_WRONG_VALUE_FOR_VAR on a
+// read-only server, so that `sql` does not run there. Such a server would
+// otherwise answer reads, and let an administrator write.
 inline std::string IfWritable(const std::string& sql) {
   return absl::StrCat("SET autocommit = IF(", kMysqlIsWritable, ", 1, 2); ",
                       sql);
@@ -69,21 +69,23 @@ class MysqlConnection {
   // counts the rows that an UPDATE matched. Errors name the server.
   MysqlReply Run(const std::string& sql) { return Exchange(IfWritable(sql)); }
 
-  // The same for statements that MysqlTarget::Use::kReplica may run anywhere.
+  // Like Run, but with MysqlTarget::Use::kReplica, the statements may also run
+  // on a read-only server.
   MysqlReply Read(const std::string& sql);
 
-  // Run for each of these idempotent requests, with many in one round trip.
-  // Sets `replies`, unless it returns an error of the whole connection.
+  // Calls Run for each of these idempotent requests, but sends many in one
+  // round trip. Sets `replies`, unless it returns an error that concerns the
+  // whole connection.
   MysqlReply RunEach(std::vector<std::string> requests,
                      std::vector<MysqlReply>* replies);
 
-  // Both make the next request reconnect. The second does so only if the
-  // address now leads to another server, and unless `is_urgent`, it looks at
-  // most once a second.
+  // Close makes the next request reconnect. FollowAddress does so only if the
+  // address now leads to another server. It checks that at most once a second,
+  // unless `is_urgent` is set.
   void Close();
   void FollowAddress(bool is_urgent);
 
-  // Of the latest server that was admitted.
+  // Describes the server that was most recently accepted.
   const ServerView& view() const { return view_; }
 
   // See AnswerTimeout::Shorten.
@@ -112,8 +114,8 @@ class MysqlConnection {
 
 using MysqlLanes = Lanes<MysqlConnection>;
 
-// The lanes keep `target`, so a forked child does not wait for its log's
-// thread.
+// The lanes share ownership of `target`. A forked child never destroys them, so
+// it does not wait for the thread of the target's log, which it lacks.
 inline std::shared_ptr<MysqlLanes> MakeMysqlLanes(
     size_t count, const std::shared_ptr<const MysqlTarget>& target,
     const MysqlConnection::SetUp& set_up) {

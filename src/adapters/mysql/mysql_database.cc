@@ -45,8 +45,9 @@ namespace {
 constexpr char kSelectDecisions[] =
     "SELECT txn, parts IS NOT NULL, parts FROM trivet_decision WHERE ";
 
-// A page ends after $2 rows or $3 bytes, because parts can hold a Resource's
-// work. It has at least one row.
+// Selects a page of commits. A page ends after $2 rows or $3 bytes, because the
+// column `parts` can hold a Resource's large payload. A page has at least one
+// row if any is left.
 constexpr char kSelectCommits[] = R"sql(
 SELECT txn, 1, parts FROM (
   SELECT txn, SUM(size) OVER (ORDER BY txn) - size AS earlier FROM (
@@ -90,7 +91,8 @@ class MysqlDatabaseImpl final : public MysqlDatabase {
                       : std::vector<absl::Status>(branches.size(), known);
   }
 
-  // The upper bits of UUID_SHORT are the time at which the server started.
+  // The result changes with each restart, because the upper bits of UUID_SHORT
+  // are the time at which the server started.
   absl::StatusOr<std::string> ReadServerRun() override {
     const MysqlReply run = own_.Read(
         absl::StrCat("SELECT ", kMysqlInstance, ", UUID_SHORT() >> 24"));
@@ -113,13 +115,15 @@ class MysqlDatabaseImpl final : public MysqlDatabase {
     return SettleDecisionBatch({txn}).front();
   }
 
-  // A server that has lost the address would lack the rows.
+  // This first checks that the address still leads to the connected server.
+  // After a move, the old server would lack the newer decision rows.
   std::vector<absl::StatusOr<DecisionRow>> SettleDecisionBatch(
       const std::vector<TxnId>& txns) override {
     const absl::Status deleted = absl::UnavailableError(
         display_name() + ": the decision was deleted meanwhile");
     MysqlReply all = own_.RunAtCurrentAddress(SettleSql(txns));
-    // A commit point's own branch may hold the row since a crash.
+    // After a crash of MariaDB, the commit point's own branch may be left
+    // prepared, and still lock the decision's row.
     if (all.error == ER_LOCK_WAIT_TIMEOUT && own_.is_mariadb() &&
         RollBackRowlessMysqlBranches(own_))
       all = own_.RunAtCurrentAddress(SettleSql(txns));
@@ -127,7 +131,9 @@ class MysqlDatabaseImpl final : public MysqlDatabase {
         all.error == ER_LOCK_WAIT_TIMEOUT || all.error == ER_LOCK_DEADLOCK;
     if (txns.size() == 1 || !(is_locked || IsTooLarge(all)))
       return InOrderOf(txns, RowsOf(all), deleted);
-    // Locked rows must not keep the others in doubt, nor cost a wait each.
+    // The rows are now settled one by one, so that a locked row does not keep
+    // the others in doubt. Rows that are known to be locked are skipped,
+    // because each would cost a lock timeout.
     const std::set<std::string> held =
         is_locked ? FindUncommitted(txns) : std::set<std::string>();
     std::vector<std::string> requests;
@@ -159,7 +165,8 @@ class MysqlDatabaseImpl final : public MysqlDatabase {
     MysqlReply page = own_.Read(absl::Substitute(
         kSelectCommits, after == nullptr ? "''" : KeyOf(*after), INT64_MAX,
         kCommitsPerPage, MysqlReply::kSizeMax / 4));
-    // Large parts would overflow the server's sort buffer.
+    // The rows are sorted here, because large values of `parts` would overflow
+    // the server's sort buffer.
     std::sort(page.rows.begin(), page.rows.end());
     return RowsOf(page);
   }
@@ -173,7 +180,8 @@ class MysqlDatabaseImpl final : public MysqlDatabase {
 
   uint64_t generation() override { return own_.generation(); }
 
-  // Another client of this server may have raised it.
+  // This asks the server, because another client may have raised the
+  // generation.
   absl::StatusOr<uint64_t> ReadGeneration() override {
     const MysqlReply row = own_.Read("SELECT generation FROM trivet_primary");
     if (row.is_lost) return row.status;
@@ -221,7 +229,8 @@ class MysqlDatabaseImpl final : public MysqlDatabase {
     if (!absl::IsPermissionDenied(own_.CheckDecisionRights()))
       status = own_.DeleteOld(kDecisionTable, "finished");
     if (status.ok()) status = ExpireMysqlBranches(own_);
-    // Commits fail meanwhile, so Health must say it. Recovery goes on.
+    // Commits fail while the server is not durable, so Health must report that.
+    // The error comes last, so that recovery still does its work.
     return status.ok() ? own_.CheckDurable() : status;
   }
 
@@ -238,8 +247,9 @@ class MysqlDatabaseImpl final : public MysqlDatabase {
     return MysqlBytes(txn.ToString());
   }
 
-  // `change` ends where a condition on the key may follow. Unlike a DELETE, an
-  // UPDATE at READ COMMITTED skips the locked rows that do not match.
+  // Updates the rows of `txns`. `change` is the text after SET, and must end
+  // with WHERE or AND. This is an UPDATE because, unlike a DELETE, an UPDATE at
+  // READ COMMITTED skips the locked rows that do not match.
   absl::Status UpdateDecisions(const std::string& change,
                                const std::vector<TxnId>& txns) {
     if (txns.empty()) return absl::OkStatus();
@@ -264,7 +274,9 @@ class MysqlDatabaseImpl final : public MysqlDatabase {
                         FinishedOffset(retention) * 1'000'000);
   }
 
-  // The first row decides. The upsert waits for one that is not yet committed.
+  // Inserts an abort row for each transaction that has no row, and reads all
+  // the rows back. The first row to be inserted is the decision, so the upsert
+  // waits for a row that is not yet committed.
   static std::string SettleSql(const std::vector<TxnId>& txns) {
     const std::vector<std::string> keys = SortedKeys(txns);
     std::string sql = "INSERT INTO trivet_decision (txn, finished) VALUES ";
@@ -300,7 +312,8 @@ class MysqlDatabaseImpl final : public MysqlDatabase {
     std::vector<DecisionRow> rows;
     for (const std::vector<std::string>& row : reply.rows) {
       const auto txn = TxnId::Parse(row.size() == 3 ? row[0] : "");
-      if (!txn.ok()) continue;  // It is not trivet's, and blocks nothing.
+      // A row with an invalid id is not trivet's, and blocks no transaction.
+      if (!txn.ok()) continue;
       rows.push_back({*txn, std::nullopt});
       if (row[1] == "1") rows.back().parts = row[2];
     }

@@ -22,8 +22,9 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace {
 
-// $0 is the resource, $1 the generation and $2 the token. The number of changed
-// rows depends on the connection's flags, so the row is read back.
+// $0 is the resource, $1 the generation and $2 the token. The row is read back
+// afterwards, because the count of changed rows depends on the connection's
+// flags.
 constexpr char kRaiseFence[] = R"sql(
 INSERT INTO trivet_fence (resource, generation, token) VALUES ($0, $1, $2)
 ON DUPLICATE KEY UPDATE token = IF(generation = $1 AND token < $2, $2, token))sql";
@@ -44,7 +45,8 @@ absl::Status Admit(MYSQL* connection, std::string_view resource,
       internal::CheckSize("the resource's name", resource, 0, 2048);
   status.Update(CheckFence(std::nullopt, token));
   status.Update(internal::CheckCallersConnection(connection));
-  // Without autocommit, the first statement opens a transaction.
+  // With autocommit, a transaction must already be open. Without autocommit,
+  // the first statement opens one.
   if (status.ok() && internal::HasAutocommit(connection))
     status = CheckInTransaction(connection);
   if (!status.ok()) return status;
@@ -57,8 +59,9 @@ absl::Status Admit(MYSQL* connection, std::string_view resource,
     return absl::FailedPreconditionError(
         "there is no table trivet_fence; create it as shown in mysql_fence.h");
   }
-  // With snapshot isolation, MariaDB ends a transaction whose snapshot is older
-  // than the row. A former holder must still learn that a retry is useless.
+  // With snapshot isolation, MariaDB aborts a transaction whose snapshot is
+  // older than the row. The row is read again, so that a former holder still
+  // learns that a retry is useless.
   if (reply.error == ER_CHECKREAD) {
     const auto latest = query.Run(absl::Substitute(kReadFence, name));
     if (latest.status.ok())
@@ -67,7 +70,8 @@ absl::Status Admit(MYSQL* connection, std::string_view resource,
     if (absl::IsFailedPrecondition(status)) return status;
   }
   status = reply.status;
-  // An error carries no flags, so the first check can miss a deadlock.
+  // An error reply does not update the connection's status flags. So the first
+  // check can miss that a deadlock has ended the transaction.
   status.Update(CheckInTransaction(connection));
   if (!status.ok()) return status;
   const FencingToken highest = {reply.Number(0), reply.Number(1)};

@@ -14,7 +14,8 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
-// Writes nothing. kNotFound: no MysqlDatabase has used this database.
+// Writes nothing to the database. Returns kNotFound if no MysqlDatabase has
+// used this database.
 TRIVET_EXPORT absl::StatusOr<Inventory> TakeMysqlInventory(
     const MysqlOptions& options);
 

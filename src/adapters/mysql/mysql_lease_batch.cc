@@ -28,11 +28,13 @@ TRIVET_NAMESPACE_BEGIN
 namespace internal {
 namespace {
 
-// Far below any max_allowed_packet, and enough for some 300 renewals.
+// This limit is far below any max_allowed_packet, and allows about 300
+// renewals.
 constexpr size_t kLeaseBatchBytesMax = size_t{128} << 10;
 
 // A reply shows only the result of its last write. So each write of a
-// transaction appends a word to this variable: its token, or "-".
+// transaction appends a word to @trivet_written: its token, or "-" if it has
+// changed no row.
 constexpr char kBeginWrites[] = "SET @trivet_written = ''; START TRANSACTION; ";
 constexpr char kNoteWrite[] =
     "; SET @trivet_written = CONCAT(@trivet_written, "
@@ -51,7 +53,8 @@ std::string WriteOf(const MysqlLeaseRequest& request) {
 
 }  // namespace
 
-// After a rollback, new requests might bring the locked row back.
+// Requests that were rolled back do not share a batch with new requests,
+// because a new request might run into the same locked row.
 bool MysqlLeaseBatch::HasRoomFor(const MysqlLeaseRequest& request) const {
   return empty() || (size_ < kLeaseBatchBytesMax &&
                      request.was_rolled_back == requests_[0].was_rolled_back);
@@ -140,7 +143,8 @@ MysqlLeaseAnswer MysqlLeaseBatch::AnswerTo(size_t request) const {
 
 std::vector<MysqlLeaseRequest> MysqlLeaseBatch::Finish() {
   std::vector<MysqlLeaseRequest> again;
-  // Their later writes run again too, or a grant could follow its release.
+  // The locks that have no row yet. Their Acquire runs again, and so do their
+  // later writes. Otherwise a grant could take effect after its own release.
   std::set<std::string> missing;
   for (size_t i = 0; i < requests_.size(); ++i) {
     MysqlLeaseRequest& request = requests_[i];

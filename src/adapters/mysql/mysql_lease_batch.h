@@ -29,23 +29,27 @@ TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 struct MysqlLeaseAnswer {
-  // Set if the write has changed its row. It is the token of a grant.
+  // Set if the write has changed its row. For a grant, the value is the token.
   std::optional<uint64_t> written;
-  std::vector<HeldLease> held;  // Among the request's `reads`.
-  absl::Time now;               // On the server, for a request without a write.
+  // The locks among the request's `reads` that are held.
+  std::vector<HeldLease> held;
+  // The server's time. It is valid for a request without a write.
+  absl::Time now;
 };
 
 struct MysqlLeaseRequest {
   enum class Kind { kRead, kAcquire, kRenew, kEnd };
 
   Kind kind = Kind::kRead;
-  std::string lock;   // Whose row it writes.
-  std::string write;  // From mysql_lease_sql.h. Empty for kRead.
+  std::string lock;  // The lock whose row `write` changes.
+  // A statement from mysql_lease_sql.h. It is empty for kRead.
+  std::string write;
   std::vector<std::string> reads;
   LockBackend::Done<MysqlLeaseAnswer> done;
   absl::Duration timeout = absl::InfiniteDuration();  // See AnswerTimeout.
 
-  // Why it is being repeated.
+  // These are set when the request is repeated: because its lock has no row
+  // yet, or because another request's locked row has rolled the batch back.
   bool adds_row = false;
   bool was_rolled_back = false;
 };
@@ -61,13 +65,14 @@ class MysqlLeaseBatch {
   // Returns an error only if the connection is lost.
   absl::Status Run(MysqlConnection& mysql);
 
-  // Valid after Run. If another transaction's row lock has stopped the batch,
-  // blocked_lock() names that row's lock. Otherwise it is empty.
+  // These are valid after Run. If the batch has failed on a row that another
+  // transaction has locked, blocked_lock() is the name in that row. Otherwise
+  // it is empty.
   const absl::Status& status() const { return status_; }
   const std::string& blocked_lock() const { return blocked_lock_; }
 
-  // Answers the requests, except those that it returns. These must run again,
-  // before any later request.
+  // Calls back the requests that are complete, and returns the others. The
+  // caller must run those again, before any later request.
   std::vector<MysqlLeaseRequest> Finish();
 
  private:
@@ -77,9 +82,10 @@ class MysqlLeaseBatch {
   MysqlLeaseAnswer AnswerTo(size_t request) const;
 
   std::vector<MysqlLeaseRequest> requests_;
-  std::multimap<std::string, size_t> writes_;  // Into requests_, by lock.
+  // Maps a lock's name to the indexes of its writes in `requests_`.
+  std::multimap<std::string, size_t> writes_;
   std::set<std::string> reads_;
-  size_t size_ = 0;  // About that of the statements, in bytes.
+  size_t size_ = 0;  // The approximate size of the statements, in bytes.
 
   absl::Status status_;
   std::string blocked_lock_;

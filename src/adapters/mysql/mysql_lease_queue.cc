@@ -23,7 +23,8 @@ TRIVET_NAMESPACE_BEGIN
 namespace internal {
 namespace {
 
-// A lock that is never used again would be remembered for ever.
+// The set of blocked locks is limited, because a lock that is never used again
+// would stay in it forever.
 constexpr size_t kBlockedLocksMax = 1024;
 
 }  // namespace
@@ -109,7 +110,8 @@ void MysqlLeaseQueue::NoteBlockedLocks(const MysqlLeaseBatch& batch) {
   }
 }
 
-// The lane has refused to run the batch.
+// Fails all waiting requests of `line`, after the lane has refused to run their
+// batch.
 void MysqlLeaseQueue::FailAll(Line* line, const absl::Status& error) {
   std::deque<MysqlLeaseRequest> all;
   {

@@ -42,7 +42,8 @@ class MysqlLeaseQueue : public ForkGuard {
                   const MysqlConnection::SetUp& set_up)
       : owner_(MakeMysqlLanes(1, target, set_up)) {}
 
-  // Both call back on a connection's thread, or with an error inside the call.
+  // Both methods call `done` on a connection's thread. After some errors, they
+  // call it before they return.
   void Add(MysqlLeaseRequest request);
   void List(const std::string& prefix,
             LockBackend::Done<std::vector<HeldLease>> done);
@@ -50,10 +51,11 @@ class MysqlLeaseQueue : public ForkGuard {
   uint64_t progress() const { return lanes_.progress(); }
 
  private:
-  // `mu_` guards its fields.
+  // A queue of requests for one connection. `mu_` guards its fields.
   struct Line {
     std::deque<MysqlLeaseRequest> waiting;
-    bool is_scheduled = false;  // A lane will take its next batch.
+    // Whether a task to run the next batch is queued in `lanes_`.
+    bool is_scheduled = false;
   };
 
   Line* LineOf(const MysqlLeaseRequest& request)
@@ -70,7 +72,9 @@ class MysqlLeaseQueue : public ForkGuard {
   Line blocked_;
   std::set<std::string> blocked_locks_ ABSL_GUARDED_BY(mu_);
   const std::shared_ptr<MysqlLanes> owner_;
-  MysqlLanes& lanes_ = *owner_;  // For callbacks at its end.
+  // Callbacks use this reference, because they may run while `owner_` is being
+  // destroyed.
+  MysqlLanes& lanes_ = *owner_;
 };
 
 }  // namespace internal

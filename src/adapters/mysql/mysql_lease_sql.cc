@@ -32,8 +32,9 @@ namespace {
 // A token is the time, or the last token + 1 if that is larger. A plain counter
 // would repeat tokens on a server that has lost its last grants.
 //
-// `expires` never shrinks and always changes, so each grant waits for the disk.
-// The assignments run from left to right, and see the earlier ones.
+// `expires` never decreases. It always changes, so that each grant is a real
+// write, which waits for the disk. The assignments run from left to right, and
+// see the earlier ones.
 constexpr char kAcquireLease[] = R"sql(
 UPDATE trivet_lease SET
   token = LAST_INSERT_ID(
@@ -46,7 +47,7 @@ UPDATE trivet_lease
 SET token = LAST_INSERT_ID(token), expires = GREATEST(expires + 1, $0 + $4)
 WHERE name = $1 AND lease_id = $2 AND expires > $0)sql";
 
-// Keeps the row, because the next token must exceed its token.
+// A release keeps the row, because the next token must exceed the row's token.
 constexpr char kReleaseLease[] = R"sql(
 UPDATE trivet_lease SET lease_id = '', owner = '', expires = 0
 WHERE name = $1 AND lease_id = $2)sql";
@@ -55,8 +56,8 @@ constexpr char kSelectLease[] =
     "SELECT owner, token, lease_id, expires - $0, name "
     "FROM trivet_lease WHERE expires > $0 AND ";
 enum LeaseColumn : size_t {
-  kOwnerColumn,  // In the head, which has no name: the note.
-  kTokenColumn,  // In the head: the time.
+  kOwnerColumn,  // In the head row, whose name is empty, this is the note.
+  kTokenColumn,  // In the head row, this is the server's time.
   kLeaseIdColumn,
   kLeftColumn,
   kNameColumn,
@@ -67,7 +68,8 @@ constexpr char kBreakLease[] =
     "UPDATE trivet_lease SET lease_id = $2 "
     "WHERE name = $1 AND expires > $0 AND token = ";
 
-// The new row is not old enough to be deleted before its first grant.
+// A new row's token starts at about the current time, so that the row does not
+// look old enough to be deleted before its first grant.
 constexpr char kAddLock[] = R"sql(
 INSERT INTO trivet_lease
 SELECT $1, GREATEST(IFNULL(lowest, 0), $0 - 1), '', '', 0

@@ -21,20 +21,21 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
-// These change the lock's row if they succeed, and no row otherwise.
+// Each of these statements changes the lock's row if the request succeeds, and
+// otherwise changes no row.
 TRIVET_EXPORT std::string MysqlAcquireSql(const LeaseKey& key,
                                           absl::Duration ttl);
 std::string MysqlRenewSql(const LeaseKey& key, absl::Duration ttl);
 TRIVET_EXPORT std::string MysqlReleaseSql(const LeaseKey& key);
 std::string MysqlBreakSql(const std::string& lock, FencingToken token);
 
-// Both select held locks. The first also selects a head, with the server's time
-// and the value of the expression `note`.
+// Both statements select held locks. MysqlReadSql also selects a head row,
+// which has the server's time and the value of the SQL expression `note`.
 std::string MysqlReadSql(const std::set<std::string>& locks,
                          const std::string& note);
 std::string MysqlListSql(const std::string& prefix);
 
-// These read the replies.
+// These parse the replies to MysqlReadSql and MysqlListSql.
 struct MysqlReadHead {
   absl::Time now;
   std::string note;
@@ -42,7 +43,7 @@ struct MysqlReadHead {
 MysqlReadHead MysqlHeadIn(const MysqlReply& reply);
 absl::StatusOr<std::vector<HeldLease>> MysqlHeldIn(const MysqlReply& reply);
 
-// Adds the row of a free lock, unless there is one.
+// Inserts a row that shows the lock as free, unless the lock has a row.
 std::string MysqlAddLockSql(const LeaseKey& key);
 
 }  // namespace internal

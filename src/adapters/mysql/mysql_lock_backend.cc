@@ -80,7 +80,8 @@ class MysqlLocks final : public MysqlLockBackend {
     return traits;
   }
 
-  // The read tells a held lock from one that has no row yet.
+  // The request also reads the lock, to distinguish a held lock from a lock
+  // that has no row yet.
   void Acquire(const LeaseKey& key, absl::Duration ttl, MonotonicTime,
                Done<Grant> done) override {
     if (absl::Status valid = CheckLease(Traits(), key, ttl); !valid.ok())
@@ -187,7 +188,9 @@ class MysqlLocks final : public MysqlLockBackend {
   std::atomic<bool> is_durable_{true};
   const std::shared_ptr<MysqlLeaseQueue> owner_ = MakeForkSafe<MysqlLeaseQueue>(
       target_, absl::bind_front(&MysqlLocks::SetUp, this));
-  MysqlLeaseQueue& queue_ = *owner_;  // For callbacks at its end.
+  // Callbacks use this reference, because they may run while `owner_` is being
+  // destroyed.
+  MysqlLeaseQueue& queue_ = *owner_;
 };
 
 }  // namespace

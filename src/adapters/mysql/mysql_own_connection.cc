@@ -41,7 +41,8 @@ TRIVET_NAMESPACE_BEGIN
 namespace internal {
 namespace {
 
-constexpr size_t kBatch = 500;  // Rows that one transaction deletes.
+// The number of rows that one transaction changes.
+constexpr size_t kBatch = 500;
 
 constexpr char kReadIdentity[] =
     "SELECT id, DATABASE() FROM trivet_identity WHERE name = 'id'";
@@ -52,7 +53,8 @@ constexpr ServerCheck kGaleraCheck = {
 
 absl::Status CheckCanPrepare(MysqlQuery& query) {
   MYSQL* const mysql = query.connection();
-  // Before that version, a crash can leave XA at odds with the binary log.
+  // Before MySQL 8.0.30, a crash can leave XA transactions inconsistent with
+  // the binary log.
   if (mariadb_connection(mysql) == 0 &&
       Mariadb().get_server_version(mysql) < 80030) {
     return absl::UnimplementedError(absl::StrCat(
@@ -73,20 +75,23 @@ constexpr const char* kUsesOfCommitPoint[] = {
     "UPDATE trivet_decision SET settled = settled WHERE 0",
     "DELETE FROM trivet_decision WHERE 0"};
 
-// A missing right must show now, and not first after a crash.
+// Runs each statement of `uses`, so that a missing privilege is reported now,
+// rather than when recovery needs it after a crash.
 template <typename Connection>
 absl::Status CheckRights(Connection& connection,
                          absl::Span<const char* const> uses) {
   for (const char* const sql : uses) {
     const MysqlReply reply = connection.Run(sql);
-    // The server checks the right before it waits for a locked table.
+    // A lock timeout counts as success, because the server checks the privilege
+    // before it waits for a locked table.
     if (!reply.status.ok() && reply.error != ER_LOCK_WAIT_TIMEOUT)
       return reply.status;
   }
   return absl::OkStatus();
 }
 
-// Also inserts the row without an xid; see mysql_prepared.h.
+// Checks the privileges that a branch needs. Also inserts the row with an empty
+// xid, which mysql_prepared.h explains.
 absl::Status SetUpBranches(MysqlQuery& query) {
   const std::string insert = absl::StrCat(
       "INSERT IGNORE INTO trivet_branch VALUES ('', '', ", kMysqlNow, ")");
@@ -94,8 +99,9 @@ absl::Status SetUpBranches(MysqlQuery& query) {
       query, {insert.c_str(), "DELETE FROM trivet_branch WHERE 0", kMysqlSync});
 }
 
-// The id is stored last, so with an id, a missing table has been dropped. In an
-// empty one, every commit would look like an abort.
+// The id is stored after the tables are created. So if the id exists, a missing
+// table has been dropped. That table is not created again, because in an empty
+// decision table every commit would look like an abort.
 absl::Status EnsureTables(MysqlQuery& query, bool creates) {
   absl::Status status = EnsureMysqlTable(query, kIdentityTable, creates);
   if (!status.ok()) return status;
@@ -103,7 +109,8 @@ absl::Status EnsureTables(MysqlQuery& query, bool creates) {
   if (!id.status.ok()) return id.status;
   for (const MysqlTable* const table : {&kDecisionTable, &kBranchTable}) {
     status = EnsureMysqlTable(query, *table, creates && id.rows.empty());
-    // A user that is only a branch does not see the decisions.
+    // A user whose database is never the commit point may lack access to the
+    // decision table.
     if (!status.ok() && table == &kDecisionTable && !id.rows.empty() &&
         query.Run("SELECT 1 FROM trivet_decision LIMIT 0").error ==
             ER_TABLEACCESS_DENIED_ERROR)
@@ -186,7 +193,8 @@ absl::Status MysqlOwnConnection::CheckIdentity() {
     if (!row.rows.empty()) is_durable_ = row.Number(1) == 1;
     if (!row.status.ok() || row.Text(0) == identity().stored) return row;
     mysql.Close();
-    return mysql.Read("DO 0");  // SetUpIdentity has the error.
+    // This reconnects, so that SetUpIdentity reports the changed identity.
+    return mysql.Read("DO 0");
   };
   return InLane(check).status;
 }
@@ -206,7 +214,8 @@ bool MysqlOwnConnection::IsAt(const std::string& instance) {
 absl::Status MysqlOwnConnection::CheckPeer(const std::string& instance) {
   if (IsAt(instance)) return absl::OkStatus();
   const MysqlReply reply = InLane([this](MysqlConnection& mysql) {
-    if (has_lost_write_) mysql.Close();  // A new one looks for waiting commits.
+    // A new connection checks whether a commit still waits for a replica.
+    if (has_lost_write_) mysql.Close();
     mysql.FollowAddress(/*is_urgent=*/true);
     MysqlReply answer = mysql.Run("DO 0");
     if (answer.status.ok()) has_lost_write_ = false;
@@ -279,7 +288,8 @@ absl::Status MysqlOwnConnection::DeleteOld(const MysqlTable& table,
   const std::string turn = absl::StrCat(
       "CONVERT(", MysqlBytes("trivet." + identity().id), " USING utf8mb4)");
   const MysqlReply taken = Run(absl::StrCat("SELECT GET_LOCK(", turn, ", 0)"));
-  // Taking turns only avoids duplicate work.
+  // The lock only avoids duplicate work, so the deletion goes ahead if the
+  // server does not allow GET_LOCK.
   const bool has_turn = taken.Number(0) == 1;
   if (!has_turn && !taken.IsRefusal()) return taken.status;
   absl::Status status;
@@ -302,20 +312,23 @@ absl::Status MysqlOwnConnection::DeleteOld(const MysqlTable& table,
 
 absl::Status MysqlOwnConnection::SetUp(MysqlQuery& query, bool is_durable) {
   is_mariadb_ = mariadb_connection(query.connection()) != 0;
-  // The tool must be able to look at such a server.
+  // `create_` is false for `trivet txn`, which must be able to inspect even a
+  // server that does not sync its commits.
   if (!is_durable && create_)
     return Permanent(absl::FailedPreconditionError(kMysqlNotDurable));
   if (absl::Status fit = create_ ? CheckCanPrepare(query) : absl::OkStatus();
       !fit.ok())
     return fit;
   const MysqlReply listed = query.Run("XA RECOVER");
-  if (listed.error == ER_XAER_RMERR) {  // MySQL's text does not name the cause.
+  // MySQL's own message does not say that a privilege is missing.
+  if (listed.error == ER_XAER_RMERR) {
     return absl::PermissionDeniedError(
         "XA RECOVER is denied; run GRANT XA_RECOVER_ADMIN ON *.* for this "
         "user");
   }
   absl::Status status = listed.status;
-  // Tables that were there and are missing now must not come back empty.
+  // Only the first connection creates tables. A table that has disappeared
+  // since then must not come back empty.
   const bool creates = create_ && !is_identified_;
   if (status.ok()) status = EnsureTables(query, creates);
   if (status.ok() && creates) status = SetUpBranches(query);

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-//
-// MysqlOwnConnection: the connection through which a MysqlDatabase recovers,
-// and the database's identity.
+// MysqlOwnConnection: the connection that a MysqlDatabase opens for itself,
+// mainly for recovery. It also reads and remembers the database's identity.
 //
 // Thread safety: thread-safe.
 
@@ -31,10 +30,11 @@ TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 struct MysqlIdentity {
-  std::string stored;  // The row of trivet_identity.
+  std::string stored;  // The id in the table trivet_identity.
 
-  // "mysql.STORED.HASH", with a hash of the database's name. XA RECOVER covers
-  // the whole server, so a copy beside its original needs another id.
+  // The id is "mysql.STORED.HASH", where HASH is a hash of the database's name.
+  // XA RECOVER covers the whole server, so a copy of a database on the same
+  // server needs a different id.
   std::string id;
 };
 
@@ -46,15 +46,18 @@ class MysqlOwnConnection {
   // With `create`, the first connection adds the tables and the identity.
   MysqlOwnConnection(std::shared_ptr<const MysqlTarget> target, bool create);
 
-  // Connects, unless the identity is known. It is empty until then.
+  // Connects to learn the identity, unless that is known. identity() is empty
+  // until this has succeeded.
   absl::Status Identify();
   const MysqlIdentity& identity() const;
   const MysqlTarget& target() const { return *target_; }
 
-  // Of the latest connection. A move can change the product.
+  // Describes the latest connection. The answer can change if the database
+  // moves between MySQL and MariaDB.
   bool is_mariadb() const { return is_mariadb_; }
 
-  // See MysqlConnection.
+  // These work like the methods of MysqlConnection. RunAtCurrentAddress calls
+  // FollowAddress before Run.
   uint64_t generation() const { return generation_; }
   MysqlReply Run(const std::string& sql);
   MysqlReply Read(const std::string& sql);
@@ -62,10 +65,11 @@ class MysqlOwnConnection {
   std::vector<MysqlReply> RunEach(const std::vector<std::string>& requests);
 
   // Returns once the disk and the required replicas have every earlier write.
-  // Threads share one write for that.
+  // This takes a write, which concurrent callers share.
   absl::Status Sync();
 
-  // kPermissionDenied: this user can only be a branch.
+  // Returns kPermissionDenied if this user may not write decisions. The
+  // database can then be a branch, but not the commit point.
   absl::Status CheckDecisionRights();
 
   // Fails if trivet_identity has changed.
@@ -73,22 +77,24 @@ class MysqlOwnConnection {
   // Fails if the server did not sync its commits at the last CheckIdentity.
   absl::Status CheckDurable() const;
 
-  // Fails unless this connection leads to the server with that kMysqlInstance,
-  // and has found the known identity there.
+  // Fails unless this connection leads to the server whose kMysqlInstance is
+  // `instance`, and that server still has the known identity.
   absl::Status CheckPeer(const std::string& instance);
 
   // Whether CheckPeer would succeed without asking the server.
   bool IsAt(const std::string& instance);
 
-  // A write had no answer. It may still wait for a replica, and use up one of
-  // the server's connections, so CheckPeer fails until it has ended.
+  // Records that a write got no answer. The write may still be waiting for a
+  // replica, which uses up one of the server's connections. So CheckPeer fails
+  // until that wait has ended.
   void NoteLostWrite() { has_lost_write_ = true; }
 
-  // These change each row with a statement of its own. Even for a list of keys,
-  // the server may scan, and then waits for the rows of prepared branches.
+  // These change each row with a statement of its own. With a list of keys, the
+  // server may scan the table, and would then wait for the rows of prepared
+  // branches. RunForEach runs `statement` with each key appended.
+  //
   // DeleteOld works for about 0.25 s, in one process at a time. Each call that
-  // leaves rows behind gives the next one that much more, up to 3 s. RunForEach
-  // appends a key to `statement`.
+  // leaves old rows behind gives the next call 0.25 s more, up to 3 s.
   absl::Status RunForEach(const std::string& statement,
                           const std::vector<std::string>& keys);
   absl::Status Delete(const MysqlTable& table,
@@ -103,10 +109,12 @@ class MysqlOwnConnection {
   const std::shared_ptr<const MysqlTarget> target_;
   const bool create_;
   MysqlIdentity identity_;  // Written once, before `is_identified_`.
-  std::atomic<int> branches_behind_{0};  // For DeleteOld.
+  // For each table, how many calls of DeleteOld in a row have left old rows.
+  std::atomic<int> branches_behind_{0};
   std::atomic<int> decisions_behind_{0};
   std::atomic<bool> is_identified_{false};
-  std::atomic<bool> is_replaced_{false};  // The server has another identity.
+  // Set if the server now has another identity than `identity_`.
+  std::atomic<bool> is_replaced_{false};
   std::atomic<bool> has_lost_write_{false};
   std::atomic<bool> may_decide_{false};
   std::atomic<bool> is_mariadb_{false};
@@ -114,7 +122,8 @@ class MysqlOwnConnection {
   std::atomic<uint64_t> generation_{0};
   SharedCall sync_;
   Mutex mu_;
-  ServerView view_ ABSL_GUARDED_BY(mu_);  // Of the last answer.
+  // Describes the server that gave the last answer.
+  ServerView view_ ABSL_GUARDED_BY(mu_);
   const std::shared_ptr<MysqlLanes> lane_;
 };
 

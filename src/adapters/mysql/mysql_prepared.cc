@@ -37,12 +37,14 @@ namespace {
 
 constexpr size_t kWordSize = 32;
 
-// MariaDB can answer OK to a connection that finishes a branch while the
-// preparing one disconnects. The branch then stays prepared, but leaves XA
-// RECOVER until the server restarts. A row with this key keeps it on our list.
+// Returns the key of a reminder, which is a row of trivet_branch that keeps a
+// branch on recovery's list. MariaDB can answer OK to a connection that
+// finishes a branch while the preparing connection disconnects. The branch then
+// stays prepared, but XA RECOVER omits it until the server restarts.
 std::string ReminderOf(const std::string& word) { return "!" + word; }
 
-// By their words. A branch without a row has no value.
+// Maps the random word of each xid to its branch. The value is empty for a
+// branch that has no row in trivet_branch.
 using Branches = std::map<std::string, std::optional<Database::PreparedBranch>>;
 
 absl::Status ErrorOfList(const MysqlReply& reply) {
@@ -55,12 +57,14 @@ absl::Status ErrorOfList(const MysqlReply& reply) {
                         RetryCause::kLockTimeout);
 }
 
-// Sets `orphan` to the command that ends a branch under an earlier id of this
-// database, if there is one.
+// Lists this database's prepared branches. If a branch is prepared under an
+// earlier id of this database, this sets `orphan` to the command that rolls it
+// back.
 absl::StatusOr<Branches> FindBranches(MysqlOwnConnection& own,
                                       std::string* orphan = nullptr) {
   Branches branches;
-  // Its columns are the format, the sizes of the two halves, and both halves.
+  // The columns of XA RECOVER are the format, the sizes of the xid's two parts,
+  // and both parts joined.
   MysqlReply reply = own.Read("XA RECOVER");
   if (!reply.status.ok()) return ErrorOfList(reply);
   for (const std::vector<std::string>& xid : reply.rows) {
@@ -99,15 +103,18 @@ absl::StatusOr<Branches> FindBranches(MysqlOwnConnection& own,
   return branches;
 }
 
-// "Unknown XID" and "rolled back" say nothing for sure; the row does.
+// Neither OK, "unknown XID" nor "rolled back" proves what became of a branch.
+// Only the branch's row in trivet_branch shows that.
 bool IsInconclusive(const MysqlReply& reply) {
   return reply.status.ok() || reply.error == ER_XAER_NOTA ||
          reply.error == ER_XA_RBROLLBACK;
 }
 
-// A branch without a row has no receipt, so no decision names it. A client that
-// crashes after a failed INSERT leaves such a branch. So does a MariaDB that
-// crashes during a commit point's XA COMMIT ONE PHASE.
+// Rolls back the branches that have no row in trivet_branch. That is safe
+// because such a branch never returned a receipt, so no commit decision can
+// include it. A client leaves such a branch if it crashes after a failed
+// INSERT. MariaDB also leaves one if it crashes during a commit point's XA
+// COMMIT ONE PHASE.
 absl::Status RollBackRowless(MysqlOwnConnection& own, const Branches& found) {
   for (const auto& [word, branch] : found) {
     if (branch.has_value()) continue;
@@ -143,8 +150,9 @@ std::string WordOf(const std::string& receipt) {
 }
 
 struct BranchRows {
-  // Whether the receipt's row is absent, although it is younger than `age_max`
-  // and an older row has not expired.
+  // Returns whether the receipt's row is absent and cannot have expired. The
+  // row cannot have expired if the receipt is younger than `age_max`, and an
+  // older row still exists.
   bool Lacks(const std::string& receipt, uint64_t age_max) const {
     const std::pair<std::string, std::string> parts =
         absl::StrSplit(receipt, '.');
@@ -159,7 +167,8 @@ struct BranchRows {
   uint64_t oldest = 0;
 };
 
-// It waits for no row. In another index, an uncommitted read could miss a row
+// Reads the rows of `words` without waiting for row locks. The query forces the
+// primary key, because in another index, an uncommitted read could miss a row
 // that is being updated.
 absl::StatusOr<BranchRows> ReadBranchRows(MysqlOwnConnection& own,
                                           const std::vector<std::string>& words,
@@ -198,7 +207,8 @@ struct Finishing {
   bool was_reported_done = false;
 };
 
-// Leaves out a branch that has no receipt and no row, because it has ended.
+// Finds the word of each branch's xid, in its receipt or else in its row. A
+// branch that has neither has already ended, and is left out.
 std::vector<Finishing> FindWords(
     MysqlOwnConnection& own,
     const std::vector<Database::BranchToFinish>& branches,
@@ -230,8 +240,9 @@ std::vector<Finishing> FindWords(
   return found;
 }
 
-// Sets the results of branches that are still prepared or lost. Returns an
-// error that concerns all others.
+// Checks the rows of branches that should have ended. Sets the result of each
+// branch that is still prepared or is lost. A returned error applies to all the
+// other branches.
 absl::Status ConfirmEnded(MysqlOwnConnection& own,
                           const std::vector<Finishing>& all) {
   if (all.empty()) return absl::OkStatus();
@@ -254,7 +265,8 @@ absl::Status ConfirmEnded(MysqlOwnConnection& own,
     }
   }
   if (reminders.empty()) return absl::OkStatus();
-  // The decision may be deleted next, so another's commit must be on disk.
+  // Another connection may have committed the branch. That commit must be on
+  // disk before this returns, because the decision may be deleted next.
   const absl::Status synced = own.Run(kMysqlSync).status;
   return synced.ok() ? own.Delete(kBranchTable, reminders) : synced;
 }
@@ -271,7 +283,9 @@ absl::StatusOr<std::vector<Database::PreparedBranch>> ListMysqlBranches(
     MysqlOwnConnection& own) {
   const absl::StatusOr<Branches> found = FindBranches(own);
   if (!found.ok()) return found.status();
-  // Expiry pauses while any other database is down. It reports this error.
+  // ExpireMysqlBranches does this too, but it does not run while any other
+  // database is down. An error is ignored here, because that function reports
+  // it.
   if (own.target().use == MysqlTarget::Use::kStore)
     RollBackRowless(own, *found).IgnoreError();
   std::vector<Database::PreparedBranch> branches;

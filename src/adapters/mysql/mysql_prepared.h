@@ -2,21 +2,24 @@
 //
 // Finds and finishes the prepared branches of a MysqlDatabase.
 //
-// XA START needs an xid before the transaction has an id. So the xid is a
-// random word and the database's id, and a row of trivet_branch inside the
-// branch ties the word to the transaction. That row also shows what became of
-// the branch:
+// XA START needs an xid before the transaction has an id. So the xid consists
+// of a random string, the branch's *word*, and the database's id. The branch
+// itself inserts a row into trivet_branch that links the word to the
+// transaction. That row also shows what became of the branch:
 //
-//   uncommitted  it is open or prepared
-//   committed    it has committed
-//   absent       it was rolled back; or it committed, and the row has expired
+//   the row is   the branch
+//   uncommitted  is open or prepared
+//   committed    has committed
+//   absent       was rolled back; or it committed, and the row has expired
 //
-// A receipt is "WORD.TIME", with the server's time before the row was written.
+// A branch's *receipt* is stored with the decision, so that recovery can find
+// the row. The receipt is "WORD.TIME", where TIME is the server's time just
+// before the row was written.
 //
 // Release 0.8 expires rows by the server's clock alone, which may have been
-// ahead. So an absent row proves a loss only if an older row remains. For the
-// first branches, that is the row without an xid. Each process inserts it at
-// its start unless it exists, and only 0.8 and older delete it.
+// ahead. So an absent row proves a loss only if an older row remains. To give
+// the first branches an older row too, each process inserts a row with an empty
+// xid at its start, unless that row exists. Only releases up to 0.8 delete it.
 
 #ifndef TRIVET_SRC_ADAPTERS_MYSQL_MYSQL_PREPARED_H_
 #define TRIVET_SRC_ADAPTERS_MYSQL_MYSQL_PREPARED_H_
@@ -36,7 +39,8 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
-// Returns `command`, such as "XA END", and the xid.
+// Returns the statement that applies `command`, such as "XA END", to the branch
+// with the xid of `word` and `database`.
 std::string XaSql(const char* command, const std::string& word,
                   const MysqlIdentity& database);
 
@@ -44,8 +48,8 @@ inline const char* XaFinish(Decision decision) {
   return decision == Decision::kCommit ? "XA COMMIT" : "XA ROLLBACK";
 }
 
-// These have the contracts of the methods of Database.
-// REQUIRES: own.Identify() has succeeded.
+// These have the same contracts as Database::ListPrepared, FinishBranchBatch
+// and FindLostReceipts. REQUIRES: own.Identify() has succeeded.
 absl::StatusOr<std::vector<Database::PreparedBranch>> ListMysqlBranches(
     MysqlOwnConnection& own);
 std::vector<absl::Status> FinishMysqlBranches(
@@ -54,16 +58,18 @@ std::vector<absl::Status> FinishMysqlBranches(
 absl::StatusOr<std::map<std::string, absl::Status>> FindLostMysqlReceipts(
     MysqlOwnConnection& own, const std::vector<std::string>& receipts);
 
-// Returns the server's other databases in which trivet has prepared branches.
-// One that this user cannot see has its id in place of its name.
+// Returns the server's other databases in which trivet has prepared branches. A
+// database that this user cannot see is listed by its id instead of its name.
 absl::StatusOr<std::vector<std::string>> ListMysqlNeighbors(
     MysqlOwnConnection& own);
 
-// Returns whether it has rolled back any branch that has no row.
+// Rolls back the prepared branches that have no row in trivet_branch. Returns
+// true if there were any, and no error occurred.
 bool RollBackRowlessMysqlBranches(MysqlOwnConnection& own);
 
-// Deletes old rows, and rolls back the branches that have no row. Reports a
-// branch that a copy has kept under the id of its original.
+// Deletes old rows, and rolls back the branches that have no row. Returns an
+// error if a branch is still prepared under an earlier id of this database, as
+// can happen in a copy of a server.
 absl::Status ExpireMysqlBranches(MysqlOwnConnection& own);
 
 }  // namespace internal

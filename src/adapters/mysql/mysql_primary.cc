@@ -32,8 +32,8 @@ namespace internal {
 
 namespace {
 
-// $0 is the lowest generation. They follow the clock, so they rise after a
-// restore too.
+// $0 is the lowest value for the new generation. Generations follow the clock,
+// so that they also rise after a restore.
 constexpr char kBeginGeneration[] = R"sql(
 INSERT INTO trivet_primary VALUES ('primary', $0, @@server_id)
 ON DUPLICATE KEY UPDATE generation = GREATEST(generation + 1, $0), server_id = @@server_id)sql";
@@ -69,8 +69,10 @@ absl::StatusOr<ServerView> LookAt(const MysqlTarget& target,
   return ViewMysqlServer(query, endpoint);
 }
 
-// performance_schema needs a right. Without it, MySQL's wait for a position
-// tells, unless the source gives its logs another name than this server does.
+// On MySQL, this reads performance_schema, which needs a privilege. The
+// fallback is SOURCE_POS_WAIT, which returns NULL on a server that does not
+// replicate. The fallback works only if the source and this server use the same
+// name for their binary logs.
 absl::StatusOr<bool> IsReplicating(MysqlQuery& query) {
   constexpr char kWaitForPosition[] =
       "SELECT SOURCE_POS_WAIT(CONCAT(SUBSTRING_INDEX(@@log_bin_basename, "
@@ -94,8 +96,10 @@ absl::StatusOr<bool> IsReplicating(MysqlQuery& query) {
   return running.Number(0) > 0;
 }
 
-// A primary that does not answer may be only slow, and a replica may have lost
-// its read_only in a restart. Only a promotion stops the replication.
+// Rejects a writable server that still replicates, while the server `unseen`
+// does not answer. That server may be the primary and only slow, and this one
+// may be a replica that has lost read_only in a restart. A real promotion would
+// have stopped the replication.
 absl::Status CheckWasPromoted(MysqlQuery& query, const ServerView& view,
                               const std::string& unseen) {
   if (unseen.empty() || view.primary.empty() || view.primary == view.self)
@@ -169,7 +173,8 @@ absl::Status AdmitMysqlPrimary(const MysqlTarget& target,
     if (status.ok()) target.watch->Note(*view);
   }
   if (!status.ok() && !absl::IsPermissionDenied(status)) return status;
-  // The error's advice is about all of trivet's tables.
+  // The advice after the ';' is removed, because it is about all of trivet's
+  // tables.
   const auto message = status.message();
   target.skipped->Note(
       kGenerationCheck,

@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
+// What a PrimaryWatch needs to know about MySQL.
 //
-// What a PrimaryWatch needs to know of MySQL. The servers record no failover
-// that an ordinary user can read, so trivet_primary names the server that
-// trivet last wrote to, and replicates with the data. The first client of
-// another server begins a generation. Without rights on that table, generations
-// are unknown, and the store warns of that.
+// MySQL keeps no record of failovers that an ordinary user can read. So the
+// table trivet_primary names the server that trivet last wrote to, and is
+// replicated with the data. The first client that finds another server as the
+// primary raises the generation in that table. Without privileges on the table,
+// generations are unknown, and the store reports a warning.
 
 #ifndef TRIVET_SRC_ADAPTERS_MYSQL_MYSQL_PRIMARY_H_
 #define TRIVET_SRC_ADAPTERS_MYSQL_MYSQL_PRIMARY_H_
@@ -24,13 +25,14 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
-// MariaDB spells the value "OFF", and MySQL "0".
+// An SQL condition for whether the server accepts writes. MariaDB shows a
+// disabled setting as "OFF", and MySQL as "0".
 inline constexpr char kMysqlIsWritable[] =
     "(CONCAT(@@read_only) IN ('0', 'OFF') AND CONCAT(@@innodb_read_only) IN "
     "('0', 'OFF') AND @@innodb_force_recovery = 0)";
 
-// Differs between two running servers, even between clones: a UUID ends with
-// the machine's network address.
+// An SQL expression whose value differs between any two running servers. That
+// includes clones, because a UUID ends with the machine's network address.
 inline constexpr char kMysqlInstance[] =
     "HEX(CONVERT(CONCAT_WS(' ', @@hostname, @@port, @@datadir, @@server_id, "
     "RIGHT(UUID(), 12)) USING utf8mb4))";
@@ -38,12 +40,12 @@ inline constexpr char kMysqlInstance[] =
 absl::StatusOr<ServerView> ViewMysqlServer(MysqlQuery& query,
                                            const Endpoint& endpoint);
 
-// One for each endpoint. They refer to `target`.
+// Returns one probe for each endpoint. `target` must outlive the probes.
 PrimaryWatch::Probes MysqlProbes(const MysqlTarget& target,
                                  const CredentialSource& credentials);
 
-// Asks the target's watch about a new connection to a writable server, and
-// begins a generation if that is due.
+// Asks the target's PrimaryWatch whether a new connection to a writable server
+// may be used. Begins a new generation if the primary has changed.
 absl::Status AdmitMysqlPrimary(const MysqlTarget& target,
                                const std::string& password, MysqlQuery& query,
                                ServerView* view);

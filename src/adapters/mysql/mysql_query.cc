@@ -36,7 +36,8 @@ TRIVET_NAMESPACE_BEGIN
 namespace internal {
 namespace {
 
-// libmariadb passes no argument of ours to its wait function.
+// This is thread-local because libmariadb passes no user data to its wait
+// function.
 thread_local MysqlDeadline* current_deadline = nullptr;
 
 unsigned StatusFlags(MYSQL* connection) {
@@ -95,7 +96,8 @@ absl::Status MysqlError(unsigned error, const std::string& text) {
     case kSharedConnectionInRouter:
       return absl::UnimplementedError(
           text + "; use a port of MySQL Router without connection sharing");
-    case ER_UNKNOWN_ERROR:  // Vitess uses it for passing errors too.
+    // Vitess uses this number for syntax errors, but also for transient errors.
+    case ER_UNKNOWN_ERROR:
       if (!absl::StrContains(text, "syntax error at position"))
         return absl::UnavailableError(text);
       return absl::UnimplementedError(
@@ -185,7 +187,8 @@ MysqlDeadline::MysqlDeadline(MYSQL* connection, absl::Duration timeout)
   mysql_get_optionv(connection, MARIADB_OPT_IO_WAIT,
                     static_cast<void*>(&users_wait_));
   mysql_optionsv(connection, MARIADB_OPT_IO_WAIT, &Wait);
-  // With TLS, libmariadb would block in the socket instead of calling Wait.
+  // With TLS, the socket is made non-blocking. libmariadb would otherwise block
+  // in the socket instead of calling Wait.
   if (Mariadb().get_ssl_cipher(connection) == nullptr) return;
   socket_flags_ = fcntl(Mariadb().get_socket(connection), F_GETFL);
   fcntl(Mariadb().get_socket(connection), F_SETFL, socket_flags_ | O_NONBLOCK);
@@ -254,7 +257,8 @@ MysqlReply MysqlQuery::RunToEnd(const std::string& sql) {
 
 std::vector<MysqlReply> MysqlQuery::RunEachToEnd(
     const std::vector<std::string>& requests) {
-  // They must fit into the socket's buffer, or both sides could wait to write.
+  // The requests in flight must fit into the socket's buffer. Otherwise client
+  // and server could both block in a write.
   constexpr size_t kInFlightMax = 64;
   skips_last_ = mariadb_connection(connection_) != 0;
   std::vector<MysqlReply> replies;
@@ -291,20 +295,23 @@ bool MysqlQuery::ReadResult(MysqlReply* reply, size_t* size) {
       *size += sizeof(std::string) + sizes[i];
     }
     if (*size <= MysqlReply::kSizeMax) continue;
-    mariadb_cancel(connection_);  // Or freeing the result would read the rest.
+    // Without the cancel, freeing the result would read all remaining rows.
+    mariadb_cancel(connection_);
     return false;
   }
   return Mariadb().error_number(connection_) == 0;
 }
 
-// Reading to the end makes libmariadb notice, even behind unread rows, so that
-// it does not write to the socket.
+// After the cancel, this reads until libmariadb notices the closed socket, even
+// if unread rows come first. libmariadb then no longer writes to the socket.
 void MysqlQuery::HangUp() {
-  mariadb_cancel(connection_);  // Its result is not 0 even if it succeeds.
+  // The result is ignored, because it is not 0 even on success.
+  mariadb_cancel(connection_);
   const MysqlDeadline deadline(connection_, timeout_);
   while (Mariadb().get_socket(connection_) >= 0)
     mysql_net_read_packet(connection_);
-  // mysql_stmt_close would wait for those results for ever.
+  // mysql_stmt_close would wait forever for further results if this flag stayed
+  // set.
   connection_->server_status &= ~unsigned{SERVER_MORE_RESULTS_EXIST};
 }
 

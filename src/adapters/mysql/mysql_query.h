@@ -26,22 +26,26 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
-// Group Replication refuses new transactions during a planned switch.
+// Group Replication refuses new transactions with this error during a planned
+// change of the primary.
 inline constexpr unsigned kMysqlPrimaryIsChanging = 4094;
 
 // The time at which the statement began, in microseconds since 1970.
 inline constexpr char kMysqlNow[] =
     "TIMESTAMPDIFF(MICROSECOND, '1970-01-01', UTC_TIMESTAMP(6))";
 
-// The greeting decides which dialect trivet speaks, and a proxy writes its own.
+// trivet chooses its SQL dialect by the version in the server's greeting, but a
+// proxy sends a greeting of its own.
 inline constexpr char kMysqlVersionAdvice[] =
     "; a proxy must announce the server's own version (in ProxySQL, set "
     "mysql-server_version)";
 
-// A literal that means `bytes` under every character set and sql_mode.
+// Returns an SQL literal that means `bytes` under every character set and
+// sql_mode.
 TRIVET_EXPORT std::string MysqlBytes(std::string_view bytes);
 
-// Those literals as a list for IN. REQUIRES: `values` is not empty.
+// Returns a list of such literals, for use with IN. REQUIRES: `values` is not
+// empty.
 std::string MysqlList(const std::vector<std::string>& values);
 
 // Whether the last reply says that a transaction is open.
@@ -51,10 +55,11 @@ bool HasAutocommit(MYSQL* connection);
 struct MysqlReply {
   static constexpr size_t kSizeMax = size_t{16} << 20;
 
-  // The connection's last error.
+  // Returns a reply with the connection's last error.
   static MysqlReply FailureOf(MYSQL* connection);
 
-  // Of the first row; "" or 0 for NULL, and if there is none.
+  // These return a column of the first row. They return "" or 0 if the value is
+  // NULL, or if there is no row.
   std::string Text(size_t column) const;
   uint64_t Number(size_t column) const;
   // Like Text for ASCII, even if the connection's results are UTF-16 or UTF-32.
@@ -69,14 +74,15 @@ struct MysqlReply {
   unsigned error = 0;    // The number of the server's or the library's error.
   bool is_lost = false;  // The connection is closed.
 
-  // Of the last statement that has rows, and of the last that has none.
+  // `rows` comes from the last statement that returned a result set. The other
+  // two fields come from the last statement that did not.
   std::vector<std::vector<std::string>> rows = {};
   uint64_t changed = 0;
   uint64_t insert_id = 0;
 };
 
-// While it exists, this thread waits for `connection` only until the timeout.
-// libmariadb then closes the connection.
+// While a MysqlDeadline exists, this thread waits for `connection` only until
+// the timeout. libmariadb then closes the connection.
 class MysqlDeadline {
  public:
   MysqlDeadline(MYSQL* connection, absl::Duration timeout);
@@ -84,10 +90,11 @@ class MysqlDeadline {
   MysqlDeadline(const MysqlDeadline&) = delete;
   MysqlDeadline& operator=(const MysqlDeadline&) = delete;
 
-  // For a login, which is a series of requests: each gets the whole timeout.
+  // Gives each reply the whole timeout. This is for a login, which consists of
+  // several round trips.
   void ApplyToEachReply() { is_for_each_reply_ = true; }
 
-  // Like MysqlReply::FailureOf, but names a timeout.
+  // Like MysqlReply::FailureOf, but reports a timeout as such.
   MysqlReply Failure() const;
   bool has_passed() const { return has_passed_; }
 
@@ -98,7 +105,7 @@ class MysqlDeadline {
   const absl::Duration timeout_;
   const MonotonicTime until_;
   void* users_wait_ = nullptr;
-  int socket_flags_ = -1;  // To restore, if any.
+  int socket_flags_ = -1;  // The flags to restore, or -1 if none were changed.
   bool has_passed_ = false;
   bool is_for_each_reply_ = false;
 };
@@ -118,20 +125,22 @@ class MysqlQuery {
     return Await();
   }
 
-  // Like Run, and tells `skipped` whether the server has made `check`.
+  // Like Run, and records in `skipped` whether the server has refused `check`.
   MysqlReply RunCheck(const ServerCheck& check, const std::string& sql);
 
-  // Like Run, on a connection with CLIENT_MULTI_STATEMENTS. MariaDB reports a
-  // commit whose wait for a replica was killed as done, but it does not run the
-  // next statement. So this adds one, and fails if that is not answered.
+  // Like Run, for a connection with CLIENT_MULTI_STATEMENTS. If a commit's wait
+  // for a replica is killed, MariaDB reports success, but does not run the next
+  // statement. So this appends a statement, and fails if that statement is not
+  // answered.
   MysqlReply RunToEnd(const std::string& sql);
 
-  // RunToEnd for each, with many in one round trip. An error does not stop the
-  // later ones.
+  // Calls RunToEnd for each request, but sends many in one round trip. An error
+  // does not stop the later requests.
   std::vector<MysqlReply> RunEachToEnd(
       const std::vector<std::string>& requests);
 
-  // Closes the socket. The server keeps a prepared branch, and ends any other.
+  // Closes the socket. The server then keeps a prepared branch, and rolls back
+  // a branch that is not prepared.
   void HangUp();
 
   MYSQL* connection() const { return connection_; }

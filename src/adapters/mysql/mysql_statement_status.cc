@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-//
-// The errors of the user's own statements.
+// Converts the errors of the user's own statements into statuses.
 
 #include <errmsg.h>
 #include <mysql.h>
@@ -24,7 +23,7 @@ absl::Status MysqlDatabase::StatusOfStatement(MYSQL* connection) {
 
 absl::Status MysqlDatabase::StatusOfErrorNumber(unsigned number,
                                                 const std::string& message) {
-  // libmariadb's headers lack MySQL's own numbers.
+  // libmariadb's headers lack the error numbers that only MySQL uses.
   constexpr unsigned kQueryTimeout = 3024;
   constexpr unsigned kLockNowait = 3572;
   constexpr unsigned kIdleTimeout = 4031;
@@ -55,7 +54,8 @@ absl::Status MysqlDatabase::StatusOfErrorNumber(unsigned number,
     case ER_READ_ONLY_MODE:
     case ER_SERVER_SHUTDOWN:
     case ER_TOO_MANY_USER_CONNECTIONS:
-    case ER_USER_LIMIT_REACHED:  // The limit is on connections, or for an hour.
+    // The user has reached a limit on connections, or an hourly limit.
+    case ER_USER_LIMIT_REACHED:
     case kIdleTimeout:
     case internal::kMysqlPrimaryIsChanging:
       return absl::UnavailableError(text);

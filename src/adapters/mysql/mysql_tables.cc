@@ -37,7 +37,8 @@ MysqlReply ReadNoRow(MysqlQuery& query, const MysqlTable& table) {
 
 }  // namespace
 
-// It looks first, because CREATE TABLE IF NOT EXISTS needs CREATE either way.
+// This looks for the table first, because CREATE TABLE IF NOT EXISTS needs the
+// CREATE privilege even if the table exists.
 absl::Status EnsureMysqlTable(MysqlQuery& query, const MysqlTable& table,
                               bool create) {
   const std::string key =
@@ -65,7 +66,8 @@ absl::Status EnsureMysqlTable(MysqlQuery& query, const MysqlTable& table,
   }
   if (found.Text(0) == "InnoDB" && found.Text(1) == key)
     return absl::OkStatus();
-  // MariaDB describes no table that an ALTER has locked.
+  // MariaDB returns no description of a table that an ALTER has locked. A read
+  // shows whether that is the cause.
   if (found.Text(0).empty() || found.Text(1).empty()) {
     const MysqlReply read = ReadNoRow(query, table);
     if (read.error == ER_LOCK_WAIT_TIMEOUT) return absl::OkStatus();

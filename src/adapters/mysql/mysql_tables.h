@@ -26,8 +26,9 @@ struct MysqlTable {
   const char* other_columns;
 };
 
-// A free lock keeps its row, with an empty lease_id. The row without a name has
-// a floor for the tokens of rows that were deleted.
+// A free lock keeps its row, with an empty lease_id. The row with an empty name
+// holds a lower bound for new tokens, so that the tokens of deleted rows do not
+// repeat.
 inline constexpr MysqlTable kLeaseTable = {
     "trivet_lease", "name", 512,
     "token BIGINT NOT NULL, lease_id VARBINARY(512) NOT NULL, "
@@ -37,48 +38,53 @@ inline constexpr MysqlTable kRegisterTable = {
     "trivet_register", "name", 2048,
     "version BIGINT NOT NULL, value MEDIUMBLOB NOT NULL"};
 
-// InnoDB shows a commit before it is on disk or on a replica. A write returns
-// only when the earlier commits are there too, so kMysqlSync waits for them.
+// InnoDB shows a commit to readers before it is on disk or on a replica. A
+// later write returns only when the earlier commits are there too. So
+// kMysqlSync, a write to this table, waits until all visible commits are
+// durable.
 inline constexpr MysqlTable kSyncTable = {"trivet_sync", "name", 8,
                                           "writes BIGINT NOT NULL"};
 inline constexpr char kMysqlSync[] =
     "INSERT INTO trivet_sync VALUES ('sync', 0) "
     "ON DUPLICATE KEY UPDATE writes = writes + 1";
 
-// One row, "primary". See mysql_primary.h.
+// This table has one row, named "primary". See mysql_primary.h.
 inline constexpr MysqlTable kPrimaryTable = {
     "trivet_primary", "name", 8,
     "generation BIGINT NOT NULL, server_id BIGINT NOT NULL"};
 
-// One row, "id", with 32 random hexadecimal digits.
+// This table has one row, named "id", with 32 random hexadecimal digits.
 inline constexpr MysqlTable kIdentityTable = {"trivet_identity", "name", 8,
                                               "id VARBINARY(32) NOT NULL"};
 
-// An abort has no parts. Each Settle counts, so that it is a write.
+// `parts` is NULL for an abort. Each Settle increments `settled`, so that it is
+// a real write even if the row exists.
 inline constexpr MysqlTable kDecisionTable = {
     "trivet_decision", "txn", 512,
     "parts MEDIUMBLOB, finished BIGINT, settled BIGINT NOT NULL DEFAULT 0, KEY "
     "(finished)"};
 
-// One row inside each branch. See mysql_prepared.h.
+// Each branch inserts one row into this table. See mysql_prepared.h.
 inline constexpr MysqlTable kBranchTable = {
     "trivet_branch", "xid", 64,
     "txn VARBINARY(512) NOT NULL UNIQUE, prepared BIGINT NOT NULL, "
     "INDEX (prepared)"};
 
-// The time of the newest branch. Rows expire only a day before it, so that it
-// shows later what a clock that was ahead may have deleted.
+// An SQL expression for the time of the newest branch. A row expires only if it
+// is a day older than that branch. So even if the clock was ahead and has been
+// set back, this time still shows which rows may have been deleted.
 inline constexpr char kMysqlNewestBranch[] =
     "(SELECT IFNULL(MAX(prepared), 0) FROM trivet_branch WHERE prepared < "
     "9223372036854775807)";
 
-// The next statement also reads the rows of open and prepared transactions,
-// even after a crash.
+// With this prefix, the next statement also reads the rows of open and prepared
+// transactions, even after a crash.
 inline constexpr char kMysqlReadUncommitted[] =
     "SET TRANSACTION ISOLATION LEVEL READ UNCOMMITTED; ";
 
-// Creates a missing table if `create`, and otherwise returns kNotFound.
-// kUnimplemented: it is not InnoDB, or has another key.
+// If the table is missing, this creates it if `create` is set, and otherwise
+// returns kNotFound. Returns kUnimplemented if the table is not InnoDB, or has
+// another primary key.
 absl::Status EnsureMysqlTable(MysqlQuery& query, const MysqlTable& table,
                               bool create = true);
 

@@ -111,23 +111,28 @@ bool MysqlTarget::LogIn(MYSQL* mysql, const Endpoint& endpoint,
   set(MYSQL_OPT_LOCAL_INFILE, 0U);
   set(MYSQL_OPT_MAX_ALLOWED_PACKET, MysqlReply::kSizeMax);
   set_text(MYSQL_SET_CHARSET_NAME, "utf8mb4");
-  // The TLS handshake blocks in the socket. These return it to the deadline.
+  // The TLS handshake blocks in the socket. These short timeouts interrupt it,
+  // so that MysqlDeadline still applies.
   for (const mysql_option wait :
        {MYSQL_OPT_CONNECT_TIMEOUT, MYSQL_OPT_READ_TIMEOUT,
         MYSQL_OPT_WRITE_TIMEOUT})
     set(wait, 1U);
-  // Without the verification, libmariadb would fall back to plain text.
+  // Verification is always on with TLS, because libmariadb would otherwise fall
+  // back to plain text.
   set(MYSQL_OPT_SSL_ENFORCE, static_cast<my_bool>(options.tls));
   set(MYSQL_OPT_SSL_VERIFY_SERVER_CERT, static_cast<my_bool>(options.tls));
   set_text(MYSQL_OPT_SSL_CA, options.ca_file);
   set_text(MYSQL_OPT_SSL_CERT, options.cert_file);
   set_text(MYSQL_OPT_SSL_KEY, options.key_file);
-  if (!options.tls && !endpoint.is_path) {  // The others send the password.
+  // Without TLS, only these plugins are allowed, because the others send the
+  // password in clear text.
+  if (!options.tls && !endpoint.is_path) {
     set_text(MARIADB_OPT_RESTRICTED_AUTH,
              "mysql_native_password,caching_sha2_password,sha256_password,"
              "client_ed25519,parsec");
   }
-  // libmariadb verifies the certificate against the host that it connects to.
+  // With TLS, libmariadb gets the host's name rather than its address, because
+  // it verifies the certificate against the host that it connects to.
   const std::string& host = options.tls ? endpoint.host : server.address;
   return ConnectVerified(mysql, options, [&] {
     return Mariadb().real_connect(

@@ -29,15 +29,15 @@ namespace internal {
 struct MysqlTarget {
   enum class Use {
     kStore,
-    kInspection,  // It records nothing about the primary.
-    kReplica,     // The same, and it also reads from a read-only server.
+    kInspection,  // Does not write to trivet_primary.
+    kReplica,     // Like kInspection, but may read from a read-only server.
   };
 
-  // kInvalidArgument: an option is invalid.
+  // Returns kInvalidArgument if an option is invalid.
   static absl::StatusOr<std::shared_ptr<const MysqlTarget>> Of(
       const MysqlOptions& options, Use use = Use::kStore);
 
-  // Blocks. After a failure, `mysql` has the error.
+  // Connects and logs in, which blocks. After a failure, `mysql` has the error.
   bool LogIn(MYSQL* mysql, const Endpoint& endpoint,
              const Dialer::Winner& server) const;
 
@@ -52,7 +52,8 @@ struct MysqlTarget {
 
   const std::shared_ptr<SkippedChecks> skipped = MakeForkSafe<SkippedChecks>();
 
-  std::shared_ptr<PrimaryWatch> watch;  // Last: its probes use the rest.
+  // This member comes last, because its probes use the other members.
+  std::shared_ptr<PrimaryWatch> watch;
 };
 
 }  // namespace internal

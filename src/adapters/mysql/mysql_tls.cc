@@ -34,7 +34,8 @@ namespace internal {
 
 namespace {
 
-// The login that this thread is making. The callbacks have no other argument.
+// The login that this thread is making. It is thread-local because libmariadb
+// passes no user data to the callbacks.
 struct TlsLogin {
   MYSQL* mysql;
   bool verifies_host_name;
@@ -42,9 +43,10 @@ struct TlsLogin {
 };
 thread_local TlsLogin* tls_login = nullptr;
 
-// One option of libmariadb 3.3 both insists on TLS and checks the host name. It
-// checks the authority either way. So the option is cleared after the first
-// packet, which asks for TLS.
+// In libmariadb 3.3, a single option both requires TLS and checks the host
+// name. The authority is checked with or without that option. So to skip only
+// the host name, this callback clears the option after the first packet, which
+// asks for TLS.
 void SkipHostName(int is_write, MYSQL* mysql, const unsigned char*, size_t) {
   if (is_write == 0 || tls_login == nullptr || tls_login->mysql != mysql ||
       tls_login->verifies_host_name)
@@ -55,7 +57,8 @@ void SkipHostName(int is_write, MYSQL* mysql, const unsigned char*, size_t) {
 
 #if defined(TRIVET_VERIFIES_MYSQL)
 
-// The start of MARIADB_TLS. Its header includes one that is not installed.
+// The first fields of MARIADB_TLS. They are repeated here because its header
+// includes a file that libmariadb does not install.
 struct MariadbTls {
   void* data;
   void* pvio;
@@ -81,7 +84,7 @@ int VerifyServer(MariadbTls* tls, unsigned /*checks*/) {
   if (tls_login == nullptr) return 1;
   tls_login->refusal = RefusalOf(tls->ssl, *tls_login);
   if (tls_login->refusal.empty()) return 0;
-  // With a lesser status, libmariadb would still send the login.
+  // With a less severe status, libmariadb would still send the login.
   tls_login->mysql->net.tls_verify_status = MARIADB_TLS_VERIFY_ERROR;
   return 1;
 }
@@ -132,7 +135,8 @@ bool ConnectVerified(MYSQL* mysql, const MysqlOptions& options,
   const bool is_connected = connect();
   tls_login = nullptr;
   if (login.refusal.empty()) return is_connected;
-  // libmariadb would report a lost connection.
+  // The error is replaced, because libmariadb would report only a lost
+  // connection.
   const std::string text = "TLS/SSL error: " + login.refusal;
   NET& net = mysql->net;
   net.last_errno = CR_SSL_CONNECTION_ERROR;

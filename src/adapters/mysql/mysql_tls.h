@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
-//
 // Makes libmariadb verify a server's certificate as MysqlOptions promises.
 //
-// By itself, no version checks only the authority. Version 3.4 also skips the
-// host name on loopback. Without a file of authorities, it trusts any
-// certificate there, and elsewhere sends the login before it decides.
+// No version of libmariadb has an option to check the certificate authority but
+// not the host name. Version 3.4 also skips the check of the host name on
+// loopback. Without a CA file, 3.4 trusts any certificate on loopback, and on
+// other addresses it sends the login before it has accepted the certificate.
 
 #ifndef TRIVET_SRC_ADAPTERS_MYSQL_MYSQL_TLS_H_
 #define TRIVET_SRC_ADAPTERS_MYSQL_MYSQL_TLS_H_
@@ -20,10 +20,11 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
-// The words of libmariadb 3.4 for a certificate that names another host.
+// libmariadb 3.4's message for a certificate that names another host.
 inline constexpr char kWrongMysqlHost[] = "Hostname verification failed";
 
-// kUnimplemented: this libmariadb cannot verify as `options` asks.
+// Returns kUnimplemented if this libmariadb cannot verify certificates as
+// `options` asks.
 absl::Status CheckMysqlCanVerify(const MysqlOptions& options);
 
 // Returns the result of `connect`, which calls mysql_real_connect on `mysql`.

@@ -41,8 +41,9 @@ UPDATE trivet_register
 SET version = LAST_INSERT_ID(GREATEST(version + 1, $0)), value = $2
 WHERE name = $1 AND version = $3)sql";
 
-// The setting can change under an open connection. The failure makes it
-// reconnect, and SetUp then names the cause.
+// Prefixes `sql` with a statement that fails if commits are not durable,
+// because the settings can change while a connection is open. After that
+// failure the connection is replaced, and SetUp reports the cause.
 std::string IfDurable(const std::string& sql) {
   return absl::StrCat("SET autocommit = IF(", kMysqlIsDurable, ", 1, 2); ",
                       sql);
@@ -59,9 +60,11 @@ class MysqlRegisterSession {
         MysqlBytes(key);
     MysqlReply row = mysql_.Run(read);
     if (!row.status.ok()) return row.status;
-    // The caller must not act on a write that a crash can still take back.
+    // A version that is not known to be durable is synced first, because the
+    // caller must not act on a write that a crash could still undo.
     if (row.Number(0) != DurableVersion(key)) {
-      // It reads again, because another server may answer by now.
+      // The register is read again with the sync, because the connection may
+      // lead to another server by now.
       row = mysql_.Run(IfDurable(absl::StrCat(read, "; ", kMysqlSync)));
       if (!row.status.ok()) return row.status;
       DurableVersion(key) = row.Number(0);
