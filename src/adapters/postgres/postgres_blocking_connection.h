@@ -33,7 +33,8 @@ class PostgresBlockingConnection {
     // For idempotent statements. They run again on a new connection if an old
     // one turns out to be dead or to lead to a standby.
     kOnce,
-    // The same, but a transaction stays open, and `exchange` may call Close.
+    // Like kOnce, but a transaction stays open after Run, and `exchange` may
+    // call Close.
     kOnceAndStayOpen,
   };
 
@@ -51,11 +52,12 @@ class PostgresBlockingConnection {
         answer_timeout_(answer_timeout),
         retry_(retry) {}
 
-  // Returns the reply of `exchange`, or the error of `connect`. `is_durable`:
-  // the statements wait for the synchronous standbys.
+  // Returns the reply of `exchange`, or the error of `connect`. Set
+  // `is_durable` if the statements wait for the synchronous standbys.
   QueryReply Run(bool is_durable, Exchange exchange);
 
-  // For further statements of an open transaction. Null if it is closed.
+  // Returns the connection, for further statements of an open transaction.
+  // Returns null if the connection is closed.
   PGconn* handle() const { return connection_.get(); }
   void Close() { connection_ = nullptr; }
 
@@ -67,7 +69,8 @@ class PostgresBlockingConnection {
   const Retry retry_;
   PostgresTarget::Connection connection_{nullptr, nullptr};
   MonotonicTime used_at_;
-  bool has_replicated_ = false;  // On `connection_`.
+  // Whether `connection_` has made a durable commit.
+  bool has_replicated_ = false;
 };
 
 }  // namespace internal

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-//
-// The methods of PostgresTarget that choose a server, and block meanwhile.
+// The blocking methods of PostgresTarget, which choose a server and connect to
+// it.
 
 #include <libpq-fe.h>
 #include <sys/poll.h>
@@ -59,7 +59,7 @@ std::optional<absl::Status> FinishConnecting(PGconn* connection,
   return ConnectError(connection);
 }
 
-// `vet` may refuse a server.
+// Connects to the first of `hosts` that works, and that `vet` accepts.
 absl::StatusOr<PostgresTarget::Connection> ConnectToOneOf(
     const PostgresTarget& target, const Hosts& hosts,
     absl::FunctionRef<absl::Status(const ServerView&, const Credentials&)>
@@ -87,7 +87,8 @@ absl::StatusOr<PostgresTarget::Connection> ConnectToOneOf(
     QueryReply reply =
         PostgresQuery(connection.get(), timeout).Run(PostgresViewSql());
     if (reply.lost) {
-      // A pooler accepts the login itself, and then queues the query.
+      // A timeout here may mean a full pooler, which accepts the login itself
+      // and then queues the query.
       if (reply.timed_out) {
         reply.status = WithMessage(
             reply.status,
@@ -113,7 +114,8 @@ absl::StatusOr<PostgresTarget::Connection> ConnectToOneOf(
 }
 
 PrimaryWatch::Probes ProbesOf(PostgresTarget target) {
-  target.watch = nullptr;  // It keeps the probes.
+  // The watch stores the probes, so they must not own the watch in turn.
+  target.watch = nullptr;
   target.log = nullptr;
   target.parameters["target_session_attrs"] = "any";
   const Hosts all = target.ListHosts();

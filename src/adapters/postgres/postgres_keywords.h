@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-//
-// For the URL layer, which does not include libpq's headers.
+// Lets the URL parser ask about libpq's parameters without including libpq's
+// headers.
 
 #ifndef TRIVET_SRC_ADAPTERS_POSTGRES_POSTGRES_KEYWORDS_H_
 #define TRIVET_SRC_ADAPTERS_POSTGRES_POSTGRES_KEYWORDS_H_

@@ -53,8 +53,9 @@ constexpr char kSwapLogEpoch[] = R"sql(
 UPDATE $0.trivet_log SET epoch = $3 WHERE name = $1 AND epoch = $2
 RETURNING true)sql";
 
-// The UPDATE locks the head until the commit, so a claim waits for this append.
-// Merely reading the epoch would let it commit after the claim's scan.
+// The UPDATE locks the log's head row until the commit, so a new owner's claim
+// of the log waits for this append. If the append only read the epoch, it could
+// commit after the new owner has scanned the log.
 constexpr char kWriteLog[] = R"sql(
 WITH head AS (
   UPDATE $0.trivet_log SET first_index = $5, next_index = $6
@@ -66,8 +67,9 @@ WITH head AS (
   INSERT INTO $0.trivet_log_batch SELECT name, $4, $7 FROM head WHERE $6 > $4
 ) SELECT true, $8 FROM head)sql";
 
-// On a session of its own, a write is one planned statement. Without the last
-// setting, a plan for a small table would stay until the next ANALYZE.
+// Without a pooler, a write is a single prepared statement. enable_seqscan is
+// off, because a plan that was made for a small table would otherwise stay
+// until the next ANALYZE.
 constexpr char kPlanWrites[] = R"sql(
 SET default_transaction_isolation = 'read committed';
 SET client_min_messages = warning;
@@ -139,7 +141,8 @@ class PostgresLogTable final : public LogTable {
     if (!reply.status.ok()) return reply.status;
     std::vector<std::string> batches;
     for (const auto& row : reply.rows) {
-      // An undecodable batch stays empty, which reads as damage.
+      // A batch that cannot be decoded stays empty, which the caller reports as
+      // damage.
       if (!row.empty()) absl::Base64Unescape(row[0], &batches.emplace_back());
     }
     return batches;
@@ -162,7 +165,8 @@ class PostgresLogTable final : public LogTable {
     return Change([&](bool) { return sql; }, /*may_plan=*/false);
   }
 
-  // A pooler may run the next statement in another session.
+  // Prepares the write statement, except behind a pooler, which may run the
+  // next statement in another session.
   QueryReply PlanWrites(PostgresQuery* query) {
     QueryReply reply = query->Run("SELECT pg_backend_pid()");
     is_planned_ =
@@ -173,7 +177,8 @@ class PostgresLogTable final : public LogTable {
         Sql(kWriteLog, "$1", "$2", "$3", "$4", "$5", "$6", MakeDurableSql())));
   }
 
-  // The transaction is one message, so a stopped client never holds the lock.
+  // The whole transaction is sent as one message, so that a paused client never
+  // holds the lock on the log's head.
   absl::StatusOr<bool> Change(
       absl::FunctionRef<std::string(bool is_planned)> sql, bool may_plan) {
     const absl::Duration timeout = target_.answer_timeout;
@@ -209,7 +214,9 @@ class PostgresLogTable final : public LogTable {
 
   const PostgresTarget target_;
   const std::string name_;
-  std::optional<bool> is_planned_;  // On this connection. Missing: not tried.
+  // Whether this connection has prepared the write. It is empty until that was
+  // tried.
+  std::optional<bool> is_planned_;
   // A write whose reply was lost may have happened, so it must not run again.
   PostgresBlockingConnection connection_{
       [this] {

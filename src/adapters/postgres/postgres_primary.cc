@@ -30,7 +30,8 @@ enum ViewColumn : size_t {
 
 }  // namespace
 
-// On a primary, the checkpoint's timeline would be outdated after a promotion.
+// A primary's timeline is read from the name of its WAL file, because the
+// checkpoint's timeline is outdated just after a promotion.
 std::string PostgresViewSql() {
   return TryEachSql({
       "pg_catalog.pg_is_in_recovery()",
@@ -64,8 +65,8 @@ absl::StatusOr<ServerView> PostgresViewOf(const Endpoint& endpoint,
 
   view.is_writable = TriedValue(reply, kViewIsStandby).value_or("") != "true";
   view.is_frozen = TriedValue(reply, kViewReadOnly).value_or("") == "on";
-  // Without the family, all servers of a URL count as one cluster, which makes
-  // the checks only stricter.
+  // If the server hides its system identifier, all servers of a URL count as
+  // one cluster. That only makes the checks stricter.
   view.family = TriedValue(reply, kViewSystemId).value_or("");
 
   const absl::StatusOr<std::string> start = TriedValue(reply, kViewStart);

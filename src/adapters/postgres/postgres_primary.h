@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-//
-// What a PrimaryWatch needs to know of PostgreSQL. A generation is a timeline.
+// What a PrimaryWatch needs to know about PostgreSQL. A server's generation is
+// its timeline.
 
 #ifndef TRIVET_SRC_ADAPTERS_POSTGRES_POSTGRES_PRIMARY_H_
 #define TRIVET_SRC_ADAPTERS_POSTGRES_POSTGRES_PRIMARY_H_
@@ -17,11 +17,12 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
-// Returns one row. A function that the server refuses costs only its column.
+// Returns a query for one row that describes the server. If the server refuses
+// a function, only that function's column is lost.
 std::string PostgresViewSql();
 
-// Fails if the query has failed and a retry may help, so that an outage cannot
-// switch the checks off.
+// Parses the reply to that query. A refusal only adds a warning. Any other
+// error is returned, so that an outage cannot switch the checks off.
 absl::StatusOr<ServerView> PostgresViewOf(const Endpoint& endpoint,
                                           const QueryReply& reply);
 

@@ -30,8 +30,8 @@ TRIVET_NAMESPACE_BEGIN
 namespace internal {
 namespace {
 
-// A block returns nothing, so it leaves the value of the expression $1 in the
-// setting $0. A refusal starts with '!'.
+// A DO block cannot return a value, so it stores the value of the expression $1
+// in the setting $0. After an error, it stores '!' and the message.
 constexpr char kTryExpression[] = R"sql(
 BEGIN
   PERFORM pg_catalog.set_config($0, ($1)::text, true);
@@ -42,8 +42,9 @@ END;)sql";
 void AddResult(PGresult* result, QueryReply* reply) {
   const ExecStatusType kind = PQresultStatus(result);
   if (kind != PGRES_COMMAND_OK && kind != PGRES_TUPLES_OK) {
-    // FATAL ends the session, perhaps after the commit. libpq's own errors have
-    // no severity.
+    // A FATAL error ends the session, perhaps after the commit, so the outcome
+    // is unknown. The same applies to libpq's own errors, which have no
+    // severity.
     const char* const severity =
         PQresultErrorField(result, PG_DIAG_SEVERITY_NONLOCALIZED);
     if (severity == nullptr || std::string_view(severity) != "ERROR")
@@ -62,11 +63,12 @@ void AddResult(PGresult* result, QueryReply* reply) {
   }
 }
 
-// The receiver that calls a connection's notice processor. It takes no
-// argument.
+// Returns libpq's default notice receiver, which calls the connection's notice
+// processor. It needs no argument, so it can be restored.
 PQnoticeReceiver DefaultReceiver() {
   static const PQnoticeReceiver receiver = [] {
-    PGconn* const unused = PQconnectStart("=");  // Malformed: contacts nothing.
+    // The connection string is malformed, so libpq contacts no server.
+    PGconn* const unused = PQconnectStart("=");
     const PQnoticeReceiver found =
         PQsetNoticeReceiver(unused, nullptr, nullptr);
     PQfinish(unused);
@@ -227,13 +229,15 @@ bool PostgresQuery::SeesWarnings() const {
 void PostgresQuery::Rollback() {
   const PGTransactionStatusType state = PQtransactionStatus(connection_);
   if (state == PQTRANS_INTRANS || state == PQTRANS_INERROR) Run("ROLLBACK");
-  // The caller left a statement running, so only the socket can end it.
+  // The caller has left a statement running, so only closing the socket can end
+  // the transaction.
   if (state == PQTRANS_ACTIVE) HangUp();
 }
 
 void PostgresQuery::HangUp() {
   shutdown(PQsocket(connection_), SHUT_RDWR);
-  // PQstatus, which a pool checks, is bad only once libpq has read to the end.
+  // A pool checks PQstatus, which reports the failure only after libpq has read
+  // to the end of the input.
   while (PQconsumeInput(connection_) != 0) {
   }
 }

@@ -25,8 +25,8 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
-// An expression that raises synchronous_commit for this transaction, or for the
-// session. Stronger settings stay.
+// Returns an SQL expression that raises synchronous_commit to "on", for this
+// transaction or for the session. A stronger setting is kept.
 inline std::string MakeDurableSql(bool for_session = false) {
   return std::string(
              "CASE WHEN current_setting('synchronous_commit') IN ('off', "
@@ -34,9 +34,10 @@ inline std::string MakeDurableSql(bool for_session = false) {
          (for_session ? "false" : "true") + ") END";
 }
 
-// Begins a transaction on a connection of trivet's. Its commit is durable, and
-// a cancelled wait for a standby is noticed. Only work that finishes earlier
-// transactions may override default_transaction_read_only.
+// Returns SQL that begins a transaction on one of trivet's own connections. Its
+// commit is durable, and a cancelled wait for a standby is noticed.
+// IfFrozen::kWrite overrides default_transaction_read_only, and is only for
+// work that finishes earlier transactions.
 enum class IfFrozen { kReadOnly, kWrite };
 std::string BeginDurableSql(absl::Duration answer_timeout, IfFrozen if_frozen);
 
@@ -58,14 +59,16 @@ struct QueryReply {
   absl::Status status;   // The first error.
   std::string sqlstate;  // Its code, if the server sent it.
   bool lost = false;     // The connection failed, so the effect is unknown.
-  std::string tag;       // Of the last statement that succeeded.
-  std::vector<std::vector<std::string>>
-      rows;  // Of the last result with columns.
+  // The command tag of the last statement that succeeded.
+  std::string tag;
+  // The rows of the last result that has columns.
+  std::vector<std::vector<std::string>> rows;
 
-  // The statements ran, but `status` is kUnavailable: no standby may have them.
+  // The statements ran, but the standbys may lack them, so `status` is
+  // kUnavailable.
   bool unreplicated = false;
 
-  bool timed_out = false;  // It is `lost`, because no answer came in time.
+  bool timed_out = false;  // No answer came in time. `lost` is set too.
 };
 
 // One round trip of one or more statements.
@@ -76,12 +79,15 @@ class PostgresQuery {
 
   void Send(const std::string& sql);
 
-  // After the timeout, shuts the socket down: the connection is then bad.
+  // Waits for the reply. At the timeout, this shuts the socket down, so the
+  // connection can no longer be used.
   QueryReply Await();
-  QueryReply AwaitAllRows();  // Not only those of the last result.
+  // Like Await, but keeps the rows of all results.
+  QueryReply AwaitAllRows();
 
-  // Commits the open transaction, and runs the one statement `sql` outside of
-  // any. A pooler sees one request, and so keeps its server connection.
+  // Commits the open transaction, and then runs the single statement `sql`
+  // outside a transaction. A pooler sees both as one request, so it does not
+  // give the server connection to another client in between.
   void SendAfterCommit(const std::string& sql);
   QueryReply AwaitAfterCommit();
 
@@ -94,8 +100,8 @@ class PostgresQuery {
   }
 
   // Runs each statement as a transaction of its own, with its own timeout.
-  // Returns the replies up to the first that is `lost`; close the connection
-  // then.
+  // Stops after the first reply that is `lost`. The caller must then close the
+  // connection.
   std::vector<QueryReply> RunEach(const std::vector<std::string>& statements,
                                   bool may_pipeline);
 
@@ -114,8 +120,9 @@ class PostgresQuery {
   // transaction back.
   void HangUp();
 
-  // False if the connection's owner has set a notice receiver. libpq cannot
-  // restore one, so QueryReply::unreplicated is then never set.
+  // Returns false if the connection's owner has set a notice receiver. trivet
+  // does not replace that receiver, because libpq could not restore it. So
+  // QueryReply::unreplicated is then never set.
   bool SeesWarnings() const;
 
  private:
@@ -136,7 +143,8 @@ class PostgresQuery {
 // appear in the server's log.
 std::string TryEachSql(const std::vector<const char*>& expressions);
 
-// Returns a column of that query as text, or the server's refusal.
+// Returns a column of the reply to TryEachSql as text, or the server's refusal
+// as an error.
 absl::StatusOr<std::string> TriedValue(const QueryReply& reply, size_t column);
 
 // Returns `text` as a string constant that is valid in every client encoding.

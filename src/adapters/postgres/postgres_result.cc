@@ -93,7 +93,8 @@ std::string SqlStateOf(const PGresult* error) {
 absl::Status PostgresError(std::string_view sqlstate,
                            std::string_view message) {
   const std::string text = OnOneLine(message);
-  // PgBouncer has one code for all of its errors.
+  // PgBouncer uses one SQLSTATE for all of its errors, so only the text tells
+  // them apart.
   const auto pooler_says = [&](const char* words) {
     return sqlstate == "08P01" && absl::StrContains(text, words);
   };
@@ -107,7 +108,7 @@ absl::Status PostgresError(std::string_view sqlstate,
   if (StartsWithAny(sqlstate, {"531", "532", "54"})) {
     return absl::ResourceExhaustedError(text);
   }
-  // An invalid row, or a corrupt page.
+  // A row is invalid, or a page is corrupt.
   if (StartsWithAny(sqlstate, {"22", "23", "XX001", "XX002"})) {
     return absl::DataLossError(text);
   }
@@ -168,8 +169,9 @@ absl::Status ConnectError(const PGconn* connection) {
         OnOneLine(text) + "; name the database user in the URL, or set PGUSER");
   }
   absl::Status error = absl::UnavailableError(OnOneLine(text));
-  // Mistakes in the settings have no code. If libpq translates its message, the
-  // error is retried like any other.
+  // Mistakes in the settings have no SQLSTATE, so they are recognized by their
+  // English text. If libpq translates the message, the error is retried like
+  // any other.
   for (const char* const words :
        {"certificate verify failed", "does not match host name",
         "root certificate file", "does not support SSL", "alert unknown ca",

@@ -64,7 +64,7 @@ class PostgresResult {
   int rows() const { return PQntuples(result_.get()); }
   bool has_row() const { return rows() > 0; }
 
-  // Return nullopt if the column is missing, NULL or in the wrong format.
+  // These return nullopt if the column is missing, NULL or in the wrong format.
   std::optional<int64_t> Int(int column, int row = 0) const;
   std::optional<std::string_view> Bytes(int column, int row = 0) const;
 
@@ -82,7 +82,8 @@ absl::Status PostgresError(std::string_view sqlstate, std::string_view message);
 // Converts an error result. Omits the detail field, which quotes values.
 absl::Status StatusOf(const PGresult* error);
 
-// Converts a connection's error. REQUIRES: it is set to PQERRORS_VERBOSE.
+// Converts a connection's error. REQUIRES: the connection's verbosity is
+// PQERRORS_VERBOSE.
 absl::Status ConnectError(const PGconn* connection);
 
 }  // namespace internal

@@ -126,8 +126,9 @@ PGconn* StartConnection(const Parameters& parameters) {
                               /*expand_dbname=*/0);
 }
 
-// libpq applies service files only when it connects. The invalid sslmode stops
-// it after that step and before it uses the network.
+// Returns the parameters with libpq's defaults and service file applied. libpq
+// applies a service file only when it connects. The invalid sslmode stops it
+// after that step, and before it uses the network.
 Parameters EffectiveParameters(Parameters parameters) {
   parameters["sslmode"] = "none";
   PGconn* const connection = StartConnection(parameters);
@@ -136,9 +137,9 @@ Parameters EffectiveParameters(Parameters parameters) {
   return parameters;
 }
 
-// Probes keep a NAT from forgetting an idle connection, and reveal a dead one
-// before a request needs it. They never give up before `answer_timeout`. The
-// URL and the service file take precedence.
+// TCP keep-alives stop a NAT from forgetting an idle connection, and reveal a
+// dead one before a request needs it. They never give up before
+// `answer_timeout`. The URL and the service file take precedence.
 void AddKeepalives(absl::Duration answer_timeout, Parameters* parameters) {
   constexpr int64_t kSeconds = 5;
   const int64_t count =
@@ -188,7 +189,8 @@ PostgresTarget::Hosts PostgresTarget::ListHosts() const {
     hosts.endpoints.push_back({host, port, host[0] == '/' || host[0] == '@'});
   }
   if (usable) return hosts;
-  // libpq's default socket, or a mistake for libpq to report.
+  // The settings either mean libpq's default socket, or have a mistake that
+  // libpq will report.
   return {{{"", 0, /*is_path=*/true}}, {}};
 }
 
@@ -197,7 +199,8 @@ PGconn* PostgresTarget::Connect(const Hosts& hosts,
   Parameters chosen = parameters;
   if (!hosts.names.empty()) {
     chosen["host"] = hosts.names[winner.endpoint];
-    chosen["hostaddr"] = winner.address;  // So libpq looks up no name.
+    // With hostaddr, libpq does not look the name up again.
+    chosen["hostaddr"] = winner.address;
     chosen["port"] = absl::StrCat(hosts.endpoints[winner.endpoint].port);
   }
   if (credentials.password_changes()) {
@@ -221,7 +224,8 @@ absl::StatusOr<PostgresTarget> PostgresTargetOf(
   status.Update(CheckDuration("PostgresOptions.answer_timeout",
                               options.answer_timeout, absl::Milliseconds(10),
                               absl::Minutes(1)));
-  // Between keywords, libpq skips blanks. In a URI they are part of a name.
+  // libpq skips blanks between keywords, but in a URI, it would take them as
+  // part of a name.
   const auto text = absl::StripLeadingAsciiWhitespace(options.connection);
   const bool is_uri = absl::StartsWith(text, "postgres://") ||
                       absl::StartsWith(text, "postgresql://");
@@ -232,7 +236,8 @@ absl::StatusOr<PostgresTarget> PostgresTargetOf(
   char* error = nullptr;
   PQconninfoOption* const parsed =
       PQconninfoParse(options.connection.c_str(), &error);
-  PQfreemem(error);  // Not reported: it may quote the password.
+  // The message is not reported, because it may quote the password.
+  PQfreemem(error);
   if (parsed == nullptr) {
     return ConnectionStringError(
         "is not a valid libpq connection string or URI, or has an option that "
@@ -261,7 +266,8 @@ absl::StatusOr<PostgresTarget> PostgresTargetOf(
   status = target.credentials.Check("PostgresOptions");
   if (status.ok()) status = MoveToBackground(&target.log);
   if (!status.ok()) return status;
-  // libpq leaves this parameter to callers of its non-blocking interface.
+  // libpq ignores connect_timeout in its non-blocking interface, so trivet must
+  // enforce it.
   int seconds = 0;
   target.connect_timeout =
       absl::SimpleAtoi(GetParameter(given, "connect_timeout"), &seconds) &&

@@ -30,43 +30,45 @@ TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 struct PostgresTarget {
-  std::map<std::string, std::string> parameters;  // By libpq's keywords.
+  std::map<std::string, std::string> parameters;  // Keyed by libpq's keywords.
   std::string name;                               // For error messages.
   std::string schema;
   absl::Duration answer_timeout;
   absl::Duration connect_timeout;
   CredentialSource credentials;
-  ConnectionLog log;  // Does not block.
+  ConnectionLog log;  // Calls of this log do not block.
   std::shared_ptr<PrimaryWatch> watch;
 
   // The hosts that libpq would try now, whether they come from `parameters`,
-  // the environment or a service file. Looks up no name.
+  // the environment or a service file. ListHosts makes no DNS look-up.
   struct Hosts {
     std::vector<Endpoint> endpoints;
     std::vector<std::string> names;  // For certificate verification.
   };
   TRIVET_EXPORT Hosts ListHosts() const;
 
-  // Starts to connect to `winner`, one of `hosts`. Null: out of memory.
+  // Starts to connect to `winner`, one of `hosts`. Returns null if memory runs
+  // out.
   PGconn* Connect(const Hosts& hosts, const Dialer::Winner& winner) const;
 
   // Connects to the primary, and blocks meanwhile.
   using Connection = std::unique_ptr<PGconn, void (*)(PGconn*)>;
   absl::StatusOr<Connection> ConnectAndWait(ServerView* view = nullptr) const;
 
-  // The calls of `watch`, with probes of the listed hosts.
+  // These call the same methods of `watch`, with probes for the listed hosts.
   absl::Status Admit(const ServerView& own, const Credentials& loaded) const;
   absl::Status Recheck(const ServerView& own, MonotonicTime now) const;
   absl::Status RecheckAddress(const ServerView& own) const;
 
-  // An SQL expression for where `table` is. Its value is the same on a standby,
-  // and differs after a dump has been restored.
+  // Returns an SQL expression that identifies `table` by cluster, database and
+  // OID. Its value is the same on a standby, and differs after a dump has been
+  // restored.
   std::string PlaceSql(const char* table) const;
 };
 
-// kInvalidArgument: an option is out of range, or `connection` is malformed.
-// Errors quote no part of `connection`, because a password with an unescaped
-// '@' or '/' can end up in any field.
+// Returns kInvalidArgument if an option is out of range, or if `connection` is
+// malformed. Errors quote no part of `connection`, because a password with an
+// unescaped '@' or '/' can end up in any field.
 TRIVET_EXPORT absl::StatusOr<PostgresTarget> PostgresTargetOf(
     const PostgresOptions& options);
 

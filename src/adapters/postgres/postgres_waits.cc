@@ -19,7 +19,8 @@ TRIVET_NAMESPACE_BEGIN
 namespace internal {
 namespace {
 
-// It looks twice, because a long statement also ends with a brief wait.
+// The statement looks twice, because a long statement that is healthy also ends
+// with a brief wait for the standby.
 constexpr char kCheckStandbys[] = R"sql(
 DO $$do$$
 DECLARE waiting int[];
@@ -57,7 +58,8 @@ std::string CheckStandbysSql(absl::Duration answer_timeout) {
                           absl::ToInt64Milliseconds(answer_timeout));
 }
 
-// The code is that of any warning, and the text is translated.
+// The warning is recognized by its source file, because its SQLSTATE is that of
+// any warning, and its text may be translated.
 bool IsCancelledStandbyWait(const PGresult* notice) {
   const char* const file = PQresultErrorField(notice, PG_DIAG_SOURCE_FILE);
   return SqlStateOf(notice) == "01000" &&

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-//
-// The server's waits for locks and for synchronous standbys. A server process
-// goes on waiting after its client has timed out and left.
+// Limits and checks for the server's waits for locks and for synchronous
+// standbys. They are needed because a server process goes on waiting after its
+// client has timed out and left.
 
 #ifndef TRIVET_SRC_ADAPTERS_POSTGRES_POSTGRES_WAITS_H_
 #define TRIVET_SRC_ADAPTERS_POSTGRES_POSTGRES_WAITS_H_
@@ -26,13 +26,15 @@ int64_t LockWaitMillis(absl::Duration answer_timeout);
 std::string LimitLockWaitsSql(absl::Duration answer_timeout);
 
 // A statement that fails while a commit of this user and application has been
-// waiting for a standby for more than `answer_timeout`. It precedes the first
-// durable write of a connection, or each reconnect would leave one more waiting
-// process. Cancelling those instead would make unreplicated writes visible.
+// waiting for a standby for more than `answer_timeout`. It runs before the
+// first durable write of a connection, because each reconnect would otherwise
+// leave one more waiting process. Cancelling those processes instead would make
+// unreplicated writes visible.
 std::string CheckStandbysSql(absl::Duration answer_timeout);
 
-// Makes a commit wait until the synchronous standbys have every earlier one. It
-// waits only if it has written to the WAL.
+// Makes a commit wait until the synchronous standbys have every earlier commit.
+// A commit waits only if it has written to the WAL, so this writes an empty
+// logical message.
 inline constexpr char kAwaitStandbys[] = R"sql(
 SELECT pg_logical_emit_message(true, 'trivet', '')
 WHERE current_setting('synchronous_standby_names') <> '')sql";

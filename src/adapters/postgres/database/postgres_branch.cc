@@ -33,23 +33,27 @@ TRIVET_NAMESPACE_BEGIN
 namespace internal {
 namespace {
 
-// A warning of a cancelled wait does not reach the client at this level.
+// Two columns that show whether a commit waits for standbys, and whether the
+// client would hear of a cancelled wait. That warning is suppressed if
+// client_min_messages is "error".
 constexpr char kStandbysAndMessages[] =
     "current_setting('synchronous_standby_names'), "
     "current_setting('client_min_messages')";
 
-// Fails in a read-only transaction, if it follows a savepoint.
+// After a savepoint, this expression fails if the transaction is read-only.
 constexpr char kCheckWritable[] =
     "set_config('transaction_read_only', 'off', true)";
 
-// COMMIT PREPARED runs with the session's settings, which SET LOCAL hides until
-// the branch is prepared.
+// Asks whether COMMIT PREPARED will wait for the standbys and report a
+// cancelled wait. That depends on the session's settings, which SET LOCAL hides
+// until the branch is prepared. So this query follows PREPARE.
 constexpr char kSessionAwaitsStandbys[] =
     "; SELECT current_setting('synchronous_commit') NOT IN ('off', 'local') "
     "AND current_setting('client_min_messages') <> 'error'";
 
-// Behind a pooler, an empty transaction keeps the server connection until the
-// decision. The pool may fill with clients that wait for this branch's rows.
+// Behind a pooler, this opens an empty transaction after PREPARE, to keep the
+// server connection until the decision. Otherwise clients that wait for this
+// branch's rows could fill the pool, and the branch could not be finished.
 constexpr char kKeepServer[] =
     "; BEGIN; SET LOCAL idle_in_transaction_session_timeout = 60000";
 
@@ -73,7 +77,8 @@ absl::Status StatementError(const QueryReply& reply) {
   if (reply.sqlstate == "40001") cause = RetryCause::kSerializationFailure;
   if (reply.sqlstate == "40P01") cause = RetryCause::kDeadlock;
   if (reply.sqlstate == "55P03") cause = RetryCause::kLockTimeout;
-  // A resource has run out, or an operator has stepped in.
+  // Class 53 means insufficient resources, and class 57 an operator's
+  // intervention.
   if (absl::StartsWith(reply.sqlstate, "53") ||
       absl::StartsWith(reply.sqlstate, "57"))
     cause = RetryCause::kUnavailable;
@@ -87,8 +92,9 @@ std::string SetMarkSql(const std::string& mark) {
   return absl::StrCat("SET LOCAL trivet.mark = '", mark, "'");
 }
 
-// trivet.mark is set for one transaction only. If it has changed, a statement
-// of the caller has ended the transaction and begun another.
+// Begin sets trivet.mark to a random value for one transaction only. If the
+// value has changed by the commit, a statement of the caller has ended the
+// transaction and begun another.
 class PostgresBranch final : public DatabaseBranch {
  public:
   PostgresBranch(PGconn* connection, const PostgresBranchSettings& settings,
@@ -137,7 +143,8 @@ class PostgresBranch final : public DatabaseBranch {
   }
 
   // Only the role that prepares a branch may finish it, and SET LOCAL ROLE ends
-  // with PREPARE. So the division fails under another role.
+  // with PREPARE. So the query divides by zero, and thus prevents the PREPARE,
+  // if the current role is not that of trivet's own connection.
   void StartPrepare(const TxnId& id) override {
     id_ = id;
     SendChecked(
@@ -174,7 +181,7 @@ class PostgresBranch final : public DatabaseBranch {
     if (status.ok() && MayMissCancel(reply))
       status = settings_.own->AwaitStandbys();
     if (!status.ok()) {
-      // If this fails, recovery aborts the branch.
+      // If this rollback fails, recovery aborts the branch.
       StartFinish(Decision::kAbort);
       AwaitFinish().IgnoreError();
       return status;
@@ -191,8 +198,10 @@ class PostgresBranch final : public DatabaseBranch {
     is_pooled_ ? query_.SendAfterCommit(sql) : query_.Send(sql);
   }
 
-  // No setting can be changed for COMMIT PREPARED alone. The error hands over
-  // to PostgresDatabase::Finish, which waits for the standbys.
+  // If the session's settings let COMMIT PREPARED skip the standbys, this
+  // returns an error, because no setting can be changed for that statement
+  // alone. The caller then uses PostgresDatabase::Finish, which waits for the
+  // standbys.
   absl::Status AwaitFinish() override {
     absl::Status status =
         (is_pooled_ ? query_.AwaitAfterCommit() : query_.Await()).status;
@@ -213,14 +222,16 @@ class PostgresBranch final : public DatabaseBranch {
             parts));
     QueryReply reply = AwaitChecked();
     if (reply.sqlstate == "25001" && reply.rows.empty()) {
-      // A branch without changes need not commit together with the decision.
+      // The transaction is read-only. If it has written nothing, the decision
+      // can be committed in a separate transaction.
       if (absl::Status clean = CheckNothingWritten(); !clean.ok()) return clean;
       if (absl::Status open = CheckNotFrozen(); !open.ok()) return open;
       reply =
           query_.Run("COMMIT; " + BeginDurableSql(timeout_, IfFrozen::kWrite) +
                      checks + DecideSql(key, parts));
     }
-    // kUnavailable makes the caller settle the row, which waits for standbys.
+    // If CheckReplicated returns kUnavailable, the caller settles the
+    // decision's row, and that write waits for the standbys.
     if (reply.tag == "COMMIT" && !reply.rows.empty())
       return CheckReplicated(reply);
     if (reply.sqlstate == kDivisionByZero &&
@@ -228,7 +239,8 @@ class PostgresBranch final : public DatabaseBranch {
       return OnOtherServer();
     const bool insert_failed =
         !absl::StartsWith(reply.tag, "INSERT") && !reply.lost;
-    // There is no transaction, or the key is NULL.
+    // Either no transaction is open, or the key is NULL because trivet.mark has
+    // changed.
     if (insert_failed &&
         (reply.sqlstate == kNoTransaction || reply.sqlstate == "23502"))
       return EndedEarly();
@@ -251,7 +263,8 @@ class PostgresBranch final : public DatabaseBranch {
         mark_, "')::int; COMMIT"));
     if (reply.tag == "COMMIT" && !reply.rows.empty()) {
       if (CheckReplicated(reply).ok()) return absl::OkStatus();
-      // Another server's standbys would prove nothing.
+      // The wait confirms the commit only if trivet's own connection still
+      // leads to the same server.
       const bool is_confirmed = settings_.own->AwaitStandbys().ok() &&
                                 settings_.own->view().instance == instance_;
       return is_confirmed ? absl::OkStatus() : CheckReplicated(reply);
@@ -268,8 +281,9 @@ class PostgresBranch final : public DatabaseBranch {
   }
 
  private:
-  // Sends the query `checks` in a savepoint, and `rest` after that has ended.
-  // So no subtransaction needs an xid.
+  // Sends the query `checks` inside a savepoint, and `rest` after the savepoint
+  // is released. The writes in `rest` thus run outside the subtransaction,
+  // which then needs no xid.
   void SendChecked(const std::string& checks, const std::string& rest) {
     has_unread_result_ =
         PQtransactionStatus(query_.connection()) == PQTRANS_ACTIVE;
@@ -280,7 +294,8 @@ class PostgresBranch final : public DatabaseBranch {
         "; RELEASE trivet", rest));
   }
 
-  // The reply has the rows of all statements.
+  // Returns the reply to SendChecked, with the rows of all statements. Repeats
+  // the request as text if its prepared statement could not be used.
   QueryReply AwaitChecked() {
     QueryReply reply = query_.AwaitAllRows();
     if (!settings_.checks->MustRepeat(reply)) return reply;
@@ -319,8 +334,9 @@ class PostgresBranch final : public DatabaseBranch {
                : absl::OkStatus();
   }
 
-  // A pooler can change the server under a connection that Begin has checked.
-  // The result is 1 or 0.
+  // Returns an SQL expression that is 1 on the server of trivet's own
+  // connection, and 0 on any other. A pooler can move a connection to another
+  // server after Begin has checked it.
   std::string IsOwnServerSql() const {
     if (instance_.empty()) return "1";
     return absl::StrCat("(", kServerStart, " = ", SqlLiteral(instance_),
@@ -363,8 +379,10 @@ class PostgresBranch final : public DatabaseBranch {
     return absl::OkStatus();
   }
 
-  // The caller may have made the branch read-only. If the server has done so,
-  // its successor would lack the decision.
+  // A branch may be read-only because the caller chose that, or because the
+  // whole server is frozen (default_transaction_read_only), as in a failover. A
+  // frozen server must not store the decision, because the next primary would
+  // lack it.
   absl::Status CheckNotFrozen() const {
     const absl::Status current = settings_.own->CheckCurrentNow();
     if (!current.ok()) {
@@ -385,12 +403,14 @@ class PostgresBranch final : public DatabaseBranch {
   const PostgresBranchSettings& settings_;
   const PostgresIdentity& database_;
   const absl::Duration timeout_;
-  const std::string instance_;  // Of trivet's own connection.
+  // Identifies the server that trivet's own connection had reached at Begin.
+  const std::string instance_;
   const std::string mark_;
   const bool adopted_;
   const bool is_pooled_;
   bool has_begun_;
-  const std::string limit_waits_;  // So that the server gives up first.
+  // Shortens lock_timeout, so that the server gives up before this client does.
+  const std::string limit_waits_;
   PostgresQuery query_;
   PostgresResultWatch watch_;
   PostgresBranchLimits::Kept guess_;
@@ -417,8 +437,9 @@ absl::StatusOr<std::unique_ptr<DatabaseBranch>> BeginPostgresBranch(
     PGconn* connection, const PostgresBranchSettings& settings, bool adopt,
     bool is_pooled) {
   const std::string mark = absl::StrCat(RandomSeed());
-  if (adopt) {  // A branch would roll the caller's transaction back on an
-                // error.
+  // The mark is set before the branch exists, because after an error, the
+  // branch's destructor would roll the caller's transaction back.
+  if (adopt) {
     const QueryReply reply =
         PostgresQuery(connection, settings.own->target().answer_timeout)
             .Run(SetMarkSql(mark));
@@ -427,8 +448,9 @@ absl::StatusOr<std::unique_ptr<DatabaseBranch>> BeginPostgresBranch(
   auto branch = std::make_unique<PostgresBranch>(connection, settings, mark,
                                                  adopt, is_pooled);
   if (!adopt) branch->StartBegin();
-  // All clients must get their server connections in the order of the branches,
-  // or two pools could deadlock.
+  // Behind a pooler, this waits until the branch has a server connection. All
+  // clients must get those in the order of their branches, or two pools could
+  // deadlock.
   if (is_pooled) {
     if (absl::Status begun = branch->AwaitBegin(); !begun.ok()) return begun;
   }

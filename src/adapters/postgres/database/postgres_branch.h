@@ -22,17 +22,19 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
-// "trivet:OID:". A gid is unique in its cluster.
+// Returns "trivet:OID:", which starts the gid (the name of a prepared
+// transaction) of each branch. It includes the database's OID because a gid
+// must be unique in the whole cluster.
 std::string GidPrefix(const PostgresIdentity& database);
 
-// COMMIT PREPARED or ROLLBACK PREPARED.
+// Returns the statement COMMIT PREPARED or ROLLBACK PREPARED for the branch.
 std::string FinishSql(const PostgresIdentity& database, const TxnId& id,
                       Decision decision);
 
 // What all branches in one database share.
 struct PostgresBranchSettings {
-  PostgresOwnConnection* own;  // Identified.
-  std::string table;           // Qualified and quoted.
+  PostgresOwnConnection* own;  // Its Identify has succeeded.
+  std::string table;           // The decision table, qualified and quoted.
   PostgresBranchLimits* limits;
   PostgresPlannedChecks* checks;
 };

@@ -44,7 +44,8 @@ struct BranchLimit {
   uint32_t jitter;
 };
 
-// With jitter, one side of a deadlock gives up first and the other succeeds.
+// lock_timeout has jitter, so that one side of a deadlock gives up first and
+// the other succeeds.
 constexpr BranchLimit kBranchLimits[] = {
     {"lock_timeout", 5500, 1000},
     {"idle_in_transaction_session_timeout", 60000, 0}};

@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
+// Puts upper limits on a branch's timeouts, but keeps a timeout that is already
+// shorter.
 //
-// Limits a branch's timeouts, and keeps those that are shorter already.
-//
-// A conditional SET needs a query, after which the caller could not set the
-// isolation level. So Begin assumes what it found on this connection the last
-// time, and checks that with SHOW. Only a wrong guess costs a round trip.
+// A conditional SET would need a query, after which the caller could no longer
+// set the isolation level. So Begin assumes that the timeouts are as it last
+// found them on this connection, and checks that with SHOW. Only a wrong guess
+// costs a round trip.
 
 #ifndef TRIVET_SRC_ADAPTERS_POSTGRES_DATABASE_POSTGRES_BRANCH_LIMITS_H_
 #define TRIVET_SRC_ADAPTERS_POSTGRES_DATABASE_POSTGRES_BRANCH_LIMITS_H_
@@ -28,11 +29,14 @@ namespace internal {
 // Thread-safe.
 class PostgresBranchLimits {
  public:
-  using Kept = std::bitset<2>;  // The timeouts that need no limit.
+  // Has a bit for each timeout, which is set if that timeout is short enough
+  // already.
+  using Kept = std::bitset<2>;
 
   Kept Guess(const PGconn* connection);
 
-  // Shows each timeout, and limits those that are not kept.
+  // Returns statements that show each timeout, and limit those that `guess`
+  // does not keep.
   static std::string Sql(Kept guess);
 
   // `shown` has the results of Sql. Returns the statements that correct a wrong
@@ -45,7 +49,8 @@ class PostgresBranchLimits {
   std::map<const PGconn*, Kept> kept_ ABSL_GUARDED_BY(mu_);
 };
 
-// Like LimitLockWaitsSql, but keeps a shorter one. It is an expression.
+// Like LimitLockWaitsSql, but keeps a shorter lock_timeout. Returns an
+// expression rather than a statement.
 std::string ShortenLockWaitsSql(absl::Duration answer_timeout);
 
 }  // namespace internal

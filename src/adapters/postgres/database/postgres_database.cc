@@ -113,7 +113,8 @@ class PostgresDatabaseImpl final : public PostgresDatabase {
   absl::Status CheckDecisionTable() override { return table_.Check(); }
   absl::StatusOr<DecisionRow> Settle(const TxnId& txn) override {
     if (absl::Status known = EnsureId(); !known.ok()) return known;
-    // A copy would lack the row.
+    // This first checks that the address still leads to the connected server.
+    // After a move, the old server would lack the newer decision rows.
     absl::Status current = own_->FollowAddress(/*is_urgent=*/false);
     if (!current.ok()) return current;
     return table_.Settle(txn);
@@ -129,7 +130,8 @@ class PostgresDatabaseImpl final : public PostgresDatabase {
       const std::vector<TxnId>& txns) override {
     if (txns.size() == 1 || !EnsureId().ok())
       return Database::SettleDecisionBatch(txns);
-    // After an error, the batch tries once more, and reports its own.
+    // An error is ignored here, because SettleBatch connects again and reports
+    // its own error.
     own_->FollowAddress(/*is_urgent=*/false).IgnoreError();
     return table_.SettleBatch(txns);
   }
@@ -155,13 +157,16 @@ class PostgresDatabaseImpl final : public PostgresDatabase {
     return table_.Forget(txns);
   }
   absl::Status Expire() override {
-    const absl::Status current = own_->CheckCurrentNow();  // For Health.
+    // This check makes Health report a server that is frozen or is no longer
+    // the primary.
+    const absl::Status current = own_->CheckCurrentNow();
     return current.ok() ? table_.Expire() : current;
   }
 
   uint64_t generation() override { return own_->view().generation; }
   absl::StatusOr<uint64_t> ReadGeneration() override {
-    // Behind a pooler, the server can change while the connection stays.
+    // This asks the server, because behind a pooler, the server can change
+    // while the connection stays open.
     const auto view = PostgresViewOf({}, own_->Read(PostgresViewSql()));
     if (!view.ok()) return view.status();
     return view->generation;
@@ -198,7 +203,9 @@ class PostgresDatabaseImpl final : public PostgresDatabase {
     }
     if (absl::Status current = own_->CheckCurrent(); !current.ok())
       return current;
-    // Each session is identified once for each server of our own connection.
+    // The result of CheckPeer is cached for each of the caller's sessions. The
+    // key includes moves(), so sessions are checked again once trivet's own
+    // connection has reached another server.
     constexpr size_t kSessionsMax = 4096;
     const std::string session = absl::StrCat(
         PQhost(connection), "\n", PQhostaddr(connection), "\n",
@@ -210,7 +217,8 @@ class PostgresDatabaseImpl final : public PostgresDatabase {
     }
     bool is_pooled = false;
     absl::Status status = own_->CheckPeer(connection, &is_pooled);
-    if (status.ok()) status = own_->CheckCurrent();  // It may have reconnected.
+    // CheckPeer may have reconnected, so the server is checked again.
+    if (status.ok()) status = own_->CheckCurrent();
     if (!status.ok()) return status;
     const MutexLock lock(&sessions_mu_);
     if (sessions_.size() >= kSessionsMax) sessions_.clear();

@@ -28,23 +28,28 @@ TRIVET_NAMESPACE_BEGIN
 namespace internal {
 namespace {
 
-// The first row decides. If another transaction has inserted one, the upsert
-// waits until that has committed or aborted.
+// Inserts an abort row for each transaction that has no row, and returns all
+// the rows. The first row to be inserted is the decision. So if another
+// transaction has inserted a row, the upsert waits until that transaction has
+// ended.
 constexpr char kSettle[] = R"sql(
 INSERT INTO $0 (txn, finished)
 SELECT key, now() + interval '$2 s' FROM unnest(ARRAY[$1]) key ORDER BY key
 ON CONFLICT (txn) DO UPDATE SET txn = excluded.txn
 RETURNING txn, parts IS NOT NULL, parts)sql";
 
-// An abort must outlive the transaction that it stopped. Recovery waits for
-// this statement, so it is short and waits for no other process.
+// Deletes expired rows, except those newer than the oldest open transaction. An
+// abort row must outlive the transaction that it stops from committing.
+// Recovery waits for this statement, so it is limited in size and skips locked
+// rows.
 constexpr char kExpire[] = R"sql(
 DELETE FROM $0 WHERE txn = ANY (ARRAY(
   SELECT txn FROM $0 WHERE finished < least(now() - interval '$1 s',
     (SELECT min(xact_start) FROM pg_stat_activity))
   LIMIT 50000 FOR UPDATE SKIP LOCKED)))sql";
 
-// What running the statements cannot show.
+// Finds the faults of the table that a trial of the statements (kRehearse)
+// would not reveal.
 constexpr char kTableFault[] = R"sql(
 SELECT CASE
   WHEN relpersistence <> 'p' THEN 'it is unlogged, so a crash would empty it'
@@ -52,13 +57,16 @@ SELECT CASE
 FROM pg_class c LEFT JOIN pg_attribute ON attrelid = c.oid AND attname = 'txn'
 WHERE c.oid = to_regclass($0))sql";
 
-// $1 is an abort, $2 a commit. Both must come back as they were written.
+// A trial of the statements on the table, which the caller rolls back. $1 is
+// the id of an abort, and $2 that of a commit. Both rows must be read back as
+// they were written.
 constexpr char kRehearse[] = R"sql(
 $3; INSERT INTO $0 (txn, parts) VALUES ($2, '1'); $4; $5 AND txn = $1;
 SELECT count(*) FROM $0 WHERE (txn = $1 AND parts IS NULL)
   OR (txn = $2 AND parts = '1' AND finished IS NULL))sql";
 
-// Whether the table is only another service's.
+// Whether this user may not write the table, which then presumably belongs to
+// another service.
 constexpr char kLacksRights[] = R"sql(
 SELECT NOT (has_schema_privilege(n.oid, 'USAGE')
             AND has_table_privilege(c.oid, 'INSERT, UPDATE, DELETE'))
@@ -93,7 +101,8 @@ absl::Status PostgresDecisionTable::Check() {
   if (reply.status.ok()) {
     if (reply.rows.empty()) return Unfit("it does not exist");
     if (!reply.Value(0).empty()) return Unfit(reply.Value(0));
-    // As long as real ids, for a column that limits the length.
+    // The trial ids are as long as real ids, so that they reveal a column that
+    // is too short.
     const std::string stem = absl::StrCat(id(), "#", UniqueId(), "/0.");
     const std::string abort = SqlLiteral(stem + "1000000000");
     const std::string commit = SqlLiteral(stem + "2000000000");
@@ -101,8 +110,9 @@ absl::Status PostgresDecisionTable::Check() {
         kRehearse, name_, abort, commit, SettleSql(abort), SettleSql(commit),
         absl::Substitute(kExpire, name_, kDecisionRetention.count())));
   }
+  // P0001 is raised by a trigger. It means an unfit table, and not an outage.
   if (absl::IsUnavailable(reply.status) && reply.sqlstate != "P0001")
-    return reply.status;  // P0001 comes from a trigger.
+    return reply.status;
   if (!reply.status.ok()) {
     return Unfit(std::string(absl::StripPrefix(reply.status.message(),
                                                own_.identity().name + ": ")));
@@ -178,8 +188,9 @@ absl::Status PostgresDecisionTable::LostRow() const {
                              ": trivet_decision did not keep a row");
 }
 
-// An id of version 1 may be decided in any schema of the database. It is an
-// abort only once all of them have an abort row.
+// An id of format 1 names no schema, so its decision may be in any schema of
+// the database. The transaction is aborted only once every schema's table has
+// an abort row.
 absl::StatusOr<Database::DecisionRow>
 PostgresDecisionTable::SettleInEverySchema(const TxnId& txn) {
   const auto own_rows = Read(&txn);
@@ -234,7 +245,8 @@ PostgresDecisionTable::ReadWhere(const std::string& condition) {
                              name_, " WHERE ", condition)));
 }
 
-// Rows are locked in the order of kSettle, so that the two cannot deadlock.
+// Rows are locked in the same order as in kSettle, so that the two statements
+// cannot deadlock.
 absl::Status PostgresDecisionTable::SetRetention(
     const std::vector<TxnId>& txns, Database::RowRetention retention) {
   using Retention = Database::RowRetention;
@@ -284,7 +296,8 @@ absl::Status PostgresDecisionTable::Forget(const std::vector<TxnId>& txns) {
 
 absl::Status PostgresDecisionTable::Expire() {
   if (!exists_ || (!is_fit_ && LacksRights())) return absl::OkStatus();
-  // Recovery calls this in every round, so Health shows an unfit table.
+  // Recovery calls Expire in every run, so this check makes Health report an
+  // unusable table.
   if (absl::Status fit = Check(); !fit.ok()) return fit;
   return own_
       .WriteLazily(absl::Substitute(kExpire, name_, kDecisionRetention.count()))

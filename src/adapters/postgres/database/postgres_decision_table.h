@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-//
-// PostgresDecisionTable: trivet_decision in one schema. The methods are those
-// of Database.
+// PostgresDecisionTable: the table trivet_decision in one schema. Its methods
+// implement the corresponding methods of Database.
 //
 // Thread safety: thread-safe.
 

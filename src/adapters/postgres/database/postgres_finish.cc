@@ -37,7 +37,8 @@ class FinishBatch {
       (branches_[i].is_listed || !HasReceiptToCheck(i) ? prepared : unlisted)
           .push_back(i);
     for (const size_t i : CheckReceipts(unlisted)) prepared.push_back(i);
-    // The xid of a branch that is gone now belongs to another transaction.
+    // If a branch is no longer prepared but its xid is in progress, the server
+    // has lost the branch and given the xid to another transaction.
     for (const size_t i : CheckReceipts(End(std::move(prepared))))
       results_[i] = absl::DataLossError(results_[i].message());
     AwaitStandbys();
@@ -52,12 +53,14 @@ class FinishBatch {
            !branches_[i].receipt.empty();
   }
 
-  // Returns the branches that were gone, and have a receipt to check.
+  // Commits or rolls back the branches. Returns those that were no longer
+  // prepared, and whose receipt must be checked.
   Indexes End(Indexes todo) {
     constexpr int kTries = 6;
     Indexes gone;
     for (int tries = 0; tries < kTries && !todo.empty(); ++tries) {
-      // Another process is finishing these branches.
+      // A retry means that another process is finishing these branches, so this
+      // gives that process time.
       if (tries > 0) PollLoop::Pause(absl::Milliseconds(5 << tries));
       std::vector<std::string> sql;
       for (const size_t i : todo)
@@ -79,7 +82,8 @@ class FinishBatch {
     return gone;
   }
 
-  // Returns the branches whose xids are in progress.
+  // Sets each branch's result from its receipt. Returns the branches whose xids
+  // are still in progress.
   Indexes CheckReceipts(const Indexes& todo) {
     std::vector<std::string> receipts;
     for (const size_t i : todo) receipts.push_back(branches_[i].receipt);
@@ -93,7 +97,8 @@ class FinishBatch {
     return running;
   }
 
-  // Otherwise a failover could revive a branch after its row is deleted.
+  // Waits until the standbys have the commits. Otherwise a failover could make
+  // a branch prepared again after its decision row is deleted.
   void AwaitStandbys() {
     Indexes commits;
     for (size_t i = 0; i < branches_.size(); ++i) {
@@ -114,8 +119,8 @@ class FinishBatch {
         "WHERE gid = " +
         SqlLiteral(GidPrefix(me) + txn.ToString()));
     if (!reply.status.ok()) return reply;
-    if (reply.rows.empty())
-      return own_->RunDurably(sql);  // Finished meanwhile.
+    // Another process has finished the branch meanwhile.
+    if (reply.rows.empty()) return own_->RunDurably(sql);
     if (reply.Value(1) == "t" && !me.is_pooled)
       return own_->RunDurablyAs(reply.Value(0), sql);
     reply.status = absl::PermissionDeniedError(absl::StrCat(

@@ -16,8 +16,8 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
-// Database::FinishBranchBatch, in a few round trips. Behind a pooler, each
-// branch takes one more.
+// Implements Database::FinishBranchBatch in a few round trips. Behind a pooler,
+// each branch needs another round trip.
 std::vector<absl::Status> FinishPostgresBranches(
     PostgresOwnConnection* own,
     const std::vector<Database::BranchToFinish>& branches);

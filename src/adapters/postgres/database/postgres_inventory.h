@@ -19,13 +19,14 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
-// Writes nothing. The databases share one connection.
+// Writes nothing to the server. The inventory has one Database for each schema,
+// and they share one connection.
 TRIVET_EXPORT absl::StatusOr<Inventory> TakePostgresInventory(
     const PostgresOptions& options);
 
 class PostgresOwnConnection;
 
-// A PostgresDatabase for `schema`.
+// Returns a PostgresDatabase for `schema` that uses the connection `own`.
 std::unique_ptr<Database> NewPostgresDatabase(
     std::shared_ptr<PostgresOwnConnection> own, const std::string& schema);
 

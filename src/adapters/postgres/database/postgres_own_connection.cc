@@ -35,8 +35,9 @@ TRIVET_NAMESPACE_BEGIN
 namespace internal {
 namespace {
 
-// Copies of one cluster share the system identifier. trivet.name tells them
-// apart, as a setting or in the comment, which the database's owner may change.
+// Copies of one cluster share the system identifier, so trivet.name tells them
+// apart. That name is either a setting, or a part of the database's comment,
+// which the database's owner can change.
 constexpr char kIdentify[] = R"sql(
 SELECT concat_ws('.', 'pg', system_identifier, d.oid,
          left(encode(sha256(convert_to(nullif(concat_ws(' ',
@@ -62,7 +63,8 @@ std::string ServerOf(const PGconn* connection) {
 
 PostgresIdentity IdentityIn(const QueryReply& reply, const PGconn* connection,
                             const std::string& server) {
-  // Behind a pooler, only an alias may tell two databases apart.
+  // The name includes the alias, because behind a pooler, two databases may
+  // differ in nothing else.
   const std::string alias = PQdb(connection);
   return {reply.Value(0),
           reply.Value(1),
@@ -122,7 +124,8 @@ absl::Status PostgresOwnConnection::CheckCurrent() {
   const ServerView server = view();
   if (!server.is_frozen && target_.watch->Check(server).ok())
     return absl::OkStatus();
-  if (server.is_frozen) {  // Only a new session sees that it has thawed.
+  // Only a new session shows whether the server accepts writes again.
+  if (server.is_frozen) {
     const MutexLock lock(&mu_);
     connection_->Close();
   }
@@ -161,7 +164,9 @@ absl::Status PostgresOwnConnection::FollowAddress(bool is_urgent) {
   return absl::OkStatus();
 }
 
-// At a silent server, the timeouts of all waiting threads would add up.
+// Returns the error of a failed attempt that began after `asked_at`. Waiting
+// threads share that error, because on a silent server, their timeouts would
+// otherwise add up.
 absl::Status PostgresOwnConnection::FailureSince(MonotonicTime asked_at) const {
   return connection_->handle() == nullptr && asked_at < failed_try_began_
              ? failure_
@@ -186,14 +191,16 @@ absl::Status PostgresOwnConnection::CheckSame(
       "; if it was restored or moved on purpose, restart the service"));
 }
 
-// Under SERIALIZABLE, a scan of the decisions would make commits fail.
+// This uses READ COMMITTED, because under SERIALIZABLE a scan of the decisions
+// would make concurrent commits fail.
 QueryReply PostgresOwnConnection::Read(const std::string& sql) {
   return Run("SET TRANSACTION ISOLATION LEVEL READ COMMITTED; " +
                  LimitLockWaitsSql(target_.answer_timeout) + sql,
              false);
 }
 
-// One locked row must not delay the recovery of other transactions for long.
+// The wait for locks is short, because one locked row must not delay the
+// recovery of other transactions for long.
 std::string PostgresOwnConnection::Begin() const {
   return BeginDurableSql(std::min(target_.answer_timeout, absl::Seconds(1.25)),
                          IfFrozen::kWrite);
@@ -295,7 +302,8 @@ absl::StatusOr<PostgresTarget::Connection> PostgresOwnConnection::Connect() {
   const QueryReply reply =
       PostgresQuery(connection->get(), target_.answer_timeout).Run(kIdentify);
   if (!reply.status.ok()) return ErrorOf(reply);
-  // A list of hosts names the database also after a failover.
+  // With several hosts, the name lists them all, so that it stays correct after
+  // a failover.
   const bool has_list = absl::StrContains(target_.name, ',');
   const PostgresIdentity found =
       IdentityIn(reply, connection->get(),
@@ -317,7 +325,8 @@ absl::StatusOr<PostgresTarget::Connection> PostgresOwnConnection::Connect() {
     shows_history_ = history.ok();
     is_identified_ = true;
   }
-  // Another database at this address has none of the decisions.
+  // Another database at this address is rejected, because it has none of the
+  // decisions.
   absl::Status same = CheckSame(found);
   if (!same.ok()) return same;
   can_prepare_ = found.can_prepare;

@@ -41,7 +41,7 @@ struct PostgresIdentity {
   std::string id;
   std::string user;
   std::string oid;
-  std::string name;  // For people.
+  std::string name;  // The name in messages.
   bool can_prepare = false;
   bool is_pooled = false;
 };
@@ -52,48 +52,51 @@ class PostgresOwnConnection : ForkGuard {
 
   const PostgresTarget& target() const { return target_; }
 
-  // Connects, unless that has succeeded before. Until then the identity has
-  // only a name.
+  // Connects to learn the identity, unless that is known. Until then,
+  // identity() has only its `name`.
   absl::Status Identify();
   const PostgresIdentity& identity() const {
     return is_identified_ ? identity_ : unknown_;
   }
 
-  // Fails unless `other` has this database and user, and may write without
-  // waiting for a missing standby. A copy on another server does not count.
+  // Fails unless the connection `other` has the same database and user as this
+  // one, and can write without waiting for a missing standby. A copy of the
+  // database on another server is rejected.
   absl::Status CheckPeer(PGconn* other, bool* is_pooled);
 
-  // Leaves a server that the PrimaryWatch has refused. Fails if there is no
-  // other, or if the database is frozen.
+  // Reconnects if the PrimaryWatch has refused the current server. Fails if
+  // there is no other server, or if the database is frozen, which means that
+  // default_transaction_read_only is on.
   absl::Status CheckCurrent();
 
-  // The same after asking the server, because a reload of its configuration
-  // also freezes open sessions.
+  // Like CheckCurrent, but asks the server first, because a reload of its
+  // configuration also freezes sessions that are already open.
   absl::Status CheckCurrentNow();
 
   // Whether the latest server shows its WAL positions; see postgres_receipt.h.
   bool shows_history() const { return shows_history_; }
 
-  // The checks that the latest server has refused.
+  // Returns a warning for each check that the latest server has refused.
   std::vector<std::string> Warnings();
 
-  bool can_prepare() const { return can_prepare_; }  // A restart can change it.
-  ServerView view();                                 // Of the latest server.
+  // Whether the server allows prepared transactions. A restart can change that.
+  bool can_prepare() const { return can_prepare_; }
+  ServerView view();  // Describes the latest server.
 
   // Changes whenever this connection reaches another running server.
   uint64_t moves() const { return moves_; }
-  // Changes moves(), so that each session is checked again.
+  // Changes moves(), so that each of the caller's sessions is checked again.
   void DistrustPeers() { ++moves_; }
 
-  // Whether the latest session or commit had synchronous_standby_names.
+  // Whether synchronous_standby_names was set in the latest session or commit.
   bool has_standbys() const { return has_standbys_; }
   void NoteStandbys(const std::string& names) {
     has_standbys_ = !names.empty();
   }
 
-  // Reconnects if the address now leads to another server. Unless `is_urgent`,
-  // it looks at most once a second. Fails if another thread has meanwhile tried
-  // in vain to connect.
+  // Reconnects if the address now leads to another server. It checks that at
+  // most once a second, unless `is_urgent` is set. Fails if another thread has
+  // failed to connect while this call was waiting.
   absl::Status FollowAddress(bool is_urgent);
 
   QueryReply Read(const std::string& sql);
@@ -109,7 +112,8 @@ class PostgresOwnConnection : ForkGuard {
   // Runs `sql`, which waits for the standbys, outside a transaction.
   QueryReply RunDurably(const std::string& sql);
 
-  // RunDurably for each statement. Without a pooler, they share a round trip.
+  // Calls RunDurably for each statement. Without a pooler, the statements share
+  // a round trip.
   std::vector<QueryReply> RunEachDurably(
       const std::vector<std::string>& statements);
 
@@ -117,7 +121,8 @@ class PostgresOwnConnection : ForkGuard {
   // because the role would pass to another client.
   QueryReply RunDurablyAs(const std::string& role, const std::string& sql);
 
-  // The schemas that have `table`, and whose names PostgresOptions can hold.
+  // Returns the schemas that have `table`, except those whose names are not
+  // valid in PostgresOptions.
   absl::StatusOr<std::vector<std::string>> SchemasWith(const char* table);
 
  private:
@@ -147,7 +152,8 @@ class PostgresOwnConnection : ForkGuard {
   SharedCall standbys_;
 
   Mutex mu_;
-  // The latest exchange that has left no connection.
+  // The start time and the error of the latest request that ended without a
+  // connection.
   MonotonicTime failed_try_began_ ABSL_GUARDED_BY(mu_) =
       MonotonicTime::InfinitePast();
   absl::Status failure_ ABSL_GUARDED_BY(mu_);

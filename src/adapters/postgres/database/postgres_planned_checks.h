@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
+// PostgresPlannedChecks: keeps the query that checks a branch as a prepared
+// statement in each of the caller's sessions, because planning that query costs
+// more than running it.
 //
-// PostgresPlannedChecks: keeps the query that checks a branch prepared in each
-// of the caller's sessions, because planning it costs more than running it.
-//
-// DISCARD ALL or DEALLOCATE can take a prepared statement away. So
-// the query follows a savepoint, from which it can be repeated as text. After
-// one such loss, all sessions get the text.
+// DISCARD ALL or DEALLOCATE can remove a prepared statement. So the query
+// follows a savepoint, from which it can be repeated as text. Once that has
+// happened in one session, the query is sent as text in all sessions.
 //
 // Thread safety: thread-safe.
 
@@ -33,7 +33,8 @@ class PostgresPlannedChecks {
   // Returns the statements that run `select` in the session of `query`.
   std::string Sql(const PostgresQuery& query, const std::string& select) {
     constexpr size_t kPlansMax = 4096;
-    // The savepoint will fail, so PREPARE would not run.
+    // Without a healthy transaction, the savepoint will fail and PREPARE will
+    // not run. So the plan must not be recorded as prepared.
     if (PQtransactionStatus(query.connection()) != PQTRANS_INTRANS)
       return select;
     const size_t hash = std::hash<std::string>()(select);
@@ -58,7 +59,8 @@ class PostgresPlannedChecks {
 
  private:
   Mutex mu_;
-  // The connection, its server process, and the hash of the query.
+  // Each entry is a connection, its server process, and the hash of a query
+  // that is prepared there.
   std::set<std::tuple<const void*, int, size_t>> planned_ ABSL_GUARDED_BY(mu_);
   bool has_lost_plan_ ABSL_GUARDED_BY(mu_) = false;
 };

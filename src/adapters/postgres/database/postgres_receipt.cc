@@ -28,9 +28,9 @@ constexpr char kHistoryColumns[] =
     "encode(timestamptz_send(pg_postmaster_start_time()), 'hex'), "
     "encode(timestamptz_send(statement_timestamp()), 'hex')";
 
-// $0 has the receipts, and $1 says whether the history has lost one. The status
-// of an xid from the future would be an error, and that of a very old one is
-// NULL.
+// $0 is the list of receipts, and $1 a condition for whether a receipt's branch
+// is missing from the server's history. pg_xact_status would fail for an xid
+// from the future, and returns NULL for a very old xid.
 constexpr char kCheckReceipts[] = R"sql(
 SELECT * FROM (
   SELECT receipt, x, CASE WHEN x >= pg_current_xact_id() THEN 'unknown'
@@ -39,9 +39,11 @@ SELECT * FROM (
     LATERAL (SELECT split_part(receipt, '.', 1)::xid8 AS x) xids) checked
 WHERE state <> 'committed' OR is_lost)sql";
 
-// A run of the server inherits the WAL up to the end of its replay. Without a
-// replay, the last checkpoint is at or after that point. Neon starts with the
-// checkpoint position 0/0, which says nothing about the history.
+// A condition for whether a receipt comes from an earlier run of the server,
+// and lies beyond the WAL that the current run has inherited. That WAL ends
+// where the replay ended. Without a replay, the last checkpoint is at or after
+// that point. Neon starts with the checkpoint position 0/0, which says nothing
+// about the history.
 constexpr char kIsBeyondHistory[] = R"sql(
 split_part(receipt, '.', 4) <>
   encode(timestamptz_send(pg_postmaster_start_time()), 'hex')
@@ -90,7 +92,8 @@ absl::StatusOr<std::map<std::string, absl::Status>> FindUncommitted(
   }
   if (list.empty()) return found;
   const bool checks_history = own->shows_history();
-  // Its own xid may be that of a lost branch, so it must not commit.
+  // The query is rolled back, because the server may give it the xid of a lost
+  // branch, which would then look committed.
   const QueryReply reply = own->WriteAndRollBack(absl::Substitute(
       kCheckReceipts, list, checks_history ? kIsBeyondHistory : "false"));
   if (!reply.status.ok()) return reply.status;

@@ -29,11 +29,13 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
-// The columns that a branch selects for its receipt, just before PREPARE.
+// Returns the columns that a branch selects for its receipt, just before
+// PREPARE.
 const char* ReceiptColumns(const PostgresOwnConnection& own);
 std::string ReceiptIn(const QueryReply& reply, size_t first_column);
 
-// A TryEachSql whose column is refused unless the server supports version 2.
+// Returns a query from TryEachSql. Its only column is a refusal unless the
+// server supports receipts of version 2.
 std::string ProbeHistorySql();
 
 // Returns the receipts whose branches have not committed: with kDataLoss if the

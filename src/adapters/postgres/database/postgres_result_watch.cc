@@ -18,8 +18,9 @@ bool HasErrorField(const PGresult* error, int field, std::string_view value) {
   return actual != nullptr && value == actual;
 }
 
-// "cached plan must not change result type". Its SQLSTATE stands for any
-// unsupported feature, and its text depends on the server's language.
+// Recognizes the error "cached plan must not change result type" by its source
+// function. Its SQLSTATE stands for any unsupported feature, and its text
+// depends on the server's language.
 bool IsStalePlan(const PGresult* error) {
   return HasErrorField(error, PG_DIAG_SQLSTATE, "0A000") &&
          HasErrorField(error, PG_DIAG_SOURCE_FUNCTION, "RevalidateCachedQuery");
@@ -50,7 +51,8 @@ int PostgresResultWatch::OnEvent(PGEventId event, void* details,
     if (void* const watch = PQinstanceData(created->conn, OnEvent))
       static_cast<PostgresResultWatch*>(watch)->OnResult(created->result);
   }
-  return 1;  // 0 would make the caller's statement fail.
+  // A result of 0 would make the caller's statement fail.
+  return 1;
 }
 
 void PostgresResultWatch::OnResult(PGresult* result) {
@@ -58,7 +60,8 @@ void PostgresResultWatch::OnResult(PGresult* result) {
   if (PQresultStatus(result) == PGRES_FATAL_ERROR) {
     may_have_ended_ = true;
     has_seen_stale_plan_ |= IsStalePlan(result);
-  } else if (tag == "ROLLBACK") {  // Also for COMMIT in a failed transaction.
+  } else if (tag == "ROLLBACK") {
+    // A COMMIT in a failed transaction also has this tag.
     may_have_ended_ = true;
   } else if (tag == "COMMIT" || tag == "PREPARE TRANSACTION") {
     has_seen_commit_tag_ = true;

@@ -48,9 +48,10 @@ class PostgresResultWatch {
   PGconn* const connection_;
   bool has_seen_commit_tag_ = false;
   bool has_seen_stale_plan_ = false;
-  // Whether there was a ROLLBACK or an error, and a successful statement later.
-  // The results do not show whether the former has ended the transaction: the
-  // ROLLBACK may have been to a savepoint, and the error that of a COMMIT.
+  // Whether there was a ROLLBACK or an error, and whether a later statement has
+  // succeeded. The results do not show whether the transaction has ended,
+  // because the ROLLBACK may have been to a savepoint, and the error may have
+  // come from a COMMIT.
   bool may_have_ended_ = false;
   bool has_continued_ = false;
 };

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-//
-// The errors of the user's own statements.
+// Converts the errors of the user's own statements into statuses.
 
 #include <libpq-fe.h>
 #include <postgres_ext.h>
@@ -28,8 +27,9 @@ absl::Status PostgresDatabase::StatusOfStatement(const PGconn* connection,
                                 : internal::StatusOf(result).message());
   if (PQstatus(connection) != CONNECTION_OK)
     return absl::UnavailableError(message);
-  // libpq has refused the call itself, or its parameters do not fit. A pooler
-  // uses the same code for an outage, but names no function of the server.
+  // Without an SQLSTATE, libpq itself has rejected the call. With 08P01, the
+  // parameters do not match the statement. A pooler uses that code for an
+  // outage too, but its error names no source function.
   if (sqlstate.empty() ||
       (sqlstate == "08P01" &&
        PQresultErrorField(result, PG_DIAG_SOURCE_FUNCTION) != nullptr))
@@ -41,14 +41,16 @@ absl::Status PostgresDatabase::ErrorOfSqlState(const std::string& sqlstate,
                                                const std::string& message) {
   if (sqlstate.empty()) return absl::UnavailableError(message);
   const std::string text = internal::WithSqlState(message, sqlstate);
-  // A serialization failure or deadlock, lock_timeout, and statement_timeout.
+  // These are a serialization failure or deadlock, lock_timeout, and
+  // statement_timeout.
   for (const char* const conflict : {"40", "55P03", "57014"}) {
     if (absl::StartsWith(sqlstate, conflict)) return absl::AbortedError(text);
   }
-  // A limit such as temp_file_limit.
+  // The statement has exceeded a configured limit, such as temp_file_limit.
   if (sqlstate == "53400") return absl::FailedPreconditionError(text);
-  // The connection, a lack of resources, an operator, the disk, a server that
-  // is read-only after a failover, and two timeouts that end the session.
+  // In order, these are a connection error, a lack of resources, an operator's
+  // intervention, an I/O error, a server that is read-only after a failover,
+  // and two timeouts that end the session.
   for (const char* const outage :
        {"08", "53", "57", "58030", "25006", "25P03", "25P04"}) {
     if (absl::StartsWith(sqlstate, outage)) return absl::UnavailableError(text);

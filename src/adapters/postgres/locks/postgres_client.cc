@@ -106,7 +106,7 @@ void PostgresClient::SendBatch() {
     queue_.pop_front();
     if (batch_.back().alone) break;
   }
-  // Stable, so that requests for the same key keep their order.
+  // The sort is stable, so that requests for the same key keep their order.
   std::stable_sort(batch_.begin(), batch_.end(),
                    [](const Request& a, const Request& b) {
                      return a.statements[0].values[0].bytes() <

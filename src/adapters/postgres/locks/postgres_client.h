@@ -48,11 +48,14 @@ class PostgresClient final : public PollLoop::Client {
   using Done = absl::AnyInvocable<void(absl::StatusOr<PostgresResult>) &&>;
   using Durability = PostgresConnection::Durability;
 
-  // How a request differs while PostgresConnection::may_reserve.
+  // The statements that a request uses only while the connection can use
+  // reservations (see PostgresConnection::may_reserve).
   struct Fairness {
-    std::optional<PostgresStatement> last;  // Replaces the last statement.
-    // Writes reservations. It follows the other statements of the whole batch,
-    // so that no client waits for a lease's row while it locks a reservation.
+    // Replaces the request's last statement.
+    std::optional<PostgresStatement> last;
+    // Writes a reservation. This runs after the other statements of the whole
+    // batch, so that no client holds a reservation's row lock while it waits
+    // for a lease's row.
     std::optional<PostgresStatement> deferred;
   };
 
@@ -87,12 +90,13 @@ class PostgresClient final : public PollLoop::Client {
         std::move(fairness));
   }
 
-  // Call it before Run. See AnswerTimeout::Shorten.
+  // See AnswerTimeout::Shorten. Call this before the Run that it should apply
+  // to.
   void ShortenTimeout(absl::Duration limit);
 
   // Lets another client of the loop run transactions while the connection is
-  // idle. `observer` sees all that happens on it, on the loop's thread.
-  // REQUIRES: the loop has not started.
+  // idle. `observer` is told of all progress of the connection, on the loop's
+  // thread. REQUIRES: the loop has not started.
   using Observer =
       absl::AnyInvocable<void(const PostgresConnection::Progress&)>;
   PostgresConnection* Share(Observer observer) {
@@ -109,7 +113,9 @@ class PostgresClient final : public PollLoop::Client {
     Durability durability;
     Done done;
     Fairness fairness;
-    bool alone = false;  // Its batch was rolled back.
+    // Set after the request's batch was rolled back. The request is then
+    // retried in a transaction of its own.
+    bool alone = false;
   };
   struct Completion {
     Done done;
@@ -128,8 +134,8 @@ class PostgresClient final : public PollLoop::Client {
   Observer observer_;
   Mutex mu_;
   absl::Status error_ ABSL_GUARDED_BY(mu_);  // If not OK, fails all requests.
-  absl::Duration limit_ ABSL_GUARDED_BY(mu_) =
-      absl::InfiniteDuration();  // For the connection.
+  // A shorter timeout that the loop's thread has yet to pass to the connection.
+  absl::Duration limit_ ABSL_GUARDED_BY(mu_) = absl::InfiniteDuration();
   std::deque<Request> queue_ ABSL_GUARDED_BY(mu_);
   std::vector<Request> batch_ ABSL_GUARDED_BY(mu_);  // In flight.
   bool is_batch_fair_ ABSL_GUARDED_BY(mu_) = false;

@@ -38,15 +38,15 @@ namespace internal {
 namespace {
 
 // At READ COMMITTED an upsert sees the row that it waited for; at stricter
-// levels it fails. READ WRITE would grant leases on a former primary that its
-// operator has made read-only.
+// levels it fails. The statement omits READ WRITE, which would allow grants on
+// a former primary that its operator has made read-only.
 constexpr char kBegin[] = "BEGIN ISOLATION LEVEL READ COMMITTED";
 
 constexpr char kCommitSql[] = "COMMIT";
 constexpr char kAsyncCommit[] = "SET LOCAL synchronous_commit TO off";
 
-// Applies the settings and returns the session's process id. They last for the
-// session if that id is {own}, and otherwise for the transaction.
+// Applies the settings and returns the session's process id. The settings last
+// for the session if that id is {own}, and otherwise only for the transaction.
 //
 // synchronous_commit is exactly on. With remote_apply, a standby that replays
 // slowly would delay renewals.
@@ -78,11 +78,11 @@ std::string Settings(int own_session, absl::Duration answer_timeout) {
        {"{idle_seconds}", absl::StrCat(std::max<int64_t>(seconds, 1))}});
 }
 
-// There is no such prepared statement.
+// The SQLSTATE for a prepared statement that does not exist.
 constexpr std::string_view kUnknownName = "26000";
 
-// Whether the error shows that something has gone since the handshake: the
-// table or, behind a pooler, the primary or the session.
+// Whether the error shows that something has disappeared since the handshake.
+// That can be the table or, behind a pooler, the primary or the session.
 bool NeedsReconnect(std::string_view sqlstate) {
   return sqlstate == "42P01" || sqlstate == "3F000" || sqlstate == "25006" ||
          sqlstate == "0A000" || sqlstate == kUnknownName;
@@ -133,7 +133,8 @@ absl::Status PostgresConnection::Disconnect(const absl::Status& why,
 
 // --- Connecting --------------------------------------------------------------
 
-// A service file may have been edited to name a new primary.
+// Reads the list of hosts again, because a service file may have been edited to
+// name a new primary.
 void PostgresConnection::RefreshHosts() {
   if (dialer_.in_round()) return;
   PostgresTarget::Hosts hosts = target_.ListHosts();
@@ -151,7 +152,8 @@ absl::Status PostgresConnection::Dial(const Dialer::Winner& winner) {
   if (connection_ == nullptr) {
     return absl::ResourceExhaustedError("out of memory");
   }
-  PQsetNoticeReceiver(connection_, HandleNotice, this);  // The default prints.
+  // libpq's default receiver would print notices to stderr.
+  PQsetNoticeReceiver(connection_, HandleNotice, this);
   PQsetErrorVerbosity(connection_, PQERRORS_VERBOSE);
   if (PQstatus(connection_) == CONNECTION_BAD) return ConnectError(connection_);
   state_ = State::kDialing;
@@ -249,7 +251,8 @@ absl::Status PostgresConnection::ReadHandshake() {
     }
     if (PQfnumber(result.get(), kMayReserveColumn) >= 0)
       may_reserve_ = result.has_row();
-    // The last result, that of kSettings, decides.
+    // Each result overwrites has_own_session_, so only the last one counts.
+    // That is the result of kSettings, which has the session's process id.
     const bool has_value =
         PQntuples(result.get()) > 0 && PQnfields(result.get()) > 0;
     has_own_session_ = has_value && !is_pooled_ &&
@@ -376,7 +379,8 @@ absl::Status PostgresConnection::HandleResult(PostgresResult result) {
   if (status == PGRES_PIPELINE_ABORTED) return absl::OkStatus();
   const std::string sqlstate = SqlStateOf(result.get());
   if (sqlstate == kUnknownName) is_pooled_ = true;
-  // The class "syntax error or access rule violation".
+  // Class 42 is "syntax error or access rule violation". The table of
+  // reservations may be the cause, so the connection stops using that table.
   if (absl::StartsWith(sqlstate, "42")) may_reserve_ = false;
   if (NeedsReconnect(sqlstate)) {
     return absl::UnavailableError(StatusOf(result.get()).message());
@@ -446,7 +450,7 @@ PostgresConnection::Progress PostgresConnection::Advance(int events,
   Progress progress;
   absl::Status status = send_error_;
   if (!status.ok()) {
-    // Reported below.
+    // The error of the last send is reported below.
   } else if (state_ == State::kDown) {
     RefreshHosts();
     const auto winner = dialer_.Advance(now, Timeout(now));
@@ -472,7 +476,8 @@ PostgresConnection::Progress PostgresConnection::Advance(int events,
     progress.lost = Disconnect(status, now);
   } else if (is_idle() && now >= last_activity_ + KeepAliveInterval(
                                                       target_.answer_timeout)) {
-    Run({}, Durability::kAsync, now);  // An empty transaction writes nothing.
+    // An empty transaction keeps the connection alive, and writes nothing.
+    Run({}, Durability::kAsync, now);
   }
   return progress;
 }

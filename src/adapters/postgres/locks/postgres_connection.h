@@ -90,16 +90,18 @@ class PostgresConnection {
   // False behind a pooler, where each transaction may get another session.
   bool has_own_session() const { return has_own_session_; }
 
-  // Whether `setup_sql` has found the table of reservations usable, and no
-  // statement has failed since for a privilege or a table's definition.
+  // Whether reservations can be used. That requires that `setup_sql` has found
+  // their table usable, and that no later statement has failed because of a
+  // privilege or a table's definition.
   bool may_reserve() const { return may_reserve_; }
 
   PollLoop::Wait Next() const;
 
   struct Progress {
-    absl::Status lost;  // Not OK: the connection is gone, with its transaction.
+    // If this is not OK, the connection and its transaction are gone.
+    absl::Status lost;
     std::optional<Outcome> outcome;
-    std::vector<std::string> notified;  // Channels.
+    std::vector<std::string> notified;  // The channels that were notified.
   };
   Progress Advance(int events, MonotonicTime now);
 
@@ -139,28 +141,32 @@ class PostgresConnection {
 
   const PostgresTarget& target_;
   const std::string setup_sql_;
-  const std::string settings_;  // For one transaction.
+  const std::string settings_;  // Applies the settings to one transaction.
   const std::string check_standbys_;
-  const uint64_t client_id_;  // Random; part of our statements' names.
+  // A random number, which is part of the names of this client's prepared
+  // statements.
+  const uint64_t client_id_;
 
   State state_ = State::kDown;
   PostgresTarget::Hosts hosts_;
   Dialer dialer_;
   AnswerTimeout answer_timeout_;
 
-  Credentials credentials_;  // Of this connection.
+  Credentials credentials_;  // The credentials of this connection.
   size_t endpoint_ = 0;
   ServerView view_;
   std::unique_ptr<BackgroundCall<bool>> survey_;
 
   PGconn* connection_ = nullptr;
   MonotonicTime last_activity_;  // Timeouts count from here.
-  int events_ = 0;               // To wait for.
+  int events_ = 0;               // The poll events to wait for.
   int next_name_ = 0;
-  std::map<const char*, std::string> prepared_;  // Names, by text.
+  // Maps a statement's text to the name under which it is prepared.
+  std::map<const char*, std::string> prepared_;
   bool has_own_session_ = false;
   bool may_reserve_ = false;
-  bool is_pooled_ = false;       // Proven by a missing prepared statement.
+  // Set once a missing prepared statement has revealed a pooler.
+  bool is_pooled_ = false;
   bool has_replicated_ = false;  // This connection has made a durable commit.
 
   // State of the current transaction.

@@ -26,7 +26,9 @@ using internal::PostgresArguments;
 using internal::PostgresResult;
 using internal::PostgresValue;
 
-constexpr size_t kResourceMax = 2048;  // Near the limit of an index entry.
+// The longest name of a resource, which is near PostgreSQL's limit for an index
+// entry.
+constexpr size_t kResourceMax = 2048;
 
 constexpr char kAdmit[] =
     "INSERT INTO trivet_fence AS f (resource, generation, token) "
@@ -87,8 +89,8 @@ absl::Status AdmitInPostgres(pg_conn* connection, std::string_view resource,
   const FencingToken known{static_cast<uint64_t>(highest->Int(0).value_or(0)),
                            static_cast<uint64_t>(highest->Int(1).value_or(0))};
   status = CheckFence(known, token);
-  // The upsert rejected the token and locked the row, so CheckFence must reject
-  // it too.
+  // The upsert has rejected the token and locked the row, so CheckFence must
+  // reject the token too. If it does not, the table is damaged.
   status.Update(
       absl::DataLossError("AdmitInPostgres: trivet_fence is damaged"));
   return status;

@@ -118,7 +118,7 @@ class PostgresLockBackend::Impl : public internal::LeaseChecks {
   const std::string& schema() const { return target_.schema; }
   internal::PrimaryWatch& watch() const { return *target_.watch; }
 
-  // Without an `intent`, it ignores reservations.
+  // Without an `intent`, the request ignores reservations.
   void Acquire(const LeaseKey& key, absl::Duration ttl,
                std::optional<AcquireIntent> intent, Done<Grant> done);
 
@@ -218,8 +218,8 @@ void PostgresLockBackend::Renew(const LeaseKey& key, absl::Duration ttl,
       std::move(done));
 }
 
-// A release need not be durable. If it is lost, the lease expires instead, and
-// any later grant flushes it to disk.
+// A release need not be durable. If it is lost, the lease expires instead. Any
+// later grant also flushes the release to disk.
 void PostgresLockBackend::Release(const LeaseKey& key, MonotonicTime,
                                   Done<bool> done) {
   const int64_t channel =

@@ -33,11 +33,12 @@ namespace {
 // How long LISTEN stays active after the last wait.
 constexpr absl::Duration kIdleMax = absl::Seconds(10);
 
-// Makes sure that a poll comes after the expiry.
+// This margin makes sure that a poll comes after the lease's expiry.
 constexpr absl::Duration kExpiryMargin = absl::Milliseconds(1);
 
-// Behind a pooler, a reserver must see the release before its reservation ends.
-// It polls that often only early in a lease, because a standby waits for days.
+// Behind a pooler no notifications arrive, so the waiter with the reservation
+// polls often enough to see a release before the reservation ends. It does so
+// only early in a lease, because a standby process may wait for days.
 constexpr int kPollsPerReservation = 5;
 constexpr absl::Duration kReserverPollsFor = absl::Seconds(10);
 
@@ -66,8 +67,8 @@ void PostgresNotifications::Await(std::string_view lock,
     const MutexLock guard(&mu_);
     LockState& state = locks_.Add(lock, waiter, std::move(hint));
     state.used_at = PollLoop::Now();
-    // A poll in flight serves this waiter too, because any later release sends
-    // a notification.
+    // A poll that is in flight also serves this waiter, because any release
+    // after that poll sends a notification.
     if (state.poll_at < MonotonicTime::InfiniteFuture()) {
       state.poll_at = state.used_at;
     }
@@ -80,8 +81,9 @@ void PostgresNotifications::OnAcquireReply(std::string_view lock,
   const MutexLock guard(&mu_);
   LockState* const state = locks_.Find(lock);
   if (state == nullptr) return;
-  // Notifications were ignored while a waiter was woken. Behind a pooler, only
-  // a poll shows the reservation that this request has made or met.
+  // Polls again in two cases. If this waiter had been woken, notifications were
+  // ignored in the meantime. And behind a pooler, only a poll shows a
+  // reservation that this request has made or has run into.
   if (state->waiters.ClearWoken(waiter) ||
       (connection_.may_reserve() && !connection_.has_own_session() &&
        state->poll_at < MonotonicTime::InfiniteFuture()))
@@ -130,7 +132,8 @@ PollLoop::Wait PostgresNotifications::Next() {
 }
 
 void PostgresNotifications::Ready(int events) {
-  bool is_needed = !connection_.is_down();  // It connects lazily.
+  // The connection is opened only once there is a waiter.
+  bool is_needed = !connection_.is_down();
   {
     const MutexLock guard(&mu_);
     is_needed = is_needed || !locks_.empty();
@@ -144,7 +147,8 @@ void PostgresNotifications::Ready(int events) {
   RunHints(std::exchange(due_, {}));
 }
 
-// The outcome of a host's transaction finds `polled_locks_` empty.
+// On a shared connection, this also sees the outcomes of the host's own
+// transactions. Those have no effect, because `polled_locks_` is empty then.
 void PostgresNotifications::HandleProgress(
     const PostgresConnection::Progress& progress) {
   const MonotonicTime now = PollLoop::Now();
@@ -185,7 +189,9 @@ void PostgresNotifications::HandlePollResults(
     // The result is stale if a waiter retried or was woken meanwhile.
     if (state->poll_at < MonotonicTime::InfiniteFuture()) continue;
     if (polls_in_turn_ && !connection_.may_reserve()) {
-      state->poll_at = now;  // Without reservations, it may succeed.
+      // The connection has stopped using reservations. The plain poll may
+      // succeed, so it is sent at once.
+      state->poll_at = now;
     } else if (!outcome.status.ok()) {
       state->poll_at = now + target_.answer_timeout;
     } else {
@@ -222,7 +228,8 @@ void PostgresNotifications::SendNext(MonotonicTime now) {
   std::vector<PostgresStatement> statements;
   locks_.EraseIf([&](const std::string& lock, LockState& state) {
     const bool idle = state.waiters.empty() && state.used_at + kIdleMax <= now;
-    // Behind a pooler, LISTEN would stay in a session that other clients get.
+    // Behind a pooler, LISTEN is skipped, because it would stay active in a
+    // session that other clients get.
     if (connection_.has_own_session() && (idle || !state.listening)) {
       listen.push_back(absl::StrCat(idle ? "UNLISTEN" : "LISTEN", " trivet_",
                                     PostgresChannelOf(target_.schema, lock)));

@@ -72,7 +72,8 @@ class PostgresNotifications final : public PollLoop::Client {
   struct LockState {
     WaiterQueue waiters;
     MonotonicTime woken_at;
-    // Applies while there are waiters. InfiniteFuture(): a poll is in flight.
+    // The time of the next poll, which matters only while there are waiters.
+    // InfiniteFuture() means that a poll is in flight.
     MonotonicTime poll_at;
     MonotonicTime used_at;
     bool listening = false;
@@ -98,7 +99,8 @@ class PostgresNotifications final : public PollLoop::Client {
   std::optional<PostgresConnection> own_connection_;
   PostgresConnection& connection_;
   ReleaseHints due_;
-  std::vector<std::string> polled_locks_;  // In the current transaction.
+  // The locks that the current transaction polls.
+  std::vector<std::string> polled_locks_;
   bool polls_in_turn_ = false;
 
   Mutex mu_;

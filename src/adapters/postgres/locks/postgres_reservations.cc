@@ -22,7 +22,8 @@ namespace internal {
 
 namespace {
 
-// Each process that adds rows also deletes those that have ended, this often.
+// Each process that makes reservations also deletes the ended ones, at this
+// interval.
 constexpr absl::Duration kReservationSweepInterval = absl::Seconds(10);
 
 }  // namespace
@@ -39,7 +40,8 @@ std::optional<PostgresStatement> PostgresReservations::Reserve(
     if (sweeps) sweep_at_ = now + kReservationSweepInterval;
   }
   if (sweeps) {
-    // It locks rows in any order, so its sort key is above every lock's name.
+    // The sweep locks rows in any order, so it must run last in its batch. The
+    // first statement only supplies a sort key above every lock's name.
     client_->Run(
         {{sql_.clock.c_str(), {std::string(kLeaseFieldMax + 1, '\xff')}}},
         PostgresClient::Durability::kAsync, [](const auto&) {},

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-//
-// PostgresReservations: chooses the requests that write reservations, so that
-// an uncontended lock needs no further statement.
+// PostgresReservations: decides which requests need a statement that writes a
+// reservation, so that requests for an uncontended lock need none. A
+// reservation lets a long-waiting client have the next grant; see DESIGN.md.
 //
 // Thread safety: thread-safe.
 
@@ -34,13 +34,14 @@ class PostgresReservations {
   PostgresReservations(const PostgresSql* sql, PostgresClient* client)
       : sql_(*sql), client_(client) {}
 
-  // Return the deferred statement of an Acquire or a Release, if it needs one.
+  // These return the statement that an Acquire or a Release adds to the end of
+  // its batch, if it needs one.
   std::optional<PostgresStatement> Reserve(const LeaseKey& key,
                                            absl::Duration waited);
   std::optional<PostgresStatement> Withdraw(const LeaseKey& key,
                                             int64_t channel);
 
-  // A grant ends the reservation without a write.
+  // Reports a grant, which ends the waiter's reservation without a write.
   void OnGranted(const LeaseKey& key) { Forget(key); }
 
  private:

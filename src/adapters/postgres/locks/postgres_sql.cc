@@ -42,8 +42,8 @@ $do$;
 COMMIT;
 )sql";
 
-// The code is trivet's own, in the class of a missing database. PostgresError
-// translates it.
+// The SQLSTATE 3DT01 is trivet's own, in the class of a missing database.
+// PostgresError translates it.
 constexpr char kFind[] = R"sql(
 DO $do$
 BEGIN
@@ -63,8 +63,9 @@ constexpr char kRegisterColumns[] =
 
 // {now} is evaluated at each use, because the statement may wait for the row.
 //
-// The first such lease also starts the last ttl of all that look expired, or a
-// writer would wait for each dead reader in turn.
+// If the statement restarts this lease's ttl, it also restarts all other leases
+// that look expired under an outdated clock. Otherwise a writer of a shared
+// lock would wait a full ttl for each dead reader in turn.
 constexpr char kAnchor[] = R"sql(
 WITH own AS (
   UPDATE {lease} SET until = {now} + ttl, clock = {clock}
@@ -86,7 +87,8 @@ WHERE EXISTS (SELECT FROM own) AND lock = ANY (ARRAY(
 // lost its last grants. If such a server's clock is behind, the token jumps by
 // 2^32.
 //
-// The row without a name has a floor for the tokens of rows that were deleted.
+// The row with an empty name holds a lower bound for new tokens, so that the
+// tokens of deleted rows do not repeat.
 constexpr char kAcquire[] = R"sql(
 WITH asked AS MATERIALIZED (SELECT {now} AS at)
 INSERT INTO {lease} AS l (lock, token, lease_id, owner, ttl, until, clock)
@@ -112,23 +114,24 @@ ON CONFLICT (lock) DO UPDATE SET
 WHERE l.lease_id IN ('', excluded.lease_id) OR l.until <= {asked}
 RETURNING token)sql";
 
-// Never shortens a lease.
+// A renewal never shortens a lease.
 constexpr char kRenew[] = R"sql(
 UPDATE {lease}
 SET ttl = greatest(ttl, $3), until = greatest(until, {now} + $3)
 WHERE lock = $1 AND lease_id = $2 AND until > {now}
 RETURNING token)sql";
 
-// Keeps the row, because the next token must exceed its token. A reservation
-// counts from the time of the release. That is negated, so that the next lease
-// cannot inherit it as its expiry.
+// A release keeps the row, because the next token must exceed the row's token.
+// `until` gets the time of the release, from which a reservation is timed. That
+// time is negated, so that the next lease cannot inherit it as its expiry.
 constexpr char kRelease[] = R"sql(
 WITH freed AS (
   UPDATE {lease} SET lease_id = '', owner = '', ttl = 0, until = -{now}
   WHERE lock = $1 AND lease_id = $2 RETURNING lock)
 SELECT pg_notify('trivet_' || $3, '') FROM freed)sql";
 
-// After a restart, the remaining time starts again with the next request.
+// The remaining time is NULL after a restart of the server, because the next
+// request will restart the lease's ttl.
 constexpr char kSelectHeld[] = R"sql(
 SELECT lock, owner, token, lease_id,
   CASE WHEN clock = {clock} THEN greatest(until - {now}, 0) END
@@ -147,7 +150,8 @@ WHERE lock = $1 AND lease_id <> '' AND clock = {clock}
   AND until > {now} AND until <= {now} + ttl)sql";
 
 // The table is optional, so no error here may fail the connection, and the
-// commit waits for no standby. Unlogged, it lets a refusal wait for no disk.
+// commit waits for no standby. The table is unlogged, so that a refused request
+// can write a reservation without waiting for the disk.
 constexpr char kMakeReservations[] = R"sql(
 BEGIN ISOLATION LEVEL READ COMMITTED;
 SET LOCAL search_path = pg_catalog;
@@ -181,14 +185,17 @@ constexpr char kInForce[] = R"sql(
   h.lock = r.lock AND r.token BETWEEN h.token AND greatest(h.token, {now})
   AND {now} BETWEEN -h.until AND abs(h.until) + {lasts})sql";
 
-// A holder that repeats its request is never refused.
+// The condition that refuses a request while an earlier waiter has a
+// reservation. It never refuses a holder that repeats its request.
 constexpr char kInTurn[] = R"sql(
 AND NOT EXISTS (SELECT FROM {reservation} r, {lease} h
   WHERE r.lock = $1 AND $2 NOT IN (r.lease_id, h.lease_id)
     AND r.since <= at - $5 AND {in_force}))sql";
 
-// The token is at least the present time, so that the reservation survives a
-// grant that is still committing. On a hot lock, there nearly always is one.
+// A reservation ends when the lease's token exceeds the reservation's token.
+// The latter is at least the current time, so that the reservation survives a
+// grant that is still committing. A heavily contended lock nearly always has
+// such a grant.
 constexpr char kReserve[] = R"sql(
 INSERT INTO {reservation} AS r (lock, lease_id, since, token)
 SELECT $1, $2, {now} - $3, greatest(h.token, {now}) FROM {lease} h
@@ -221,8 +228,9 @@ constexpr char kRead[] = R"sql(
 SELECT version, value, nullif(current_setting('synchronous_standby_names'), '')
 FROM {register} WHERE key = $1)sql";
 
-// The message makes the commit wait, as in kAwaitStandbys. It follows the row's
-// own commit in the WAL.
+// The logical message makes the commit wait for the standbys, as in
+// kAwaitStandbys. In the WAL, the message follows the commit that wrote the
+// row.
 constexpr char kReadReplicated[] = R"sql(
 SELECT version, value, pg_logical_emit_message(true, 'trivet', '')
 FROM {register} WHERE key = $1)sql";
@@ -239,7 +247,7 @@ WHERE key = $1 AND version = $3 RETURNING version)sql";
 }  // namespace
 
 PostgresSql::PostgresSql(std::string_view schema) {
-  // The schema's name may be a reserved word.
+  // The schema's name is quoted because it may be a reserved word.
   const std::string quoted = absl::StrCat("\"", Sv(schema), "\"");
   const std::string lease = absl::StrCat(quoted, ".trivet_lease");
   const std::string registers = absl::StrCat(quoted, ".trivet_register");

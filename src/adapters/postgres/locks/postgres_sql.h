@@ -24,48 +24,74 @@ struct PostgresSql {
   // REQUIRES: `schema` contains no quotes.
   explicit PostgresSql(std::string_view schema);
 
-  // Create the table if it is missing. Fail if it is unlogged.
+  // These create their table if it is missing, and fail if it is unlogged.
   std::string make_leases;
   std::string make_registers;
   std::string find_leases;  // Fails if the table is missing.
 
   // In the lease statements, $1 is the lock.
   //
-  // Runs before `acquire` and `renew`. Restarts a lease's full ttl if its
-  // expiry was written under another clock, or before this clock was set back.
+  // `anchor` runs before `acquire` and `renew`. It restarts a lease's full ttl
+  // if the expiry was written under another clock, or before this clock was set
+  // back.
   std::string anchor;
 
-  std::string acquire;  // $2 lease id, $3 owner, $4 ttl. Token, if granted.
-  std::string renew;    // $2 lease id, $3 ttl. Token, if renewed.
-  std::string release;  // $2 lease id, $3 number of the channel to notify.
-  std::string
-      inspect;  // Lock, owner, token, lease id, remaining time; if held.
-  std::string
-      list;  // The same for the prefix $1, in up to $2 rows; records last.
-  std::string clock;        // The time. It ignores $1.
-  std::string break_lease;  // $2 token, $3 new lease id. Token, if broken.
-  std::string poll;  // The lease's remaining time. No row: try `acquire`.
+  // $2 is the lease id, $3 the owner and $4 the ttl. Returns the token if the
+  // lease is granted.
+  std::string acquire;
+  // $2 is the lease id and $3 the ttl. Returns the token if the lease is
+  // renewed.
+  std::string renew;
+  // $2 is the lease id, and $3 the number of the channel to notify.
+  std::string release;
+  // If the lock is held, returns its name, owner, token, lease id and remaining
+  // time.
+  std::string inspect;
+  // Like `inspect`, for up to $2 locks with the prefix $1. The records of cron
+  // jobs come last.
+  std::string list;
+  // Returns the server's time, and ignores $1.
+  std::string clock;
+  // $2 is the token and $3 the new lease id. Returns the token if the lease is
+  // broken.
+  std::string break_lease;
+  // Returns the lease's remaining time. No row means that `acquire` is worth
+  // trying.
+  std::string poll;
 
-  std::string make_reservations;  // Creates their table, if it can.
+  // Creates the table of reservations, and ignores any error.
+  std::string make_reservations;
   // Returns a row with kMayReserveColumn if the statements below can run.
   std::string find_reservations;
 
   // Like `acquire`, but yields to the reservation of a waiter that has waited
   // for longer than $5.
   std::string acquire_in_turn;
-  std::string reserve;   // $2 lease id, $3 its wait. A holder reserves nothing.
-  std::string withdraw;  // Ends a reservation. Its values are as for `release`.
-  std::string sweep;     // No values. Deletes all reservations that have ended.
-  // The result of `poll`, the reserver's lease id, how long a free lock stays
-  // reserved, and the time since the last grant. The first two may be NULL.
+  // $2 is the lease id, and $3 how long it has waited. Does nothing for the
+  // current holder.
+  std::string reserve;
+  // Ends a reservation. It has the same parameters as `release`.
+  std::string withdraw;
+  // Deletes all reservations that have ended. It has no parameters.
+  std::string sweep;
+  // Returns the result of `poll`, the lease id of the waiter with the
+  // reservation, how long a free lock stays reserved, and the time since the
+  // last grant. The first two may be NULL.
   std::string poll_in_turn;
 
-  // $1 is the key.
-  std::string read;  // Version, value, the synchronous standbys or NULL.
-  // Version, value. A durable commit waits until those standbys have them.
+  // In the register statements, $1 is the key.
+  //
+  // `read` returns the version, the value, and the names of the synchronous
+  // standbys or NULL.
+  std::string read;
+  // Returns the version and the value. A durable commit of this statement waits
+  // until the standbys have that version.
   std::string read_replicated;
-  std::string create;  // $2 value. Version, if the key is new.
-  std::string write;   // $2 value, $3 expected version. Version, if written.
+  // $2 is the value. Returns the version if the key is new.
+  std::string create;
+  // $2 is the value and $3 the expected version. Returns the new version if the
+  // register is written.
+  std::string write;
 };
 
 }  // namespace internal

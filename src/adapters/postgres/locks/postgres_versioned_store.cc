@@ -72,9 +72,10 @@ class PostgresVersionedStore::Impl : public internal::ForkGuard {
     return status;
   }
 
-  // PostgreSQL shows a commit that its synchronous standbys lack if a restart
-  // or a cancellation has ended the wait for them. A failover would then take
-  // back what the caller has read.
+  // If a restart or a cancellation has ended a commit's wait for the
+  // synchronous standbys, PostgreSQL shows that commit although the standbys
+  // may lack it. A failover could then undo what the caller has read. So each
+  // new version is confirmed before it is returned.
   void Get(const std::string& key, Done<VersionedValue> done) {
     client_.Run(
         {{sql_.read.c_str(), {key}}}, PostgresClient::Durability::kAsync,
@@ -90,8 +91,8 @@ class PostgresVersionedStore::Impl : public internal::ForkGuard {
         });
   }
 
-  // A version that the standbys have confirmed, or 0.
-  // REQUIRES: it runs on the loop's thread.
+  // Returns the key's version that the standbys have confirmed, or 0. REQUIRES:
+  // it runs on the loop's thread.
   uint64_t& ReplicatedVersion(const std::string& key) {
     constexpr size_t kKeysMax = 4096;
     if (replicated_.size() > kKeysMax) replicated_.clear();
@@ -99,7 +100,8 @@ class PostgresVersionedStore::Impl : public internal::ForkGuard {
   }
 
  private:
-  // Reads again, because another server may answer by now.
+  // Reads the register again while it waits for the standbys, because the
+  // connection may lead to another server by now.
   void GetReplicated(const std::string& key, Done<VersionedValue> done) {
     client_.RunIfValid(
         absl::OkStatus(), {{sql_.read_replicated.c_str(), {key}}},
@@ -149,7 +151,8 @@ void PostgresVersionedStore::CompareAndSet(std::string key,
   PostgresStatement statement{impl_->sql().create.c_str(),
                               {key, std::move(value)}};
   if (expected_version > 0) {
-    // A version too large for a bigint matches no register. Neither does -1.
+    // A version too large for a bigint matches no register, so it is sent as
+    // -1, which matches none either.
     const int64_t expected = expected_version > INT64_MAX
                                  ? -1
                                  : static_cast<int64_t>(expected_version);

@@ -15,9 +15,10 @@ namespace internal {
 
 namespace {
 
-// A prepared transaction keeps its advisory locks, also over a restart. So
-// these tell whether a branch with the same id or key is prepared. Rows are
-// read by a later statement, which sees a commit that has just freed a lock.
+// A prepared transaction keeps its advisory locks, even across a restart. So
+// these locks show whether a branch with the same id or request key is
+// prepared. The rows are read by a later statement, whose snapshot includes a
+// commit that has just released a lock.
 constexpr char kLockId[] = R"sql(
 SELECT set_config('lock_timeout', $2, true), set_config('statement_timeout', $3, true),
   set_config('trivet.has_id', pg_try_advisory_xact_lock(hashtextextended($4, 0))::text, true))sql";
@@ -38,7 +39,8 @@ LEFT JOIN $0.trivet_request ON participant = $1 AND key = $5)sql";
 
 constexpr char kAddKey[] =
     "keyed AS (INSERT INTO $0.trivet_request VALUES ($1, $5, $6, $7))";
-// A key that is dated while the server's clock is behind would expire early.
+// A key's time is at least the time that ExpiryClock has stored. Otherwise a
+// key that is written while the server's clock is behind would expire early.
 constexpr char kAddDatedKey[] = R"sql(
 keyed AS (INSERT INTO $0.trivet_request VALUES ($1, $5, $6, $7, greatest(now(),
   (SELECT to_timestamp(clock) FROM $0.trivet_term WHERE participant = $1)))))sql";

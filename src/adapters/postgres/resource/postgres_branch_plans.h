@@ -21,15 +21,17 @@ namespace internal {
 struct PostgresBranchPlans {
   static const PostgresBranchPlans& For(bool has_markers, bool has_key);
 
-  // Parameters: lock_timeout, statement_timeout, the gid and the key.
+  // The parameters are lock_timeout, statement_timeout, the gid and the request
+  // key.
   PostgresPlan lock;
-  // The coordinator, epoch, sequence and key. Returns the BranchColumns.
+  // The parameters are the coordinator, the epoch, the sequence number and the
+  // request key. The result has the columns of BranchColumn.
   PostgresPlan read;
-  // The same, and then the work and the result.
+  // The parameters are those of `read`, followed by the payload and the result.
   PostgresPlan store;
 };
 
-// The last four need a key.
+// The last four columns exist only if the branch has a request key.
 enum BranchColumn : size_t {
   kHasId,
   kIsPast,

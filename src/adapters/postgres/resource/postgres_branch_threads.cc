@@ -32,7 +32,8 @@ namespace {
 constexpr absl::Duration kTimePerDoubling = absl::Seconds(3);
 constexpr absl::Duration kOverdueAfter = absl::Milliseconds(100);
 
-// A caller without a key may not retry, so its branch waits for longer.
+// A caller without a request key may be unable to retry, so its branch may stay
+// in the queue for longer.
 absl::Duration Patience(const PostgresResourceOptions& options,
                         const TxnContext& branch) {
   return options.statement_timeout / (branch.key.empty() ? 1 : 2);
@@ -117,7 +118,8 @@ void PostgresBranchThreads::Interrupt(const TxnId& id) {
     const MutexLock lock(&mu_);
     if (const auto running = is_aborted_.find(id);
         running != is_aborted_.end()) {
-      running->second = true;  // The watch sees it at its next look.
+      // PostgresRowWatch cancels the statement at its next check.
+      running->second = true;
       return;
     }
     const auto queued = std::find_if(
@@ -180,8 +182,9 @@ std::optional<PostgresBranchThreads::Job> PostgresBranchThreads::AwaitJob(
   return Job{job.kind, job.arrival, std::move(job.call), std::move(job.term)};
 }
 
-// The server may allow no further connection. A thread that fails at once would
-// take all jobs from the threads that have one.
+// Pauses a thread that has failed to connect, for example because the server
+// allows no further connection. Such a thread fails each job at once, so it
+// would take all jobs away from the threads that are connected.
 void PostgresBranchThreads::Rest(const Worker& worker) {
   Dispatch();
   const auto can_stand_in = [&worker](const Worker& other) {
@@ -195,8 +198,9 @@ void PostgresBranchThreads::Rest(const Worker& worker) {
       absl::Seconds(2));
 }
 
-// The thread that was busy last comes first. Its server process is still in the
-// processor's cache, and a thread that is never needed opens no connection.
+// Gives jobs to idle threads, starting with the one that was busy last. Its
+// server process is still in the processor's cache, and a thread that is never
+// needed opens no connection.
 void PostgresBranchThreads::Dispatch() {
   for (size_t i = idle_.size(); i-- > 0;) {
     if (finishing_.empty() && !MayBeginBranch()) return;
@@ -226,7 +230,8 @@ std::optional<PostgresBranchThreads::Job> PostgresBranchThreads::TakeJobFor(
                {}};
   }
   if (finishing_.empty()) return std::nullopt;
-  // Such a commit delays only branches that must wait for it anyway.
+  // A thread for branches may also run a commit that arrived before all queued
+  // branches, because those branches must wait for that commit anyway.
   Job& next = finishing_.front();
   const bool is_first =
       preparing_.empty() || next.arrival < preparing_.front().arrival;
@@ -256,7 +261,9 @@ bool PostgresBranchThreads::IsOverdue() const {
 
 bool PostgresBranchThreads::HasQueue() {
   const MutexLock lock(&mu_);
-  Dispatch();  // The watch's looks are the timer for kOverdueAfter.
+  // PostgresRowWatch calls this periodically, which also starts the branches
+  // that have become overdue.
+  Dispatch();
   return IsOverdue() && static_cast<int>(is_aborted_.size()) >= width_;
 }
 

@@ -1,17 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
-//
-// PostgresBranchThreads: the threads of a PostgresResource, with a connection
-// each. Finishing has threads of its own, because a branch that waits for a row
-// needs another branch to be finished.
+// PostgresBranchThreads: the threads of a PostgresResource, each with its own
+// connection. Some threads never run branches, because a branch that waits for
+// a row can continue only after another branch is finished.
 //
 // Branches begin in the order of their queue, and after the commits that
-// arrived before them. Each deadlock halves the number that run at once, for a
-// while. With one, all participants lock rows in the same order.
+// arrived before them. Each deadlock halves, for a while, the number of
+// branches that run at once. If only one runs at a time, all participants lock
+// rows in the same order.
 //
-// A branch with a key that has been queued for 100 ms is *overdue*. It takes
-// any free connection, and waits for a lock for only a few round trips. It then
-// votes kHeldRow, and its request pauses at the coordinator. So the requests
-// for one row cannot keep the queue long.
+// A branch with a request key is *overdue* once it has been queued for 100 ms.
+// An overdue branch takes any free connection, and waits for a lock only as
+// long as a few round trips take. It then votes kHeldRow, and its request
+// pauses at the coordinator. So many requests for one row cannot cause a long
+// queue.
 //
 // Thread safety: thread-safe.
 
@@ -60,16 +61,19 @@ class PostgresBranchThreads {
 
   absl::Status Start();
 
-  // Each call belongs to the term that is current now, not when it runs.
+  // Each call belongs to the term (the participant and its epoch) that is
+  // current when the call is queued, not when it runs.
   void Prepare(TxnContext branch, std::string work, ResourceDone<Vote> done);
   void Apply(const TxnId& id, Decision decision,
              ResourceDone<absl::Status> done);
   void Post(Call call) { PostJob(kOther, std::move(call)); }
 
-  // Drops the branch if it has no connection, or else cancels its statement.
+  // Drops the branch if it is still queued, and otherwise cancels its
+  // statement.
   void Interrupt(const TxnId& id);
 
-  // Calls do not say whose they are, so an object serves one kind of host.
+  // Sets the term of later calls. A call does not say who has made it, so one
+  // object cannot serve both a Participant and a ResourceDatabase.
   absl::Status SetTerm(absl::StatusOr<PostgresTerm> term);
 
   PostgresServerState* server() { return &server_; }
@@ -86,7 +90,7 @@ class PostgresBranchThreads {
     PostgresTerm term;
   };
   struct QueuedBranch {
-    // Whether a coordinator repeats its request after a no vote.
+    // Whether a coordinator repeats the branch's request after a no vote.
     bool IsRetried() const { return !context.key.empty() && !term.is_database; }
 
     TxnContext context;
@@ -95,12 +99,14 @@ class PostgresBranchThreads {
     MonotonicTime since;
     uint64_t arrival;
     PostgresTerm term;
-    bool may_wait = true;  // For a lock.
+    bool may_wait = true;  // Whether the branch may wait for a row lock.
   };
   struct Worker {
     bool runs_branches = false;
-    bool is_connected = false;  // Guarded by mu_. As of its last job.
-    std::optional<Job> job;  // Guarded by mu_. It stays until it is finished.
+    // Guarded by mu_. Whether the thread had a connection after its last job.
+    bool is_connected = false;
+    // Guarded by mu_. The thread's job, which stays here until it is finished.
+    std::optional<Job> job;
   };
 
   void PostJob(Kind kind, Call call);
@@ -128,12 +134,16 @@ class PostgresBranchThreads {
   PostgresTerm term_ ABSL_GUARDED_BY(mu_);
   bool stopping_ ABSL_GUARDED_BY(mu_) = false;
   uint64_t arrivals_ ABSL_GUARDED_BY(mu_) = 0;
-  std::set<uint64_t> commits_ ABSL_GUARDED_BY(mu_);  // The unfinished ones.
-  int running_ ABSL_GUARDED_BY(mu_) = 0;             // Of kBranch.
-  int width_ ABSL_GUARDED_BY(mu_);                   // The limit of that.
+  // The arrival numbers of the commits that are not finished.
+  std::set<uint64_t> commits_ ABSL_GUARDED_BY(mu_);
+  // The number of running jobs of the kind kBranch.
+  int running_ ABSL_GUARDED_BY(mu_) = 0;
+  // The current limit on `running_`.
+  int width_ ABSL_GUARDED_BY(mu_);
   MonotonicTime widen_at_ ABSL_GUARDED_BY(mu_);
   std::deque<QueuedBranch> preparing_ ABSL_GUARDED_BY(mu_);
-  // The branches that have a connection.
+  // Has an entry for each running branch, which says whether the branch was
+  // aborted.
   std::map<TxnId, bool> is_aborted_ ABSL_GUARDED_BY(mu_);
   std::deque<Job> finishing_ ABSL_GUARDED_BY(mu_);
   std::vector<Worker*> idle_ ABSL_GUARDED_BY(mu_);

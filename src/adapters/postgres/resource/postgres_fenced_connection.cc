@@ -38,7 +38,8 @@ TRIVET_NAMESPACE_BEGIN
 namespace internal {
 namespace {
 
-// The last setting lets a cancelled wait for a standby be noticed.
+// client_min_messages is set so that the warning of a cancelled wait for a
+// standby reaches the client.
 constexpr char kSessionSettings[] = R"sql(
 SET default_transaction_isolation = 'read committed';
 SET client_min_messages = warning;
@@ -58,7 +59,8 @@ CREATE TABLE IF NOT EXISTS $0.trivet_request (
 CREATE INDEX IF NOT EXISTS trivet_request_by_age
   ON $0.trivet_request (participant, committed))sql";
 
-// Null if a table is missing.
+// Whether this role may use the marker tables. The result is NULL if a table is
+// missing.
 constexpr char kMayUseMarkerTables[] = R"sql(
 SELECT CASE WHEN count(oid) = count(*) THEN bool_and(has_table_privilege(oid, action)) END
 FROM (VALUES ('marker', 'DELETE'), ('tally', 'UPDATE'), ('term', 'UPDATE')) AS needed (name, own),
@@ -96,8 +98,8 @@ constexpr char kRaiseEpoch[] = R"sql(
 UPDATE $0.trivet_participant SET epoch = $2 WHERE name = $1 AND epoch < $2
 RETURNING id)sql";
 
-// The schema is part of the lock, because another service may use the same
-// name.
+// The schema is part of the lock's key, because a service in another schema may
+// have a participant of the same name.
 constexpr char kTakeEpochLock[] =
     "SELECT pg_advisory_lock_shared(hashtext('$0' || $1) & 2147483647, $2); ";
 
@@ -135,7 +137,8 @@ absl::Status PostgresFencedConnection::CreateTables() {
         return Continue(Sql(kHasResourceTables, ""));
       });
   if (!found.status.ok() || found.Value(0) == "t") return found.status;
-  // With the markers' tables, `trivet txn accept` can audit new data at once.
+  // The marker tables are created now too, so that `trivet txn accept` can
+  // audit a new database at once.
   return Continue(Sql(kCreateResourceTables, "") + ";" +
                   Sql(kCreateMarkerTables, ""))
       .status;
@@ -154,11 +157,14 @@ absl::StatusOr<Resource::Identity> PostgresFencedConnection::Identify(
       });
   if (!has_connected) return reply.status;
   Resource::Identity identity = {reply.Value(0), 0, reply.Value(2)};
-  // A role without the rights has no markers, and no wrapper is to blame.
+  // A role without privileges on the marker tables reports that it has no
+  // markers. Otherwise the participant would blame a wrapper of this resource
+  // for their absence.
   identity.has_markers = reply.Value(3) == "t";
   if (reply.status.ok() && absl::SimpleAtoi(reply.Value(1), &identity.epoch))
     return identity;
-  // With its own code, a missing table would read as "has no identity".
+  // The error becomes kUnavailable, because the code for a missing table would
+  // mean "this resource has no identity" to the caller.
   return BreakDeadlock(participant,
                        absl::UnavailableError(reply.status.message()));
 }
@@ -212,7 +218,7 @@ absl::Status PostgresFencedConnection::RaiseEpoch(
 absl::StatusOr<PostgresTerm> PostgresFencedConnection::Fence(
     const std::string& participant, Epoch epoch,
     const std::vector<TxnId>* waivers) {
-  // The epoch is half of the key of an advisory lock, which has 32 bits.
+  // The epoch is one of the two 32-bit keys of an advisory lock.
   if (epoch > INT32_MAX) {
     return absl::InvalidArgumentError(
         absl::StrCat("the epoch is ", epoch, ", and PostgresResource allows ",
@@ -262,7 +268,8 @@ QueryReply PostgresFencedConnection::Begin(
     if (failed.status.ok()) failed = Plan(plans);
     return failed.status.ok() ? Continue(sql) : failed;
   });
-  // With its own code, an error of connecting could read as a final one.
+  // A failure to connect becomes kUnavailable, because the caller could mistake
+  // its original code for a final result.
   if (handle() == nullptr && !absl::IsAborted(reply.status))
     reply.status = absl::UnavailableError(reply.status.message());
   return reply;
@@ -277,7 +284,8 @@ std::string PostgresFencedConnection::BeginOwnSql() const {
 
 QueryReply PostgresFencedConnection::Plan(
     const std::vector<const PostgresPlan*>& plans) {
-  // A plan for a small table would otherwise stay until the next ANALYZE.
+  // The plans are discarded regularly, because a plan that was made for a small
+  // table would otherwise stay until the next ANALYZE.
   constexpr int kCallsPerPlanning = 500;
   if (plans.empty() || !server_->keeps_plans) return {};
   std::string sql;
@@ -295,7 +303,8 @@ QueryReply PostgresFencedConnection::Plan(
   if (sql.empty()) return {};
   QueryReply reply =
       Continue(LimitLockWaitsSql(server_->target.answer_timeout) + sql);
-  if (!reply.status.ok()) Abandon();  // Some of them may exist.
+  // After an error, it is unknown which of the plans the session has.
+  if (!reply.status.ok()) Abandon();
   return reply;
 }
 
@@ -303,7 +312,8 @@ QueryReply PostgresFencedConnection::Continue(const std::string& sql) {
   QueryReply reply =
       PostgresQuery(handle(), server_->target.answer_timeout).Run(sql);
   reply.status = WithContext(server_->target.name, reply.status);
-  // The server has become read-only, so its name may lead to a new primary.
+  // The server has become read-only. The connection is dropped, because the
+  // host name may now lead to a new primary.
   if (reply.sqlstate == "25006") reply.lost = true;
   if (reply.sqlstate == kNoSuchPlan) server_->keeps_plans = false;
   if (reply.lost) Abandon();
@@ -403,7 +413,8 @@ absl::Status PostgresFencedConnection::Join(const PostgresTerm& term) {
       Continue(Sql(kTakeEpochLock, term.participant, epoch) +
                IdentitySql(term.participant));
   if (!stored.status.ok()) return stored.status;
-  // The address may now lead to another database, or to a copy.
+  // The stored id and place are compared too, because the address may now lead
+  // to another database, or to a copy.
   if (stored.Value(0) != term.identity.id ||
       stored.Value(2) != term.identity.place ||
       stored.Value(1) != absl::StrCat(epoch)) {

@@ -53,9 +53,11 @@ namespace internal {
 struct PostgresTerm {
   std::string participant;
   Resource::Identity identity;
-  bool is_database = false;  // It comes from JoinDatabases.
+  bool is_database = false;  // Set if the term comes from JoinDatabases.
   bool has_markers = false;
-  bool has_ended = false;  // Its calls fail without a connection.
+  // Set once a later term has begun. Calls then fail without using a
+  // connection.
+  bool has_ended = false;
 };
 
 // A statement that each session plans only once. In `text`, $0 is the schema,
@@ -72,17 +74,19 @@ struct PostgresServerState {
 
   const PostgresTarget target;
 
-  // The server processes of lost connections. One may still run its last
-  // statement, and a late PREPARE or ROLLBACK would hit a later try. So no call
-  // begins before they have ended.
+  // The server processes of lost connections. Such a process may still be
+  // running its last statement, and a late PREPARE or ROLLBACK would affect a
+  // retry of the same branch. So no call begins until these processes have
+  // ended.
   Mutex mu;
   std::set<int> abandoned ABSL_GUARDED_BY(mu);
 
-  // Cleared once the user's function has run DEALLOCATE ALL.
+  // Whether prepared statements are used. This is cleared once the user's
+  // function has run DEALLOCATE ALL.
   std::atomic<bool> keeps_plans{true};
 
   enum Concern { kNoMarkers, kSweep, kForsaken };
-  // An empty text ends the warning.
+  // Sets the warning for `concern`. An empty text clears it.
   void Warn(Concern concern, std::string text) {
     const MutexLock lock(&mu);
     warnings[concern] = std::move(text);
@@ -99,8 +103,9 @@ class PostgresFencedConnection {
   PostgresFencedConnection(const PostgresFencedConnection&) = delete;
   PostgresFencedConnection& operator=(const PostgresFencedConnection&) = delete;
 
-  // Each of these four needs an object of its own. Without markers, `waivers`
-  // is null.
+  // Each of these four methods must be called on a new object. `waivers` is
+  // null if the participant keeps no markers (the rows that record its commits,
+  // for audits).
   absl::Status CreateTables();
   absl::StatusOr<Resource::Identity> Identify(const std::string& participant);
   absl::StatusOr<PostgresTerm> Fence(const std::string& participant,
@@ -110,34 +115,38 @@ class PostgresFencedConnection {
 
   // Runs the first statements of a call, which must be idempotent: they run
   // again if an old connection turns out to be dead. The status is kAborted
-  // only if `term` is not the stored one. `plans` are all that the call uses.
+  // only if `term` is not the stored term. `plans` must list every plan that
+  // the call uses.
   QueryReply Begin(const PostgresTerm& term, const std::string& sql,
                    const std::vector<const PostgresPlan*>& plans = {});
 
-  // Opens one of trivet's own transactions. If this process freezes inside it,
-  // the server ends it, so that its locks do not block the next term's Fence.
+  // Returns SQL that opens one of trivet's own transactions. If this process
+  // freezes inside it, the server ends it, so that its locks do not block the
+  // next term's Fence.
   std::string BeginOwnSql() const;
 
   // REQUIRES: Begin has succeeded, and no reply since then was lost.
   QueryReply Continue(const std::string& sql);
 
-  // The same for statements with parameters. Returns the first error.
+  // Like Continue, for statements with parameters. Returns the first error.
   absl::Status ContinueWith(absl::FunctionRef<absl::Status(SqlSession&)> use);
 
   // Whether any process of `participant` is connected, at any epoch.
   absl::StatusOr<bool> HasSession(const std::string& participant);
 
-  // For a failed Identify, Fence or audit, which must precede a decision.
-  // VACUUM FULL or ALTER TABLE may wait for a prepared branch, while they wait
-  // for that statement. PostgreSQL does not see that deadlock. This cancels the
-  // statement, or else adds it to `error`.
+  // Called after Identify, Fence or an audit has failed. A statement such as
+  // VACUUM FULL or ALTER TABLE may be waiting for a prepared branch, and
+  // blocking those calls. The branch cannot be finished until they succeed, and
+  // PostgreSQL does not see that deadlock. This cancels the waiting statement
+  // if it can, and describes it in the returned error.
   absl::Status BreakDeadlock(const std::string& participant,
                              const absl::Status& error);
 
   // Ends the call, and rolls back its transaction if that is still open.
   void End();
 
-  // Undoes SET, which outlasts a prepared transaction. REQUIRES: End.
+  // Undoes the user's SET statements, which outlast a prepared transaction.
+  // REQUIRES: End has been called.
   void ResetSettings();
 
   // Closes the connection, so that the next call looks for the primary again.
@@ -178,8 +187,11 @@ class PostgresFencedConnection {
   PostgresServerState* const server_;
   PostgresBlockingConnection connection_;
   int pid_ = 0;
-  PostgresTerm term_;  // Its epoch is 0 unless the session holds its lock.
-  std::set<const PostgresPlan*> plans_;  // That session's.
+  // The epoch of this term is 0 unless the session holds the term's advisory
+  // lock.
+  PostgresTerm term_;
+  // The plans that are prepared in the current session.
+  std::set<const PostgresPlan*> plans_;
   int calls_with_plans_ = 0;
 };
 

@@ -52,7 +52,8 @@ std::string TablePrefix(const std::string& schema) {
   return '"' + absl::StrReplaceAll(schema, {{"\"", "\"\""}}) + "\".";
 }
 
-// Each row has a gid, and its age in milliseconds.
+// Returns a row for each prepared transaction with that prefix. The row has the
+// gid, and the age in milliseconds.
 std::vector<SqlSession::Row> ListGids(SqlSession& sql,
                                       const std::string& prefix) {
   return sql.Run(
@@ -107,7 +108,8 @@ class PostgresResourceData final : public ResourceData {
     return absl::StrCat(connection_->target.name, ", schema ", schema_);
   }
 
-  // An object without a participant stands for those that cannot be listed.
+  // An object with an empty participant stands for the participants of a schema
+  // that this user may not read.
   std::string unread() const override {
     if (!participant_.empty()) return "";
     return "the losses in " + place() +
@@ -158,8 +160,9 @@ class PostgresResourceData final : public ResourceData {
       const SqlDialect dialect = PostgresDialect(schema_, participant_);
       SqlMarkers markers(&sql, &dialect, participant_);
       if (!MayRead(sql, schema_, "trivet_tally")) return absl::OkStatus();
-      // A repair must not overwrite a tally that was restored since it was
-      // read.
+      // The tally (a coordinator's count of commits) is locked, so that a
+      // repair cannot overwrite a tally that was restored after the repair read
+      // it.
       if (may_write)
         sql.Run(absl::StrCat("SELECT 1 FROM ", TablePrefix(schema_),
                              "trivet_tally WHERE participant = ",
@@ -236,8 +239,8 @@ absl::StatusOr<ResourceDataList> OpenPostgresResourceData(
   if (!handle.ok()) return Unmarked(handle.status());
   const auto connection = std::make_shared<const ToolConnection>(
       ToolConnection{*std::move(target), *std::move(handle)});
-  std::set<std::pair<std::string, std::string>>
-      found;  // Schemas and participants.
+  // Pairs of a schema and a participant.
+  std::set<std::pair<std::string, std::string>> found;
   absl::Status status =
       connection->Transact(/*may_write=*/false, [&](SqlSession& sql) {
         for (const auto& schema :

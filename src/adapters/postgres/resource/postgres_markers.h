@@ -21,8 +21,9 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
-// The name of a prepared branch: trivet/SCHEMA/LENGTH:PARTICIPANT/ID. The
-// length keeps "a" from listing the branches of "a/b".
+// The name of a prepared branch: trivet/SCHEMA/LENGTH:PARTICIPANT/ID. Without
+// the length, the prefix of the participant "a" would also match the branches
+// of "a/b".
 struct BranchName {
   static std::string Prefix(const std::string& schema,
                             const std::string& participant);
@@ -37,13 +38,14 @@ struct BranchName {
 SqlDialect PostgresDialect(const std::string& schema,
                            const std::string& participant);
 
-// Every participant that has a row or a branch in the database, in any schema.
+// Returns every participant that has a row or a branch in the database, in any
+// schema.
 TRIVET_EXPORT absl::StatusOr<ResourceDataList> OpenPostgresResourceData(
     const PostgresOptions& options);
 
-struct PostgresTarget;  // Its header needs libpq.
+struct PostgresTarget;  // This is only declared, since its header needs libpq.
 
-// Resource::OpenForRepair.
+// Implements Resource::OpenForRepair.
 absl::StatusOr<Resource::RepairAccess> OpenPostgresForRepair(
     const PostgresTarget& target, const std::string& participant);
 

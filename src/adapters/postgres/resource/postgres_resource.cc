@@ -151,7 +151,8 @@ class PostgresResourceImpl final : public PostgresResource, ForkGuard {
         });
   }
 
-  // A callback may call this object while `owned_` is being destroyed.
+  // The methods use this pointer, because a callback may call them while
+  // `owned_` is being destroyed.
   PostgresBranchThreads* const threads_;
   const std::shared_ptr<PostgresBranchThreads> owned_;
 };

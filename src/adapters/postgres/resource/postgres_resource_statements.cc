@@ -52,10 +52,11 @@ constexpr size_t kGidSizeMax = 199;
 constexpr char kLockNotAvailable[] = "55P03";
 constexpr char kDeadlockDetected[] = "40P01";
 constexpr char kNoSuchBranch[] = "42704";
-// After a dump, the branch may be prepared in the old database of this server.
+// After a dump is restored into another database of the same server, the branch
+// may still be prepared in the old database.
 constexpr char kBranchInOtherDatabase[] = "0A000";
-constexpr char kOutOfSharedMemory[] =
-    "53200";  // Also for max_prepared_transactions.
+// The server also reports this when max_prepared_transactions is reached.
+constexpr char kOutOfSharedMemory[] = "53200";
 
 // Returns the vote after a statement of the branch has failed with `sqlstate`.
 // A conflict with another transaction must not count as a failure of the
@@ -116,14 +117,16 @@ Vote PostgresResourceStatements::Prepare(const PostgresTerm& term,
   return vote;
 }
 
-// Returns milliseconds. A branch that gives up has wasted several round trips
-// of its connection, so even an overdue one waits for that long.
+// Returns the branch's lock_timeout in milliseconds. A branch that gives up has
+// wasted several round trips of its connection, so even an overdue branch waits
+// as long as those take.
 uint64_t PostgresResourceStatements::LockWaitOfBranch(bool may_wait) const {
   constexpr int kRoundTripsOfATry = 4;
   const absl::Duration half = options_.lock_timeout / 2;
   const auto least = static_cast<uint64_t>(absl::ToInt64Milliseconds(
       may_wait ? half : std::min(half, kRoundTripsOfATry * round_trip_)));
-  // With jitter, one side of a deadlock gives up first and the other succeeds.
+  // The timeout has jitter, so that one side of a deadlock gives up first and
+  // the other succeeds.
   return least + (may_wait ? RandomSeed() % (least + 1) : 1);
 }
 
@@ -170,7 +173,8 @@ Vote PostgresResourceStatements::RunBranch(const PostgresTerm& term,
   }
   QueryReply reply = BeginBranch(term, id, key, may_wait);
   if (reply.status.ok() && reply.Value(kHasId) == "f") {
-    // Its vote was lost in a crash, and its result with it.
+    // A branch with this id is already prepared. Its vote and its result were
+    // lost in a crash, so it is rolled back and run again.
     connection_.End();
     reply.status = Finish(term, id, Decision::kAbort);
     if (reply.status.ok()) reply = BeginBranch(term, id, key, may_wait);
@@ -205,7 +209,8 @@ Vote PostgresResourceStatements::RunBranch(const PostgresTerm& term,
   if (!sql.status().ok()) return VoteAfterError(sql.status(), sql.sqlstate());
   if (!result.ok()) return VoteNo(result.status());
 
-  // Only the role that prepares a branch may finish it.
+  // The role is reset, because only the role that prepares a branch may finish
+  // it.
   reply = connection_.Continue(absl::StrCat(
       "RESET ROLE; ",
       connection_.Call(
@@ -215,14 +220,16 @@ Vote PostgresResourceStatements::RunBranch(const PostgresTerm& term,
           Bytea(key.empty() ? "" : *result)),
       "; ", "PREPARE TRANSACTION ", SqlLiteral(gid)));
   if (reply.status.ok()) return VoteWith(Vote::kYes, *std::move(result));
-  // It may be prepared. If this fails too, the next scan finds it.
+  // The branch may have been prepared after all. If this rollback fails too,
+  // the next ListPrepared finds the branch.
   if (reply.lost || reply.unreplicated)
     Finish(term, id, Decision::kAbort).IgnoreError();
   if (reply.sqlstate == kLockNotAvailable && !may_wait)
     return VoteAgainst(Vote::kHeldRow, std::string(reply.status.message()));
   if (reply.sqlstate == kOutOfSharedMemory)
     return VoteAgainst(Vote::kOverload, std::string(reply.status.message()));
-  // A deferred constraint is a refusal.
+  // A violation of a deferred constraint shows only now, and counts as a
+  // refusal.
   return VoteAfterError(SessionErrorOf(reply), reply.sqlstate);
 }
 
@@ -236,7 +243,8 @@ absl::Status PostgresResourceStatements::Finish(const PostgresTerm& term,
   if (reply.sqlstate != kNoSuchBranch &&
       reply.sqlstate != kBranchInOtherDatabase)
     return reply.status;
-  // An earlier try may have finished it without waiting for the standbys.
+  // The branch is gone. An earlier try may have finished it without waiting for
+  // the standbys, so this waits for them.
   absl::Status status = connection_.Begin(term, kAwaitStandbys).status;
   if (!status.ok() || decision == Decision::kAbort || !term.has_markers)
     return status;
@@ -247,8 +255,9 @@ absl::Status PostgresResourceStatements::Finish(const PostgresTerm& term,
 
 absl::StatusOr<std::vector<TxnId>> PostgresResourceStatements::List(
     const PostgresTerm& term) {
-  // An elected participant uses this call to learn whether it can serve. The
-  // recovery of a ResourceDatabase can finish branches without writing.
+  // A read-only server is an error, because an elected participant uses this
+  // call to learn whether it can serve. A ResourceDatabase is exempt, because
+  // its recovery can finish branches without writing.
   QueryReply reply = connection_.Begin(term, "SHOW transaction_read_only");
   if (reply.Value(0) == "on" && !term.is_database) {
     return absl::UnavailableError(
@@ -275,7 +284,8 @@ absl::StatusOr<std::vector<TxnId>> PostgresResourceStatements::List(
   return ids;
 }
 
-// `branches` counts those of the other participants.
+// Warns of participants that have prepared branches but are not running.
+// `branches` has the number of branches of each other participant.
 absl::Status PostgresResourceStatements::WarnOfForsaken(
     const std::map<std::string, int>& branches) {
   std::string text;
@@ -306,7 +316,7 @@ absl::StatusOr<std::optional<std::string>> PostgresResourceStatements::FindKey(
       PostgresBranchPlans::For(/*has_markers=*/false, /*has_key=*/true);
   const std::string limit =
       absl::StrCat("'", LockWaitMillis(target_.answer_timeout), "'");
-  // No branch has the empty gid.
+  // The empty gid matches no branch, so only the request key is checked.
   const QueryReply reply = connection_.Begin(
       term, absl::StrCat(connection_.Sql(plans.lock.text, term.participant,
                                          limit, limit, "''", Bytea(key)),
@@ -322,8 +332,9 @@ absl::StatusOr<std::optional<std::string>> PostgresResourceStatements::FindKey(
 absl::StatusOr<AuditResult> PostgresResourceStatements::Audit(
     const PostgresTerm& term, const std::string& coordinator,
     const AuditRequest& request) {
-  // An audit must not overwrite a tally that was restored since it was read.
-  // The lock costs a sync, so audits that only compare do without it.
+  // An audit locks the tally, so that it cannot overwrite a tally that was
+  // restored after the audit read it. The lock costs a disk sync, so an audit
+  // that only compares tries without the lock first.
   for (bool locks_tally = request.advance_to != TxnNumber();;
        locks_tally = true) {
     const auto audited = AuditOnce(term, coordinator, request, locks_tally);

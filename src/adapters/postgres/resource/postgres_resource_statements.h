@@ -48,7 +48,7 @@ class PostgresResourceStatements {
         watch_(*watch),
         connection_(server) {}
 
-  // Unless `may_wait`, a locked row means a vote with kHeldRow.
+  // If `may_wait` is false, a branch that meets a locked row votes kHeldRow.
   Vote Prepare(const PostgresTerm& term, const TxnContext& branch,
                const std::string& work, bool may_wait);
   absl::Status Finish(const PostgresTerm& term, const TxnId& id,
@@ -70,8 +70,8 @@ class PostgresResourceStatements {
 
  private:
   std::string Prefix(const PostgresTerm& term) const;
-  // A finding or a write needs `locks_tally`. Without it, such an audit is
-  // rolled back, and returns nullopt.
+  // An audit that writes or reports a finding must lock the tally. If
+  // `locks_tally` is false, such an audit is rolled back, and returns nullopt.
   absl::StatusOr<std::optional<AuditResult>> AuditOnce(
       const PostgresTerm& term, const std::string& coordinator,
       const AuditRequest& request, bool locks_tally);
@@ -91,7 +91,8 @@ class PostgresResourceStatements {
   const PostgresResourceOptions& options_;
   PostgresRowWatch& watch_;
   PostgresFencedConnection connection_;
-  absl::Duration round_trip_ = absl::InfiniteDuration();  // The shortest.
+  // The shortest round trip so far.
+  absl::Duration round_trip_ = absl::InfiniteDuration();
   bool has_stray_settings_ = false;
 };
 

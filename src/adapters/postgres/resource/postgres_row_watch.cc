@@ -34,21 +34,23 @@ namespace internal {
 
 namespace {
 
-// A holder counts once two looks in a row have found it. So a deadlock lasts
-// for at most two intervals.
+// The watch acts on a lock's holder only after two checks in a row have found
+// that holder. So a deadlock lasts for at most two intervals.
 constexpr absl::Duration kFirstLook = absl::Milliseconds(15);
 constexpr absl::Duration kLookInterval = absl::Milliseconds(25);
-// After this long, the repeat of a statement that timed out gives way.
+// If a request's last try timed out, its retry gives up its connection to
+// queued branches after this long.
 constexpr absl::Duration kSlowRepeat = absl::Milliseconds(200);
 constexpr absl::Duration kPauseAfterError = absl::Seconds(1);
 
-// Longer than RunOnce pauses.
+// A waiting request is remembered for longer than RunOnce pauses between tries.
 constexpr absl::Duration kWaiterLifetime = absl::Seconds(5);
 constexpr absl::Duration kWaitForWarning = absl::Seconds(1);
 
-// For each process in $2, the holders at the end of its chain of waits. A
-// prepared transaction has no pid, which pg_blocking_pids reports as 0. The
-// participant's own sessions hold the advisory lock of its fence.
+// For each process in $2, this finds the lock holders at the end of its chain
+// of waits. A prepared transaction has no pid, which pg_blocking_pids reports
+// as 0. The participant's own sessions are left out. They are recognized by the
+// advisory lock of its fence.
 constexpr PostgresPlan kFindHolders = {"trivet_holders", "int[]",
                                        R"sql(
 WITH RECURSIVE chain (origin, pid) AS (
@@ -152,7 +154,7 @@ void PostgresRowWatch::Run() {
       }
     }
     if (cancelled.empty()) continue;
-    // If this fails, the next look tries again.
+    // If the cancellation fails, the next check tries again.
     const QueryReply reply = connection.Begin(
         term, absl::StrCat("SELECT pg_cancel_backend(unnest(ARRAY[",
                            absl::StrJoin(cancelled, ","), "]))"));
@@ -200,7 +202,8 @@ std::map<int, PostgresRowWatch::Holder> PostgresRowWatch::Look(
   if (pids.empty()) return {};
   const QueryReply reply = connection->Begin(
       term,
-      // The planner overestimates pg_locks, and would compile for a second.
+      // JIT is off, because the planner overestimates the size of pg_locks, and
+      // would spend a second on compiling the query.
       "SET jit = off; " +
           connection->Call(kFindHolders, term.participant,
                            "'{" + absl::StrJoin(pids, ",") + "}'"),
@@ -216,7 +219,8 @@ std::map<int, PostgresRowWatch::Holder> PostgresRowWatch::Look(
         due.count(pid) == 0)
       continue;
     Holder holder = HolderIn(row, due.at(pid).id);
-    // Of several holders, every look must choose the same.
+    // If there are several holders, every check must choose the same one,
+    // because Judge compares consecutive checks.
     Holder& chosen = holders[pid];
     if (std::tie(holder.kind, holder.transaction) >
         std::tie(chosen.kind, chosen.transaction))
@@ -236,7 +240,7 @@ PostgresRowWatch::Holder PostgresRowWatch::HolderIn(
                      ", ", Quoted(row[kProgram], kNameSizeMax));
     return holder;
   }
-  if (row[kGid].empty()) return {};  // It is being finished.
+  if (row[kGid].empty()) return {};  // The holder is being finished.
   const std::optional<BranchName> name = BranchName::Parse(row[kGid]);
   if (!name.has_value()) {
     holder.text = absl::StrCat("another program holds ", what,
@@ -255,8 +259,9 @@ PostgresRowWatch::Holder PostgresRowWatch::HolderIn(
   return holder;
 }
 
-// Returns false if the branch has ended. A branch that was still running after
-// lock_timeout is probably why its transaction has timed out.
+// Marks an aborted branch for cancellation, or returns false if the branch has
+// ended. If the branch has run for longer than lock_timeout, it is remembered
+// as slow, because it is probably why its transaction timed out.
 bool PostgresRowWatch::GiveUpAborted(int pid, const TxnId& id) {
   const MonotonicTime now = PollLoop::Now();
   const MutexLock lock(&mu_);

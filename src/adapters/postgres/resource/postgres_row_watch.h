@@ -3,17 +3,16 @@
 // PostgresRowWatch: finds out what the running branches of requests wait for,
 // and cancels some waits. It also cancels the statements of aborted branches.
 //
-//   the lock belongs to             the branch
-//   an older, running branch        waits
-//   an older, prepared branch       gives its connection up once others need it
-//   a younger, prepared branch      yields, since that one may wait for this
-//                                   transaction at another participant
-//   another program                 gives its connection up once others need
-//   it,
-//                                   and the wait becomes a warning
+//   the lock belongs to          the waiting branch
+//   an older, running branch     keeps waiting
+//   an older, prepared branch    is cancelled once others need its connection
+//   a younger, prepared branch   is cancelled, because the holder may wait for
+//                                this transaction at another participant
+//   another program              is cancelled once others need its connection,
+//                                and the wait is reported as a warning
 //
-// It has a thread, and connects when a branch first takes longer than 15 ms. If
-// its queries fail, branches wait for lock_timeout.
+// The watch has its own thread, and connects when a branch first takes longer
+// than 15 ms. If its queries fail, branches wait for lock_timeout.
 //
 // Thread safety: thread-safe.
 
@@ -43,7 +42,8 @@ namespace internal {
 
 class PostgresRowWatch {
  public:
-  // Called without the watch's mutex.
+  // Callbacks into PostgresBranchThreads. They are called without the watch's
+  // mutex.
   struct Lane {
     std::function<bool()> has_queue;  // Whether a queued branch is overdue.
     std::function<void()> on_yield;
@@ -57,34 +57,39 @@ class PostgresRowWatch {
 
   absl::Status Start();
 
-  // How the last statement ended. statement_timeout cancels it.
+  // How the branch's last statement ended. kCancelled includes a cancellation
+  // by statement_timeout.
   enum Ending { kInTime, kLockTimeout, kDidNotWait, kCancelled };
 
-  // These enclose the user's function, which runs in the server's process
-  // `pid`. If End returns a vote, the branch must roll back. No statement is
-  // cancelled after End. A caller without a key may not retry, so only an abort
-  // ends the wait of its branch.
+  // Call these before and after the user's function, whose statements run in
+  // the server process `pid`. If End returns a vote, the branch must roll back.
+  // No statement is cancelled after End. A caller without a request key may be
+  // unable to retry, so the watch cancels its branch only after an abort.
   void Begin(int pid, const PostgresTerm& term, const TxnId& id,
              const std::string& key);
   std::optional<Vote> End(int pid, Ending ending);
 
-  // One for each lock that requests have been waiting for, and for slow SQL.
+  // Returns a warning for each lock that requests have been waiting for, and
+  // for slow SQL.
   std::vector<std::string> Warnings() const;
 
  private:
   struct Holder {
-    // kItself: no lock holds the branch up, but its last try was too slow.
+    // kItself means that no lock delays the branch, but its last try was too
+    // slow.
     enum Kind { kNone, kOlder, kYounger, kOutsider, kItself };
     Kind kind = kNone;
-    std::string transaction;  // The server's name for it.
-    std::string text;         // Names the holder and its lock.
+    // The server's name for the transaction that holds the lock.
+    std::string transaction;
+    // Describes the holder and its lock, for messages.
+    std::string text;
   };
   struct Running {
     TxnId id;
     std::string key;
     MonotonicTime since;
     MonotonicTime look_at;
-    Holder holder = {};  // At the last look.
+    Holder holder = {};  // The holder that the last check found.
     std::optional<Vote> vote = std::nullopt;
     bool is_cancelling = false;
   };
@@ -114,16 +119,17 @@ class PostgresRowWatch {
   mutable Mutex mu_;
   bool stopping_ ABSL_GUARDED_BY(mu_) = false;
   MonotonicTime wakes_at_ ABSL_GUARDED_BY(mu_);
-  // Until then the thread keeps a timer, so that each of a series of short
-  // branches need not wake it.
+  // The thread keeps its timer until this time even if no branch runs. So a
+  // series of short branches need not wake the thread for each branch.
   MonotonicTime stays_until_ ABSL_GUARDED_BY(mu_) =
       MonotonicTime::InfinitePast();
   MonotonicTime failed_until_ ABSL_GUARDED_BY(mu_) =
       MonotonicTime::InfinitePast();
-  absl::Status failure_ ABSL_GUARDED_BY(mu_);  // The latest.
+  absl::Status failure_ ABSL_GUARDED_BY(mu_);  // The latest error of the watch.
   PostgresTerm term_ ABSL_GUARDED_BY(mu_);
   std::map<int, Running> running_ ABSL_GUARDED_BY(mu_);
-  std::map<std::string, Waiter> waiters_ ABSL_GUARDED_BY(mu_);  // By key.
+  // Maps a request key to what that request has been waiting for.
+  std::map<std::string, Waiter> waiters_ ABSL_GUARDED_BY(mu_);
   MonotonicTime prune_at_ ABSL_GUARDED_BY(mu_) = MonotonicTime::InfinitePast();
   BackgroundThread thread_;
 };

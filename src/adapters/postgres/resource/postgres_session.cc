@@ -65,8 +65,9 @@ std::string TakeKeyword(absl::string_view* sql) {
   return word;
 }
 
-// A COMMIT would apply the branch whatever the decision. Inside a transaction,
-// a procedure cannot commit, so the first words tell.
+// A COMMIT would apply the branch's changes regardless of the decision. The
+// first words of a statement are enough to detect that, because a procedure
+// cannot commit inside a transaction.
 bool IsAllowedInBranch(absl::string_view sql) {
   const std::string first = TakeKeyword(&sql);
   if (first == "PREPARE") return TakeKeyword(&sql) != "TRANSACTION";
@@ -78,15 +79,16 @@ bool IsAllowedInBranch(absl::string_view sql) {
   return true;
 }
 
-// A false alarm costs only a round trip.
+// This may wrongly return true, which costs only a round trip.
 bool MayChangeSettings(absl::string_view sql) {
   if (absl::StrContains(absl::AsciiStrToLower(sql), "set_config")) return true;
   const std::string first = TakeKeyword(&sql);
   return first == "RESET" || (first == "SET" && TakeKeyword(&sql) != "LOCAL");
 }
 
-// Invalid data, constraints, checked views, RAISE, and the classes of SQLSTATE
-// that only an application raises.
+// Whether an error of the SQLSTATE class `kind` is a rejection by the
+// application. That covers invalid data, constraints, checked views, RAISE, and
+// the classes that the server itself never uses.
 bool IsRefusal(const std::string& kind) {
   constexpr char kOthersOfTheServer[] =
       "00 01 02 03 08 0A 0B 0F 0L 0P 0Z 10 20 21 24 25 26 28 2B 2D 2F 34 38 39 "
@@ -129,9 +131,10 @@ absl::Status SessionErrorOf(const QueryReply& reply) {
   const std::string kind = reply.lost ? "" : reply.sqlstate.substr(0, 2);
   std::string message(reply.status.message());
   if (IsRefusal(kind)) return absl::FailedPreconditionError(message);
-  // The log withholds the message, but shows this part.
+  // trivet's log omits the message of such an error, but shows its SQLSTATE.
   if (!kind.empty()) message = internal::WithSqlState(message, reply.sqlstate);
-  // Syntax, names and rights; an unsupported feature; wrong parameters.
+  // These are mistakes in the program: wrong syntax, names or privileges, an
+  // unsupported feature, or wrong parameters.
   if (kind == "42" || kind == "0A" ||
       (kind == "08" && reply.sqlstate == "08P01"))
     return absl::InternalError(message);

@@ -28,8 +28,8 @@ absl::Status SessionErrorOf(const QueryReply& reply);
 
 class PostgresSession final : public SqlSession {
  public:
-  // Does not own `connection`. Gives it up if the server is silent for
-  // `timeout`.
+  // Does not own `connection`. Shuts the connection down if the server is
+  // silent for `timeout`.
   PostgresSession(PGconn* connection, absl::Duration timeout)
       : query_(connection, timeout) {}
 
@@ -46,7 +46,7 @@ class PostgresSession final : public SqlSession {
                                            const Row& parameters) override;
 
   PostgresQuery query_;
-  std::string sqlstate_;  // Of the last statement.
+  std::string sqlstate_;  // The SQLSTATE of the last statement.
   bool may_have_changed_settings_ = false;
 };
 
