@@ -50,7 +50,8 @@ absl::StatusCode CodeOf(int code) {
 }
 
 // SQLite's own message does not say why a file cannot be opened, and its errno
-// may be that of a second, read-only attempt.
+// may be that of a second, read-only attempt. So this checks the file's
+// permissions itself.
 absl::Status ErrorOf(sqlite3* connection, std::string_view what,
                      const char* path = nullptr) {
   const int code = sqlite3_errcode(connection) & 0xff;
@@ -132,7 +133,8 @@ SqlRow SqlStatement::ReadRow() {
         column = int64_t{sqlite3_column_int64(statement_.get(), i)};
         break;
       case SQLITE_BLOB: {
-        // SQLite requires this order: fetching the value can change its size.
+        // SQLite requires the value to be fetched before its size, because
+        // fetching can change the size.
         const void* const bytes = sqlite3_column_blob(statement_.get(), i);
         const int size = sqlite3_column_bytes(statement_.get(), i);
         column = size == 0 ? std::string()
@@ -229,8 +231,9 @@ absl::Status SqliteConnection::UseWal() {
 SqliteConnection::~SqliteConnection() {
   if (connection_ == nullptr) return;
   statements_.clear();
-  // Empty the log instead of letting SQLite delete it. A process that has lost
-  // its POSIX locks may still be using it, unnoticed.
+  // The write-ahead log is emptied, and SQLite is kept from deleting it. A
+  // process that has lost its POSIX locks may still be using the log, and
+  // SQLite would not notice that.
   sqlite3_busy_handler(connection_, nullptr, nullptr);
   if (CheckNotMoved().ok()) {
     sqlite3_wal_checkpoint_v2(connection_, nullptr, SQLITE_CHECKPOINT_TRUNCATE,

@@ -41,12 +41,12 @@ namespace internal {
 absl::Status SqliteError(std::string_view what, int code,
                          const char* explanation);
 
-// NULL, INTEGER or BLOB.
+// A statement's argument, which is bound as NULL, INTEGER or BLOB.
 using SqlArgument = std::variant<std::monostate, int64_t, std::string_view>;
 
 // The first row of a statement's result. Reading a column of the wrong type,
-// such as a text in place of a blob, sets damaged(). Check it after reading all
-// columns.
+// such as a text in place of a blob, sets damaged(), so check that after
+// reading all columns.
 class SqlRow {
  public:
   bool found() const { return !columns_.empty(); }
@@ -107,10 +107,12 @@ class TRIVET_EXPORT SqliteConnection {
     return Run(sql, values).status();
   }
 
-  // Begins a write transaction. If `durable`, Commit waits for the disk.
-  // kDataLoss: the file was moved, replaced or deleted.
+  // Begins a write transaction. If `durable` is set, Commit waits for the disk.
+  // Returns kDataLoss if the file was moved, replaced or deleted.
   absl::Status Begin(bool durable);
-  absl::Status BeginWithoutLock();  // A write then fails if another is writing.
+  // Begins a transaction without taking the write lock. A later write fails if
+  // another connection is writing.
+  absl::Status BeginWithoutLock();
   absl::Status Commit();
   void Rollback();
 

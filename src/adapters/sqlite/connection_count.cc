@@ -13,9 +13,11 @@ TRIVET_NAMESPACE_BEGIN
 namespace internal {
 namespace {
 
-// Atomics, because a forked child could inherit a mutex in the locked state.
+// These are atomics, because a forked child could inherit a mutex in the locked
+// state.
 std::atomic<int64_t> users = 0;
-std::atomic<uint64_t> generation_of_users = 0;  // A ForkGeneration().
+// The ForkGeneration() of the process in which `users` was counted.
+std::atomic<uint64_t> generation_of_users = 0;
 
 }  // namespace
 

@@ -27,9 +27,9 @@ class ConnectionCount {
   ConnectionCount(const ConnectionCount&) = delete;
   ConnectionCount& operator=(const ConnectionCount&) = delete;
 
-  // Counts one connection until this object is destroyed. Call once, before
-  // using SQLite. kFailedPrecondition: this process was forked while a
-  // connection was open.
+  // Counts one connection until this object is destroyed. Call it once, before
+  // using SQLite. Returns kFailedPrecondition if this process was forked while
+  // a connection was open.
   absl::Status Enter();
 
  private:

@@ -41,7 +41,8 @@ int TryLock(const LockDescriptor& file, int type, off_t offset, off_t size) {
   }
 }
 
-// Writes to each new block. A hole would raise SIGBUS on a full disk.
+// Grows the file by writing to each new block. A sparse file would raise SIGBUS
+// when it is written through the mapping on a full disk.
 bool Grow(int fd, off_t from, off_t to) {
   constexpr off_t kBlock = 4096;
   for (off_t end = (from / kBlock + 1) * kBlock; end <= to; end += kBlock) {
@@ -64,7 +65,8 @@ int DatabaseLocks::Lock(int level) {
   if (level <= level_) return SQLITE_OK;
   int code = SQLITE_OK;
   if (level == SQLITE_LOCK_SHARED) {
-    // A pending writer keeps new readers out.
+    // A reader briefly locks the pending byte, so that a pending writer keeps
+    // new readers out.
     code = TryLock(*file_, F_RDLCK, kPendingByte, 1);
     if (code != SQLITE_OK) return code;
     code = TryLock(*file_, F_RDLCK, kSharedFirst, kSharedSize);
@@ -101,7 +103,8 @@ int DatabaseLocks::CheckReservedLock(int* reserved) {
   return other < 0 ? SQLITE_IOERR_CHECKRESERVEDLOCK : SQLITE_OK;
 }
 
-// The first connection empties the file, which may predate a power loss.
+// The first connection empties NAME-shm, because its contents may be left over
+// from before a power loss.
 int DatabaseLocks::OpenShm() {
   auto shm = LockDescriptor::OpenSideFile(path_, "-shm");
   if (shm == nullptr) return SQLITE_CANTOPEN;
@@ -147,7 +150,7 @@ int DatabaseLocks::ShmLock(int first, int count, int flags) {
   return TryLock(*shm_, type, kShmLockFirst + first, count);
 }
 
-// Never removes the file: see ~SqliteConnection.
+// This never removes NAME-shm, for the reason given in ~SqliteConnection.
 int DatabaseLocks::ShmUnmap(int /*remove*/) {
   for (char* const map : maps_) munmap(map, map_size_);
   maps_.clear();

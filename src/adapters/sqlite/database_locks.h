@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-//
-// DatabaseLocks: SQLite's locking protocol for one connection, on NAME and
-// NAME-shm, through LockDescriptor. The bytes are those of SQLite's "Database
-// File Format", 1.4, and "WAL-mode File Format", 2.3, so other programs
-// cooperate.
+// DatabaseLocks: implements SQLite's locking protocol for one connection, with
+// LockDescriptors on the database file NAME and on NAME-shm. It locks the same
+// bytes as SQLite does, so it works together with other programs. See SQLite's
+// "Database File Format", 1.4, and "WAL-mode File Format", 2.3.
 //
 // Each method implements the sqlite3_io_methods entry of the same name and
 // returns a SQLite result code.
@@ -35,7 +34,8 @@ class DatabaseLocks {
   DatabaseLocks(const DatabaseLocks&) = delete;
   DatabaseLocks& operator=(const DatabaseLocks&) = delete;
 
-  // Call first. SQLITE_NOLFS: the kernel has no open file description locks.
+  // Call this first. Returns SQLITE_NOLFS if the kernel has no open file
+  // description locks.
   int Open();
 
   int Lock(int level);

@@ -26,7 +26,8 @@ TRIVET_NAMESPACE_BEGIN
 namespace internal {
 namespace {
 
-// By statfs's f_type. 9P and FUSE are absent: both also serve local disks.
+// The network file systems, by the f_type of statfs. 9P and FUSE are left out,
+// because both also serve local disks.
 constexpr std::pair<uint32_t, const char*> kNetworkFileSystems[] = {
     {0x00006969, "NFS"},   {0x0000517B, "SMB"},    {0xFF534D42, "SMB"},
     {0xFE534D42, "SMB"},   {0x5346414F, "AFS"},    {0x6B414653, "AFS"},

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-//
-// Explains why a database's location is unusable or unsafe. Opens no file,
-// since closing one would drop the process's POSIX locks on it.
+// Explains why a database's location is unusable or unsafe. These functions
+// open no file, because closing it would drop the process's POSIX locks on it.
 
 #ifndef TRIVET_SRC_ADAPTERS_SQLITE_FILE_CHECKS_H_
 #define TRIVET_SRC_ADAPTERS_SQLITE_FILE_CHECKS_H_
@@ -20,12 +19,13 @@ namespace internal {
 // Returns "cannot use PATH: CAUSE", with the status code for the errno `error`.
 absl::Status FileError(const std::string& path, int error);
 
-// Returns the error for the first of the database, its side files and its
-// folder that this user cannot write, or OK.
+// Checks that this user can write the database and its side files, or create
+// them in the folder. Returns the first error.
 absl::Status CheckDatabaseAccess(const std::string& database);
 
-// Returns a word that stays the same while `path` is renamed or written, and
-// differs for a copy: its inode and, where the file system has it, birth time.
+// Returns an identifier that stays the same when the file is renamed or
+// written, and differs for a copy. It consists of the inode and, if the file
+// system records it, the birth time.
 absl::StatusOr<std::string> FileIdentity(const std::string& path);
 
 // Returns a warning if `database` is on a network file system.

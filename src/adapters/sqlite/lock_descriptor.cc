@@ -86,7 +86,8 @@ class DescriptorPool {
     bool Is(const struct stat& file) const {
       return device == file.st_dev && inode == file.st_ino;
     }
-    // A daemon may close all descriptors and reuse their numbers.
+    // Checks that `fd` still refers to this file, because a daemon may close
+    // all descriptors and reuse their numbers.
     bool IsOpenAs(int fd) const {
       struct stat file {};
       return fstat(fd, &file) == 0 && Is(file);
@@ -105,7 +106,8 @@ class DescriptorPool {
     TRIVET_INVARIANT(error == 0, "pthread_atfork(3) succeeds");
   }
 
-  // While the write lock is held, there is no POSIX lock for close() to drop.
+  // Closes `fd` only if it can write-lock all of SQLite's lock bytes. That
+  // proves that there is no POSIX lock for close() to drop.
   static bool CloseIfUnlocked(int fd) {
     constexpr off_t kSqliteLockBytes = INT32_MAX;
     if (SetRangeLock(fd, F_WRLCK, 0, kSqliteLockBytes) != 0) return false;
@@ -113,7 +115,8 @@ class DescriptorPool {
     return true;
   }
 
-  // A child's copies would keep the locks of a killed parent alive.
+  // A forked child closes its copies of the descriptors, because they would
+  // keep the locks of a killed parent alive.
   void CloseInChild() ABSL_NO_THREAD_SAFETY_ANALYSIS {
     for (const auto& [fd, entry] : entries_) {
       if (entry.IsOpenAs(fd)) close(fd);
@@ -152,8 +155,8 @@ std::unique_ptr<LockDescriptor> LockDescriptor::OpenSideFile(
     const std::string& database, const char* suffix) {
   struct stat model {};
   if (stat(database.c_str(), &model) != 0) return nullptr;
-  // In a sticky folder, O_CREAT is refused for an existing file of another
-  // user.
+  // The first try omits O_CREAT, because a folder with the sticky bit refuses
+  // that flag for an existing file of another user.
   int fd = DescriptorPool::Get().Take(database + suffix, 0, 0);
   if (fd < 0 && errno == ENOENT) {
     fd = DescriptorPool::Get().Take(database + suffix, O_CREAT,
@@ -165,7 +168,8 @@ std::unique_ptr<LockDescriptor> LockDescriptor::OpenSideFile(
 }
 
 LockDescriptor::~LockDescriptor() {
-  const int error = errno;  // The caller may still report it.
+  // errno is preserved, because the caller may still report it.
+  const int error = errno;
   DescriptorPool::Get().Return(fd_);
   errno = error;
 }

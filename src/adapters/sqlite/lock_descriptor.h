@@ -29,14 +29,15 @@ class LockDescriptor {
   // failure.
   static std::unique_ptr<LockDescriptor> Open(const std::string& path);
 
-  // The same for a file beside `database`. Creates it if it is missing.
+  // Like Open, for the file whose name is `database` plus `suffix`. Creates
+  // that file if it is missing.
   static std::unique_ptr<LockDescriptor> OpenSideFile(
       const std::string& database, const char* suffix);
 
   // Drops this object's locks. If the file has other locks, the descriptor
-  // stays open for reuse: they may be POSIX locks of the application's own
-  // connection. REQUIRES: not in a forked child, where the descriptor is
-  // already closed.
+  // stays open for reuse. Those may be POSIX locks of the application's own
+  // connection, which close() would drop. REQUIRES: not in a forked child,
+  // where the descriptor is already closed.
   ~LockDescriptor();
   LockDescriptor(const LockDescriptor&) = delete;
   LockDescriptor& operator=(const LockDescriptor&) = delete;
@@ -50,8 +51,8 @@ class LockDescriptor {
   // there is none, or -1 on failure.
   int LockOfOthers(off_t offset) const;
 
-  // Maps a part of the file; null on failure. A forked child does not inherit
-  // the mapping, which would keep the locks alive.
+  // Maps a part of the file, or returns null on failure. A forked child does
+  // not inherit the mapping, because that would keep the locks alive.
   char* Map(off_t offset, size_t size) const;
 
  private:

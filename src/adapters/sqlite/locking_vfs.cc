@@ -76,8 +76,9 @@ constexpr sqlite3_io_methods kLockedFileMethods = {
     /*xUnfetch=*/nullptr,
 };
 
-// The default VFS opens the log with O_CREAT, which a sticky folder refuses for
-// an existing file of another user.
+// The default VFS opens the write-ahead log with O_CREAT. A folder with the
+// sticky bit refuses that flag for an existing file of another user, so it is
+// removed in that case.
 int OpenLog(sqlite3_vfs* vfs, const char* path, sqlite3_file* file, int flags,
             int* out_flags) {
   struct stat log {};
@@ -87,7 +88,8 @@ int OpenLog(sqlite3_vfs* vfs, const char* path, sqlite3_file* file, int flags,
   const int code =
       ToVfs<&sqlite3_vfs::xOpen>(vfs, path, file, flags, out_flags);
   if (code != SQLITE_OK) return code;
-  // The log has no locks for close() to drop.
+  // Opening and closing the log here is safe, because the log has no locks for
+  // close() to drop.
   if (const int fd = open(path, O_RDONLY | O_CLOEXEC | O_NOFOLLOW); fd >= 0) {
     CopyPermissions(sqlite3_filename_database(path), fd);
     close(fd);
@@ -124,7 +126,8 @@ int OpenFile(sqlite3_vfs* vfs, const char* path, sqlite3_file* file, int flags,
 LockingVfs::LockingVfs()
     : name_("trivet-" + std::to_string(reinterpret_cast<uintptr_t>(this))) {
   auto* const base = sqlite3_vfs_find(nullptr);
-  if (base == nullptr) return;  // Opening the connection fails.
+  // Without a default VFS, the later attempt to open the connection fails.
+  if (base == nullptr) return;
   vfs_.iVersion = 1;
   vfs_.szOsFile = base->szOsFile + static_cast<int>(sizeof(LockedFile));
   vfs_.mxPathname = base->mxPathname;

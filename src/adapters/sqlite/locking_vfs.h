@@ -19,7 +19,8 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
-// Registered while it exists. Must outlive its connection.
+// The VFS is registered with SQLite while this object exists. The object must
+// outlive its connection.
 class LockingVfs {
  public:
   LockingVfs();
@@ -27,7 +28,7 @@ class LockingVfs {
   LockingVfs(const LockingVfs&) = delete;
   LockingVfs& operator=(const LockingVfs&) = delete;
 
-  // For sqlite3_open_v2.
+  // The name to pass to sqlite3_open_v2.
   const char* name() const { return name_.c_str(); }
 
  private:

@@ -17,7 +17,8 @@ TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 // Creates the table `name` with `columns`, unless it exists in this `format`.
-// kUnimplemented: it exists in another format, from a newer version of trivet.
+// Returns kUnimplemented if it exists in another format, from a newer version
+// of trivet.
 absl::Status MakeTable(SqliteConnection* database, std::string_view name,
                        std::string_view columns, int64_t format);
 

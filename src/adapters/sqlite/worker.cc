@@ -27,7 +27,7 @@ TRIVET_NAMESPACE_BEGIN
 namespace internal {
 namespace {
 
-// Keeps transactions short, because they block other processes.
+// This limit keeps transactions short, because they block other processes.
 constexpr size_t kRequestsPerBatchMax = 256;
 
 absl::Status Check(const std::string& path, const SqliteOptions& options) {
@@ -67,7 +67,8 @@ absl::StatusOr<std::shared_ptr<SqliteWorker>> SqliteWorker::Open(
     has_begun = true;
     return prepare(worker->database_.get());
   });
-  // Another process is writing. If the tables exist, `prepare` only reads.
+  // BEGIN has failed because another process is writing. If the tables exist,
+  // `prepare` only reads, so it can succeed without the write lock.
   if (!has_begun && absl::IsUnavailable(started)) {
     started = worker->Transact(
         Access::kRead, [&] { return prepare(worker->database_.get()); });

@@ -41,7 +41,7 @@ class SqliteWorker : public ForkGuard {
       absl::FunctionRef<absl::Status(SqliteConnection* database)> prepare,
       const char* setting = nullptr);
 
-  explicit SqliteWorker(absl::Duration busy_timeout);  // For Open.
+  explicit SqliteWorker(absl::Duration busy_timeout);  // Use Open instead.
 
   // Completes the queued requests without waiting for other processes, and
   // joins the thread. REQUIRES: not called from a callback.
@@ -100,7 +100,7 @@ class SqliteWorker : public ForkGuard {
                         absl::FunctionRef<absl::Status()> operation);
 
   const absl::Duration busy_timeout_;
-  absl::Duration waited_;  // In the current busy wait.
+  absl::Duration waited_;  // The time spent in the current busy wait.
   std::unique_ptr<SqliteConnection> database_;
   std::vector<std::string> warnings_;
   Notification closing_;

@@ -51,22 +51,27 @@ CREATE TABLE IF NOT EXISTS trivet_identity (
 INSERT INTO trivet_identity SELECT lower(hex(randomblob(16))), 0
   WHERE NOT EXISTS (SELECT * FROM trivet_identity))sql";
 
-// The counter forces a write, and with it a sync. A process that died in its
-// COMMIT may have left a row that is visible but not yet durable.
+// Inserts an abort row for each transaction that has no row, and reads all the
+// rows back. The counter `settled` forces a write, and so a sync, even if all
+// rows exist. That matters because a process that died during its COMMIT may
+// have left a row that is visible but not yet durable.
 constexpr char kSettleInSqlite[] = R"sql(
 INSERT OR IGNORE INTO trivet_decision SELECT column1, NULL, strftime('%s') + $1
   FROM (VALUES $0);
 UPDATE trivet_identity SET settled = settled + 1;
 SELECT txn, parts FROM trivet_decision WHERE txn IN (VALUES $0))sql";
 
-// Compiling these shows that the tables have their columns and key.
+// These statements are only compiled. That fails unless the tables have the
+// expected columns and key.
 constexpr char kCheckTables[] = R"sql(
 EXPLAIN INSERT INTO trivet_decision VALUES (1, 2, 3)
   ON CONFLICT (txn) DO UPDATE SET parts = NULL, finished = NULL;
 EXPLAIN UPDATE trivet_identity SET settled = 0)sql";
 
-// How long recovery waits for the write lock. With priority, that must outlast
-// a holder that is waiting for a PostgreSQL row, up to 5.5 s at a time.
+// How long recovery waits for SQLite's write lock. A write with priority (see
+// WritePriority) waits longer, because the lock's holder may be a transaction
+// that is itself waiting for a row in PostgreSQL. Each such wait can take up to
+// 5.5 s.
 constexpr absl::Duration kBusyTimeout = absl::Seconds(2);
 constexpr absl::Duration kPriorityBusyTimeout = absl::Seconds(12);
 
@@ -97,14 +102,15 @@ std::string TextLiteral(const std::string& text) {
   return "'" + absl::StrReplaceAll(text, {{"'", "''"}}) + "'";
 }
 
-// For a VALUES clause.
+// Returns the ids as the rows of a VALUES clause.
 std::string IdRows(const std::vector<TxnId>& txns) {
   return absl::StrJoin(txns, ",", [](std::string* sql, const TxnId& txn) {
     absl::StrAppend(sql, "(", TextLiteral(txn.ToString()), ")");
   });
 }
 
-// Updates that did not get the write lock. The next commit has it.
+// Holds the updates that could not get the write lock. The next commit runs
+// them, because it has that lock anyway.
 class DeferredSql {
  public:
   void Add(const std::string& sql) {
@@ -121,8 +127,9 @@ class DeferredSql {
   std::string sql_ ABSL_GUARDED_BY(mu_);
 };
 
-// Lets recovery have the write lock before new transactions. SQLite's waiters
-// poll, so a caller that retries without a pause would always win.
+// Lets recovery take the write lock before new transactions do. SQLite's
+// waiters only poll, so a caller that retries without a pause would otherwise
+// always win.
 class WritePriority {
  public:
   void Claim() {
@@ -157,8 +164,9 @@ class SqliteBranch final : public DatabaseBranch {
     return absl::OkStatus();
   }
 
-  // While the transaction holds the write lock, only a commit or a failing disk
-  // changes the data version. After the latter, SQLite has rolled back.
+  // While the transaction holds the write lock, the data version changes only
+  // through a commit or a disk error. After a disk error, SQLite has rolled
+  // back, so the function has not committed.
   absl::Status InspectAfterFunction() override {
     if (DataVersion() == data_version_) return absl::OkStatus();
     const bool has_disk_failed =
@@ -185,7 +193,7 @@ class SqliteBranch final : public DatabaseBranch {
     if (!row.ok()) return absl::AbortedError(row.status().message());
     const absl::Status status = Exec(connection_, "COMMIT").status();
     if (status.ok()) return absl::OkStatus();
-    // After an I/O error the commit may be on the disk.
+    // After an I/O error, the commit may still have reached the disk.
     const int code = sqlite3_errcode(connection_) & 0xff;
     const bool is_certain = code == SQLITE_BUSY || code == SQLITE_CONSTRAINT;
     RollbackIfOpen(connection_);
@@ -216,7 +224,8 @@ class SqliteDatabaseImpl final : public SqliteDatabase, ForkGuard {
 
   absl::Status Connect(const std::string& path, bool add_tables) {
     if (absl::Status counted = count_.Enter(); !counted.ok()) return counted;
-    // A new, empty file would have none of the decisions.
+    // The file must exist, because a new, empty file would have none of the
+    // decisions.
     if (access(path.c_str(), R_OK | W_OK) != 0) return FileError(path, errno);
     const int code =
         sqlite3_open_v2(path.c_str(), &own_, SQLITE_OPEN_READWRITE, nullptr);
@@ -309,7 +318,8 @@ class SqliteDatabaseImpl final : public SqliteDatabase, ForkGuard {
         " AND txn IN (VALUES ", IdRows(txns), ")");
     if (retention != RowRetention::kLong)
       return WriteLazily(deferred_.Take() + sql, /*has_priority=*/true);
-    // This comes several times a second, so it must not delay commits.
+    // This is called several times a second, so it takes no priority over
+    // commits. If the write lock is busy, the next commit makes the update.
     absl::Status status = WriteLazily(sql);
     if (!absl::IsUnavailable(status)) return status;
     deferred_.Add(sql);
@@ -345,7 +355,9 @@ class SqliteDatabaseImpl final : public SqliteDatabase, ForkGuard {
     return status;
   }
 
-  // No open transaction has an abort, because it holds the write lock.
+  // An abort row can expire regardless of open transactions. An open
+  // transaction holds the write lock, so no abort row can have been written for
+  // it.
   absl::Status Expire() override {
     const std::string old =
         absl::StrCat(" FROM trivet_decision WHERE finished < strftime('%s') - ",
@@ -413,7 +425,8 @@ class SqliteDatabaseImpl final : public SqliteDatabase, ForkGuard {
         ", which does not survive a crash; use WAL");
   }
 
-  // NORMAL saves the sync in WAL mode, but risks the file in the others.
+  // synchronous = NORMAL saves the sync in WAL mode. In the other journal
+  // modes, it could corrupt the file.
   absl::Status WriteLazily(const std::string& sql, bool has_priority = false) {
     const auto mode = Query("PRAGMA journal_mode");
     const bool is_wal =
@@ -449,7 +462,8 @@ class SqliteDatabaseImpl final : public SqliteDatabase, ForkGuard {
   ConnectionCount count_;
   std::string file_;
   std::string id_;
-  std::string table_id_;  // A copy of the file has another.
+  // This includes the file's identity, so a copy of the file has another id.
+  std::string table_id_;
   DeferredSql deferred_;
   WritePriority priority_;
   Mutex own_mu_;

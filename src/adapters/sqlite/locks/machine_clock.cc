@@ -33,8 +33,8 @@ class BootClock final : public MachineClock {
   absl::Duration Now() const override {
     timespec now{};
 #if defined(__LP64__)  // Elsewhere the kernel's timespec may be another type.
-    // libfaketime shifts the C library's clock for one process, which would
-    // then take the live leases of the others for expired.
+    // This bypasses the C library, whose clock libfaketime can shift for one
+    // process. That process would then see the others' live leases as expired.
     syscall(SYS_clock_gettime, CLOCK_BOOTTIME, &now);
 #else
     clock_gettime(CLOCK_BOOTTIME, &now);

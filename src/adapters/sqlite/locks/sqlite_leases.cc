@@ -76,8 +76,9 @@ absl::Status SqliteLeases::Open(SqliteConnection* database) {
       /*format=*/1);
 }
 
-// A row from this clock expires within its ttl. A later expiry must come from
-// another clock with the same name.
+// Whether the row was written under this process's clock. Such a row expires
+// within its ttl, so a later expiry must come from another clock with the same
+// name.
 bool SqliteLeases::UsesLocalClock(const LeaseRow& row) const {
   return row.clock == clock_name_ &&
          row.until <= ToInt(clock_->Now()) + row.ttl;
@@ -89,11 +90,13 @@ bool SqliteLeases::IsHeldBy(const LeaseRow& row,
          ToInt(clock_->Now()) < row.until;
 }
 
-// Whether the row alone proves that its lease has expired. A row from another
-// clock was written before this boot, and has then ended once the machine has
-// been up for its ttl. Or it was written in a container with its own time
-// namespace or boot id, and has then ended unless the uptime is within its
-// term. Both must hold, because the two cases look alike.
+// Whether the row alone proves that its lease has expired.
+//
+// A row from another clock has one of two origins. If it was written before
+// this boot, its lease has ended once the machine has been up for its ttl. If
+// it was written in a container with its own time namespace or boot id, its
+// lease has ended unless the uptime lies within the lease's term. The two cases
+// look alike, so both conditions must hold.
 bool SqliteLeases::HasExpired(const LeaseRow& row) const {
   if (UsesLocalClock(row)) return row.until <= ToInt(clock_->Now());
   const std::optional<absl::Duration> offset = OffsetFromUptime(row.clock);
@@ -104,9 +107,9 @@ bool SqliteLeases::HasExpired(const LeaseRow& row) const {
   return uptime >= ttl && (uptime >= end || uptime < end - ttl);
 }
 
-// Whether the lock is free. If the row does not tell, the ttl counts from after
-// the first read of this version. That is safe because the holder's last
-// request preceded the read.
+// Whether the lock is free. If the row alone does not show that, the lease ends
+// one ttl after this process first read this version of the row. That is safe
+// because the holder's last request preceded that read.
 bool SqliteLeases::HasEnded(const std::string& lock, const LeaseRow& row) {
   if (row.lease_id.empty() || HasExpired(row)) return true;
   if (UsesLocalClock(row)) return false;
@@ -116,7 +119,8 @@ bool SqliteLeases::HasEnded(const std::string& lock, const LeaseRow& row) {
     return now - seen->second.since >= absl::Nanoseconds(row.ttl);
   }
   if (seen == observations_.end() && observations_.size() >= kObservationsMax) {
-    // Evict the oldest. Its ttl restarts if the lock is requested again.
+    // The oldest observation is evicted. Its wait starts over if that lock is
+    // requested again.
     observations_.erase(
         std::min_element(observations_.begin(), observations_.end(),
                          [](const auto& a, const auto& b) {

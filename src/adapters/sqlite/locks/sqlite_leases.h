@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-//
 // SqliteLeases: the table trivet_lease, and the rules for granting a lease.
 //
-// Thread safety: for the worker's thread, inside a transaction.
+// Thread safety: use it only on the worker's thread, inside a transaction.
 
 #ifndef TRIVET_SRC_ADAPTERS_SQLITE_LOCKS_SQLITE_LEASES_H_
 #define TRIVET_SRC_ADAPTERS_SQLITE_LOCKS_SQLITE_LEASES_H_
@@ -30,13 +29,13 @@ namespace internal {
 // A lock's row. Every write increments `version`, so an equal version means an
 // unchanged row.
 struct LeaseRow {
-  int64_t token = 0;  // Of the last grant.
+  int64_t token = 0;  // The token of the last grant.
   int64_t version = 0;
-  std::string lease_id;  // Empty: free.
+  std::string lease_id;  // Empty if the lock is free.
   int64_t ttl = 0;       // In ns.
   int64_t until = 0;     // In ns, on the clock named by `clock`.
   std::string clock;
-  bool has_waiters = false;  // In trivet_waiter.
+  bool has_waiters = false;  // Whether trivet_waiter has rows for the lock.
 };
 
 class SqliteLeases {
@@ -50,10 +49,12 @@ class SqliteLeases {
   // Creates the table if it is missing.
   absl::Status Open(SqliteConnection* database);
 
-  // For a file that other machines may use too. Call it before any request.
+  // Call this before any request if other machines may use the file too. The
+  // uptime then no longer proves that another clock's lease has expired.
   void ExpectOtherMachines() { clock_offset_ = std::nullopt; }
 
-  // As in LockBackend. A refused Acquire does not join the queue.
+  // These work like the methods of LockBackend, except that a refused Acquire
+  // does not join the queue.
   absl::StatusOr<Grant> Acquire(const LeaseKey& key, absl::Duration ttl);
   absl::StatusOr<Grant> Renew(const LeaseKey& key, absl::Duration ttl);
   absl::StatusOr<bool> Release(const LeaseKey& key);
@@ -61,7 +62,7 @@ class SqliteLeases {
   absl::StatusOr<std::vector<HeldLease>> ListHeld(const std::string& prefix);
   absl::StatusOr<bool> Break(const LeaseKey& key, FencingToken token);
 
-  // Returns false also if the row cannot be read.
+  // Also returns false if the row cannot be read.
   bool IsFree(const std::string& lock);
 
  private:

@@ -59,7 +59,8 @@ class SqliteLockBackend::Impl : public internal::LeaseChecks {
     return absl::OkStatus();
   }
 
-  // Only a grant is durable, because its token must never be given out again.
+  // A grant is synced to disk, because its token must never be given out again.
+  // Renewals and releases need no sync.
   void Acquire(const LeaseKey& key, absl::Duration ttl, Done<Grant> done) {
     worker_->Add<Grant>(/*durable=*/true,
                         [this, &key, ttl](SqliteConnection*) {
@@ -103,8 +104,8 @@ class SqliteLockBackend::Impl : public internal::LeaseChecks {
     return grant.ok() && !grant->has_value();
   }
 
-  // Queues a refused lease in a second transaction, which needs no sync. The
-  // refusal stands even if that fails.
+  // Adds a refused request to the lock's queue, in a second transaction that
+  // needs no sync. The caller gets the refusal even if that transaction fails.
   void Join(const LeaseKey& key, absl::Duration ttl, Done<Grant> done) {
     worker_->Add<bool>(/*durable=*/false,
                        [this, &key, ttl](SqliteConnection*) {
@@ -129,7 +130,9 @@ class SqliteLockBackend::Impl : public internal::LeaseChecks {
   // Used only by the worker's thread.
   internal::WaiterTable waiters_{clock_.get()};
   internal::SqliteLeases leases_{clock_.get(), &waiters_};
-  std::set<std::pair<std::string, std::string>> joining_;  // Lock, lease id.
+  // The lock and lease id of each refused request that is about to join its
+  // queue.
+  std::set<std::pair<std::string, std::string>> joining_;
 };
 
 absl::StatusOr<std::unique_ptr<SqliteLockBackend>>
@@ -229,8 +232,9 @@ void SqliteLockBackend::BreakLease(const LeaseKey& key, FencingToken token,
       std::move(done));
 }
 
-// This takes the write lock, because exclusion depends on it. After a pause of
-// this process, a snapshot could show a renewed lease as expired.
+// This takes the write lock although it only reads, because mutual exclusion
+// depends on its result. If this process paused, an old snapshot could show a
+// renewed lease as expired.
 void SqliteLockBackend::FindHeld(const std::string& prefix, int count,
                                  MonotonicTime, Done<std::vector<int>> done) {
   if (impl_->IsForked()) return std::move(done)(impl_->CheckNotForked());

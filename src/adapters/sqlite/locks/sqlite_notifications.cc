@@ -20,7 +20,7 @@ void SqliteNotifications::Await(const LeaseKey& key, ReleaseHint hint) {
   const MutexLock lock(&mu_);
   if (stopped_) return;
   locks_.Add(key.lock, key.lease_id, std::move(hint));
-  // Without the thread, waiters still poll.
+  // A failure to start the thread is ignored, because waiters also poll.
   if (!thread_.joinable()) thread_.Start([this] { Watch(); }).IgnoreError();
   QueueCheck();
 }
@@ -51,7 +51,8 @@ void SqliteNotifications::Watch() {
   }
 }
 
-// Requests that arrive during a check are merged into one more check.
+// Queues a check of the locks. Calls that arrive during a check are merged into
+// one more check.
 void SqliteNotifications::QueueCheck() {
   if (checks_pending_++ > 0) return;
   worker_->Add<bool>(/*durable=*/false,
@@ -76,7 +77,9 @@ bool SqliteNotifications::CheckLocks() {
     ok = next.ok();
     if (!ok) return false;
     if (next->empty()) {
-      queue.WakeFirst(&due_);  // Its queue entry has expired.
+      // The waiter's row in trivet_waiter has expired, so any waiter may take
+      // the lock.
+      queue.WakeFirst(&due_);
     } else if (queue.Contains(*next)) {
       due_.push_back(queue.Remove(*next));
     }

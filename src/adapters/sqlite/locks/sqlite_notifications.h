@@ -25,7 +25,8 @@ namespace internal {
 
 class SqliteNotifications {
  public:
-  // All three must outlive Stop and the worker's thread.
+  // All three arguments must stay valid until Stop has returned and the
+  // worker's thread has ended.
   SqliteNotifications(SqliteWorker* worker, SqliteLeases* leases,
                       WaiterTable* waiters)
       : worker_(worker), leases_(leases), waiters_(waiters) {}
@@ -52,7 +53,8 @@ class SqliteNotifications {
   SqliteWorker* const worker_;
   SqliteLeases* const leases_;
   WaiterTable* const waiters_;
-  ReleaseHints due_;  // For the worker's thread; run after the commit.
+  // The hints to run after the commit. Only the worker's thread uses them.
+  ReleaseHints due_;
 
   Mutex mu_;
   Waiters<LockState> locks_ ABSL_GUARDED_BY(mu_);

@@ -43,8 +43,9 @@ absl::StatusOr<VersionedValue> ReadRegister(SqliteConnection* database,
   return value;
 }
 
-// A lock's tokens are its versions. They start at the time in microseconds, so
-// that they still rise after its row or the file was deleted.
+// If the register holds a lock, its versions serve as fencing tokens. Those
+// versions start at the time in microseconds, so that they still rise after the
+// row or the file was deleted.
 absl::StatusOr<uint64_t> FirstVersion(SqliteConnection* database,
                                       const std::string& key) {
   if (!absl::StartsWith(key, internal::kLockRegisterPrefix)) return 1;

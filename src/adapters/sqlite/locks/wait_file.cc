@@ -43,7 +43,8 @@ absl::StatusOr<std::unique_ptr<WaitFile>> WaitFile::Open(
   }
   wait->counters_ = wait->file_->Map(0, kWaitFileSize);
   if (wait->counters_ == nullptr) return FileError(path, errno);
-  // Beyond the bytes that a closing LockDescriptor locks.
+  // The slot is at least 2^32, so it lies beyond the bytes that a
+  // LockDescriptor locks when it closes.
   wait->slot_ = static_cast<int64_t>(RandomSeed() >> 2) | int64_t{1} << 32;
   const int error = wait->file_->SetLock(F_WRLCK, wait->slot_, 1);
   if (error != 0) return FileError(path, error);
@@ -59,7 +60,8 @@ bool WaitFile::IsAlive(int64_t slot) const {
   return slot == slot_ || file_->LockOfOthers(slot) == F_WRLCK;
 }
 
-// Not through the mapping, which raises SIGBUS if the file was truncated.
+// This uses pread, because a read through the mapping would raise SIGBUS if the
+// file was truncated.
 uint32_t WaitFile::Counter(int64_t slot) const {
   uint32_t counter = 0;
   const ssize_t got =
@@ -80,7 +82,8 @@ void WaitFile::Wait(absl::Duration timeout) {
   if (syscall(SYS_futex, counters_ + CounterOffset(slot_), FUTEX_WAIT, seen_,
               &span, nullptr, 0) != 0 &&
       errno != EAGAIN && errno != ETIMEDOUT) {
-    // A truncated file must not cause a spin.
+    // The futex call fails at once if the file was truncated. This sleep keeps
+    // the caller from spinning.
     ppoll(nullptr, 0, &span, nullptr);
   }
   seen_ = Counter(slot_);

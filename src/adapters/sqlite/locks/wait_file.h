@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-//
-// WaitFile: NAME-wait, through which processes wake each other and see which of
-// them are alive. It holds no data, and exclusion does not depend on it.
+// WaitFile: the file NAME-wait beside the database, through which processes
+// wake each other and see which of them are alive. It holds no data, and mutual
+// exclusion does not depend on it.
 //
 // Each backend has a random slot. It locks the byte at that offset, which the
 // kernel unlocks when the process dies, and sleeps on a futex for the slot.
@@ -36,8 +36,8 @@ class WaitFile {
   bool IsAlive(int64_t slot) const;
   void Wake(int64_t slot) const;
 
-  // Returns when this slot was woken since the previous call, or after
-  // `timeout`. May return early. For one thread only.
+  // Returns once this slot has been woken since the previous call, or after
+  // `timeout`. It may also return early. Only one thread may call it.
   void Wait(absl::Duration timeout);
 
  private:

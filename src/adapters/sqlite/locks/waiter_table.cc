@@ -70,11 +70,13 @@ absl::StatusOr<std::string> WaiterTable::NextWaiter(
     place = row->Int(0);
     std::string lease_id = row->Bytes(1);
     const int64_t slot = row->Int(2);
-    // Times of another time namespace mean nothing here.
+    // The row's times are meaningless if they come from another clock.
     const bool same_clock = row->Bytes(3) == clock_name_;
     const bool expired = same_clock && row->Int(4) <= now;
     const int64_t turn_until = row->Int(5);
-    if (row->damaged()) return "";  // Only the order is lost.
+    // A damaged row only breaks the order of the waiters, so anyone may take
+    // the lock.
+    if (row->damaged()) return "";
     if (expired || !file_->IsAlive(slot)) {
       absl::Status left = Leave({lock, lease_id, ""});
       if (!left.ok()) return left;

@@ -1,12 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
-//
 // WaiterTable: the table trivet_waiter, a queue for each lock.
 //
 // A free lock goes to the first waiter. A waiter is dropped when its process
 // dies or its ttl runs out. It is passed over if it does not take its turn in
 // time, so that a stopped process does not block the queue.
 //
-// Thread safety: for the worker's thread, inside a transaction.
+// Thread safety: use it only on the worker's thread, inside a transaction.
 
 #ifndef TRIVET_SRC_ADAPTERS_SQLITE_LOCKS_WAITER_TABLE_H_
 #define TRIVET_SRC_ADAPTERS_SQLITE_LOCKS_WAITER_TABLE_H_
@@ -38,17 +37,20 @@ class WaiterTable {
   // Creates the table and NAME-wait if they are missing.
   absl::Status Open(SqliteConnection* database);
 
-  // Adds a waiter at the end, or extends its place by `ttl` from now.
+  // Adds a waiter at the end of the queue. If the waiter is already queued, it
+  // keeps its place for at least `ttl` from now.
   absl::Status Join(const LeaseKey& key, absl::Duration ttl);
   absl::Status Leave(const LeaseKey& key);
 
-  // Returns the lease id that may take the free `lock`; "" if any may. A waiter
-  // for which `is_present` holds is neither passed over nor woken.
+  // Returns the lease id of the waiter that may take the free `lock`, or "" if
+  // anyone may. `is_present` says which waiters the caller serves itself. Those
+  // are neither passed over nor woken.
   absl::StatusOr<std::string> NextWaiter(
       const std::string& lock,
       absl::FunctionRef<bool(const std::string&)> is_present);
 
-  // Wakes the processes that NextWaiter gave a turn. Call after the commit.
+  // Wakes the processes whose waiters NextWaiter has given a turn. Call this
+  // after the commit.
   void WakeProcesses();
 
   WaitFile& file() { return *file_; }

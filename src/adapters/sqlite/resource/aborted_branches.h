@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-//
-// AbortedBranches: which of the branches that have not voted yet are aborted,
-// so that they do not occupy the file's only writer.
+// AbortedBranches: tracks which branches were aborted before they voted, so
+// that they stop occupying the file's only writer.
 //
 // Thread safety: thread-safe.
 
@@ -24,7 +23,7 @@ namespace internal {
 
 class AbortedBranches {
  public:
-  // Abort counts only between these two calls.
+  // Abort affects a branch only between Add and Remove.
   void Add(const TxnId& id) {
     const MutexLock lock(&mu_);
     is_aborted_[id] = false;
@@ -46,8 +45,8 @@ class AbortedBranches {
   }
 
   // Returns the result of `run`, and interrupts its statements once `id` has
-  // aborted. That rolls back the other calls of the batch too, so a short
-  // branch may finish.
+  // aborted. An interrupt also rolls back the other calls of the batch, so a
+  // branch is never interrupted in its first 200 ms.
   template <typename Run>
   auto RunUnlessAborted(sqlite3* connection, const TxnId& id, Run run) const {
     constexpr int kInstructionsPerCheck = 10000;

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-//
-// SlowRequests: keeps a request whose SQL is too slow from holding the only
-// writer of a SQLite file with one retry after another.
+// SlowRequests: keeps the retries of a request with slow SQL from monopolizing
+// the only writer of a SQLite file.
 //
 // Thread safety: thread-safe.
 
@@ -30,7 +29,8 @@ class SlowRequests {
 
   explicit SlowRequests(absl::Duration limit) : limit_(limit) {}
 
-  // A slow request gets at most a fifth of the writer's time.
+  // Records a try. After a slow try, the request is rejected for four times as
+  // long, so it gets at most a fifth of the writer's time.
   void OnTried(const std::string& key, Clock::time_point began) {
     const Clock::time_point now = Clock::now();
     const absl::Duration took = absl::FromChrono(now - began);
@@ -41,14 +41,14 @@ class SlowRequests {
     slow_[key] = {took, now + 4 * (now - began)};
   }
 
-  // Says why the request must give way, or returns "".
+  // Returns why the request with this key must be rejected now, or "".
   std::string WhyWait(const std::string& key) const {
     const MutexLock lock(&mu_);
     const auto found = slow_.find(key);
     return found == slow_.end() ? "" : TextOf(key, found->second);
   }
 
-  // The same for any request.
+  // Like WhyWait, for the first request that is being rejected.
   std::string Warning() const {
     const MutexLock lock(&mu_);
     for (const auto& [key, slow] : slow_) {
@@ -73,7 +73,8 @@ class SlowRequests {
 
   const absl::Duration limit_;
   mutable Mutex mu_;
-  std::map<std::string, Slow> slow_ ABSL_GUARDED_BY(mu_);  // By key.
+  // Keyed by the request key.
+  std::map<std::string, Slow> slow_ ABSL_GUARDED_BY(mu_);
 };
 
 }  // namespace internal

@@ -60,7 +60,8 @@ class SqliteResourceData final : public ResourceData {
   explicit SqliteResourceData(std::string path, std::string participant = "")
       : path_(std::move(path)), participant_(std::move(participant)) {}
 
-  // Sets participant() to the file's, if it has one now.
+  // Opens the file. If the file belongs to a participant, this sets
+  // participant() to that name.
   absl::Status Open() {
     sqlite3* handle = nullptr;
     const int code =

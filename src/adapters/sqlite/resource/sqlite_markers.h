@@ -19,12 +19,12 @@ namespace internal {
 
 const SqlDialect& SqliteDialect();
 
-// Empty unless the file is that of a SqliteResource. Creates and changes
-// nothing.
+// Returns the participant of the SqliteResource that uses the file, if there is
+// one. Creates and changes nothing.
 TRIVET_EXPORT absl::StatusOr<ResourceDataList> OpenSqliteResourceData(
     const std::string& path);
 
-// Resource::OpenForRepair.
+// Implements Resource::OpenForRepair.
 absl::StatusOr<Resource::RepairAccess> OpenSqliteForRepair(
     const std::string& path, const std::string& participant);
 

@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-//
-// Each call runs under a savepoint in a transaction of the worker. It compares
-// its epoch there, so the fence is atomic with the change. DESIGN.md
-// describes the tables.
+// Each call runs under a savepoint in a transaction of the worker. The call
+// checks its epoch in that transaction, so the check is atomic with the change.
+// DESIGN.md describes the tables.
 
 #include "trivet/adapters/sqlite/sqlite_resource.h"
 
@@ -57,7 +56,9 @@ TRIVET_NAMESPACE_BEGIN
 namespace internal {
 namespace {
 
-// Half of the default CoordinatorOptions::prepare_timeout.
+// A request with a key is rejected if it has been queued for this long, and
+// counts as slow if it runs for this long. The value is half of the default
+// CoordinatorOptions::prepare_timeout.
 constexpr absl::Duration kPatience = absl::Milliseconds(2500);
 
 absl::Status MakeResourceTables(SqliteConnection* database) {
@@ -68,7 +69,8 @@ absl::Status MakeResourceTables(SqliteConnection* database) {
         {"trivet_branch",
          "txn BLOB PRIMARY KEY, key BLOB UNIQUE, work BLOB NOT NULL, result "
          "BLOB NOT NULL"},
-        // Release 0.7 could not write to a wider trivet_branch.
+        // The times have a table of their own, because release 0.7 could not
+        // write to a trivet_branch with more columns.
         {"trivet_branch_time",
          "txn BLOB PRIMARY KEY, prepared INTEGER NOT NULL"},
         {"trivet_request",
@@ -120,7 +122,8 @@ absl::Status CheckEpochIn(SqlSession& sql, Epoch epoch) {
   return is_current ? absl::OkStatus() : Deposed();
 }
 
-// At COMMIT, such a violation would fail every call of the batch.
+// Each call checks its deferred foreign keys itself, because at COMMIT, a
+// violation would fail every call of the batch.
 bool HasDeferredViolation(SqliteConnection* database) {
   int violations = 0;
   int unused = 0;
@@ -144,7 +147,8 @@ class SqliteResourceImpl final : public SqliteResource {
           path_ = sqlite3_db_filename(database->handle(), "main");
           absl::Status status = MakeResourceTables(database);
           if (!status.ok()) return status;
-          // The schema runs without foreign keys, so it may switch them off.
+          // The schema script runs with foreign keys off, so a PRAGMA that
+          // switches them off needs no warning.
           status = SqliteStatements(database->handle(), [this](bool is_on) {
                      if (is_on) NotePragma(is_on);
                    }).RunScript(options_.schema);
@@ -269,7 +273,8 @@ class SqliteResourceImpl final : public SqliteResource {
         std::move(done));
   }
 
-  // The work comes from the file, because the participant's log may lack it.
+  // The payload is read from the file, because the participant's log may lack
+  // it.
   void Apply(const TxnId& id, Decision decision, std::string /*work*/,
              ResourceDone<absl::Status> done) override {
     Add<bool>(
@@ -323,7 +328,8 @@ class SqliteResourceImpl final : public SqliteResource {
   }
 
  private:
-  // Without markers, `waivers` is null.
+  // `waivers` is null if the participant keeps no markers (the rows that record
+  // its commits, for audits).
   absl::Status BeginTerm(const std::string& participant, Epoch epoch,
                          const std::vector<TxnId>* waivers) {
     const auto fenced =
@@ -333,7 +339,8 @@ class SqliteResourceImpl final : public SqliteResource {
           if (stored->epoch >= epoch) return Deposed();
           sql.Run("UPDATE trivet_participant SET epoch = $1",
                   {static_cast<int64_t>(epoch)});
-          // Release 0.7 finishes a branch without deleting its time.
+          // Release 0.7 finishes a branch without deleting its row in
+          // trivet_branch_time, so such rows are deleted here.
           sql.Run(
               "DELETE FROM trivet_branch_time WHERE txn NOT IN (SELECT txn "
               "FROM trivet_branch)");
@@ -346,12 +353,15 @@ class SqliteResourceImpl final : public SqliteResource {
     if (!fenced.ok()) return fenced.status();
     const MutexLock lock(&mu_);
     marking_for_ = waivers == nullptr ? "" : participant;
-    traces_.clear();  // Another process may have finished their branches.
+    // The traces are dropped, because another process may have finished their
+    // branches.
+    traces_.clear();
     epoch_ = epoch;
     return absl::OkStatus();
   }
 
-  // For a call whose epoch is the stored one.
+  // Returns nullopt if the current term keeps no markers. Use it only in a call
+  // whose epoch has been checked.
   std::optional<SqlMarkers> MarkersIn(SqlSession& sql) const {
     const MutexLock lock(&mu_);
     if (marking_for_.empty()) return std::nullopt;
@@ -365,8 +375,9 @@ class SqliteResourceImpl final : public SqliteResource {
   template <typename T>
   using Operation = std::function<absl::StatusOr<T>(SqliteSession&)>;
 
-  // An error undoes `operation`. `done` runs after the batch is durable. Local
-  // work has no epoch.
+  // Queues `operation` for the worker. If it returns an error, its changes are
+  // undone. `done` runs after the batch is durable. `epoch` is empty for calls
+  // that are not fenced, such as Transact.
   template <typename T>
   void Add(std::optional<Epoch> epoch, Operation<T> operation,
            ResourceDone<absl::StatusOr<T>> done) {
@@ -398,8 +409,9 @@ class SqliteResourceImpl final : public SqliteResource {
     });
   }
 
-  // The connection keeps the errors of the savepoint, and the worker then fails
-  // the batch.
+  // Runs `operation` under a savepoint. Errors of the savepoint's own
+  // statements can be ignored here, because the connection records them, and
+  // the worker then fails the batch.
   template <typename T>
   absl::StatusOr<T> Isolated(SqliteConnection* database,
                              std::optional<Epoch> epoch,
@@ -492,7 +504,8 @@ class SqliteResourceImpl final : public SqliteResource {
     if (!finished.ok() || decision == Decision::kAbort) return finished;
     if (markers) markers->Of(id.coordinator)->AddMarker(id.number);
     if (branch[0].is_null()) return absl::OkStatus();
-    // A key that is dated while the clock is behind would expire early.
+    // A key's time is at least the time that ExpiryClock has stored. Otherwise
+    // a key that is written while the clock is behind would expire early.
     const absl::Time least =
         markers ? markers->ReadClock().value_or(absl::UnixEpoch())
                 : absl::UnixEpoch();
@@ -503,7 +516,8 @@ class SqliteResourceImpl final : public SqliteResource {
     return absl::OkStatus();
   }
 
-  // Deletes one batch of expired rows, and queues the next.
+  // Deletes one batch of expired rows, and queues another sweep if more may
+  // remain.
   void Sweep(Epoch epoch) {
     if (worker_->IsForked()) return;
     Add<bool>(
@@ -538,15 +552,17 @@ class SqliteResourceImpl final : public SqliteResource {
   SlowRequests slow_{kPatience};
   AbortedBranches aborted_;
   mutable Mutex mu_;
-  std::string marking_for_ ABSL_GUARDED_BY(mu_);  // Empty without markers.
+  // The participant's name if it keeps markers, and otherwise empty.
+  std::string marking_for_ ABSL_GUARDED_BY(mu_);
   std::string sweep_warning_ ABSL_GUARDED_BY(mu_);
   std::map<TxnId, std::string> traces_ ABSL_GUARDED_BY(mu_);
   std::string path_;  // Absolute, and without symbolic links.
   std::atomic<Epoch> epoch_{0};
   std::atomic<bool> has_ignored_pragma_{false};
   std::shared_ptr<SqliteWorker> worker_;
-  std::shared_ptr<SqliteStatements> statements_;  // For the worker's thread.
-  sqlite3* handle_ = nullptr;                     // This too.
+  // Only the worker's thread uses these two members.
+  std::shared_ptr<SqliteStatements> statements_;
+  sqlite3* handle_ = nullptr;
 };
 
 }  // namespace
@@ -562,7 +578,8 @@ absl::StatusOr<std::unique_ptr<SqliteResource>> SqliteResource::Open(
       "SqliteResourceOptions",
       {internal::CheckKeyRetention(options.key_retention)});
   if (!status.ok()) return status;
-  std::error_code error;  // Opening reports any other cause.
+  // Any error is left for Start to report.
+  std::error_code error;
   if (!options.create && !std::filesystem::exists(path, error) && !error) {
     return absl::NotFoundError(
         absl::StrCat("there is no database ", internal::Quoted(path, PATH_MAX),

@@ -145,7 +145,8 @@ absl::StatusOr<sqlite3_stmt*> SqliteStatements::Prepare(
   return first;
 }
 
-// SQLite numbers "$2" by its first use, so the name says which value it means.
+// SQLite numbers named parameters in the order of their first use, so "$2" may
+// have the index 1. The value is therefore chosen by the parameter's name.
 absl::Status SqliteStatements::Bind(sqlite3_stmt* statement,
                                     const SqlSession::Row& parameters) const {
   for (int i = 1; i <= sqlite3_bind_parameter_count(statement); ++i) {

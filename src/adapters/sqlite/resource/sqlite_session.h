@@ -24,18 +24,20 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
-// The savepoint around each call. A user's statement cannot name it.
+// The name of the savepoint around each call. A user's statement may not refer
+// to it.
 inline constexpr char kSavepointName[] = "trivet";
 
 // Caches the statements of all sessions of a connection, and keeps them from
-// ending its transaction. A user's COMMIT would store a reservation without its
-// row in trivet_branch, and it would never be cancelled.
+// ending its transaction. A user's COMMIT would store the changes of `reserve`
+// without their row in trivet_branch, so they would never be cancelled.
 class SqliteStatements {
  public:
   using Rows = std::vector<SqlSession::Row>;
 
-  // Does not own `connection`, which must outlive it. Calls `on_foreign_keys`
-  // with the value of each PRAGMA foreign_keys, which a transaction ignores.
+  // Does not own `connection`, which must outlive this object. Calls
+  // `on_foreign_keys` with the value of each PRAGMA foreign_keys, because that
+  // pragma has no effect inside a transaction.
   SqliteStatements(sqlite3* connection,
                    std::function<void(bool)> on_foreign_keys);
   ~SqliteStatements();
