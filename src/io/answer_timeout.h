@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
-//
 // AnswerTimeout: how long a connection may be silent while a request is
 // pending.
 //
-// A renewal cannot wait for the configured timeout, so it shortens it for a
-// while. If the connection then fails, its successor gets the whole timeout
-// again: the server may be slow, and would otherwise never get to answer.
+// A renewal cannot wait as long as the configured timeout, so it shortens the
+// timeout for a while. If the connection then fails, the next connection gets
+// the whole timeout again. Otherwise a server that is merely slow would never
+// have time to answer.
 //
 // Thread safety: thread-compatible.
 

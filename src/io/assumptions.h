@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-//
-// The constants on which the detection of a former SQL primary depends, each
-// with what breaks beyond it. See primary_watch.h.
+// The time limits on which the detection of a former SQL primary depends. Each
+// comment says what happens once its limit has passed. See primary_watch.h.
 
 #ifndef TRIVET_SRC_IO_ASSUMPTIONS_H_
 #define TRIVET_SRC_IO_ASSUMPTIONS_H_
@@ -14,8 +13,8 @@ TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 // A running server answers a probe within this time, or half of answer_timeout
-// if that is less. Beyond it, the server is left out, so a second or newer
-// primary goes unnoticed.
+// if that is less. A slower server is left out, so a second or newer primary
+// goes unnoticed.
 inline constexpr absl::Duration kPrimaryProbeTimeMax = absl::Seconds(1);
 
 // All addresses are probed again this often. Until then, an open connection
@@ -23,9 +22,9 @@ inline constexpr absl::Duration kPrimaryProbeTimeMax = absl::Seconds(1);
 inline constexpr absl::Duration kPrimaryRecheckEvery = absl::Seconds(10);
 static_assert(kPrimaryProbeTimeMax < kPrimaryRecheckEvery);
 
-// A check that an address still leads to the connected server lasts this long.
-// If the address moves sooner, recovery can read a decision from the former
-// server, which lacks the latest commits.
+// After a check that an address still leads to the connected server, the result
+// is trusted for this long. If the address moves within that time, recovery can
+// read a decision from the former server, which lacks the latest commits.
 inline constexpr absl::Duration kAddressCheckLasts = absl::Seconds(1);
 static_assert(kAddressCheckLasts < kPrimaryRecheckEvery);
 

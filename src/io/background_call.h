@@ -64,18 +64,19 @@ class BackgroundCall {
     }
   }
 
-  // nullopt while the function runs.
+  // Returns nullopt while the function runs.
   std::optional<Result> result() const {
     const MutexLock lock(&state_->mu);
     return state_->result;
   }
 
-  // Becomes readable when the function returns.
+  // Returns a descriptor that becomes readable when the function returns.
   int fd() const { return state_->event; }
 
  private:
   struct State {
-    // Takes a Result or an error. g++ 16 warns about a temporary Result.
+    // Takes a Result or an error. This is a template because g++ 16 warns about
+    // a temporary Result.
     template <typename Value>
     void Finish(Value value) {
       const MutexLock lock(&mu);

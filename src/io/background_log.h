@@ -15,7 +15,7 @@ namespace internal {
 
 // Replaces `*log`, unless it is null, by a thread-safe function that only
 // queues the event. Destroying its last copy waits until the queue is empty.
-// kResourceExhausted: the system has no thread left.
+// Returns kResourceExhausted if no thread can be started.
 TRIVET_EXPORT absl::Status MoveToBackground(ConnectionLog* log);
 
 }  // namespace internal

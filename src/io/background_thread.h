@@ -29,7 +29,8 @@ class BackgroundThread {
   BackgroundThread(const BackgroundThread&) = delete;
   BackgroundThread& operator=(const BackgroundThread&) = delete;
 
-  // kResourceExhausted: the system has no thread left. REQUIRES: !joinable().
+  // Returns kResourceExhausted if no thread can be started. REQUIRES:
+  // !joinable().
   absl::Status Start(Body body) {
     auto* const argument = new Body(std::move(body));
     const int error = thread_.Start(argument);

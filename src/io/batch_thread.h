@@ -30,7 +30,7 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
-// When an item's batch starts, if the thread is idle.
+// Says how soon an item's batch starts, if the thread is idle.
 enum class Haste {
   kIndifferent,  // At once, unless a lazy or patient item is waiting.
   kLazy,         // With the next item that has more haste, or after 250 ms.
@@ -41,7 +41,8 @@ enum class Haste {
 template <typename Item>
 class BatchThread {
  public:
-  // Gets a batch that is not empty. No mutex is held, so it may call Push.
+  // Handles a batch, which is never empty. No mutex is held, so the handler may
+  // call Push.
   using Handler = absl::AnyInvocable<void(std::vector<Item>* batch)>;
 
   explicit BatchThread(
@@ -50,7 +51,8 @@ class BatchThread {
       : batch_size_max_(batch_size_max), patience_(patience) {}
   ~BatchThread() { Stop(); }
 
-  // kResourceExhausted: the system has no thread left. REQUIRES: called once.
+  // Returns kResourceExhausted if no thread can be started. REQUIRES: called
+  // once.
   absl::Status Start(Handler handler) {
     return thread_.Start([this, handler = std::move(handler)]() mutable {
       for (std::vector<Item> batch; Take(&batch); batch.clear())
@@ -68,7 +70,8 @@ class BatchThread {
   // next item for ever, which would keep Stop from returning.
   void PushUnlessStopping(Item item, Haste haste = Haste::kUrgent) {
     const MutexLock lock(&mu_);
-    if (stopping_) return;  // The caller's frame destroys `item`, unlocked.
+    // On this return, `item` is destroyed after the mutex is released.
+    if (stopping_) return;
     Add(std::move(item), haste);
   }
 

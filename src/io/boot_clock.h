@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-//
-// Names for the machine's boot clock, CLOCK_BOOTTIME. Times that different
-// processes read from it are comparable only if it has the same name for both.
+// Names for the machine's boot clock, CLOCK_BOOTTIME. Two processes can compare
+// their readings of that clock only if they get the same name for it.
 
 #ifndef TRIVET_SRC_IO_BOOT_CLOCK_H_
 #define TRIVET_SRC_IO_BOOT_CLOCK_H_
@@ -41,7 +40,8 @@ inline std::string NameOfTimeNamespace() {
   if (stat("/proc/self/ns/time", &own) != 0) {
     return errno == ENOENT ? "0" : "";  // ENOENT: no time namespaces.
   }
-  // timens_offsets describes the namespace of future children.
+  // timens_offsets describes the namespace of future children, so it is usable
+  // only if that is this process's own namespace.
   struct stat next {};
   if (stat("/proc/self/ns/time_for_children", &next) != 0 ||
       own.st_ino != next.st_ino) {
@@ -75,8 +75,9 @@ inline bool IsBootClockShifted() {
 }
 
 // Like NameOfBootClock, but also tells apart the clones of a running virtual
-// machine. They share a boot id, and their clocks have stood still for
-// different times, which shows in the wall-clock second of the boot.
+// machine. Such clones share a boot id, but their clocks have stood still for
+// different times. So they report different wall-clock times for the boot, and
+// the name includes that time.
 inline std::string GlobalNameOfBootClock() {
   if (IsBootClockShifted()) return "";
   const std::string name = NameOfBootClock();

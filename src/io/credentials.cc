@@ -31,10 +31,11 @@ namespace internal {
 namespace {
 
 #ifdef TRIVET_HAS_OPENSSL
-// OpenSSL's first use would register a handler that frees its state in exit(),
-// while a store in a static variable still runs TLS, also through libpq or
-// gRPC. Only the first call decides, so this one precedes the program's own. It
-// is in this file because every network adapter links it.
+// By default, OpenSSL frees its state in exit(). But a store in a static
+// variable may still be using TLS then, directly or through libpq or gRPC. Only
+// the first initialization of OpenSSL can switch that off, so this one runs
+// before the program's own. It is in this file because every network adapter
+// links the file.
 __attribute__((constructor(200))) void KeepOpenSslDuringExit() {
   OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, nullptr);
 }

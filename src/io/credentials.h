@@ -22,7 +22,8 @@ class TlsContext;
 
 struct Credentials {
   std::string password;
-  std::shared_ptr<const TlsContext> tls;  // Null: no TLS of trivet's own.
+  // Null unless trivet itself does the TLS.
+  std::shared_ptr<const TlsContext> tls;
 };
 
 struct CredentialSource {
@@ -37,12 +38,13 @@ struct CredentialSource {
   }
   bool may_block() const { return password_changes() || load_tls != nullptr; }
 
-  // kInvalidArgument: there are several passwords, or a file is unusable.
-  // `options` names the struct in the message. Calls no password function.
+  // Returns kInvalidArgument if several passwords are set, or if a file is
+  // unusable. `options` is the struct's name for the message. Does not call the
+  // password function.
   absl::Status Check(const std::string& options) const;
 
-  // A file that is unusable after Check may be in the middle of an update, so
-  // that is kUnavailable here.
+  // Returns kUnavailable for an unusable file, because a file that has passed
+  // Check may just be in the middle of an update.
   absl::StatusOr<Credentials> Load() const;
 
   std::string password = {};
@@ -53,11 +55,13 @@ struct CredentialSource {
 };
 
 // Returns the text of a file of at most 4 MiB, without a byte-order mark.
-// kInvalidArgument: it is unreadable or not text. The message names `option`.
+// Returns kInvalidArgument if the file is unreadable or is not text. The
+// message names `option`.
 absl::StatusOr<std::string> ReadCredentialFile(const char* option,
                                                const std::string& path);
 
-// The same for a file that must hold exactly one line, which is returned.
+// Like ReadCredentialFile, for a file that must hold exactly one line. Returns
+// that line.
 absl::StatusOr<std::string> ReadCredentialLine(const char* option,
                                                const std::string& path);
 
@@ -68,11 +72,13 @@ struct PemFiles {
     return {options.ca_file, options.cert_file, options.key_file};
   }
 
-  // kInvalidArgument: a path is set without `tls`, or half a pair is missing.
+  // Returns kInvalidArgument if a path is set without `tls`, or if only one of
+  // the certificate and the key is set.
   absl::Status Check(const std::string& options, bool tls) const;
 
-  // Returns the contents. kInvalidArgument: a file is unreadable or lacks its
-  // PEM block. TLS libraries report that late or unclearly.
+  // Returns the files' contents. Returns kInvalidArgument if a file is
+  // unreadable or lacks its PEM block, which TLS libraries would report late or
+  // unclearly.
   absl::StatusOr<PemFiles> Read() const;
 
   std::string ca;

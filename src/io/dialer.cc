@@ -46,13 +46,14 @@ using Event = ConnectionEvent::Kind;
 constexpr absl::Duration kLookupWaitMax = absl::Seconds(1);
 constexpr absl::Duration kPauseMin = absl::Milliseconds(10);
 constexpr absl::Duration kPauseMax = absl::Seconds(2);
-// A renewal's own back-off adds to the pause, so it stays short for the several
-// seconds of an outage that a lease can outlast.
+// The pause stays short in the first rounds, which cover the few seconds of
+// outage that a lease can survive. A renewal's own backoff adds to the pause.
 constexpr absl::Duration kEarlyPauseMax = absl::Milliseconds(250);
 constexpr uint32_t kEarlyRounds = 50;
 
-// One-shot, because a forked child's copy keeps a closed descriptor registered.
-// If this fails, the event is noticed at the next timer.
+// The registration is one-shot, because a forked child's copy of a descriptor
+// keeps it registered after it is closed here. If epoll_ctl fails, the event is
+// noticed at the next timer.
 void Register(int epoll, int fd, uint32_t events) {
   epoll_event event{events | EPOLLONESHOT, {}};
   epoll_ctl(epoll, EPOLL_CTL_ADD, fd, &event);
@@ -78,7 +79,8 @@ Dialer::Dialer(std::string name, const std::vector<Endpoint>& endpoints,
   AdoptEndpoints();
 }
 
-// An endpoint that stays keeps its addresses and their history.
+// Switches to `next_endpoints_`. An endpoint that was listed before keeps its
+// addresses, and their record of failures.
 void Dialer::AdoptEndpoints() {
   std::vector<Host> hosts;
   std::vector<Candidate> candidates;
@@ -142,8 +144,8 @@ std::optional<Dialer::Winner> Dialer::Advance(MonotonicTime now,
   return std::nullopt;
 }
 
-// Returns whether the round has its credentials. A load that outlasts its round
-// serves the next one.
+// Returns whether the round has its credentials. If loading them outlasts the
+// round, the next round uses the result.
 bool Dialer::AwaitCredentials(MonotonicTime now) {
   if (loading_ == nullptr) return true;
   const auto loaded = loading_->result();
@@ -165,10 +167,12 @@ bool Dialer::AwaitCredentials(MonotonicTime now) {
 }
 
 void Dialer::BeginRound(MonotonicTime now, absl::Duration timeout) {
-  CollectLookups();  // Those that outlasted the previous round.
+  // Some look-ups may have outlasted the previous round.
+  CollectLookups();
   if (!next_endpoints_.empty()) AdoptEndpoints();
   if (source_.may_block() && loading_ == nullptr) {
-    // kWait: a password function may use objects that die with the backend.
+    // The call's destructor must wait for it, because a password function may
+    // use objects that are destroyed with the backend.
     using Call = BackgroundCall<Credentials>;
     loading_ = std::make_unique<Call>("cannot load the credentials",
                                       Call::OnDestroy::kWait,
@@ -222,7 +226,8 @@ void Dialer::CollectLookups() {
       hosts_[i].logged_error.clear();
       continue;
     }
-    // The old addresses of a deleted name may belong to another server by now.
+    // If the name no longer exists, its old addresses are dropped, because they
+    // may belong to another server by now.
     if (absl::IsNotFound(result->status())) SetAddresses(i, {});
     error_.Update(absl::UnavailableError(result->status().message()));
     LogSkipped(WithoutCredentials(hosts_[i].endpoint.host), result->status(),
@@ -230,7 +235,8 @@ void Dialer::CollectLookups() {
   }
 }
 
-// An address that stays keeps its history and its socket.
+// Replaces the addresses of `host`. An address that was known before keeps its
+// record of failures, and its socket.
 void Dialer::SetAddresses(size_t host,
                           const std::vector<SocketAddress>& addresses) {
   std::set<std::string> fresh;
@@ -383,7 +389,8 @@ void Dialer::Lost(const absl::Status& why, MonotonicTime now) {
       absl::StrCat("lost the connection to ", Shortly(server_), ": ",
                    why.message()));
   if (!confirmed_ && now - won_at_ < kPauseMax) return FailRound(why, now);
-  // A connection that worked, or was closed for being idle, is simply replaced.
+  // A connection that has worked, or was closed for being idle, is replaced
+  // without a growing pause.
   failed_rounds_ = 0;
   Pause(now);
 }
@@ -432,7 +439,8 @@ std::string Dialer::NameOf(const Candidate& candidate) const {
              : name;
 }
 
-// The store's name may already be that of its only server.
+// Returns "the server" if the store's name already ends with `server`, so that
+// a message does not name it twice.
 std::string Dialer::Shortly(const std::string& server) const {
   return absl::EndsWith(name_, " at " + server) ? "the server" : server;
 }

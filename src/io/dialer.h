@@ -47,8 +47,8 @@ TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 // How long a connection may be idle before its client sends a request that does
-// nothing. Proxies forget idle connections, and TCP keep-alive does not pass
-// them.
+// nothing. Proxies forget idle connections, and TCP keep-alives do not pass
+// through a proxy.
 inline absl::Duration KeepAliveInterval(absl::Duration answer_timeout) {
   return std::clamp(answer_timeout, absl::Milliseconds(100), absl::Seconds(5));
 }
@@ -56,8 +56,9 @@ inline absl::Duration KeepAliveInterval(absl::Duration answer_timeout) {
 // How long a server may be silent before another listed one is tried.
 inline constexpr absl::Duration kStagger = absl::Milliseconds(250);
 
-// Returns `error` as the error of all listed servers. It stays permanent only
-// if each server has a permanent error, because another one may come back.
+// Returns `error` as the error of all listed servers. The result is permanent
+// only if every server has a permanent error, because otherwise some server may
+// still recover.
 absl::Status ErrorOfAllServers(const absl::Status& error,
                                bool all_are_permanent);
 
@@ -74,10 +75,10 @@ class TRIVET_EXPORT Dialer {
     kUntestedAddress,
   };
   struct Winner {
-    size_t endpoint;      // Its index.
+    size_t endpoint;      // The index of the endpoint.
     std::string address;  // SocketAddress::text.
     Socket socket;
-    std::string host;  // Of the endpoint.
+    std::string host;  // The endpoint's host.
     Credentials credentials;
   };
 
@@ -89,13 +90,15 @@ class TRIVET_EXPORT Dialer {
   Dialer(const Dialer&) = delete;
   Dialer& operator=(const Dialer&) = delete;
 
-  // While there is no connection, wait for Next() and call Advance, which
-  // returns a winner at last. A round fails if there is none within `timeout`.
+  // While there is no connection, wait for Next() and call Advance, until
+  // Advance returns a winner: the address that the owner should use. A round
+  // fails if it finds no winner within `timeout`.
   PollLoop::Wait Next() const;
   std::optional<Winner> Advance(MonotonicTime now, absl::Duration timeout);
 
   // How long the winner may be silent in its handshake before the owner calls
-  // Postpone. Infinite if it is the last choice, or was postponed before.
+  // Postpone. The time is infinite if the winner is the last choice, or was
+  // postponed before.
   absl::Duration patience() const { return patience_; }
   void Postpone(MonotonicTime now);
 
@@ -103,30 +106,33 @@ class TRIVET_EXPORT Dialer {
   // goes on, and the winner stays a candidate.
   void Redial(MonotonicTime now) { wake_at_ = now; }
 
-  // The owner could not connect to the winner. The round goes on, and the error
-  // of a server that has answered outranks `why`.
+  // Reports that the owner could not connect to the winner. The round goes on.
+  // If it fails, the error of a server that has answered takes precedence over
+  // `why`.
   void Unreachable(const absl::Status& why, MonotonicTime now);
 
-  // The winner has completed its handshake.
+  // Reports that the winner has completed its handshake.
   void Established();
 
-  // The winner has answered a request. Resets the backoff.
+  // Reports that the winner has answered a request, which resets the backoff.
   void Confirm() {
     confirmed_ = true;
     failed_rounds_ = 0;
   }
 
-  // The winner failed its handshake or is unfit, as a standby is. The round
-  // goes on with the other addresses.
+  // Reports that the winner has failed its handshake or is unusable, for
+  // example because it is a standby. The round goes on with the other
+  // addresses.
   void Rejected(const absl::Status& why, MonotonicTime now);
 
-  // Like Rejected, and `why` stays the round's error.
+  // Like Rejected, but if the round fails, it reports `why` rather than the
+  // error of a later address.
   void Refused(const absl::Status& why, MonotonicTime now);
 
   // Like Rejected, but not logged, because nothing is wrong with the winner.
   void PassOver(const absl::Status& why, MonotonicTime now);
 
-  // The established connection broke.
+  // Reports that the established connection has broken.
   void Lost(const absl::Status& why, MonotonicTime now);
 
   // Replaces the endpoints from the next round on. REQUIRES: not empty.
@@ -136,7 +142,8 @@ class TRIVET_EXPORT Dialer {
 
   void set_name(std::string name) { name_ = std::move(name); }
 
-  // Whether the next Advance goes on with a round, and so keeps its endpoints.
+  // Whether a round is in progress. If so, the next Advance continues that
+  // round with its current endpoints, even after SetEndpoints.
   bool in_round() const { return in_round_; }
 
   // Whether the destructor would have to wait for a password function.
@@ -144,18 +151,21 @@ class TRIVET_EXPORT Dialer {
     return loading_ != nullptr && !loading_->result().has_value();
   }
 
-  // Makes the latest winner the last choice.
+  // Marks the latest winner's address as failed, so that later rounds try it
+  // last.
   void AvoidWinner();
 
   // Abandons the round or pause. The next Advance starts a new round.
   void Restart();
 
-  // Why the last round failed, during the pause after it: new requests should
-  // fail with this. OK while they should wait for the connection.
+  // During the pause after a failed round, returns that round's error, with
+  // which new requests should fail. Otherwise returns OK, and requests should
+  // wait for the connection.
   const absl::Status& status() const { return status_; }
 
-  // Whether that round failed because every address refused it, or did not
-  // exist; and not by a timeout or for lack of credentials.
+  // Whether the last failed round ended because every address had failed, as
+  // with a closed port or an unknown name. This is false after a timeout, or if
+  // the credentials could not be loaded.
   bool was_refused() const { return was_refused_; }
 
   absl::Status Named(const absl::Status& error) const;
@@ -169,16 +179,20 @@ class TRIVET_EXPORT Dialer {
   struct Host {
     Endpoint endpoint;
     bool is_name = false;
-    std::unique_ptr<NameLookup> lookup = nullptr;  // While one runs.
-    MonotonicTime lookup_due = {};  // Until then a round waits for it.
+    // The running look-up, or null.
+    std::unique_ptr<NameLookup> lookup = nullptr;
+    // A round waits for the look-up until this time.
+    MonotonicTime lookup_due = {};
     bool is_unfit = false;  // It has had a permanent error in this round.
     std::string logged_error = {};
   };
   struct Candidate {
     size_t host;
     SocketAddress address;
-    uint64_t failed_at = 0;  // In the count of failures_.
-    Socket socket = {};      // While it is connecting.
+    // The value of `failures_` at this address's latest failure.
+    uint64_t failed_at = 0;
+    // Open only while a connection to this address is being made.
+    Socket socket = {};
     bool is_postponed = false;
     std::string logged_error = {};
   };
@@ -224,10 +238,11 @@ class TRIVET_EXPORT Dialer {
 
   bool in_round_ = false;
   uint64_t failures_before_round_ = 0;
-  absl::Status error_;  // The round's most telling one.
+  absl::Status error_;  // The round's most informative error.
   bool keeps_error_ = false;
 
-  int epoll_ = -1;  // Of the sockets and look-ups, while a race runs.
+  // Watches the sockets and look-ups while the addresses race.
+  int epoll_ = -1;
   MonotonicTime next_start_;
   MonotonicTime deadline_;
 
@@ -235,7 +250,7 @@ class TRIVET_EXPORT Dialer {
   MonotonicTime won_at_;
   absl::Duration patience_ = absl::InfiniteDuration();
   bool confirmed_ = false;
-  std::string server_;  // Of the latest established connection.
+  std::string server_;  // The server of the latest connection.
 };
 
 }  // namespace internal

@@ -40,7 +40,7 @@ struct Endpoint {
            absl::SimpleAtoi(text, &number) && number >= 1 && number <= 65535;
   }
 
-  // The inverse of Parse; or the path.
+  // Returns the text that Parse accepts, or the path of a Unix socket.
   std::string ToString() const;
 
   friend bool operator==(const Endpoint& a, const Endpoint& b) {
@@ -56,7 +56,8 @@ struct Endpoint {
 // over a cluster. REQUIRES: not empty.
 std::vector<Endpoint> ClusterEndpoints(const std::vector<std::string>& servers);
 
-// For messages: hides what precedes an '@', in case a URL was given as a host.
+// Returns `server` for use in a message. Hides the text before an '@', in case
+// a URL with a password was given as a host.
 std::string WithoutCredentials(const std::string& server);
 
 struct SocketAddress {

@@ -8,7 +8,8 @@
 #ifndef TRIVET_SRC_IO_GRPC_MUTEXES_H_
 #define TRIVET_SRC_IO_GRPC_MUTEXES_H_
 
-// These headers of mutex.h must still see the build's own NDEBUG.
+// abseil's mutex.h includes these headers. They come first, so that they still
+// see the build's own NDEBUG.
 #include "absl/base/macros.h"
 #include "absl/time/time.h"
 

@@ -68,16 +68,18 @@ inline absl::Status CheckRoomForGrpcDescriptors() {
                    " to start, so raise the limit on open files"));
 }
 
-// Call this before using gRPC. kResourceExhausted: the system has too few
-// threads or descriptors left. kFailedPrecondition: see CheckGrpcNotForked.
+// Call this before using gRPC. Returns kResourceExhausted if the system has too
+// few threads or descriptors left, and kFailedPrecondition if
+// CheckGrpcNotForked fails.
 inline absl::Status StartGrpc() {
   static std::atomic<bool> is_running{false};
   absl::Status status = CheckGrpcNotForked();
   if (status.ok() && !is_running) status = CheckRoomForGrpcDescriptors();
   if (status.ok() && !is_running) status = CheckRoomForGrpcThreads();
   if (!status.ok()) return status;
-  // This channel never connects. Unlike a call of grpc_init, it also keeps
-  // gRPC's event engine, whose shutdown hangs in the same way.
+  // This channel never connects, and only keeps gRPC running. Unlike a call of
+  // grpc_init, it also keeps gRPC's event engine alive, whose shutdown can hang
+  // too.
   const SignalsBlocked blocked;
   [[maybe_unused]] static const auto* const kept =
       new std::shared_ptr<grpc::Channel>(grpc::CreateChannel(

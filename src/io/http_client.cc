@@ -43,8 +43,8 @@ namespace {
 
 constexpr int kPreconditionFailed = 412;
 
-// Proxies forget idle connections despite TCP keep-alives, so an older one is
-// replaced before its use.
+// Proxies forget idle connections despite TCP keep-alives, so a connection that
+// has been idle for longer than this is replaced before its use.
 constexpr long kIdleSecondsMax = 20;
 
 // A longer Retry-After is cut to this.
@@ -153,11 +153,13 @@ class Transfer {
     if (!target.files.ca.empty()) Set(CURLOPT_CAPATH, nullptr);
     SetUnlessEmpty(CURLOPT_SSLCERT, target.files.cert);
     SetUnlessEmpty(CURLOPT_SSLKEY, target.files.key);
-    // Without these caches, each new connection reads the files again.
+    // These caches are off, so that each new connection reads the certificate
+    // files again.
     Set(CURLOPT_CA_CACHE_TIMEOUT, 0L);
     Set(CURLOPT_SSL_SESSIONID_CACHE, 0L);
     if (target.ignores_proxy) Set(CURLOPT_PROXY, "");
-    // After a timeout, HTTP/2 would keep using the silent connection.
+    // HTTP/2 is avoided, because after a timeout, libcurl would keep using the
+    // silent connection.
     Set(CURLOPT_HTTP_VERSION, long{CURL_HTTP_VERSION_1_1});
     Set(CURLOPT_MAXAGE_CONN, kIdleSecondsMax);
     Set(CURLOPT_DNS_CACHE_TIMEOUT, 0L);  // The name may have moved.
@@ -185,7 +187,8 @@ class Transfer {
     Set(CURLOPT_READFUNCTION, &SendLate);
   }
 
-  // libcurl's own sockets would be inherited by child processes.
+  // This opens the socket with SOCK_CLOEXEC, because child processes would
+  // inherit libcurl's own sockets.
   static curl_socket_t OpenSocket(void* self, curlsocktype,
                                   curl_sockaddr* address) {
     static_cast<Transfer*>(self)->port_ = PortOfAddress(&address->addr);
@@ -247,8 +250,9 @@ class Transfer {
     return std::clamp(wait, absl::ZeroDuration(), kRetryAfterMax);
   }
 
-  // Before version 8.7, libcurl does not tell whether no_proxy has applied. A
-  // connection to another port than the server's proves that it has not.
+  // Returns a hint if the request has used a proxy. Before version 8.7, libcurl
+  // does not report that. But a connection to another port than the server's
+  // proves that a proxy was used.
   std::string NoteOnProxy(CURLcode code, const HttpTarget& target) const {
     const std::string variable = ProxyVariableFor(target.base);
     const bool was_used = code == CURLE_COULDNT_RESOLVE_PROXY ||
@@ -279,7 +283,8 @@ class Transfer {
         code == CURLE_COULDNT_CONNECT || code == CURLE_COULDNT_RESOLVE_HOST;
     if (is_unreachable && !target.is_address_trusted)
       return permanent("; check the address, or set wait_for_server");
-    // Later, the files may be in the middle of an update.
+    // This error is permanent only before the first connection. Later, it may
+    // just mean that the certificate files are being updated.
     if (code == CURLE_SSL_CERTPROBLEM && !target.is_address_trusted)
       return permanent("; check cert and key");
     return absl::UnavailableError(text);
@@ -291,14 +296,16 @@ class Transfer {
   curl_slist* headers_ = nullptr;
   char error_[CURL_ERROR_SIZE] = {};
   int sends_ = 0;
-  int port_ = 0;  // Of the latest connection or attempt, if there was one.
+  // The port of the latest connection or attempt, or 0 if there was none.
+  int port_ = 0;
   std::string body_;
 };
 
 }  // namespace
 
 absl::Status HttpTarget::Prepare(const std::string& options) {
-  // It is never undone, because a store may be a static variable.
+  // libcurl is never cleaned up, because a store in a static variable may use
+  // it until the process ends.
   static const CURLcode started = curl_global_init(CURL_GLOBAL_DEFAULT);
   if (started != CURLE_OK)
     return absl::InternalError(curl_easy_strerror(started));
@@ -340,7 +347,8 @@ absl::Status HttpError(int status, const std::string& detail) {
 }
 
 absl::Status RedirectError(const HttpReply& reply) {
-  // A query can hold a signature.
+  // The URL's query is left out of the message, because it can hold a
+  // signature.
   const std::string target =
       WithoutCredentials(reply.location.substr(0, reply.location.find('?')));
   return HttpError(
@@ -367,7 +375,8 @@ HttpClient::HttpClient(std::shared_ptr<const HttpTarget> target)
       timeout_(target_->answer_timeout),
       curl_(nullptr, &curl_easy_cleanup) {}
 
-// After a 429, the server has not acted on the request.
+// A request can safely be repeated after a 429, because the server has not
+// acted on it.
 absl::StatusOr<HttpReply> HttpClient::Send(const HttpRequest& request) {
   absl::StatusOr<HttpReply> reply = SendOnce(request);
   const bool repeats = reply.ok() && reply->status == 429 &&
@@ -400,15 +409,16 @@ absl::StatusOr<HttpReply> HttpClient::SendOnce(const HttpRequest& request) {
     timeout_.OnConnectionLost(PollLoop::Now());
   } else if (reply->status == kPreconditionFailed || reply->status == 401 ||
              reply->status >= 500) {
-    // MinIO closes the connection after a 412 and does not say so. After the
-    // others, a new one may have a newer certificate or a healthier server.
+    // The connection is closed, because MinIO closes it after a 412 without
+    // saying so. After a 401 or 5xx, a new connection may use a newer
+    // certificate or reach a healthier server.
     curl_ = nullptr;
   }
   return reply;
 }
 
-// A renewal that obeyed a long Retry-After would lose its lease, although the
-// server may have recovered.
+// An urgent request's pause is limited. A renewal that obeyed a long
+// Retry-After would lose its lease, although the server may have recovered.
 absl::Duration HttpClient::PauseLeft() const {
   const int64_t now = NanosOf(PollLoop::Now());
   if (!urgent_limit_.has_value())
@@ -434,7 +444,7 @@ HttpClient::Urgency::Urgency(HttpClient* client, absl::Duration limit)
   client->timeout_.Shorten(limit, PollLoop::Now());
 }
 
-// Logs the first reply, the first error after a reply, and so on.
+// Logs only changes, such as the first reply or the first error after a reply.
 void HttpClient::Report(const absl::Status& status) {
   const absl::Status before = std::exchange(logged_, status);
   if (target_->log == nullptr || before.code() == status.code()) return;

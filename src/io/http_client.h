@@ -40,17 +40,19 @@ struct HttpTarget {
   PemFiles files;
   absl::Duration answer_timeout;
   ConnectionLog log;
-  bool ignores_proxy = false;  // Always so for a server on this machine.
+  bool ignores_proxy = false;  // Always set for a server on this machine.
 
   // Until the server has accepted a connection, a closed port or an unknown
   // name is a permanent error: the address is probably wrong.
   mutable std::atomic<bool> is_address_trusted{false};
 
-  // The Date of replies has proved to be ahead of the store's own clock.
+  // Set once the Date header of replies has proved to be ahead of the store's
+  // own clock.
   mutable std::atomic<bool> has_wrong_date{false};
 
   // When the latest Retry-After ends, in nanoseconds of PollLoop::Now. Urgent
-  // requests have their own, so that no other request can cost a lease.
+  // requests, such as renewals, have a separate pause, so that the Retry-After
+  // of another request cannot make a lease expire.
   mutable std::atomic<int64_t> paused_until{0};
   mutable std::atomic<int64_t> urgent_paused_until{0};
   mutable std::atomic<int64_t> urgent_paused_since{0};
@@ -62,7 +64,7 @@ struct HttpRequest {
   std::string body = {};
   std::vector<std::string> headers = {};
 
-  absl::Duration body_delay = {};  // After the first byte of the body.
+  absl::Duration body_delay = {};  // A pause after the body's first byte.
 
   // If it becomes true, the request fails within a second.
   const std::atomic<bool>* is_cancelled = nullptr;
@@ -74,7 +76,8 @@ struct HttpReply {
   int status = 0;
   std::string body;
   std::string etag;
-  absl::Time date;  // These two are InfinitePast if they are missing.
+  // These two times are InfinitePast if their headers are missing.
+  absl::Time date;
   absl::Time last_modified;
 
   // libcurl sends a request again if a reused connection breaks. The server may
@@ -83,17 +86,18 @@ struct HttpReply {
 
   absl::Duration retry_after = {};
   std::string location = {};
-  std::string region = {};  // S3 names the bucket's.
+  std::string region = {};  // The bucket's region, if S3 sends it.
 };
 
-// kInvalidArgument: `url` is not "http[s]://HOST[:PORT]". `option` is its name.
+// Returns kInvalidArgument unless `url` is "http[s]://HOST[:PORT]". `option` is
+// the option's name for the message.
 absl::Status CheckHttpOrigin(const char* option, const std::string& url);
 
-// The error for a reply that failed. Only 307, 408, 409, 429 and 5xx are
-// retried.
+// Returns the error for an HTTP status that means failure. Only 307, 408, 409,
+// 429 and 5xx except 501 give an error that is retried.
 absl::Status HttpError(int status, const std::string& detail);
 
-// The same for a status of 3xx. It names the host to which the reply points.
+// Like HttpError, for a status of 3xx. The message names the redirect's target.
 absl::Status RedirectError(const HttpReply& reply);
 
 // Escapes all but letters, digits and "-._~", for a value in a URL's query.
@@ -108,12 +112,14 @@ class HttpClient {
 
   explicit HttpClient(std::shared_ptr<const HttpTarget> target);
 
-  // Returns any reply, whatever its status. Errors lack HttpTarget::name.
-  // After a Retry-After it waits for up to 2 s, or fails without a request.
+  // Returns the reply, whatever its HTTP status. Errors do not include
+  // HttpTarget::name. While a Retry-After is in force, this waits if at most 2
+  // s remain, and otherwise fails without sending the request.
   absl::StatusOr<HttpReply> Send(const HttpRequest& request);
 
-  // While it exists, requests are urgent. See AnswerTimeout::Shorten. They
-  // also obey a Retry-After for at most `limit`.
+  // While an Urgency exists, the client's requests are urgent: `limit` shortens
+  // their timeout (see AnswerTimeout::Shorten), and also limits how long they
+  // obey a Retry-After.
   class Urgency {
    public:
     Urgency(HttpClient* client, absl::Duration limit);

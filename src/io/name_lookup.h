@@ -18,8 +18,8 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
-// The result has at least one address. kNotFound: the name does not exist.
-// kUnavailable: the look-up itself failed.
+// A result has at least one address. The error is kNotFound if the name does
+// not exist, and kUnavailable if the look-up itself has failed.
 class NameLookup : public BackgroundCall<std::vector<SocketAddress>> {
  public:
   explicit NameLookup(const Endpoint& endpoint);

@@ -30,7 +30,7 @@ using ThreadBody = absl::AnyInvocable<void()>;
 
 class NativeThread {
  public:
-  // Returns 0 and owns `body`, or returns an errno value.
+  // Takes ownership of `body` and returns 0, or else returns an errno value.
   int Start(ThreadBody* body) {
     handle_ = reinterpret_cast<HANDLE>(
         _beginthreadex(nullptr, 0, &Run, body, 0, nullptr));
@@ -79,7 +79,7 @@ class SignalsBlocked {
 
 class NativeThread {
  public:
-  // Returns 0 and owns `body`, or returns an errno value.
+  // Takes ownership of `body` and returns 0, or else returns an errno value.
   int Start(ThreadBody* body) {
     const SignalsBlocked blocked;
     return pthread_create(&thread_, nullptr, &Run, body);

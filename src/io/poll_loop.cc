@@ -76,9 +76,11 @@ void PollLoop::Stop() {
 }
 
 void PollLoop::Wake() {
-  if (OnOwnThread()) return;  // Run calls Next before it waits.
+  // No wake-up is needed, because Run calls Next before it waits.
+  if (OnOwnThread()) return;
   const uint64_t one = 1;
-  // Fails only if the counter is full, which wakes the loop too.
+  // The write fails only if the counter is full, and the loop then wakes
+  // anyway.
   [[maybe_unused]] const ssize_t written = write(wake_, &one, sizeof one);
 }
 
@@ -87,7 +89,8 @@ void PollLoop::Run() {
   std::vector<pollfd> fds;
   std::vector<MonotonicTime> deadlines;
   const size_t permanent = clients_.size();
-  std::vector<std::shared_ptr<Client>> pinned;  // For one pass.
+  // Keeps the added clients alive during one pass of the loop.
+  std::vector<std::shared_ptr<Client>> pinned;
   while (!stopping_) {
     pinned.clear();
     clients_.resize(permanent);

@@ -32,7 +32,7 @@ namespace internal {
 class PollLoop {
  public:
   struct Wait {
-    int fd = -1;       // -1: wait only for `until`.
+    int fd = -1;       // -1 means to wait only for `until`.
     short events = 0;  // POLLIN, POLLOUT. NOLINT(google-runtime-int)
     MonotonicTime until = MonotonicTime::InfiniteFuture();
   };
@@ -54,7 +54,8 @@ class PollLoop {
   PollLoop(const PollLoop&) = delete;
   PollLoop& operator=(const PollLoop&) = delete;
 
-  // Call once. kResourceExhausted: a descriptor or thread cannot be created.
+  // Call this once. Returns kResourceExhausted if a descriptor or thread cannot
+  // be created.
   absl::Status Start(std::vector<Client*> clients);
 
   // Serves `client` too, for as long as it exists. REQUIRES: called before
@@ -78,10 +79,11 @@ class PollLoop {
   // Waits on the calling thread. Returns whether the descriptor became ready.
   static bool Block(const Wait& wait);
 
-  // Blocks the calling thread, where a protocol itself needs time to pass.
+  // Sleeps on the calling thread. It is for protocols that need time to pass.
   static void Pause(absl::Duration span) { Block({-1, 0, Now() + span}); }
 
-  // Keeps counting while the machine is suspended.
+  // Returns the time of a clock that keeps counting while the machine is
+  // suspended.
   static MonotonicTime Now();
 
  private:

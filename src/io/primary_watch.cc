@@ -38,7 +38,9 @@ class PrimaryWatch::Generations {
     if (servers.empty()) return MakeForkSafe<Generations>();
     struct Registry {
       ForkGuard owner;
-      Registry* parents = nullptr;  // It stays reachable, and is never used.
+      // The parent process's registry. It is never used, but stays reachable
+      // for leak checkers.
+      Registry* parents = nullptr;
       Mutex mu;
       std::map<std::string, std::weak_ptr<Generations>> all;
     };
@@ -66,8 +68,9 @@ class PrimaryWatch::Generations {
     ServerView& latest = by_family_[view.family];
     if (view.generation > latest.generation) latest = view;
   }
-  // A replica may lag within the reign of one primary, and that primary may be
-  // restored from a backup.
+  // Whether a failover has left this server behind. An older generation alone
+  // does not prove that. A replica of the current primary may lag, and the
+  // current primary may have been restored from a backup.
   bool HasPassed(const ServerView& view) {
     const MutexLock lock(&mu_);
     const ServerView& latest = by_family_[view.family];
@@ -171,7 +174,8 @@ PrimaryWatch::Looks PrimaryWatch::Start(const Probes& probes) const {
     if (looks.count(probe.name) > 0) continue;
     const absl::Duration timeout =
         silent_.count(probe.name) > 0 ? std::min(timeout_, kStagger) : timeout_;
-    // kWait: a password function may use objects that die with the store.
+    // The probe's destructor must wait for it, because a password function may
+    // use objects that are destroyed with the store.
     looks[probe.name] = std::make_unique<Look>(
         "cannot look at " + probe.name, Look::OnDestroy::kWait,
         [look = probe.look, timeout]() -> Look::Result {

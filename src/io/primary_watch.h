@@ -1,18 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
-//
 // PrimaryWatch: keeps the connections of one store on the current primary.
 //
-// A server that accepts writes proves little: a former primary forgets its
-// demotion when it restarts, and a copy may take over an address. So each new
-// connection also looks at the other listed servers, and every 10 s all
-// addresses are looked at again, in the background. A server that is silent for
-// 1 s is left out.
+// A server that accepts writes is not necessarily the primary. A former primary
+// forgets its demotion when it restarts, and a copy may take over an address.
+// So each new connection also looks at the other listed servers, and every 10 s
+// all addresses are looked at again, in the background. A server that is silent
+// for 1 s is left out.
 //
-// Each failover begins a generation, which the servers replicate. A server is
-// refused if it lacks the latest generation that this process has seen, or if
-// another server accepts writes. The exception is a former primary that returns
-// after this process has seen its successor serve alone: it has no clients
-// left.
+// Each failover begins a new *generation*, a number that the servers replicate.
+// A server is refused if it lacks the latest generation that this process has
+// seen, or if another server accepts writes. The exception is a former primary
+// that returns after this process has seen its successor as the only writable
+// server. That former primary has no clients left, so the successor stays in
+// use.
 //
 // Thread safety: thread-safe. The destructor waits for the running probes.
 
@@ -43,15 +43,19 @@ TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 struct ServerView {
-  std::string name = {};      // For people.
-  std::string instance = {};  // Of the running server. Empty: nothing is known.
+  std::string name = {};  // The name in messages.
+  // Identifies the running server. It is empty if nothing is known.
+  std::string instance = {};
   bool is_writable = false;
-  std::string family = {};   // Only servers of one family share generations.
-  uint64_t generation = 0;   // 0: unknown.
+  // Identifies the cluster. Only servers of one family share generations.
+  std::string family = {};
+  uint64_t generation = 0;   // 0 if unknown.
   std::string primary = {};  // The server that began the generation.
-  std::string self = {};     // What `primary` is if this server began it.
-  bool is_frozen = false;    // Its sessions are read-only by default.
-  std::vector<std::string> warnings = {};  // The checks that it has refused.
+  // This server's own name, in the form that `primary` uses.
+  std::string self = {};
+  bool is_frozen = false;  // Its sessions are read-only by default.
+  // A warning for each check that the server has refused.
+  std::vector<std::string> warnings = {};
 };
 
 TRIVET_EXPORT absl::Status FrozenError(const ServerView& server);
@@ -65,38 +69,42 @@ class TRIVET_EXPORT PrimaryWatch {
   };
   using Probes = std::vector<Probe>;
 
-  // `way_back` says how to use a former primary on purpose. Watches with the
-  // same `servers`, if not empty, share the latest generation that any has
-  // seen.
+  // `way_back` is advice for error messages, on how to use a former primary on
+  // purpose. Watches with the same nonempty `servers` share the latest
+  // generation that any of them has seen.
   PrimaryWatch(absl::Duration answer_timeout, std::string way_back,
                const std::string& servers = "");
 
-  // Admits a frozen server while no other accepts writes, because its prepared
-  // branches must still be finished. The caller must begin nothing new there.
+  // Makes the watch accept a frozen (read-only) server while no other server
+  // accepts writes, because its prepared branches must still be finished. The
+  // caller must not begin new work there.
   void AdmitFrozen() { admits_frozen_ = true; }
 
-  // For a new connection to `own`. Blocks while it looks at the others.
-  // kUnavailable: the connection must not be used.
+  // Checks a new connection to the server `own`, and blocks while it probes the
+  // others. Returns kUnavailable if the connection must not be used.
   absl::Status Admit(const ServerView& own, const Probes& others);
 
   // The warnings of the server that was admitted last.
   std::vector<std::string> Warnings();
 
-  // Returns the first of these servers that the last look has missed, or "".
+  // Returns the name of the first of `servers` that the last probes did not
+  // reach, or "".
   std::string FirstUnseen(const Probes& servers);
 
   // Records the generation that an admitted server has just begun.
   void Note(const ServerView& own);
   uint64_t LatestGeneration(const std::string& family);
 
-  // The same between the requests of a connection. It does not block.
+  // Like Admit, for use between the requests of an open connection. It does not
+  // block, because its probes run in the background.
   absl::Status Recheck(const ServerView& own, MonotonicTime now,
                        absl::FunctionRef<Probes()> all);
 
-  // The same with what is known. It starts no look.
+  // Like Recheck, but uses only what is already known, and starts no probe.
   absl::Status Check(const ServerView& own);
 
-  // The same after a look at where the connection's address leads now.
+  // Like Check, but first probes the server to which the connection's address
+  // leads now.
   absl::Status RecheckAddress(const ServerView& own, const Probe& address);
 
  private:
@@ -116,9 +124,10 @@ class TRIVET_EXPORT PrimaryWatch {
   Mutex mu_;
   std::map<std::string, ServerView> seen_ ABSL_GUARDED_BY(mu_);  // By name.
   std::vector<std::string> warnings_ ABSL_GUARDED_BY(mu_);
-  std::string served_alone_
-      ABSL_GUARDED_BY(mu_);  // The latest `self` that did.
-  // Servers that were silent get less time, until their next recheck.
+  // The `self` of the latest server that was seen as the only writable one.
+  std::string served_alone_ ABSL_GUARDED_BY(mu_);
+  // Probes of these servers get a shorter timeout until the next recheck,
+  // because they were silent the last time.
   std::set<std::string> silent_ ABSL_GUARDED_BY(mu_);
   MonotonicTime recheck_at_ ABSL_GUARDED_BY(mu_) =
       MonotonicTime::InfiniteFuture();

@@ -30,13 +30,15 @@ namespace {
 using internal::MutexLock;
 using Level = LogEvent::Level;
 
-// Null for stderr. It is outside of the queue, so a forked child keeps it.
+// The callback that receives events, or null for stderr. It is not a member of
+// LogQueue, so that a forked child keeps it.
 std::atomic<const EventLog::Callback*> redirection{nullptr};
 
-// The events that wait, and the thread that writes them.
+// The queue of events, and the thread that writes them.
 class LogQueue : private internal::ForkGuard {
  public:
-  // A forked child gets a new queue, because the mutex may have been locked.
+  // A forked child gets a new queue, because the inherited queue's mutex may be
+  // locked.
   static LogQueue& OfThisProcess() {
     static std::atomic<LogQueue*> current{nullptr};
     LogQueue* seen = current;
@@ -57,7 +59,8 @@ class LogQueue : private internal::ForkGuard {
     } else {
       lines_.push_back({absl::Now(), event});
     }
-    // Registered this late, it runs before the host's statics are destroyed.
+    // The exit handler is registered at the first event, so that it runs before
+    // the application's existing static variables are destroyed.
     if (!std::exchange(flushes_at_exit_, true) &&
         std::atexit([] { FlushProcessLog(); }) != 0)
       flushes_at_exit_ = false;
@@ -131,7 +134,8 @@ class LogQueue : private internal::ForkGuard {
     return true;
   }
 
-  [[maybe_unused]] const LogQueue* const parent_;  // For leak checkers.
+  // Keeps the parent process's queue reachable, for leak checkers.
+  [[maybe_unused]] const LogQueue* const parent_;
   internal::Mutex mu_;
   std::deque<Line> lines_ ABSL_GUARDED_BY(mu_);
   size_t dropped_ ABSL_GUARDED_BY(mu_) = 0;
@@ -140,7 +144,8 @@ class LogQueue : private internal::ForkGuard {
   bool has_writer_ ABSL_GUARDED_BY(mu_) = false;
 };
 
-// Returns nullopt if TRIVET_LOG is unset or invalid. Logs the latter.
+// Returns nullopt if TRIVET_LOG is unset or invalid. An invalid value is also
+// logged.
 std::optional<Level> LevelFromEnvironment(const EventLog& log) {
   // NOLINTNEXTLINE(concurrency-mt-unsafe): trivet never sets a variable.
   const char* const value = std::getenv("TRIVET_LOG");

@@ -34,8 +34,8 @@ class TRIVET_EXPORT Socket {
     return *this;
   }
 
-  // Starts connecting. kUnavailable: a system call failed. kInvalidArgument:
-  // the path of a Unix socket is too long.
+  // Starts connecting. Returns kUnavailable if a system call fails, and
+  // kInvalidArgument if the path of a Unix socket is too long.
   static absl::StatusOr<Socket> Dial(const SocketAddress& address);
 
   int fd() const { return fd_; }
@@ -44,8 +44,8 @@ class TRIVET_EXPORT Socket {
   // writable.
   absl::Status Connected() const;
 
-  // Return the number of bytes transferred, or 0 if the call would block.
-  // kUnavailable: the connection is broken.
+  // These return the number of bytes transferred, or 0 if the call would block.
+  // They return kUnavailable if the connection is broken.
   absl::StatusOr<size_t> Write(std::string_view bytes);
   absl::StatusOr<size_t> Read(char* to, size_t size);
 

@@ -30,12 +30,14 @@ void WriteToStandardError(std::string_view text) {
 
 namespace {
 
-// After stderr is closed, the next file or socket gets its number, and a line
-// would corrupt that. Those of trivet and of the stores' clients are closed on
-// exec, which an inherited or redirected stderr is not.
+// After stderr is closed, the next file or socket gets its descriptor number,
+// and a log line would corrupt that file or socket. The descriptors of trivet
+// and of the stores' clients can be recognized, because they are close-on-exec,
+// and a real stderr is not.
 bool HasStandardError() { return fcntl(STDERR_FILENO, F_GETFD) == 0; }
 
-// Covers the host's own files, too.
+// If the process started without stderr, nothing is ever written. This also
+// protects the application's own files, which may not be close-on-exec.
 const bool began_without_stderr = !HasStandardError();
 
 }  // namespace

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-//
-// Writes to stderr, whatever has become of it.
+// Writes to stderr safely, even if it has been closed or is blocked.
 
 #ifndef TRIVET_SRC_IO_STANDARD_ERROR_H_
 #define TRIVET_SRC_IO_STANDARD_ERROR_H_

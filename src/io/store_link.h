@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// StoreLink: the part of a store's connection that no protocol changes. It
-// dials, buffers output, times out and reports a lost connection to the dialer.
+// StoreLink: the part of a store's connection that is the same for every
+// protocol. It dials, buffers output, times out and reports a lost connection
+// to the dialer.
 //
 //               Dial                  MarkUp
 //   down --------------> handshake ------------> up
@@ -55,7 +56,8 @@ class StoreLink {
     dialer_.Established();
   }
 
-  // Why the stream cannot be written to. It stays until Disconnect.
+  // The error that keeps the stream from being written to. It stays until
+  // Disconnect.
   const absl::Status& error() const { return error_; }
 
   // Timeouts count from the latest call of Dial or MarkActive.
@@ -80,7 +82,8 @@ class StoreLink {
     return error_;
   }
 
-  // What to wait for. `until` applies while there is a working connection.
+  // Returns what to wait for. `until` applies only while there is a working
+  // connection.
   PollLoop::Wait Next(MonotonicTime until) const {
     if (!error_.ok()) return {-1, 0, MonotonicTime::InfinitePast()};
     if (is_down()) return dialer_.Next();
@@ -89,13 +92,15 @@ class StoreLink {
     return wait;
   }
 
-  // When a silent handshake gives way to another server.
+  // Returns the time at which a silent handshake is postponed in favor of
+  // another server.
   MonotonicTime PostponeAt() const {
     return state_ == State::kHandshake ? active_at_ + dialer_.patience()
                                        : MonotonicTime::InfiniteFuture();
   }
 
-  // kUnavailable: the handshake or a request has had no answer for `timeout`.
+  // Returns kUnavailable if the handshake or a request has had no answer for
+  // `timeout`.
   absl::Status CheckTimeout(bool has_requests, MonotonicTime now,
                             absl::Duration timeout) const {
     if ((is_up() && !has_requests) ||

@@ -30,7 +30,7 @@ class Stream {
   // Takes over the winner's socket, with TLS if its credentials have it.
   absl::Status Open(Dialer::Winner* winner);
 
-  // Send buffers; Flush writes as much as the socket accepts.
+  // Send only buffers the bytes. Flush writes as much as the socket accepts.
   void Send(std::string_view bytes) {
     (tls_ == nullptr ? wire_ : unencrypted_).append(bytes);
   }
@@ -52,7 +52,7 @@ class Stream {
   Socket socket_;
   std::unique_ptr<TlsSession> tls_;
   std::string unencrypted_;
-  std::string wire_;  // Unsent from `written_` on.
+  std::string wire_;  // The bytes from `written_` on are still unsent.
   size_t written_ = 0;
   std::string received_;
   bool has_answered_ = false;

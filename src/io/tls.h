@@ -19,8 +19,8 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
-// One connection. Certificate errors are kUnavailable and permanent.
-// Thread-compatible.
+// The TLS state of one connection. Certificate errors are kUnavailable, and are
+// marked as permanent. Thread-compatible.
 class TlsSession {
  public:
   virtual ~TlsSession() = default;
@@ -38,9 +38,9 @@ class TlsSession {
 // Trusted authorities and an optional client certificate. Thread-safe.
 class TlsContext {
  public:
-  // A nonempty `server_name` replaces the host in Connect.
-  //   kInvalidArgument  A file is unusable.
-  //   kUnimplemented    trivet was built without OpenSSL.
+  // A nonempty `server_name` replaces the host in Connect. Returns
+  // kInvalidArgument if a file is unusable, and kUnimplemented if trivet was
+  // built without OpenSSL.
   static absl::StatusOr<std::shared_ptr<const TlsContext>> Load(
       const PemFiles& paths, const std::string& server_name);
 

@@ -28,7 +28,8 @@ namespace {
 using SslPointer = std::unique_ptr<SSL, decltype(&SSL_free)>;
 using ContextPointer = std::unique_ptr<SSL_CTX, decltype(&SSL_CTX_free)>;
 
-// Also clears the thread's error queue, which the host's own OpenSSL calls use.
+// Also clears the thread's error queue, because the application's own OpenSSL
+// calls use that queue too.
 std::string TakeOpenSslError() {
   const char* const reason = ERR_reason_error_string(ERR_get_error());
   ERR_clear_error();
@@ -54,7 +55,8 @@ class OpenSslSession final : public TlsSession {
     while (SSL_read_ex(ssl_.get(), buffer, sizeof buffer, &size) == 1) {
       plain->append(buffer, size);
     }
-    // Replies before a close_notify still count. The socket closes next.
+    // Replies that arrive before a close_notify are still delivered. The caller
+    // notices the end when the socket closes.
     return plain->empty() || ERR_peek_error() != 0 ? StatusOf(0)
                                                    : absl::OkStatus();
   }
@@ -201,7 +203,7 @@ absl::StatusOr<std::shared_ptr<const TlsContext>> TlsContext::Load(
   }
   SSL_CTX_set_options(context, SSL_OP_NO_RENEGOTIATION);
   SSL_CTX_set_verify(context, SSL_VERIFY_PEER, nullptr);
-  // The default asks for a pass phrase at the terminal.
+  // OpenSSL's default callback would ask for a pass phrase at the terminal.
   SSL_CTX_set_default_passwd_cb(context,
                                 [](char*, int, int, void*) { return 0; });
   const std::string authorities =
