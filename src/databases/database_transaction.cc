@@ -120,10 +120,12 @@ class DatabaseTransaction::Impl : public internal::ForkGuard {
         [&](const Member& one) { return one.database != database; });
   }
 
-  // Rolls back if `work` fails, or if a branch's inspection does.
+  // Runs `work`, and then inspects the branches. Rolls the transaction back if
+  // `work` or an inspection fails.
   absl::Status RunWork(absl::FunctionRef<absl::Status()> work) {
     is_in_work_ = true;
-    // The inspection closes a connection that must not return to its pool.
+    // The branches are inspected even if `work` throws, because the inspection
+    // closes any connection that must not return to its pool.
     absl::Cleanup on_exception = [this] { InspectBranches().IgnoreError(); };
     absl::Status status = work();
     std::move(on_exception).Cancel();
@@ -177,7 +179,8 @@ class DatabaseTransaction::Impl : public internal::ForkGuard {
     return absl::OkStatus();
   }
 
-  // An error that forbids a retry outranks one that asks for a retry.
+  // Returns the first error of the inspections, except that an error that
+  // forbids a retry takes precedence over one that asks for a retry.
   absl::Status InspectBranches() const {
     absl::Status finding;
     for (const Member& member : members_) {

@@ -174,8 +174,10 @@ void Databases::Impl::Run(absl::Duration interval) {
     if (sources_.is_stopping != nullptr) stopping_ = sources_.is_stopping();
     sources_.Await(&mu_, internal::When(this, &Impl::MayStop), step);
     if (MayStop()) return;
-    // The possible leftovers usually belong to running transactions. Look again
-    // soon, so that the destructor returns once those transactions have ended.
+    // A *possible leftover* is a resource's branch that may stem from a crash
+    // before this process started; see Survey::HasPossibleLeftovers. It usually
+    // belongs to a running transaction. So look again soon, to let the
+    // destructor return once that transaction has ended.
     if (stopping_) pause = std::min(pause, kPauseMin);
   }
 }
@@ -217,8 +219,10 @@ absl::Status Databases::Impl::Recover(internal::RunBy run_by,
   MarkCommits(outages);
   const internal::CommitSpans::Prepares prepares = spans_.prepares();
   bool is_cut_short = false;
-  // The transactions that an interlude may have marked as finished, after the
-  // run had read their rows.
+  // This process's transactions that were in progress during an interlude (the
+  // work that the run does while it waits for a resource). The run skips them,
+  // because the interlude may have marked their rows as finished after the run
+  // had read those rows.
   std::set<TxnId> own;
   const auto skip = [&](const TxnId& id) {
     if (own.count(id) > 0 || spans_.IsInProgress(id)) return true;

@@ -93,8 +93,9 @@ void DatabaseRecovery::RecoverDue(Skip skip) {
     if (sighting.is_due)
       (sighting.prepared.empty() ? others : prepared).push_back(id);
   }
-  // In a fixed order, branches that hang would use up the time of every run,
-  // and all processes would work on the same branches.
+  // After a run has run out of time, the order is shuffled. In a fixed order,
+  // branches that hang would use up the time of every run, and all processes
+  // would work on the same branches.
   if (std::exchange(has_backlog_, false)) {
     std::mt19937_64 random(
         static_cast<uint64_t>(now_().time_since_epoch().count()));
@@ -143,7 +144,8 @@ void DatabaseRecovery::Recover(const std::vector<TxnId>& ids, Skip skip) {
   for (const Job& job : jobs) {
     for (const auto& [name, receipt] : job.branches) names.insert(name);
   }
-  // Resources come last, so that no row stays locked during their calls.
+  // Resources come last, so that the SQL databases release their row locks
+  // before the slow calls to resources begin.
   for (const bool of_resources : {false, true}) {
     for (const std::string& name : names) {
       if (absl::StartsWith(name, kResourceIdPrefix) == of_resources)
@@ -326,8 +328,8 @@ void DatabaseRecovery::Postpone(Job* job, const std::string& name,
         name, "; its next run goes on");
     FailBranch(job, name, Loggable(absl::UnavailableError(why)));
   } else {
-    // A branch that the resource no longer lists holds nothing. So it raises
-    // no alarm if its check must wait.
+    // The resource no longer lists this branch, so the branch blocks nothing.
+    // Postponing its check is therefore not reported as an error.
     job->is_postponed = true;
   }
 }

@@ -48,7 +48,8 @@ std::vector<Problem> ProblemsOf(const DatabasesStatus& status,
   bool is_explained = status.health.ok();
   for (const auto& [database, error] : outages) {
     is_explained |= error == status.health;
-    // The key is the position, since the name changes at the first connection.
+    // The Problem's key is the database's position in the list, because its
+    // name changes at the first connection.
     const auto position =
         std::find(databases.begin(), databases.end(), database);
     problems.push_back({"unhealthy",

@@ -32,8 +32,8 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
-// This payload on an error says that its message quotes no work, so that the
-// message may be logged.
+// This payload marks an error whose message quotes none of the user's data, so
+// that the message may be logged.
 inline constexpr char kLoggablePayload[] = "trivet/loggable";
 
 inline absl::Status Loggable(absl::Status error) {

@@ -62,9 +62,9 @@ class ResourceDatabase::Part final : public DatabaseBranch {
   }
 
  private:
-  // A no vote without a refusal or an obstacle may leave the branch prepared.
-  // Its transaction then gets an abort row, by which recovery can roll the
-  // branch back even after this process has ended its span.
+  // A no vote that names neither a refusal nor an obstacle may leave the branch
+  // prepared. The transaction then gets an abort row, so that recovery can roll
+  // the branch back even after this process has ended its span.
   static absl::Status ErrorOf(const Vote& no) {
     absl::Status error = absl::AbortedError(no.reason);
     if (!no.is_refusal) error.SetPayload(internal::kNoRefusalPayload, {});
@@ -90,9 +90,10 @@ absl::Status ResourceDatabase::AllowInLog(absl::Status error) {
   return internal::Loggable(std::move(error));
 }
 
-// A subclass may override Finish or ListPrepared, so recovery must go on
-// calling those methods. Only addresses are compared, because a subclass that
-// was compiled without RTTI has no type_info to read.
+// Returns null for a subclass. A subclass may override Finish or ListPrepared,
+// so recovery must call those methods instead of ResourceCalls. Only the
+// addresses of the type_info objects are compared, because a subclass that was
+// compiled without RTTI has none to read.
 internal::ResourceCalls* ResourceDatabase::InternalResourceCalls() {
 #ifdef __cpp_rtti
   if (&typeid(*this) != &typeid(ResourceDatabase)) return nullptr;

@@ -25,8 +25,9 @@ TRIVET_NAMESPACE_BEGIN
 namespace internal {
 namespace {
 
-// The limit is small, because recovery shares the resource's threads and its
-// API's quota with the running transactions.
+// The most calls to one resource that recovery runs at once. The limit is
+// small, because recovery shares the resource's threads and its API's quota
+// with the running transactions.
 constexpr size_t kResourceCallsMax = 8;
 
 // The longest time for which a wait for a resource delays other branches.
@@ -94,8 +95,8 @@ ResourceWaiter::Results ResourceWaiter::Finish(
     const std::vector<size_t>& chosen = entry.second;
     const auto start = [&](size_t call, ResourceCalls::Done done) {
       const Database::BranchToFinish& branch = branches[chosen[call]];
-      // A user's wrapper or subclass of ResourceDatabase offers only the call
-      // that blocks.
+      // A user's wrapper or subclass of ResourceDatabase has no ResourceCalls,
+      // so its blocking method is called instead.
       if (calls == nullptr)
         return done(database->FinishBranchBatch({branch}).at(0));
       calls->Finish(branch.id, branch.decision, branch.receipt,

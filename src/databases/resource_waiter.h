@@ -43,9 +43,9 @@ class ResourceWaiter {
   // The result of each branch, or nullopt if there was no time for the branch.
   using Results = std::vector<std::optional<absl::Status>>;
 
-  // `sources` must outlive this object. An interlude's own waiter has no
-  // `interlude`. It waits only briefly instead, because the main run will give
-  // each resource its full time.
+  // `sources` must outlive this object. A waiter that is used inside an
+  // interlude has no `interlude` itself. It waits only briefly for each
+  // resource, because the main run will give that resource its full time.
   explicit ResourceWaiter(const RecoverySources* sources,
                           Interlude interlude = nullptr)
       : sources_(sources), interlude_(std::move(interlude)) {}
@@ -73,7 +73,8 @@ class ResourceWaiter {
 
   const RecoverySources* sources_;
   Interlude interlude_;
-  absl::Duration since_interlude_;  // Only the time of waiting counts.
+  // The time spent waiting for resources since the last interlude.
+  absl::Duration since_interlude_;
   std::map<std::pair<const Database*, Kind>, absl::Duration> spent_;
   std::set<const Database*> silent_;
 };

@@ -29,7 +29,8 @@ TRIVET_NAMESPACE_BEGIN
 namespace internal {
 namespace {
 
-// The sources of one call, each once, in the order of their first appearance.
+// The ConnectionSources of one call without duplicates, in the order of their
+// first appearance.
 class DistinctSources {
  public:
   explicit DistinctSources(const TransactionRunner::Sources& passed) {
@@ -56,8 +57,9 @@ class DistinctSources {
   std::vector<size_t> indexes_;
 };
 
-// Returns the indexes of `sources`, by their databases' ids. SQLite comes last,
-// because it locks its whole file.
+// Returns the indexes of `sources` in the order in which their connections are
+// taken, which is the order of their databases' ids. SQLite comes last, because
+// it locks its whole file.
 absl::StatusOr<std::vector<size_t>> OrderOfTaking(
     const TransactionRunner::Sources& sources, DatabaseTransaction* txn) {
   std::vector<size_t> order;
@@ -84,8 +86,9 @@ class TakenConnections {
   TakenConnections(const TakenConnections&) = delete;
   TakenConnections& operator=(const TakenConnections&) = delete;
 
-  // A connection to a former primary looks healthy. So an outage discards all
-  // connections, unless a broken one explains it.
+  // Returns the connections to their pools. After an outage, all of them are
+  // discarded, because a connection to a former primary looks healthy. But if a
+  // broken connection explains the outage, only the broken ones are discarded.
   ~TakenConnections() {
     are_suspect_ = are_suspect_ && AreAllIdle();
     for (const size_t i : taken_)
@@ -168,8 +171,9 @@ class RetryPace {
 
  private:
   absl::Duration NextDelay(const absl::Status& error) {
-    // Each try runs all statements before the resource can reject it. With
-    // short pauses, the waiting callers would overload the databases too.
+    // An overloaded resource gets long pauses, because each try runs all its
+    // statements before the resource can reject it. With short pauses, the
+    // retries would overload the databases too.
     if (IsOverload(error))
       return BackoffDelay(absl::Milliseconds(100), absl::Seconds(2),
                           overloads_++, RandomSeed());
@@ -198,7 +202,9 @@ class RetryPace {
   bool was_stale_ = false;
 };
 
-// For an error before the commit. These two codes would claim a commit.
+// Converts an error from before the commit. kUnknown and kDataLoss become
+// kInternal, because they would tell the caller that the transaction may have
+// committed.
 absl::Status AsUncommitted(const absl::Status& error) {
   return absl::IsUnknown(error) || absl::IsDataLoss(error)
              ? absl::InternalError(error.ToString())
@@ -237,7 +243,8 @@ absl::Status AwaitOutcome(Databases* databases, const TxnId& id,
                           const absl::Status& unknown, RetryPace* pace) {
   while (pace->Pause(unknown)) {
     const auto decision = databases->OutcomeOf(id);
-    if (absl::IsUnauthenticated(decision.status())) continue;  // A rotation.
+    // The password may be in the middle of a rotation, so this tries again.
+    if (absl::IsUnauthenticated(decision.status())) continue;
     if (!decision.ok()) break;
     if (*decision == Decision::kCommit) return absl::OkStatus();
     if (*decision == Decision::kAbort)
@@ -246,8 +253,9 @@ absl::Status AwaitOutcome(Databases* databases, const TxnId& id,
   return unknown;
 }
 
-// The function may end a later try by itself, as when it limits its tries. It
-// cannot know why a commit has failed, so this adds that cause to its `error`.
+// Adds the cause of the last failed commit to `error`. The user's function may
+// give up in a later try, for example because it limits its tries, and it
+// cannot know why the earlier commit has failed.
 absl::Status WithFailedCommit(const absl::Status& error,
                               const std::string& failed_commit) {
   if (failed_commit.empty() || absl::EndsWith(error.message(), failed_commit))

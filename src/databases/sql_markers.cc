@@ -136,8 +136,9 @@ std::optional<Tally> SqlMarkers::ReadTally() {
                NumberOf(row[3], row[4]), row[5].text};
 }
 
-// The caller can lock only a row that exists. So if the tally was missing when
-// it was read, a restore may have inserted it since, and that row must stay.
+// If ReadTally found no row, this never overwrites one. A missing row cannot be
+// locked, so a restore may have inserted the tally since, and that row must
+// stay.
 void SqlMarkers::WriteTally(const Tally& tally) {
   has_written_tally_ = true;
   const bool was_missing = without_tally_.erase(coordinator_) > 0;

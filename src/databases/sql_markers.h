@@ -129,7 +129,8 @@ class TRIVET_EXPORT SqlMarkers final : public MarkerTables,
   bool has_written_tally_ = false;
   // The coordinators for which ReadTally has found no row.
   std::set<std::string> without_tally_;
-  absl::Status conflict_;  // Set if WriteTally has then found such a row.
+  // Set if WriteTally finds that another session has inserted such a row.
+  absl::Status conflict_;
 };
 
 }  // namespace internal

@@ -59,9 +59,10 @@ bool Survey::HasPossibleLeftovers() const {
   });
 }
 
-// A resource may need seconds to commit a branch. So two scans can see the row
-// of a commit that a live process is still finishing, and a second call for its
-// branch could fail and raise an alarm.
+// Keeps a commit from becoming due while its branch in a resource is still
+// young. A resource may need seconds to commit a branch, so two scans can see
+// the row of a commit that a live process is still finishing. A second call for
+// that branch could fail, and raise a false alarm.
 void Survey::SpareYoungCommits() {
   for (const auto& [id, is_from_first_list] : young_) {
     const auto seen = sightings_.find(id);
@@ -154,9 +155,10 @@ absl::Status Survey::ScanBranches(Database* database) {
 }
 
 // Returns whether a branch without a known age is due before `patience_` has
-// passed. In the user's own run, that is true of a resource's first list, and
-// of every list of another database. Such a branch stays due, so that the next
-// run in the background still reports an error in finishing it.
+// passed. That happens only in a run that the user has asked for. It applies to
+// the branches in a resource's first list, and to all branches of other
+// databases. Such a branch then stays due, so that the next background run
+// still reports an error in finishing it.
 bool Survey::IsOverdue(const Database& database,
                        BranchAges::FirstSight* sight) const {
   const bool is_resource = absl::StartsWith(database.id(), kResourceIdPrefix);

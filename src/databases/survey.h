@@ -60,9 +60,9 @@ struct Sighting {
   std::set<std::string> stored_losses;
 };
 
-// Who has asked for a run of recovery. The user's own call does not wait for
-// `patience` if a branch may be older than it seems, because that call may be
-// the only run of its process.
+// Who has asked for a run of recovery. In the user's own call, a branch that
+// may be older than it seems is recovered without waiting for `patience`,
+// because that call may be the only run of its process.
 enum class RunBy { kBackground, kUser };
 
 class Survey {
