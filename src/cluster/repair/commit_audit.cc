@@ -190,9 +190,9 @@ absl::Status CoordinatorAudit::ReportForgotten(const StoppedNode& participant,
       absl::StrCat("has no record of ", CountedCommits(count),
                    " that it has coordinated on ", participant.Named());
   if (!node_.is_damaged()) return UnexpectedLoss(node_, lack);
-  // The participant on the coordinator's own node can have commits that the
-  // coordinator has not counted. Those commits come from branches that this
-  // repair has just committed, so they do not indicate data loss.
+  // This repair may just have committed branches at the participant on the
+  // coordinator's own node. The coordinator has not counted those commits, so
+  // a surplus at that participant does not indicate data loss.
   if (&participant != &node_) {
     repair_.report.losses.push_back(absl::StrCat(
         node_.Named(), " ", lack, ", and may have lost its own parts of them"));

@@ -4,7 +4,8 @@
 // protocol buffers of src/adapters/grpc/coordinator.proto. They are encoded by
 // hand, because this module must not depend on the protobuf library.
 //
-// Thread safety: values.
+// Thread safety: the structs are thread-compatible, and the functions share no
+// state.
 
 #ifndef TRIVET_SRC_TXN_CALLS_CALL_FORMAT_H_
 #define TRIVET_SRC_TXN_CALLS_CALL_FORMAT_H_

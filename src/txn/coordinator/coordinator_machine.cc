@@ -514,7 +514,7 @@ class CoordinatorMachine::Impl : private internal::CoordinatorState {
     if (txn == nullptr) {
       // CO-18: the number is a successor's, or has not been used yet.
       if (number >= table_.Next()) return;
-      // While the log is suspected of having lost commits, presume no abort.
+      // Do not presume an abort while the log may have lost commits.
       if (probing_) return;
       if (number.epoch < self_.epoch && audit_round_.Hold(to, number, now_))
         return;                                     // CO-37

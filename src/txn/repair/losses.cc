@@ -425,9 +425,10 @@ absl::Status CheckAllDataIsNamed(const TxnSources& sources,
   return absl::OkStatus();
 }
 
-// Fails if a committed transaction still has a prepared branch that accepting
-// the loss would harm. Either the coordinator would presume an abort for the
-// branch, or the branch would be counted as lost and then commit after all.
+// Fails if a committed transaction still has a prepared branch that the
+// operator must commit before accepting the loss of data. Otherwise the branch
+// would be rolled back, or it would be counted as lost and then commit after
+// all.
 absl::Status CheckNothingToSave(const TxnReports& reports,
                                 const Advice& advice) {
   for (const auto& [id, report] : reports) {

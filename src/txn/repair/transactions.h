@@ -25,8 +25,8 @@ TRIVET_EXPORT absl::StatusOr<TxnReports> Collect(const TxnSources& sources,
                                                  const TxnId* wanted);
 
 // Whether the transaction has committed, but the branch is gone from a database
-// with markers. Such a branch can no longer be committed, so the operator has
-// to accept the loss.
+// that records each commit with a marker. Such a branch can no longer be
+// committed, so the operator has to accept the loss.
 bool IsLostCommit(const BranchReport& branch, std::optional<Decision> decision);
 
 // Whether the transaction has committed, and one of its branches is gone from
