@@ -29,7 +29,8 @@ const char* NameOf(LogEvent::Level level) {
 }
 
 // Returns the size of the control character that `text` starts with, or 0.
-// Some readers also break lines at U+0085, U+2028 and U+2029.
+// U+0085, U+2028 and U+2029 count too, because some programs that read logs
+// treat them as line breaks.
 size_t ControlSize(std::string_view text) {
   const auto first = static_cast<unsigned char>(text[0]);
   if (first < ' ' || first == 0x7f) return 1;
@@ -42,7 +43,7 @@ std::string OneLine(std::string_view text) {
   const bool is_cut = text.size() > kMessageBytesMax;
   if (is_cut) {
     size_t size = kMessageBytesMax;
-    // A character of UTF-8 stays whole.
+    // Do not cut in the middle of a UTF-8 character.
     while (size > kMessageBytesMax - 3 && (text[size] & 0xc0) == 0x80) --size;
     text = text.substr(0, size);
   }

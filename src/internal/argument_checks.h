@@ -37,8 +37,8 @@ inline absl::Status CheckSize(const char* name, std::string_view bytes,
       name, " has ", bytes.size(), " bytes; it must have ", min, " to ", max));
 }
 
-// `value` is an integer of any type. REQUIRES: max <= INT64_MAX, if it is
-// signed.
+// `value` is an integer of any type. REQUIRES: max <= INT64_MAX, if `Integer`
+// is signed.
 template <typename Integer>
 absl::Status CheckLimit(const char* name, Integer value, uint64_t min,
                         uint64_t max) {

@@ -150,7 +150,8 @@ class ByteReader {
   bool ok_ = true;
 };
 
-// For the protocols of servers. trivet's own formats are little-endian.
+// Encodes a number for a server's protocol. trivet's own formats are
+// little-endian.
 inline std::string ToBigEndian(uint64_t value, size_t size) {
   std::string bytes(size, '\0');
   for (; size > 0; value >>= 8) bytes[--size] = static_cast<char>(value & 0xFF);

@@ -33,8 +33,8 @@ namespace internal {
 
 class TRIVET_EXPORT CallGate {
  public:
-  // One outgoing call. It is false if the gate is closed. The gate must outlive
-  // it.
+  // Covers one outgoing call. A Scope converts to false if the gate was closed
+  // when the Scope began. The gate must outlive the Scope.
   class Scope {
    public:
     explicit Scope(CallGate* gate) : gate_(gate->Enter() ? gate : nullptr) {}
@@ -49,8 +49,9 @@ class TRIVET_EXPORT CallGate {
     CallGate* const gate_;
   };
 
-  // Returns a callback that runs `call` in a Scope. It does nothing once the
-  // gate is closed, or `owner`, which contains the gate, has expired.
+  // Returns a callback that runs `call` in a Scope. `owner` is the object that
+  // contains the gate. The callback does nothing once the gate is closed or
+  // `owner` has expired.
   template <typename Call>
   auto WhileOpen(std::weak_ptr<const void> owner, Call call) {
     return [this, weak = std::move(owner),

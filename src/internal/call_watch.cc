@@ -15,11 +15,13 @@ TRIVET_NAMESPACE_BEGIN
 namespace internal {
 namespace {
 
-// This holds no pointer to a Scope, which would dangle if an adapter waited by
-// switching to another fiber.
+// The state of one thread's nested Scopes. It holds no pointer to a Scope,
+// because that pointer would dangle if an adapter waited by switching to
+// another fiber.
 struct TimedCalls {
   int depth = 0;
-  absl::Duration excused;  // What the innermost Scope must not count.
+  // The time that the innermost Scope must not count as its own.
+  absl::Duration excused;
   bool is_reporting = false;
 };
 thread_local TimedCalls timed_calls;

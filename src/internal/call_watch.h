@@ -31,8 +31,9 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
-// Far above a delay by the scheduler or an ordinary sync of a local disk, and
-// far below the default ttl of a lease.
+// A call that takes this long is reported. The limit is far above a delay by
+// the scheduler or an ordinary sync of a local disk, and far below the default
+// ttl of a lease.
 inline constexpr absl::Duration kSlowCall = absl::Seconds(1);
 
 class TRIVET_EXPORT CallWatch {
@@ -54,10 +55,13 @@ class TRIVET_EXPORT CallWatch {
    private:
     void End();
 
-    const CallWatch* watch_ = nullptr;  // Null if nothing needs the time.
+    // Null if this Scope measures no time.
+    const CallWatch* watch_ = nullptr;
     const char* method_;
     MonotonicTime begin_;
-    absl::Duration excused_before_;  // Belongs to the enclosing Scope.
+    // The time that the enclosing Scope had already excluded from its own time
+    // when this Scope began.
+    absl::Duration excused_before_;
   };
 
   // Owns neither argument. The watch stops reading `clock` when `gate` closes,
@@ -65,13 +69,15 @@ class TRIVET_EXPORT CallWatch {
   CallWatch(const Executor* clock, const CallGate* gate)
       : clock_(clock), gate_(gate) {}
 
-  // Turns the watch on. `stalls` is a literal that completes the phrase "which
-  // can hold up". `report` runs on the thread that made the slow call.
+  // Turns the watch on. `stalls` is a literal that says what a slow call
+  // delays; the message has it after the words "which can hold up". `report`
+  // runs on the thread that made the slow call.
   // REQUIRES: no other thread uses the watch yet.
   void Start(const char* stalls, Report report);
 
-  // Keeps the calls that this thread is inside from being reported. It is for
-  // own work that has no clock to measure it with.
+  // Prevents reports about all timed calls that are in progress on this thread.
+  // Call it after work of trivet's own that could not be timed, so that those
+  // calls are not blamed for that work.
   static void ExcuseEnclosingCalls();
 
  private:

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Hints and instructions that standard C++17 lacks. Without GNU's extensions,
-// the results are the same. With them, this file needs no library, because a
-// test compiles parts of the ring alone for other processors.
+// Compiler hints and instructions that standard C++17 lacks. The results are
+// the same with and without the GNU extensions. With the extensions, this file
+// must need no library, because a test compiles parts of the ring on their own
+// for other processors.
 
 #ifndef TRIVET_SRC_INTERNAL_COMPILER_H_
 #define TRIVET_SRC_INTERNAL_COMPILER_H_
@@ -11,7 +12,7 @@
 
 #include "trivet/config.h"
 
-// A test sets it to 0.
+// A test defines this macro as 0, to compile the portable code.
 #if !defined(TRIVET_HAS_GNU_EXTENSIONS) && defined(__GNUC__)
 #define TRIVET_HAS_GNU_EXTENSIONS 1
 #endif

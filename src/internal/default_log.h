@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Gives the classes with threads of their own their default log.
+// Supplies the default event log for the classes that run their own threads.
 
 #ifndef TRIVET_SRC_INTERNAL_DEFAULT_LOG_H_
 #define TRIVET_SRC_INTERNAL_DEFAULT_LOG_H_

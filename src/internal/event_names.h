@@ -13,7 +13,7 @@ TRIVET_NAMESPACE_BEGIN
 namespace internal {
 namespace event_name {
 
-// Of a coordinator or participant.
+// The events of a coordinator or participant.
 inline constexpr char kAuditFailing[] = "audit_failing";
 inline constexpr char kInDoubt[] = "in_doubt";
 inline constexpr char kLogStalled[] = "log_stalled";
@@ -25,10 +25,10 @@ inline constexpr char kStopped[] = "stopped";
 inline constexpr char kUnacknowledged[] = "unacknowledged";
 inline constexpr char kUnapplied[] = "unapplied";
 
-// Of a LockClient.
+// An event of a LockClient.
 inline constexpr char kStoreFailing[] = "store_failing";
 
-// Follows the name of a problem in the event for its end.
+// The event for the end of a problem has the problem's name plus this suffix.
 inline constexpr char kEnded[] = "_ended";
 
 }  // namespace event_name

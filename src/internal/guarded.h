@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Guarded: calls the user's code on a thread of trivet, where an exception
-// would end the process.
+// Guarded: calls the user's code and turns an exception into an error. On one
+// of trivet's threads, an uncaught exception would end the process.
 
 #ifndef TRIVET_SRC_INTERNAL_GUARDED_H_
 #define TRIVET_SRC_INTERNAL_GUARDED_H_

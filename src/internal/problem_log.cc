@@ -28,16 +28,17 @@ constexpr absl::Duration kCalmMin = absl::Seconds(10);
 constexpr absl::Duration kCalmMax = absl::Minutes(5);
 constexpr absl::Duration kBurstMin = absl::Minutes(1);
 constexpr absl::Duration kBurstMax = absl::Hours(1);
-constexpr int kGrowth = 6;  // Of both.
+// The factor by which Episode::calm and Burst::length grow.
+constexpr int kGrowth = 6;
 constexpr int kLinesPerBurst = 3;
 constexpr char kSafetyWarning[] = "safety_warning";
 
-// The interfaces give a warning no identity but its text, in which ages, counts
-// and quoted names change from call to call.
+// Returns `warning` without its numbers and quoted names. A warning can be
+// recognized only by its text, and those parts change from call to call.
 std::string FixedPartOf(const std::string& warning) {
   std::string fixed;
   bool is_quoted = false;
-  bool is_number = false;  // Includes its unit.
+  bool is_number = false;  // A number includes its unit, as in "5s".
   for (const char c : warning) {
     const auto byte = static_cast<unsigned char>(c);
     if (c == '"') is_quoted = !is_quoted;
@@ -57,7 +58,8 @@ void AddSafetyWarnings(std::vector<std::string> warnings,
                        std::vector<Problem>* problems) {
   std::map<std::string, int> alike;
   for (std::string& warning : warnings) {
-    // The advice at its end may change while the problem lasts.
+    // Ignore the advice at the end of the warning, because the advice may
+    // change while the problem lasts.
     const std::string fixed =
         FixedPartOf(warning.substr(0, warning.rfind("; ")));
     problems->push_back({kSafetyWarning, std::move(warning),
@@ -87,7 +89,8 @@ void ProblemLog::Update(MonotonicTime now,
     present.insert(&at->second);
   }
   for (auto at = episodes_.begin(); at != episodes_.end();) {
-    // A warning whose text has changed gives no all-clear.
+    // If a safety warning vanishes just as a new one appears, its text may
+    // merely have changed. So do not log that the old warning has ended.
     const std::string& name = at->first.first;
     const bool is_replaced = has_new_warning && name == kSafetyWarning;
     const bool is_over = present.count(&at->second) == 0 &&
@@ -140,7 +143,8 @@ void ProblemLog::Note(MonotonicTime now, Level level, const std::string& name,
   Burst& burst = bursts_[name];
   Advance(now, name, &burst);
   if (now >= burst.until) {
-    // A steady trickle counts as one burst too.
+    // A new burst begins only after a long silence, so that a steady trickle of
+    // events is limited too.
     const bool is_new = now >= burst.until + 2 * kCalmMax;
     if (is_new) burst.lines_left = kLinesPerBurst;
     burst.lines_left = std::max(burst.lines_left, 1);

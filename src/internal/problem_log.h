@@ -32,27 +32,33 @@ namespace internal {
 // How often a driver with a log looks for problems.
 inline constexpr absl::Duration kProblemPoll = absl::Seconds(1);
 
-// A state that lasts. `name` and `key` identify it, and the rest may change.
+// A fault that lasts for some time. `name` and `key` identify the problem, and
+// the other fields may change while it lasts.
 struct Problem {
   std::string name;
   std::string message;
   std::string key = {};
-  absl::Duration grace = {};  // It is logged once it has lasted this long.
-  // Each new code is logged too. kDataLoss makes the line an error.
+  // The problem is logged only once it has lasted this long.
+  absl::Duration grace = {};
+  // The problem is logged again for each new code. With kDataLoss, the line is
+  // an error instead of a warning.
   absl::StatusCode code = absl::StatusCode::kUnavailable;
 };
 
-// Replaces a message that a resource has made for a branch.
+// The log shows this text in place of a resource's message about a branch of a
+// transaction, because that message may quote the application's data.
 inline constexpr char kWithheld[] =
     "(only in Status(), because it may quote a request)";
 
-// On the result of a LockedWorker's work: the work has logged its error itself.
+// The function that a LockedWorker runs sets this payload on its result if it
+// has logged the error itself. The worker then does not log the error again.
 inline constexpr char kLoggedPayload[] = "trivet/logged";
 
-// "CODE: message", without payloads.
+// Returns "CODE: message", without the error's payloads.
 TRIVET_EXPORT std::string LogText(const absl::Status& error);
 
-// Appends the result of a method SafetyWarnings.
+// Appends one Problem for each of `warnings`, which are the result of an
+// object's SafetyWarnings().
 TRIVET_EXPORT void AddSafetyWarnings(std::vector<std::string> warnings,
                                      std::vector<Problem>* problems);
 
@@ -65,21 +71,24 @@ class TRIVET_EXPORT ProblemLog {
   ProblemLog(const EventLog* log, std::string part, std::string subject)
       : log_(log), part_(std::move(part)), subject_(std::move(subject)) {}
 
-  // These two are thread-safe. Write has no limit.
+  // Accepts and Write are thread-safe. Write has no rate limit.
   bool Accepts(Level level) const {
     return log_ != nullptr && log_->Accepts(level);
   }
   void Write(Level level, std::string name, const std::string& message) const;
 
-  // Takes all current problems. Call it regularly while HasPending.
+  // Logs the problems that have begun or ended. `problems` must list all
+  // current problems. Call Update regularly while HasPending is true.
   void Update(MonotonicTime now, const std::vector<Problem>& problems);
 
-  // Logs an event that has no end. After a burst with one name, further ones
-  // are counted, and Note or Update logs their number at growing intervals.
+  // Logs a single event, as opposed to a lasting problem. After a burst of
+  // events with the same name, further events are only counted. Note or Update
+  // then logs the count at growing intervals.
   void Note(MonotonicTime now, Level level, const std::string& name,
             std::string message);
 
-  // Logs those numbers now.
+  // Logs the counts of the events that Note has omitted, without waiting for
+  // the end of the interval.
   void Flush();
 
   // Whether a line may become due although the problems stay the same.
@@ -89,10 +98,13 @@ class TRIVET_EXPORT ProblemLog {
   struct Episode {
     MonotonicTime since;
     std::optional<MonotonicTime> gone_since;
-    uint32_t logged_codes = 0;  // A bit for each. 0 again after its end.
+    // One bit for each status code that was logged. Reset to 0 when the
+    // problem's end is logged.
+    uint32_t logged_codes = 0;
     Level level = Level::kWarning;
     std::string message;
-    absl::Duration calm;  // How long it must stay away.
+    // How long the problem must stay away before its end is logged.
+    absl::Duration calm;
   };
   struct Burst {
     MonotonicTime until = MonotonicTime::InfinitePast();

@@ -90,7 +90,8 @@ class Pump : public std::enable_shared_from_this<Pump<Machine>>,
                [](Event&& event) { return std::move(event); });
   }
 
-  // The same for `to_event` of each item, which runs under the mutex.
+  // Like EnqueueAll above, but converts each item to an event with `to_event`,
+  // which runs under the mutex.
   template <typename Item, typename ToEvent>
   void EnqueueAll(std::vector<Item> items, ToEvent to_event) {
     if (items.empty() || !IsOpen()) return;
@@ -109,7 +110,8 @@ class Pump : public std::enable_shared_from_this<Pump<Machine>>,
   void Close() {
     gate_.Close();
     std::vector<Event> events;
-    std::shared_ptr<void> work;  // Until the last callback has run.
+    // Keeps the executor's loop running until the last callback has run.
+    std::shared_ptr<void> work;
     {
       const MutexLock lock(&mu_);
       events.swap(queue_);
@@ -120,15 +122,17 @@ class Pump : public std::enable_shared_from_this<Pump<Machine>>,
   }
 
  protected:
-  // Does not own `executor`. With `keeps_running`, its loop runs until Close.
+  // Does not own `executor`. If `keeps_running` is true, the executor's loop
+  // keeps running until Close.
   Pump(Executor* executor, Machine machine, bool keeps_running = true)
       : executor_(executor),
         work_(keeps_running ? executor->KeepRunning() : nullptr),
         watch_(executor, &gate_),
         machine_(std::move(machine)) {}
 
-  // Makes the pump warn of slow calls in `log`, which only callbacks may
-  // change. CallWatch::Start explains `stalls`. Call it in the constructor.
+  // Makes the pump log a warning in `log` for each slow call. Only the pump's
+  // callbacks may change `log`. CallWatch::Start explains `stalls`. Call this
+  // method in the driver's constructor.
   void LogSlowCalls(ProblemLog* log, const char* stalls) {
     if (!log->Accepts(LogEvent::Level::kWarning)) return;
     watch_.Start(stalls, [this, log](MonotonicTime now, std::string message) {
@@ -138,8 +142,8 @@ class Pump : public std::enable_shared_from_this<Pump<Machine>>,
     });
   }
 
-  // Times a call of `method`, which must not block, until the result is
-  // destroyed.
+  // Times a call of `method`, which must not block. The timing ends when the
+  // returned Scope is destroyed.
   [[nodiscard]] CallWatch::Scope TimeCall(const char* method) const {
     return {&watch_, method};
   }
@@ -172,9 +176,10 @@ class Pump : public std::enable_shared_from_this<Pump<Machine>>,
     PostCallbacks();
   }
 
-  // CallBack for trivet's own code that wakes a blocked thread. `wake` keeps
-  // its place among the callbacks. But if no user's callback is ahead of it,
-  // this thread or the runner calls it, which saves a switch to the executor.
+  // Like CallBack, but for trivet's own code that wakes a blocked thread.
+  // `wake` keeps its place among the callbacks. But if no user's callback is
+  // ahead of `wake`, this thread or the runner calls it directly, which saves a
+  // switch to the executor.
   void WakeCaller(Callback wake) {
     {
       const MutexLock lock(&mu_);
@@ -254,16 +259,20 @@ class Pump : public std::enable_shared_from_this<Pump<Machine>>,
     });
   }
 
-  // The runner: owns `pumping_` until the queue is empty or it hands over.
+  // Does the runner's work. `pumping_` stays true until the queue is empty,
+  // also if this thread hands the work over to the executor.
   void Run() {
     if (!Enter()) return;
-    const auto alive = this->shared_from_this();  // May outlive the driver.
+    // The driver may be destroyed during the run, so keep the pump alive.
+    const auto alive = this->shared_from_this();
     RunBatches();
     gate_.Leave();
   }
 
   void RunBatches() {
-    // This may run inside a `done`, within another driver's call of an adapter.
+    // The pump may run inside a `done` callback, while another driver is timing
+    // its call of an adapter. This Scope keeps the pump's work from being
+    // counted as the adapter's time.
     const CallWatch::Scope own_work(&watch_, /*method=*/nullptr);
     size_t steps = 0;
     bool hand_over = false;
@@ -348,7 +357,8 @@ class Pump : public std::enable_shared_from_this<Pump<Machine>>,
     Enqueue(typename Machine::Ticked{});
   }
 
-  // Runs the leading wakes, and leaves the other callbacks to the executor.
+  // Runs the callbacks from WakeCaller that are at the front of the queue, and
+  // leaves the other callbacks to the executor.
   // REQUIRES: this thread has entered the gate, and claimed the callback task.
   void StartCallbacks() {
     while (true) {
@@ -369,7 +379,9 @@ class Pump : public std::enable_shared_from_this<Pump<Machine>>,
   void RunCallbacks() {
     for (size_t run = 0; run < kCallbacksPerTask; ++run) {
       if (!Enter()) return;
-      bool has_thrown = true;  // An event loop may catch that and go on.
+      // If a callback throws, the event loop may catch the exception and go on.
+      // The remaining callbacks then need a new task.
+      bool has_thrown = true;
       const absl::Cleanup leave = [&] {
         gate_.Leave();
         if (has_thrown) PostCallbacks();
@@ -416,19 +428,21 @@ class Pump : public std::enable_shared_from_this<Pump<Machine>>,
   CallWatch watch_;
   std::atomic<bool> busy_{false};
 
-  // Used only by the runner. They are members to keep their capacity.
+  // Only the runner uses these buffers. They are members so that they keep
+  // their capacity between runs.
   Effects effects_;
   std::vector<Event> taken_;
-  size_t next_ = 0;  // In taken_.
+  size_t next_ = 0;  // The index of the next event in `taken_`.
 
   mutable Mutex machine_mu_;
   Machine machine_ ABSL_GUARDED_BY(machine_mu_);
   std::vector<MonotonicTime> armed_ ABSL_GUARDED_BY(machine_mu_);
 
-  Mutex mu_;  // Separate, so that Enqueue does not wait for a step.
+  // Separate from `machine_mu_`, so that Enqueue does not wait for a step.
+  Mutex mu_;
   std::vector<Event> queue_ ABSL_GUARDED_BY(mu_);
   std::deque<Callback> callbacks_ ABSL_GUARDED_BY(mu_);
-  // So many of the first callbacks have come from WakeCaller.
+  // How many callbacks at the front of `callbacks_` have come from WakeCaller.
   size_t leading_wakes_ ABSL_GUARDED_BY(mu_) = 0;
   bool pumping_ ABSL_GUARDED_BY(mu_) = false;     // There is a runner.
   bool performing_ ABSL_GUARDED_BY(mu_) = false;  // EndPerform will run.

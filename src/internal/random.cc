@@ -4,7 +4,7 @@
 
 #if defined(_WIN32)
 #include <windows.h>
-// It needs windows.h first.
+// bcrypt.h must be included after windows.h.
 #include <bcrypt.h>
 #else
 #include <sys/random.h>
@@ -25,8 +25,9 @@ TRIVET_NAMESPACE_BEGIN
 namespace internal {
 namespace {
 
-// The newest source of this thread, which heads a list of the older ones. It is
-// no container, because MinGW may free a thread_local before its destructor.
+// The newest source of this thread, which heads a linked list of the older
+// sources. A container would be unsafe, because MinGW may free a thread_local
+// before its destructor runs.
 thread_local RandomSource* newest_source = nullptr;
 
 // REQUIRES: size <= 256.

@@ -28,12 +28,14 @@ class SimulatedProcess;
 
 class TRIVET_EXPORT Reservation {
  public:
-  // A role shares its name with its standbys. A node of a Cluster or
-  // ReplicatedRows needs its name for itself.
+  // Who uses a name. A coordinator or participant (a role) shares its name with
+  // its standbys. A node of a Cluster or ReplicatedRows must be the only user
+  // of its name.
   enum class NameUser { kRole, kNode };
 
-  // Returns whether the user has ended, although it has not been destroyed yet.
-  // It runs on any thread, and must not use a Reservation.
+  // A function that returns whether the reservation's user has ended, even if
+  // that user has not been destroyed yet. The function may run on any thread,
+  // and must not use a Reservation.
   using HasEnded = std::function<bool()>;
 
   Reservation();

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The key of a shard node's mark in ShardOptions::local. The file store knows
-// it too, because it must refuse a backup that was unpacked over a mark.
+// The key in ShardOptions::local of a shard node's mark, a counter that reveals
+// an outdated disk. The file store needs the key too, because it must refuse a
+// backup that was unpacked over a mark.
 
 #ifndef TRIVET_SRC_INTERNAL_SHARD_MARK_KEY_H_
 #define TRIVET_SRC_INTERNAL_SHARD_MARK_KEY_H_

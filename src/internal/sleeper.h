@@ -60,14 +60,16 @@ inline void Sleeper::UnlockAndWake(std::mutex* mutex, Sleeper* other) {
   std::atomic<uint32_t>* const word = &other->wakes_;
   word->store(1, std::memory_order_relaxed);
   mutex->unlock();
-  // `other` may be gone by now. The kernel only compares the address.
+  // `other` may have been destroyed by now. That is harmless, because the
+  // kernel only compares the address.
   syscall(SYS_futex, word, kWakePrivate, 1, nullptr, nullptr, 0);
 }
 
 inline bool Sleeper::WakeAndSleep(std::mutex* mutex, Sleeper* other,
                                   absl::Duration timeout) {
   UnlockAndWake(mutex, other);
-  // This call takes two words, also where a 32-bit system has a wider time_t.
+  // SYS_futex takes the timeout as two machine words, even on a 32-bit system
+  // whose time_t has 64 bits.
   const timespec step = absl::ToTimespec(std::min(timeout, kSleepMax));
   const intptr_t span[] = {static_cast<intptr_t>(step.tv_sec), step.tv_nsec};
   const intptr_t* const limit =

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The SQLSTATE at the end of an error's text. A vote carries only text, and the
-// log may show no part of it but this code.
+// Carries a SQLSTATE code at the end of an error's text. A participant's vote
+// carries only text, and this code is the only part of that text that may be
+// logged.
 
 #ifndef TRIVET_SRC_INTERNAL_SQL_STATE_H_
 #define TRIVET_SRC_INTERNAL_SQL_STATE_H_

@@ -17,11 +17,13 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
-// A store passes this mark to LockClient through a public interface. A program
-// that calls the store itself can see it, so it reads as a sentence.
+// The payload with which a store tells LockClient that an error is permanent. A
+// program that calls the store directly can see the payload, so its value is a
+// readable sentence.
 inline constexpr char kPermanentPayload[] = "trivet/note";
 
-// Makes `error` end a wait although its code is one that is normally retried.
+// Marks `error` as permanent, so that it is not retried even if errors with its
+// code normally are.
 inline absl::Status Permanent(absl::Status error) {
   error.SetPayload(kPermanentPayload, absl::Cord("a retry will not help"));
   return error;
@@ -75,7 +77,8 @@ inline bool IsRetriedHandlerError(const absl::Status& error) {
          absl::IsInternal(error);
 }
 
-// Completes the requests that a store's destructor finds unfinished.
+// The error for the requests that are still unfinished when a store is
+// destroyed.
 inline absl::Status BackendDestroyedError() {
   return absl::UnavailableError("the backend is being destroyed");
 }

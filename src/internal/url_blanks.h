@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Refuses a URL that was read with its line end, or pasted with a blank. Such a
-// URL would name a second file or prefix, and so give a lock two holders.
+// Refuses a URL that was read together with its line ending, or pasted with a
+// space. Such a URL would name a different file or key prefix than the clean
+// URL, so two processes could hold the same lock.
 
 #ifndef TRIVET_SRC_INTERNAL_URL_BLANKS_H_
 #define TRIVET_SRC_INTERNAL_URL_BLANKS_H_
@@ -19,7 +20,7 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
-// `what` names the URL in the error, which shows no other part of it.
+// `what` is the error's name for the URL. The error does not quote the URL.
 inline absl::Status CheckUrlBlanks(const char* what, std::string_view url) {
   struct Blank {
     const char* bytes;

@@ -19,11 +19,13 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
-// The argument of a callback that may run on another thread, or never.
+// Receives the argument of a callback, so that a thread can wait for it. The
+// callback may run on another thread, or may never run.
 template <typename T>
 class PendingResult {
  public:
-  // A later call replaces the result. It may outlive this object.
+  // Returns a callback that stores its argument as the result, replacing any
+  // earlier result. The callback may outlive this PendingResult.
   auto Callback() const {
     return [state = state_](T result) {
       const MutexLock lock(&state->mu);
@@ -31,7 +33,8 @@ class PendingResult {
     };
   }
 
-  // Returns nullopt after `timeout`.
+  // Waits for the callback and returns its argument, or nullopt after
+  // `timeout`.
   std::optional<T> Wait(absl::Duration timeout) const {
     const MutexLock lock(&state_->mu);
     state_->mu.AwaitWithTimeout(When(state_.get(), &State::HasResult), timeout);
@@ -56,14 +59,14 @@ std::optional<T> BlockUpTo(absl::Duration timeout, Start start) {
   return pending.Wait(timeout);
 }
 
-// The same without a timeout.
+// Like BlockUpTo, but without a timeout.
 template <typename T, typename Start>
 T Block(Start start) {
   // NOLINTNEXTLINE(bugprone-unchecked-optional-access): it cannot time out.
   return *BlockUpTo<T>(absl::InfiniteDuration(), std::move(start));
 }
 
-// The same for a callback that runs on `executor`.
+// Like Block, for a callback that runs on `executor`.
 // REQUIRES: executor->MayBlock(). Aborts otherwise, rather than deadlock.
 template <typename T, typename Start>
 T BlockOn(const Executor* executor, Start start) {
