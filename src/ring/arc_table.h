@@ -27,8 +27,9 @@ class ArcTable {
  public:
   ArcTable() = default;
 
-  // The caller fills owners(). The default table is one huge page, but only if
-  // it is aligned. The padding for that is never touched.
+  // The caller must fill owners(). A table of the default size fits in one huge
+  // page, but only if the table is aligned to that page. The padding for the
+  // alignment is never touched.
   explicit ArcTable(uint32_t arc_bits) : shift_(64 - arc_bits) {
     constexpr size_t kHugePage = size_t{2} << 20;
     const size_t bytes = size() * sizeof(uint16_t);

@@ -44,7 +44,7 @@ constexpr size_t kBatchMax = 64;
     owners[i] = rep.arcs.OwnerAt(tokens[i]);
 }
 
-// For any ring with points.
+// The general path, which works for any ring that has points.
 void LookUpByTokens(InstructionSet set, const RingAccess::Rep& rep, Keys keys,
                     NodeIndex* owners) {
   std::array<Token, kBatchMax> tokens;
@@ -63,7 +63,7 @@ void LookUpByTokens(InstructionSet set, const RingAccess::Rep& rep, Keys keys,
 
 // --- Rings with Rep::HasFastPath ---------------------------------------------
 //
-// Each pass is a function of its own, which leaves it all registers.
+// Each pass is a separate function, so that it can use all registers.
 
 // The result of the first pass for one key.
 struct Probe {
@@ -81,8 +81,8 @@ struct Probe {
   }
 }
 
-// The second pass. Stops at an ambiguous line, and returns the number of
-// owners.
+// The second pass. Stops at the first ambiguous line (see line.h), and returns
+// the number of owners that it has written.
 [[gnu::noinline]] size_t ReadLines(const Probe* probes, size_t count,
                                    NodeIndex* owners) {
   for (size_t i = 0; i < count; ++i) {

@@ -86,10 +86,12 @@ absl::StatusOr<size_t> CountPoints(const Members& members,
 }
 
 // Returns whether patching `base` is possible and much cheaper than a full
-// build. A patch cannot change the width of owners, even between its steps.
+// build. A patch cannot switch between 16-bit and 32-bit owner indexes, even
+// temporarily.
 bool ShouldPatch(const Members& members, const Rep& base) {
-  constexpr size_t kNodesMax = 32;  // Each is a pass over the owners.
-  constexpr size_t kPartMin = 8;    // At most 1/8 of the points may change.
+  // Each changed node may cost one pass over all owners.
+  constexpr size_t kNodesMax = 32;
+  constexpr size_t kPartMin = 8;  // At most 1/8 of the points may change.
   using internal::Vnodes;
   const size_t changes = members.changes().size();
   if (changes > kNodesMax) return false;  // equivalent: as fast

@@ -25,11 +25,12 @@ namespace internal {
 
 class DistinctZones {
  public:
-  // Each zone needs a bit of one word.
+  // Fill keeps the zones that it has seen in one word, with one bit for each.
   static constexpr size_t kZonesMax = 64;
 
-  // Fill prefetches the zones of all nodes. In a larger ring, that would cost
-  // too much, and without it Fill would be slow when the caches are cold.
+  // Fill prefetches the zones of all nodes, because it would otherwise be slow
+  // when the caches are cold. With more nodes than this, the prefetch would
+  // cost too much.
   static constexpr size_t kNodesMax = 1024;
 
   // Prepares for a ring. The arguments are as in HashRing::Rep.
@@ -39,8 +40,8 @@ class DistinctZones {
     zone_of_.clear();
     if (zone_of.size() > kNodesMax || zone_sizes.size() > kZonesMax) return;
 
-    // Only a node without points can have a larger number, and no walk visits
-    // such a node.
+    // A zone number fits in a byte. Only a node without points can have a
+    // larger zone number, and no walk visits such a node.
     zone_of_.resize(zone_of.size());
     for (size_t node = 0; node < zone_of.size(); ++node)
       zone_of_[node] = static_cast<uint8_t>(zone_of[node]);
@@ -50,8 +51,9 @@ class DistinctZones {
       if (size > 0) ++list_size_max_;
       if (size == 1) has_lone_node = true;
     }
-    // The general code can complete a list of all zones without walking as far
-    // as the lone node, so it is faster for that list.
+    // If a zone has only one node, the general code can complete a list of all
+    // zones without walking as far as that node. So leave a list of that size
+    // to the general code, which is faster for it.
     if (has_lone_node) --list_size_max_;
   }
 

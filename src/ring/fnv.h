@@ -20,8 +20,9 @@ inline uint32_t SignExtended(char byte) {
   return static_cast<uint32_t>(int32_t{static_cast<signed char>(byte)});
 }
 
-// Fowler, Noll and Vo. The programs keep the low half of the 64-bit variants,
-// which depends only on the low halves of their constants.
+// The hash of Fowler, Noll and Vo. twemproxy and libmemcached keep only the low
+// half of a 64-bit FNV hash. That half depends only on the low halves of the
+// constants, so 32-bit arithmetic is enough.
 template <uint32_t Start, uint32_t Prime, bool XorsFirst>
 struct Fnv {
   static uint32_t Step(uint32_t state, char byte) {
@@ -34,8 +35,8 @@ struct Fnv {
                 bytes[3]);
   }
 
-  // The fewer instructions surround the chain of multiplications, the more of
-  // the next lookup the processor can overlap with it.
+  // The loop is unrolled to save instructions. With fewer instructions, the
+  // processor can start on the next lookup while the multiplications still run.
   static uint32_t Of(std::string_view key, uint32_t state = Start) {
     const char* at = key.data();
     const char* const end = at + key.size();
@@ -49,8 +50,8 @@ struct Fnv {
     return state;
   }
 
-  // Each step waits for a multiplication, so four keys take little longer than
-  // one.
+  // Hashes four keys at a time. Each step waits for a multiplication, so four
+  // keys take little longer than one.
   static void OfEach(const std::string_view* keys, size_t count,
                      uint32_t* words) {
     for (; count >= 4; count -= 4, keys += 4, words += 4) {

@@ -104,10 +104,10 @@ HashRing::NodeSpan HashRing::PreferenceList(std::string_view key,
   return nullptr;
 }
 
-// A walk takes long to reach a zone that has a single node. But once the first
-// round lacks only that zone, its last place is known without walking further.
-// Returns the place before that last place, or null if the list cannot gain
-// from this rule.
+// A walk takes long to reach a *lone node*, which is the only node of its zone.
+// But once the first round lacks only that zone, the lone node must take the
+// round's last place, so no further walk is needed. Returns the place before
+// that last place, or null if this shortcut does not apply to the list.
 inline const RingNode** HashRing::Rep::PlaceBeforeLoneNode(
     NodeSpan list) const {
   if (lone_nodes.empty()) return nullptr;
@@ -146,7 +146,8 @@ void HashRing::Rep::ListArc(uint32_t arc, bool by_zone, NodeSpan list,
   const auto has_place = [&](NodeIndex node) {
     return PlaceByZone(node, list) != nullptr;
   };
-  // Only the whole walk can tell where a lone node belongs in `walked`.
+  // Skip the shortcut for a zone with a single node if the caller wants
+  // `walked`. Only the whole walk can tell where that node belongs there.
   const RingNode* const* const before_lone =
       walked == nullptr ? PlaceBeforeLoneNode(list) : nullptr;
   for (size_t left = list.size(); left > 0;) {
@@ -215,7 +216,7 @@ HashRing::NodeWalk::NodeWalk(const Rep* rep, Token token) : rep_(rep) {
   line_ = at.line;
   slot_ = at.slot;
   node_ = rep_->vnodes.OwnerAt(at);
-  // As Visit would do, without the call.
+  // Mark the first node as visited. This repeats Visit, to save a call.
   if (rep_->nodes.size() <= std::size(visited_) * kWordBits) {
     SetBit(visited_, node_);
   } else {
@@ -224,9 +225,10 @@ HashRing::NodeWalk::NodeWalk(const Rep* rep, Token token) : rep_(rep) {
   visited_count_ = 1;
 }
 
-// With kEven, `line_` is the arc and `visited_` has its first `slot_` nodes.
-// Most walks end early, so it lists a few nodes, then 16, and then all of them
-// in `overflow_`.
+// Returns the next node with kEven. `line_` then holds the arc, and `visited_`
+// holds the arc's first `slot_` nodes. Most walks end early, so this method
+// first computes only 3 nodes, then 16, and only then all nodes, which go into
+// `overflow_`.
 [[gnu::noinline]] NodeIndex HashRing::NodeWalk::NextOnArc() {
   if (visited_count_ >= std::size(visited_)) {
     if (overflow_.empty()) overflow_ = rep_->race.OrderAt(line_);
@@ -241,9 +243,10 @@ HashRing::NodeWalk::NodeWalk(const Rep* rep, Token token) : rep_(rep) {
   return visited_[visited_count_];
 }
 
-// Marks `node` as visited and returns true if it was not yet. `visited_` is a
-// bitmap if the ring is small enough. Otherwise it lists the first nodes, and
-// the bitmap `overflow_` takes over when it is full.
+// Marks `node` as visited, and returns true if this is its first visit.
+// `visited_` is a bitmap if the ring is small enough. Otherwise `visited_`
+// lists the first nodes, and the bitmap `overflow_` takes over once that list
+// is full.
 bool HashRing::NodeWalk::Visit(NodeIndex node) {
   if (rep_->nodes.size() <= std::size(visited_) * kWordBits)
     return SetBit(visited_, node);

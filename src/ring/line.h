@@ -63,7 +63,8 @@ inline Location Locate(uint64_t token, size_t lines) {
           static_cast<uint16_t>(absl::Uint128Low64(product) >> 48)};
 }
 
-// Whether `slot`, the result of SlotOf, may belong to another owner.
+// Whether the line alone cannot tell the owner, so that the caller must search
+// the full tokens. `slot` is the result of SlotOf.
 template <typename Owner>
 bool IsAmbiguous(const Line<Owner>& line, size_t slot, uint16_t suffix) {
   return slot == Line<Owner>::kSlots || line.suffixes[slot] == suffix;

@@ -43,7 +43,7 @@ struct Finder {
     }
   }
 
-  // For any key and any hash.
+  // The general paths, which work for any key and any hash.
   [[gnu::noinline, gnu::flatten]] static Result AnyOnPoints(
       const Rep& rep, std::string_view key) {
     return ResultOf(rep, rep.vnodes.OwnerAt(rep.TokenOf(key)));
@@ -53,7 +53,8 @@ struct Finder {
     return ResultOf(rep, rep.arcs.OwnerAt(rep.hash.OfKey(key)));
   }
 
-  // XXH64 is cheap enough for a call to show.
+  // Envoy has its own path, because its hash XXH64 is so cheap that one more
+  // function call would be measurable.
   [[gnu::noinline, gnu::flatten]] static Result AnyOfEnvoy(
       const Rep& rep, std::string_view key) {
     return ResultOf(rep, rep.vnodes.OwnerAt(EnvoyTokenOf(key)));
@@ -103,7 +104,8 @@ struct Finder {
 
   static Result Find(const Rep& rep, std::string_view key) {
     const size_t size = key.size();
-    // For the shortest keys, a jump would cost more than AVX2 saves.
+    // The shortest keys are looked up inline, because a jump to the AVX2 code
+    // would cost more than AVX2 saves.
     if (size < rep.lookups.inline_below)
       return OnLines<0, kShortKeyMax>(rep, key);
 #if defined(TRIVET_TARGET_AVX2)

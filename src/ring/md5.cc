@@ -115,7 +115,8 @@ using Lanes = uint32_t __attribute__((vector_size(4 * kLanes)));
   size_t blocks = 0;
   for (size_t lane = 0; lane < count; ++lane) {
     if (BlocksOf(keys[lane]) > kBlocksMax)
-      firsts[lane] = Md5(keys[lane])[0];  // It would delay all others.
+      // Hash a long key separately, because it would delay all other lanes.
+      firsts[lane] = Md5(keys[lane])[0];
     else
       blocks = std::max(blocks, BlocksOf(keys[lane]));
   }
@@ -176,7 +177,9 @@ void Md5FirstWords([[maybe_unused]] InstructionSet set,
                    uint32_t* words) {
   size_t done = 0;
 #if TRIVET_HAS_GNU_EXTENSIONS
-  constexpr size_t kLanesMin = 3;  // All lanes run, however few are used.
+  // All lanes run even if few are used, so fewer keys than this are hashed one
+  // by one.
+  constexpr size_t kLanesMin = 3;
   while (count - done >= kLanesMin) {
     const size_t lanes = std::min(kLanes, count - done);
     LaneFunctionFor(set)(keys + done, lanes, words + done);

@@ -58,18 +58,21 @@ inline uint64_t Log2(uint64_t x) {
          (slope * static_cast<uint32_t>(fraction >> 24) >> 22);
 }
 
-constexpr uint64_t kWholeRow = uint64_t{1} << 32;  // As a node's progress.
+// The progress (see RouteBlock::ProgressAt) of a node that has visited a whole
+// row.
+constexpr uint64_t kWholeRow = uint64_t{1} << 32;
 constexpr uint64_t kLogOfWholeRow = uint64_t{32} << 40;
 
-// Modulo 2^16, by Newton's method.
+// Returns the multiplicative inverse of `odd` modulo 2^16, by Newton's method.
 uint32_t InverseOf(uint32_t odd) {
   uint32_t inverse = odd;
   for (int i = 0; i < 3; ++i) inverse *= 2 - odd * inverse;
   return inverse;
 }
 
-// Returns a bit for each of 64 nodes, which is set if its step at `column`
-// exceeds its last step as a signed number.
+// Returns one bit for each of 64 nodes. A node's bit is set if the step at
+// which the node reaches `column` exceeds the node's last step before the
+// deadline. The steps are compared as signed numbers.
 uint64_t LateNodes(uint16_t column, const uint16_t* flips,
                    const uint16_t* factors, const uint16_t* last_steps) {
   uint64_t late = 0;
@@ -145,7 +148,8 @@ TRIVET_TARGET_AVX2 uint64_t ScanOnAvx2(uint16_t column,
 uint64_t ScanBlocks([[maybe_unused]] InstructionSet set, uint32_t cell,
                     const RouteBlock* routes, const StepBlock* last_steps,
                     size_t blocks, uint64_t* masks) {
-  // Factors are odd, so this inverts the top bit of every step.
+  // Inverting the column's top bit inverts the top bit of every step, because
+  // all factors are odd. Deadline::last_steps has the same form.
   const auto column = static_cast<uint16_t>(cell ^ kTopBit);
 #if defined(TRIVET_TARGET_AVX2)
   if (set == InstructionSet::kAvx2)
@@ -162,9 +166,10 @@ uint64_t ScanBlocks([[maybe_unused]] InstructionSet set, uint32_t cell,
 
 }  // namespace
 
-// `progress` is the node's step above its phase. The time is the logarithm of
-// -log2(1 - progress / 2^32) / weight. It rises strictly with the progress, so
-// among equal weights the progress itself gives the same order.
+// Returns the node's arrival for `progress`, a result of
+// RouteBlock::ProgressAt. The time is the logarithm of -log2(1 - progress /
+// 2^32) / weight. The time rises strictly with the progress, so if all weights
+// are equal, the progress itself gives the same order.
 [[gnu::always_inline]] inline Race::Arrival Race::ArrivalOf(
     uint32_t progress, NodeIndex node) const {
   if (delays_.empty()) return uint64_t{progress} << 16 | node;
@@ -172,8 +177,8 @@ uint64_t ScanBlocks([[maybe_unused]] InstructionSet set, uint32_t cell,
   return (Log2(clock + 1) + delays_[node]) << 16 | node;
 }
 
-// The time by which about this many nodes have reached an arc. It affects only
-// speed.
+// Returns the time by which about `arrivals` nodes have reached an arc. The
+// estimate affects only speed.
 Race::Arrival Race::TimeFor(uint32_t arrivals) const {
   if (arrivals >= node_count_) return kNever;
   if (delays_.empty()) return kWholeRow * arrivals / node_count_ << 16;
@@ -182,7 +187,8 @@ Race::Arrival Race::TimeFor(uint32_t arrivals) const {
 }
 
 Race::Deadline Race::DeadlineAt(Arrival end) const {
-  // An unused lane has the factor 0, so its step exceeds this negative number.
+  // A lane without a node must never pass a scan. Such a lane has the factor 0,
+  // so its step is 0, which exceeds kTopBit as a signed number.
   StepBlock unused = {};
   std::fill_n(unused.steps, kBlockNodes, kTopBit);
   Deadline deadline = {end, std::vector<StepBlock>(row_blocks_, unused)};
@@ -237,7 +243,8 @@ void Race::Cursor::Refill(absl::FunctionRef<bool(NodeIndex)> is_useful) {
     uint64_t found =
         ScanBlocks(race_.set_, cell_, routes, &deadline.last_steps[first],
                    std::min(kScanBlocks, race_.row_blocks_ - first), masks);
-    // One loop for all masks, because the end of each loop is mispredicted.
+    // One loop handles all masks. With a loop for each mask, the processor
+    // would mispredict the end of each loop.
     while (found != 0) {
       const auto block = static_cast<unsigned>(TrailingZeros(found));
       uint64_t& mask = masks[block];
@@ -282,8 +289,10 @@ void Race::RunRow(size_t row, const Deadline& deadline,
   }
 }
 
-// A scan costs as much as many steps, so it serves only the arcs that no node
-// reaches early: about one in 50, or fewer in a large pool.
+// Moves the nodes step by step through each row, until an early deadline.
+// Scanning all nodes for one arc costs as much as many steps, so only the arcs
+// that no node has reached by then are scanned: about one in 50, or fewer if
+// there are many nodes.
 void Race::FindOwners(uint16_t* owners) const {
   const uint32_t arcs = 1U << arc_bits_;
   if (arcs < kColumns) {  // Most steps would reach no arc.

@@ -47,7 +47,9 @@ struct alignas(64) RouteBlock {
   uint16_t factors[kBlockNodes];
   uint16_t phases[kBlockNodes];
 
-  // Returns the step above the phase. Only the low 16 bits of `column` count.
+  // Returns the node's *progress* when it reaches `column`: its step in the
+  // high 16 bits, and its phase (a fixed fraction of a step) in the low 16
+  // bits. Only the low 16 bits of `column` count.
   uint32_t ProgressAt(uint32_t column, size_t lane) const {
     return (column ^ flips[lane]) * factors[lane] << 16 | phases[lane];
   }
@@ -70,15 +72,15 @@ class TRIVET_EXPORT Race {
   std::vector<NodeIndex> OrderAt(uint32_t arc) const;
 
  private:
-  // A time above a node's index in the low 16 bits, so that ties go to the
-  // smaller id.
+  // The node's index is in the low 16 bits, and its time of arrival in the
+  // higher bits. So of two equal times, the node with the smaller id is first.
   using Arrival = uint64_t;
 
   // A time limit. It lets a scan discard most nodes by their step alone.
   struct Deadline {
     Arrival end = 0;
-    // A node whose step is greater arrives at `end` or later. The top bit is
-    // inverted, because SSE2 and AVX2 compare only signed numbers.
+    // Each node's last step before `end`. The top bit of each step is inverted,
+    // because SSE2 and AVX2 compare only signed numbers.
     std::vector<StepBlock> last_steps;
   };
 
@@ -90,7 +92,8 @@ class TRIVET_EXPORT Race {
   Arrival TimeFor(uint32_t arrivals) const;
   void RunRow(size_t row, const Deadline& deadline, Arrival* firsts) const;
 
-  // A cell is a row above a column of 16 bits. Fewer than 65,536 arcs are
+  // Returns the arc's *cell*, which has the column in the low 16 bits and the
+  // row in the higher bits. If there are fewer than 65,536 arcs, they are
   // spread evenly over one row.
   uint32_t CellOf(uint32_t arc) const {
     return arc_bits_ < 16 ? arc << (16 - arc_bits_) : arc;
@@ -101,9 +104,10 @@ class TRIVET_EXPORT Race {
   size_t node_count_ = 0;
   size_t row_blocks_ = 0;
   uint64_t weight_sum_ = 0;
-  std::vector<RouteBlock> routes_;   // By row, then by node.
-  std::vector<uint64_t> delays_;     // By node. Empty if all weights are equal.
-  std::vector<Deadline> deadlines_;  // Ascending. Every node meets the last.
+  std::vector<RouteBlock> routes_;  // By row, then by node.
+  std::vector<uint64_t> delays_;    // By node. Empty if all weights are equal.
+  // In ascending order. Every node arrives before the last deadline.
+  std::vector<Deadline> deadlines_;
 };
 
 // Yields the nodes of one arc in the order of their arrival. Does not allocate.
@@ -119,9 +123,11 @@ class TRIVET_EXPORT Race::Cursor {
   // `is_useful` is false at this call. REQUIRES: a useful node remains.
   NodeIndex Next(absl::FunctionRef<bool(NodeIndex)> is_useful) {
     while (true) {
-      // For an arrival that was already returned, the difference wraps.
+      // Find the earliest arrival from `now_` on. For an arrival that was
+      // already returned, the difference wraps around to a huge number.
       Arrival wait = end_ - now_;
-      Arrival other = wait;  // Halves the chain of dependent instructions.
+      // A second minimum halves the chain of dependent instructions.
+      Arrival other = wait;
       for (size_t group = 0; group < count_; group += kGroup) {
         for (size_t i = 0; i < kGroup; i += 2) {
           wait = std::min(wait, arrivals_[group + i] - now_);

@@ -86,7 +86,8 @@ class PreferenceListCursor {
         member_of_(member_of),
         listed_(member_count),
         vnodes_left_(rep.vnodes.size()) {
-    // Tokens past the last point wrap around, so start with the first's list.
+    // Tokens past the last point wrap around, so start with the preference list
+    // of the first point.
     const size_t size = std::min(replicas, rep.placed_count);
     for (size_t v = 0; list_.size() < size; ++v) {
       const Member owner = member_of_[rep_.vnodes.owner(v)];
@@ -120,7 +121,8 @@ class PreferenceListCursor {
       zone_of_[member_of_[node]] = rep_.zone_of[node];
     }
     zone_counts_.resize(rep_.zone_sizes.size());
-    // A small zone may be anywhere, so the first list takes a full turn.
+    // The nodes of a small zone may be anywhere on the ring, so computing the
+    // first list takes a pass over all points.
     for (size_t v = rep_.vnodes.size(); v > 0; --v) {
       MoveToFront(member_of_[rep_.vnodes.owner(v - 1)]);
     }
@@ -161,7 +163,8 @@ class PreferenceListCursor {
   size_t vnodes_left_;
 };
 
-// The same for kEven, where the lists of adjacent arcs are unrelated.
+// Like PreferenceListCursor, but for kEven, where the lists of adjacent arcs
+// are unrelated.
 class ArcCursor {
  public:
   ArcCursor(const Rep& rep, const std::vector<Member>& member_of,

@@ -69,7 +69,8 @@ struct HashRing::Rep {
 
   Token TokenOf(std::string_view key) const {
     if (!internal::IsCompatible(options.placement)) return hash.OfKey(key);
-    // twemproxy's default is cheap enough for three calls to show.
+    // twemproxy's default hash is computed inline. It is so cheap that the
+    // three function calls of the general path would be measurable.
     if (options.key_hash == KeyHash::kFnv1a64)
       return internal::Widened(internal::Fnv64<true>::Of(key));
     return internal::CompatibleTokenOf(options.placement, key,
@@ -92,15 +93,16 @@ struct HashRing::Rep {
   const RingNode** PlaceBeforeLoneNode(NodeSpan list) const;
   bool PlaceLoneNode(NodeSpan list) const;
 
-  // With kEven, fills `list` as PreferenceList or PreferZones does. Unless it
-  // is null, `walked` gets the same nodes in the order of the walk. REQUIRES:
-  // list.size() <= nodes.size().
+  // With kEven, fills `list` as PreferenceList or PreferZones does. If `walked`
+  // is not null, it gets the same nodes in the order of the walk.
+  // REQUIRES: list.size() <= nodes.size().
   void ListArc(uint32_t arc, bool by_zone, NodeSpan list,
                NodeIndex* walked = nullptr) const;
 
   // See lookup.h.
   struct Lookups {
-    // Keys below these sizes take the path. 0: the ring does not have it.
+    // A key takes one of the fast paths if its size is below that path's limit.
+    // A limit of 0 means that the ring does not have the path.
     size_t inline_below = 0;
     size_t avx2_below = 0;
     size_t arcs_below = 0;

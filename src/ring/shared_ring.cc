@@ -78,7 +78,8 @@ class SharedRing::Impl {
   }
 
  private:
-  // At 100 million arrivals a second the count lasts for 90 years.
+  // Even if 100 million readers arrive each second, a count of this width
+  // overflows only after 90 years.
   static constexpr int kArrivalBits = 58;
   static constexpr size_t kSlots = 64;
 

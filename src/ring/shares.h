@@ -17,11 +17,11 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
-// Returns the fraction of all keys that lie in `range`, in units of 2^-64.
-// That is its length, unless the ring's hash covers only part of the circle.
+// Returns the fraction of all keys that lie in `range`, in units of 2^-64. That
+// is the range's length, unless the ring's hash covers only part of the circle.
 TRIVET_EXPORT absl::uint128 KeysIn(const HashRing& ring, TokenRange range);
 
-// HashRing::Shares. REQUIRES: the placement is not kEven.
+// Implements HashRing::Shares. REQUIRES: the placement is not kEven.
 std::vector<double> SharesOfPoints(const HashRing& ring);
 
 // Whether the placement is kEven.

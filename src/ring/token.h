@@ -39,9 +39,9 @@ constexpr uint64_t Mix(uint64_t x) {
   return x ^ (x >> 31);
 }
 
-// The sequence of one node's points. A node of weight w uses the first w x
-// vnodes_per_weight. They are distinct because `stride` is odd and Mix is a
-// bijection.
+// The sequence of one node's points. A node of weight w uses the first (w *
+// vnodes_per_weight) points of its sequence. The points are distinct because
+// `stride` is odd and Mix is a bijection.
 struct NodePoints {
   uint64_t start;
   uint64_t stride;

@@ -190,7 +190,8 @@ class VnodeTable {
   void FillFreeSlotsBefore(size_t line);
 
   std::vector<Line<Owner>, HugePageAllocator<Line<Owner>>> lines_;
-  std::vector<uint32_t> firsts_;  // One more than there are lines.
+  // The index of each line's first vnode. One extra entry ends the last line.
+  std::vector<uint32_t> firsts_;
   std::vector<Token> tokens_;
   std::vector<Owner> owners_;
 };
@@ -247,9 +248,9 @@ class Vnodes {
   VnodeTable<uint32_t> wide_table_;
 };
 
-// A short walk spends most of its time on mispredicted branches. This one has
+// A short walk spends most of its time on mispredicted branches. WalkFrom needs
 // no branch for the end of a line, because it first joins the owners of two
-// lines. It also asks only once in a stride whether it is done. If the joined
+// lines. It also calls `is_done` only once per kStride points. If the joined
 // owners are not enough, an ordinary walk starts again from the token.
 template <typename Owner>
 template <typename Visit, typename IsDone>
@@ -266,7 +267,8 @@ void VnodeTable<Owner>::WalkFrom(Token token, Visit visit,
     std::memcpy(joined, line.owners, sizeof(line.owners));
     std::memcpy(joined + points, next.owners, sizeof(next.owners));
 
-    // A full line may have more points, which come before the next line's.
+    // A full line may have more points than slots. Those extra points come
+    // before the next line's points, so the next line must not be used.
     const size_t end = points == kSlots ? kSlots : points + kSlots;
     for (size_t at = first; at + kStride <= end; at += kStride) {
       for (size_t i = 0; i < kStride; ++i) visit(joined[at + i]);
