@@ -32,9 +32,9 @@ inline constexpr absl::Duration kDiskDateInterval = absl::Seconds(15);
 static_assert(kDiskDateInterval < absl::Seconds(kDateToleranceSeconds));
 
 // The time within which the keeper declares a crashed node dead, even if the
-// former keeper has crashed too. A node that has just entered keeps its
-// unlisted copies for this long (S50). If the keeper takes longer, that node
-// may delete the last copy of a shard.
+// former keeper has crashed too. For this long, a node that has just joined
+// keeps the copies on its disk that the table does not list (S50). If the
+// keeper takes longer, that node may delete the last copy of a shard.
 inline absl::Duration DeathNoticeTime(const ShardOptions& options) {
   return 3 * options.ttl + options.give_up_after + options.poll;
 }

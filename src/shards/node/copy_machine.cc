@@ -341,7 +341,8 @@ void CopyMachine::UpdateGate(const StepContext& context) {
       ShardEffects::Gate{shard_, access, drain, std::move(refusal)});
 }
 
-// Whether to postpone the strike because fewer than `min_copies` nodes are
+// A *strike* removes the dead nodes' copies from the shard's row. Returns
+// whether to postpone the strike because fewer than `min_copies` nodes are
 // live. The shard then refuses writes with or without the dead nodes' copies.
 // So the strike would gain nothing, and would leave this node with the only
 // listed copy (S58).

@@ -45,9 +45,9 @@ class TRIVET_EXPORT CopyMachine {
   // Reports the result of a call of the host. `more` is true if SendAhead has
   // asked to be called again.
   void OnCallDone(MonotonicTime now, bool ok, bool more = false);
-  // Reports that all of the shard's passes have ended. `drain` repeats
-  // ShardEffects::Gate::drain, the number of the request for this report. A
-  // report for an earlier request is ignored.
+  // Reports that all of the shard's passes (see ShardNode::Pass) have ended.
+  // `drain` repeats ShardEffects::Gate::drain, the number of the request for
+  // this report. A report for an earlier request is ignored.
   void OnDrained(uint64_t drain) {
     drained_ = drained_ || (drain == drain_ && !GivesPasses(access_));
   }
@@ -63,8 +63,9 @@ class TRIVET_EXPORT CopyMachine {
   // before its reply arrives.
   void BeforeWrite(const StepContext& context, const ShardTable& next);
 
-  // Whether this node delays the strike because too few nodes are live to
-  // replace the dead copies (S58).
+  // Whether this node delays the *strike*, which is the removal of the dead
+  // nodes' copies from the row, because too few nodes are live to replace those
+  // copies (S58).
   bool DelaysStrike(const ShardOptions& options, const ShardTable& table,
                     MonotonicTime now) const;
   // Whether this node delays the strike for as long as it doubts its network,

@@ -45,19 +45,22 @@ void Evictions::Observe(const ShardTable& before, const ShardTable& after,
     const ShardRow& old = before.rows[shard];
     const ShardRow& row = after.rows[shard];
     if (old.age() == row.age()) continue;
-    // Two evicted nodes must not pass the lead back and forth for ever.
+    // Receiving the lead resets the count of evictions. Otherwise two evicted
+    // nodes could pass the lead back and forth for ever.
     const bool was_passed_here = old.leader() != was && row.leader() == me &&
                                  row.copies.size() == old.copies.size();
     if (was_passed_here || (!old.Has(was) && row.Has(me)))
       return leaders_.clear();
-    // Moves also fail for harmless reasons, so they only confirm an eviction.
+    // A move to this node can also fail for harmless reasons. So a failed move
+    // counts only if some leader has already evicted this node.
     if (old.to == was && !row.Has(me) && !leaders_.empty())
       leaders_.insert(before.members[old.leader()].id);
     if (!old.Has(was) || old.leader() == was || old.instead == was ||
         WillHave(row, me))
       continue;
-    // A plan replaces a copy only to balance the nodes or to spread the zones,
-    // and it never leaves a shard short of copies.
+    // Tell an eviction from a planned move. A plan replaces a copy only to
+    // balance the nodes or to spread the zones, and never leaves a shard short
+    // of copies.
     MemberIndex receiver = row.Has(me) ? row.to : kNoMember;
     for (const MemberIndex copy : row.copies) {
       if (!old.Has(before.Find(after.members[copy].id))) receiver = copy;

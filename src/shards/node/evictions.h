@@ -25,8 +25,9 @@ class Evictions {
   void Observe(const ShardTable& before, const ShardTable& after,
                const std::string& id, const NodeZones& zones);
 
-  // Counts those leaders, since the node entered or last got a copy or a lead.
-  // After the first eviction, a leader whose move to the node fails counts too.
+  // Returns how many leaders have evicted this node's copies since the node
+  // joined, or last got a copy or the lead of a shard. After the first
+  // eviction, a leader whose move to the node fails counts too.
   size_t leaders() const { return leaders_.size(); }
 
  private:

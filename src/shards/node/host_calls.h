@@ -3,8 +3,8 @@
 // HostCalls: counts a node's calls of its ShardHost, and remembers the calls
 // that fail or hang.
 //
-// The wait for a shard's passes can hang in the application's code too, so it
-// is tracked like a call.
+// The node also waits for the application to release a shard's passes (see
+// ShardNode::Pass). That wait can hang too, so it is tracked like a call.
 
 #ifndef TRIVET_SRC_SHARDS_NODE_HOST_CALLS_H_
 #define TRIVET_SRC_SHARDS_NODE_HOST_CALLS_H_

@@ -60,7 +60,8 @@ bool PartialOpens::IsDue(const StepContext& context,
   // begin no partial Open yet.
   if (context.keeps_leftovers && row.copies.size() >= context.table.replicas)
     return false;
-  // The follower must be dispensable, or have a replacement.
+  // A partial Open helps only if the shard has enough copies without the faulty
+  // follower, or another node can replace that follower.
   return row.copies.size() > context.options.min_copies ||
          AvailableNodes(context.table, row) > row.copies.size();
 }

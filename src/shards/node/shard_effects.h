@@ -23,15 +23,16 @@ TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 // Which requests a node accepts for a shard. The first three values accept no
-// requests.
+// requests. With the last two values, each accepted write or message holds a
+// ShardNode::Pass, which keeps the shard from moving until the write is done.
 enum class ShardAccess {
   kElsewhere,     // Another node leads the shard.
   kLost,          // All copies are on dead nodes.
   kNone,          // This node is not ready.
   kRead,          // Only reads, during a move.
   kTooFewCopies,  // Only reads, because the shard is below `min_copies`.
-  kWrite,         // Reads and writes. Each write gets a pass.
-  kAdmit          // Data from the leader. Each message gets a pass.
+  kWrite,         // Reads and writes.
+  kAdmit          // Messages with data from the shard's leader.
 };
 
 // Names the part of the machine that has read or written a register, so that

@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // ShardGate: admits or refuses the requests for one shard, and counts the
-// passes. The node's ShardMachine sets which requests the gate admits. Requests
-// use only the gate, so they never wait for the machine.
+// shard's *passes*. Each write in progress holds a pass (ShardNode::Pass),
+// which keeps the shard from moving. The node's ShardMachine sets which
+// requests the gate admits. Requests use only the gate, so they never wait for
+// the machine.
 //
 // Thread safety: thread-safe.
 

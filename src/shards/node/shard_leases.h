@@ -99,7 +99,7 @@ class ShardLeases : public std::enable_shared_from_this<ShardLeases> {
   const EventLog* const event_log_;
   std::atomic<size_t> members_{0};
 
-  // Start sets it, and it outlives `client_`.
+  // Start creates this wrapper of the lock store. It must outlive `client_`.
   std::optional<CappedGrants> capped_;
 
   Mutex mu_;

@@ -325,7 +325,8 @@ void ShardMachine::On(const WriteDone& event) {
       (!IsMember() || moves_ < MovePart::kActs)) {
     const uint64_t random = random_.Next();
     exchange_.PauseAfterConflict(now_, table_.members.size(), random);
-    // After an outage, all nodes enter at once.
+    // After an outage, all nodes try to join at once, so a node that is joining
+    // pauses for longer.
     if (!IsMember()) exchange_.LengthenPause(table_.members.size(), random);
     exchange_.RepeatWriteAfterRead();
   }

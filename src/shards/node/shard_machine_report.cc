@@ -148,7 +148,9 @@ bool ShardMachine::HasLeft() const {
 
 bool ShardMachine::IsReadyToStop() const {
   if (!stop_by_.has_value() || HasStopped()) return HasStopped();
-  // Each step without a pending write lets a member give way, if it may.
+  // A stopping node gives up its shards in the first step without a pending
+  // write, unless its copies are needed. So if the node is still a member and
+  // no write is pending, its copies are needed, and waiting will not help.
   const bool is_needed = IsMember() && !exchange_.is_writing();
   return is_needed || table_.Listings(id_) == 0 || now_ >= *stop_by_;
 }
@@ -205,7 +207,7 @@ std::vector<std::string> ShardMachine::SafetyWarnings() const {
   std::vector<std::string> warnings;
   for (const NodeStatus::Note& note : UnsafeOptions())
     warnings.push_back(Quoted(id_) + " " + note.text);
-  // An outage of the store is no matter of safety, and Problems reports it.
+  // An outage of the store does not affect safety, so only Problems reports it.
   if (!status_.error().ok() && !IsStoreOutage(status_.error()))
     warnings.push_back(Quoted(id_) + " " + StatusErrorText());
   if (!zones_.error().ok() && !IsStoreOutage(zones_.error()))

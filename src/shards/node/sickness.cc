@@ -59,7 +59,7 @@ bool Sickness::Diagnose(const StepContext& context, const FailingCopies& writes,
                         absl::Duration disk_silence) {
   if (symptom_ == Symptom::kStopping) return !IsNeeded(context, context.me);
   const ShardOptions& options = context.options;
-  // Brief failures are normal until a peer has read a new table.
+  // Ignore brief failures. They are normal until a peer has read a new table.
   doubts_network_ = has_returned_early_ ||
                     writes.CountUnreached(context, 2 * options.patience) > 0;
   // With min_copies=1, a leader that reaches no follower can serve alone. It
@@ -72,7 +72,8 @@ bool Sickness::Diagnose(const StepContext& context, const FailingCopies& writes,
     if (context.now < next_diagnosis_) return false;
     next_diagnosis_ = context.now + kStoreRetry;
     symptom_ = CannotOpen(context) ? Symptom::kCannotOpen : Symptom::kNone;
-    // A single leader may itself be at fault.
+    // Require evictions by two leaders, because a single leader may itself be
+    // at fault.
     if (evictions.leaders() >= 2) symptom_ = Symptom::kEvicted;  // S64
     if (ReachesNoSpare(context, writes)) symptom_ = Symptom::kCutOff;
     if (writes.IsStuckWithOwnDisk(context) ||
@@ -189,10 +190,13 @@ bool Sickness::MayLeave(const StepContext& context, const ShardRow& row) const {
   const size_t live = context.table.LiveCopies(row);
   if (live < 2 || AvailableNodes(context.table, row) <= min_copies)
     return false;
-  // Writes would wait for a whole transfer, and not only for the restart.
+  // A stopping node keeps its copy if the shard would fall below `min_copies`.
+  // Otherwise writes would wait until the whole shard is sent to another node,
+  // instead of only until this node has restarted.
   if (symptom_ == Symptom::kStopping && live <= min_copies) return false;
-  // A fault of the whole network, or a stop of all nodes, must cost a shard at
-  // most one copy.
+  // Unless its disk is at fault, the node leaves only a shard that has all its
+  // copies. A fault of the whole network, or a stop of all nodes, then costs a
+  // shard at most one copy.
   return symptom_ == Symptom::kDisk || live >= context.table.replicas;
 }
 

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Sickness: diagnoses whether this node cannot serve although it holds its
-// lease (S55). It also decides whether the node may give way, and how long it
-// stays away. See "A sick node" in src/shards/DESIGN.md.
+// lease (S55). It also decides whether the node may *give way*, which means to
+// mark itself as dead so that other nodes take over its shards, and how long
+// the node then stays away. See "A sick node" in src/shards/DESIGN.md.
 
 #ifndef TRIVET_SRC_SHARDS_NODE_SICKNESS_H_
 #define TRIVET_SRC_SHARDS_NODE_SICKNESS_H_

@@ -64,7 +64,7 @@ class TRIVET_EXPORT StatusMachine {
               const absl::StatusOr<VersionedValue>& result);
   void Advance(const StepContext& context, Role role, Notes notes);
 
-  // Starts a round without waiting for `poll`.
+  // Makes the next round start without waiting for `poll`.
   void Hurry() { next_round_ = MonotonicTime::InfinitePast(); }
   void SetDrain(NodeStatus::Drain drain);
 

@@ -79,7 +79,9 @@ void TableExchange::PauseAfterConflict(MonotonicTime now, size_t rivals,
   read_pause_ = absl::ZeroDuration();
 }
 
-// The pause grows up to the time that all rivals need to write once.
+// Adds a random time to the pause, for a slow store. The limit of that time
+// grows with the time lost to conflicts, up to the time that all rivals need to
+// write once.
 void TableExchange::LengthenPause(size_t rivals, uint64_t random) {
   const absl::Duration longest =
       std::min({8 * lost_time_, write_time_ * rivals, absl::Seconds(5)});

@@ -54,7 +54,7 @@ class TRIVET_EXPORT TableExchange {
   // These methods delay the next read.
   void PauseAfterError(MonotonicTime now);
   void PauseAfterConflict(MonotonicTime now, size_t rivals, uint64_t random);
-  void LengthenPause(size_t rivals, uint64_t random);  // On a slow store.
+  void LengthenPause(size_t rivals, uint64_t random);  // For a slow store.
 
   // Schedules a write of `table`. The compare-and-set expects `table.version`.
   // REQUIRES: no write is pending.
@@ -98,7 +98,8 @@ class TRIVET_EXPORT TableExchange {
   MonotonicTime sent_at_;
   // The time that the recent conflicting writes took in all.
   absl::Duration lost_time_;
-  absl::Duration write_time_;  // Of the last one.
+  // The time that the latest conflicting write took.
+  absl::Duration write_time_;
   absl::Status write_error_;
 };
 

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Plans a recovery. See "Marks and recovery" in DESIGN.md.
+// Plans a recovery, which rebuilds a lost or outdated shard table from the
+// tables that the nodes have saved on their disks. See "Marks and recovery" in
+// DESIGN.md.
 
 #ifndef TRIVET_SRC_SHARDS_OPERATOR_RECOVERY_H_
 #define TRIVET_SRC_SHARDS_OPERATOR_RECOVERY_H_

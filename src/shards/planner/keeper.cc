@@ -68,13 +68,15 @@ void ShardKeeper::Observe(const ShardOptions& options, MonotonicTime now,
       if (node.processes > 2)
         node.trusted_at = node.steady_at;  // A crash loop.
     } else if (options.begin_anew && now < crashed_at_ + options.avoid_for) {
-      // The crashed node may be back under a new id. A dead node looks live for
-      // `ttl`, so each of its ids would otherwise get a share.
+      // This new node may be a node that has just crashed and is back under a
+      // new id. A dead node looks live for `ttl`, so without this delay each id
+      // of a node that keeps crashing would get a share of the shards.
       node.trusted_at = now + 2 * options.ttl;
       node.steady_at = std::max(node.steady_at, node.trusted_at);
     }
   }
-  // This search is quadratic, so the many tables of moves skip it.
+  // Forget the nodes that are gone. The search takes quadratic time, so it runs
+  // only if the number of live nodes has changed, and not for each move.
   if (live_nodes_ != live_before && nodes_.size() > table.members.size()) {
     for (auto at = nodes_.begin(); at != nodes_.end();) {
       const bool is_gone =

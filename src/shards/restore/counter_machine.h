@@ -125,8 +125,10 @@ class TRIVET_EXPORT CounterMachine {
     kCurrent,
     kBehind,    // The disk is older than the register.
     kReplaced,  // Behind, and the node has since run on another disk.
-    kAccepted,  // Was behind, and may be used. kCurrent once the node enters.
-    kAhead      // The disk is newer than the register, or has another series.
+    // The disk was behind, but the node may use it. The state becomes kCurrent
+    // once the node joins the table.
+    kAccepted,
+    kAhead  // The disk is newer than the register, or has another series.
   };
 
   bool IsLocalStep() const {

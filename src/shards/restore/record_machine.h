@@ -64,7 +64,9 @@ class TRIVET_EXPORT RecordMachine {
   void Observe(const ShardOptions& options, const ShardTable& table,
                bool keeps_leftovers);
 
-  // S65: the shard's leader is running. Returns whether that is news.
+  // Records that the shard's leader has tried to send data in the epoch of
+  // `stamp`, which shows that the leader is running (S65). Returns whether that
+  // epoch differs from the one recorded before.
   bool NoteSender(const ShardStamp& stamp) {
     return std::exchange(sender_epochs_[stamp.shard], stamp.epoch) !=
            stamp.epoch;
