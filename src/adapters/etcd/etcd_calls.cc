@@ -235,7 +235,8 @@ void EtcdCalls::Stop() {
   {
     const MutexLock lock(&mu_);
     stopped_ = true;
-    if (calls_.empty()) queue_.Shutdown();  // Otherwise the last one does it.
+    // If calls are still in flight, Remove shuts the queue down after the last.
+    if (calls_.empty()) queue_.Shutdown();
     for (const auto& [number, call] : calls_) {
       if (!call->is_unary()) call->Cancel();
     }
@@ -255,7 +256,8 @@ void EtcdCalls::SendUnary(Request request, OnResponse done) {
 }
 
 uint64_t EtcdCalls::OpenStream(Request request, OnMessage on_message) {
-  request.needs_leader = true;  // Without one, a member delivers no events.
+  // A member without a leader delivers no events.
+  request.needs_leader = true;
   std::unique_ptr<Call> call =
       std::make_unique<StreamCall>(std::move(request), std::move(on_message));
   return Begin(&call);

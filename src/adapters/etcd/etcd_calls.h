@@ -59,7 +59,8 @@ class EtcdCalls {
     std::string bytes;
     std::string token;  // The authentication token, or empty.
     absl::Duration timeout;
-    bool needs_leader = false;  // A member without one refuses it at once.
+    // If set, a member without a leader refuses the request at once.
+    bool needs_leader = false;
   };
   using OnResponse = absl::AnyInvocable<void(grpc::Status, std::string) &&>;
   using OnMessage = absl::AnyInvocable<bool(const std::string* message)>;

@@ -82,7 +82,8 @@ void EtcdClient::Send(PendingRequest pending) {
     return connector_.Connect([this, pending = std::move(pending)](
                                   const absl::Status& status) mutable {
       if (!status.ok()) return std::move(pending.done)(status);
-      // Finding a member may have used up the time.
+      // The deadline starts again, because finding a member may have used up
+      // the time.
       pending.deadline = PollLoop::Now() + options_.answer_timeout;
       Send(std::move(pending));
     });

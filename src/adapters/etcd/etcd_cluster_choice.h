@@ -4,8 +4,8 @@
 // not all in one. Clients that chose at random would not exclude each other.
 //
 // A majority of the endpoints decides. A new client that reaches no majority
-// takes the cluster of most that answer. Once chosen, a cluster is replaced
-// only by a majority, as after a restore from a backup.
+// takes the cluster from which it has the most answers. Once chosen, a cluster
+// is replaced only by a majority, as after a restore from a backup.
 //
 // Thread safety: thread-compatible.
 
@@ -35,8 +35,8 @@ class EtcdClusterChoice {
   bool has_chosen() const { return chosen_ != 0; }
   bool is_open() const { return !has_chosen() && !members_.empty(); }
 
-  // Records that `endpoint` is in `cluster`, and returns whether to use it. The
-  // id 0 means that the member does not tell.
+  // Records that `endpoint` is in `cluster`, and returns whether to use the
+  // endpoint. `cluster` is 0 if the member has not reported its cluster id.
   bool Admit(const std::string& endpoint, uint64_t cluster) {
     if (cluster == 0 || cluster == chosen_) return true;
     std::set<std::string>& members = members_[cluster];
@@ -47,7 +47,8 @@ class EtcdClusterChoice {
 
   void ForgetAnswers() { members_.clear(); }
 
-  // Chooses without a majority. kUnavailable: a tie. REQUIRES: is_open().
+  // Chooses the cluster with the most answers, although they are no majority.
+  // Returns kUnavailable for a tie. REQUIRES: is_open().
   absl::Status Close() {
     std::string all;
     size_t most = 0;

@@ -38,7 +38,8 @@ TRIVET_NAMESPACE_BEGIN
 namespace internal {
 namespace {
 
-// Returns the cluster's id, needs no quorum, and is refused by a learner.
+// The probe calls this method, because it returns the cluster's id, needs no
+// quorum, and is refused by a learner.
 constexpr char kMemberList[] = "/etcdserverpb.Cluster/MemberList";
 
 constexpr ServerCheck kClusterCheck = {
@@ -187,7 +188,8 @@ void EtcdConnector::Ready(int /*events*/) {
   if (is_idle) KeepAlive(Use());
 }
 
-// Returns a connection that needs a probe. Adopts one that does not.
+// Returns a new connection that must be probed, or null. If there is only one
+// address, its connection is put to use without a probe.
 std::shared_ptr<EtcdConnection> EtcdConnector::Dial(MonotonicTime now,
                                                     absl::Status* error) {
   const auto winner =
@@ -209,7 +211,9 @@ std::shared_ptr<EtcdConnection> EtcdConnector::Dial(MonotonicTime now,
   return nullptr;
 }
 
-// The last choice may lack a leader. Requests then wait for the election.
+// `patience` is infinite for a member that is the last choice or was postponed
+// before. That member need not have a leader, and requests then wait for the
+// election.
 void EtcdConnector::Probe(const std::shared_ptr<EtcdConnection>& connection,
                           absl::Duration patience) {
   calls_->SendUnary(
@@ -230,7 +234,7 @@ void EtcdConnector::OnProbe(const EtcdConnection& connection,
   const uint64_t id =
       response.ParseFromString(bytes) ? response.header().cluster_id() : 0;
   const grpc::StatusCode code = status.error_code();
-  // A proxy may lack the method, but so does a server that is not etcd.
+  // A proxy may lack MemberList, but so does a server that is not etcd.
   const bool is_doubtful = code == grpc::StatusCode::UNIMPLEMENTED;
   const bool is_fit = status.ok() || is_doubtful || IsTokenError(status) ||
                       code == grpc::StatusCode::PERMISSION_DENIED;

@@ -21,7 +21,8 @@ TRIVET_NAMESPACE_BEGIN
 namespace internal {
 namespace {
 
-// Returns "" unless a certificate was rejected. gRPC has no code for that.
+// Returns "" unless a certificate was rejected. Only the message shows a
+// rejection, because gRPC has no status code for it.
 std::string AdviceOnTls(const grpc::Status& status,
                         const EtcdOptions& options) {
   const std::string text = absl::AsciiStrToLower(status.error_message());
@@ -86,12 +87,13 @@ bool IsTokenError(const grpc::Status& status) {
          absl::StrContains(status.error_message(), "user name is empty");
 }
 
-// The code depends on etcd's version.
+// This checks the message, because the status code depends on etcd's version.
 bool IsFromLearner(const grpc::Status& status) {
   return absl::StrContains(status.error_message(), "not supported for learner");
 }
 
-// gRPC has no distinct code for that.
+// This checks the message, because gRPC has no status code for a request that
+// was never sent.
 bool IsNeverSent(const grpc::Status& status) {
   return absl::StartsWith(status.error_message(),
                           "failed to connect to all addresses");

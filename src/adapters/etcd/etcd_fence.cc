@@ -46,7 +46,8 @@ class EtcdFence::Impl : public internal::ForkGuard {
           internal::CheckStoredFence(fence, stored->value(), token);
       if (!admitted.ok()) return admitted;
     }
-    // An unchanged fence lets one holder's threads write without conflicts.
+    // The fence is written only if the token is new, so that the threads of one
+    // holder can write without conflicts.
     if (stored->value() != ToString(token)) changes[fence] = ToString(token);
 
     trivet_etcd::TxnRequest txn;

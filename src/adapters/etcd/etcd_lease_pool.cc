@@ -43,8 +43,9 @@ int64_t LeaseIdFor(MonotonicTime ends_at) {
   return since_start << 21 | static_cast<int64_t>(RandomSeed() >> 43);
 }
 
-// A lease serves until its slack is used up, an eleventh of its life. So of a
-// job's ids, one is always usable or free.
+// The number of lease ids that are reserved for each cron job. A lease is
+// handed out until its slack is used up, which takes an eleventh of its life.
+// So one of the job's ids always has a usable lease or is free.
 constexpr int64_t kIdsPerJob = 13;
 
 int64_t FirstIdOfJob(std::string_view job) {
@@ -72,7 +73,7 @@ void EtcdLeasePool::Get(absl::Duration ttl, MonotonicTime now, Done done) {
   Grant(length);
 }
 
-// The answers about the ids of one job.
+// Collects etcd's answers about the time left on each lease id of one job.
 struct EtcdLeasePool::Search {
   // Returns true for the last answer. A negative ttl means an unused id.
   bool Add(int64_t id, int64_t ttl_seconds) {
@@ -119,7 +120,8 @@ void EtcdLeasePool::GetForJob(std::string_view job, absl::Duration ttl,
   }
 }
 
-// If the grant fails, as when another process was faster, any lease will do.
+// Uses the job's longest lease, or requests a new one under an unused id. If
+// that fails, as when another process was faster, Get supplies the lease.
 void EtcdLeasePool::EndSearch(const std::shared_ptr<Search>& search) {
   auto use = [this, search](const absl::StatusOr<EtcdLease>& lease) {
     if (!lease.ok() || lease->id == 0 ||

@@ -64,10 +64,11 @@ class EtcdLeasePool {
   // much more. Passes on the client's errors.
   void Get(absl::Duration ttl, MonotonicTime now, Done done);
 
-  // Like Get, for the mark of a job, whose ttl is a year. All processes share
-  // one lease for `job` for about a month, so runs leave no leases behind. To
-  // revoke a replaced mark's lease would delete any key just attached to it.
-  // The id is larger than those from Get.
+  // Like Get, but for the record of a cron job, whose ttl is a year. All
+  // processes share one lease for `job` for about a month, so that each run
+  // does not leave a lease behind. The lease of a replaced record is not
+  // revoked, because that would delete any key that has just been attached to
+  // it. The lease's id is larger than the ids from Get.
   void GetForJob(std::string_view job, absl::Duration ttl, MonotonicTime now,
                  Done done);
 

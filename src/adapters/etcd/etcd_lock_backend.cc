@@ -166,7 +166,8 @@ void EtcdLockBackend::Impl::SendWithLease(const LeaseKey& key,
   const size_t infix = key.lock.rfind(internal::kJobInfix);
   if (ttl < internal::kStoreTtlMax || infix == std::string::npos)
     return lease_pool_.Get(ttl, now, std::move(send));
-  // Not one lease for all jobs: its user needs the right to write all its keys.
+  // Each job has its own etcd lease, because whoever uses a lease needs the
+  // right to write all keys that are attached to it.
   lease_pool_.GetForJob(keys_.prefix + key.lock.substr(0, infix), ttl, now,
                         std::move(send));
 }

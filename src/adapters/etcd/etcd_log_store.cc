@@ -100,8 +100,8 @@ class EtcdLogTable final : public LogTable {
     return LogHead::Parse((*values)[0], (*values)[1], (*values)[2]);
   }
 
-  // A slow link may carry one batch within answer_timeout, as it did for the
-  // write, but not many.
+  // Asks for fewer batches after each failure. A slow link may carry one batch
+  // within answer_timeout, as it did for the write, but not many.
   absl::StatusOr<std::vector<std::string>> ReadBatches(LogIndex from) override {
     for (;; batches_per_read_ = std::max(batches_per_read_ / 4, 1)) {
       auto batches = Read(BatchKey(from), "batch/~", batches_per_read_);
@@ -176,7 +176,8 @@ absl::StatusOr<std::unique_ptr<PlacedLog>> OpenPlacedEtcdLog(
   return OpenPlacedLog(EtcdLogTable::Open(options, name), create);
 }
 
-// Reads one key of each log. '0' follows '/'.
+// Reads one key of each log. A range that ends in '0' covers a prefix that ends
+// in '/', because '0' is the next character in ASCII.
 absl::StatusOr<std::vector<std::string>> ListEtcdLogs(
     const EtcdOptions& options) {
   const auto client = EtcdClient::Open(options);

@@ -25,8 +25,8 @@ using trivet_etcd::RangeRequest;
 using trivet_etcd::RangeResponse;
 using trivet_etcd::WatchEvent;
 
-// An earlier failure does not wake the waiter, which would retry in a busy
-// loop.
+// A wait that fails sooner than this does not wake the waiter, which would
+// otherwise retry in a busy loop.
 constexpr absl::Duration kNotifyFailureAfter = absl::Seconds(1);
 
 }  // namespace
@@ -68,7 +68,8 @@ void EtcdNotifications::ReadEntry(const Wait& wait) {
       EtcdClient::kRange, request,
       [this, wait](const absl::StatusOr<RangeResponse>& own) {
         if (!own.ok()) return Fail(wait);
-        if (own->kvs().empty()) return Notify(wait, {});  // Must rejoin.
+        // The entry is gone, so the waiter must join the queue again.
+        if (own->kvs().empty()) return Notify(wait, {});
         if (EtcdQueueEntry(own->kvs(0)).is_broken) return Fail(wait);
         FindPredecessor(wait, own->kvs(0));
       });
@@ -90,7 +91,8 @@ void EtcdNotifications::Watch(const Wait& wait, const KeyValue& own,
                               const std::string& predecessor,
                               int64_t revision) {
   {
-    const MutexLock lock(&mu_);  // Cancel finds the watch or prevents it.
+    // Holding mu_ ensures that Cancel either finds the watch or prevents it.
+    const MutexLock lock(&mu_);
     Waiter* const waiter = Find(wait);
     if (waiter == nullptr) return;
     waiter->watch = client_->Watch(

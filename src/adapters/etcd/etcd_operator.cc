@@ -31,7 +31,7 @@ namespace {
 using trivet_etcd::LeaseTimeToLiveResponse;
 using trivet_etcd::RangeResponse;
 
-// Reads the keys page by page, and then each lock's holder and its time.
+// Reads the keys page by page, and then each lock's holder and remaining time.
 struct EtcdListing : std::enable_shared_from_this<EtcdListing> {
   template <typename Response, typename Request>
   void Send(const char* method, const Request& request,
@@ -68,7 +68,8 @@ struct EtcdListing : std::enable_shared_from_this<EtcdListing> {
     ReadKeys(page.kvs().rbegin()->key() + '\0');
   }
 
-  // Each lane reads the next lock, until none is left.
+  // Reads up to kLanes locks at a time. A lane is a chain of requests that
+  // reads one lock after another, until none is left.
   void ReadHolders() {
     constexpr int kLanes = 32;
     lanes = kLanes;
@@ -163,7 +164,8 @@ void ListEtcdLeases(EtcdClient* client, const EtcdKeySpace& keys,
   listing->ReadKeys(begin);
 }
 
-// An entry that only waits counts too, because it may be granted unseen.
+// A waiting entry counts as a lease too, because it may be granted the lock
+// without this client seeing that.
 void FindEtcdLeases(EtcdClient* client, const EtcdKeySpace& keys,
                     const std::string& prefix, int count,
                     LockBackend::Done<std::vector<int>> done) {
@@ -171,7 +173,7 @@ void FindEtcdLeases(EtcdClient* client, const EtcdKeySpace& keys,
   begin.pop_back();
   trivet_etcd::RangeRequest request;
   request.set_key(begin + "0");
-  request.set_range_end(begin + ":");  // It follows '9'.
+  request.set_range_end(begin + ":");  // ':' follows '9' in ASCII.
   request.set_keys_only(true);
   client->Send<RangeResponse>(
       EtcdClient::kRange, request,
@@ -205,7 +207,8 @@ void BreakEtcdLease(EtcdClient* client, const EtcdQueue& queue,
             [queue, done = std::move(done)](
                 const absl::StatusOr<trivet_etcd::TxnResponse>& txn) mutable {
               if (!txn.ok()) return std::move(done)(txn.status());
-              // A repeated request finds its own write.
+              // If the request was retried, the first attempt may already have
+              // broken the lease.
               std::move(done)(txn->succeeded() ||
                               (txn->responses_size() == 1 &&
                                queue.HolderIn(txn->responses(0).range())

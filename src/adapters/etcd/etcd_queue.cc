@@ -116,8 +116,8 @@ std::string EtcdKeySpace::KeyPrefixOf(std::string_view start) const {
   return prefix + EscapedLockName(start);
 }
 
-// The marks of a job are escaped in both layouts. Those of "account/7" would
-// otherwise block `etcdctl lock account` for a year.
+// The names of a cron job's records are escaped in both layouts. The records of
+// the job "account/7" would otherwise block `etcdctl lock account` for a year.
 EtcdQueue::EtcdQueue(const EtcdKeySpace& keys, std::string_view lock)
     : can_nest(keys.layout == EtcdLayout::kPlain && !IsListedAsJob(lock)),
       begin(absl::StrCat(keys.prefix,

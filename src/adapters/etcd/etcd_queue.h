@@ -65,7 +65,7 @@ struct EtcdQueue {
   trivet_etcd::RangeRequest First() const;
   trivet_etcd::RangeRequest LastBefore(int64_t revision) const;
 
-  // Returns that entry from the response, or null.
+  // Returns the entry in a response to First or LastBefore, or null.
   const trivet_etcd::KeyValue* EntryIn(
       const trivet_etcd::RangeResponse& response) const;
 
@@ -120,7 +120,7 @@ trivet_etcd::TxnRequest PromoteEtcdEntry(const EtcdTurn& turn, int64_t lease);
 trivet_etcd::TxnRequest ExtendEtcdEntry(const std::string& entry,
                                         int64_t lease);
 
-// Gives a held entry a value that no release of trivet extends or deletes. If
+// Gives a held entry a value that no version of trivet extends or deletes. If
 // the entry has changed, the response is its current state.
 trivet_etcd::TxnRequest BreakEtcdEntry(const trivet_etcd::KeyValue& held);
 

@@ -66,8 +66,9 @@ bool EtcdWatches::Receive(Stream* stream, const std::string* message) {
     EndAll(stream, nullptr);
     return false;
   }
-  // A waiter takes its predecessor's deletion for its turn, so another key's
-  // deletion would give its lock two holders. All ids are in doubt now.
+  // A waiter treats its predecessor's deletion as its turn, so reporting
+  // another key's deletion would give the lock two holders. After one such
+  // event no watch id can be trusted, so all watches end.
   if (IsForOtherWatch(*stream, response)) {
     const trivet_etcd::WatchEvent empty;
     EndAll(stream, &empty);

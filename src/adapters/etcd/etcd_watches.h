@@ -53,8 +53,8 @@ class EtcdWatches {
     std::string token;
     uint64_t call = 0;
     size_t watches = 0;
-    // etcd confirms these handles in order, but its gRPC proxy may not. So an
-    // id can lead to the wrong entry, and each event is checked.
+    // etcd confirms these handles in order, but its gRPC proxy may not. A watch
+    // id can therefore lead to the wrong entry, so each event is checked.
     std::deque<uint64_t> unconfirmed;
     std::map<int64_t, uint64_t> handles;  // By etcd's watch id.
   };
