@@ -24,7 +24,7 @@ namespace {
 
 constexpr char kLockName[] = "lock";
 
-// Never kAborted, which means fenced.
+// Never returns kAborted, which tells a log's writer that it has been fenced.
 absl::StatusCode CodeOf(int error) {
   switch (error) {
     case ENOENT:

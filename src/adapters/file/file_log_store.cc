@@ -140,7 +140,8 @@ absl::StatusOr<Epoch> FileLogStore::Impl::Claim(Epoch wanted, Visitor visit) {
   return retained.segment.epoch;
 }
 
-// Appends between two claims share a write. The furthest hint is applied last.
+// All appends between two claims share one write. Of the trim hints, only the
+// highest is applied, after the other operations.
 void FileLogStore::Impl::Execute(std::vector<Operation>* operations) {
   std::vector<AppendCall*> appends;
   appends.reserve(operations->size());
@@ -156,7 +157,7 @@ void FileLogStore::Impl::Execute(std::vector<Operation>* operations) {
   }
   Write(appends);
   operations->clear();
-  // The epoch stays, to reject stale hints.
+  // trim_ keeps its epoch, so that hints from earlier epochs are ignored.
   log_.Trim(trim_.first, std::exchange(trim_.second, 0));
 }
 
@@ -168,7 +169,8 @@ void FileLogStore::Impl::Execute(ClaimCall* claim) {
   claim->has_ended = true;
 }
 
-// One write, one sync if anything is forced, then the callbacks.
+// Writes all appends together, syncs once if any of them is forced, and then
+// runs their callbacks.
 void FileLogStore::Impl::Write(const std::vector<AppendCall*>& appends) {
   if (appends.empty()) return;
   FileLogWriter::Batch batch;

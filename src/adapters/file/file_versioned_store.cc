@@ -51,8 +51,11 @@ absl::Status StoreError(const absl::Status& error) {
   return absl::Status(code, error.message());
 }
 
-// The newest segment outlives a backup that is unpacked over it, which the
-// node's other files do not. Any other store is right to go on from there.
+// Fails if a backup was unpacked over a shard node's folder. The backup
+// replaces the node's other files, but this store's newest segment survives.
+// The node's mark, which is the register kLocalMarkKey, would then make the old
+// data look current. A store without a mark can safely continue from the newest
+// segment.
 absl::Status CheckNoBackupUnderMark(const std::string& directory) {
   internal::FileOps* const ops = internal::FileOps::Posix();
   const std::string old = internal::LogFiles::FindReturned(ops, directory);

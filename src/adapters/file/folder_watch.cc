@@ -39,7 +39,8 @@ absl::Status FolderWatch::CheckPath() const {
   return is_gone ? Error() : absl::OkStatus();
 }
 
-// The log never gives one name to two files.
+// The log never reuses a segment's name, so a new inode under a known name
+// means that the file was replaced.
 absl::Status FolderWatch::CheckFiles() {
   if (absl::Status path = CheckPath(); !path.ok() || directory_ == nullptr)
     return path;

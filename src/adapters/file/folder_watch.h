@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// FolderWatch: notices that an open store's folder has been replaced. Its open
-// files would go on working, as if nothing had happened to the volume.
+// FolderWatch: notices that an open store's folder has been replaced. The
+// store's open files would otherwise go on working, as if nothing had happened
+// to the volume.
 //
 // Thread safety: thread-safe.
 
@@ -32,7 +33,8 @@ class FolderWatch {
 
   // Whether the path still leads to the same lock file. One system call.
   absl::Status CheckPath() const;
-  // The same, and whether a segment was replaced since the previous call.
+  // Like CheckPath, but also fails if a segment was replaced since the previous
+  // call.
   absl::Status CheckFiles();
 
  private:

@@ -140,8 +140,9 @@ absl::Status LogFiles::Read(FileOps* ops, std::string path,
   const LogFiles log(*std::move(directory), 0);
   const auto all = log.OpenSegments();
   if (!all.ok()) return all.status();
-  // The usual check of the tail would mistake new frames for a gap. So this
-  // compares with what was synced before the scan.
+  // A writer may be appending, and the usual check of the tail would mistake
+  // its new frames for a gap. So that check runs only if the scan misses a
+  // record that was synced before the scan began.
   const Segment& last = all->back();
   const absl::StatusOr<LogIndex> synced =
       SegmentReader(last.file, last.header, last.header.size).SyncedFromHere();
@@ -171,7 +172,8 @@ std::string LogFiles::FindReturned(FileOps* ops, std::string path) {
   const auto older =
       log.OpenSegment((*numbers)[numbers->size() - live->size() - 1]);
   if (!older.ok()) return "";
-  // A claim that crashed leaves a segment too, but the log ends where it does.
+  // A claim that crashed also leaves an older segment behind, but then the log
+  // ends at the same index as that segment.
   const absl::StatusOr<Scan> then = log.ReadAll({*older}, /*check_tail=*/false);
   const absl::StatusOr<Scan> now = log.ReadAll(*live, /*check_tail=*/false);
   return then.ok() && now.ok() && then->next_index < now->next_index
@@ -320,7 +322,8 @@ absl::StatusOr<LogFiles::Retained> LogFiles::Claim(Epoch epoch) {
   }
   absl::StatusOr<Scan> scan = ReadAll(*old);
   if (!scan.ok()) return Stop(scan.status());
-  last_epoch_ = epoch;  // From here on it may be durable.
+  // From here on, the new epoch may be durable even if the claim fails.
+  last_epoch_ = epoch;
   stopped_ = absl::OkStatus();
   return Rewrite(epoch, *old, *scan);
 }
@@ -452,8 +455,9 @@ absl::Status LogFiles::Add(std::string_view record) {
     if (!flushed.ok()) return flushed;
   }
   const uint64_t alone = FrameSize(kVarintSizeMax + record.size());
-  // A backup of hard links must not follow the log. A shard node's mark would
-  // make the old data beside it look current.
+  // If a backup has a hard link to this segment, the log moves to a new one, so
+  // that the backup does not change. A shard node's later writes would
+  // otherwise make the old data in that backup look current.
   const bool is_in_backup = records_ == 0 && current_->HasOtherNames();
   if (is_in_backup || offset_ + alone + kFrameHeaderSize > live_.back().size) {
     absl::Status rolled = Roll();

@@ -41,7 +41,8 @@ absl::StatusOr<LogFiles::Retained> FileLogWriter::Claim(Epoch wanted) {
   const Epoch epoch = wanted != 0 ? wanted : last + 1;
   auto retained = files_->Claim(epoch);
   stopped_ = retained.status();
-  // A claim that failed halfway may have become durable: it fences too.
+  // A claim that failed halfway may have become durable, so it also fences the
+  // earlier epochs.
   if (files_->last_epoch() == epoch) epoch_ = epoch;
   return retained;
 }

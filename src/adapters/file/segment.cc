@@ -129,8 +129,9 @@ absl::StatusOr<SegmentHeader> ReadSegmentHeader(const File& file) {
   if (reader.Raw(kMagic.size()) != kMagic) {
     return Damaged(file, "not a segment of a trivet log");
   }
-  // Every version keeps magic, version and checksum where they are, so a
-  // damaged version is not taken for a newer one.
+  // Every format version keeps the magic, the version number and the checksum
+  // at the same offsets, so a damaged version number is not taken for a newer
+  // format.
   const size_t covered = kSegmentHeaderSize - kChecksumSize;
   ByteReader checksum(std::string_view(bytes).substr(covered));
   if (checksum.U32() != Crc32c(std::string_view(bytes).substr(0, covered))) {
