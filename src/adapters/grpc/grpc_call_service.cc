@@ -22,7 +22,8 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
-// The handler's reply, a cancellation and Close race to end it.
+// A call in progress. The handler's reply, a cancellation and Close race to end
+// the call, and the first of them wins.
 class GrpcCallService::OpenCall final
     : public grpc::ServerUnaryReactor,
       public std::enable_shared_from_this<OpenCall> {

@@ -35,7 +35,8 @@ class GrpcCallService final
 
   void SetHandler(const std::string& role, GrpcTransport::CallHandler handler);
 
-  // As in GrpcService. The clients of the open calls send them again.
+  // Close ends all open calls, and refuses new ones until Reopen. The clients
+  // of those calls send them again.
   void Close();
   void Reopen();
 

@@ -73,7 +73,7 @@ class GrpcCallerImpl final : public GrpcCaller {
     const SignalsBlocked blocked;
     const auto rpc = std::make_shared<Rpc>();
     rpc->channel = ChannelTo(address);
-    // The fields of two concatenated protocol buffers add up.
+    // Concatenating two encoded protocol buffers merges their fields.
     rpc->request = BufferOf(call + caller_field_);
     rpc->done = std::move(done);
     rpc->context.set_deadline(
@@ -132,7 +132,8 @@ class GrpcCallerImpl final : public GrpcCaller {
            state != GRPC_CHANNEL_CONNECTING;
   }
 
-  // Unfit files are tried again, as a renewal replaces them one by one.
+  // If the certificate files are unusable, a later call reads them again,
+  // because a renewal replaces the files one by one.
   std::shared_ptr<grpc::Channel> ChannelTo(const std::string& address) {
     constexpr absl::Duration kFileCheckInterval = absl::Seconds(1);
     const MutexLock lock(&links_mu_);
@@ -166,7 +167,8 @@ class GrpcCallerImpl final : public GrpcCaller {
     const absl::Status own = settings_.CheckStillValid();
     if (!own.ok()) return {code, own.message()};
     std::string text = status.error_message();
-    // So does one that is restarting, and the error must be retried.
+    // A server that is restarting also causes "Socket closed". So this only
+    // adds advice, and keeps the code, which lets the caller retry.
     if (absl::StrContains(text, "Socket closed"))
       text +=
           "; if this lasts, set `tls` to a certificate from the coordinator's "

@@ -32,8 +32,9 @@ namespace internal {
 
 namespace wire = trivet_transport::v1;
 
-// One call on a channel of its own. Its hold allows writes from other threads,
-// and is removed once the read has failed and no write is in progress.
+// One gRPC call on a channel of its own. The stream takes a hold (AddHold),
+// which keeps the call alive for writes from other threads. The hold is removed
+// once the read has failed and no write is in progress.
 class GrpcPeer::Stream final
     : public grpc::ClientBidiReactor<wire::Batch, wire::Empty> {
  public:
@@ -213,8 +214,9 @@ Envelope GrpcPeer::Pop() {
   return envelope;
 }
 
-// Their senders have given up or repeated them. A returning participant would
-// otherwise prepare every transaction that timed out during its absence.
+// Drops the envelopes that are older than queue_age_max, because their senders
+// have given up or sent them again. A returning participant would otherwise
+// prepare every transaction that timed out during its absence.
 void GrpcPeer::DropStale() {
   const MonotonicTime now = executor_->Now();
   while (!queue_.empty() &&
@@ -224,8 +226,8 @@ void GrpcPeer::DropStale() {
   }
 }
 
-// A sender that still needs the role repeats its envelopes well within this
-// time, so that sender keeps seeing the link's error.
+// A sender that still needs the role repeats its envelopes well within
+// `unused_max`, so that sender keeps seeing the link's error.
 bool GrpcPeer::MayForget() const {
   const absl::Duration unused_max = 6 * settings_->options().dead_after;
   return source_ == Source::kAddressOf && queue_.empty() &&

@@ -47,8 +47,8 @@ class GrpcPeer : public std::enable_shared_from_this<GrpcPeer> {
   GrpcPeer(Executor* executor, std::shared_ptr<const GrpcSettings> settings,
            const std::string& role, const std::string& address, Source source);
 
-  void Dial();                   // It leaves a forgotten peer alone.
-  void Push(Envelope envelope);  // It dials too.
+  void Dial();                   // Does nothing for a forgotten peer.
+  void Push(Envelope envelope);  // Also dials.
 
   // Cancels the stream and waits for its end, which does not need the executor.
   // Must be called before destruction.

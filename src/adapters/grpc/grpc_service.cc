@@ -28,8 +28,9 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
-// gRPC frees the call at any time after Finish, and servers have no holds. So
-// Finish is deferred while another thread is starting an operation.
+// gRPC may free the call at any time after Finish, and unlike a client, a
+// server cannot delay that with AddHold. So Finish is deferred while another
+// thread is starting an operation.
 class GrpcService::Stream final
     : public grpc::ServerBidiReactor<grpc::ByteBuffer, grpc::ByteBuffer>,
       public std::enable_shared_from_this<Stream> {
@@ -92,8 +93,8 @@ class GrpcService::Stream final
   const std::set<std::string> names_;  // From the sender's certificate.
   grpc::ByteBuffer bytes_;
 
-  // Bytes read since the executor last caught up. Asking it each time would
-  // wake two more threads for every message.
+  // ahead_ counts the bytes read since the executor last caught up. Waiting for
+  // the executor after every message would wake two more threads each time.
   static constexpr size_t kAheadMax = size_t{64} << 10;
   size_t ahead_ = 0;
 
@@ -130,7 +131,9 @@ grpc::ServerBidiReactor<grpc::ByteBuffer, grpc::ByteBuffer>* GrpcService::Send(
   return stream.get();
 }
 
-// The host's server may admit more clients than the transport's own would.
+// The service checks each client itself, because it may run on the
+// application's gRPC server, which may admit more clients than the transport's
+// server would.
 grpc::Status AuthenticateClient(const GrpcSettings& settings,
                                 const grpc::CallbackServerContext& context,
                                 std::set<std::string>* names) {

@@ -175,7 +175,7 @@ absl::StatusOr<GrpcSettings::Certificate> GrpcSettings::ReadCertificate(
     return Unfit(LacksUsage("serverAuth"));
   if (has_peers && !own->for_clients) return Unfit(LacksUsage("clientAuth"));
 
-  // A replacement must be good for whatever the current one is good for.
+  // A new certificate must pass every check that the current one passes.
   const Certificate current = certificate();
   if (current->names.has_value() && current->untrusted.empty() &&
       !own->untrusted.empty()) {

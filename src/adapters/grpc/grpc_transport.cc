@@ -80,7 +80,8 @@ class GrpcTransport::Impl : public internal::ForkGuard {
     return status;
   }
 
-  // Unfit files are tried again, because a renewal replaces them one by one.
+  // If the certificate files are unusable, the watcher reads them again later,
+  // because a renewal replaces the files one by one.
   absl::Status WatchCertificate() {
     if (!settings_->options().tls.has_value()) return absl::OkStatus();
     return watcher_.Start([this] {
@@ -278,7 +279,8 @@ class GrpcTransport::Impl : public internal::ForkGuard {
     return address_of == nullptr || IsOwn(role) ? "" : address_of(role);
   }
 
-  // Unlike SetPeer, it does not wait for a Stop, which may wait for the sender.
+  // Unlike SetPeer, this does not wait for a Stop in progress, because that
+  // Stop may be waiting for the thread that sends.
   PeerList AddPeerFor(const std::string& role) {
     const std::string address = AddressOf(role);
     const MonotonicTime now = executor_->Now();
@@ -307,7 +309,8 @@ class GrpcTransport::Impl : public internal::ForkGuard {
     executor_->Post([stop = absl::Cleanup([old] { old->Stop(); })] {});
   }
 
-  // Returns the role's peer once in retry_max, if address_of has supplied it.
+  // Returns the role's peer if address_of has supplied it, but at most once per
+  // retry_max. Otherwise returns null.
   std::shared_ptr<GrpcPeer> PeerDueForLookUp(const std::string& role) {
     if (settings_->options().address_of == nullptr) return nullptr;
     const MonotonicTime now = executor_->Now();
@@ -410,7 +413,8 @@ class GrpcTransport::Impl : public internal::ForkGuard {
   // is not served is only down, for example between Remove and Add.
   std::set<std::string> own_roles_ ABSL_GUARDED_BY(mu_);
   std::map<std::string, PeerList> peers_ ABSL_GUARDED_BY(mu_);
-  // The roles whose one peer is from address_of, and when it was last due.
+  // For each role whose only peer is from address_of, the time of the latest
+  // look-up.
   std::map<std::string, MonotonicTime> asked_at_ ABSL_GUARDED_BY(mu_);
   // Peers at former addresses, whose streams may not have ended yet.
   std::vector<std::weak_ptr<GrpcPeer>> replaced_ ABSL_GUARDED_BY(mu_);

@@ -53,7 +53,8 @@ absl::Status CheckEveryAddressIsFree(const std::string& listen) {
   if (endpoint.port == 0 || SocketAddress::OfLiteral(endpoint).has_value()) {
     return absl::OkStatus();
   }
-  // Null gives both loopback addresses, as gRPC does whatever /etc/hosts says.
+  // For a null host, getaddrinfo returns both loopback addresses. gRPC uses
+  // both for "localhost", whatever /etc/hosts says.
   const char* const host =
       endpoint.host == "localhost" ? nullptr : endpoint.host.c_str();
   addrinfo hints = {};

@@ -14,13 +14,14 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
-// gRPC would unlink a socket that another process listens on.
+// Whether a process listens on `path`. gRPC does not check that, and would
+// unlink the socket.
 bool IsUnixSocketInUse(const std::string& path);
 
-// gRPC is content with one of a name's addresses, and clients of the others
-// would reach a different process. Returns kUnavailable if `listen`, a valid
-// address, has a name and its port is taken at any address of that name. Blocks
-// on the look-up.
+// Returns kUnavailable if `listen`, a valid address, has a host name and its
+// port is taken at any address of that name. gRPC succeeds if it can bind just
+// one of them, and clients of the others would then reach a different process.
+// Blocks on the look-up.
 absl::Status CheckEveryAddressIsFree(const std::string& listen);
 
 }  // namespace internal

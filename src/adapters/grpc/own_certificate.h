@@ -23,13 +23,14 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
-// The defaults accept everything.
+// The default values pass every check.
 struct OwnCertificate {
-  // kInvalidArgument: a file is damaged, the key is another certificate's, or a
-  // certificate is not valid now. The message continues "the certificate ".
+  // Returns kInvalidArgument if a file is damaged, the key belongs to another
+  // certificate, or a certificate is not valid now. The message is worded to
+  // follow "the certificate ".
   static absl::StatusOr<OwnCertificate> Inspect(const PemFiles& contents);
 
-  // By the clock that a handshake uses. Much cheaper than Inspect.
+  // Uses the same clock as a TLS handshake, and is much cheaper than Inspect.
   bool HasExpired() const;
 
   PemFiles pem;
@@ -37,7 +38,8 @@ struct OwnCertificate {
   std::optional<std::set<std::string>> names = {};
   bool for_clients = true;
   bool for_servers = true;
-  // Why pem.ca does not verify it, or "". Peers may trust other authorities.
+  // Why pem.ca does not verify the certificate, or "". Peers may trust other
+  // authorities.
   std::string untrusted = {};
   absl::Time expiry = absl::InfiniteFuture();  // The earliest of its chain.
 };

@@ -25,8 +25,8 @@ namespace internal {
 
 class PemWatcher {
  public:
-  // Calls `reload` once an interval, until Stop. It must do nothing if the
-  // files are those in use.
+  // Calls `reload` once per interval, until Stop. `reload` must do nothing if
+  // the files have not changed.
   absl::Status Start(std::function<void()> reload) {
     return thread_.Start([this, check = std::move(reload)] {
       while (!stop_.WaitForNotificationWithTimeout(kInterval)) check();
