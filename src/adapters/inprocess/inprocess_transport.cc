@@ -26,7 +26,8 @@ class InProcessTransport::Impl {
  public:
   explicit Impl(Executor* executor) : executor_(executor) {}
 
-  // A port is closed without the lock, which a running delivery may need.
+  // The replaced port is closed after mu_ is released, because Close waits for
+  // running deliveries, which may need mu_.
   void Register(std::string role, Receiver receiver) {
     auto port = std::make_shared<Port>(std::move(receiver));
     {
@@ -36,8 +37,8 @@ class InProcessTransport::Impl {
     if (port != nullptr) port->gate.Close();
   }
 
-  // Allocates nothing. After a std::bad_alloc, a destructor that calls this
-  // would destroy roles that still receive.
+  // This must not allocate. If it threw std::bad_alloc, a destructor that calls
+  // it would destroy roles that still receive envelopes.
   void Unregister(std::string_view role) {
     std::shared_ptr<Port> port;
     {
@@ -51,9 +52,9 @@ class InProcessTransport::Impl {
 
   void UnregisterAll();
 
-  // One task per envelope calls DeliverNext with the result of Push. An
-  // executor with several threads would otherwise reorder the envelopes of a
-  // pair.
+  // Each pair of sender and receiver has a queue, called a Line. One task per
+  // envelope calls DeliverNext with the result of Push. Without the queue, an
+  // executor with several threads would reorder the envelopes of a pair.
   using Pair = std::pair<std::string, std::string>;
   Pair Push(Envelope envelope);
   void DeliverNext(const Pair& pair);
@@ -105,7 +106,8 @@ void InProcessTransport::Impl::DeliverNext(const Pair& pair) {
     {
       const internal::MutexLock lock(&mu_);
       Line& line = lines_[pair];
-      // The thread that is delivering takes this envelope too.
+      // Another thread is delivering from this line, and will deliver this
+      // task's envelope too.
       if (is_first && ++line.due > 1) return;
       if (!is_first && --line.due == 0) {
         if (line.envelopes.empty()) lines_.erase(pair);
