@@ -36,9 +36,10 @@ using Json = nlohmann::json;
 constexpr char kRegister[] = "trivet/lease";
 constexpr char kTransitions[] = "trivet/transitions";
 
-// The annotations of both kinds: "0" and the version that the write replaced,
-// and what is added to the resourceVersion. The first also makes each write
-// change the object, which would otherwise keep its resourceVersion.
+// The annotations of both kinds of object. kReplaces has "0" followed by the
+// version that the write replaced. It also makes each write change the object,
+// which would otherwise keep its resourceVersion. kOffset has the number that
+// VersionOf adds to the resourceVersion.
 constexpr char kReplaces[] = "trivet/replaces";
 constexpr char kOffset[] = "trivet/offset";
 
@@ -52,7 +53,8 @@ std::string Annotation(const Json& object, const char* name) {
   return TextAt(object, {"metadata", "annotations", name});
 }
 
-// 0 for other text. Sums of the results cannot overflow.
+// Returns 0 unless `text` is a number that is small enough for sums of the
+// results not to overflow.
 uint64_t NumberIn(const std::string& text) {
   uint64_t number = 0;
   return absl::SimpleAtoi(text, &number) && number < uint64_t{1} << 62 ? number
@@ -114,7 +116,8 @@ bool HasCurrentRegister(const Json& object) {
          absl::StrCat(SpecNumber(object, "leaseTransitions", 0));
 }
 
-// The server lists which program has last changed each field.
+// Whether a program other than trivet has written the register's annotation.
+// managedFields shows which program has last changed each field.
 bool HasCopiedRegister(const Json& object) {
   const std::string field = absl::StrCat("f:", kRegister);
   const Json& writers = JsonAt(object, {"metadata", "managedFields"});
@@ -126,8 +129,9 @@ bool HasCopiedRegister(const Json& object) {
   });
 }
 
-// A job's record contains its lease id, so its holderIdentity can stand in for
-// lost annotations. As another client's, it would block the job for a year.
+// A cron job's record contains its lease id, so the register can be rebuilt
+// from holderIdentity if the annotations are lost. If the record were taken for
+// another client's lease, it would block the job for a year.
 std::optional<CasRegister> JobRecordIn(const std::string& holder,
                                        absl::Duration ttl) {
   const std::vector<std::string> words = absl::StrSplit(holder, ' ');
@@ -139,8 +143,10 @@ std::optional<CasRegister> JobRecordIn(const std::string& holder,
   return CasRegister{record->lease_id, owner, ttl, record->token};
 }
 
-// client-go writes a renewTime, and counts each takeover. Any other holder may
-// be a manifest's placeholder, which has replaced one with a longer ttl.
+// Returns the register for a holder that is not trivet. client-go writes a
+// renewTime, and counts each takeover. A holder without those signs may be a
+// placeholder from a manifest, which may have replaced a real holder with a
+// longer ttl.
 std::string ForeignHolder(const Json& object, const std::string& holder,
                           absl::Duration ttl) {
   CasRegister lease = {std::string(kForeignLeaseId) + holder.substr(0, 256), "",
@@ -164,7 +170,7 @@ absl::StatusOr<std::string> DecodeLease(const Json& object) {
         "election assigns it; use another name");
   }
   const std::string holder = TextAt(object, {"spec", "holderIdentity"});
-  // A manifest can reset any field of the spec, also the count.
+  // A manifest can reset any field of the spec, including leaseTransitions.
   if (HasCurrentRegister(object) ||
       (!IsReleased(object) && !Annotation(object, kRegister).empty())) {
     std::string value = StoredValue(object);
@@ -243,8 +249,9 @@ bool IsBlankLease(const Json& object) {
          !IsReleased(object) && StoredRegister(object).IsFree();
 }
 
-// The token is below the next one. Without any, the holder would be shown as a
-// client other than trivet.
+// The stand-in's token is the object's version, which is below the token of the
+// next grant. Without a token, the holder would be shown as a client other than
+// trivet.
 std::string ErasedHolderOf(const Json& object) {
   return EncodeCasRegister(StandInLease(
       "a possible holder of a new or reset Lease",
@@ -273,8 +280,9 @@ std::string EssenceOf(const Json& object) {
                       Annotation(object, kRegister));
 }
 
-// The server keeps the entries that an update omits. For a Lease that was
-// created with only a name, it records none until an update brings one.
+// The server keeps its managedFields if an update omits them. For a Lease that
+// was created with only a name, the server records no managedFields until an
+// update contains an entry.
 void ResetManagedFields(Json* object) {
   Json& metadata = (*object)["metadata"];
   if (metadata.erase("managedFields") > 0 ||

@@ -49,16 +49,17 @@ bool IsOverwrittenLease(const nlohmann::json& object);
 // that was replaced by its manifest looks like one that was never used.
 bool IsBlankLease(const nlohmann::json& object);
 
-// Returns the register of the holder that either of them may have had.
+// For an overwritten or blank Lease, returns a register that stands in for the
+// holder that the Lease may have had.
 std::string ErasedHolderOf(const nlohmann::json& object);
 
 // Whether `writer`, an entry of managedFields, has set more than labels and the
 // annotations of other programs.
 bool HasWrittenRegister(const nlohmann::json& writer);
 
-// Returns a text that changes with each renewal of a held Lease, also if that
-// is undone, but not with its labels or the annotations of other programs.
-// Returns "" if `object` has no such text.
+// Returns a fingerprint of a held Lease. Each renewal changes the fingerprint,
+// even if the renewal is undone later, but labels and the annotations of other
+// programs do not. Returns "" if `object` has no fingerprint.
 std::string EssenceOf(const nlohmann::json& object);
 
 // Prepares `object`, as the server sent it, for being sent back.

@@ -27,7 +27,7 @@ TRIVET_NAMESPACE_BEGIN
 namespace internal {
 namespace {
 
-// The annotation with the name for which ObjectName gave a hash.
+// If ObjectName has hashed a name, this annotation has the full name.
 constexpr char kName[] = "trivet/name";
 
 // Returns null for text that is no JSON object. Copying and printing recurse,
@@ -66,9 +66,10 @@ std::string FullNameOf(const nlohmann::json& object) {
   return ObjectName(name) == stored ? name : stored;
 }
 
-// The API server stamps managedFields, except in an object that was created
-// with only a name. trivet stamps renewTime with the server's time. client-go
-// uses its own clock, which may be slow, so it may only make a lease younger.
+// The API server puts its time into managedFields, except in an object that was
+// created with only a name. trivet writes the server's time into renewTime.
+// client-go writes its own time, which may be behind, so its renewTime may only
+// reduce the age.
 absl::Duration AgeOf(const nlohmann::json& object, absl::Time now) {
   absl::Time written = LatestStamp(object);
   if (written == absl::InfinitePast() && !IsRenewedByTrivet(object))
@@ -108,8 +109,9 @@ absl::StatusOr<ObjectSession::Object> KubernetesSession::Read(
   return object;
 }
 
-// The server calls an object absent also if its namespace is. Most accounts may
-// not read a namespace, but their Role shows that it exists.
+// The server also reports an object as absent if its namespace is missing. Most
+// accounts may not read a namespace, but their Role shows that the namespace
+// exists.
 absl::Status KubernetesSession::CheckNamespace() {
   if (has_checked_namespace_) return absl::OkStatus();
   const absl::StatusOr<HttpReply> reply =
@@ -138,7 +140,8 @@ absl::Status KubernetesSession::VisitLocks(const std::string&,
       lease["apiVersion"] = kind_.api_version;  // A list omits these two.
       lease["kind"] = kind_.name;
       const auto object = Decode(std::move(lease), reply->date);
-      // The API server assigns some Leases itself.
+      // Decode fails for a Lease that the API server assigns itself, and such a
+      // Lease is skipped.
       if (object.ok())
         status.Update(visit(name.substr(options_.prefix.size()), *object));
     }
@@ -163,8 +166,9 @@ absl::StatusOr<ObjectSession::Object> KubernetesSession::Write(
   if (name != FullName(key)) {
     object["metadata"]["annotations"][kName] = absl::CHexEscape(FullName(key));
   }
-  // A blank Lease has no time. Writing its possible holder starts the ttl for
-  // every process, also for those that try only once.
+  // A blank Lease does not show when it may have lost a holder. Writing a
+  // stand-in for that holder starts the ttl for every process, including those
+  // that try only once.
   const std::string holder = !creates && IsBlankLease(object) &&
                                      AwaitsErasedHolder(FullName(key)) &&
                                      value == EncodeCasRegister({})
@@ -284,8 +288,8 @@ absl::StatusOr<ObjectSession::Object> KubernetesSession::Decode(
     nlohmann::json json, absl::Time date) const {
   absl::StatusOr<std::string> value = kind_.decode(json);
   if (!value.ok()) return value.status();
-  // Either kind of Lease may have replaced a held one. A blank one has no age,
-  // and counts as deleted.
+  // An overwritten or blank Lease may have replaced a held one. A blank Lease
+  // has no age, so it is reported as deleted.
   if (IsOverwrittenLease(json) && AwaitsErasedHolder(FullNameOf(json)))
     value = ErasedHolderOf(json);
   Object object;
