@@ -135,8 +135,8 @@ void MemoryLockBackend::Impl::RemoveExpired(MonotonicTime now, Lock* lock,
   }
 }
 
-// Notifies only the head of the queue ("In line"), and schedules the next
-// expiry.
+// Notifies only the head of the queue, as the rule "In line" in lock_backend.h
+// requires, and schedules the next expiry.
 void MemoryLockBackend::Impl::ScheduleWakeups(Lock* lock, Deferred* deferred) {
   if (!lock->holder.has_value() && !lock->queue.empty()) {
     Hint hint = std::exchange(lock->queue.front().hint, nullptr);
