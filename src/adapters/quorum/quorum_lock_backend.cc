@@ -42,8 +42,9 @@ constexpr size_t kMembersMin = 3;
 // has at least this many entries.
 constexpr size_t kRoundsMin = 64;
 
-// How often one renewal asks a member that has lost the lease. A waiter holds
-// such a member during each of its attempts.
+// How many times one renewal tries to regain a member that has lost the lease.
+// One try is not enough, because a waiter holds such a member during each of
+// its own attempts.
 constexpr int kRegainTries = 16;
 
 using internal::BackendDestroyedError;
@@ -83,9 +84,10 @@ class QuorumLockBackend::Impl
     traits_.fence = FenceStrength::kMonotonic;
   }
 
-  // Whether a majority had heard from a server at the latest release. Such
-  // members answer on their own threads. Others may need the executor, which
-  // does not run while a simulation or a stopped executor's owner waits.
+  // Whether, at the latest release, a majority of the members had heard from a
+  // server. Such members answer on their own threads. Other members may need
+  // the executor, which does not run while a simulation, or the owner of a
+  // stopped executor, is waiting.
   bool is_connected() const { return is_connected_; }
 
  private:
@@ -495,7 +497,8 @@ std::optional<Reply> QuorumLockBackend::Impl::Tally(const Call& call,
     return Reply(LeaseGrant{**call.drawn, call.shortest});
   }
   if (call.refused > refusals_max) return Reply(std::nullopt);
-  // A dead member fails first, and must not turn a refusal into an error.
+  // Wait for the remaining replies, because a dead member fails first and must
+  // not turn a refusal into an error.
   const bool may_be_refused =
       call.method != Method::kRelease && call.agreed + call.failed < majority_;
   if (may_be_refused) return std::nullopt;

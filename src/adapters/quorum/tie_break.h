@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // TieBreak: decides how an Acquire without a majority goes on, so that one of
-// the contenders that have split the members wins. It affects only progress.
-// DESIGN.md has the rules, under "Ties".
+// the contenders that have split the members wins. That contender is the
+// *leader*: the one whose request the first listed member with an answer has
+// granted. TieBreak affects only progress. DESIGN.md has the rules, under
+// "Ties".
 //
 // Thread safety: thread-compatible.
 
@@ -46,8 +48,9 @@ class TieBreak {
     return is_repeat;
   }
 
-  // `is_lost`: the missing answers cannot make a majority. `is_late` outlives
-  // the call, and marks the members that are not worth a wait.
+  // `is_lost` means that even the missing answers cannot make a majority.
+  // `is_late` is shared by all Acquires, and marks the members that are not
+  // worth waiting for.
   Step Next(MonotonicTime now, bool is_lost, std::vector<bool>* is_late) {
     // Requests that took no time cannot have crossed those of a rival.
     if (!Has(kRefused) || latency_ <= absl::ZeroDuration()) return {is_lost};
@@ -66,7 +69,8 @@ class TieBreak {
     return {true};
   }
 
-  // How long a caller that has given up leaves its members to the leader.
+  // How long a caller that has given up delays its next round, so that the
+  // leader can take the members that the caller has released.
   absl::Duration HoldOff() const {
     if (!Has(kGranted) || Leads()) return absl::ZeroDuration();
     return std::min(4 * latency_, LongWait());
@@ -87,7 +91,9 @@ class TieBreak {
     return {now >= when, when};
   }
 
-  // Repeats do not count while a rival may still await a missing answer.
+  // The leader asks the refusing members again. A repeat counts towards
+  // kRepeatsMax only if `is_lost`, because until then a rival may still be
+  // waiting for a missing answer.
   Step Insist(MonotonicTime now, bool is_lost) {
     if (repeating_ > 0) return {};
     const MonotonicTime due =

@@ -25,7 +25,7 @@ std::string TextOf(const LockNodes& nodes) {
 
 size_t MajorityOf(const LockNodes& list) { return list.size() / 2 + 1; }
 
-// T8
+// Whether `next` contains a majority of the nodes of `former` (T8).
 bool KeepsMajority(const LockNodes& next, const LockNodes& former) {
   size_t kept = 0;
   for (const std::string& node : former) kept += next.count(node);
@@ -50,7 +50,8 @@ absl::Status TokenCounter::Open(CounterState* state) const {
     for (const auto& [text, list] : state->lists)
       status.Update(CheckKeepsMajority(list, *state));
   }
-  // Such a node does not follow the later changes.
+  // A node outside the quorum does not take part in later changes of the list,
+  // so its stored lists would become outdated.
   if (!is_member_ && status.ok()) ForgetLists(state);
   return status;
 }

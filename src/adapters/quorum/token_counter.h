@@ -31,10 +31,12 @@ using LockNodes = std::set<std::string>;
 // A stored format.
 struct CounterState {
   uint64_t version = 1;
-  // T1: above each token of a single lock node, which counts its writes.
+  // T1: the counter starts above every token of a single lock node, whose
+  // tokens count its writes.
   uint64_t value = uint64_t{1} << 48;
   LockNodes caught_up_with;
-  // T8: the lists under which a higher token may exist, by their text.
+  // T8: the lists of lock nodes under which a higher token may have been
+  // granted. The key is the list as text.
   std::map<std::string, LockNodes> lists;
 
   template <typename Self, typename Visit>
@@ -43,7 +45,7 @@ struct CounterState {
   }
 };
 
-// This and the next are wire formats.
+// CounterRequest and CounterReply are wire formats.
 struct CounterRequest {
   enum class Verb : uint8_t {
     kRead = 1,     // After the grant of `lock` to `lease_id`.
@@ -68,7 +70,8 @@ struct CounterRequest {
 
 struct CounterReply {
   uint64_t value = 0;
-  uint64_t ticket = 0;  // T4
+  // T4: changes with each grant of the lock, and at a restart.
+  uint64_t ticket = 0;
 
   template <typename Self, typename Visit>
   static void Fields(Self& self, Visit& visit) {
@@ -81,7 +84,8 @@ class TRIVET_EXPORT TokenCounter {
   // `seed` must be random for each process.
   TokenCounter(const std::string& self, LockNodes list, uint64_t seed);
 
-  // Fails with kFailedPrecondition if tokens could fall under the list.
+  // Fails with kFailedPrecondition if this list of lock nodes could make tokens
+  // go backwards.
   absl::Status Open(CounterState* state) const;
 
   // Returns a warning if the list is a change that has not finished, and that
@@ -96,7 +100,7 @@ class TRIVET_EXPORT TokenCounter {
                                      const CasRegister& lease,
                                      CounterState* state);
 
-  // The driver repeats Question to each awaited node.
+  // To catch up (T6), the driver repeats Question to each awaited node.
   const LockNodes& awaited() const { return awaited_; }
   CounterRequest Question(const CounterState& state) const;
   void OnAnswer(const std::string& node, const CounterReply& reply,

@@ -28,7 +28,8 @@ TRIVET_NAMESPACE_BEGIN
 namespace internal {
 namespace {
 
-// Collects the witnesses' replies to one raise.
+// Collects the replies to one request to raise the counters. It waits for the
+// witnesses, which are the members that have granted the lease.
 class Raising {
  public:
   Raising(uint64_t token, size_t witnesses,

@@ -32,8 +32,8 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
-// The token of its grant has the node's ticket as `generation`, and the node's
-// counter as `value`.
+// The token in a TokenMember's grant is not a fencing token. It carries the
+// lock node's ticket (T4) as `generation`, and the node's counter as `value`.
 class TRIVET_EXPORT TokenMember final : public LockBackendWrapper {
  public:
   using Ask = std::function<void(const CounterRequest&, Done<CounterReply>)>;
