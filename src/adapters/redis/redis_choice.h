@@ -2,8 +2,9 @@
 //
 // Chooses among the answers of the listed Sentinels or cluster nodes, so that
 // all clients use the same master. The first step passes over servers of
-// another installation, and the second over Sentinels that are out of date. The
-// order matters: the epochs of two installations cannot be compared.
+// another installation (a separate Redis deployment), and the second over
+// Sentinels that are out of date. The order matters: the epochs of two
+// installations cannot be compared.
 
 #ifndef TRIVET_SRC_ADAPTERS_REDIS_REDIS_CHOICE_H_
 #define TRIVET_SRC_ADAPTERS_REDIS_REDIS_CHOICE_H_
@@ -34,8 +35,8 @@ RedisAnswers AnswersFrom(const RedisTopology& topology,
 // Returns the answers from the installation that has the most.
 absl::StatusOr<RedisAnswers> ChooseInstallation(const RedisAnswers& answers);
 
-// Returns the Sentinels with the highest epoch that name the same master as
-// most of those.
+// Among the Sentinels with the highest epoch, returns the largest group that
+// names the same master.
 absl::StatusOr<RedisAnswers> ChooseMaster(const RedisAnswers& answers);
 
 }  // namespace internal

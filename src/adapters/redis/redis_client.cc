@@ -192,12 +192,14 @@ void RedisClient::SendOwnCommands(MonotonicTime now,
   if (checks) check_at_ = now + check_interval_;
   const absl::Status& refusal = connection_.info().refusal;
   Request info;
-  // A right can be granted later, but a missing command stays missing.
+  // A refused INFO is tried again, because the user may be granted the right
+  // later. A server that lacks the command is not asked again.
   if (checks && !absl::IsUnimplemented(refusal)) {
     info.words = {"INFO"};
     info.purpose = Purpose::kCheckServer;
   } else {
-    // The reply to PING reads like an INFO without replicas.
+    // PING stands in for a refused INFO. Its reply is read as an INFO without
+    // replicas.
     info.words = {"PING"};
     if (refusal.ok()) info.words = {"INFO", "replication"};
     info.purpose = Purpose::kProbeReplicas;

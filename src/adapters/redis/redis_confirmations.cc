@@ -28,10 +28,12 @@ TRIVET_NAMESPACE_BEGIN
 namespace internal {
 namespace {
 
-// Ends a WAIT for min_replicas in time for its caller to learn the reason.
+// The longest WAIT for min_replicas. It ends early enough for the caller to
+// learn why the request failed.
 constexpr absl::Duration kWaitMax = absl::Seconds(1);
 
-// A WAIT that is repeated lets other requests through this often.
+// WAIT blocks the connection, so a WAIT that is repeated ends this often to let
+// other requests through.
 constexpr absl::Duration kRepeatedWaitMax = absl::Milliseconds(300);
 
 constexpr absl::Duration kForbiddenWaitRetry = absl::Seconds(1);
@@ -50,8 +52,10 @@ absl::Status WithoutWaitError(const absl::Status& refusal) {
 
 }  // namespace
 
-// While grants may be failing, the lease behind a "held" may be such a grant.
-// A release that only the old master has must fail, so that it is repeated.
+// While grants may fail for lack of confirmation, a reply that says "the lock
+// is held" is held back too, because the lease that it reports may be such a
+// grant. A release that has reached only a deposed master must fail, so that it
+// is repeated.
 bool RedisConfirmations::MustHold(const RedisScript& script,
                                   const redisReply& reply) const {
   if (min_replicas_ == 0 && !has_discovery_) return false;
@@ -111,7 +115,8 @@ std::vector<std::string> RedisConfirmations::NextWait(
   if (held_.empty() || (!needs_minimum && replicas_.IsInDoubt())) return {};
   int needed = replicas_.Needed();
   if (needs_minimum) {
-    // This longer WAIT must not delay the skip of a silent replica.
+    // A WAIT for min_replicas lasts longer, and must not delay the decision to
+    // skip a silent replica.
     needed = std::max(min_replicas_, replicas_.AwaitsDiscovery() ? 0 : needed);
   }
   for (Held& one : held_) one.is_covered = true;
@@ -132,7 +137,8 @@ void RedisConfirmations::OnWait(const redisReply& reply,
   const int count = static_cast<int>(
       std::clamp<int64_t>(IntOf(reply).value_or(0), 0, kCountMax));
   if (has_discovery_ && !absl::IsUnavailable(status)) forbidden_ = status;
-  // A right can be granted later, but a missing command stays missing.
+  // A refused WAIT is tried again, because the user may be granted the right
+  // later. A server that lacks the command is not asked again.
   retry_wait_at_ = absl::IsUnimplemented(status)
                        ? MonotonicTime::InfiniteFuture()
                        : sent_at_ + kForbiddenWaitRetry;
@@ -175,7 +181,7 @@ void RedisConfirmations::OnInfo(const absl::StatusOr<RedisReplication>& info,
   if (replicas_.IsInDoubt() || !replicas_.Warning().empty())
     probe_at_ = now + kMissingReplicaProbeInterval;
   // Under load, a distant replica never has the newest write that a WAIT
-  // covers.
+  // covers. So each reply is also checked against its own offset.
   for (Held& one : held_) {
     const int64_t offset = one.offset.value_or(info->offset);
     one.offset = offset;

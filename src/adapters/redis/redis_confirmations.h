@@ -56,12 +56,15 @@ class RedisConfirmations {
   void Hold(const RedisScript& script, RedisCompletion completion,
             absl::Duration patience);
 
-  // Whether no grant could count now. Its lease would block all other clients
-  // meanwhile, so the request waits before it is sent.
+  // Whether the request must wait before it is sent, because the replicas could
+  // not confirm a grant now. The unconfirmed lease would block all other
+  // clients meanwhile.
   bool MustDefer(const RedisScript& script, MonotonicTime now) const;
-  // Calls `go_on` when that may have ended. `lease` identifies the request.
+  // Calls `go_on` when MustDefer may have become false. `lease` identifies the
+  // request.
   void Defer(std::string lease, RedisCompletion go_on, absl::Duration patience);
-  // Fails a deferred request, which must not overtake a later one.
+  // Fails the deferred request of `lease`, which would otherwise be sent after
+  // a later request for the same lease.
   void Withdraw(const std::string& lease, Completions* completions);
 
   // Returns the words of a WAIT to send, or none. The connection may be silent

@@ -33,11 +33,12 @@ namespace {
 
 using Role = RedisTarget::Role;
 
-// CLUSTER SLOTS of a cluster whose slots are scattered one by one.
+// The limit for a cluster's reply. It fits CLUSTER SLOTS even if each slot is a
+// range of its own.
 constexpr size_t kClusterReplyMax = size_t{16} << 20;
 
-// A Redis without TLS ignores a TLS handshake. This lets a single try, which
-// gives up after 2 s, report that cause.
+// A Redis without TLS ignores a TLS handshake. This timeout is short enough for
+// a single try to report that cause before it gives up after 2 s.
 constexpr absl::Duration kFirstHelloTimeout = absl::Milliseconds(1500);
 
 }  // namespace
@@ -48,12 +49,14 @@ RedisConnection::RedisConnection(const RedisOptions& options,
       target_(target),
       kind_(kind),
       link_(target.Name(), target.endpoints, target.Login(options),
-            // A subscriber would repeat the events of the other connection.
+            // A subscriber does not log, because it would repeat the events of
+            // the connection for commands.
             kind == Kind::kCommands ? options.log : nullptr),
       answer_timeout_(options.answer_timeout) {}
 
 void RedisConnection::Retarget(const RedisTarget& target, MonotonicTime now) {
-  // The error is for pending commands, and a subscriber has no callers.
+  // The error can be ignored: it is meant for pending commands, and no caller
+  // waits for those of a subscriber.
   Disconnect(absl::UnavailableError("the masters have changed"), now)
       .IgnoreError();
   target_ = target;
@@ -202,7 +205,8 @@ absl::Status RedisConnection::CheckServer(const redisReply& reply) {
           ? RedisInfo::OfRefusal(StatusOf(reply, password_))
           : RedisInfo::Parse(TextOf(reply).value_or(""), target_.role);
   if (!parsed.ok()) return parsed.status();
-  // A lone replica still answers Inspect, and one in a cluster redirects.
+  // A replica is accepted if it is the only server, because it still answers
+  // Inspect. In a cluster, a replica redirects requests to its master.
   const bool needs_master =
       target_.role == Role::kSentinelMaster ||
       (target_.role == Role::kSingleServer && link_.dialer().HasAlternative());

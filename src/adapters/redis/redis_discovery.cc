@@ -94,8 +94,9 @@ void RedisDiscovery::BeginRound() {
                         ++urgent_rounds_ % kUrgentRoundsPerServer == 0;
   std::vector<Source*> idle;
   for (Source* const source : asked_) {
-    // A silent Sentinel's last answer counts while that master works. Otherwise
-    // an outdated Sentinel would win whenever the others restart.
+    // A silent Sentinel's last answer keeps counting until requests to the
+    // master fail. Otherwise an outdated Sentinel would win whenever the others
+    // restart.
     if (!asks_sentinels() || (is_urgent && !source->error.ok()))
       source->topology.reset();
     if (!std::exchange(source->is_asked, true)) idle.push_back(source);
@@ -115,8 +116,8 @@ void RedisDiscovery::BeginRound() {
   }
 }
 
-// A switch would only reconnect to the same listed server, and hide its reply
-// from the callers meanwhile.
+// Whether a listed server has answered with an error. SwitchServer would only
+// reconnect to that same server, and hide its error from the callers meanwhile.
 bool RedisDiscovery::HasRefused(const Source& source) const {
   return &source != &any_node_ && !source.error.ok() &&
          !absl::IsUnavailable(source.error);
@@ -250,8 +251,9 @@ void RedisDiscovery::MergeReplicas() {
   }
 }
 
-// Only the Sentinel that runs a failover knows of it from the start. A cluster
-// tells the old master itself.
+// Only the Sentinel that runs a failover knows of it from the start, so all
+// Sentinels must answer to confirm a master. A cluster needs no such check,
+// because it tells the old master about a failover.
 RedisMasterView::Standing RedisDiscovery::StandingOfChosen() const {
   using Standing = RedisMasterView::Standing;
   if (!asks_sentinels()) return Standing::kConfirmed;
@@ -276,8 +278,9 @@ RedisMasterView::Standing RedisDiscovery::StandingOfChosen() const {
                                                 : Standing::kConfirmedBySome;
 }
 
-// Once an installation is chosen, only a majority of the listed servers shows
-// that it was rebuilt. A single listed address may have been given to another.
+// Once an installation is chosen, only a majority of the listed servers can
+// replace it, as after a rebuild. One answer is not enough, because a listed
+// address may have been reassigned to a server of another installation.
 absl::StatusOr<RedisAnswers> RedisDiscovery::ChooseOwnInstallation() const {
   RedisAnswers answers;
   for (const Source* const source : asked_) {
@@ -313,7 +316,8 @@ absl::Status RedisDiscovery::ErrorOfAll() const {
   return ErrorOfAllServers(error, all_are_permanent);
 }
 
-// Each failover leaves a Sentinel behind for a moment, so that is no warning.
+// An outdated Sentinel causes no warning, because each failover leaves one
+// outdated for a moment.
 void RedisDiscovery::Report() {
   std::vector<std::string> warnings;
   for (Source& source : listed_) {

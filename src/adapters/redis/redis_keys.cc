@@ -67,7 +67,8 @@ std::vector<std::string> RedisKeys::Of(const std::string& lock,
   return keys;
 }
 
-// In the plain layout, a lease's key looks like any of the application's.
+// In the plain layout, the pattern matches the fences, because a lease's key
+// cannot be told from the application's own keys.
 std::string RedisKeys::PatternOf(const std::string& prefix) const {
   return absl::StrCat(LiteralPattern(base), cluster ? "{*}:" : "",
                       plain ? "plain-fence:" : "lease:", LiteralPattern(prefix),

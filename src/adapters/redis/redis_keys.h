@@ -32,8 +32,9 @@ struct TRIVET_EXPORT RedisKeys {
   // REQUIRES: `count` is 2 to 4.
   std::vector<std::string> Of(const std::string& lock, size_t count) const;
 
-  // A SCAN pattern for one key of each lock that starts with `prefix` and may
-  // be held, and the lock of such a key.
+  // PatternOf returns a SCAN pattern that matches one key of each lock that
+  // starts with `prefix` and may be held. LockOf returns the lock of such a
+  // key.
   std::string PatternOf(const std::string& prefix) const;
   std::optional<std::string> LockOf(std::string_view key) const;
 

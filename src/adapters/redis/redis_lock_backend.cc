@@ -71,8 +71,9 @@ RedisNotifications::Outlook ParseOutlook(const redisReply& reply,
           /*has_reserved=*/internal::IntOf(*parts[2]) == 1};
 }
 
-// For a Redis that has none. Tokens follow the server's clock, so they stay
-// comparable after a loss of data. Other stores have the generation 0.
+// The generation for a Redis that has not stored one yet. It can be a constant,
+// because tokens follow the server's clock and so stay comparable after a loss
+// of data. Other stores have the generation 0.
 constexpr char kFirstGeneration[] = "1";
 
 // Parses a reply of the Acquire or Renew script.

@@ -14,7 +14,8 @@ TRIVET_NAMESPACE_BEGIN
 namespace internal {
 namespace {
 
-// The fence is read last, so that its token shows any grant in between.
+// The fence is read after the lease is renewed, so that the fence's token
+// reveals any grant between the two steps.
 void RenewInParts(const RedisLeaseCall& call, RedisClient::Done done) {
   call.router->Run(
       RenewLeaseScript(), {call.keys[0]}, call.arguments, call.timeout,

@@ -46,7 +46,8 @@ RedisNotifications::RedisNotifications(const RedisOptions* options,
 void RedisNotifications::Follow(const RedisTarget& masters) {
   const MutexLock guard(&mu_);
   pending_ = 0;
-  // Destroying the connection would wait for its password function.
+  // The connection is reused, because its destructor would wait for a password
+  // function that is still running.
   if (connection_ != nullptr)
     return connection_->Retarget(masters, PollLoop::Now());
   connection_ = std::make_unique<RedisConnection>(

@@ -74,8 +74,9 @@ class RedisNotifications final : public PollLoop::Client {
   struct Channel {
     WaiterQueue waiters;
 
-    // The last local waiter that has reserved the lock. It is woken with the
-    // first, which its reservation would refuse.
+    // The last local waiter that has reserved the lock. It is woken together
+    // with the first waiter, because the reservation would make Redis refuse
+    // the first waiter.
     std::string reserver;
 
     // When the last lease seen expires. The first waiter is woken then.

@@ -32,7 +32,8 @@ constexpr absl::Duration kCaughtUpLagMax = absl::Milliseconds(500);
 static_assert(kCaughtUpLagMax < kReplicaLagMax);
 
 // WAIT says how many replicas have a write, but not which. Offsets only rise,
-// so the `count` highest of a later INFO have it. Returns the lowest of those.
+// so the `count` replicas with the highest offsets in a later INFO have the
+// write. Returns the lowest of their offsets.
 int64_t ConfirmedOffset(const RedisReplication& info, int count) {
   if (count < 1 || static_cast<size_t>(count) > info.online.size())
     return std::numeric_limits<int64_t>::max();
@@ -96,7 +97,8 @@ void RedisReplicas::ReadOffsets(const RedisReplication& info,
     if (!replica.offset.has_value() || has_caught_up || !is_promotable)
       replica = {};
     replica.offset = seen.offset;
-    // A replica that lags steadily would reach any fixed goal.
+    // The goal of a skipped replica keeps moving, because a replica that lags
+    // steadily would reach any fixed goal.
     const bool needs_goal = !replica.silence.has_value() ||
                             (replica.is_skipped &&
                              now >= replica.silence->seen_at + kCaughtUpLagMax);
@@ -157,7 +159,8 @@ int RedisReplicas::Needed() const {
   return awaited == 0 ? 0 : static_cast<int>(awaited) + ahead_;
 }
 
-// This includes a replica with priority 0, which may have just got another one.
+// A disconnected replica with priority 0 counts too, because its priority may
+// just have been changed.
 bool RedisReplicas::IsInDoubt() const {
   return unwatched_until_.has_value() ||
          std::any_of(replicas_.begin(), replicas_.end(), [](const auto& one) {

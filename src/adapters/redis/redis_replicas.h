@@ -5,8 +5,9 @@
 //
 // Replicas are told apart by their address, so that none can confirm a write in
 // the place of another. One that is down and one that was just promoted are
-// both silent. So a replica is skipped only when discovery confirms the master
-// after the silence began. DESIGN.md has the rules.
+// both silent. So a replica is *skipped*, which means that writes no longer
+// wait for it, only when discovery confirms the master after the silence began.
+// DESIGN.md has the rules.
 //
 // Thread safety: thread-compatible.
 
@@ -67,7 +68,7 @@ class TRIVET_EXPORT RedisReplicas {
     MonotonicTime sent_at;
   };
 
-  // It takes effect with the next OnInfo.
+  // The view takes effect with the next OnInfo.
   void OnView(const RedisMasterView& view);
 
   // `wait` is the WAIT directly before this INFO, if there was one. Returns
@@ -123,12 +124,14 @@ class TRIVET_EXPORT RedisReplicas {
 
   RedisMasterView view_;
   std::map<std::string, Replica> replicas_;  // Those that INFO has shown.
-  // Until then, a replica may have been promoted that INFO has never shown.
+  // If set, a replica that INFO has never shown may have been promoted at any
+  // time up to this one.
   std::optional<MonotonicTime> unwatched_until_;
   MonotonicTime watched_at_ = MonotonicTime::InfinitePast();
   MonotonicTime failing_over_at_ = MonotonicTime::InfinitePast();
   absl::Duration patience_;
-  // Replicas that are not awaited, but have ended the last WAIT too early.
+  // The number of replicas that are not awaited, but whose confirmations ended
+  // the last WAIT before the awaited replicas had confirmed.
   int ahead_ = 0;
 };
 

@@ -233,7 +233,8 @@ std::vector<RedisRouter::ClientPointer> RedisRouter::Adopt(
     if (topology_.masters.count(at->first) > 0) {
       ++at;
     } else if (PollLoop::Now() < at->second.redirected_at + kRedirectionLasts) {
-      // The slot's owner has named this node, and the round does not object.
+      // A recent redirection has named this node. It is treated as a master,
+      // unless discovery lists it as a replica.
       if (topology_.replicas.count(at->first) == 0)
         topology_.views[at->first] = {round.standing, round.asked_at};
       ++at;

@@ -108,8 +108,8 @@ class RedisRouter {
   OnMasters on_masters_;
   ClientPointer single_;  // Exactly one of these two is set.
   std::shared_ptr<RedisDiscovery> discovery_;
-  // Closed, and kept until their password function has returned. Used only by
-  // the loop's thread.
+  // Closed clients, which are kept until their password function has returned.
+  // Used only by the loop's thread.
   std::vector<ClientPointer> closed_;
 
   // The loop's progress up to the first topology, and the progress since.

@@ -101,7 +101,8 @@ void ReadSentinelState(const redisReply& master, const redisReply& replicas,
   size_t others = 0;
   if (absl::SimpleAtoi(SentinelField(master, "num-other-sentinels"), &others))
     topology->sentinels = others + 1;
-  // In the last two states, the Sentinel already names the new master.
+  // In the states reconf_* and update_config, the Sentinel already names the
+  // new master.
   const std::string state = SentinelField(master, "failover-state");
   topology->is_promoting = !state.empty() &&
                            !absl::StartsWith(state, "reconf_") &&
@@ -116,7 +117,8 @@ void ReadSentinelState(const redisReply& master, const redisReply& replicas,
   for (const redisReply* const replica : ElementsOf(replicas)) {
     add(*replica);
     const std::string flags = SentinelField(*replica, "flags");
-    // The list is out of date until the failover ends.
+    // Until the failover ends, the Sentinel still lists the new master as a
+    // replica.
     if (!topology->is_promoting && absl::StrContains(flags, "promoted"))
       continue;
     Endpoint address{SentinelField(*replica, "ip"), 0};
