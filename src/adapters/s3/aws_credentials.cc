@@ -121,7 +121,8 @@ absl::StatusOr<Fetched> RunProcess(const std::string& command,
   return absl::UnauthenticatedError(output.status().message());
 }
 
-// Renews after half of the lifetime, and meanwhile serves what it has.
+// Renews the credentials after half of their lifetime, and serves the current
+// ones during the renewal.
 class CredentialCache {
  public:
   CredentialCache(std::string source, Fetch fetch)
@@ -218,8 +219,9 @@ absl::StatusOr<S3CredentialsFunction> WebIdentity(const S3Options& options,
                                                   const std::string& session) {
   std::string url = Environment("AWS_ENDPOINT_URL_STS");
   if (url.empty()) url = Environment("AWS_ENDPOINT_URL");
-  // Another store must not get a token that is meant for Amazon, nor Amazon one
-  // that is meant for that store.
+  // Amazon's STS is the default only for Amazon S3. Another store must not get
+  // a token that is meant for Amazon, and Amazon must not get a token that is
+  // meant for another store.
   if (url.empty() && (options.endpoint.empty() ||
                       absl::EndsWith(options.endpoint, ".amazonaws.com")))
     url = absl::StrCat("https://sts.", options.region, ".amazonaws.com");
@@ -277,7 +279,8 @@ absl::StatusOr<S3CredentialsFunction> FindTemporaryCredentials(
       !file.empty())
     return WebIdentity(options, file, profile["role_arn"],
                        profile["role_session_name"]);
-  // A later source would be another identity than the profile means.
+  // Falling back to a later source would use a different identity from the one
+  // that the profile names.
   if (!(profile["role_arn"] + profile["sso_session"] + profile["sso_start_url"])
            .empty()) {
     return absl::InvalidArgumentError(

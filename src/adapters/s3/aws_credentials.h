@@ -26,8 +26,8 @@ using S3CredentialsFunction = std::function<absl::StatusOr<S3Credentials>()>;
 absl::StatusOr<S3CredentialsFunction> FindTemporaryCredentials(
     const S3Options& options, AwsProfile profile, bool reads_environment);
 
-// Set when S3 refuses this thread's credentials. The next call of such a
-// function then fetches new ones.
+// Set when S3 refuses this thread's credentials. The next call of a function
+// from FindTemporaryCredentials then fetches new ones.
 inline thread_local bool were_credentials_refused = false;
 
 // This host's time of day, which a signature must state.

@@ -23,8 +23,9 @@ TRIVET_NAMESPACE_BEGIN
 namespace internal {
 namespace {
 
-// A second has a million versions. Ordinary writes use its first half, and a
-// new object or a copy starts in the second.
+// Versions are microseconds of the server's time, so each second has a million.
+// Ordinary writes use the lower half of them. A new object or a restored copy
+// starts in the upper half.
 constexpr uint64_t kHalfSecond = 500'000;
 
 constexpr size_t kLocksMax = 4096;

@@ -36,12 +36,14 @@ class S3LockHistory {
   // Returns the nonce for a write at `now`.
   static std::string NonceAt(absl::Time now);
 
-  // Records the version in the object of `lock`, or 0 if there is no object.
-  // Returns the higher version from which the object has gone back, or 0.
+  // Remembers `stored`, the version in the object of `lock`, which is 0 if
+  // there is no object. If the object has gone back from a higher version,
+  // returns that version. Otherwise returns 0.
   uint64_t Record(const std::string& lock, uint64_t stored);
 
-  // Changes `content`, which was read with that nonce and Last-Modified. Raises
-  // its version, makes a free copy held, and reports any copy as such.
+  // Corrects `content`, which was read with `nonce` and the Last-Modified time
+  // `modified`, by raising its version. A restored copy is reported as a copy,
+  // and as held even if it is free, because it may have replaced a holder.
   void Judge(const std::string& lock, const std::string& nonce,
              absl::Time modified, VersionedValue* content);
 

@@ -46,7 +46,7 @@ absl::StatusOr<HttpReply> ReadProbe(HttpClient& http, const S3Options& options,
     read = SendToS3(http, options, {"GET", name});
   }
   if (read.ok() && read->status != 200) return S3Error(*read);
-  // The probe writes only a UniqueId.
+  // The probe writes only a UniqueId, so any other content is not trivet's.
   if (read.ok() &&
       (read->body.size() != UniqueId().size() ||
        read->body.find_first_not_of("0123456789abcdef") != std::string::npos) &&
@@ -141,7 +141,8 @@ absl::Status S3Probe::NoteDateLead(
   return just_written.status();
 }
 
-// It measures again, because the proxy's clock may have been set since.
+// If the probe has found the Date wrong, this measures the time again instead
+// of applying the known error, because a proxy's clock may have been set since.
 absl::StatusOr<absl::Time> S3Probe::StoreTime(HttpClient& http,
                                               const S3Options& options,
                                               absl::Time date) const {

@@ -31,8 +31,9 @@ namespace internal {
 
 class S3Probe {
  public:
-  // Probes on the object "_probe", unless there is a verdict. kUnimplemented is
-  // the verdict that the server is unfit. After other errors it probes again.
+  // Runs the test on the object "_probe", unless an earlier call has reached a
+  // verdict. kUnimplemented is the verdict that the server is unfit. After any
+  // other error, the next call repeats the test.
   absl::Status Check(HttpClient& http, const S3Options& options);
 
   // Returns `etag` as the server wants it in If-Match. REQUIRES: Check was OK.

@@ -34,7 +34,7 @@ absl::StatusOr<HttpReply> SendToS3(HttpClient& http, const S3Options& options,
                                    HttpRequest request);
 
 // Returns the next names in `folder`, in ascending order, or none at the end.
-// They are XML text, which leaves the names of trivet's objects as they are.
+// XML escapes are not decoded, because the names of trivet's objects need none.
 absl::StatusOr<std::vector<std::string>> ListS3Folder(HttpClient& http,
                                                       const S3Options& options,
                                                       const std::string& folder,

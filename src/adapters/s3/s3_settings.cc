@@ -44,7 +44,7 @@ bool ConsistsOf(const std::string& text, const char* signs) {
   });
 }
 
-// It needs no escaping in a host name or a path.
+// Whether `text` needs no escaping in a host name or a path.
 bool IsPathSegment(const std::string& text) {
   return ConsistsOf(text, "-_.") && text[0] != '.';
 }
@@ -101,7 +101,8 @@ absl::Status CheckPlace(const S3Options& options) {
 
 std::string DefaultFile(const char* variable, const char* name) {
   const std::string path = Environment(variable);
-  // No shell expands the variables of a crontab or a manifest.
+  // "~/" is expanded here, because no shell expands it in a variable that a
+  // crontab or a manifest sets.
   if (absl::StartsWith(path, "~/")) return Environment("HOME") + path.substr(1);
   return path.empty() ? Environment("HOME") + "/.aws/" + name : path;
 }

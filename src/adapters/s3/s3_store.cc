@@ -92,7 +92,8 @@ class S3Session final : public ObjectSession {
       return;
     object->undated_version = content.version;
     content.version = S3LockHistory::VersionAt(object->date);
-    // Contenders in one process would otherwise outdate each other's reads.
+    // The raised version differs between reads. Without an essence that stays
+    // the same, contenders in one process would invalidate each other's reads.
     object->essence = absl::StrCat(object->undated_version, object->handle);
   }
 
@@ -150,8 +151,9 @@ class S3Session final : public ObjectSession {
     const MonotonicTime began = PollLoop::Now();
     if (absl::Status fit = probe_->Check(http(), options_); !fit.ok())
       return fit;
-    // With the time of `before`, this write would look like a copy. The caller
-    // reads again.
+    // This write would carry the time of `before`, which is now so old that the
+    // object would look like a restored copy. The conflict makes the caller
+    // read again.
     if (LockOfRegister(key).has_value() &&
         PollLoop::Now() - began > kWriteDelayMax)
       return Conflict({});
@@ -179,9 +181,10 @@ class S3Session final : public ObjectSession {
                value);
   }
 
-  // A late release would look like a copy, so it is written again, with the
-  // time at which a write as slow would arrive. If that one is quick after all,
-  // its time is in the future and would hide a copy.
+  // A release that arrives late would look like a restored copy. It is
+  // therefore written again, stamped with the time at which an equally slow
+  // write would arrive. If that write is quick after all, it is repeated too,
+  // because its time is in the future and would hide a real copy.
   absl::StatusOr<Object> Release(const std::string& key, const Object& before,
                                  const std::string& value) {
     constexpr int kRepeatsMax = 3;
@@ -206,9 +209,10 @@ class S3Session final : public ObjectSession {
     return after;
   }
 
-  // Replaces a token that is not of the present: that of a takeover, of an
-  // earlier read or of a wrong Date. The caller then reads again, and finds its
-  // own lease with the new token.
+  // Writes a grant, but first replaces a token that does not match the store's
+  // present time. Such a token comes from a takeover, an earlier read or a
+  // wrong Date. After a replacement this reports a conflict, so the caller
+  // reads again and finds its own lease with the new token.
   absl::StatusOr<Object> Grant(const std::string& key, const Object& before,
                                CasRegister lease) {
     const uint64_t asked = lease.token;
