@@ -35,7 +35,8 @@ void PasswordReload::Start(Done done) {
   {
     const MutexLock lock(&mu_);
     if (!is_stopped_) {
-      // kWait: a password function may use objects that die with the backend.
+      // The destructor waits for the read (kWait), because a password function
+      // may use objects that are destroyed with the backend.
       if (read_ == nullptr) {
         read_ = std::make_unique<Read>("cannot load the password",
                                        Read::OnDestroy::kWait,

@@ -15,8 +15,8 @@
 // sent at least a quarter of the timeout later, has passed through the leader.
 // This relies on messages between the two servers staying in order. A new
 // connection is reported to the leader at once, so it confirms all earlier
-// responses. It counts itself once a quorum has acknowledged a request on it,
-// which proves that this leader was not deposed.
+// responses. The connection itself counts as activity once a quorum has
+// acknowledged a request on it, which proves that this leader was not deposed.
 //
 // Thread safety: thread-compatible.
 

@@ -157,7 +157,8 @@ ZooKeeperClient::Callbacks ZooKeeperClient::ApplyEffects() {
     ZooKeeperLeases::Effects effects = leases_.Take();
     std::move(effects.calls.begin(), effects.calls.end(),
               std::back_inserter(callbacks));
-    // The leases retry a release by themselves, so nothing waits for this.
+    // The leases retry a release by themselves, so nothing waits for the new
+    // password.
     if (effects.was_release_denied && reload_.can_change()) {
       callbacks.emplace_back(
           [this] { reload_.Start([](const absl::Status&) {}); });

@@ -66,8 +66,9 @@ class ZooKeeperClient final : public PollLoop::Client {
   void ShortenTimeout(absl::Duration limit);
   void ShortenTimeoutForRelease();
 
-  // Start it after a call was denied, and then repeat that call once. If the
-  // password has changed, the client has reconnected by then.
+  // After a call is denied, start this reload and then repeat the call once. If
+  // the password has changed, the client has reconnected by the time the reload
+  // ends.
   PasswordReload& password_reload() { return reload_; }
 
   // Sends `requests` together and blocks for their responses. Ignores their

@@ -87,7 +87,8 @@ class TRIVET_EXPORT ZooKeeperConnection {
     MonotonicTime dialed_at;  // If it came up.
     bool lost = false;        // Disconnected. All requests are in `completed`.
     bool ended = false;       // The session has ended.
-    bool rejected = false;    // For lack of a login, no request was run.
+    // The server demands a login, and has run none of the requests.
+    bool rejected = false;
   };
   Progress Advance(int events, MonotonicTime now);
 

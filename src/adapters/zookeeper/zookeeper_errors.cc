@@ -52,7 +52,8 @@ absl::Status ZooKeeperError(int code) {
        "the server requires SASL or another login (enforce.auth.schemes); "
        "trivet supports a password (digest) and a client certificate (x509), "
        "but not SASL"},
-      // Retried, because each release makes room.
+      // An exceeded quota is not a permanent error, because each release makes
+      // room.
       {-125, Status::kResourceExhausted,
        "a hard quota on this path is exceeded; raise it with setquota"},
       {-127, Status::kUnavailable,

@@ -89,7 +89,8 @@ class ZooKeeperFence::Impl : public internal::ForkGuard {
         absl::Status admitted =
             internal::CheckStoredFence(fence, node.text, token);
         if (!admitted.ok()) return admitted;
-        // An unchanged fence lets one holder's threads write without conflicts.
+        // The fence is written only if the token is new, so that the threads of
+        // one holder can write without conflicts.
         const auto type = node.text == *value ? ZooKeeperOperation::kCheck
                                               : ZooKeeperOperation::kSetData;
         operations.push_back({type, path, *value, node.version});

@@ -49,8 +49,9 @@ constexpr absl::Duration kReleaseRetryDelay = absl::Seconds(1);
 // How often CheckHeld reads one of the locks whose holders it watches.
 constexpr absl::Duration kWatchCheckInterval = absl::Seconds(5);
 
-// The default ttl is too short for the election of a new leader, so a lease may
-// last longer. A caller that sets a shorter ttl wants its work to stop sooner.
+// The default ttl is too short to outlast the election of a new ZooKeeper
+// leader, so a grant may last for two ttls. A ttl below the default is not
+// extended, because its caller wants the work to stop sooner.
 absl::Duration LongestGrantFor(absl::Duration ttl) {
   return ttl < kDefaultLeaseTtl ? ttl : 2 * ttl;
 }
@@ -422,10 +423,12 @@ void ZooKeeperLeases::CreateEntry(Lease* lease) {
 
 void ZooKeeperLeases::OnParentCreated(Lease* lease,
                                       const ZooKeeperResponse& response) {
-  // Creating an ancestor may be denied even though it exists, so the last
-  // result counts. But a missing parent only follows from the error before it.
+  // Creating an ancestor may be denied even though it exists, so only the last
+  // result counts. The exception is kNoNode, which is only a consequence of the
+  // error before it.
   if (response.code == ZooKeeperResponse::kNoNode) return;
-  // The server never removes a container that has not had a child.
+  // The sweeper must know of the new node, because the server never removes a
+  // container that has not had a child.
   if (response.status.ok() && absl::StartsWith(lease->queue, response.text))
     sweeper_.Use(response.text);
   const bool exists = response.code == ZooKeeperResponse::kNodeExists;
@@ -479,7 +482,9 @@ void ZooKeeperLeases::OnListed(Lease* lease,
 
 // --- A node without sequence numbers -----------------------------------------
 
-// The entry has no place in the order, and would keep the node from emptying.
+// The lock's node has run out of sequence numbers, so the entry has no place in
+// the queue's order. It is deleted, because it would keep the node from
+// emptying.
 void ZooKeeperLeases::LeaveExhausted(Lease* lease) {
   SendAndForget(Kind::kDelete, absl::StrCat(lease->queue, "/", lease->entry));
   MarkEntryLost(lease);

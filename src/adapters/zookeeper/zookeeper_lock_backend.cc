@@ -63,7 +63,8 @@ class ZooKeeperLockBackend::Impl : public internal::LeaseChecks {
     if (!internal::IsJobRecord(key.lock))
       return AndPath(CheckLease(key, ttl), key);
     absl::Status valid = AndPath(CheckKey(key), key);
-    // A lock of this name would outlive a crashed holder by a year.
+    // An ordinary lock of this name would be stored as a job's record, and so
+    // would outlive a crashed holder by a year.
     if (ttl <= traits().ttl_max) {
       valid.Update(absl::InvalidArgumentError(
           "on ZooKeeper, the lock name " + internal::Quoted(key.lock) +

@@ -30,7 +30,8 @@ std::string ZooKeeperRecords::LeasePathOf(const LeaseKey& key) const {
 void ZooKeeperRecords::Acquire(const LeaseKey& key, Done<Grant> done) {
   if (!has_login_) return Create(key, {}, std::move(done));
   // Every client that may take the job's lock must be able to read and replace
-  // its record. The lock is open if a process without a login has created it.
+  // the job's record, so the record's ACL follows that of the lock's node. That
+  // node is open to all if a process without a login has created it.
   auto on_acl = [this, key, done = std::move(done)](
                     const ZooKeeperResponse& lock) mutable {
     if (!lock.status.ok()) return std::move(done)(lock.status);

@@ -37,8 +37,8 @@ class ZooKeeperRecords {
   using Grant = std::optional<LeaseGrant>;
   using Holder = std::optional<LeaseHolder>;
 
-  // Appends to `requests`, also when one of them completes. Both pointers must
-  // outlive it.
+  // Appends requests to `requests`, including from the callbacks of earlier
+  // requests. Both pointers must outlive this object.
   ZooKeeperRecords(const ZooKeeperPaths* paths, bool has_login,
                    std::vector<ZooKeeperRequest>* requests)
       : paths_(*paths), has_login_(has_login), requests_(*requests) {}

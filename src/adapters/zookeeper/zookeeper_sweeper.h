@@ -54,8 +54,8 @@ class TRIVET_EXPORT ZooKeeperSweeper {
   // Whether the node was used lately, and so probably exists.
   bool IsRecent(std::string_view path) const { return index_.count(path) > 0; }
 
-  // Whether a recent node's last two entries, as far as this client knows, were
-  // its own, and the second got the lock at once.
+  // Whether the node was used lately, its last two entries were this client's
+  // own as far as the client knows, and the later entry got the lock at once.
   bool IsUncontended(std::string_view path) const;
   void RecordEntry(std::string_view path, uint32_t number, bool is_first);
 
