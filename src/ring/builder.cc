@@ -94,7 +94,7 @@ bool ShouldPatch(const Members& members, const Rep& base) {
   constexpr size_t kPartMin = 8;  // At most 1/8 of the points may change.
   using internal::Vnodes;
   const size_t changes = members.changes().size();
-  if (changes > kNodesMax) return false;  // equivalent: as fast
+  if (changes > kNodesMax) return false;
   if (base.vnodes.is_wide() ? !Vnodes::IsWide(members.list().size())
                             : Vnodes::IsWide(base.nodes.size() + changes))
     return false;
