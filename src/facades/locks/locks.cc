@@ -330,7 +330,9 @@ absl::Status Locks::RunWithLease(Lease lease, internal::StopState& stop,
     impl_->shutdown.Remove(shared);
     stop.Detach();
     if (stop.ran_out()) lease.CountAsLost(StoppedError(lease, stop));
-    // A wait for a store that is down would use up the outer work's margin.
+    // In nested work, do not wait for the release if the latest renewal has
+    // failed. A wait for a store that is down would use up the time that the
+    // outer work has left to stop.
     const bool waits =
         lease.renewal_status().ok() || RunningWork::Innermost() == nullptr;
     // An error of the release is ignored, and does not change the work's

@@ -89,7 +89,8 @@ class Partitions::Impl : public internal::ForkGuard {
   static constexpr absl::Duration kPoll = absl::Milliseconds(400);
   static constexpr absl::Duration kLogAfter = absl::Seconds(3);
   static constexpr absl::Duration kStopPatience = absl::Seconds(10);
-  static constexpr absl::Duration kPause = absl::Seconds(1);  // Of a worker.
+  // How long a worker pauses before it runs the work again.
+  static constexpr absl::Duration kPause = absl::Seconds(1);
   static constexpr int kRestTtls = 4;
 
   struct Leaving {
@@ -134,7 +135,8 @@ class Partitions::Impl : public internal::ForkGuard {
     log_.Flush();
   }
 
-  // All partitions share the log's limit on lines.
+  // Logs the work's errors and `stall`. All partitions use one log, so they
+  // share its limit on the number of lines.
   void Log(const absl::Status& stall) {
     std::vector<std::string> errors;
     {
@@ -172,9 +174,9 @@ class Partitions::Impl : public internal::ForkGuard {
     return Now() < failures.last + kPause + ttl();
   }
 
-  // Gives up this process's slot for a while, if all its partitions have failed
-  // for a ttl during which another process could work. Returns an error
-  // meanwhile.
+  // Gives up this process's slot for a while if the work of all its partitions
+  // has kept failing for a ttl, while another process was not failing. Returns
+  // an error for as long as this process stays away.
   absl::Status GiveWayIfAllFail() {
     const std::vector<Failures> failing = RepeatedFailures();
     slots_.ShowFailing(!failing.empty());
@@ -303,7 +305,9 @@ class Partitions::Impl : public internal::ForkGuard {
   std::map<int, std::unique_ptr<LockedWorker>> workers_;
   std::list<Leaving> leaving_;
   MonotonicTime away_until_ = MonotonicTime::InfinitePast();
-  MonotonicTime alone_since_;  // All partitions fail here, but not everywhere.
+  // Since when all of this process's partitions have been failing while another
+  // process was not failing.
+  MonotonicTime alone_since_;
   MonotonicTime watch_at_ = MonotonicTime::InfinitePast();
   const std::shared_ptr<std::atomic<bool>> is_watching_ =
       std::make_shared<std::atomic<bool>>(false);

@@ -261,7 +261,8 @@ absl::StatusOr<std::map<int, std::string>> ProcessSlots::LabelsOf(
 }
 
 absl::Status ProcessSlots::Join() {
-  // A process that has given way returns if the others cannot work either.
+  // A process that has given up its slot (see StayAway) joins again early if
+  // the work of all other processes is failing too.
   if (locks_.executor()->Now() < away_until_ && !HasWorkingPeer())
     away_until_ = MonotonicTime::InfinitePast();
   absl::Status status = CheckSameCount();

@@ -57,13 +57,14 @@ class ProcessSlots {
 
   void Leave();
   // Gives up this process's slot, and keeps Poll from taking a slot before
-  // `until`. The pause ends early once there is no working peer.
+  // `until`. The pause ends early once HasWorkingPeer returns false.
   void StayAway(MonotonicTime until);
 
   // Tells the other processes whether this process's work keeps failing.
   void ShowFailing(bool is_failing);
 
-  // Whether another live process does not show that. Reads the store.
+  // Whether there is another live process that has not reported failing work
+  // through ShowFailing. Reads the store.
   bool HasWorkingPeer() const;
 
  private:

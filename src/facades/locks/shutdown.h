@@ -49,8 +49,9 @@ class Shutdown {
   bool requested() const { return requested_; }
 
   // From Add until Remove, a call of Request also stops `work`. Call Remove
-  // before the work's lock is released. After a Request, it cancels the waits
-  // if the thread has not done so yet, so that no waiter gets that lock.
+  // before the work's lock is released. If Request has been called, Remove
+  // cancels the waits in case the thread has not done so yet, so that no waiter
+  // gets that lock.
   void Add(const std::shared_ptr<StopState>& work);
   void Remove(const std::shared_ptr<StopState>& work);
 

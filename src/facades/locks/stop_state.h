@@ -8,8 +8,10 @@
 // answer is correct even right after the process was paused. A timer for the
 // lease is set only if the work calls WaitFor or OnStop.
 //
-// A stop ends the nested calls that are running. Later ones are the work's
-// clean-up, and end one ttl after the stop, or with an outer lease.
+// The work may itself wait for locks and run nested work. A stop ends the
+// nested calls that are running at that time. Nested calls that start after the
+// stop count as the work's clean-up. They end one ttl after the stop, or when
+// the lease of an enclosing work is lost.
 //
 // Thread safety: thread-safe. Owned by a shared_ptr.
 
@@ -55,8 +57,8 @@ class TRIVET_EXPORT StopState final
   // `outer` is the StopState of the enclosing work.
   void AttachInside(StopState* outer);
 
-  // Makes this work stop with the work around it. Call it once, before the work
-  // starts.
+  // Makes this work stop when `outer`, the enclosing work, stops. Call Follow
+  // once, before the work starts.
   void Follow(std::shared_ptr<StopState> outer);
 
   absl::Status CheckLeases() override;

@@ -272,7 +272,8 @@ class ElectedRole::Impl : public internal::ForkGuard {
   const RoleNetwork network_;
   const std::string name_;
   internal::CallGate calls_;
-  internal::RequestEndings endings_;  // Each term counts those of front ends.
+  // Counts how requests end, over all terms.
+  internal::RequestEndings endings_;
   std::unique_ptr<internal::Requests> requests_;  // Null for a participant.
   std::unique_ptr<internal::Terms> terms_;
   internal::Election election_;

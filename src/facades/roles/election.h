@@ -186,8 +186,8 @@ class Election {
   mutable Mutex mu_;
   absl::Status end_ ABSL_GUARDED_BY(mu_);  // Why the election is over.
   Phase phase_ ABSL_GUARDED_BY(mu_) = Phase::kWaiting;
-  // In kServing, the term's trouble. Otherwise why the latest Attempt does not
-  // serve.
+  // In the phase kServing, the argument of SetTrouble. In other phases, the
+  // reason why the latest Attempt is not serving.
   absl::Status error_ ABSL_GUARDED_BY(mu_);
   // The result of the latest RunCheck.
   absl::Status unfit_ ABSL_GUARDED_BY(mu_);

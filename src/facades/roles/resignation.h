@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Decides whether a leader resigns, from its observations and the time alone.
+// Decides whether a leader, the elected candidate, resigns. The decision
+// depends only on the faults that the leader has observed, and on the time.
 
 #ifndef TRIVET_SRC_FACADES_ROLES_RESIGNATION_H_
 #define TRIVET_SRC_FACADES_ROLES_RESIGNATION_H_
@@ -17,18 +18,21 @@ namespace internal {
 
 // Each status is OK unless the leader has that fault.
 struct LeaderFaults {
-  // These end the term at once.
-  absl::Status log;          // Its files are gone, or another process has it.
-  absl::Status certificate;  // It has expired, and a connection has failed.
+  // These two faults end the term at once. `log` means that the log's files are
+  // gone, or that another process has taken over the log. `certificate` means
+  // that the TLS certificate has expired, and a connection has failed.
+  absl::Status log;
+  absl::Status certificate;
 
-  // This ends the term `lease_ttl` after the resource's last answer.
+  // This fault ends the term `lease_ttl` after the resource's last answer.
   absl::Status resource;
   MonotonicTime resource_answered;
 
-  // A standby may have these too, so they end the term when patience runs out.
-  absl::Status apart;     // From its coordinator; see Sibling.
+  // A standby may have the following faults too, so they end the term only
+  // after they have lasted for a while; see Patience.
+  absl::Status apart;     // The coordinator is in another process; see Sibling.
   absl::Status obstacle;  // RoleStatus::obstacle.
-  absl::Status links;     // It reaches no peer that it needs.
+  absl::Status links;     // The leader reaches none of the peers that it needs.
 };
 
 // What a candidate remembers between decisions, also from one term to the next.

@@ -84,11 +84,14 @@ class Terms {
   // Returns the counters, summed over all terms.
   virtual TxnCounters Counters() const = 0;
 
-  // Returns the role's status. Between terms, it is that of DescribeStandby.
+  // Returns the role's status. Between terms, the status comes from
+  // DescribeStandby.
   virtual RoleStatus Status() const = 0;
 
-  // Has `certificate_expiry`, and a warning if this process reaches no peer.
-  // That does not fail Check, because the peers may not have started yet.
+  // Returns the report of a candidate that has no term. The report has
+  // `certificate_expiry`, and a warning if this process reaches no peer.
+  // Reaching no peer does not fail Check, because the peers may not have
+  // started yet.
   virtual RoleReport DescribeStandby() const = 0;
 
   // Returns the serving role's current problems, for the event log. Returns
@@ -196,7 +199,9 @@ class TermsOf final : public Terms {
 
   bool is_drained() const override { return is_drained_; }
 
-  // Several threads may use the role at once, and `use` may call With again.
+  // Calls `use` with the current term's role. Returns false if no role is
+  // available. Several threads may use the role at once, and `use` may call
+  // With again.
   bool With(absl::FunctionRef<void(Role&)> use) const {
     Role* role = nullptr;
     {
@@ -471,7 +476,8 @@ class TermsOf final : public Terms {
   mutable Mutex role_mu_;
   Role* role_ ABSL_GUARDED_BY(role_mu_) = nullptr;
   bool admits_users_ ABSL_GUARDED_BY(role_mu_) = false;
-  mutable int users_ ABSL_GUARDED_BY(role_mu_) = 0;  // Calls inside With.
+  // The number of calls of the method With that are using `role_` right now.
+  mutable int users_ ABSL_GUARDED_BY(role_mu_) = 0;
   // The counters, summed over the terms that have ended.
   TxnCounters earlier_ ABSL_GUARDED_BY(role_mu_);
 };

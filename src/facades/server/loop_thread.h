@@ -37,8 +37,8 @@ class LoopThread {
   // that has created it until another thread has polled.
   absl::Status Start(std::function<void()> poll);
 
-  // No call of `poll` begins afterwards. Waits for a running call, unless Stop
-  // is called from within it.
+  // After Stop, no further call of `poll` begins. Stop waits for a running call
+  // of `poll`, unless Stop is called from within that call.
   void Stop();
 
   // Returns a number that identifies the running call of `poll`, or 0.

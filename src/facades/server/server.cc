@@ -40,8 +40,10 @@ using internal::ServerLink;
 // See ReplicatedOptions::send.
 constexpr size_t kReplicaMessageBytesMax = size_t{2} << 20;
 
-// A frame wraps the largest payload of a transaction in two names and a few
-// numbers. The pages of a change of nodes are smaller.
+// Returns the size of the largest frame, which is a message between the nodes
+// of a Cluster. Such a frame has the largest payload of a transaction, two
+// names and a few numbers. The pages of rows that are sent during rebalancing
+// are smaller.
 size_t FrameBytesMax(const embed::HostOptions& options) {
   const size_t usual_work = CoordinatorOptions().max_work_bytes;
   const size_t work = std::max({usual_work, options.coordinator.max_work_bytes,
@@ -50,7 +52,8 @@ size_t FrameBytesMax(const embed::HostOptions& options) {
          2 * Envelope::kNameBytesMax;
 }
 
-// These two read only the start of a message. Deliver checks the whole.
+// These two functions read only the start of a message. Deliver checks the
+// whole message later.
 std::string SenderOfFrame(std::string_view bytes) {
   embed::Frame frame;
   embed::FieldReader{bytes}(frame.kind, frame.stamp, frame.from);
@@ -77,13 +80,14 @@ class ServerParts final : public internal::Attachment {
       : kept_{ServerLink::KeepAlive(node)},
         link_(std::make_shared<ServerLink>(node, name, &loop_, log)) {}
 
-  // A later part may use an earlier one, as a LockBackend uses the executor.
+  // Destroys the parts in reverse order, because a later part may use an
+  // earlier part. For example, a LockBackend uses the executor.
   ~ServerParts() override {
     name_.Release();
     while (!kept_.empty()) kept_.pop_back();
   }
 
-  // The link closes first, because its Watch reads the loop.
+  // The link is closed first, because ServerLink::Watch reads `loop_`.
   void Detach() override {
     link_->Close();
     loop_.Stop();
@@ -97,7 +101,7 @@ class ServerParts final : public internal::Attachment {
     return taken.ok() ? link_->Check(bytes_max) : taken;
   }
 
-  // Keeps `part` alive for as long as the owner, and returns it.
+  // Keeps `part` alive for as long as this object lives, and returns `part`.
   template <typename Part>
   Part* Keep(std::shared_ptr<Part> part) {
     Part* const pointer = part.get();
@@ -176,7 +180,7 @@ absl::StatusOr<std::unique_ptr<embed::ReplicatedRows>> OpenReplicatedRows(
   auto created = embed::PolledExecutor::Create(parts->NewWake());
   if (!created.ok()) return created.status();
   auto* const loop = parts->Keep<embed::PolledExecutor>(*std::move(created));
-  // `locks` may use `table`, and so is kept after it.
+  // `locks` may use `table`, so `locks` is kept later and destroyed earlier.
   embed::KeyValueStore* const own_store = parts->Keep(std::move(store));
   VersionedStore* const own_table = parts->Keep(std::move(table));
   LockBackend* const own_locks = parts->Keep(std::move(locks));

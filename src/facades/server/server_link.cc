@@ -59,7 +59,7 @@ absl::Status ServerLink::Check(size_t bytes_max) const {
   }
   absl::Status status = transport_->CheckCertificate(name_);
   if (!status.ok()) return status;
-  // The receiver's name may be longer than this node's.
+  // Leave room for the receiver's name, which may be longer than this node's.
   status =
       transport_->CheckRoute(name_, name_, bytes_max + Envelope::kNameBytesMax);
   // A node needs no address for itself.
@@ -88,7 +88,8 @@ void ServerLink::Send(const std::string& to, std::string bytes) {
 }
 
 // The transport has checked `envelope.from` against the sender's certificate,
-// but Deliver trusts the name inside the payload.
+// but Deliver trusts the sender's name inside the payload. So the two names
+// must match.
 void ServerLink::Receive(const Receiver& receiver, const Envelope& envelope) {
   const std::string claimed = receiver.sender_of(envelope.payload);
   if (claimed == envelope.from) return receiver.deliver(envelope.payload);

@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // ServerLink: carries the messages of one Cluster or ReplicatedRows over a
-// Node's transport. The transport only counts what it drops, and its user has
-// no timeout that could name the cause, so the link also logs the network's
-// problems.
+// Node's transport. The link also logs the network's problems, because nothing
+// else would report them: the transport only counts the messages that it drops,
+// and a Cluster or ReplicatedRows has no timeout whose error could name the
+// cause.
 //
 // Thread safety: thread-safe.
 
@@ -47,14 +48,14 @@ class ServerLink : public std::enable_shared_from_this<ServerLink> {
   };
 
   // Returns a pointer that keeps the node's executor and transport alive, also
-  // after the Node is destroyed. The link cannot hold it, because a task of
-  // that executor may be the link's last owner.
+  // after the Node is destroyed. The link cannot hold this pointer itself,
+  // because a task of that executor may be the link's last owner.
   static std::shared_ptr<void> KeepAlive(const Node& node) {
     return node.impl_;
   }
 
-  // `loop` is watched for a blocked callback. It and `log` are used until
-  // Close. A null `log` stands for ProcessLog().
+  // The link watches `loop` to notice a callback that blocks. The link uses
+  // `loop` and `log` until Close. A null `log` stands for ProcessLog().
   ServerLink(const Node& node, std::string name, const LoopThread* loop,
              const EventLog* log);
 
@@ -101,7 +102,8 @@ class ServerLink : public std::enable_shared_from_this<ServerLink> {
   uint64_t last_poll_ = 0;
 
   Mutex mu_;
-  std::set<std::string> addressees_ ABSL_GUARDED_BY(mu_);  // Since Watch.
+  // The nodes to which messages have been sent since the last call of Watch.
+  std::set<std::string> addressees_ ABSL_GUARDED_BY(mu_);
 
   Mutex log_mu_;  // Separate, so that a slow log does not delay Send.
   ProblemLog log_ ABSL_GUARDED_BY(log_mu_);
