@@ -77,7 +77,8 @@ absl::Status ReadLines(const std::string& name,
                        absl::FunctionRef<bool(std::string_view)> take) {
   return WithInput(name, [&](std::istream& in) {
     TextDecoder decoder;
-    std::string text;  // From the start of the next line on.
+    // The decoded text that has not been passed to `take` yet.
+    std::string text;
     uint64_t number = 1;
     for (bool at_end = false; !at_end;) {
       const std::string bytes = ReadAvailable(in);

@@ -41,8 +41,9 @@ void Unprotect(CLI::App* app) {
   for (CLI::App* const command : app->get_subcommands({})) Unprotect(command);
 }
 
-// Keeps sockets and databases from becoming a standard stream that was closed.
-// Using the stream still fails, and a child process still finds it closed.
+// Keeps a socket or a database from getting the descriptor of a standard stream
+// that was closed. Using the stream still fails, and a child process still
+// finds it closed.
 void ReserveStandardStreams() {
   for (int fd = 0; fd <= STDERR_FILENO; ++fd) {
     if (fcntl(fd, F_GETFD) < 0) open("/", O_PATH | O_CLOEXEC);
@@ -83,7 +84,8 @@ int Run(int argc, char** argv) {
   } catch (const CLI::ParseError& error) {
     std::ostringstream message;
     const int status = app.exit(error, std::cout, message);
-    // The parser quotes unexpected arguments, such as a misspelt option's URL.
+    // The parser's message quotes unexpected arguments, such as the URL after a
+    // misspelt option, so the message may contain a password.
     std::string text = message.str();
     for (int i = 1; i < argc; ++i)
       absl::StrReplaceAll({{argv[i], WithoutPassword(argv[i])}}, &text);

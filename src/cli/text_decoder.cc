@@ -61,7 +61,7 @@ absl::Status TextDecoder::Detect(bool at_end) {
       encoding_ = encoding;
       break;
     }
-    // The next bytes decide.
+    // The bytes so far may be the start of this mark, so wait for more.
     if (!at_end && mark.substr(0, pending_.size()) == pending_) break;
   }
   return absl::OkStatus();

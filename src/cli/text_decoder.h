@@ -18,8 +18,8 @@ namespace cli {
 
 class TextDecoder {
  public:
-  // Appends the next piece of the file to `text`. kInvalidArgument: the file is
-  // UTF-32, or damaged UTF-16.
+  // Appends the next piece of the file to `text`. Fails with kInvalidArgument
+  // if the file is UTF-32, or damaged UTF-16.
   absl::Status Feed(std::string_view bytes, std::string* text);
 
   // Call at the end of the file.

@@ -46,8 +46,8 @@ namespace cli {
 namespace {
 
 // Returns SIGCHLD and every signal that ends or stops a process and can be
-// caught. If one of them did that to trivet, the command's children would go on
-// without the lock.
+// caught. If such a signal ended or stopped trivet, the command's children
+// would go on without the lock.
 sigset_t SignalsToCatch() {
   sigset_t signals;
   sigfillset(&signals);
@@ -123,7 +123,8 @@ absl::Status CheckInterpreter(const std::string& script) {
       absl::StrCat(script, ": its interpreter ", Brief(interpreter)), error);
 }
 
-// A root without /proc often lacks /dev too, so the streams are also asked.
+// Checks the standard streams as well as /dev/tty, because a root file system
+// without /proc often lacks /dev too.
 bool HasTerminal() {
   for (int fd = 0; fd <= STDERR_FILENO; ++fd) {
     if (tcgetpgrp(fd) >= 0) return true;
@@ -283,7 +284,8 @@ absl::Status Child::CheckReach() {
 
 std::optional<pid_t> Child::Send(Signals::Signal signal) const {
   std::optional<pid_t> out_of_reach;
-  // The terminal has signalled trivet's whole process group.
+  // The command already has the signal, because the terminal has sent it to
+  // trivet's whole process group.
   if (signal.by_terminal && !has_group_) return out_of_reach;
   for (const pid_t process : Running()) {
     if (kill(process, signal.number) != 0 && errno == EPERM) {
@@ -295,7 +297,8 @@ std::optional<pid_t> Child::Send(Signals::Signal signal) const {
 
 void Child::Stop() const {
   std::set<pid_t> stopped;
-  // A process may have forked just before it was stopped.
+  // Repeat until no new process is found, because a process may have forked
+  // just before it was stopped.
   for (bool is_complete = false; !is_complete;) {
     is_complete = true;
     for (const pid_t process : Running()) {

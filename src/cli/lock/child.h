@@ -7,8 +7,9 @@
 // command can prompt for a password. If trivet dies for any reason, a Guard
 // kills the command and its descendants.
 //
-// Only /proc lists descendants. Without it, the command gets a process group of
-// its own, which stands in for them, unless that would cost it its terminal.
+// Only /proc lists descendants. Without /proc, the command gets a process group
+// of its own, and signals are sent to that group. The exception is a command
+// that has a terminal, which it would lose in a new group.
 //
 // The class Signals receives terminating signals through Next instead of
 // handlers. Signals that were ignored at startup stay ignored.
@@ -41,7 +42,7 @@ namespace cli {
 class Signals {
  public:
   struct Signal {
-    bool stops() const;  // As Ctrl-Z does.
+    bool stops() const;  // Whether the signal suspends, as Ctrl-Z does.
 
     int number = 0;            // 0: none.
     bool by_terminal = false;  // The whole process group received it.
@@ -59,8 +60,9 @@ class Signals {
   // PID 1, trivet inherits every orphan. REQUIRES: there is no Child.
   Signal Next(absl::Duration timeout) const;
 
-  // Reaps nothing, and also returns a signal that stops a process. Pass that
-  // one to Suspend, which returns when this process is continued.
+  // Like Next, but reaps no children, and also returns a signal that would
+  // suspend this process. Pass such a signal to Suspend, which returns when
+  // this process is continued.
   Signal NextOrStop(absl::Duration timeout) const;
   static void Suspend(Signal signal);
 
@@ -89,7 +91,8 @@ class Child {
                                      const Signals& signals,
                                      absl::FunctionRef<bool()> is_in_time);
 
-  // Returns the error that Start would, as far as it shows without starting.
+  // Returns the error that Start would return, as far as that is known without
+  // starting the program.
   static absl::Status CheckProgram(const std::string& program);
 
   // Returns an error that says which descendants Send would miss, if any.
@@ -104,7 +107,7 @@ class Child {
 
   // Returns the command's exit status, or 128 + N if signal N ended it. Returns
   // nullopt while the command runs. With `all`, or if a signal ended the
-  // command, it also does so while a descendant runs.
+  // command, the result is also nullopt while a descendant runs.
   std::optional<int> TryWait(bool all);
 
  private:
@@ -119,8 +122,9 @@ class Child {
 
   Guard guard_;
   bool has_group_;  // The command leads a process group.
-  // Descendants inherited from a shell that started trivet with "exec". They
-  // are not signalled. Later orphans of theirs count as the command's.
+  // The descendants that trivet has inherited from a shell that started it with
+  // "exec". They are not signalled. If they leave orphans later, those orphans
+  // count as the command's descendants.
   std::set<pid_t> inherited_;
 };
 

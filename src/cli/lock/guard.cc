@@ -64,14 +64,18 @@ absl::Status CannotCreate(const std::string& what, int error) {
                                       std::generic_category().message(error));
 }
 
-// A copy of a store's connection would keep it open after trivet has closed it.
+// Makes `fd` the standard output, and closes all other descriptors. Otherwise
+// the guard's copy of a connection to the store would keep that connection open
+// after trivet has closed it.
 void KeepOnlyAsStdout(int fd) {
   dup2(fd, STDOUT_FILENO);
   close(STDIN_FILENO);
 #ifdef SYS_close_range
   if (syscall(SYS_close_range, STDERR_FILENO, ~0U, 0) == 0) return;
 #endif
-  constexpr int kFilesMax = 4096;  // trivet's own have the lowest free numbers.
+  // This limit is enough, because trivet's descriptors have the lowest numbers
+  // that were free.
+  constexpr int kFilesMax = 4096;
   for (int other = STDERR_FILENO; other < kFilesMax; ++other) close(other);
 }
 
@@ -80,13 +84,15 @@ void ReportToParent(int number) {
       write(STDOUT_FILENO, &number, sizeof number);
 }
 
-// Sets `command` to 0 when that has ended. Returns false if no child is left.
+// Reaps the children that have ended. If the command is among them, reports its
+// result and sets `*command` to 0. Returns false if no child is left.
 bool ReapAndReport(pid_t* command) {
   while (true) {
     siginfo_t info{};
     if (waitid(P_ALL, 0, &info, WEXITED | WNOHANG | WNOWAIT) != 0) return false;
     if (info.si_pid == 0) return true;
-    // If the guard is killed before this report, trivet reaps the command.
+    // Report before reaping, so that trivet can reap the command itself if the
+    // guard is killed before the report.
     if (info.si_pid == *command) {
       ReportToParent(ResultIn(info));
       *command = 0;
@@ -108,8 +114,9 @@ bool ReapAndReport(pid_t* command) {
   if (command == 0) exec();
   const int started = command > 0 ? command : -errno;
   bool may_have_group = started > 0 && !IsProcUsable();
-  // With only a process group of its own, the guard would keep the command's
-  // group from becoming orphaned, and a stopped command would get no SIGHUP.
+  // The guard needs a session of its own. With only a process group of its own,
+  // the guard would keep the command's group from becoming orphaned, and a
+  // stopped command would get no SIGHUP.
   setsid();
   KeepOnlyAsStdout(reports);
   ReportToParent(started);

@@ -33,27 +33,30 @@ namespace cli {
 // False if /proc is missing, or is that of another PID namespace.
 bool IsProcUsable();
 
-// Reaps the ended children of the main thread, among which are all orphans, and
-// returns them. Another thread may be waiting for its own child, such as S3's
-// credential_process.
+// Reaps and returns the ended children of the main thread, which include all
+// orphans. The children of other threads are left alone, because such a thread
+// may be waiting for its own child, such as S3's credential_process.
 std::vector<siginfo_t> ReapChildren();
 
-// Returns the descendants of this process, parents first, except `spared` and
-// theirs. `child`, unless 0, is included even if /proc is not usable.
+// Returns the descendants of this process, parents first. Leaves out the
+// processes in `spared` and their descendants. `child`, unless it is 0, is
+// included even if /proc is not usable.
 std::vector<pid_t> Descendants(pid_t child, const std::set<pid_t>& spared);
 
 class Guard {
  public:
   // Starts the guard, whose child calls `exec` with all signals blocked. `exec`
-  // must not return. kResourceExhausted: no pipe or process can be created.
-  // If the child makes a process group, the guard also kills that group.
+  // must not return. Fails with kResourceExhausted if no pipe or process can be
+  // created. If the child makes a process group, the guard also kills that
+  // group.
   static absl::StatusOr<Guard> Start(absl::FunctionRef<void()> exec);
 
   Guard(Guard&& other) noexcept;
   Guard& operator=(Guard&&) = delete;
   ~Guard();  // Ends the guard, and leaves its descendants running.
 
-  pid_t pid() const { return pid_; }  // 0 once it has ended.
+  // Returns the guard's pid, or 0 once the guard has ended.
+  pid_t pid() const { return pid_; }
   pid_t command() const { return command_; }
 
   // Returns the command's exit status, or 128 + N if signal N ended it. This
@@ -74,7 +77,9 @@ class Guard {
   Guard(pid_t pid, int reports) : pid_(pid), reports_(reports) {}
 
   pid_t pid_;
-  int reports_;  // A pipe with the command's pid or -errno, then its result.
+  // The pipe on which the guard sends the command's pid or -errno, and later
+  // the command's result.
+  int reports_;
   pid_t command_ = 0;
   std::optional<int> result_;  // The exit status, or -N after signal N.
 };

@@ -47,7 +47,9 @@ std::vector<std::string> PartsOf(const std::string& lock,
   return names;
 }
 
-// A record's name has its period, so only a list can find every job.
+// Returns the names to read when the store's leases are not listed: the parts
+// of the shared lock, and the job's records for common periods. A record's name
+// contains the job's period, so only a listing can find every job.
 std::vector<std::string> UsualNamesUnder(const std::string& lock,
                                          const LockBackendTraits& traits) {
   std::vector<std::string> names =

@@ -32,17 +32,20 @@ struct ShownHolder : internal::Holding {
 
   std::string Foreigner() const;  // REQUIRES: is_foreign().
 
-  // Returns its line in `trivet lock status`.
+  // Returns this holder's line in the output of `trivet lock status`.
   std::string Line() const;
 
-  // Such as "shared, slot 3" or "waiting in line"; otherwise `if_exclusive`.
+  // Returns a text such as "shared, slot 3" or "waiting in line". For the
+  // holder of an exclusive lock, it returns `if_exclusive`.
   std::string State(const char* if_exclusive) const;
 
-  // In a line, or at the gate while others have slots.
+  // Whether this owner only waits for the lock: either in the lock's queue, or
+  // as a writer that holds a shared lock's gate while readers still hold slots.
   bool is_waiting = false;
 };
 
-// Asks on `err` for `word`. kCancelled: `in` has another answer.
+// Asks the user on `err` to type `word`. Fails with kCancelled if the answer on
+// `in` is anything else.
 absl::Status Confirm(const std::string& word, std::istream& in,
                      std::ostream& err);
 
@@ -60,8 +63,8 @@ class HolderStore {
   absl::StatusOr<std::vector<HeldLease>> Under(const std::string& prefix) const;
 
   // The leases named `lock`#...: the records of that job, and the parts of that
-  // shared lock. If listing fails, or is slow on Redis, it reads the usual
-  // names instead, and `gap` says what it may have missed, and why.
+  // shared lock. If listing fails, or is slow on Redis, RelatedTo reads the
+  // most common names instead. `gap` then says what may be missing, and why.
   struct Related {
     std::vector<HeldLease> leases;
     absl::Status gap;
@@ -73,7 +76,8 @@ class HolderStore {
     reporter_->Print("note: " + text);
   }
 
-  // Leaves out the records of jobs, which are no locks.
+  // Returns the holders of `leases`. Leaves out the records of jobs, which are
+  // stored as leases but are not locks.
   static std::vector<ShownHolder> HoldersIn(
       const std::vector<HeldLease>& leases);
 
@@ -103,8 +107,11 @@ class HolderStore {
   LockBackend* const backend_;  // May be null if the store is missing.
   Executor* const executor_;
   Reporter* const reporter_;
-  absl::Status* const missing_;  // Says what is, if anything.
-  const bool scans_;  // A list reads all keys, also those of applications.
+  // An error that says which part of the store does not exist yet, or OK.
+  absl::Status* const missing_;
+  // Whether listing the leases reads all keys of the store, including those of
+  // other applications.
+  const bool scans_;
 };
 
 }  // namespace cli

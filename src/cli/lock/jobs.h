@@ -21,7 +21,7 @@ namespace cli {
 struct ShownJob {
   // Such as "once per 1h" or "at most every interval".
   std::string Schedule() const;
-  // Returns its line in `trivet lock status`.
+  // Returns this job's line in the output of `trivet lock status`.
   std::string Line() const;
   // "running", "succeeded", "failed" or "unknown".
   const char* State() const;
@@ -32,7 +32,8 @@ struct ShownJob {
   bool is_running = false;
 };
 
-// Sorted by lock. `leases` must include the jobs' locks, if those are held.
+// Returns the jobs that have records in `leases`, sorted by lock. `leases` must
+// include the jobs' locks, if those are held.
 std::vector<ShownJob> JobsIn(const std::vector<HeldLease>& leases);
 
 }  // namespace cli

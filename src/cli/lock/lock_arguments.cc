@@ -123,8 +123,8 @@ void AddBackend(CLI::App* app, StoreChoice* store) {
 
 std::string CheckBackend(const StoreChoice& store,
                          const std::vector<std::string>& names) {
-  // As a name, the password would be stored and shown, and the wrong store
-  // used.
+  // Refuse a URL with a password as a lock's name. The password would be stored
+  // and shown, and the lock would be taken in the wrong store.
   for (const std::string& name : names) {
     const size_t scheme_end = name.find("://");
     if (scheme_end != name.npos &&
@@ -210,7 +210,8 @@ void AddModes(CLI::App* command, LockRun* run) {
             &run->conflict_status);
 }
 
-// CLI11's own rules would add a line to the help of each option.
+// Checks for bad values and conflicting options. CLI11 could check for
+// conflicts itself, but would then add a line to the help of each option.
 std::optional<CLI::ParseError> CheckOptions(const CLI::App& command) {
   using Codes = CLI::ExitCodes;
   if (!BadValue().empty())

@@ -35,7 +35,8 @@ absl::Status CheckBreakable(const HolderStore& store,
           ", and would not notice a broken lease; stop that client instead");
     }
   }
-  // No lease has this token, so it only tests the store's support and rights.
+  // No lease has an empty token, so this call breaks nothing. It only tests
+  // that the store supports breaking, and that the user has the right to do it.
   return store.Break({holders.front().stored.lock, {}}).status();
 }
 
@@ -46,8 +47,10 @@ absl::Status ConfirmBreak(const std::vector<ShownHolder>& holders,
   return Confirm("break", in, err);
 }
 
-// `status` shows those holders under both names. A user may lack the right to
-// read them.
+// Prints a note if the shared lock of the same name is held, because the
+// command `trivet lock status` shows that lock's holders under both names.
+// Errors are ignored, because the user may lack the right to read those
+// holders.
 void NameSharedLock(const HolderStore& store, const std::string& lock,
                     std::ostream& err) {
   if (internal::IsSharedName(lock)) return;
@@ -87,7 +90,8 @@ int BreakLock(const LockBreak& command, std::istream& in, std::ostream& out,
                      ? internal::SlotName(command.lock, *command.slot)
                      : command.lock);
     if (!holders.ok()) return holders.status();
-    // A waiter would start its work on the broken lease, and then be stopped.
+    // Leave the waiters' leases alone. A waiter would start its work on the
+    // broken lease, and then be stopped.
     holders->erase(
         std::remove_if(holders->begin(), holders->end(),
                        [](const auto& holder) { return holder.is_waiting; }),

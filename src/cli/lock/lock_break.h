@@ -20,7 +20,8 @@ namespace cli {
 struct LockBreak {
   StoreChoice store;
   std::string lock;
-  std::optional<int> slot;  // Without it, all holders of a shared lock.
+  // If `slot` is unset, the leases of all holders of a shared lock are broken.
+  std::optional<int> slot;
   bool yes = false;
 };
 

@@ -62,7 +62,8 @@ int ResetJob(const LockReset& command, std::istream& in, std::ostream& out,
   return HolderStore::With(command.store, out, [&](const HolderStore& store) {
     const auto holders = store.Of(command.lock);
     if (!holders.ok()) return holders.status();
-    // At its end, the run would write its record again.
+    // Refuse while the job is running, because the run would write its record
+    // again when it ends.
     if (!holders->empty()) {
       return absl::FailedPreconditionError(
           "the job " + Brief(command.lock) +

@@ -110,7 +110,8 @@ class Supervisor {
         waiter_(run, signals, executor, reporter) {}
 
   int Run(LockBackend& backend, LockClient* locks) {
-    // A typing error must not use up a period.
+    // Check the program before taking the lock, so that a mistyped command does
+    // not use up the job's run for this period.
     if (run_.is_job()) {
       const absl::Status found = Child::CheckProgram(run_.command[0]);
       if (!found.ok()) return ReportStartError(found);
@@ -118,8 +119,8 @@ class Supervisor {
     Warn("warning", Child::CheckReach());
     Waiter::Taken taken = waiter_.Take(locks, &backend);
     reporter_.PrintWarnings(backend);
-    if (waiter_.ended_by() != 0)
-      return 128 + waiter_.ended_by();  // ~Locks cancels.
+    // After a signal, the destructor of Locks cancels the wait.
+    if (waiter_.ended_by() != 0) return 128 + waiter_.ended_by();
     if (!taken.ok()) {
       const int status = ReportError(
           reporter_, internal::HolderNames().AddTo(taken.status(), run_.lock,
@@ -143,7 +144,8 @@ class Supervisor {
       variables.push_back(absl::StrCat("TRIVET_SLOT=", lease.slot()));
     if (const int signal = AwaitRenewal(lease); signal != 0)
       return 128 + signal;
-    // This process may be paused at any time, so the new one checks the clock.
+    // This process may be paused at any time, so the child process checks that
+    // the lease is still valid before it executes the command.
     const MonotonicTime now = executor_.Now();
     const MonotonicTime valid_until = now + lease.ValidFor();
     absl::StatusOr<Child> child =
@@ -194,8 +196,9 @@ class Supervisor {
       reporter_.Print(absl::StrCat(effect, ": ", status.message()));
   }
 
-  // After a slow grant, the command would be stopped as soon as it starts.
-  // Returns the signal that has ended the wait, or 0.
+  // Waits for a renewal if the lease has little time left, as after a slow
+  // grant. Otherwise the command would be stopped as soon as it starts. Returns
+  // the signal that has ended the wait, or 0.
   int AwaitRenewal(const Lease& lease) const {
     const absl::Duration enough =
         internal::StopMarginFor(run_.ttl, run_.grace) + run_.ttl / 4;
@@ -210,12 +213,16 @@ class Supervisor {
 
   // Forwards signals and monitors the lease until the command exits.
   int Watch(const Lease& lease, Child child) {
-    // Send SIGTERM this early, so the command can exit before the lease does.
+    // Send SIGTERM this long before the lease expires, so that the command can
+    // exit in time.
     const absl::Duration early = internal::StopMarginFor(run_.ttl, run_.grace);
     std::optional<MonotonicTime> kill_at;  // Set once SIGTERM was sent.
-    MonotonicTime valid_until;  // At least, before a refused renewal ends it.
+    // The latest expiry that the lease has had. It is remembered, because
+    // ValidFor no longer shows it once the store has refused a renewal.
+    MonotonicTime valid_until;
     while (true) {
-      // A shell ends at a signal, while its children may still be finishing.
+      // After a signal, wait for the descendants too. A shell ends at a signal,
+      // while its children may still be finishing.
       const std::optional<int> ended =
           child.TryWait(kill_at.has_value() || was_signalled_);
       if (ended.has_value() && is_stopped_) child.Send({SIGCONT, false});
@@ -245,7 +252,8 @@ class Supervisor {
       if (kill_at.has_value()) {
         timeout = *kill_at - executor_.Now();
         if (timeout <= absl::ZeroDuration()) {
-          // Repeat after each exit: that process may just have forked.
+          // SIGKILL is sent again after each exit, because the process that has
+          // exited may just have forked.
           const std::optional<pid_t> left = child.Send({SIGKILL, false});
           if (left.has_value()) {
             reporter_.Print(
@@ -261,7 +269,8 @@ class Supervisor {
   }
 
   void ForwardNextSignal(absl::Duration timeout, const Child& child) {
-    // Only now, so that a command whose lease was lost has its SIGTERM first.
+    // Continue a stopped command only now, so that it gets SIGTERM first if the
+    // lease was lost meanwhile.
     if (std::exchange(is_stopped_, false)) child.Send({SIGCONT, false});
     const Signals::Signal signal = signals_.NextOrStop(timeout);
     if (signal.stops()) {
@@ -297,9 +306,9 @@ class Supervisor {
   Executor& executor_;
   Reporter& reporter_;
   Waiter waiter_;
-  bool is_stopped_ = false;  // The command is, by Child::Stop.
+  bool is_stopped_ = false;  // Whether Child::Stop has suspended the command.
   bool was_signalled_ = false;
-  // The command may then exit with 0 before its work is done.
+  // An interrupted command may exit with 0 before its work is done.
   bool was_interrupted_ = false;
 };
 
@@ -320,7 +329,8 @@ int RunUnderLock(const LockRun& run) {
   const auto open = [&run](const LockClientOptions& options,
                            Reporter* reporter) -> absl::StatusOr<OpenedClient> {
     NoteDefaultStore(run, reporter);
-    // Without a limit, a mistyped address would wait for ever.
+    // Wait for an unreachable server only if --wait has a limit. Otherwise a
+    // mistyped address would make the tool wait forever.
     const bool waits_for_server =
         run.wait > absl::ZeroDuration() && run.wait != absl::InfiniteDuration();
     auto opened = OpenLocks(run.store, options, waits_for_server, reporter);

@@ -42,7 +42,9 @@ struct LockRun {
   std::optional<absl::Duration> once_per;
   std::optional<absl::Duration> at_most_every;
   OnceOptions once;
-  std::optional<int> conflict_status;  // In place of 75, and of 0 for a skip.
+  // If set, this exit status replaces kLockTimedOut, and also the 0 of a
+  // skipped run.
+  std::optional<int> conflict_status;
 
   bool is_job() const {
     return once_per.has_value() || at_most_every.has_value();
@@ -62,12 +64,13 @@ enum LockRunStatus {
 // Returns the exit status. Messages go to standard error.
 int RunUnderLock(const LockRun& run);
 
-// The same on the store that `open` returns, in place of `run.store`.
+// RunUnderLockOf is like RunUnderLock, but uses the store that `open` returns
+// in place of `run.store`.
 struct OpenedClient {
   Executor* executor;
   LockBackend* backend;
   LockClient* client;
-  std::shared_ptr<void> owner;  // Of the three.
+  std::shared_ptr<void> owner;  // Keeps the three objects above alive.
 };
 using OpenClient = absl::FunctionRef<absl::StatusOr<OpenedClient>(
     const LockClientOptions&, Reporter*)>;

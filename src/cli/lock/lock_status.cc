@@ -118,7 +118,7 @@ std::string JsonOf(const std::vector<ShownJob>& jobs) {
   return all.dump(2) + "\n";
 }
 
-// A user may lack the right to list, and still sees the holders.
+// A user who lacks the right to list leases still sees the lock's holders.
 absl::Status ShowLock(const HolderStore& store, const std::string& lock,
                       std::ostream& out) {
   const auto holders = store.Of(lock);

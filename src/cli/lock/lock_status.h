@@ -25,7 +25,7 @@ struct LockList {
   StoreChoice store;
   std::string prefix;
   bool json = false;
-  bool jobs = false;  // Lists them in place of the locks.
+  bool jobs = false;  // Lists the jobs instead of the locks.
 };
 
 // Both return the exit status. Errors go to standard error.

@@ -20,7 +20,8 @@ TRIVET_NAMESPACE_BEGIN
 namespace cli {
 namespace {
 
-// Avoids stdio: a thread blocked while holding its lock would block exit().
+// Avoids stdio, because a thread that blocks while it holds stdio's lock would
+// also block exit().
 void WriteToStderr(std::string_view text) {
   while (!text.empty()) {
     const ssize_t written = write(STDERR_FILENO, text.data(), text.size());

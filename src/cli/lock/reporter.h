@@ -22,7 +22,7 @@ namespace cli {
 
 class Reporter {
  public:
-  // Starts the thread. Without one, Print writes directly.
+  // Starts the thread. If the thread cannot start, Print writes directly.
   Reporter();
 
   // Waits up to a second for pending messages, then abandons them.
@@ -30,7 +30,7 @@ class Reporter {
   Reporter(const Reporter&) = delete;
   Reporter& operator=(const Reporter&) = delete;
 
-  // kResourceExhausted: there is no thread.
+  // Returns kResourceExhausted if the thread could not start.
   const absl::Status& status() const { return status_; }
 
   // Queues the line "trivet: MESSAGE".

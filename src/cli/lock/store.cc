@@ -89,7 +89,8 @@ bool StoreChoice::may_be_missing() const {
   if (all_users || (must_exist && !IsDefaultStore(*this))) return false;
   const std::string whole = StoreUrl(*this);
   if (internal::CheckStoreExists(whole).ok()) return false;
-  // A missing folder has always been an error.
+  // Only the file may be missing. A missing folder is an error, except for the
+  // default store.
   std::error_code ignored;
   return IsDefaultStore(*this) ||
          std::filesystem::exists(
@@ -194,13 +195,15 @@ absl::StatusOr<std::unique_ptr<Locks>> OpenLocks(
                            "wait_for_server", "true");
         LocksOptions options;
         options.client = client;
-        // The tool has its own messages for the same events.
+        // Silence the library's event log, because the tool prints its own
+        // messages for the same events.
         static const EventLog silent(nullptr);
         // NOLINTNEXTLINE(concurrency-mt-unsafe): no thread sets a variable.
         if (std::getenv("TRIVET_LOG") == nullptr)
           options.client.event_log = &silent;
         options.log = std::move(log);
-        // Each waiting process would take two of PostgreSQL's 100 connections.
+        // Turn `listen` off, because each waiting process would otherwise take
+        // two of PostgreSQL's 100 connections.
         return Locks::Open(
             WithOption(url, {"postgres://", "postgresql://"}, "listen"),
             std::move(options));

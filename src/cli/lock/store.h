@@ -24,9 +24,12 @@ struct StoreChoice {
   std::string url;  // --backend
   bool all_users = false;
   bool verbose = false;
-  bool must_exist = false;  // A mistyped SQLite file is an error.
+  // If set, a missing SQLite file is an error, because its name may be
+  // mistyped.
+  bool must_exist = false;
 
-  // Whether a command that only looks takes a missing file for an empty store.
+  // Whether a read-only command treats the store's missing file as an empty
+  // store.
   bool may_be_missing() const;
   bool has_url_option = false;
 };
@@ -37,16 +40,17 @@ std::string StoreUrl(const StoreChoice& choice);
 // Whether the store is a file that only this machine's processes share.
 bool IsDefaultStore(const StoreChoice& choice);
 
-// Whether the option or the variable is there, but empty.
+// Whether --backend or the environment variable for the URL is set, but empty.
 bool HasEmptyUrl(const StoreChoice& choice);
 
-// Opens the store, and creates nothing but the one of --all-users.
-// `reporter` must outlive the store.
+// Opens the store. Does not create a missing store, except the store of
+// --all-users. `reporter` must outlive the store.
 absl::StatusOr<std::unique_ptr<LockBackend>> OpenStore(
     const StoreChoice& choice, Executor* executor, Reporter* reporter);
 
-// The same with a client, whose ttl the store must support. It creates what is
-// missing. With `waits_for_server`, every store retries a closed port.
+// Like OpenStore, but adds a client, and creates whatever is missing. The store
+// must support the client's ttl. With `waits_for_server`, every kind of store
+// keeps trying to connect while the server's port is closed.
 absl::StatusOr<std::unique_ptr<Locks>> OpenLocks(
     const StoreChoice& choice, const LockClientOptions& client,
     bool waits_for_server, Reporter* reporter);

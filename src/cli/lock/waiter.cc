@@ -93,9 +93,10 @@ void Waiter::Hurry() {
   hurry_until_ = std::min(hurry_until_, executor_.Now() + kHurriedWaitMax);
 }
 
-// Where waiters poll, a loop over past periods would take the lock again before
-// the scheduled run sees it free. So a run with --at leaves a free lock to a
-// caller that has shown its period in a note.
+// Makes a run with --at leave a free lock to a scheduled run that is waiting.
+// The scheduled run announces its period in a *note*, which is a lease under a
+// special name. On a store whose waiters poll, a loop over past periods would
+// otherwise take the lock again before the scheduled run sees it free.
 void Waiter::GiveWay(LockBackend* backend, MonotonicTime until) {
   if (!run_.once_per.has_value() || run_.once.at == run_.once.default_at ||
       backend->Traits().fair)
@@ -186,8 +187,8 @@ LockClient::Waiting Waiter::StartTaking(LockClient* locks, absl::Duration wait,
   return locks->LockSharedAsync(run_.lock, wait, std::move(taken), *run_.limit);
 }
 
-// Prints once for each outage. Short ones stay silent, because cron mails any
-// output.
+// Prints one message for each outage. A short outage is not reported, because
+// cron mails any output.
 void Waiter::ReportOutage(const absl::Status& attempt) {
   const MonotonicTime now = executor_.Now();
   if (!absl::IsUnavailable(attempt)) {

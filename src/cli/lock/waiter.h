@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Waiter: the waits of `trivet lock run` for its store. A signal ends each.
+// Waiter: makes the blocking calls of `trivet lock run` to its store. A
+// terminating signal ends any of these waits.
 //
 // Thread safety: for the thread that reads the signals.
 
@@ -38,16 +39,18 @@ class Waiter {
         executor_(*executor),
         reporter_(*reporter) {}
 
-  // Waits for the lock. The result is nullopt if the period is done.
+  // Waits for the lock. The result is nullopt if the job is already done for
+  // this period.
   Taken Take(LockClient* locks, LockBackend* backend);
 
-  // As in Lease. Both fail if the store does not answer in time.
+  // These two methods are like those of Lease, but fail if the store does not
+  // answer in time.
   absl::Status MarkDone(Lease* lease);
   absl::Status Release(Lease* lease);
   void MarkFailed(Lease* lease, const std::string& cause);
 
-  // Gives those three calls 3 s in all. A supervisor kills a process soon after
-  // asking it to stop; Docker does so after 10 s.
+  // Limits MarkDone, Release and MarkFailed to 3 s in total. A supervisor kills
+  // a process soon after asking it to stop; Docker does so after 10 s.
   void Hurry();
 
   // The signal that has ended a wait, or 0.
@@ -72,7 +75,9 @@ class Waiter {
   Reporter& reporter_;
   int ended_by_ = 0;
   MonotonicTime hurry_until_ = MonotonicTime::InfiniteFuture();
-  bool may_give_up_ = false;  // It would not go on waiting for the store.
+  // Whether the current wait ends within BackendTimeout. ReportOutage then does
+  // not print "still waiting".
+  bool may_give_up_ = false;
   MonotonicTime report_outage_at_ = executor_.Now() + BackendTimeout();
 };
 

@@ -49,8 +49,9 @@ class MemberList {
   // Fails if the nodes so far need more points than a ring can have.
   absl::Status CheckPoints(size_t offset) const;
 
-  void NoteIdsThatDifferInCase();    // After the last Add.
-  void NoteHeadingAboveAddresses();  // The same.
+  // Call these two methods after the last Add.
+  void NoteIdsThatDifferInCase();
+  void NoteHeadingAboveAddresses();
 
   // Returns the index of the pool that --pool names, or of the only one. `kind`
   // is the file's word for a pool.
@@ -70,7 +71,9 @@ class MemberList {
   bool has_chosen_pool() const { return has_chosen_pool_; }
 
   MembersFile file;
-  bool options_may_follow = false;  // If so, Add does not check the points.
+  // Set if the ring's options may come later in the file. Add then does not
+  // check the limit on points.
+  bool options_may_follow = false;
 
  private:
   struct Place {
@@ -85,9 +88,11 @@ class MemberList {
   NodeChecker checker_;
   bool has_chosen_pool_ = false;
   uint64_t weight_sum_ = 0;
-  uint32_t weight_divisor_ = 0;  // The greatest common one.
-  std::string port_hint_;  // For errors that a port read as a weight causes.
-  // By the hash of the id, so that each id is in memory only once.
+  uint32_t weight_divisor_ = 0;  // The greatest common divisor of the weights.
+  // A hint that a port may have been read as a weight. It is appended to the
+  // errors that this mistake can cause.
+  std::string port_hint_;
+  // The key is the hash of a node's id, so that each id is in memory only once.
   std::unordered_multimap<size_t, Place> places_;
   std::set<std::string> topics_;
 };
@@ -108,8 +113,9 @@ absl::Status ParseNginxMembers(std::string_view text, MemberList* members);
 // Parses all of `text` as one JSON document.
 absl::Status ParseJsonMembers(std::string_view text, MemberList* members);
 
-// Other programs' files, which none of the parsers above accepts. Each test
-// looks only for a mark of its format.
+// The following functions handle other programs' files, which none of the
+// parsers above accepts. Each Is... function looks only for a telltale sign of
+// its format.
 bool IsNginxFile(std::string_view text);
 bool IsTwemproxyFile(std::string_view text);
 absl::Status ParseTwemproxyFile(std::string_view text, MemberList* members);

@@ -126,7 +126,8 @@ class RowScanner {
       if (Take(open)) return QuotedWord(close);
     }
     const std::string_view start = rest_;
-    // Between other separators, the comma of "2,0" is a decimal one.
+    // If the fields are not separated by commas or blanks, the comma of "2,0"
+    // is a decimal comma.
     const char separator =
         row_.separator == ' ' ? table_separator_ : row_.separator;
     if (separator != ' ' && separator != ',') {
@@ -200,7 +201,8 @@ bool MayBeThousands(std::string_view text) {
          NumberOf(text.substr(point + 1)).has_value();
 }
 
-// Moves the point in the text, because a double would round off a fraction.
+// Applies the exponent by moving the decimal point in the text, because a
+// double would round off a small fraction.
 std::optional<uint32_t> WeightOf(std::string_view text) {
   constexpr size_t kDigitsMax = 64;
   if (MayBeThousands(text)) return std::nullopt;

@@ -32,11 +32,11 @@ struct MemberRow {
   std::string_view comment;  // Points into the line, at the '#'.
 };
 
-// `table_separator` is that of the table's heading, or ' ' if there is none. A
-// tab is a blank unless it is that separator. Drops a list's bullet, and a
-// comma or semicolon at the end.
-// kInvalidArgument: a quote is open or misplaced, separators are mixed, or
-// there are more than kMembersMax fields.
+// Splits `line`. `table_separator` is the separator of the table's heading, or
+// ' ' if there is no heading. A tab counts as a blank unless it is that
+// separator. Drops a list's bullet, and a comma or semicolon at the end. Fails
+// with kInvalidArgument if a quote is open or misplaced, separators are mixed,
+// or there are more than kMembersMax fields.
 absl::StatusOr<MemberRow> SplitRow(std::string_view line, char table_separator);
 
 enum Column { kIdColumn, kWeightColumn, kZoneColumn, kOtherColumn };

@@ -37,10 +37,12 @@ struct MembersFile {
   std::vector<RingNode> nodes;
   HashRingOptions options;  // The defaults, overridden by the file.
 
-  // For the user: where a line was not taken word for word, or looks wrong.
+  // Notes for the user about lines that were not taken literally, or look
+  // wrong.
   std::vector<std::string> notes = {};
 
-  // Set if the file has nginx's or twemproxy's lines: that program's placement.
+  // If the file is in the format of nginx or twemproxy, this is the placement
+  // that the program uses.
   std::optional<Placement> written_for = std::nullopt;
 
   // Set if the options come from a pool in that program's configuration.

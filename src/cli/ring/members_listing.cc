@@ -111,7 +111,7 @@ void AddKubernetesObject(const Document& object, Services* services) {
   }
 }
 
-// A service without an address has that of its node.
+// If Consul lists no address for a service, the service has its node's address.
 void AddConsulEntry(const Document& entry, Services* services) {
   const Document& service = At(entry, "Service");  // In an answer about health.
   const bool is_nested = service.is_object();
@@ -135,7 +135,8 @@ void AddConsulEntry(const Document& entry, Services* services) {
       .push_back(instance);
 }
 
-// A name has only the parts that this file needs to tell its pools apart.
+// Returns the pools' names. A name has only the parts that are needed to tell
+// the pools of this listing apart.
 std::vector<std::string> PoolNames(
     const Services& services,
     std::vector<const std::vector<Instance>*>* pools) {

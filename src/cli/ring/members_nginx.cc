@@ -290,7 +290,8 @@ class NginxReader {
                           ", but counts as one node here; to see their shares, "
                           "list them");
       } else if (word == "down") {
-        // --remove then shows where nginx has sent this server's keys.
+        // Keep a "down" server that --remove names, so that the report shows
+        // where nginx has sent this server's keys.
         if (members_.IsToBeRemoved(node.id)) continue;
         members_.Note(
             offset, "down",

@@ -50,7 +50,8 @@ bool HasNoEffectOnOwners(std::string_view setting) {
 
 struct Server {
   RingNode node;
-  size_t hashed_size;  // Of the start of the id that twemproxy hashes.
+  // twemproxy hashes only this many bytes at the start of the id.
+  size_t hashed_size;
   size_t offset;
 };
 
@@ -96,7 +97,8 @@ absl::Status AddServers(const std::vector<YamlText>& lines,
     if (!server.ok()) return server.status();
     servers.push_back(*std::move(server));
   }
-  // twemproxy's order decides between equal points.
+  // Sort the servers as twemproxy does, because their order decides which
+  // server owns a point that several of them have.
   std::stable_sort(
       servers.begin(), servers.end(), [](const Server& a, const Server& b) {
         return a.hashed_size != b.hashed_size ? a.hashed_size < b.hashed_size

@@ -26,7 +26,8 @@ namespace cli {
 
 namespace {
 
-// About an eighth more. It stays a round multiple of 4, as ketama needs.
+// Returns a count that is about an eighth larger. The result is a round number,
+// and a multiple of 4 as ketama requires.
 uint32_t NextPointCount(uint32_t count) {
   uint32_t step = 4;
   while (100 * step <= count) step *= 10;

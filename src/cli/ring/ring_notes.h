@@ -48,7 +48,8 @@ class RingNotes {
   bool has_key_line_ = false;
   bool has_short_hash_ = false;
   bool has_tag_ = false;
-  bool is_tag_from_file_ = false;  // Also if there is none.
+  // True unless the members file's hash tag is overridden by --hash-tag.
+  bool is_tag_from_file_ = false;
 };
 
 }  // namespace cli

@@ -54,9 +54,12 @@ struct Moves {
         ReplicaPolicy policy);
 
   size_t replicas;
-  double share = 0;         // Of all keys; beyond 1 if keys are copied twice.
+  // The fraction of all keys that is copied. It can exceed 1, because a key may
+  // be copied to several nodes.
+  double share = 0;
   std::vector<Move> pairs;  // Sorted by (from, to).
-  std::vector<RangeTransfer> transfers;  // Those of Diff that have keys.
+  // The transfers from Diff that contain keys.
+  std::vector<RangeTransfer> transfers;
 };
 
 struct Change {

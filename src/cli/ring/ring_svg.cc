@@ -68,7 +68,7 @@ constexpr double kCentreY = 388;
 constexpr double kRadius = 262;
 
 struct Band {
-  double radius;  // Of its middle.
+  double radius;  // Measured to the middle of the band.
   double width;
   size_t CircleArc::*owner;
 };

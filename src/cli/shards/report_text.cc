@@ -49,7 +49,8 @@ void PrintCrowdedShards(const ShardReport& report, std::ostream& out) {
   out << (count > kShardsShownMax ? " ... --json lists all\n" : "\n");
 }
 
-// The table may be wrong then, so it is not shown.
+// Prints the alarm without the shard table, because the table may be wrong
+// during an alarm.
 void PrintAlarm(const ShardReport& report, std::ostream& out) {
   out << "ALARM: " << NoteText(report.alarm)
       << "\n\ncluster: " << report.cluster << "\nnodes that have answered:";

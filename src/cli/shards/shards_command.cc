@@ -72,8 +72,9 @@ absl::Status AwaitDrain(const ShardRouter& router, const std::string& id,
   return absl::OkStatus();
 }
 
-// Nodes cannot report that the store refuses their writes. This write expects a
-// register that never exists, so it changes nothing.
+// Tests whether the store accepts writes, because nodes cannot report that the
+// store refuses theirs. The test write expects a register that never exists, so
+// it changes nothing.
 absl::Status CheckStoreHasRoom(VersionedStore* store,
                                const std::string& table) {
   std::promise<absl::Status> refusal;
@@ -102,7 +103,8 @@ absl::Status ShowStatus(VersionedStore* store, const ShardsCommand& command,
   return absl::OkStatus();
 }
 
-// Prints each new reason for which `attempt` has to be repeated.
+// Repeats `attempt` while it fails with an error that `may_pass` accepts as
+// temporary. Prints each new error.
 absl::Status Repeat(absl::FunctionRef<absl::Status()> attempt,
                     absl::FunctionRef<bool(const absl::Status&)> may_pass,
                     std::ostream& out) {
@@ -162,7 +164,9 @@ absl::Status ProveCopies(const ShardRouter& router,
                          const ShardsCommand& command, std::ostream& out) {
   const auto executor = ThreadExecutor::Create({1});
   if (!executor.ok()) return executor.status();
-  // The proof takes twice the nodes' `poll`, which the tool does not know.
+  // The nodes need two of their poll intervals to prove that they have their
+  // copies. The tool does not know that interval, so it doubles the timeout
+  // after each attempt that times out.
   absl::Duration timeout = 4 * ShardOptions().poll;
   return Repeat(
       [&] {
@@ -186,7 +190,7 @@ absl::Status CanStop(const ShardRouter& router, const ShardsCommand& command,
   return status;
 }
 
-// Prints `change` if the order that causes it has succeeded.
+// Prints `change` if `order`, the result of requesting that change, is OK.
 absl::Status Announce(absl::Status order, const std::string& change,
                       std::ostream& out) {
   if (order.ok())
@@ -213,10 +217,11 @@ absl::Status Drain(const ShardRouter& router, const ShardsCommand& command,
                     Shown(command.id) + " will hand over its shards", out);
   if (status.ok()) status = AwaitDrain(router, command.id, out);
   if (!status.ok()) return status;
-  // The nodes that the table lists instead may have died unnoticed.
+  // Ask the nodes that now have the shards to prove that they have their
+  // copies, because those nodes may have died unnoticed.
   status = ProveCopies(router, command, out);
   if (absl::IsUnimplemented(status) || absl::IsNotFound(status))
-    status = absl::OkStatus();  // Such nodes give no proof.
+    status = absl::OkStatus();  // CanStop cannot get a proof in these cases.
   if (status.ok())
     out << Shown(command.id) << " has no shards left, and can be stopped.\n";
   return status;

@@ -62,7 +62,8 @@ class DatabaseSource final : public TxnSource {
                   TxnReports* reports) override {
     if (!unread_.empty()) return;
     std::vector<internal::ReceiptAudit::Loss> losses;
-    // With a clock that stands still, it checks every row.
+    // The audit gets a clock that stands still, so that it checks every row in
+    // this one call.
     const absl::Status status = internal::ReceiptAudit().Continue(
         databases, {database_.get()}, [] { return internal::RecoveryTime(); },
         &losses);
@@ -80,7 +81,8 @@ class DatabaseSource final : public TxnSource {
 
   absl::Status ReadDecision(const TxnId& id, TxnReport* report) override {
     if (Decides(id)) report->commit_point = database_->display_name();
-    // An id of version 1 can have rows in several tables, and a commit wins.
+    // A transaction whose id has the format of version 1 can have decision rows
+    // in several tables. If any of those rows is a commit, the commit counts.
     const bool may_hold = internal::MayHoldDecision(*database_, id) &&
                           (unread_.empty() || Decides(id));
     if (may_hold && report->decision != Decision::kCommit) {
@@ -133,7 +135,8 @@ class DatabaseSource final : public TxnSource {
           branch->second.state == internal::repair::BranchReport().state)
         states[id] = &branch->second.state;
     }
-    // The audit skips a database that names no run of its server.
+    // The audit skips a database whose ReadServerRun is empty, so nothing is
+    // known about that database's branches.
     if (states.empty() || database->ReadServerRun().value_or("").empty())
       return;
     const auto prepared = database->ListPrepared();
@@ -162,7 +165,7 @@ class DatabaseSource final : public TxnSource {
 
   const std::unique_ptr<Database> database_;
   std::string unread_;
-  std::set<TxnId> commits_;  // The unfinished ones.
+  std::set<TxnId> commits_;  // The commits that are not finished.
 };
 
 }  // namespace

@@ -49,7 +49,8 @@ std::unique_ptr<ToolLog> ToolLog::InFolder(const std::string& directory) {
   return log;
 }
 
-// A concurrent trim of files can look like damage, but not every time.
+// Reading a file log can fail as if the log were damaged when its role trims it
+// at the same time. So a failed read of a file log is repeated.
 absl::Status ToolLog::Read() {
   constexpr int kRepeatsForFiles = 10;
   absl::Status status = Load(read_);

@@ -24,7 +24,7 @@ namespace cli {
 class ToolLog final : public internal::repair::StoredLog {
  public:
   using Reader = std::function<absl::Status(LogStore::Visitor)>;
-  // Opens the log whose name is this one's and `suffix`.
+  // Opens the log whose name is this log's name followed by `suffix`.
   using Opener = std::function<absl::StatusOr<std::unique_ptr<LogStore>>(
       const std::string& suffix)>;
   using PlaceReader = std::function<absl::StatusOr<std::string>()>;
@@ -59,7 +59,7 @@ class ToolLog final : public internal::repair::StoredLog {
  private:
   absl::StatusOr<LogStore*> TakeOver() override;
 
-  std::string directory_;  // Of a file log.
+  std::string directory_;  // Empty unless the log is a file log.
   Reader read_;
   Opener open_;
   HomeReader read_home_;

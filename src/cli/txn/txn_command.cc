@@ -112,7 +112,8 @@ absl::Status AcceptOrRetire(const TxnCommand& command,
           << "\n";
   }
   if (!status.ok() || command.retired) return status;
-  // From now on these count as applied, and the logs forget their work.
+  // Print the lost commits for a manual repair. From now on they count as
+  // applied, and the logs forget their payloads.
   for (const auto& [id, report] : *reports) {
     if (LacksCommit(report))
       out << "repair by hand: " << TxnText(id, report, /*with_work=*/true);
@@ -164,7 +165,8 @@ absl::Status List(const TxnInputs& inputs, bool json, std::ostream& out,
   if (!reports.ok()) return reports.status();
   const auto losses = FindLosses(inputs.sources, kToolAdvice);
   if (!losses.ok()) return losses.status();
-  // A read-only store does not tell its place, but no role can move to it.
+  // Ignore an error of PlanMoves. A read-only store does not report its
+  // location, but no role can move to such a store anyway.
   const auto moves = PlanMoves(inputs.sources).value_or(std::vector<Repair>());
   std::vector<std::string> unread = inputs.unread;
   for (const auto& source : inputs.sources) {
@@ -195,7 +197,8 @@ absl::Status List(const TxnInputs& inputs, bool json, std::ostream& out,
   return absl::OkStatus();
 }
 
-// A copy may be retired, so that it can be the data of another participant.
+// Fails or warns if a source is a copy of a participant's data. Retiring a copy
+// is allowed, so that the copy can become the data of another participant.
 absl::Status CheckForCopies(const TxnCommand& command,
                             const TxnSources& sources, std::ostream& err) {
   for (const auto& source : sources) {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Notices that a database among the sources is a copy of its participant's.
-// An audit of a copy shows losses that the participant does not have.
+// Notices that a database among the sources is a copy of a participant's
+// database. An audit of a copy shows losses that the participant does not have.
 
 #ifndef TRIVET_SRC_CLI_TXN_TXN_COPIES_H_
 #define TRIVET_SRC_CLI_TXN_TXN_COPIES_H_
@@ -19,7 +19,8 @@ namespace cli {
 
 struct Original {
   std::string path;
-  bool is_here = false;  // Otherwise it is on another machine, or was moved.
+  // False if the file is on another machine, or was moved.
+  bool is_here = false;
 };
 
 // Returns the file on which the participant of `data` ran last, if `data` is
@@ -27,7 +28,8 @@ struct Original {
 std::optional<Original> OriginalOf(const TxnSources& sources,
                                    internal::ResourceData* data);
 
-// Says so, and what to do.
+// Returns a message that says that `data` is a copy of `original`, and what to
+// do about it.
 std::string DescribeCopy(const internal::ResourceData& data,
                          const Original& original);
 

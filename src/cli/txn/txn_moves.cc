@@ -57,7 +57,8 @@ absl::StatusOr<std::vector<internal::repair::Repair>> PlanMoves(
   for (const auto& source : sources) {
     internal::repair::StoredLog* const log = source->log();
     if (log == nullptr) continue;
-    // Only an elected role has a home.
+    // Only an elected role has a home, which is the recorded location of its
+    // log and data; see facades/roles/home.h.
     absl::StatusOr<internal::Home> home = internal::DecodeHome(log->ReadHome());
     if (!home.ok()) continue;
     const absl::StatusOr<std::string> log_place = log->ReadPlace();

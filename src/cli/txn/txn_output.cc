@@ -29,7 +29,7 @@ std::string NameShown(std::string_view name, const std::string& display_name) {
              : Shown(display_name);
 }
 
-// Whole, because a repair by hand needs it.
+// Does not shorten the payload, because a manual repair needs all of it.
 std::string Quoted(const std::string& work) {
   const std::string shown = Shown(work);
   return shown == work ? "\"" + work + "\"" : shown;

@@ -17,7 +17,8 @@ namespace cli {
 
 std::string TxnText(const TxnId& id, const TxnReport& report, bool with_work);
 
-// An object with work for `show`, and an array without for `list`.
+// The first overload, for `show`, returns an object that includes the payloads.
+// The second, for `list`, returns an array without payloads.
 std::string TxnJson(const TxnId& id, const TxnReport& report);
 std::string TxnJson(const TxnReports& reports);
 

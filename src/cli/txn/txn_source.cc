@@ -51,7 +51,9 @@ absl::StatusOr<std::set<std::string>> FoldersIn(const std::string& folder) {
   std::error_code error;
   for (std::filesystem::directory_iterator at(folder, error), end;
        !error && at != end; at.increment(error)) {
-    std::error_code unknown;  // Reading it then reports the cause.
+    // An entry of unknown type counts as a folder, so that reading it reports
+    // the cause.
+    std::error_code unknown;
     if (at->is_directory(unknown) || unknown)
       names.insert(at->path().filename());
   }
@@ -60,7 +62,8 @@ absl::StatusOr<std::set<std::string>> FoldersIn(const std::string& folder) {
                       Shown(folder) + ": " + error.message());
 }
 
-// Returns "" also if that is unknown.
+// Returns the holder of the role's lease, or "" if there is no holder or the
+// holder cannot be read.
 std::string LeaderOf(const std::string& store, const std::string& role) {
   constexpr absl::Duration kTimeout = absl::Seconds(5);
   const auto locks = Locks::Open(store);
@@ -142,7 +145,8 @@ class SourceOpener {
     return schema.empty() ? kDefaultSchema : schema;
   }
 
-  // Each log is read once, because resolving locks it.
+  // Adds each log only once, even under several paths, because `resolve` locks
+  // the log.
   void AddFileLog(const std::string& directory, const std::string& found_as) {
     std::error_code error;
     const std::string real = std::filesystem::canonical(directory, error);
@@ -261,9 +265,9 @@ class SourceOpener {
   }
 
   TxnInputs inputs_;
-  std::string
-      text_;  // Of the URL that is being added, if it names a whole store.
-  // Logs and databases, by their place in a URL.
+  // The URL that is being added, or "" if it does not name a whole store.
+  std::string text_;
+  // The locations of the databases that the user has named.
   std::set<std::string> named_;
   std::set<std::string> resources_;
   std::map<std::string, std::unique_ptr<TxnSource>> logs_;

@@ -33,7 +33,8 @@ struct TxnInputs {
 // Each text is the directory of a file log, or a URL.
 absl::StatusOr<TxnInputs> OpenTxnSources(const std::vector<std::string>& texts);
 
-// Missing rights only leave its table unread.
+// If the user lacks the right to read the database's table, that is not an
+// error. The source then reports the table as unread.
 std::unique_ptr<TxnSource> NewDatabaseSource(
     std::unique_ptr<Database> database);
 
