@@ -25,8 +25,8 @@ using testing::ExecutorSubject;
 using testing::Finding;
 
 // Compares Now() with the steady clock across a sleep. Returns "" if they
-// agree. Each reading lies between two of the steady clock, so a stall only
-// widens the accepted range.
+// agree. Each call of Now() lies between two readings of the steady clock, so a
+// stall of the machine only widens the accepted range.
 std::string CompareClocks(const Executor& executor, const testing::Pace& pace) {
   constexpr absl::Duration kTick = absl::Milliseconds(20);
   std::string difference;
@@ -73,7 +73,8 @@ Finding NowAdvancesInsideATask(ExecutorSubject& subject) {
   return trial.Result();
 }
 
-// A correct clock may start at the time of day, so equality alone is no proof.
+// Shifts the time of day if the subject can. A correct clock may start at the
+// time of day, so a Now() that equals the time of day does not prove a bug.
 Finding NowIgnoresTheTimeOfDay(ExecutorSubject& subject) {
   constexpr absl::Duration kStep = absl::Hours(48);
   const MonotonicTime before = subject.executor()->Now();

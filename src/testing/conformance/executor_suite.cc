@@ -161,8 +161,9 @@ Finding PostStartsTheTasksOfOneThreadInOrder(ExecutorSubject& subject) {
     subject.executor()->Post([=] { runs->Ran(i); });
   }
   trial.Await([&] { return runs->AllRan(); }, "a posted task never ran");
-  // An overtaken task must have started without recording itself yet, so it
-  // occupies one of the other threads.
+  // Tasks start in order, but may record themselves out of order. A task that
+  // was overtaken has then started without recording itself yet, so it occupies
+  // one of the other threads.
   const size_t others = static_cast<size_t>(subject.threads()) - 1;
   runs->pace.Update([&] {
     for (size_t at = 0; at < runs->order.size(); ++at) {
@@ -178,7 +179,8 @@ Finding PostStartsTheTasksOfOneThreadInOrder(ExecutorSubject& subject) {
 
 Finding PostAtRunsATaskOnce(ExecutorSubject& subject) {
   const auto runs = NewRuns(subject);
-  const MonotonicTime now = subject.executor()->Now();  // Deadlines repeat.
+  // Read the clock only once, so that several tasks get the same deadline.
+  const MonotonicTime now = subject.executor()->Now();
   for (size_t i = 0; i < kTasks; ++i) {
     subject.executor()->PostAt(
         now + absl::Milliseconds(5) + absl::Microseconds(200 * (i % 7)),

@@ -221,7 +221,8 @@ Finding AnotherThreadMayMakeTheCalls(Subject& subject) {
 Finding ASecondOpenerIsRefused(Subject& subject) {
   KeyValueTrial trial(subject);
   trial.Write({{"a", "before"}});
-  // A refused opener may release the lock when it closes the lock's file.
+  // Try twice, because the first refused opener may release the lock when it
+  // closes the lock's file.
   for (int attempt = 0; attempt < 2 && trial.ok(); ++attempt) {
     const std::optional<absl::Status> opened = subject.OpenRival();
     if (!opened.has_value()) return internal::NeedsHook("OpenRival()");

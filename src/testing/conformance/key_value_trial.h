@@ -33,11 +33,12 @@ class KeyValueTrial : public Trial {
   explicit KeyValueTrial(testing::KeyValueStoreSubject& subject)
       : Trial(subject.pace()), subject_(subject) {}
 
-  // Ends the failure text of each later check, to say when it ran and which
-  // mistake is likely.
+  // `hint` is appended to the failure text of each later check. It says when
+  // the check ran, and which mistake is likely.
   void set_hint(std::string hint) { hint_ = std::move(hint); }
 
-  // Updates the model if the write succeeds. Write also expects that success.
+  // Both methods update the model if the write succeeds. Write also fails the
+  // trial if the write fails.
   absl::Status TryWrite(const Store::Writes& writes);
   void Write(const Store::Writes& writes);
 
@@ -50,7 +51,8 @@ class KeyValueTrial : public Trial {
                   size_t limit);
   void ExpectContents();
 
-  // Stops and starts the store. Returns false if the subject lacks `how`.
+  // Stops and starts the store. Returns false if the subject cannot stop the
+  // store in the way that `how` names.
   bool Restart(End how);
 
   // Reads the whole store after a write of `writes` with an unknown outcome.

@@ -35,7 +35,9 @@ Finding KeptIf(bool kept, const std::string& failure) {
   return kept ? Finding::Kept() : Finding::Broken(failure);
 }
 
-// For a failure that no stall explains.
+// Fails the trial unless `kept`. Use this function for a failure that a stall
+// of the machine cannot explain, because the suite never excuses such a
+// failure.
 Finding AlwaysKeptIf(LockTrial& trial, bool kept, const std::string& failure) {
   trial.Expect(kept, failure);
   return trial.Result();
@@ -64,7 +66,8 @@ Finding ExclusiveAfterRelease(LockTrial& trial) {
 }
 
 // Starts several Acquires of `lock` at once, and returns how many were granted.
-// None may be: a quorum can split its votes. Releases all but `keep` of those.
+// The result may be 0, because a quorum can split its votes. Releases all but
+// `keep` of the granted leases.
 int RaceFor(LockTrial& trial, const std::string& lock, const std::string& round,
             int keep) {
   trial.BeginAnew();
@@ -103,7 +106,7 @@ Finding ARaceHasOneWinner(LockTrial& trial) {
     if (RaceFor(trial, std::to_string(i), "late", /*keep=*/0) > 1)
       return broken("expired");
   }
-  // One backend may queue its own requests, so that they have not raced.
+  // One backend may queue its own requests, so a real race needs a second one.
   if (trial.subject().rival() == nullptr) return internal::NeedsHook("rival()");
   return Finding::Kept();
 }
@@ -280,8 +283,8 @@ Finding Ends(LockTrial& trial) {
       "an unrenewed lease did not expire within five ttls");
 }
 
-// As cron does after a crash. The first process may be refused, as long as the
-// second gets the lock.
+// After the holder's crash, each new process tries the lock only once, as under
+// cron. The first process may be refused, as long as the second gets the lock.
 Finding EndsForAProcessThatTriesOnce(LockTrial& trial) {
   trial.Acquire("lock", "dies").IgnoreError();
   if (!trial.Restart()) return internal::NeedsHook("Restart()");

@@ -156,7 +156,8 @@ Finding TheLongestTtlIsKept(LockTrial& trial) {
         return broken(ttls[i], "was not granted: " + reply.status().ToString());
     }
   }
-  // By then, a renewal that had no effect has let its lease end.
+  // Wait until the original ttl has passed, so that a lease whose renewal had
+  // no effect has ended.
   if (ttls[0] > 2 * trial.ttl()) trial.Pass(trial.ttl() * 1.1);
   for (size_t i = 0; i < ttls.size(); ++i) {
     for (const char* const kind : {"a", "r"}) {

@@ -26,7 +26,8 @@ testing::Finding ListsWhatIsHeld(LockTrial& trial) {
   const auto none = trial.ListHeld("");
   if (absl::IsUnimplemented(none.status()))
     return testing::Finding::NotChecked("the backend has no ListHeld");
-  // The prefix has what patterns in SQL, Redis and URLs would interpret.
+  // The prefix has characters that are special in SQL and Redis patterns and in
+  // URLs.
   const std::string prefix = "A/%_*[\\\xff";
   const absl::Duration ttl = trial.ClampTtl(100 * trial.ttl());
   std::map<std::string, FencingToken> expected;

@@ -101,7 +101,8 @@ class LockTrial : public Trial {
     RecordStall(span);
   }
 
-  // Returns false if the subject cannot restart. The restart is no stall.
+  // Returns false if the subject cannot restart. The time that the restart
+  // takes does not count as a stall.
   bool Restart() {
     const bool restarted = subject_->Restart();
     checked_at_ = subject_->Now();
@@ -233,7 +234,7 @@ class LockTrial : public Trial {
     return max_stall_;
   }
 
-  // Earlier stalls cannot explain a later finding.
+  // Forgets the stalls so far, because they cannot explain a later finding.
   void BeginAnew() {
     began_at_ = checked_at_ = subject_->Now();
     max_stall_ = absl::ZeroDuration();
@@ -248,7 +249,8 @@ class LockTrial : public Trial {
     constexpr size_t kUsualIdSize = 32;
     auto request = std::make_shared<Request<T>>();
     request->key = {lock, id, owner_};
-    // As long as a real id, and different from the others only at its end.
+    // Pad the id, so that it is as long as a real id and differs from the other
+    // ids only at its end.
     if (!id.empty() && id.size() < kUsualIdSize)
       request->key.lease_id.insert(0, kUsualIdSize - id.size(), '0');
     return request;

@@ -249,7 +249,8 @@ Finding ContiguousThroughPowerLoss(LogStoreSubject& subject) {
   return trial.Result();
 }
 
-// A store that derives the next index from its last record starts again at 1.
+// Catches a store that derives the next index from its last record. Such a
+// store starts again at 1 after all records were trimmed.
 Finding IndexesContinueAfterAFullTrim(LogStoreSubject& subject) {
   LogTrial trial(&subject);
   Epoch epoch = trial.Claim();
@@ -291,7 +292,8 @@ Finding ContiguousIfPowerFailsInATrim(LogStoreSubject& subject) {
   return trial.Result();
 }
 
-// The variant of Append must be as durable, and keep its place in the order.
+// AppendWithNextSync must be as durable as a forced Append, and must keep its
+// place in the order of appends.
 Finding PrefixKeepsWhatSharedASync(LogStoreSubject& subject) {
   LogTrial trial(&subject);
   const Epoch epoch = trial.Claim();

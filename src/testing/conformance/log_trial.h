@@ -84,7 +84,8 @@ class LogTrial : public Trial {
   // Sends later calls to `log`, or to the subject's log if `log` is nullptr.
   void Use(LogStore* log) { other_ = log; }
 
-  // Returns false if the subject lacks `how`.
+  // Returns false if the subject cannot stop the log in the way that `how`
+  // names.
   bool Stop(End how) { return !ok() || subject_->Stop(how); }
   void Start();
   void Reopen();

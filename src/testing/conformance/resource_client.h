@@ -95,7 +95,8 @@ class ResourceClient {
   // Makes one attempt to fence the next epoch.
   absl::Status TryNextFence() { return TryFence(++epoch_); }
 
-  // Retries other errors than those of Fence's contract.
+  // Calls Fence, and retries after any error that Fence's contract does not
+  // list.
   absl::Status Fence(Epoch epoch) {
     absl::Status status;
     Retry([&] {
@@ -206,7 +207,8 @@ class ResourceClient {
     return parts;
   }
 
-  // Sends `part` under new ids until the vote is more than a passing no.
+  // Sends `part` under new ids for as long as it gets a temporary no vote,
+  // which is a no without Vote::is_refusal.
   Vote Request(Part* part) {
     Vote vote;
     Retry([&] {

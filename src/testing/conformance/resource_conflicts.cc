@@ -79,7 +79,8 @@ class RowConflict {
     return client_.Wait(vote).kind == Vote::kYes;
   }
 
-  // Meanwhile the first holder's decision arrives again, as after a crash.
+  // Commits the contender. Before and after that commit, the first holder's
+  // decision is applied again, as it would be after a crash.
   void CommitContender(Decision of_holder) {
     const Part second = std::exchange(contender_, holder_);
     client_.Apply(holder_, of_holder);
@@ -96,8 +97,9 @@ class RowConflict {
                            "vote, although nothing else was prepared");
   }
 
-  // A vote that takes longer counts as waiting. If it is a wrong yes, the lost
-  // update still shows in the count.
+  // Sends the contender, and expects that it gets a no vote or waits. A vote
+  // that takes more than a second counts as waiting. If that late vote is a
+  // wrong yes, the lost update still shows in the count of commits.
   Pending<Vote> Contend(const std::string& remedy) {
     contender_ = client_.Repeat(contender_);
     Pending<Vote> vote = client_.StartPrepare(contender_);

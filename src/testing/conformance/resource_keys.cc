@@ -128,7 +128,8 @@ Finding AKeyOutlivesARestart(ResourceSubject& subject) {
   if (!client.Restart()) return NeedsHook("Restart()");
   client.ExpectPrepared({request->part});
   ExpectWait(client, request->part);
-  Part other = client.NewPart();  // The first work's row lock does not stop it.
+  // Use new work, so that the first work's row lock cannot cause the no vote.
+  Part other = client.NewPart();
   other.key = request->part.key;
   client.trial().Expect(
       client.Wait(client.StartPrepare(other)).kind == Vote::kNo,

@@ -229,7 +229,8 @@ Finding AnAbortOutlivesARestart(ResourceSubject& subject) {
 Finding AFenceOnlyMovesForward(ResourceSubject& subject) {
   ResourceClient client(&subject);
   if (!client.has_fence()) return Finding::NotChecked(kNoFence);
-  // As text or in 16 bits, 9 would be larger.
+  // Catches a resource that compares epochs as text or in 16 bits. For such a
+  // resource, the old epoch 9 would be larger than the new epoch.
   client.FenceNextEpoch(/*step=*/Epoch{1} << 20);
   for (const Epoch old : {client.epoch(), client.epoch() - 1, Epoch{9}}) {
     client.ExpectDeposed([&] { return client.Fence(old); }, "Fence");
@@ -280,7 +281,8 @@ Finding AFenceShutsOutOlderEpochs(ResourceSubject& subject) {
   return client.trial().Result();
 }
 
-// The power fails after each step, because a later sync would cover for it.
+// The power fails after each step, because the sync of a later step would hide
+// a missing sync.
 Finding EachStepOutlivesAPowerCut(ResourceSubject& subject) {
   ResourceClient client(&subject);
   for (const Decision decision : {Decision::kCommit, Decision::kAbort}) {

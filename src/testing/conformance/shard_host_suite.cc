@@ -183,7 +183,7 @@ void InterruptWrites(ShardHostSubject& subject, ShardHosts& trio) {  // S22
       if (!is_lost) deliver();
       return !is_lost;
     });
-    // It may fail, or succeed by retries.
+    // The write may fail, or may succeed through retries.
     const uint64_t old = trio.Get(trio.leader(), "k");
     if (trio.Write("k", 2 + cut).ok()) {
       trio.Expect(trio.follower(cut), "k", 2 + cut,
@@ -283,7 +283,8 @@ Finding TheHighestShardsStayApart(ShardHostSubject& subject) {
   return pair.trial.Result();
 }
 
-// Calls for one shard never overlap, so each call has a hold of its own.
+// Calls for one shard never overlap, so the store is held up separately for
+// each call.
 Finding ShardCallsDoNotWait(ShardHostSubject& subject) {
   ShardHosts pair(&subject);
   ShardHost& host = pair.host(pair.leader());

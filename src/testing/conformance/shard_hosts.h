@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// ShardHosts: the hosts of a ShardHostSubject, as the copies of one shard.
-// Their nodes call this object, so that the hosts get only the calls of a
-// promise.
+// ShardHosts: the hosts of a ShardHostSubject, as the copies of one shard. The
+// hosts' ShardNodes call this object instead of the hosts, so that the hosts
+// get only the calls that a promise makes.
 
 #ifndef TRIVET_SRC_TESTING_CONFORMANCE_SHARD_HOSTS_H_
 #define TRIVET_SRC_TESTING_CONFORMANCE_SHARD_HOSTS_H_
@@ -56,7 +56,8 @@ class ShardHosts final : public ShardHost {
   ShardStamp NextStamp();
 
   bool has_wire() const { return has_wire_; }
-  // Without a tap, the wire delivers each request once.
+  // Routes the requests between the hosts through `tap`. Without a tap, each
+  // request is delivered once.
   void Tap(Wire tap) {
     trial.pace().Update([&] { *tap_ = std::move(tap); });
   }
@@ -97,7 +98,8 @@ class ShardHosts final : public ShardHost {
 
  private:
   bool IsReady();
-  // These return whether the call succeeded, or its answer.
+  // Call returns whether the host's call succeeded, and CallSendAhead returns
+  // the host's answer.
   bool Call(const char* method, const std::function<void(Done)>& start);
   absl::StatusOr<bool> CallSendAhead(const ShardStamp& stamp, bool first);
 

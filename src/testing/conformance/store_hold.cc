@@ -20,11 +20,12 @@ namespace {
 // client that blocks until a timeout of its own.
 constexpr absl::Duration kBlockedAfter = absl::Milliseconds(200);
 
-// A finding needs a blocked call in each of this many rounds.
+// The promise counts as broken only if a call blocks in each of this many
+// rounds.
 constexpr int kHeldRounds = 5;
 
-// Lets the adapter's own thread reach the store. The next call then reveals a
-// mutex that this thread holds while it waits.
+// This pause lets the adapter's own thread reach the store. If that thread
+// holds a mutex while it waits for the store, the next call then blocks.
 constexpr absl::Duration kPauseAfterCall = absl::Milliseconds(10);
 
 }  // namespace

@@ -55,7 +55,8 @@ class TransportLoad {
         });
   }
 
-  // Sends `count` envelopes from each thread, and waits while any Send returns.
+  // Sends `count` envelopes from each thread. Waits for the threads for as long
+  // as their calls of Send keep returning.
   void Flood(const std::string& role, size_t threads, size_t count,
              size_t padding = 0) {
     const auto send = [state = state_, pace = trial_.pace(),
@@ -188,7 +189,8 @@ Finding ConcurrentSendsStayIntact(TransportSubject& subject) {
 }
 
 // Sends more than ZeroMQ's queue of 1000 messages, or a socket's buffers, can
-// hold. Even without the hook, an unknown role may lead to a dead address.
+// hold. The test is useful even without RouteToUnresponsivePeer, because an
+// unknown role may be routed to a dead address.
 Finding ADeadPeerDelaysNoOther(TransportSubject& subject) {
   TransportLoad load(&subject);
   const bool has_peer = subject.RouteToUnresponsivePeer(kDeadRole);

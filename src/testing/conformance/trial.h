@@ -39,7 +39,8 @@ struct TrialCall {
   int completions = 0;
 };
 
-// Returns bytes of every value, in which a moved or repeated block shows.
+// Returns bytes of all values, in a pattern that reveals a moved or repeated
+// block.
 inline std::string VariedBytes(size_t size) {
   std::string bytes(size, '\0');
   for (size_t i = 0; i < size; ++i) bytes[i] = static_cast<char>(i % 257);
@@ -86,9 +87,9 @@ class Trial {
   // holds a mutex during a callback then deadlocks, and could not be destroyed.
   bool AwaitOrStuck(absl::FunctionRef<bool()> goal, std::string_view failure);
 
-  // Runs `start`, and then AwaitOrStuck. The callbacks may run inside `start`,
-  // so in real time `start` gets a thread that can be left behind, and must own
-  // all that it uses.
+  // Runs `start`, and then AwaitOrStuck. The callbacks may run, and deadlock,
+  // inside `start`. So in real time `start` runs on a thread that can be
+  // abandoned, and `start` must own everything that it uses.
   bool AwaitNestedCalls(std::function<void()> start,
                         absl::FunctionRef<bool()> goal,
                         std::string_view failure);

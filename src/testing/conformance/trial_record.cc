@@ -46,7 +46,7 @@ void TrialRecord::NoteNoVote(const char* method, const std::string& reason) {
 }
 
 void TrialRecord::Add(Error error) {
-  // One is too few, because the first error often causes others.
+  // Several errors are kept, because the first error often causes later ones.
   constexpr size_t kErrorsMax = 3;
   const auto is_repeat = [&](const Error& known) {
     return known.text == error.text;

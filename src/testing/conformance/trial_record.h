@@ -29,8 +29,9 @@ class TrialRecord {
   // Does nothing if there is a failure already.
   void Fail(std::string_view failure);
 
-  // Runs `call`, and records an exception as a failure. A promise needs this on
-  // the threads that it starts, and while it has such a thread.
+  // Runs `call`, and records an exception as a failure. A promise must use
+  // Guard on each thread that it starts, and on its own thread while such a
+  // thread runs.
   void Guard(absl::FunctionRef<void()> call);
 
   // Remembers the result of the adapter's `method`, if it is an error.

@@ -242,7 +242,8 @@ Finding WritesAtTheExpectedVersionOnly(VersionedStoreSubject& subject) {
   for (const uint64_t other : {uint64_t{0}, first, second + 1,
                                second + (uint64_t{1} << 32), UINT64_MAX}) {
     client.ExpectRefused(client.Set("a", other, "x").status());
-    // An equal value does not show that this client has written it.
+    // The write must fail even if its value equals the stored value, which
+    // another client may have written.
     client.ExpectRefused(client.Set("a", other, "two").status());
   }
   client.Write("a", second, "three");

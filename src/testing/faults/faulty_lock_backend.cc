@@ -65,7 +65,8 @@ void FaultyLockBackend::Call(const LeaseKey& key, Done<T> done, Send send) {
   };
   complete_after(faults.call_timeout,
                  absl::UnavailableError("no answer from the lock backend"));
-  // Make every draw for every call, so that muting a fault shifts no other.
+  // Draw all random numbers for every call, so that muting one fault does not
+  // change the other faults.
   const bool request_lost =
       host_->Strikes("backend request loss", faults.request_loss, name_);
   const absl::Duration request_delay =

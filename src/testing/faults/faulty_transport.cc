@@ -20,8 +20,8 @@ namespace testing {
 FaultyTransport::FaultyTransport(SimHost* host, Transport* transport)
     : TransportWrapper(transport), host_(host), executor_(host->executor()) {}
 
-// Makes every draw for every envelope, even a lost one, so that muting a fault
-// shifts no other.
+// Draws all random numbers for every envelope, even a lost one, so that muting
+// one fault does not change the other faults.
 void FaultyTransport::Send(Envelope envelope) {
   if (!host_->PassCrashPoint()) return;
   const FaultOptions& faults = host_->faults();

@@ -138,7 +138,8 @@ std::string FormatCommonEffects(const TxnEffects& effects,
     absl::StrAppend(&text, "trim-before ", effects.trim_before, "\n");
   }
   if (effects.stopped.has_value()) {
-    // A script must outlive the name of a runbook.
+    // Leave out the runbook's name, so that a script stays valid if the runbook
+    // is renamed.
     absl::StrAppend(&text, "stopped ",
                     WithoutRunbook(effects.stopped->ToString()), "\n");
   }

@@ -38,7 +38,8 @@ TRIVET_NAMESPACE_BEGIN
 namespace internal {
 namespace {
 
-// CLOCK_MONOTONIC stops while the machine is suspended, and so do time limits.
+// CLOCK_MONOTONIC stops while the machine is suspended, so a suspend does not
+// count against the time limits.
 absl::Duration Now() {
   timespec now{};
   clock_gettime(CLOCK_MONOTONIC, &now);

@@ -53,8 +53,8 @@ SimFault Fault(ByteReader* reader) {
   return fault;
 }
 
-// Splits each "AC1: text" back into Add's arguments. Violations stores only the
-// first few entries, so empty ones restore the count.
+// Splits each "AC1: text" back into Add's arguments. Violations stores only its
+// first few entries, so empty entries are added to restore the count.
 Violations ViolationsOf(ByteReader* reader) {
   Violations violations;
   const uint64_t count = reader->Varint();

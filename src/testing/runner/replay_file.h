@@ -51,8 +51,8 @@ absl::Status WriteReplays(const std::string& path,
 // Returns kUnavailable if the file cannot be written. Does not change it.
 absl::Status CheckWritable(const std::string& path);
 
-// Returns one line for each fault that `replay` names but that did not come up
-// in `history`, its result. REQUIRES: the history ran to completion.
+// Returns one line for each fault that `replay` names but that did not occur in
+// `history`, the result of the replay. REQUIRES: the history ran to completion.
 std::string StaleFaults(const Replay& replay, const testing::History& history);
 
 }  // namespace internal

@@ -25,7 +25,7 @@ struct SeedRange {
   uint64_t last = 0;  // Inclusive.
 };
 
-// "7" or "1-5000".
+// Parses "7" or "1-5000".
 absl::StatusOr<SeedRange> ParseSeeds(std::string_view text);
 
 struct SimFlags {
@@ -55,7 +55,7 @@ absl::StatusOr<SimFlags> ParseSimFlags(
 std::string SimUsage(std::string_view program, bool with_bugs);
 std::string SimHelp(std::string_view program, bool with_bugs);
 
-// "lock, txn".
+// Returns a list such as "lock, txn".
 std::string NamesOf(const std::vector<testing::Scenario>& scenarios);
 
 }  // namespace internal

@@ -61,7 +61,8 @@ Node::Node(World* world, std::string name, testing::SimHost::Boot boot)
       boot_(std::move(boot)) {
   SetClock();
   processes_.push_back(std::make_unique<Process>(this));
-  if (HasProgram()) process()->Die();  // Until Start().
+  // A node with a program is down until Start() is called.
+  if (HasProgram()) process()->Die();
 }
 
 Node::~Node() = default;

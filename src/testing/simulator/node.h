@@ -190,9 +190,10 @@ class Process final : public SimulatedProcess {
   void Run(Executor::Task task);
   bool OnStack() const { return depth_ > 0; }
 
-  // Time cannot pass inside a task, so a task that takes time pauses its own
-  // host instead. The executors of NewExecutor then show the pause's end, so
-  // that a node's limits on time see how long its handler has run.
+  // Simulated time cannot pass inside a task, so a task that takes time pauses
+  // its own host instead. The clocks of the executors from NewExecutor then
+  // show the end of that pause, so that code with a time limit sees how long
+  // its handler has run.
   void SetBusyUntil(int64_t time) { busy_until_ = time; }
 
   // Keeps `program` alive until Reap().

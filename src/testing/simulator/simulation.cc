@@ -36,7 +36,7 @@ TRIVET_NAMESPACE_BEGIN
 namespace testing {
 namespace {
 
-// Trace lines in RunUntil's error message.
+// The number of trace lines in RunUntil's error message.
 constexpr size_t kTailLines = 30;
 
 FaultOptions Without(const std::vector<std::string>& classes,
@@ -62,8 +62,8 @@ Simulation::Simulation(const HistoryOptions& options, FaultOptions faults)
   world_->OnFault(options.on_fault);
 }
 
-// Callbacks may use this object, and libc++ sets `world_` to null before it
-// destroys the world.
+// End the processes while `world_` is still set. Their callbacks may use this
+// object, and libc++ sets `world_` to null before it destroys the world.
 Simulation::~Simulation() { EndAllProcesses(); }
 
 void Simulation::EndAllProcesses() { world_->EndAllProcesses(); }
