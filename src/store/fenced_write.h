@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The checks that EtcdFence and ZooKeeperFence share. Both read the fence,
-// check the token here, and then commit only if the fence has not changed.
+// The checks that EtcdFence and ZooKeeperFence share. Both read the fence (the
+// key that stores the highest fencing token so far), check the writer's token
+// here, and then commit only if the fence has not changed.
 
 #ifndef TRIVET_SRC_STORE_FENCED_WRITE_H_
 #define TRIVET_SRC_STORE_FENCED_WRITE_H_

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// LaneRegisters: a VersionedStore over Lanes whose sessions have the two calls
-// of a BlockingStore.
+// LaneRegisters: a VersionedStore that runs its calls on Lanes. `Session` must
+// have the two methods of a BlockingStore, Get and CompareAndSet.
 //
 // Thread safety: thread-safe.
 
@@ -55,7 +55,9 @@ class LaneRegisters final : public Store {
 
  private:
   const std::shared_ptr<Lanes<Session>> owner_;
-  Lanes<Session>& lanes_ = *owner_;  // For callbacks during its destruction.
+  // Callbacks that run while `owner_` is being destroyed use this reference,
+  // because they must not access the shared_ptr then.
+  Lanes<Session>& lanes_ = *owner_;
 };
 
 }  // namespace internal

@@ -4,12 +4,13 @@
 // with one Session, such as a connection. A key always uses the same lane, so
 // its calls keep their order, and a lane starts with its first call.
 //
-// An urgent call waits for no ordinary one: if its key's lane is busy, it uses
-// a spare lane, and so keeps no order.
+// An urgent call never waits for an ordinary call. If its key's lane is busy,
+// the urgent call uses a spare lane, so it may overtake earlier calls.
 //
-// When a call returns kUnavailable, the calls that have queued up in its lane
-// fail with that error, so an outage builds no backlog. Nor does a slow server:
-// a call fails if it has waited in its lane for too long.
+// When a call returns kUnavailable, the calls that are queued in its lane fail
+// with the same error, so that an outage builds no backlog. To limit the
+// backlog of a slow server, a call also fails if it was queued for longer than
+// `wait_max`.
 //
 // Thread safety: thread-safe. Create it with MakeForkSafe.
 
@@ -41,12 +42,14 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
-// What a call that may wait for long needs to know about its Lanes.
+// The state of a Lanes object that a long-running call needs to check. The call
+// finds this state through `signals_of_this_lane`.
 struct LaneSignals {
   std::atomic<bool> is_closing{false};  // The call should give up.
 
-  // Pending releases of locks. A process that exits waits for them as long as
-  // there is progress, so a mere wait must not count as that.
+  // The number of pending lock releases. An exiting process waits for these
+  // releases as long as the store reports progress. While any is pending, a
+  // call that is only waiting must therefore not report progress.
   std::atomic<int> releases{0};
 };
 inline thread_local const LaneSignals* signals_of_this_lane = nullptr;
@@ -64,7 +67,7 @@ class Lanes : public ForkGuard {
         spare_count_(spares * count),
         lanes_(count + spare_count_ + 1) {}
 
-  // Waits for the current calls, and fails the others with kUnavailable.
+  // Waits for the running calls, and fails the queued calls with kUnavailable.
   ~Lanes() {
     {
       const MutexLock lock(&mu_);
@@ -76,15 +79,16 @@ class Lanes : public ForkGuard {
     }
   }
 
-  // Starts the lane of `key` ahead of its first call. kResourceExhausted: the
-  // system has no thread left.
+  // Starts the lane of `key` ahead of its first call. Returns
+  // kResourceExhausted if no thread can be started.
   absl::Status Start(std::string_view key) {
     const MutexLock lock(&mu_);
     return StartLane(&LaneOf(key));
   }
 
-  // Calls `done` with the StatusOr that `call(session)` returns, on the lane's
-  // thread; or with an error inside this call.
+  // Runs `call(session)` on the lane of `key`, and passes the resulting
+  // StatusOr to `done` on the lane's thread. If the call cannot be queued,
+  // `done` receives the error before Add returns.
   template <typename Call, typename Done>
   void Add(std::string_view key, Call call, Done done) {
     AddTo(LaneOf(key), std::move(call), std::move(done));
@@ -97,7 +101,8 @@ class Lanes : public ForkGuard {
           std::move(call), std::move(done));
   }
 
-  // The same in a lane that no key uses, so that it delays none.
+  // Like Add, but uses a separate lane, so that a slow call does not delay the
+  // calls for any key.
   template <typename Call, typename Done>
   void AddSlow(Call call, Done done) {
     AddTo(lanes_.back(), std::move(call), std::move(done));
@@ -112,9 +117,10 @@ class Lanes : public ForkGuard {
 
   struct Lane {
     std::unique_ptr<Session> session;
-    std::atomic<uint64_t> outages{0};  // Calls that returned kUnavailable.
-    absl::Status outage;               // The last of them. Only for the thread.
-    std::atomic<size_t> pending{0};    // Calls that are queued or running.
+    std::atomic<uint64_t> outages{0};  // Counts kUnavailable results.
+    // The latest kUnavailable result. Only the lane's thread accesses it.
+    absl::Status outage;
+    std::atomic<size_t> pending{0};  // Calls that are queued or running.
     BatchThread<Task> thread;
   };
 
@@ -177,17 +183,21 @@ class Lanes : public ForkGuard {
         }
         return own;
       }();
-      --lane->pending;  // First, so that `done` finds the lane free.
+      // Decrement before calling `done`, so that an urgent call that `done`
+      // adds can find the lane free.
+      --lane->pending;
       std::move(done)(std::move(result));
     };
   }
 
   const absl::Duration wait_max_;
   const std::function<std::unique_ptr<Session>()> make_;
-  const size_t count_;  // Of the ordinary lanes.
+  const size_t count_;  // The number of ordinary lanes.
   const size_t spare_count_;
   ProgressCounter progress_;
-  Mutex mu_;  // Orders each Push before the destructor's.
+  // Ensures that no call is queued behind the destructor's final task, which
+  // destroys the lane's session.
+  Mutex mu_;
   LaneSignals signals_;
   std::vector<Lane> lanes_;
 };

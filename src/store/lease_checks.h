@@ -35,7 +35,8 @@ class LeaseChecks : public ForkGuard {
     const char* ttl_max_origin = nullptr;
   };
 
-  // For a store that implements AwaitRelease, and has a cheap FindHeld.
+  // The resulting traits declare that the store implements AwaitRelease and has
+  // a cheap FindHeld.
   LeaseChecks(FenceStrength fence, Order order, const Limits& limits)
       : owner_size_max_(limits.owner_size_max) {
     traits_.fence = fence;

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// LeaseRegisters: the registers below the locks of a store over HTTP. Requests
-// for a lock that is being renewed are urgent, and have a shorter timeout.
+// LeaseRegisters: the VersionedStore in which an HTTP store keeps its locks,
+// with one register (a versioned value) for each lock. While a lock is being
+// renewed, its requests are urgent (see lanes.h) and have a shorter timeout.
 //
 // Thread safety: thread-safe.
 
@@ -58,7 +59,9 @@ class LeaseRegisters final : public VersionedStore {
     auto write = [key, expected_version, is_urgent = timeout.has_value(),
                   value = std::move(value)](
                      ObjectSession& session) -> absl::StatusOr<uint64_t> {
-      // Another caller has won. This one reads again, together with the rest.
+      // The session has seen a later version, so this write would fail. Skip
+      // the request; the caller then reads again, and can share that read with
+      // the other callers that lost the race.
       if (!is_urgent && session.HasSeenLater(key, expected_version))
         return absl::AbortedError("the object has another version");
       return session.CompareAndSet(key, expected_version, value);
@@ -101,7 +104,9 @@ class LeaseRegisters final : public VersionedStore {
   MergedReads<VersionedValue> reads_;
   MergedReads<absl::Time> clock_reads_;
   const std::shared_ptr<Lanes<ObjectSession>> owner_;
-  Lanes<ObjectSession>& lanes_ = *owner_;  // For callbacks at its end.
+  // Callbacks that run while `owner_` is being destroyed use this reference,
+  // because they must not access the shared_ptr then.
+  Lanes<ObjectSession>& lanes_ = *owner_;
 };
 
 }  // namespace internal

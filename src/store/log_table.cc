@@ -97,7 +97,8 @@ std::string TakeLogBatch(LogIndex first,
   return batch;
 }
 
-// A writer may trim batches during the read, which then starts again.
+// A writer may trim batches during the read, which looks like data loss. The
+// read therefore starts again if the first index has changed meanwhile.
 absl::StatusOr<LogSnapshot> LogSnapshot::Read(LogTable* table) {
   absl::StatusOr<LogHead> stored = table->ReadHead();
   for (int attempt = 0; attempt < 100; ++attempt) {

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// LogTable: how a log is kept in a database. It is a head, and batches of
-// records keyed by the index of their first record.
+// LogTable: the storage of a log in a database. A log consists of a head (see
+// LogHead) and of batches of records. The key of a batch is the index of its
+// first record.
 //
 //   batch  "TVL1" | u64 first index | (varint size, record)... | u32 CRC-32C
 //
@@ -25,14 +26,15 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
-// For one record, and for the records of a batch. etcd accepts requests of up
-// to 1.5 MiB by default.
+// The size limit in bytes for a single record, and for the records of a batch
+// together. It is below the 1.5 MiB that etcd accepts in a request by default.
 inline constexpr size_t kLogBatchSizeMax = size_t{1280} << 10;
 inline constexpr int kLogBatchesPerRead = 16;
 inline constexpr size_t kLogNameSizeMax = 512;
 
 struct LogHead {
-  // Parses decimal numbers. kDataLoss: they cannot be a head.
+  // Parses three decimal numbers. Returns kDataLoss if they do not form a valid
+  // head.
   static absl::StatusOr<LogHead> Parse(const std::string& epoch,
                                        const std::string& first,
                                        const std::string& next);
@@ -57,20 +59,21 @@ class LogTable {
   // Sets the epoch to `to`, if it is `from`.
   virtual absl::StatusOr<bool> SwapEpoch(Epoch from, Epoch to) = 0;
 
-  // If the epoch and `next` are those of `from`: stores `to`, deletes the
-  // batches before to.first, and stores `batch` at from.next unless it is
-  // empty.
+  // Stores the head `to`, deletes the batches before to.first, and stores
+  // `batch`, unless it is empty, at from.next. The condition is that the stored
+  // head has the same `epoch` and `next` as `from`.
   virtual absl::StatusOr<bool> Write(const LogHead& from, const LogHead& to,
                                      const std::string& batch) = 0;
 
-  // kNotFound: the log does not exist.
+  // Returns kNotFound if the log does not exist.
   virtual absl::StatusOr<LogHead> ReadHead() = 0;
 
   // Returns up to kLogBatchesPerRead batches at or after `from`, in order.
   virtual absl::StatusOr<std::vector<std::string>> ReadBatches(
       LogIndex from) = 0;
 
-  // Where the log is. A copy in another database or cluster has another place.
+  // Returns a string that identifies the log's location. A copy of the log in
+  // another database or cluster returns a different string.
   virtual absl::StatusOr<std::string> Place() = 0;
 
   // Adds the log's name to an error.
@@ -91,7 +94,8 @@ std::string TakeLogBatch(LogIndex first,
 
 // A consistent copy of a log.
 struct LogSnapshot {
-  // Writes nothing. kDataLoss: a batch is damaged or missing.
+  // Reads the whole log without changing it. Returns kDataLoss if a batch is
+  // damaged or missing.
   static absl::StatusOr<LogSnapshot> Read(LogTable* table);
 
   absl::Status Visit(LogStore::Visitor visit) const;

@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// MergedReads: lets the reads of a key that wait in a lane share one request.
-// Otherwise the callers of one lock would each cost the others a round trip.
+// MergedReads: lets the reads of a key that are queued in a lane share one
+// request. Otherwise, each caller that reads a lock would delay the other
+// callers of that lock by a round trip.
 //
-// A read joins only a request that has not been sent, so it gets nothing older
-// than itself.
+// A read joins only a request that has not been sent yet, so its result is
+// never older than the start of the read.
 //
 // Thread safety: thread-safe.
 
@@ -52,12 +53,14 @@ class MergedReads {
           return read(session);
         },
         [this, key, callers](const absl::StatusOr<T>& result) {
-          Close(key, callers.get());  // It may have failed unsent.
+          // A request that failed before it was sent has not been closed yet.
+          Close(key, callers.get());
           for (Done& caller : *callers) std::move(caller)(result);
         });
   }
 
-  // Later reads of `key` keep their place behind a write that is added now.
+  // Call this before adding a write of `key`. Later reads then start a new
+  // request behind the write, instead of joining a request ahead of it.
   void OnWrite(const std::string& key) {
     const MutexLock lock(&mu_);
     open_.erase(key);

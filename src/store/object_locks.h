@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The registers and the locks of a store that has an ObjectSession.
+// The VersionedStore and the LockBackend of an HTTP store, both built on the
+// store's ObjectSession.
 //
 // Thread safety: thread-safe.
 
@@ -86,7 +87,8 @@ class ObjectLocks final : public Backend {
             "proxy's clock, and on Kubernetes allow dry runs"};
   }
 
-  // In a forked child, the mutex of `leases_` may be locked for ever.
+  // The methods below check for a fork before they use `leases_`, because its
+  // mutex may stay locked for ever in a forked child.
   void Acquire(const LeaseKey& key, absl::Duration ttl, MonotonicTime deadline,
                GrantDone done) override {
     if (lanes_.IsForked()) return std::move(done)(lanes_.CheckNotForked());
@@ -164,10 +166,12 @@ class ObjectLocks final : public Backend {
   };
 
   ObjectLanes& lanes_;
-  const HttpTarget& target_;  // The lanes own it.
+  const HttpTarget& target_;  // Owned by `lanes_`.
   LeaseRegisters registers_;
   const std::shared_ptr<Leases> owner_;
-  Leases& leases_ = *owner_;  // For callbacks during its destruction.
+  // Callbacks that run while `owner_` is being destroyed use this reference,
+  // because they must not access the shared_ptr then.
+  Leases& leases_ = *owner_;
 };
 
 }  // namespace internal

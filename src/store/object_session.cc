@@ -43,7 +43,8 @@ namespace {
 constexpr size_t kHashDigits = 32;
 constexpr size_t kKnownMax = 1024;
 
-// How long a request that has worked may be refused before that ends a wait.
+// If a kind of request has succeeded before, the server's refusals of it are
+// reported as temporary for this long. See ObjectSession::Record.
 constexpr absl::Duration kRefusalGrace = absl::Minutes(1);
 
 constexpr char kRepeatedWrite[] =
@@ -127,7 +128,8 @@ absl::StatusOr<ObjectSession::Object> ObjectSession::Fetch(
   return read;
 }
 
-// The server's times are rounded to seconds.
+// Returns a lower bound of the object's age, which allows for clock skew and
+// for the rounding of the server's times to seconds.
 absl::Duration ObjectSession::SureAge(const VersionedValue& content) const {
   if (clock_skew_ == absl::InfiniteDuration() || content.version == 0 ||
       http_.target()->has_wrong_date)
@@ -143,7 +145,9 @@ bool ObjectSession::IsExpiredLease(const std::string& key,
   return lease.ok() && !lease->IsFree() && SureAge(content) >= lease->ttl;
 }
 
-// A reverse proxy writes its own Date, so that alone ends no lease.
+// Returns the object's age. A reverse proxy may set the Date from its own
+// clock, so the Date is checked against the store's clock before a lease is
+// reported as expired.
 absl::StatusOr<absl::Duration> ObjectSession::CheckedAge(const std::string& key,
                                                          const Object& object) {
   if (!IsExpiredLease(key, object.content) ||
@@ -152,11 +156,12 @@ absl::StatusOr<absl::Duration> ObjectSession::CheckedAge(const std::string& key,
   absl::StatusOr<absl::Duration> lead = MeasureDateLead(key, object);
   // The object has changed, so its age starts again.
   if (absl::IsAborted(lead.status())) return ReportAge(absl::ZeroDuration());
-  // The read has just worked, so these may pass.
+  // The read has just succeeded, so these errors may be temporary.
   if (absl::IsUnauthenticated(lead.status()) || absl::IsNotFound(lead.status()))
     return absl::UnavailableError(lead.status().message());
   if (absl::IsPermissionDenied(lead.status())) {
-    // An account that may only read cannot check, and must then not write.
+    // A read-only account cannot check the Date. Keep the error, so that
+    // CompareAndSet does not take over the lease based on an unchecked age.
     if (const auto known = known_.find(key); known != known_.end())
       known->second.date_refusal = lead.status();
   } else if (!lead.ok()) {
@@ -194,7 +199,9 @@ absl::StatusOr<std::vector<HeldLease>> ObjectSession::ListHeld(
 }
 
 absl::StatusOr<absl::Time> ObjectSession::ReadClock(const std::string& key) {
-  constexpr int kTriesMax = 3;  // The check conflicts with a holder's renewal.
+  // The check of the Date can conflict with a holder's renewal, so it is
+  // retried.
+  constexpr int kTriesMax = 3;
   for (int tries = 0; tries < kTriesMax; ++tries) {
     const absl::StatusOr<Object> read = Fetch(key);
     if (!read.ok()) return read.status();
@@ -210,8 +217,10 @@ absl::StatusOr<absl::Time> ObjectSession::ReadClock(const std::string& key) {
                                 "the check of the Date; retry");
 }
 
-// Without an object there is nothing to check with. The caller then does not
-// hold the lock, so it records no run with that time.
+// Returns the Date, corrected by its measured lead over the store's clock. The
+// lead cannot be measured if the object does not exist. That is harmless,
+// because the caller then does not hold the lock, and so does not record this
+// time as the time of a job's run.
 absl::StatusOr<absl::Time> ObjectSession::CheckedDate(const std::string& key,
                                                       const Object& object) {
   if (object.content.version != 0 &&
@@ -261,13 +270,17 @@ ObjectSession::Object ObjectSession::ObjectOf(const HttpReply& reply) {
 }
 
 absl::Status ObjectSession::Conflict(const HttpReply& reply) {
-  // The conflict may then be with the first send.
+  // A request that was sent twice may have conflicted with its own first
+  // attempt, so the outcome of the write is unknown.
   if (reply.was_repeated) return absl::UnavailableError(kRepeatedWrite);
   return absl::AbortedError("the object has another version");
 }
 
-// A restarting API server answers 403 for a moment, and so may a proxy, or a
-// server whose new token has not arrived. That must not end an election.
+// Remembers the result of a request in `known_`, and returns the status to
+// report. If `action` has succeeded on `key` before, a refusal is reported as
+// kUnavailable for kRefusalGrace, so that it does not end an election. Such
+// refusals are often brief: a restarting Kubernetes API server answers 403 for
+// a moment, and so may a proxy, or a server whose new token has not arrived.
 absl::Status ObjectSession::Record(const std::string& key, Action action,
                                    const absl::StatusOr<Object>& result) {
   if (known_.size() >= kKnownMax && known_.count(key) == 0) known_.clear();

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// ObjectSession: registers in the objects of an HTTP server. A store supplies
-// one read and one conditional write; this class makes compare-and-set of them.
+// ObjectSession: keeps registers (versioned values) in the objects of an HTTP
+// server. A subclass supplies a read and a conditional write, from which this
+// class builds compare-and-set. "Date" is the Date header of an HTTP reply.
 //
 // Thread safety: thread-compatible.
 
@@ -34,9 +35,10 @@ namespace internal {
 
 std::string Sha256Hex(std::string_view bytes);
 
-// Returns `name` if it is a legal name of a Kubernetes object. Any other
-// becomes a readable part, "--" and 128 bits of its SHA-256. The result needs
-// no escaping in a path or in JSON. It is a stored format.
+// Returns `name` if it is a legal name of a Kubernetes object. Any other name
+// is mapped to a readable part, "--" and 128 bits of its SHA-256. The result
+// needs no escaping in a path or in JSON. Stored objects have these names, so
+// the mapping must not change.
 std::string ObjectName(const std::string& name);
 
 // Whether `object` may be the ObjectName of a name that starts with `prefix`.
@@ -62,14 +64,14 @@ class ObjectSession {
                                          uint64_t expected_version,
                                          const std::string& value);
 
-  // Whether the last read or write of `key` has shown a version above this one.
+  // Whether the last read or write of `key` saw a version above `version`.
   bool HasSeenLater(const std::string& key, uint64_t version) const {
     const auto known = known_.find(key);
     return known != known_.end() &&
            known->second.latest.content.version > version;
   }
 
-  // As in LockBackend.
+  // Blocking forms of the LockBackend methods with the same names.
   absl::StatusOr<std::vector<HeldLease>> ListHeld(const std::string& prefix);
   absl::StatusOr<absl::Time> ReadClock(const std::string& key);
 
@@ -77,19 +79,22 @@ class ObjectSession {
 
  protected:
   struct Object {
-    VersionedValue content;  // Its age is the difference of the server's times.
-    std::string handle;      // What the next write needs, such as an ETag.
-    absl::Time date;  // The server's time at the reply, in whole seconds.
+    // `content.age` is the difference of two times that the server reported.
+    VersionedValue content;
+    std::string handle;  // What the next write needs, such as an ETag.
+    absl::Time date;     // The server's time at the reply, in whole seconds.
 
-    // While this stays the same, and is not empty, no client has written the
-    // register. The object then keeps its version, whatever else has changed.
+    // A fingerprint that changes whenever a client writes the register, or ""
+    // if there is none. While the fingerprint stays the same, the object keeps
+    // its version, even if other parts of it, such as labels, have changed.
     std::string essence;
 
-    // If the store has raised the version by `date`: what it was. Otherwise 0.
+    // If Read has raised `content.version` to a version derived from `date`,
+    // this is the version before that. Otherwise it is 0.
     uint64_t undated_version = 0;
   };
 
-  // An object of version 0, as far as `reply` tells.
+  // Returns an object of version 0 with the ETag and the Date of `reply`.
   static Object ObjectOf(const HttpReply& reply);
 
   virtual absl::StatusOr<Object> Read(const std::string& key) = 0;
@@ -107,9 +112,10 @@ class ObjectSession {
   virtual absl::Status VisitLocks(const std::string& prefix,
                                   LockVisitor visit) = 0;
 
-  // Returns how far the Date of a reply is ahead of the clock that stamps the
-  // objects. It is called for a lease that has ended by its age, and to read
-  // the clock. The lead is infinite if the server does not show that clock.
+  // Returns how far the Date of a reply is ahead of the clock that timestamps
+  // the objects, or an infinite duration if the server does not reveal that
+  // clock. It is called when a lease's age says that the lease has expired, and
+  // by ReadClock.
   virtual absl::StatusOr<absl::Duration> MeasureDateLead(
       const std::string& key, const Object& before) = 0;
 
@@ -119,10 +125,13 @@ class ObjectSession {
   enum Action { kRead, kCreate, kUpdate, kActions };
 
   struct Known {
-    // Its version and handle, so that a write after a read is one request.
+    // The object's last known version and handle, which let a write after a
+    // read take only one request.
     Object latest;
-    absl::Status date_refusal;  // Why its age could not be checked.
-    // For each action that has worked: since when it is refused, or never.
+    absl::Status date_refusal;  // Why the Date could not be checked.
+    // For each action, the time since which the server has been refusing it.
+    // The time is InfiniteFuture if there has been no refusal since the last
+    // success, and nullopt if the action has never succeeded.
     std::optional<MonotonicTime> refused_since[kActions];
   };
 

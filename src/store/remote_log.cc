@@ -43,7 +43,8 @@ absl::Status Fenced() {
   return absl::AbortedError("a later epoch has claimed it");
 }
 
-// The blocking operations. Thread-compatible.
+// Performs the blocking operations of a RemoteLog on its table.
+// Thread-compatible.
 class TableWriter {
  public:
   TableWriter(std::unique_ptr<LogTable> table, LogHead head)
@@ -90,7 +91,8 @@ class TableWriter {
     for (QueuedAppend* const append : admitted) {
       const LogIndex end = *append->last + 1;
       if (end <= head_.next && !append->records.empty()) continue;
-      // kAborted would mean that none of its records was written.
+      // A partly written append fails with kUnavailable, because kAborted would
+      // tell the caller that none of its records was written.
       const bool is_partial = end - append->records.size() < head_.next;
       append->last = table_->Named(
           is_partial ? absl::UnavailableError(status.message()) : status);
@@ -141,7 +143,9 @@ class TableWriter {
     return absl::OkStatus();
   }
 
-  // Nothing was written in any case, so a failed read only costs the detail.
+  // Returns the error for a write whose condition did not hold. Nothing was
+  // written, so the code is always kAborted; the head is read only to give a
+  // more precise message.
   absl::Status WhyRefused() {
     const absl::StatusOr<LogHead> stored = table_->ReadHead();
     if (absl::IsNotFound(stored.status()))
@@ -159,7 +163,8 @@ class TableWriter {
 
   const std::unique_ptr<LogTable> table_;
   LogHead head_;
-  std::deque<LogIndex> batch_starts_;  // Of the batches that are still needed.
+  // The first index of each batch that is still needed.
+  std::deque<LogIndex> batch_starts_;
   absl::Status stopped_ = NotClaimed();
 };
 
@@ -192,7 +197,8 @@ class RemoteLog final : public PlacedLog, ForkGuard {
     return epoch_ = log->head.epoch;
   }
 
-  // Every append costs a durable write, so a lazy one waits for company too.
+  // In this store every append costs a durable write, so an append that is not
+  // forced waits for a chance to share the write of a later append.
   void Append(Epoch epoch, std::vector<std::string> records,
               Durability durability, AppendDone done) override {
     Push({epoch, std::move(records), std::move(done)},
@@ -250,13 +256,15 @@ class RemoteLog final : public PlacedLog, ForkGuard {
 
     Mutex writer_mu;
     std::unique_ptr<TableWriter> writer ABSL_PT_GUARDED_BY(writer_mu);
-    // Long enough for a lone client's next branch to arrive and be prepared.
+    // A patient append waits up to 15 ms for an urgent append whose write it
+    // can share. That is long enough for the next transaction branch of a
+    // single client to arrive and be prepared.
     BatchThread<Operation> thread{std::numeric_limits<size_t>::max(),
                                   std::chrono::milliseconds(15)};
   };
 
   const std::shared_ptr<State> state_ = MakeForkSafe<State>();
-  std::atomic<Epoch> epoch_{0};  // The last one claimed.
+  std::atomic<Epoch> epoch_{0};  // The epoch of the last successful Claim.
 };
 
 }  // namespace

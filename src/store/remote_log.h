@@ -2,10 +2,10 @@
 //
 // A LogStore over a LogTable, shared by PostgreSQL and etcd.
 //
-// A claim swaps the epoch and then reads the log. Every write is conditional on
-// the epoch, so the claim sees all that the previous writer will ever write.
-// One thread writes the queued appends together. A trim is part of the next
-// write.
+// Claim swaps the epoch and then reads the log. Every write is conditional on
+// the epoch, so Claim sees every record that the previous writer will ever
+// write. One thread writes the queued appends together. A trim has no request
+// of its own, and takes effect with the next write.
 
 #ifndef TRIVET_SRC_STORE_REMOTE_LOG_H_
 #define TRIVET_SRC_STORE_REMOTE_LOG_H_
@@ -27,16 +27,18 @@ class PlacedLog : public LogStore {
  public:
   virtual absl::StatusOr<std::string> Place() = 0;  // See LogTable.
 
-  // Appends no record, which fails if another writer has claimed the log.
+  // Makes an empty append, which fails if another writer has claimed the log.
   // REQUIRES: Claim has succeeded.
   virtual void Probe(AppendDone done) = 0;
 };
 
-// Each function passes on the error of opening the table.
+// The result of opening a table. If it is an error, the functions below return
+// that error.
 using OpenedLogTable = absl::StatusOr<std::unique_ptr<LogTable>>;
 
-// With `create`, fails if the log exists. Unlike the others, its errors keep
-// the mark of Permanent.
+// Opens the log. With `create`, creates the log first, and fails if it already
+// exists. Unlike CreateRemoteLog and OpenRemoteLog, this function leaves the
+// mark of Permanent (see src/internal/status.h) on its errors.
 absl::StatusOr<std::unique_ptr<PlacedLog>> OpenPlacedLog(OpenedLogTable table,
                                                          bool create);
 

@@ -1,13 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Fairness in stores that keep no queue. After a release the fastest request
-// wins there, so a process that is farther away would starve. A waiter that has
-// been refused for long therefore reserves the next grant, and the one that has
-// waited longest keeps the reservation. It refuses other waiters and tries.
-// Jobs and the slots of shared locks use LockBackend::Acquire, which ignores
-// it.
+// Reservations provide fairness in stores that keep no queue of waiters. In
+// such a store, the fastest request wins after a release, so a distant process
+// would starve. A waiter that has been refused for some time therefore reserves
+// the next grant. If several waiters do so, the one that has waited longest
+// gets the reservation. The store then refuses the lock to other waiters and to
+// TryLock. Jobs and the slots of shared locks use LockBackend::Acquire, which
+// ignores reservations.
 //
-// Safety does not depend on these constants: a reservation only refuses.
+// Safety does not depend on these constants, because a reservation can only
+// cause a request to be refused.
 
 #ifndef TRIVET_SRC_STORE_RESERVATION_H_
 #define TRIVET_SRC_STORE_RESERVATION_H_
@@ -19,13 +21,15 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
-// A refused waiter reserves once it has waited this long. A reserved lock is
-// idle for its reserver's round trip, so reserving at once costs throughput.
+// A refused waiter reserves the lock once it has waited this long. Reserving at
+// once would cost throughput, because a reserved lock stays idle for a round
+// trip to the waiter that reserved it.
 inline constexpr absl::Duration kReserveAfter = absl::Milliseconds(250);
 
-// How long a free lock stays reserved. The hint and the reserver's request
-// take one round trip, or two if an earlier request is still under way. A
-// reserver that has died delays the other waiters by this much.
+// How long a free lock stays reserved. This must cover the notification of the
+// release and the waiter's next request, which together take one round trip, or
+// two if an earlier request is still under way. If the waiter that holds the
+// reservation has died, the other waiters are delayed by this much.
 inline constexpr absl::Duration kReservationLasts = absl::Milliseconds(250);
 
 }  // namespace internal

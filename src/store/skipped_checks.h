@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// SkippedChecks: the checks that a store's server has refused. The store goes
-// on without them, and tells its user which protection is missing.
+// SkippedChecks: records the safety checks that a store's server has refused to
+// answer. The store continues without these checks, and warns its user about
+// the protection that is missing.
 //
 // Thread safety: thread-safe.
 
@@ -22,15 +23,15 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
-// The parts of "cannot check SUBJECT (the error), so LOSS".
+// The parts of the warning "cannot check SUBJECT (the error), so LOSS".
 struct ServerCheck {
   const char* subject;
-  const char* loss;  // It ends with a semicolon and the way out.
+  const char* loss;  // Ends with a semicolon and the remedy.
 };
 
 class SkippedChecks {
  public:
-  // Records the latest result of `check`. OK ends its warning.
+  // Records the latest result of `check`. OK removes the check's warning.
   void Note(const ServerCheck& check, const absl::Status& result) {
     const MutexLock lock(&mu_);
     if (result.ok()) {
@@ -42,7 +43,8 @@ class SkippedChecks {
                                    result.message(), "), so ", check.loss));
   }
 
-  // Each starts with `store`. See LockBackend::SafetyWarnings.
+  // Returns one warning for each skipped check, prefixed with `store`. See
+  // LockBackend::SafetyWarnings.
   std::vector<std::string> Warnings(const std::string& store) const {
     const MutexLock lock(&mu_);
     std::vector<std::string> all;

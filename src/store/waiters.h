@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Waiters: the AwaitRelease callbacks of this process, by lock. It hands
-// callbacks to its caller, which runs or destroys them after releasing its
-// mutex. The store decides when to wake a waiter.
+// Waiters: the AwaitRelease callbacks of this process, by lock. The store
+// decides when to wake a waiter. This class never runs a callback, but hands it
+// to the store, which runs or destroys the callback after releasing its own
+// mutex.
 //
 // Thread safety: thread-compatible.
 
@@ -91,7 +92,8 @@ class WaiterQueue {
 };
 
 // `Lock` is the store's state for one lock: a WaiterQueue named `waiters`, and
-// any timers. It exists from the first Add until it is erased.
+// any timers. The first Add for a name creates this state, and only
+// EraseIfEmpty and EraseIf remove it.
 template <typename Lock>
 class Waiters {
  public:
@@ -114,8 +116,9 @@ class Waiters {
     return lock;
   }
 
-  // Removes a waiter and moves its callback to `dropped`. Returns the lock if
-  // that waiter had been woken, because the next one then needs its turn.
+  // Removes a waiter and moves its callback to `dropped`. If that waiter had
+  // been woken, returns the lock, so that the caller can wake the next waiter.
+  // Otherwise returns null.
   Lock* GiveUp(std::string_view name, std::string_view lease_id,
                ReleaseHint* dropped) {
     Lock* const lock = Find(name);
