@@ -82,8 +82,8 @@ TRIVET_TARGET_PCLMUL uint32_t ExtendByMultiplying(uint32_t crc,
   const uint64_t head = (CrcWordAt(bytes, 0) ^ state) << (64 - head_bits);
   const uint64_t state_after_head = head_bits < 64 ? state >> head_bits : 0;
 
-  // The low half is the current word. The high half is what the earlier words
-  // add to the next word.
+  // The low half of `pending` is the word to fold next. The high half is the
+  // carry from the earlier words, which is XORed into the following word.
   __m128i pending =
       _mm_unpacklo_epi64(InLowHalf(head), InLowHalf(state_after_head));
   for (size_t at = head_size; at < bytes.size(); at += kCrcWordSize) {

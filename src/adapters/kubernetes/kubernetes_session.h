@@ -58,7 +58,7 @@ class KubernetesSession final : public ObjectSession {
 
   const KubernetesOptions options_;
   const KubernetesKind& kind_;
-  const std::string collection_;  // Its path.
+  const std::string collection_;  // The URL path of the `kind_` objects.
   bool has_checked_namespace_;
 };
 

@@ -451,7 +451,8 @@ void CasLockBackend::Impl::OnBreak(const CallPtr& call, CasObservation seen) {
   CasRegister& lease = seen.lease;
   if (lease.IsFree() || lease.token != call->token || call->token == 0)
     return Finish(call, std::nullopt);
-  // The write changes the version, so contenders wait for a whole ttl again.
+  // A contender takes a lock over only after its register has stayed unchanged
+  // for a whole ttl, so this write restarts that wait.
   lease.lease_id = internal::kBrokenLeaseId;
   ++lease.beat;
   Write(call, seen.version, lease);

@@ -255,9 +255,10 @@ bool OnceMachine::IsOvertaken() {
   const int64_t own = PeriodOf(job_.at);
   const int64_t latest =
       std::max_element(notes.begin(), notes.end())->value_or(own);
-  // A note counts only once its period has begun on this caller's clock, or
-  // this caller's own period has ended, because its writer's clock may be
-  // ahead.
+  // A note announces another caller's period (see job_record.h), but that
+  // caller's clock may be ahead. So an interval job ignores a note until the
+  // note's period has begun on the local clock. A periodic job ignores notes
+  // until its own period has ended.
   const int64_t present = PeriodOf(job_.at + (now() - began_));
   if (job_.is_interval) {
     // A caller that started at nearly the same time is not a later caller. It

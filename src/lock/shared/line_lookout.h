@@ -30,8 +30,9 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
-// The callers that one client has passed: at most one for each line, identified
-// by the token of its place.
+// The waiting callers that one client presumes dead and has overtaken, at most
+// one for each line. A caller is identified by the fencing token of its place
+// in the line.
 class PassedCallers {
  public:
   void Add(MonotonicTime now, const std::string& line, FencingToken token);

@@ -53,8 +53,8 @@ std::map<std::string, uint64_t> PeersOf(const ShardTable& table,
       peers[peer] = std::max(peers[peer], row.epoch);
   }
   // If the table lists no copy on the node `id`, the table could be outdated.
-  // So treat all nodes with copies as peers. Each of them publishes how recent
-  // a table it has seen, which lets the check detect an outdated table.
+  // So treat all nodes with copies as peers. Each peer reports the newest table
+  // that it has seen, so the check can tell whether this table is outdated.
   if (peers.empty() && !id.empty()) peers = PeersOf(table, "");
   peers.erase(id);
   return peers;

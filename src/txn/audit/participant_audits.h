@@ -108,7 +108,8 @@ class ParticipantAudits {
 
   // --- Audits (PA-42) -------------------------------------------------------
 
-  // Schedules an audit whose statement is requested after this call.
+  // Schedules an audit of `coordinator` for `when` or earlier. A running audit
+  // does not count, because its statement may predate this call.
   void Want(PeerId coordinator, MonotonicTime when);
   MonotonicTime next_wakeup() const { return next_wakeup_; }
 
