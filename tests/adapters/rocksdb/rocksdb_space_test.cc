@@ -71,6 +71,19 @@ class RocksDbSpaceTest : public RocksDbTest {
   }
 };
 
+TEST_F(RocksDbSpaceTest, AnIdleColumnFamilyDoesNotKeepAllLogs) {
+  options_.families = {{"mine", rocksdb::ColumnFamilyOptions()}};
+  ASSERT_EQ(Open(), OkStatus());
+  const auto write = [](rocksdb::DB& db, const auto& families) {
+    return db.Put({}, families[0], "key", "value");
+  };
+  ASSERT_EQ(store_->Use(write), OkStatus());
+  // These 250 MB of writes leave 1 MB of rows.
+  for (int round = 0; round < 250; ++round) PutRows(0, kPage, kRowSize);
+  EXPECT_TRUE(Eventually([&] { return FolderSize() < 150 << 20; }))
+      << FolderSize() << " bytes are left";
+}
+
 TEST_F(RocksDbSpaceTest, AnIdleStoreOf150MegabytesShrinks) {
   Fill(15000);
   MoveRowsAway(15000, 3);

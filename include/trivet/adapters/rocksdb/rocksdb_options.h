@@ -10,6 +10,7 @@
 #include <rocksdb/options.h>
 #include <rocksdb/table.h>
 
+#include <cstdint>
 #include <vector>
 
 #include "trivet/config.h"
@@ -33,6 +34,9 @@ inline rocksdb::Options DefaultRocksDbTuning() {
   // descriptors for a process, a store of about 50 GB could then not be
   // written.
   options.max_open_files = 512;
+  // One unflushed write to a user's column family keeps all later write-ahead
+  // logs, until RocksDB's own limit of a gigabyte or more forces a flush.
+  options.max_total_wal_size = uint64_t{128} << 20;
   return options;
 }
 
@@ -48,9 +52,9 @@ struct RocksDbOptions {
 
   // The options of the database and of its default column family, which holds
   // trivet's rows. The default is RocksDB's, with a Bloom filter, at most 512
-  // open files, and without `allow_fallocate`. Open refuses the settings that
-  // can lose or hide rows, and ignores the limits on the manifest's size.
-  // src/manual/data/rocksdb.md lists both.
+  // open files and 128 MiB of write-ahead logs, and without `allow_fallocate`.
+  // Open refuses the settings that can lose or hide rows, and ignores the
+  // limits on the manifest's size. src/manual/data/rocksdb.md lists both.
   rocksdb::Options tuning = internal::DefaultRocksDbTuning();
 
   // Further column families, for your own data. Open creates the missing ones,
