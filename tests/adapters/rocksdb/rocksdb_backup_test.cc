@@ -141,6 +141,9 @@ TEST_F(RocksDbBackupTest, DamageInAnyFamilyOrInABlobFileIsFound) {
     EXPECT_EQ(Verify(backup_), OkStatus());
     FlipABit(NewestFile(backup_, kind), offset);
     EXPECT_EQ(Verify(backup_).code(), StatusCode::kDataLoss) << kind;
+    EXPECT_THAT(Verify(backup_).ToString(),
+                ::testing::HasSubstr("family \"mine\""))
+        << kind;
     FlipABit(NewestFile(backup_, kind), offset);
   }
 }

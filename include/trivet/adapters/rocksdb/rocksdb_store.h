@@ -100,8 +100,9 @@ class RocksDbStore final : public embed::KeyValueStore {
   // Reads every file of a backup or of a stopped store, and checks the
   // checksums. Changes no file, so the folder may be read-only. Pass `options`
   // only if RocksDB needs them to read the database, as with a family that has
-  // its own comparator. Fails like Open: with kDataLoss if a file is damaged or
-  // missing, and with kNotFound if the folder has no database.
+  // its own comparator or merge operator. Fails like Open: with kDataLoss if a
+  // file is damaged or missing, and with kNotFound if the folder has no
+  // database.
   static absl::Status VerifyBackup(std::string folder,
                                    RocksDbOptions options = {}) {
     if (folder.empty()) return EmptyPathError();

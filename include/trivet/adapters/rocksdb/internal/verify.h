@@ -12,6 +12,7 @@
 #include <rocksdb/options.h>
 #include <rocksdb/status.h>
 
+#include <cstddef>
 #include <cstdint>
 #include <memory>
 #include <set>
@@ -21,6 +22,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "absl/strings/str_cat.h"
 #include "trivet/adapters/rocksdb/internal/folder.h"
 #include "trivet/adapters/rocksdb/internal/hooks.h"
 #include "trivet/adapters/rocksdb/internal/log_gaps.h"
@@ -113,7 +115,17 @@ inline absl::Status VerifyRocksDbBackup(std::string name,
   const absl::StatusOr<RocksDbFolder::Contents> contents = folder.List();
   if (!contents.ok()) return contents.status();
   if (!contents->has_database) return no_backup();
-  return VerifyRocksDb(folder, std::move(options));
+  absl::Status result = VerifyRocksDb(folder, options);
+  const size_t listed = options.families.size();
+  if (result.ok() || !AddUnlistedRocksDbFamilies(folder, &options).ok() ||
+      options.families.size() == listed)
+    return result;
+  // Without its merge operator or comparator, an intact family looks damaged.
+  return {result.code(),
+          absl::StrCat(
+              "first verify again with the options of the column family \"",
+              options.families[listed].name,
+              "\", which may need them; without them: ", result.message())};
 }
 
 }  // namespace internal
