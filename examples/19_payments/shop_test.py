@@ -28,6 +28,11 @@ CAPTURE = b"/capture "
 Process = subprocess.Popen[str]
 
 
+def readme_sql_after(heading: str) -> list[str]:
+    readme = pathlib.Path(__file__).with_name("README.md").read_text()
+    return re.findall(r"```sql(.*?)```", readme.split(heading)[1], re.DOTALL)
+
+
 class ShopCase(unittest.TestCase):
     """The helpers of all tests."""
 
@@ -101,9 +106,7 @@ class ShopCase(unittest.TestCase):
 
     def give_up_stuck_payment(self) -> None:
         """Runs the statements of the README on the only stuck payment."""
-        readme = pathlib.Path(__file__).with_name("README.md").read_text()
-        section = readme.split("# Give up a stuck payment")[1]
-        find, give_up = re.findall(r"```sql(.*?)```", section, re.DOTALL)[:2]
+        find, give_up = readme_sql_after("# Give up a stuck payment")[:2]
         self.rig.sql("UPDATE payment SET created = now() - interval '1 hour'")
         [row] = self.rig.sql(find)
         key = row.split("|")[0]
@@ -358,6 +361,19 @@ class LateWebhooks(ShopCase):
         self.webhooks.append(("pay1", "CAPTURE_FAILED", True))
         self.deliver()
         self.recover_and_audit()
+
+    def test_the_alert_counts_only_old_unfinished_payments(self) -> None:
+        alert = readme_sql_after("# Adyen")[0]
+        self.assertEqual(self.shop("buy", "1", "alice"), "OK")
+        self.assertEqual(self.rig.sql(alert), ["0"])
+
+        self.rig.sql("UPDATE payment SET created = now() - interval '1 hour'")
+        self.assertRegex(self.shop("recover"), "^UNAVAILABLE.*no webhook")
+        self.assertEqual(self.rig.sql(alert), ["1"])
+
+        self.deliver()
+        self.recover_and_audit()
+        self.assertEqual(self.rig.sql(alert), ["0"])
 
     def test_a_failed_capture_is_reported(self) -> None:
         self.assertEqual(self.shop("buy", "1", "alice"), "OK")
