@@ -85,6 +85,12 @@ class Provider {
  private:
   absl::StatusOr<Payment> End(const std::string& id,
                               const std::string& action) const {
+    // This call may be a repetition whose webhook has already arrived. The
+    // payment can then be finished even while the provider is down. A client
+    // for Stripe does not need this step.
+    const absl::StatusOr<std::string> state = StateFromWebhooks(*pool_, id);
+    if (state.ok()) return Payment{id, *state};
+
     const std::string url = url_ + "/" + FormValue(id) + "/" + action;
     // Without a key, Adyen would take a repetition for a second capture.
     const std::string key = action + "-" + FormValue(id);

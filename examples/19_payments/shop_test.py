@@ -353,6 +353,25 @@ class LateWebhooks(ShopCase):
         self.deliver()
         self.recover_and_audit()
 
+    def recover_while_the_provider_is_silent(self) -> None:
+        silence = self.rig.network.fault = Fault(Kind.LATE, text=b" /payments")
+        self.addCleanup(silence.release.set)
+        self.recover_and_audit()
+        self.assertFalse(silence.reached.is_set(), silence.request)
+
+    def test_a_stored_webhook_finishes_a_capture_during_an_outage(self) -> None:
+        self.assertEqual(self.shop("buy", "1", "alice"), "OK")
+        self.deliver()
+        self.recover_while_the_provider_is_silent()
+        self.assertEqual(self.rig.sql("SELECT state FROM payment"), ["captured"])
+
+    def test_a_stored_webhook_finishes_a_void_during_an_outage(self) -> None:
+        self.release(self.crash_checkout(Kind.LOST_REPLY, AUTHORIZE))
+        self.assertRegex(self.shop("recover"), "^UNAVAILABLE.*no webhook")
+        self.deliver()
+        self.recover_while_the_provider_is_silent()
+        self.assertEqual(self.rig.sql("SELECT state FROM payment"), ["voided"])
+
     def test_a_later_failure_does_not_replace_a_success(self) -> None:
         self.assertEqual(self.shop("buy", "1", "alice"), "OK")
         self.api.keys.clear()
