@@ -14,6 +14,7 @@
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "absl/strings/cord.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
@@ -21,11 +22,11 @@
 #include "src/databases/databases_impl.h"
 #include "src/databases/decision_format.h"
 #include "src/databases/decisions.h"
+#include "src/databases/recovery.h"
 #include "src/databases/resource_calls.h"
 #include "src/databases/retry_cause.h"
 #include "src/internal/fork_generation.h"
 #include "src/internal/invariant.h"
-#include "src/internal/runbooks.h"
 #include "src/internal/status.h"
 #include "trivet/adapters/databases/database.h"
 #include "trivet/adapters/databases/databases.h"
@@ -324,7 +325,8 @@ class DatabaseTransaction::Impl : public internal::ForkGuard {
       const absl::Status status = member.database->Finish(
           outcome_.id, decision, receipts_[member.database->id()]);
       Blame(member, status);
-      if (absl::IsDataLoss(status)) loss_.Update(status);
+      if (absl::IsDataLoss(status))
+        loss_.Update(internal::WithLossRunbook(member.database->id(), status));
       finished = finished && status.ok();
     }
     return finished;
@@ -391,11 +393,9 @@ absl::Status DatabaseTransaction::CommitOrError() {
   const absl::StatusOr<Outcome> outcome = Commit();
   if (outcome.ok() && outcome->decision == Decision::kCommit &&
       !impl_->loss().ok()) {
-    return absl::DataLossError(
-        internal::WithRunbook(internal::runbook::kDatabaseFailOver,
-                              absl::StrCat("the transaction has committed only "
-                                           "in part, so do not run it again: ",
-                                           impl_->loss().message())));
+    return absl::DataLossError(absl::StrCat(
+        "the transaction has committed only in part, so do not run it again: ",
+        impl_->loss().message()));
   }
   if (outcome.ok()) return outcome->ToStatus();
   // A user-defined Database may fail with kUnknown when it begins a branch. To
@@ -421,10 +421,14 @@ absl::Status internal::TransactionRunner::Finish(
   const Outcome& outcome = txn->impl_->outcome();
   if (absl::IsAborted(status) && outcome.obstacle == Vote::kOverload)
     status.SetPayload(kOverloadPayload, {});
-  return absl::IsAborted(status) &&
-                 outcome.retry_cause == RetryCause::kUnavailable
-             ? absl::UnavailableError(outcome.reason)
-             : status;
+  if (absl::IsAborted(status) &&
+      outcome.retry_cause == RetryCause::kUnavailable)
+    status = absl::UnavailableError(outcome.reason);
+  // The reason begins with the database's name; see Blame.
+  const std::string blamed =
+      outcome.reason.substr(0, outcome.reason.find(": "));
+  status.SetPayload(kBlamedPayload, absl::Cord(blamed));
+  return status;
 }
 
 absl::Status DatabaseTransaction::Join(

@@ -14,6 +14,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "src/databases/commit_spans.h"
@@ -91,14 +92,22 @@ Databases::Impl::~Impl() {
   thread_.Join();
   for (Database* const database : databases_.all()) spans_.Close(database);
   if (left_open_.empty()) return;
+  bool locks_rows = false;
+  for (const auto& [id, open] : left_open_) {
+    for (const Database* const database : open.second)
+      locks_rows |=
+          !absl::StartsWith(database->id(), internal::kResourceIdPrefix);
+  }
   log_.Write(
       LogEvent::Level::kWarning, "left_prepared",
       absl::StrCat("the transaction ", left_open_.begin()->first.ToString(),
                    left_open_.size() > 1
                        ? absl::StrCat(" and ", left_open_.size() - 1, " more")
                        : "",
-                   " may keep rows locked until a process with these databases "
-                   "runs recovery; `trivet txn list` shows them"));
+                   locks_rows ? " may keep rows locked"
+                              : " may stay unfinished in a resource",
+                   " until a process with these databases runs recovery",
+                   locks_rows ? "; `trivet txn list` shows them" : ""));
 }
 
 absl::Status Databases::Impl::CheckDecisionTable(Database* database) {
@@ -171,7 +180,7 @@ void Databases::Impl::Run(absl::Duration interval) {
       MarkCommits(outages);
     }
     const internal::MutexLock lock(&mu_);
-    if (sources_.is_stopping != nullptr) stopping_ = sources_.is_stopping();
+    UpdateStopping();
     sources_.Await(&mu_, internal::When(this, &Impl::MayStop), step);
     if (MayStop()) return;
     // A *possible leftover* is a resource's branch that may stem from a crash
@@ -180,6 +189,12 @@ void Databases::Impl::Run(absl::Duration interval) {
     // destructor return once that transaction has ended.
     if (stopping_) pause = std::min(pause, kPauseMin);
   }
+}
+
+// Returns whether the destructor has begun. A simulation only pretends that.
+bool Databases::Impl::UpdateStopping() {
+  if (sources_.is_stopping != nullptr) stopping_ = sources_.is_stopping();
+  return stopping_;
 }
 
 // Sends a request to all databases at once, and returns the databases that are
@@ -213,6 +228,34 @@ void Databases::Impl::MarkCommits(const internal::Outages& outages) {
   }
 }
 
+// Passes the errors of the current run to Health and the log. A run that waits
+// for a silent resource may need several timeouts to end. The run has not seen
+// everything yet, so the problems of the last run stay.
+void Databases::Impl::ReportEarly() {
+  const internal::DatabaseRecovery::Findings& so_far = recovery_.findings();
+  if (so_far.status.health.ok()) return;
+  std::vector<internal::Problem> problems = internal::ProblemsOf(
+      so_far.status, databases_.all(), recovery_.survey().unreachable());
+  problems.insert(problems.end(), problems_.begin(), problems_.end());
+  {
+    const internal::MutexLock lock(&mu_);
+    absl::Status& health = findings_.status.health;
+    if (internal::Outranks(so_far.status.health, health)) {
+      health = so_far.status.health;
+      health.ErasePayload(internal::kLoggablePayload);
+      if (absl::IsDataLoss(health)) findings_.lost = so_far.lost;
+    }
+  }
+  LogProblems(so_far.time, problems);
+}
+
+void Databases::Impl::LogProblems(
+    internal::RecoveryTime time,
+    const std::vector<internal::Problem>& problems) {
+  log_.Update(MonotonicTime() + absl::FromChrono(time.time_since_epoch()),
+              problems);
+}
+
 absl::Status Databases::Impl::Recover(internal::RunBy run_by,
                                       const internal::Outages& outages) {
   const internal::MutexLock running(&recovery_mu_);
@@ -235,11 +278,15 @@ absl::Status Databases::Impl::Recover(internal::RunBy run_by,
   };
   const auto interlude = [&](const internal::Outages& avoided) {
     recovery_mu_.AssertHeld();
+    if (!is_cut_short) ReportEarly();
     own.merge(spans_.AllInProgress());
     MarkCommits(avoided);
     FinishPrepared(avoided);
   };
-  auto findings = recovery_.Run(outages, run_by, skip, interlude);
+  auto findings = recovery_.Run(outages, run_by, skip, interlude, [this] {
+    const internal::MutexLock lock(&mu_);
+    return UpdateStopping();
+  });
   const internal::Survey& survey = recovery_.survey();
   spans_.ConfirmRollbacks(prepares,
                           [&](const Database* database, const TxnId& id) {
@@ -251,10 +298,9 @@ absl::Status Databases::Impl::Recover(internal::RunBy run_by,
   // Do not log the findings of an interrupted run. They are incomplete, so the
   // log would wrongly report that problems have ended.
   if (!is_cut_short) {
-    log_.Update(
-        MonotonicTime() + absl::FromChrono(findings.time.time_since_epoch()),
-        internal::ProblemsOf(findings.status, databases_.all(),
-                             survey.unreachable()));
+    problems_ = internal::ProblemsOf(findings.status, databases_.all(),
+                                     survey.unreachable());
+    LogProblems(findings.time, problems_);
   }
   findings.status.health.ErasePayload(internal::kLoggablePayload);
   for (auto& branch : findings.status.unfinished)
@@ -306,7 +352,7 @@ internal::DatabaseRecovery::Findings Databases::Impl::findings() {
     const internal::MutexLock lock(&mu_);
     if (waits)
       mu_.AwaitWithTimeout(internal::WhenSet(&has_recovered_), kFirstAnswer);
-    if (has_recovered_) return findings_;
+    if (has_recovered_ || !findings_.status.health.ok()) return findings_;
   }
   return {{CheckAllHaveAnswered(), {}}, {}, {}, {}};
 }

@@ -71,6 +71,11 @@ class Databases::Impl : public internal::ForkGuard {
   internal::Outages AwaitProbes(internal::DatabaseProbes* probes);
   void FinishPrepared(const internal::Outages& outages)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(recovery_mu_);
+  void ReportEarly() ABSL_EXCLUSIVE_LOCKS_REQUIRED(recovery_mu_);
+  void LogProblems(internal::RecoveryTime time,
+                   const std::vector<internal::Problem>& problems)
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(recovery_mu_);
+  bool UpdateStopping() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   bool MayStop() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) {
     return stopping_ && !has_possible_leftovers_;
   }
@@ -92,6 +97,8 @@ class Databases::Impl : public internal::ForkGuard {
   internal::Mutex recovery_mu_;
   internal::DatabaseRecovery recovery_ ABSL_GUARDED_BY(recovery_mu_);
   internal::ProblemLog log_ ABSL_GUARDED_BY(recovery_mu_);
+  // The problems of the last complete run.
+  std::vector<internal::Problem> problems_ ABSL_GUARDED_BY(recovery_mu_);
 
   internal::Mutex mu_;
   std::set<const Database*> unfit_ ABSL_GUARDED_BY(mu_);

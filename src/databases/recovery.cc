@@ -8,6 +8,7 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <optional>
 #include <random>
@@ -36,16 +37,24 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
-DatabaseRecovery::Findings DatabaseRecovery::Run(const Outages& outages,
-                                                 RunBy run_by, Skip skip,
-                                                 Interlude interlude) {
+absl::Status WithLossRunbook(const std::string& id, const absl::Status& loss) {
+  return WithRunbook(absl::StartsWith(id, kResourceIdPrefix)
+                         ? runbook::kDatabaseBranchStuck
+                         : runbook::kDatabaseFailOver,
+                     loss);
+}
+
+DatabaseRecovery::Findings DatabaseRecovery::Run(
+    const Outages& outages, RunBy run_by, Skip skip, Interlude interlude,
+    std::function<bool()> is_exiting) {
   silent_.clear();
-  waiter_ = ResourceWaiter(&sources_, [&](const Database* awaited) {
+  const auto while_waiting = [&](const Database* awaited) {
     Outages avoided = survey_.unreachable();
     avoided.insert(outages.begin(), outages.end());
     avoided.emplace(awaited, absl::UnavailableError("no answer yet"));
     interlude(avoided);
-  });
+  };
+  waiter_.BeginRun(while_waiting, std::move(is_exiting));
   findings_ = {};
   findings_.time = now_();
   findings_.status.health = survey_.Take(findings_.time, outages, run_by);
@@ -149,7 +158,7 @@ void DatabaseRecovery::Recover(const std::vector<TxnId>& ids, Skip skip) {
   for (const bool of_resources : {false, true}) {
     for (const std::string& name : names) {
       if (absl::StartsWith(name, kResourceIdPrefix) == of_resources)
-        Finish(name, &jobs);
+        Finish(name, skip, &jobs);
     }
   }
   for (Database* const database : survey_.reached())
@@ -279,7 +288,8 @@ void DatabaseRecovery::RecallLosses(Database* commit_point,
   });
 }
 
-void DatabaseRecovery::Finish(const std::string& name, std::vector<Job>* jobs) {
+void DatabaseRecovery::Finish(const std::string& name, Skip skip,
+                              std::vector<Job>* jobs) {
   Database* const database = databases_.Find(name);
   const absl::Status reached = survey_.CheckReached(database, name);
   std::vector<Job*> asked;
@@ -299,13 +309,21 @@ void DatabaseRecovery::Finish(const std::string& name, std::vector<Job>* jobs) {
                         !survey_.IsGone(database, job.id)});
   }
   if (asked.empty()) return;
-  const ResourceWaiter::Results results = waiter_.Finish(database, branches);
+  // Each result is noted at once, so that an interlude can report it. But a
+  // collision with an earlier call is noted last, because Health and the log
+  // show the first error, and any other error says more about the cause.
+  const absl::Status collision = EarlierCallIsRunning();
+  std::vector<std::optional<absl::Status>> results(asked.size());
+  waiter_.Finish(
+      database, branches, [&](size_t i) { return skip(branches[i].id); },
+      [&](size_t i, const absl::Status& result) {
+        results[i] = result;
+        if (result != collision) NoteResult(asked[i], name, result);
+      });
   for (size_t i = 0; i < asked.size(); ++i) {
-    if (const std::optional<absl::Status>& result = results.at(i)) {
-      NoteResult(asked[i], name, *result);
-    } else {
+    if (results[i] == collision) NoteResult(asked[i], name, collision);
+    if (!results[i].has_value())
       Postpone(asked[i], name, branches[i].is_listed);
-    }
   }
 }
 
@@ -429,14 +447,9 @@ void DatabaseRecovery::Report(const TxnId& id, Unfinished::State state,
   const bool is_foreign =
       known == nullptr && survey_.sightings().at(id).prepared.empty();
   const absl::Status shown =
-      state == Unfinished::kMixed
-          ? WithRunbook(runbook::kDatabaseFailOver, error)
-          : error;
+      state == Unfinished::kMixed ? WithLossRunbook(database, error) : error;
   absl::Status& health = findings_.status.health;
-  // A loss outranks other errors, because an outage can last for days.
-  const bool outranks =
-      health.ok() || (absl::IsDataLoss(shown) && !absl::IsDataLoss(health));
-  if (!is_foreign && outranks) health = shown;
+  if (!is_foreign && Outranks(shown, health)) health = shown;
   findings_.status.unfinished.push_back(
       {id, state, known == nullptr ? database : known->display_name(),
        survey_.sightings().at(id).age, shown});

@@ -15,6 +15,7 @@
 #define TRIVET_SRC_DATABASES_RECOVERY_H_
 
 #include <cstdint>
+#include <functional>
 #include <set>
 #include <string>
 #include <vector>
@@ -36,6 +37,15 @@
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
+
+// Whether `error` should replace `health`. A loss outranks other errors,
+// because an outage can last for days.
+inline bool Outranks(const absl::Status& error, const absl::Status& health) {
+  return health.ok() || (absl::IsDataLoss(error) && !absl::IsDataLoss(health));
+}
+
+// Adds the runbook for a branch that the database with `id` has lost.
+absl::Status WithLossRunbook(const std::string& id, const absl::Status& loss);
 
 class DatabaseRecovery {
  public:
@@ -64,9 +74,13 @@ class DatabaseRecovery {
   // Runs recovery once. Leaves a transaction alone if `skip` returns true for
   // it, and sends nothing to the databases in `outages`. While the run waits
   // for a resource, it regularly calls `interlude`, which should pass its
-  // argument to FinishPrepared.
+  // argument to FinishPrepared. Resources get less time once `is_exiting`
+  // returns true.
   Findings Run(const Outages& outages, RunBy run_by, Skip skip,
-               Interlude interlude);
+               Interlude interlude, std::function<bool()> is_exiting);
+
+  // What the current run has found so far. An interlude may call this method.
+  const Findings& findings() const { return findings_; }
 
   // Finishes only the transactions with prepared branches, because those
   // branches hold row locks. This method waits only briefly for a resource, and
@@ -103,7 +117,7 @@ class DatabaseRecovery {
   void Recover(const std::vector<TxnId>& ids, Skip skip);
   void Decide(Database* commit_point, std::vector<Job>* jobs);
   void DropEndedBranches(const std::vector<Job*>& jobs);
-  void Finish(const std::string& name, std::vector<Job>* jobs);
+  void Finish(const std::string& name, Skip skip, std::vector<Job>* jobs);
   void NoteResult(Job* job, const std::string& name,
                   const absl::Status& result);
   void Postpone(Job* job, const std::string& name, bool is_listed);
@@ -119,7 +133,7 @@ class DatabaseRecovery {
   DatabaseSet& databases_;
   const RecoverySources& sources_;
   const RecoveryClock now_;
-  ResourceWaiter waiter_;  // Each run has a new waiter.
+  ResourceWaiter waiter_;
   Survey survey_;
   ReceiptAudit audit_;
   RecoveryTime all_checked_at_ = now_();

@@ -24,16 +24,21 @@ namespace {
 
 using UnfinishedPart = DatabasesStatus::UnfinishedBranch;
 
+bool IsInResource(const UnfinishedPart& branch,
+                  const std::vector<Database*>& databases) {
+  return std::any_of(
+      databases.begin(), databases.end(), [&](const Database* database) {
+        return database->display_name() == branch.database &&
+               absl::StartsWith(database->id(), kResourceIdPrefix);
+      });
+}
+
 std::string CauseOf(const UnfinishedPart& branch,
                     const std::vector<Database*>& databases) {
   const bool may_quote_work =
       branch.state != UnfinishedPart::kInDoubt &&
       !branch.last_error.GetPayload(kLoggablePayload).has_value() &&
-      std::any_of(databases.begin(), databases.end(),
-                  [&](const Database* database) {
-                    return database->display_name() == branch.database &&
-                           absl::StartsWith(database->id(), kResourceIdPrefix);
-                  });
+      IsInResource(branch, databases);
   if (!may_quote_work) return LogText(branch.last_error);
   return absl::StrCat(absl::StatusCodeToString(branch.last_error.code()), " ",
                       kWithheld);
@@ -82,8 +87,9 @@ std::vector<Problem> ProblemsOf(const DatabasesStatus& status,
         {is_mixed                                   ? "mixed"
          : branch.state == UnfinishedPart::kInDoubt ? "in_doubt"
                                                     : "unapplied",
-         WithRunbook(is_mixed ? runbook::kDatabaseFailOver
-                              : runbook::kDatabaseBranchStuck,
+         WithRunbook(is_mixed && !IsInResource(branch, databases)
+                         ? runbook::kDatabaseFailOver
+                         : runbook::kDatabaseBranchStuck,
                      absl::StrCat(branch.database,
                                   is_mixed ? " lacks committed transactions"
                                            : " has unfinished transactions",

@@ -80,8 +80,7 @@ std::string ResourceCalls::ReceiptOf(const std::string& work) {
 absl::Status ResourceCalls::BeginCall(const TxnId& id) {
   const MutexLock lock(&mu_);
   if (running_.insert(id).second) return absl::OkStatus();
-  return Loggable(absl::UnavailableError(
-      "an earlier call to the resource is still running"));
+  return EarlierCallIsRunning();
 }
 
 void ResourceCalls::EndCall(const TxnId& id) {

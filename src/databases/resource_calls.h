@@ -46,6 +46,11 @@ inline absl::Status NoAnswerFromResource(absl::Duration timeout) {
                                 absl::FormatDuration(timeout));
 }
 
+inline absl::Status EarlierCallIsRunning() {
+  return Loggable(absl::UnavailableError(
+      "the resource has not yet answered an earlier call"));
+}
+
 class ResourceCalls : public std::enable_shared_from_this<ResourceCalls> {
  public:
   using Done = std::function<void(absl::Status)>;

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <functional>
 #include <map>
 #include <memory>
 #include <utility>
@@ -56,15 +57,40 @@ struct ResourceWaiter::Round {
     };
   }
 
-  Results results;
+  // Moves the calls that have answered from `running` to `ended`.
+  void Collect() {
+    const MutexLock lock(&answers->mu);
+    for (const auto& [call, status] : std::exchange(answers->by_call, {})) {
+      if (running.erase(call) > 0) ended[call] = status;
+    }
+  }
+
+  std::map<size_t, absl::Status> ended;    // The results not yet passed on.
   std::map<size_t, RecoveryTime> running;  // The start of each awaited call.
   std::shared_ptr<Answers> answers = std::make_shared<Answers>();
 };
+
+// A resource that has failed still gets a moment. Otherwise one branch that
+// always fails would keep every short-lived process from the other branches.
+bool ResourceWaiter::AtExit::HasTime() const {
+  return spent < (has_failed ? kBriefWait : kTimeForResource);
+}
+
+void ResourceWaiter::BeginRun(Interlude interlude,
+                              std::function<bool()> is_exiting) {
+  interlude_ = std::move(interlude);
+  is_exiting_ = std::move(is_exiting);
+  since_interlude_ = absl::ZeroDuration();
+  spent_.clear();
+  silent_.clear();
+}
 
 absl::StatusOr<std::vector<Database::PreparedBranch>>
 ResourceWaiter::ListPrepared(Database* database) {
   ResourceCalls* const calls = database->InternalResourceCalls();
   if (calls == nullptr) return database->ListPrepared();
+  absl::Status& error_at_exit = at_exit_[database].list_error;
+  if (!error_at_exit.ok()) return error_at_exit;
   const auto list = std::make_shared<std::vector<Database::PreparedBranch>>();
   const auto start = [&](size_t /*call*/, ResourceCalls::Done done) {
     calls->ListPrepared([list, reply = std::move(done)](const auto& branches) {
@@ -72,25 +98,32 @@ ResourceWaiter::ListPrepared(Database* database) {
       reply(branches.status());
     });
   };
+  absl::Status status = NoAnswerFromResource(kBriefWait);
+  // A list has its own time limits, because an exiting process repeats the list
+  // until the branches are old enough to be recovered.
   absl::Duration spent;
-  absl::Status status = CallAll(database, 1, start, &spent)
-                            .front()
-                            .value_or(NoAnswerFromResource(kBriefWait));
+  AtExit at_exit;
+  CallAll(
+      database, 1, start, [](size_t /*call*/) { return false; },
+      [&](size_t /*call*/, const absl::Status& result) { status = result; },
+      &spent, &at_exit);
+  if (at_exit.has_failed) error_at_exit = status;
   if (!status.ok()) return status;
   return std::move(*list);
 }
 
-ResourceWaiter::Results ResourceWaiter::Finish(
-    Database* database, const std::vector<Database::BranchToFinish>& branches) {
+void ResourceWaiter::Finish(
+    Database* database, const std::vector<Database::BranchToFinish>& branches,
+    Skip skip, OnResult on_result) {
   ResourceCalls* const calls = database->InternalResourceCalls();
   if (!absl::StartsWith(database->id(), kResourceIdPrefix)) {
     const std::vector<absl::Status> all = database->FinishBranchBatch(branches);
-    return {all.begin(), all.end()};
+    for (size_t i = 0; i < branches.size(); ++i) on_result(i, all.at(i));
+    return;
   }
   std::map<Kind, std::vector<size_t>> places;
   for (size_t i = 0; i < branches.size(); ++i)
     places[KindOf(branches[i])].push_back(i);
-  Results results(branches.size());
   for (const auto& entry : places) {
     const std::vector<size_t>& chosen = entry.second;
     const auto start = [&](size_t call, ResourceCalls::Done done) {
@@ -102,11 +135,14 @@ ResourceWaiter::Results ResourceWaiter::Finish(
       calls->Finish(branch.id, branch.decision, branch.receipt,
                     std::move(done));
     };
-    const Results some = CallAll(database, chosen.size(), start,
-                                 &spent_[{database, entry.first}]);
-    for (size_t i = 0; i < some.size(); ++i) results[chosen[i]] = some[i];
+    CallAll(
+        database, chosen.size(), start,
+        [&](size_t call) { return skip(chosen[call]); },
+        [&](size_t call, const absl::Status& result) {
+          on_result(chosen[call], result);
+        },
+        &spent_[{database, entry.first}], &at_exit_[database]);
   }
-  return results;
 }
 
 ResourceWaiter::Kind ResourceWaiter::KindOf(
@@ -117,29 +153,36 @@ ResourceWaiter::Kind ResourceWaiter::KindOf(
 
 // Makes up to `count` calls, and adds their time to `spent`. The time in
 // `start` counts too, because a resource may do its work before it returns.
-ResourceWaiter::Results ResourceWaiter::CallAll(Database* resource,
-                                                size_t count, StartCall start,
-                                                absl::Duration* spent) {
+void ResourceWaiter::CallAll(Database* resource, size_t count, StartCall start,
+                             Skip skip, OnResult on_result,
+                             absl::Duration* spent, AtExit* at_exit) {
   Round round;
-  round.results.resize(count);
   size_t next = 0;
   while (true) {
     const bool has_time =
         interlude_ != nullptr
-            ? *spent < kTimeForResource
+            ? *spent < kTimeForResource && at_exit->HasTime()
             : *spent < kBriefWait / 2 && silent_.count(resource) == 0;
     const RecoveryTime began = sources_->now();
     if (next < count && has_time && round.running.size() < kResourceCallsMax) {
-      round.running[next] = began;
-      start(next, round.CallbackOf(next));
-      ++next;
+      const size_t call = next++;
+      if (skip(call)) continue;
+      round.running[call] = began;
+      start(call, round.CallbackOf(call));
+      round.Collect();
     } else if (!round.running.empty()) {
       AwaitAnswer(resource, &round);
     } else {
-      return std::move(round.results);
+      return;
     }
     const absl::Duration elapsed = absl::FromChrono(sources_->now() - began);
     *spent += elapsed;
+    const bool is_exiting = is_exiting_();
+    if (is_exiting) at_exit->spent += elapsed;
+    for (const auto& [call, result] : std::exchange(round.ended, {})) {
+      at_exit->has_failed |= is_exiting && !result.ok();
+      on_result(call, result);
+    }
     if (interlude_ == nullptr) continue;
     since_interlude_ += elapsed;
     if (since_interlude_ < kBriefWait) continue;
@@ -160,13 +203,13 @@ void ResourceWaiter::AwaitAnswer(Database* resource, Round* round) {
   const absl::Duration wait = std::min(left, kBriefWait - since_interlude_);
 
   Round::Answers& answers = *round->answers;
-  const MutexLock lock(&answers.mu);
-  sources_->Await(&answers.mu, When(&answers, &Round::Answers::HasAny), wait);
-  for (const auto& [call, status] : std::exchange(answers.by_call, {})) {
-    if (round->running.erase(call) > 0) round->results[call] = status;
+  {
+    const MutexLock lock(&answers.mu);
+    sources_->Await(&answers.mu, When(&answers, &Round::Answers::HasAny), wait);
   }
+  round->Collect();
   if (left <= absl::ZeroDuration() && round->running.erase(oldest) > 0) {
-    round->results[oldest] = Loggable(NoAnswerFromResource(timeout));
+    round->ended[oldest] = Loggable(NoAnswerFromResource(timeout));
     silent_.insert(resource);
   }
 }

@@ -1,13 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// ResourceWaiter: lists and finishes branches for one run of recovery, so that
+// ResourceWaiter: lists and finishes branches for the runs of recovery, so that
 // a slow resource delays only its own branches.
 //
 // A resource may call a slow API for each branch. So its calls run side by
 // side, and its time in one run is limited. After each second of waiting for
 // resources, the waiter runs an *interlude*, in which recovery finishes the
 // prepared branches of the other databases. A SQL database gets plain blocking
-// calls.
+// calls. Once the process is exiting, each resource has one more time limit,
+// which all remaining runs share.
 //
 // Thread safety: thread-compatible.
 
@@ -17,7 +18,6 @@
 #include <cstddef>
 #include <functional>
 #include <map>
-#include <optional>
 #include <set>
 #include <utility>
 #include <vector>
@@ -40,20 +40,26 @@ class ResourceWaiter {
   // The argument is the resource for which the run is waiting.
   using Interlude = std::function<void(const Database*)>;
 
-  // The result of each branch, or nullopt if there was no time for the branch.
-  using Results = std::vector<std::optional<absl::Status>>;
+  // The arguments of these functions start with the index of a branch.
+  using Skip = absl::FunctionRef<bool(size_t)>;
+  using OnResult = absl::FunctionRef<void(size_t, const absl::Status&)>;
 
-  // `sources` must outlive this object. A waiter that is used inside an
-  // interlude has no `interlude` itself. It waits only briefly for each
-  // resource, because the main run will give that resource its full time.
-  explicit ResourceWaiter(const RecoverySources* sources,
-                          Interlude interlude = nullptr)
-      : sources_(sources), interlude_(std::move(interlude)) {}
+  // `sources` must outlive this object.
+  explicit ResourceWaiter(const RecoverySources* sources) : sources_(sources) {}
+
+  // Renews the time limits of a run. A waiter that is used inside an interlude
+  // does not get this call. It waits only briefly for each resource, because
+  // the main run will give that resource its full time.
+  void BeginRun(Interlude interlude, std::function<bool()> is_exiting);
 
   absl::StatusOr<std::vector<Database::PreparedBranch>> ListPrepared(
       Database* database);
-  Results Finish(Database* database,
-                 const std::vector<Database::BranchToFinish>& branches);
+
+  // Calls `on_result` as soon as a branch's result is known. A resource's
+  // branch gets no result if there is no time for it, or if `skip` says so.
+  void Finish(Database* database,
+              const std::vector<Database::BranchToFinish>& branches, Skip skip,
+              OnResult on_result);
 
   // The resources for which a wait has timed out.
   const std::set<const Database*>& silent() const { return silent_; }
@@ -66,13 +72,24 @@ class ResourceWaiter {
   using StartCall = absl::FunctionRef<void(size_t, ResourceCalls::Done)>;
   struct Round;
 
+  // What a resource has done since the process began to exit.
+  struct AtExit {
+    bool HasTime() const;
+
+    absl::Duration spent;  // The time of the calls that finish branches.
+    bool has_failed = false;
+    absl::Status list_error;
+  };
+
   static Kind KindOf(const Database::BranchToFinish& branch);
-  Results CallAll(Database* resource, size_t count, StartCall start,
-                  absl::Duration* spent);
+  void CallAll(Database* resource, size_t count, StartCall start, Skip skip,
+               OnResult on_result, absl::Duration* spent, AtExit* at_exit);
   void AwaitAnswer(Database* resource, Round* round);
 
   const RecoverySources* sources_;
   Interlude interlude_;
+  std::function<bool()> is_exiting_ = [] { return false; };
+  std::map<const Database*, AtExit> at_exit_;
   // The time spent waiting for resources since the last interlude.
   absl::Duration since_interlude_;
   std::map<std::pair<const Database*, Kind>, absl::Duration> spent_;

@@ -42,6 +42,10 @@ inline constexpr char kNoRefusalPayload[] = "trivet/no-refusal";
 // This payload on an error says that a resource has voted Vote::kOverload.
 inline constexpr char kOverloadPayload[] = "trivet/overload";
 
+// This payload on the error of a try names the database that has failed.
+// RunTransaction removes the payload before it returns.
+inline constexpr char kBlamedPayload[] = "trivet/blamed";
+
 inline bool IsOverload(const absl::Status& error) {
   return error.GetPayload(kOverloadPayload).has_value();
 }

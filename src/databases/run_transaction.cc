@@ -12,6 +12,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "absl/strings/cord.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
@@ -264,6 +265,13 @@ absl::Status WithFailedCommit(const absl::Status& error,
                                          "; the last commit: ", failed_commit));
 }
 
+// Removes kBlamedPayload from `error`, and returns its value or "".
+std::string TakeBlamed(absl::Status* error) {
+  std::string blamed(error->GetPayload(kBlamedPayload).value_or(absl::Cord()));
+  error->ErasePayload(kBlamedPayload);
+  return blamed;
+}
+
 }  // namespace
 
 absl::Status TransactionRunner::CheckList(const Sources& sources) {
@@ -287,14 +295,27 @@ absl::Status TransactionRunner::Run(Databases* databases,
   RetryPace pace(timeout, &options);
   absl::Status status;
   std::string failed_commit;
+  std::string last_blamed;
+  std::string other_failure;  // The last one that was not of `last_blamed`.
   do {
     TxnId id;
     status = TryTransaction(databases, distinct, work, pace, &id);
+    const std::string blamed = TakeBlamed(&status);
+    if (!blamed.empty() && std::exchange(last_blamed, blamed) != blamed)
+      other_failure = failed_commit;
     if (options.id != nullptr) *options.id = id;
     if (absl::IsUnknown(status))
       status = AwaitOutcome(databases, id, status, &pace);
     if (absl::IsResourceExhausted(status))
       return WithFailedCommit(status, failed_commit);
+    // A resource that limits its attempts refuses in the end, and cannot know
+    // that another database has made the earlier attempts fail.
+    if (absl::IsFailedPrecondition(status) && !blamed.empty() &&
+        !other_failure.empty()) {
+      return WithMessage(status,
+                         absl::StrCat(status.message(),
+                                      "; an earlier commit: ", other_failure));
+    }
     if (!absl::IsAborted(status) && !absl::IsUnavailable(status)) return status;
     // Only a try that has reached its commit has an id.
     if (id != TxnId()) failed_commit = std::string(status.message());

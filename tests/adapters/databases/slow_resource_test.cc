@@ -3,6 +3,7 @@
 // Transactions and recovery with a resource that is slow, overloaded or
 // failing. The simulator's deploy_world.cc checks the times of recovery.
 
+#include <algorithm>
 #include <cstddef>
 #include <map>
 #include <memory>
@@ -33,11 +34,13 @@ namespace trivet::slow_resource_test {
 namespace {
 
 using ::testing::ElementsAre;
+using ::testing::EndsWith;
 using ::testing::HasSubstr;
 using ::testing::IsEmpty;
+using ::testing::Not;
 
-// The work "hang" gets a vote only when it is interrupted, and the work "busy"
-// gets Vote::kOverload.
+// The work "hang" gets a vote only when it is interrupted, the work "busy"
+// gets Vote::kOverload, and the work "limit" gets a refusal.
 struct ScriptedResource : FileResource {
   using FileResource::FileResource;
 
@@ -48,6 +51,10 @@ struct ScriptedResource : FileResource {
     } else if (work == "busy") {
       Vote no(Vote::kNo, "all threads are busy");
       no.obstacle = Vote::kOverload;
+      std::move(done)(no);
+    } else if (work == "limit") {
+      Vote no(Vote::kNo, "too many attempts");
+      no.is_refusal = true;
       std::move(done)(no);
     } else {
       FileResource::Prepare(id, std::move(work), std::move(done));
@@ -62,6 +69,7 @@ struct ScriptedResource : FileResource {
   // Answers only when `group_size` calls are running.
   void Apply(const TxnId& id, Decision decision, std::string work,
              absl::AnyInvocable<void(absl::Status) &&> done) override {
+    if (is_silent) return unanswered.push_back(std::move(done));
     group.emplace_back(
         [this, id, decision, work, reply = std::move(done)]() mutable {
           FileResource::Apply(id, decision, work, std::move(reply));
@@ -72,6 +80,8 @@ struct ScriptedResource : FileResource {
 
   std::map<TxnId, absl::AnyInvocable<void(Vote) &&>> hanging;
   std::vector<TxnId> interrupted;
+  bool is_silent = false;
+  std::vector<absl::AnyInvocable<void(absl::Status) &&>> unanswered;
   size_t group_size = 1;
   std::vector<absl::AnyInvocable<void()>> group;
 };
@@ -105,6 +115,31 @@ struct SlowResourceTest : ::testing::Test {
         DatabasesOptions{absl::InfiniteDuration(), absl::ZeroDuration(), &log});
     internal::RecoverySourcesOfThisThread() = nullptr;
     return process;
+  }
+
+  // Leaves a branch in `cards` whose process has crashed before its decision.
+  void CrashAfterPrepare() {
+    TxnId id = Commit("read").id;
+    id.number.sequence += 1000;
+    card_api.Prepare(id, "work", [](const Vote&) {});
+  }
+
+  // Runs a process on fake time, whose destructor begins at `exit_at`. Calls to
+  // the resource time out after 15 s. Returns how long the destructor takes.
+  absl::Duration TimeOfExit(absl::Duration exit_at) {
+    internal::RecoverySources sources = {[this] {
+      return internal::RecoveryTime() + absl::ToChronoNanoseconds(now);
+    }};
+    sources.simulate_wait = [this](absl::Duration wait) {
+      now += std::max(wait, absl::ZeroDuration());
+    };
+    sources.is_stopping = [&] { return now >= exit_at; };
+    ResourceDatabase patient("cards", &card_api, absl::Seconds(15));
+    internal::RecoverySourcesOfThisThread() = &sources;
+    const Databases process({sqlite.get(), &patient},
+                            {absl::Seconds(5), absl::Seconds(5), &log});
+    internal::RecoverySourcesOfThisThread() = nullptr;
+    return now - exit_at;
   }
 
   TempDir folder{WhereSyncsAreCheap()};
@@ -163,6 +198,21 @@ TEST_F(SlowResourceTest, AFunctionThatLimitsItsTriesLearnsTheCause) {
             absl::ResourceExhaustedError(
                 "2 tries have failed; the last commit: rolled back, and may be "
                 "run again: resource.cards: refused"));
+}
+
+TEST_F(SlowResourceTest, ARefusalNamesTheFailureOfAnotherResource) {
+  int tries = 0;
+  const auto buy = [&](sqlite3*, DatabaseTransaction* txn) {
+    if (++tries == 1) return gifts.Add("busy", txn);
+    return cards.Add(tries == 2 ? "no" : "limit", txn);
+  };
+  const absl::Status status =
+      RunTransaction(&all, std::tie(source), absl::Minutes(1), buy);
+  EXPECT_TRUE(absl::IsFailedPrecondition(status));
+  EXPECT_THAT(
+      status.ToString(),
+      EndsWith("too many attempts; an earlier commit: rolled back, and "
+               "may be run again: resource.gifts: all threads are busy"));
 }
 
 TEST_F(SlowResourceTest, RecoveryMakesEightCallsAtOnce) {
@@ -271,6 +321,107 @@ TEST_F(SlowResourceTest, AShortJobFinishesWhatACrashHasLeft) {
   }
   EXPECT_THAT(card_api.prepared(), IsEmpty());
   EXPECT_THAT(log.Names(), IsEmpty());
+}
+
+TEST_F(SlowResourceTest, AFailureIsReportedWhileTheFirstRunGoesOn) {
+  for (const char* work : {"stuck", "expired", "stuck", "stuck"})
+    CommitDuringOutage(work);
+  const std::unique_ptr<Databases> process = NewProcessOnFakeTime();
+  std::vector<absl::StatusCode> healths;
+  std::vector<bool> logged;
+  card_api.on_apply = [&](const std::string& work) {
+    healths.push_back(process->Health().code());
+    logged.push_back(!log.Names().empty());
+    now += absl::Seconds(1);
+    return work == "stuck" ? absl::UnavailableError("HTTP 504")
+                           : absl::DataLossError("the hold has expired");
+  };
+  EXPECT_THAT(process->Recover().ToString(),
+              HasSubstr("expired (runbook: database-branch-stuck)"));
+  using Code = absl::StatusCode;
+  EXPECT_THAT(healths, ElementsAre(Code::kOk, Code::kUnavailable,
+                                   Code::kDataLoss, Code::kDataLoss));
+  EXPECT_THAT(logged, ElementsAre(false, true, true, true));
+  EXPECT_THAT(log.Text(), Not(HasSubstr("database-fail-over")));
+}
+
+TEST_F(SlowResourceTest, ALongRunEndsNoProblemThatItHasNotChecked) {
+  CommitDuringOutage("stuck");
+  CommitDuringOutage("expired");
+  const std::unique_ptr<Databases> process = NewProcessOnFakeTime();
+  std::vector<bool> losses;
+  card_api.on_apply = [&](const std::string& work) {
+    losses.push_back(absl::IsDataLoss(process->Health()));
+    now += absl::Seconds(1);
+    return work == "stuck" ? absl::UnavailableError("HTTP 504")
+                           : absl::DataLossError("the hold has expired");
+  };
+  for (int run = 0; run < 2; ++run) process->Recover().IgnoreError();
+  EXPECT_THAT(losses, ElementsAre(false, false, true, true));
+  EXPECT_THAT(log.Text(), Not(HasSubstr("over after")));
+}
+
+TEST_F(SlowResourceTest, AnExitWaitsForOneTimeoutOfASilentResource) {
+  for (int i = 0; i < 10; ++i) CommitDuringOutage("work");
+  CrashAfterPrepare();
+  card_api.is_silent = true;
+  EXPECT_LE(TimeOfExit(absl::ZeroDuration()), absl::Seconds(5 + 15 + 1));
+  EXPECT_EQ(card_api.unanswered.size(), 8U);
+}
+
+TEST_F(SlowResourceTest, AnExitSoonLeavesAResourceThatFails) {
+  for (int i = 0; i < 10; ++i) CommitDuringOutage("work");
+  CrashAfterPrepare();
+  card_api.on_apply = [this](const std::string&) {
+    now += absl::Seconds(2);
+    return absl::UnavailableError("HTTP 504");
+  };
+  EXPECT_LE(TimeOfExit(absl::ZeroDuration()), absl::Seconds(5 + 2 + 1));
+}
+
+TEST_F(SlowResourceTest, AnExitStopsALaterRunAfterItsCurrentCall) {
+  for (int i = 0; i < 20; ++i) CommitDuringOutage("work");
+  card_api.on_apply = [this](const std::string&) {
+    now += absl::Seconds(1);
+    return absl::OkStatus();
+  };
+  EXPECT_LE(TimeOfExit(absl::Milliseconds(12500)), absl::Seconds(1));
+  EXPECT_THAT(card_api.prepared(), Not(IsEmpty()));
+}
+
+TEST_F(SlowResourceTest, OneBadBranchKeepsNoShortJobFromTheOthers) {
+  CommitDuringOutage("stuck");
+  CrashAfterPrepare();
+  card_api.on_apply = [](const std::string& work) {
+    return work == "stuck" ? absl::UnavailableError("HTTP 500")
+                           : absl::OkStatus();
+  };
+  TimeOfExit(absl::ZeroDuration());
+  EXPECT_EQ(card_api.prepared().size(), 1U);
+}
+
+TEST_F(SlowResourceTest, AnUnansweredCallHidesNoOtherError) {
+  card_api.is_silent = true;
+  EXPECT_EQ(Commit("work").decision, Decision::kCommit);
+  card_api.is_silent = false;
+  CommitDuringOutage("work");
+  card_api.on_apply = [](const std::string&) {
+    return absl::UnavailableError("HTTP 504");
+  };
+  EXPECT_EQ(all.Recover(), absl::UnavailableError("HTTP 504"));
+}
+
+TEST_F(SlowResourceTest, AnOpenBranchOfAResourceLocksNoRows) {
+  {
+    Databases process({sqlite.get(), &cards},
+                      {absl::InfiniteDuration(), absl::ZeroDuration(), &log});
+    DatabaseTransaction txn(&process);
+    ASSERT_EQ(cards.Add("work", &txn), absl::OkStatus());
+    ASSERT_EQ(sqlite->Begin(db.get(), &txn), absl::OkStatus());
+    card_api.is_silent = true;
+    EXPECT_EQ(txn.Commit().value().decision, Decision::kCommit);
+  }
+  EXPECT_THAT(log.Text(), HasSubstr("may stay unfinished in a resource"));
 }
 
 }  // namespace

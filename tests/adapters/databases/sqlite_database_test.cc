@@ -346,7 +346,7 @@ TEST_F(SqliteDatabaseTest, StatusListsUnappliedAndMixedBranches) {
 
   error = absl::DataLossError("gone");
   const absl::Status shown =
-      absl::DataLossError("gone (runbook: database-fail-over)");
+      absl::DataLossError("gone (runbook: database-branch-stuck)");
   EXPECT_EQ(all.Recover(), shown);
   EXPECT_EQ(all.Status().health, shown);
   EXPECT_EQ(all.Status().unfinished.at(0).state, Unfinished::kMixed);

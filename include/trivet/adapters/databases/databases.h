@@ -121,7 +121,8 @@ class TRIVET_EXPORT Databases {
   //
   // A branch that a ResourceDatabase had when this object was created may be
   // running or left by a crash. The destructor waits until each such branch has
-  // ended or is recovered, which can take `patience` from the first run.
+  // ended or is recovered, which can take `patience` from the first run. If the
+  // resource fails or is slow, some branches may be left to the next process.
   // REQUIRES: no DatabaseTransaction uses this object.
   ~Databases();
 
@@ -157,7 +158,8 @@ class TRIVET_EXPORT Databases {
   // and otherwise that run's first error, or OK. The error is kUnavailable
   // until every database that was opened with OpenLazily has answered. An
   // unfinished commit of another service is no error, as long as the commit
-  // locks no row in these databases.
+  // locks no row in these databases. A run that is still waiting for a
+  // resource already reports the errors that it has found.
   //
   // Set up alerts on Health, Lost and Stuck. Each of them waits up to 2 s for
   // the first run of recovery.
