@@ -5,7 +5,7 @@
 #include <memory>
 #include <optional>
 #include <string>
-#include <typeinfo>
+#include <typeinfo>  // IWYU pragma: keep
 #include <utility>
 #include <vector>
 
