@@ -14,7 +14,9 @@
 #include "trivet/host/transport.h"
 #include "trivet/testing/sim_host.h"
 #include "trivet/txn/coordinator.h"
+#include "trivet/txn/coordinator_machine.h"
 #include "trivet/txn/participant.h"
+#include "trivet/txn/participant_machine.h"
 #include "trivet/txn/resource.h"
 #include "trivet/txn/transaction.h"
 

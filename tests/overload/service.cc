@@ -52,7 +52,7 @@ embed::RowWork Environment::HandlerOn(testing::SimHost* host) const {
              const std::string& payload) -> absl::StatusOr<std::string> {
     take_time();
     const std::string row = payload.substr(1);
-    const std::string count = rows.Get(row).value_or("0");
+    std::string count = rows.Get(row).value_or("0");
     if (payload[0] == '+') rows.Put(row, absl::StrCat(std::stoll(count) + 1));
     return count;
   };

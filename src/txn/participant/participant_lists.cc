@@ -10,7 +10,6 @@
 #include "src/txn/participant/participant_state.h"
 #include "trivet/txn/participant_machine.h"
 #include "trivet/txn/role_status.h"
-#include "trivet/txn/transaction.h"
 #include "trivet/txn/txn_effects.h"
 #include "trivet/txn/txn_message.h"
 
