@@ -434,9 +434,10 @@ TEST_F(ClusterFarOwnerTest, F8_ACrowdWaitsForOneTicket) {
 TEST_F(ClusterForwardTest, F8_ABlockedFetchDelaysOtherRowsOnlyBriefly) {
   Start();
   const std::string free_row = world_.NewGroupOn('b');
-  // "b" runs no branch of "c" before their first audit, which needs an answer.
-  ASSERT_EQ(Append("audit", 'c'), absl::OkStatus());
   Pass(absl::Seconds(3));
+  // Without a recent answer, "c" would only probe "b", and lock nothing.
+  ASSERT_EQ(Append("recent", 'c'), absl::OkStatus());
+  Pass(absl::Milliseconds(20));
   // This transaction gets no vote, and so keeps `row_` locked.
   world_.sim().PartitionOneWay("b", "c");
   world_.BeginRequest(
