@@ -166,8 +166,8 @@ void EtcdLockBackend::Impl::SendWithLease(const LeaseKey& key,
   const size_t infix = key.lock.rfind(internal::kJobInfix);
   if (ttl < internal::kStoreTtlMax || infix == std::string::npos)
     return lease_pool_.Get(ttl, now, std::move(send));
-  // Each job has its own etcd lease, because whoever uses a lease needs the
-  // right to write all keys that are attached to it.
+  // Each job has its own etcd lease, because an etcd user of a lease needs the
+  // right to write all keys that are attached to that lease.
   lease_pool_.GetForJob(keys_.prefix + key.lock.substr(0, infix), ttl, now,
                         std::move(send));
 }

@@ -25,7 +25,7 @@ namespace internal {
 
 struct TRIVET_EXPORT CasObservation {
   enum class Origin {
-    kClient,  // A client of the lock wrote the value, or nobody has written it.
+    kClient,  // A client of the lock wrote the value, or it is still unset.
     kCopy,  // Another program has put back a copy, perhaps over a newer lease.
     kStandIn,  // The value stands in for a holder whose register was erased.
   };

@@ -280,7 +280,7 @@ bool OnceMachine::IsOvertaken() {
 }
 
 // An overtaken caller normally gets an error. If it reported a skipped run,
-// nobody would notice that the holder hangs and that the job no longer runs.
+// no error would show that the holder hangs and that the job no longer runs.
 absl::Status OnceMachine::Overtaken() const {
   std::string why =
       "this run is missed, because a later caller waits or has run";

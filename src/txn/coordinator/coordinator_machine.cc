@@ -358,7 +358,7 @@ class CoordinatorMachine::Impl : private internal::CoordinatorState {
     ReportOutcome(number, txn, Decision::kAbort, std::move(reason));
     if (identity_durable_) {
       // No PrepareRequest is sent before the log's id is durable, so until then
-      // there is nobody to notify.
+      // no participant needs the abort.
       for (const Member& member : txn->members) {
         if (!member.vote || member.vote == Vote::kYes) {
           SendAbort(member.participant, number, txn, &member);
