@@ -68,9 +68,8 @@ void CheckError(const absl::Status& error) {
 void Run(const std::string& text) {
   const Allocations allocations;
   const absl::StatusOr<cli::MembersFile> file = cli::ParseMembers(text);
-  // The fixed part is for the parser of JSON. The factor is for a line of
-  // separators, where each byte makes a field in each attempt to split it.
-  FUZZ_CHECK(allocations.Bytes() <= 16384 + AllocationLimit(9 * text.size()));
+  // The fixed part is for the parser of JSON.
+  FUZZ_CHECK(allocations.Bytes() <= 16384 + AllocationLimit(text.size()));
   if (!file.ok()) return CheckError(file.status());
 
   FUZZ_CHECK(!file->nodes.empty());

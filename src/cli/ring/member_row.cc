@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <deque>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -15,7 +16,6 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_join.h"
 #include "src/cli/ring/ring_options.h"
 
 namespace trivet {
@@ -34,40 +34,34 @@ class RowScanner {
     if (Take("- ") || Take("* ") || Take("\u2022 ") || Take("|")) {
       row_.is_plain = false;
     }
-    std::vector<std::vector<std::string>> cells(1);  // The words of each cell.
     for (SkipBlanks(); !rest_.empty() && !AtComment(); SkipBlanks()) {
-      if (std::max(cells.size() - 1, words_) > kMembersMax) {
+      if (std::max(separators_, words_.size()) > kMembersMax) {
         return absl::InvalidArgumentError(absl::StrCat(
             "the line has too many fields; the limit is ", kMembersMax));
       }
       if (!AtSeparator()) {
-        ++words_;
         absl::StatusOr<std::string> word = Word();
         if (!word.ok()) return word.status();
-        cells.back().push_back(*std::move(word));
+        words_.push_back({separators_, *std::move(word)});
         continue;
       }
-      if (cells.size() > 1 && row_.separator != rest_[0]) {
+      if (separators_ > 0 && row_.separator != rest_[0]) {
         return absl::InvalidArgumentError(
             "the line mixes separators; quote a field that contains one");
       }
       row_.separator = rest_[0];
       row_.is_plain = false;
       rest_.remove_prefix(1);
-      cells.emplace_back();
+      ++separators_;
     }
     row_.comment = rest_;
     // "node 7,," is one cell of a table, but an id and a weight in a list.
-    const bool in_table =
-        cells.size() > 1 && row_.separator == table_separator_;
-    while (cells.size() > 1 && cells.back().empty()) cells.pop_back();
-    if (cells.size() == 1 && !in_table) {
-      row_.fields = std::move(cells[0]);
-      row_.separator = ' ';
+    const bool in_table = separators_ > 0 && row_.separator == table_separator_;
+    const size_t cells = words_.empty() ? 1 : words_.back().cell + 1;
+    if (cells == 1 && !in_table) {
+      MakeFieldsOfWords();
     } else {
-      for (const auto& words : cells) {
-        row_.fields.push_back(absl::StrJoin(words, " "));
-      }
+      MakeFieldsOfCells(cells);
     }
     while (!row_.fields.empty() && row_.fields.back().empty()) {
       row_.fields.pop_back();
@@ -77,6 +71,29 @@ class RowScanner {
 
  private:
   static constexpr std::string_view kNoBreakSpace = "\u00A0";
+
+  // Words are kept apart from their cells, so that an empty cell takes no
+  // memory until the whole line has proved valid.
+  struct CellWord {
+    size_t cell;
+    std::string text;
+  };
+
+  void MakeFieldsOfWords() {
+    row_.separator = ' ';
+    row_.fields.reserve(words_.size());
+    for (CellWord& word : words_) row_.fields.push_back(std::move(word.text));
+  }
+
+  void MakeFieldsOfCells(size_t cells) {
+    row_.fields.resize(cells);
+    std::optional<size_t> previous_cell;
+    for (const CellWord& word : words_) {
+      absl::StrAppend(&row_.fields[word.cell],
+                      previous_cell == word.cell ? " " : "", word.text);
+      previous_cell = word.cell;
+    }
+  }
 
   bool At(std::string_view text) const {
     return rest_.substr(0, text.size()) == text;
@@ -163,7 +180,8 @@ class RowScanner {
   const std::string_view line_;
   std::string_view rest_;
   const char table_separator_;
-  size_t words_ = 0;
+  size_t separators_ = 0;
+  std::deque<CellWord> words_;
   MemberRow row_;
 };
 

@@ -42,8 +42,10 @@ bool IsColumnName(const std::string& text) {
 // Returns nullopt if the line has no tabs, or if they only align the columns
 // or a comment.
 std::optional<MemberRow> TabSeparatedHeading(std::string_view line) {
+  if (line.find('\t') == line.npos || line.find("\t#") != line.npos)
+    return std::nullopt;
   absl::StatusOr<MemberRow> row = SplitRow(line, '\t');
-  if (!row.ok() || row->separator != '\t' || line.find("\t#") != line.npos ||
+  if (!row.ok() || row->separator != '\t' ||
       absl::c_linear_search(row->fields, "") ||
       absl::c_count_if(row->fields, IsColumnName) < 2) {
     return std::nullopt;
@@ -103,7 +105,8 @@ class LineReader {
       return AmbiguousLine(Brief(line) + " looks like a comment");
     }
     if (IsHeading(fields)) {
-      const MemberRow heading = TabSeparatedHeading(line).value_or(*row);
+      const std::optional<MemberRow> by_tabs = TabSeparatedHeading(line);
+      const MemberRow& heading = by_tabs.has_value() ? *by_tabs : *row;
       absl::Status read = ReadHeading(heading.fields, offset);
       if (!read.ok()) return read;
       table_separator_ = heading.separator;
