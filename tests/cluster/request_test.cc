@@ -284,5 +284,23 @@ TEST_F(ClusterRequestTest, ReceiptsExpire) {
   }
 }
 
+TEST_F(ClusterRequestTest, AnUnreadableExpiredReceiptBlocksNoChangeOfNodes) {
+  Start("abcd");
+  Change(1, "abc");
+  Count(Moving('b', 'b'));
+  const KeyValueStore::Entries receipts = EntriesOf('b', Table::kReceipt);
+  ASSERT_EQ(receipts.size(), 1U);
+  StoreOf('b').SetUnreadable(receipts[0].first);
+  SetClock('b', 2 * options.storage.key_retention);
+
+  EXPECT_EQ(Set(2, "abcd"), absl::OkStatus());
+  RunUntil([this] { return !At('b').Health().ok(); });
+  EXPECT_THAT(At('b').Health(), Says("bad sector"));
+
+  StoreOf('b').SetUnreadable("");
+  EXPECT_TRUE(
+      RunUntil([this] { return EntriesOf('b', Table::kReceipt).empty(); }));
+}
+
 }  // namespace
 }  // namespace trivet::embed::cluster

@@ -32,6 +32,7 @@
 #include "src/embed/core.h"
 #include "src/embed/journal/edit.h"
 #include "src/embed/journal/fields.h"
+#include "src/embed/journal/journal.h"
 #include "src/embed/journal/layout.h"
 #include "src/embed/rows/group_rule.h"
 #include "src/embed/rows/row_rules.h"
@@ -368,6 +369,7 @@ bool Keeper::IsSettled() const {
 ChoreResult Keeper::RunChore(const Chore& chore,
                              absl::FunctionRef<std::set<TxnId>()> commits,
                              Edit* edit) {
+  const bool has_more_receipts = DeleteExpiredReceipts();
   edit->set_urgency(Edit::kLazy);
   if (!IsSettled()) {
     std::set<TxnId> left;
@@ -388,10 +390,24 @@ ChoreResult Keeper::RunChore(const Chore& chore,
   report.table = static_cast<const NodeTable&>(*view_);
   report.groups = groups_;
   if (!view_->is_founded()) SurveyStore(*core_, edit, self_, &report);
-  result.has_more |=
-      Receipts(edit).DeleteExpired(core_->key_retention(), &expired_to_);
-  if (!edit->ok()) expired_to_.clear();
+  result.has_more |= has_more_receipts;
   return result;
+}
+
+// Returns whether more receipts may have expired. This method uses an Edit of
+// its own, because one unreadable receipt would otherwise fail every chore, and
+// so block every membership change. Health reports the failed read.
+bool Keeper::DeleteExpiredReceipts() {
+  Edit edit = core_->journal().Begin();
+  edit.set_urgency(Edit::kLazy);
+  const bool has_more =
+      Receipts(&edit).DeleteExpired(core_->key_retention(), &expired_to_);
+  if (!edit.ok()) {
+    expired_to_.clear();
+    return false;
+  }
+  core_->journal().Keep(edit);
+  return has_more;
 }
 
 }  // namespace embed::cluster

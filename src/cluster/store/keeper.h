@@ -91,6 +91,7 @@ class Keeper final : public RowRules {
   Result VoteOn(const ForwardedTry& attempt, size_t size, RowSession& session);
   std::string SealWithTicket(ByGroup results, size_t work_size) const;
   bool IsSettled() const;
+  bool DeleteExpiredReceipts();
 
   const std::string self_;
   const GroupRule groups_;
