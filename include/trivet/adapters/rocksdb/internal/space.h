@@ -89,7 +89,8 @@ class RocksDbSpace {
   bool MayReclaim() const { return freed_ >= kFreedMin; }
 
   // Starts compactions if a fifth of the store is deleted, and does not wait
-  // for them. If RocksDB fails to flush, the store's listener hears of it.
+  // for them. If they cannot be started, the next call tries again. If RocksDB
+  // fails to flush, the store's listener hears of it.
   void Reclaim(rocksdb::DB& db) {
     using Names = rocksdb::DB::Properties;
     // The store's size is out of date until the previous compactions are done.
@@ -100,8 +101,9 @@ class RocksDbSpace {
       return;
 
     marker_->MarkUpTo(db.GetLatestSequenceNumber());
-    db.SuggestCompactRange(db.DefaultColumnFamily(), nullptr, nullptr)
-        .PermitUncheckedError();
+    if (!db.SuggestCompactRange(db.DefaultColumnFamily(), nullptr, nullptr)
+             .ok())
+      return;
     // The call above does nothing while all files are in level 0. Only a flush
     // of a tombstone helps then, so keep `freed_` until there is a tombstone.
     if (Property(db, Names::kNumDeletesActiveMemTable) == 0) return;
