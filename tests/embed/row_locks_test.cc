@@ -16,6 +16,7 @@
 #include "gtest/gtest.h"
 #include "src/embed/journal/layout.h"
 #include "trivet/host/monotonic_time.h"
+#include "trivet/txn/transaction.h"
 
 namespace trivet {
 namespace embed {
@@ -43,7 +44,7 @@ class RowLocksTest : public ::testing::Test {
   std::string Ask(uint64_t stamp, const std::string& rows) {
     auto request = std::make_unique<Request>();
     request->test = this;
-    request->is_branch = true;
+    request->txn = &txn_;
     request->rank.stamp = stamp;
     request->deadline = now_ + absl::Seconds(5);
     for (const char row : rows) request->rows[{row}];
@@ -60,6 +61,7 @@ class RowLocksTest : public ::testing::Test {
     return std::exchange(events_, "");
   }
 
+  const TxnId txn_ = {};
   RowLocks locks_;
   MonotonicTime now_;
   std::map<uint64_t, BranchEntry> held_;

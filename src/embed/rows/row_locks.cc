@@ -38,7 +38,7 @@ constexpr absl::Duration kUsualHoldMin = absl::Microseconds(500);
 }  // namespace
 
 void RowLocks::Submit(std::unique_ptr<RowRequest> request) {
-  if (!request->is_branch) request->rank = newest_;
+  if (!request->is_branch()) request->rank = newest_;
   request->rank.arrival = ++arrivals_;
   newest_ = std::max(newest_, request->rank);
   if (request->Try()) return;
@@ -74,7 +74,7 @@ bool RowLocks::KeepsWaiting(Waiter* waiter, MonotonicTime now) {
     obstacle = FindObstacle(request);
   }
   const bool yields = now >= obstacle.yield_at;
-  const bool ends = now >= request.deadline || (yields && request.is_branch);
+  const bool ends = now >= request.deadline || (yields && request.is_branch());
   SetReserved(waiter, !yields && !ends);
   if (ends) {
     request.GiveUp(absl::DeadlineExceededError(absl::StrCat(
@@ -94,13 +94,14 @@ RowLocks::Obstacle RowLocks::FindObstacle(const RowRequest& request) const {
   for (const auto& [row, write] : request.rows) {
     if (const auto held = held_.find(row); held != held_.end()) {
       const Holder& holder = held->second;
-      if (!request.is_branch && !write.has_value() && !holder.writes) continue;
+      if (!request.is_branch() && !write.has_value() && !holder.writes)
+        continue;
       MonotonicTime yield_at = holder.since + kStuckAfter;
       if (request.rank < holder.rank)
         yield_at = std::min(yield_at,
                             holder.since + kHoldsUntilDeadlock * usual_hold_);
       if (yield_at < obstacle.yield_at) obstacle = {&row, holder.id, yield_at};
-    } else if (request.is_branch && obstacle.row == nullptr) {
+    } else if (request.is_branch() && obstacle.row == nullptr) {
       const auto reserved = reserved_.find(row);
       if (reserved != reserved_.end() &&
           *reserved->second.begin() < request.rank)
@@ -141,7 +142,7 @@ void RowLocks::CancelBranch(const void* owner, const TxnId& id) {
   const auto found =
       std::find_if(waiters_.begin(), waiters_.end(), [&](const auto& entry) {
         const RowRequest& request = *entry.second.request;
-        return request.txn != nullptr && request.rank.number == id.number &&
+        return request.is_branch() && request.rank.number == id.number &&
                *request.txn == id && request.owner == owner;
       });
   if (found == waiters_.end()) return;

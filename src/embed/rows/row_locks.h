@@ -60,10 +60,11 @@ struct RowRequest {
   virtual bool Try() = 0;
   virtual void GiveUp(absl::Status why) = 0;
 
+  bool is_branch() const { return txn != nullptr; }
+
   const void* owner = nullptr;  // Cancel selects requests by their owner.
-  bool is_branch = false;
-  const TxnId* txn = nullptr;  // Only a branch has a transaction.
-  Rank rank;                   // Submit sets the rank of a local transaction.
+  const TxnId* txn = nullptr;   // Only a branch has a transaction.
+  Rank rank;                    // Submit sets the rank of a local transaction.
   MonotonicTime deadline;
   TouchedRows rows;
 };

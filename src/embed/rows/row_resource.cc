@@ -392,7 +392,6 @@ class RowResource::Preparation final : public RowRequest {
         work_(std::move(work)),
         done_(std::move(done)) {
     owner = static_cast<const CoreUser*>(resource);
-    is_branch = true;
     txn = &context_.id;
     deadline = core_.Now() + kRowWaitMax;
     rank.number = context_.id.number;
