@@ -302,7 +302,7 @@ absl::StatusOr<std::unique_ptr<LogStore>> OpenRemoteLog(OpenedLogTable table) {
 
 absl::Status ReadRemoteLog(const OpenedLogTable& table,
                            LogStore::Visitor visit) {
-  if (!table.ok()) return table.status();
+  if (!table.ok()) return Unmarked(table.status());
   const auto log = LogSnapshot::Read(table->get());
   return log.ok() ? log->Visit(visit) : (*table)->Named(log.status());
 }
