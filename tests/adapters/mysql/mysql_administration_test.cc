@@ -224,10 +224,7 @@ TEST(MariaDbTest, AKilledWaitForTheReplicaIsNoPlainCommit) {
     options.answer_timeout = absl::Seconds(2);
     Bank bank(servers, options);
     const MysqlSession admin(servers.mysql);
-    admin.Must(
-        "SET GLOBAL rpl_semi_sync_master_wait_point = AFTER_SYNC, GLOBAL "
-        "rpl_semi_sync_master_timeout = 100000000, GLOBAL "
-        "rpl_semi_sync_master_enabled = 1");
+    WaitForReplicas(admin, "AFTER_SYNC");
     std::atomic<bool> has_ended{false};
     auto killer = std::async(std::launch::async, [&] {
       Eventually([&] {

@@ -240,10 +240,7 @@ TEST(MariaDbPrepareTest, NoPrepareStartsBehindOneThatWaitsForAReplica) {
   options.answer_timeout = absl::Seconds(2);
   Bank bank(servers, options);
   const MysqlSession admin(servers.mysql);
-  admin.Must(
-      "SET GLOBAL rpl_semi_sync_master_wait_point = AFTER_SYNC, GLOBAL "
-      "rpl_semi_sync_master_timeout = 100000000, GLOBAL "
-      "rpl_semi_sync_master_enabled = 1");
+  WaitForReplicas(admin, "AFTER_SYNC");
   EXPECT_EQ(bank.Move().value().decision, Decision::kAbort);
 
   const MysqlSession second(servers.mysql, "app");

@@ -133,10 +133,7 @@ struct MariaDbWithoutReplicaTest : ::testing::Test, MysqlAndPostgres {
     options.answer_timeout = absl::Seconds(2);
   }
   void RequireReplica(const char* wait_point) const {
-    MysqlSession(mysql).Must(absl::StrCat(
-        "SET GLOBAL rpl_semi_sync_master_wait_point = ", wait_point,
-        ", GLOBAL rpl_semi_sync_master_timeout = 100000000, GLOBAL "
-        "rpl_semi_sync_master_enabled = 1"));
+    WaitForReplicas(MysqlSession(mysql), wait_point);
   }
   void ExpectAbortedAfterTheWait(Bank& bank) const {
     MysqlSession(mysql).Must("SET GLOBAL rpl_semi_sync_master_enabled = 0");

@@ -104,6 +104,15 @@ inline void Promote(const MysqlServer& replica) {
   MysqlSession(replica).Must("STOP REPLICA; SET GLOBAL read_only = 0");
 }
 
+// Turns on MariaDB's semi-synchronous replication, so that each durable write
+// waits until a replica has acknowledged it.
+inline void WaitForReplicas(const MysqlSession& admin, const char* wait_point) {
+  admin.Must(
+      absl::StrCat("SET GLOBAL rpl_semi_sync_master_wait_point = ", wait_point,
+                   ", GLOBAL rpl_semi_sync_master_timeout = 100000000, GLOBAL "
+                   "rpl_semi_sync_master_enabled = 1"));
+}
+
 inline std::string NameOfProduct(
     const ::testing::TestParamInfo<MysqlServer::Product>& product) {
   return product.param == MysqlServer::Product::kMysql ? "Mysql" : "MariaDb";
