@@ -69,6 +69,16 @@ TEST_F(AdmissionTest, OneTimeOutAmongSteadySlowAnswersSetsNoLimit) {
   EXPECT_EQ(Enter(100), 100);
 }
 
+// In a crowd that arrives at an idle service, even the first answer has queued.
+TEST_F(AdmissionTest, OneSlowAnswerAmongManyTimeOutsHidesNoOverload) {
+  Enter(200);
+  End(200, Admission::kTimedOut);
+  ASSERT_EQ(Enter(200), 100);
+  End(1, Admission::kAnswered, kTimeout * 3 / 4);
+  End(99, Admission::kTimedOut);
+  EXPECT_EQ(Enter(200), 49);
+}
+
 TEST_F(AdmissionTest, OneSlowRequestOrAnErrorSetsNoLimit) {
   Enter(3);
   End(1, Admission::kFailed);

@@ -34,6 +34,7 @@ void Admission::Leave(const Ticket& ticket, Ending ending, MonotonicTime now,
   const bool meets_overload =
       ending == kTurnedAway ||
       (ending == kTimedOut && last_quick_answer_ < now - lately);
+  if (ending == kTimedOut) ++time_outs_;
   if (ending == kAnswered) {
     ++answers_;
     const absl::Duration took = now - ticket.begin;
@@ -43,7 +44,11 @@ void Admission::Leave(const Ticket& ticket, Ending ending, MonotonicTime now,
     // try that is nearly as fast as the fastest one also counts.
     if (took <= std::max(ticket.timeout / 2, fastest_ * 1.25))
       limit_ += limit_ < proven_ ? 1 : 1 / limit_;
-    if (took <= std::max(ticket.timeout / 4, fastest_ * 1.25))
+    // If most tries have timed out, even the fastest one has probably queued.
+    // Counting its equals as quick would then hide the overload.
+    const bool is_fastest_typical = answers_ > time_outs_;
+    if (took <= ticket.timeout / 4 ||
+        (is_fastest_typical && took <= fastest_ * 1.25))
       last_quick_answer_ = now;
   } else if (meets_overload && ticket.cuts == cuts_) {
     // Tries that began before the last cut do not cut the limit again.

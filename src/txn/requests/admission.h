@@ -72,6 +72,7 @@ class TRIVET_EXPORT Admission {
   // slow-start threshold.
   double proven_ = kNoLimit;
   uint64_t answers_ = 0;
+  uint64_t time_outs_ = 0;
   uint64_t cuts_ = 0;
   MonotonicTime last_quick_answer_ = MonotonicTime::InfinitePast();
   absl::Duration fastest_ = absl::InfiniteDuration();
