@@ -203,6 +203,17 @@ TEST_F(RequestMachineTest, TheLastTryEndsWithTheRequest) {
   EXPECT_EQ(machine.NextWakeup(), MonotonicTime::InfiniteFuture());
 }
 
+TEST_F(RequestMachineTest, ANoVoteJustBeforeTheTimeOutLimitsTheTries) {
+  Submit(absl::Hours(1));
+  Submit(absl::Hours(1));
+  Pass(absl::Milliseconds(4500));
+  Answer(out.tries.at(0), Aborted(Vote::kConflict));
+  Pass(absl::Milliseconds(100));
+  EXPECT_EQ(out.tries.size(), 2U);
+  Answer(out.tries.at(1), Committed());
+  EXPECT_EQ(out.tries.size(), 3U);
+}
+
 TEST_F(RequestMachineTest, AQueuedRequestBeginsWhenATryEnds) {
   Overload();
   Submit(absl::Seconds(8), {"north"});
