@@ -85,7 +85,8 @@ bool RunCrowds(const Row& row, Cell cell, int scale) {
        {kFewClients, scale * kClientsMax / 10, scale * kClientsMax}) {
     cell.clients = clients;
     const Result result = RunCell(row, cell, usual);
-    std::vector<std::string> marks = Violations(row.promise, result, best);
+    std::vector<std::string> marks =
+        Violations(PromiseAt(cell.round_trip, row.promise), result, best);
     // Any share of no goodput would pass.
     if (clients == kFewClients && result.goodput == 0)
       marks.emplace_back("IDLE");

@@ -5,6 +5,8 @@
 #include <string>
 #include <vector>
 
+#include "absl/time/time.h"
+
 namespace trivet {
 namespace overload {
 namespace {
@@ -36,6 +38,12 @@ bool KeepsGoodput(Promise promise, const Result& result, double best) {
 }
 
 }  // namespace
+
+Promise PromiseAt(absl::Duration round_trip, Promise promise) {
+  const bool is_near = round_trip <= absl::Milliseconds(1);
+  return is_near && promise == Promise::kSecondHalf ? Promise::kWholeRule
+                                                    : promise;
+}
 
 std::vector<std::string> Violations(Promise promise, const Result& result,
                                     double best) {

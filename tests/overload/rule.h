@@ -50,6 +50,10 @@ struct Result {
   std::set<std::string> warnings;  // The events' names.
 };
 
+// Returns what a row with `promise` must keep at this round trip. Between near
+// nodes, a crowd is throttled so soon that kSecondHalf needs no exception.
+Promise PromiseAt(absl::Duration round_trip, Promise promise);
+
 // Returns a mark for each part of the rule that `result` breaks. `best` is the
 // highest goodput of any smaller crowd.
 std::vector<std::string> Violations(Promise promise, const Result& result,

@@ -34,6 +34,13 @@ TEST(OverloadRuleTest, AShortCollapseBreaksTheWholeRule) {
               ElementsAre("GOODPUT"));
 }
 
+TEST(OverloadRuleTest, OnlyDistantNodesMayThrottleLate) {
+  EXPECT_EQ(PromiseAt(absl::Milliseconds(1), Promise::kSecondHalf),
+            Promise::kWholeRule);
+  EXPECT_EQ(PromiseAt(absl::Milliseconds(100), Promise::kSecondHalf),
+            Promise::kSecondHalf);
+}
+
 TEST(OverloadRuleTest, BystandersMustKeepMore) {
   Result result = GoodResult();
   result.worst = 79;
