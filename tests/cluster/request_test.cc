@@ -288,6 +288,7 @@ TEST_F(ClusterRequestTest, AnUnreadableExpiredReceiptBlocksNoChangeOfNodes) {
   Start("abcd");
   Change(1, "abc");
   Count(Moving('b', 'b'));
+  RunUntil([this] { return !EntriesOf('b', Table::kReceipt).empty(); });
   const KeyValueStore::Entries receipts = EntriesOf('b', Table::kReceipt);
   ASSERT_EQ(receipts.size(), 1U);
   StoreOf('b').SetUnreadable(receipts[0].first);
