@@ -222,12 +222,10 @@ class WithoutHooks : public testing::ResourceSubject {
 class WithHooks final : public WithoutHooks {
  public:
   using WithoutHooks::WithoutHooks;
-  // [hooks]
   std::pair<std::string, std::string> NewConflictingWorkPair() override {
     const std::string increment = NewWork();  // Both change the same row.
     return {increment, increment};
   }
-  // [/hooks]
   bool RestartWithoutUnsyncedWrites() override {
     DropUnsynced();
     return Restart();

@@ -218,12 +218,10 @@ TEST_F(LockGuideTest, SigtermEndsTheWaits) {
 }
 
 TEST_F(LockGuideTest, OpensWithALog) {
-  // [log]
   LocksOptions options;
   options.log = [](const ConnectionEvent& event) {
     std::cerr << event.message << "\n";
   };
-  // [/log]
   EXPECT_EQ(Locks::Open(url, options).status(), absl::OkStatus());
 }
 

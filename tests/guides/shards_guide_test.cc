@@ -116,7 +116,6 @@ absl::Status Put(ShardNode& node, KeyValueHost& host, uint64_t seen,
 }
 // [/put]
 
-// [get]
 absl::StatusOr<std::string> Get(ShardNode& node, KeyValueHost& host,
                                 uint64_t seen, const std::string& key) {
   const ShardId shard = node.ShardOf(key);
@@ -126,7 +125,6 @@ absl::StatusOr<std::string> Get(ShardNode& node, KeyValueHost& host,
   if (!rows.ok()) return rows.status();
   return (*rows)[key];  // Empty if it was never written.
 }
-// [/get]
 
 // [join]
 absl::Status RunNode(const std::string& id, const std::string& url,

@@ -42,7 +42,6 @@ absl::StatusOr<std::string> AddShipment(SqlSession& sql,
 }
 // [/read]
 
-// [observe]
 struct VoteTimes : TxnObserver {
   void OnVote(const ObservedTxn& txn, std::string_view participant,
               const Vote& /*vote*/) override {
@@ -50,7 +49,6 @@ struct VoteTimes : TxnObserver {
               << txn.elapsed << "\n";
   }
 };
-// [/observe]
 
 TEST(TraceGuideTest, TheTraceparentReachesTheObserverAndTheRow) {
   const std::string traceparent =

@@ -241,7 +241,6 @@ struct IntentBackend final : GenerousBackend {
   int tries = 0;
 };
 
-// [wrapper]
 struct CountsAcquires : LockBackendWrapper {
   using LockBackendWrapper::LockBackendWrapper;
   void Acquire(const LeaseKey& key, absl::Duration ttl, MonotonicTime deadline,
@@ -251,7 +250,6 @@ struct CountsAcquires : LockBackendWrapper {
   }
   std::atomic<int> count = 0;
 };
-// [/wrapper]
 
 TEST(LockBackendWrapperTest, AnIntentPassesThroughOverridesAndFaults) {
   for (const bool is_lost : {false, true}) {
