@@ -289,7 +289,7 @@ TEST_F(ClusterRequestTest, AnUnreadableExpiredReceiptBlocksNoChangeOfNodes) {
   Change(1, "abc");
   Count(Moving('b', 'b'));
   RunUntil([this] { return !EntriesOf('b', Table::kReceipt).empty(); });
-  const KeyValueStore::Entries receipts = EntriesOf('b', Table::kReceipt);
+  const auto receipts = EntriesOf('b', Table::kReceipt);
   ASSERT_EQ(receipts.size(), 1U);
   StoreOf('b').SetUnreadable(receipts[0].first);
   SetClock('b', 2 * options.storage.key_retention);
