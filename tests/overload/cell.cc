@@ -124,8 +124,12 @@ Result RunCell(const Row& row, const Cell& cell, double usual) {
   if (usual > 0) result.recovery = AwaitRecovery(&sim, measured, usual);
   result.longest_call = std::max(crowd.LongestCall(), bystanders.LongestCall());
   // A busy host runs its timers only between two batches of requests.
+  constexpr int kUsualBatchMax = 100;
+  const int batch = row.promise == Promise::kAfterFirstWave
+                        ? std::max(kUsualBatchMax, cell.clients)
+                        : kUsualBatchMax;
   result.wait_max = service->WaitMax(cell.timeout) + absl::Milliseconds(200) +
-                    3 * cell.round_trip + 100 * cell.work;
+                    3 * cell.round_trip + batch * cell.work;
   result.failures = crowd.failures() + bystanders.failures();
   result.lost_leases = service->LostLeases();
   result.warnings = warnings;

@@ -158,6 +158,7 @@ void AddBusyRows(std::vector<Row>* rows) {
         *std::find_if(rows->begin(), rows->end(),
                       [name](const Row& row) { return row.name == name; });
     if (busy.name == "run_spread") busy.promise = Promise::kNoGoodput;
+    if (busy.name == "pair_spread") busy.promise = Promise::kAfterFirstWave;
     busy.name += "_busy";
     busy.work = absl::Milliseconds(2);
     rows->push_back(std::move(busy));

@@ -27,6 +27,7 @@ bool KeepsGoodput(Promise promise, const Result& result, double best) {
     case Promise::kWholeRule:
       return result.worst >= kShareMin * best;
     case Promise::kSecondHalf:
+    case Promise::kAfterFirstWave:
       return result.goodput >= kShareMin * best;
     case Promise::kBystanders:
       return result.worst >= kBystanderShareMin * best;

@@ -29,6 +29,11 @@ enum class Promise {
   // The goodput counts only in the second half of the crowd's stay, because
   // the coordinator must first see attempts fail before it limits them.
   kSecondHalf,
+  // The crowd's first requests need more work than fits into their timeout, so
+  // the goodput counts only in the second half, at any distance. Calls may end
+  // later by that work, because a simulated handler also stops its host's
+  // timers.
+  kAfterFirstWave,
   // The goodput is that of six bystanders, who use other rows than the crowd.
   kBystanders,
   // Nothing queues the calls, so the goodput may fall to 0.
