@@ -190,7 +190,7 @@ TEST_F(RestorePointTest, ATransactionBetweenTwoServersAborts) {
 
 // Otherwise west would decide, and its table is not locked.
 TEST_F(RestorePointTest, ItsLockDoesNotMoveTheCommitPoint) {
-  ASSERT_EQ(Session(west).Run(Step("The first commit checks")), "");
+  ASSERT_EQ(Session(west).Run(Step("Create `trivet_decision`")), "");
   Service service = New();
   MakeRestorePoint([&] {
     EXPECT_EQ(service.Move().status().code(), absl::StatusCode::kUnavailable);
