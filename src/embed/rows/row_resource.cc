@@ -490,10 +490,12 @@ class RowResource::Preparation final : public RowRequest {
     if (vote.obstacle == Vote::kConflict ||
         (resource_.is_hosted_ && vote.kind == Vote::kYes))
       edit.set_urgency(Edit::kEarly);
+    // `durable` is a reference, because g++ 14 wrongly warns that a copy may be
+    // uninitialized.
     core_.journal().End(
         edit, absl::StatusOr<Vote>(std::move(vote)),
         [core = &core_, added_to = added_to_, id = std::move(context_.id),
-         done = std::move(done_)](absl::StatusOr<Vote> durable) mutable {
+         done = std::move(done_)](absl::StatusOr<Vote>&& durable) mutable {
           if (durable.ok()) return std::move(done)(*std::move(durable));
           // The store has failed, so vote no instead. If the branch has already
           // been prepared, abort it.
