@@ -2,18 +2,17 @@
 //
 // trivet's version, and the macros that all of its headers use.
 //
-// Every later release keeps the source interfaces (API) of this release; see
-// the README. The binary interface (ABI) may change with each minor version.
-// Each minor version therefore has its own inline namespace and soname, so that
-// a program that is already built keeps loading the version that it was linked
-// with.
+// The README states what stays compatible between releases. The binary
+// interface (ABI) may change with each minor version. Each minor version
+// therefore has its own inline namespace and soname, so that a program that is
+// already built keeps loading the version that it was linked with.
 
 #ifndef TRIVET_CONFIG_H_
 #define TRIVET_CONFIG_H_
 
 // The only place that states the version. CMakeLists.txt reads these lines.
 #define TRIVET_VERSION_MAJOR 0
-#define TRIVET_VERSION_MINOR 13
+#define TRIVET_VERSION_MINOR 14
 #define TRIVET_VERSION_PATCH 0
 
 // A string literal: "MAJOR.MINOR.PATCH".
