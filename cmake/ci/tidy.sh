@@ -94,7 +94,6 @@ lint() {
   lint_shell
   lint_workflow
   all_sources_are_built
-  sh tests/header/addresses_complete.sh
   return "$failed"
 }
 

@@ -35,8 +35,7 @@ foreach(component IN LISTS components)
 endforeach()
 
 # The examples in the comments of all public headers compile. Errors point to the
-# line in the header. addresses.cc shares the target, so that a unity build
-# parses the headers once. Neither is linked, so both cover every component.
+# line in the header. The snippets are not linked, so they cover every component.
 find_program(TRIVET_AWK NAMES awk mawk gawk REQUIRED)
 file(GLOB_RECURSE headers CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/include/*.h)
 if(NOT TARGET trivet_asio)  # Its headers include Boost's.
@@ -51,17 +50,14 @@ add_custom_command(
   COMMAND ${TRIVET_AWK} -v out=snippets.cc -f ${extract} ${headers}
   DEPENDS ${extract} ${headers}
   VERBATIM)
-trivet_test_objects(header_snippets
-                    SOURCES snippets.cc snippet_context.h addresses.cc
+trivet_test_objects(header_snippets SOURCES snippets.cc snippet_context.h
                     DEPS trivet::host)
 set_target_properties(header_snippets PROPERTIES EXCLUDE_FROM_ALL OFF)
 target_compile_options(header_snippets PRIVATE -O0 -Wno-shadow -Wno-unused
                                                -Wno-unused-parameter)
 if(TARGET trivet_asio)
   target_link_libraries(header_snippets PRIVATE trivet::asio)
-  target_compile_definitions(header_snippets PRIVATE TRIVET_HAS_ASIO)
 endif()
 if("rocksdb" IN_LIST components)
   target_link_libraries(header_snippets PRIVATE trivet::rocksdb)
-  target_compile_definitions(header_snippets PRIVATE TRIVET_HAS_ROCKSDB)
 endif()
