@@ -37,19 +37,23 @@
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 
-// How reliably a backend's tokens increase, from weakest to strongest.
+// How reliably a backend's tokens increase, from weakest to strongest. No
+// strength covers a store that is lost or restored from a backup. Tokens then
+// start anew on SQLite, etcd, ZooKeeper and Kubernetes. On Redis, PostgreSQL
+// and MySQL they keep rising, unless the new server's clock is behind.
 enum class FenceStrength {
   kNone,                     // Tokens have no order, as with QuorumLockBackend.
-  kMonotonicUnlessDataLost,  // Tokens may decrease after a Redis failover.
-  kMonotonic,                // Only restoring a backup can decrease tokens.
+  kMonotonicUnlessDataLost,  // A crash or a failover may decrease tokens.
+  kMonotonic,                // Only a lost or restored store decreases them.
 };
 
 // Returns "none", "monotonic unless data is lost" or "monotonic".
 TRIVET_EXPORT std::string_view ToString(FenceStrength strength);
 
 // Tokens are partially ordered. `value` rises with each grant of a lock.
-// `generation` changes when an etcd cluster is rebuilt under a new cluster id.
-// On trivet's other stores it stays the same, even if the store loses its data.
+// `generation` changes only when an etcd cluster gets a new cluster id, so give
+// a rebuilt cluster a new --initial-cluster-token. With its old settings, and
+// on trivet's other stores, the generation stays the same after a loss of data.
 // Tokens of different generations cannot be compared. A FencingGate therefore
 // refuses a token whose generation differs from that of the highest token it
 // has admitted. There is no operator<; use CheckFence.
