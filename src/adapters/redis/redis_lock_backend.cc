@@ -141,7 +141,7 @@ absl::StatusOr<absl::Time> ParseTime(const redisReply& reply) {
 class RedisLockBackend::Impl : public internal::LeaseChecks {
  public:
   explicit Impl(const RedisOptions& options)
-      : LeaseChecks(FenceStrength::kMonotonicUnlessDataLost, Order::kAny, {}),
+      : LeaseChecks(FenceStrength::kMonotonic, Order::kAny, {}),
         options_(options),
         notifications_(&options_, &loop_, keys_.ChannelPrefix()),
         router_(&options_, &loop_,

@@ -14,7 +14,7 @@
 // connection per master, which is replaced if it breaks. Waiting for replicas
 // adds a round trip to each write; see RedisOptions::min_replicas.
 //
-// Fencing tokens have the strength FenceStrength::kMonotonicUnlessDataLost.
+// Fencing tokens have the strength FenceStrength::kMonotonic.
 // They increase as long as Redis keeps its data, including across restarts. If
 // Redis loses all data, they still increase unless the server's clock has gone
 // back. If Redis loses recent writes, as in a

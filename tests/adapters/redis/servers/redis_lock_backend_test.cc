@@ -68,6 +68,7 @@ TEST_F(RedisLockBackendTest, AScriptThatRedisHasForgottenIsToldItAgain) {
 }
 
 TEST_F(RedisLockBackendTest, FencesAdmitTheTokensOfAnEmptiedServer) {
+  EXPECT_EQ(backend_->Traits().fence, FenceStrength::kMonotonic);
   const Granted before = Acquire(backend_.get(), a_, kTtl);
   ASSERT_NE(TokenOf(before), 0U);
   server_.Kill();
