@@ -46,7 +46,7 @@ REQUIREMENTS: tuple[tuple[str, dict[str, bool], set[str]], ...] = (
     ("sqlite3/[>=3.40 <4]", PUBLIC, {"sqlite"}),
     ("boost/[>=1.74 <2]", {"transitive_headers": True, "libs": False}, {"asio"}),
     ("xxhash/[>=0.8 <1]", BUILD_TIME_HEADERS, set()),
-    ("nlohmann_json/[>=3.11 <4]", BUILD_TIME_HEADERS, {"kubernetes", "tool"}),
+    ("nlohmann_json/[>=3.11 <4]", BUILD_TIME_HEADERS, {"kubernetes", "s3", "tool"}),
     ("libyaml/[>=0.2 <1]", {}, {"tool"}),
     ("cli11/[>=2.1 <3]", BUILD_TIME_HEADERS, {"tool"}),
 )

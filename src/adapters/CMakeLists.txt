@@ -118,8 +118,9 @@ trivet_client_adapter(
 trivet_client_adapter(postgres lock PostgreSQL::PostgreSQL libpq-dev)
 trivet_client_adapter(prometheus lock prometheus-cpp::core prometheus-cpp-dev)
 trivet_client_adapter(mysql lock libmariadb::libmariadb libmariadb-dev)
-trivet_client_adapter(s3 lock "CURL::libcurl;OpenSSL::SSL"
-                      "libcurl4-openssl-dev libssl-dev")
+trivet_client_adapter(
+  s3 lock "CURL::libcurl;OpenSSL::SSL;nlohmann_json::nlohmann_json"
+  "libcurl4-openssl-dev libssl-dev nlohmann-json3-dev")
 trivet_client_adapter(
   kubernetes lock "CURL::libcurl;OpenSSL::SSL;nlohmann_json::nlohmann_json"
   "libcurl4-openssl-dev libssl-dev nlohmann-json3-dev")

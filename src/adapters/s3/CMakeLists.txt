@@ -8,3 +8,6 @@ trivet_library(
   HEADERS adapters/s3
   PUBLIC_DEPS trivet::lock
   PRIVATE_DEPS ${object_store_deps})
+# It has only headers, so users of the installed library do not need it.
+target_link_libraries(trivet_s3
+                      PRIVATE $<BUILD_INTERFACE:nlohmann_json::nlohmann_json>)

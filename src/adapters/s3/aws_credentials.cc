@@ -9,6 +9,7 @@
 #include <cstddef>
 #include <functional>
 #include <memory>
+#include <nlohmann/json.hpp>
 #include <optional>
 #include <string>
 #include <utility>
@@ -25,6 +26,7 @@
 #include "absl/time/time.h"
 #include "src/adapters/s3/aws_profile.h"
 #include "src/adapters/s3/shell_output.h"
+#include "src/adapters/s3/xml_field.h"
 #include "src/internal/mutex.h"
 #include "src/internal/progress_counter.h"
 #include "src/internal/quoted.h"
@@ -53,22 +55,15 @@ struct Fetched {
 using Flag = std::atomic<bool>;
 using Fetch = std::function<absl::StatusOr<Fetched>(const Flag& is_cancelled)>;
 
-// Returns the string `name` of a flat reply in JSON or XML, or "".
+// Returns the string `name` of a reply, or "". The token service replies with
+// XML, and the other sources with JSON.
 std::string FieldOf(const std::string& text, const std::string& name) {
-  if (const size_t tag = text.find("<" + name + ">"); tag != text.npos) {
-    const size_t begin = tag + name.size() + 2;
-    return text.substr(begin, text.find('<', begin) - begin);
-  }
-  const size_t key = text.find('"' + name + '"');
-  if (key == text.npos) return "";
-  const size_t quote =
-      text.find_first_not_of(": \t\r\n", key + name.size() + 2);
-  if (quote == text.npos || text[quote] != '"') return "";
-  const std::string escaped =
-      text.substr(quote + 1, text.find('"', quote + 1) - quote - 1);
-  std::string value;
-  absl::CUnescape(absl::StrReplaceAll(escaped, {{"\\/", "/"}}), &value);
-  return value;
+  const auto json =
+      nlohmann::json::parse(text, nullptr, /*allow_exceptions=*/false);
+  if (json.is_discarded()) return XmlField(text, name);
+  const auto field = json.find(name);
+  if (field == json.end() || !field->is_string()) return "";
+  return field->get<std::string>();
 }
 
 // `now` is the issuer's time, if it is known. Errors never show `text`.
@@ -78,8 +73,10 @@ absl::StatusOr<Fetched> ParseFetched(const std::string& text, absl::Time now) {
        FieldOf(text,
                FieldOf(text, "Token").empty() ? "SessionToken" : "Token")},
       absl::InfiniteDuration()};
-  if (fetched.credentials.access_key_id.empty())
-    return absl::UnauthenticatedError("its answer has no AccessKeyId");
+  if (fetched.credentials.access_key_id.empty()) {
+    return absl::UnauthenticatedError(
+        "its answer has no AccessKeyId, or is not valid JSON or XML");
+  }
   const std::string expiration = FieldOf(text, "Expiration");
   if (expiration.empty()) return fetched;
   absl::Time end;

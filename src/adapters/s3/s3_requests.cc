@@ -5,7 +5,6 @@
 #include <openssl/evp.h>
 
 #include <array>
-#include <cstddef>
 #include <cstdint>
 #include <string>
 #include <utility>
@@ -22,6 +21,7 @@
 #include "src/adapters/s3/aws_credentials.h"
 #include "src/adapters/s3/aws_signature.h"
 #include "src/adapters/s3/s3_settings.h"
+#include "src/adapters/s3/xml_field.h"
 #include "src/internal/backoff.h"
 #include "src/internal/quoted.h"
 #include "src/internal/random.h"
@@ -37,10 +37,7 @@ namespace {
 // Other fields of an error can repeat the credentials, so the body is never
 // shown whole.
 std::string ErrorField(const HttpReply& reply, const std::string& name) {
-  const size_t tag = reply.body.find("<" + name + ">");
-  if (tag == std::string::npos) return "";
-  const std::string rest = reply.body.substr(tag + name.size() + 2, 300);
-  return absl::CHexEscape(rest.substr(0, rest.find('<')));
+  return absl::CHexEscape(XmlField(reply.body, name).substr(0, 300));
 }
 
 std::string FullKey(const S3Options& options, const std::string& name) {

@@ -191,6 +191,26 @@ TEST_F(S3CredentialsTest, AProfileOfTheConfigurationRunsAProcess) {
                    {"SSO", "credential_process"}));
 }
 
+TEST_F(S3CredentialsTest, ReadsWholeValuesOfJsonAndXml) {
+  SetVariable("AWS_CONTAINER_CREDENTIALS_FULL_URI", issuer_url);
+  const auto loaded_from = [&](const std::string& body) {
+    state.Update([&] { refusal = HttpAnswer(200, body); });
+    EXPECT_EQ(Complete(), absl::OkStatus());
+    return Loaded();
+  };
+  EXPECT_EQ(loaded_from(R"({"Old":{"AccessKeyId":"x"},"Type":"Token",)"
+                        R"("AccessKeyId":"a","SecretAccessKey":"b\"c",)"
+                        R"("Token":"t","Expiration":null})"),
+            "ab\"ct");
+  EXPECT_EQ(loaded_from("<R><AccessKeyId>a</AccessKeyId><SecretAccessKey>"
+                        "b&amp;lt;&#39;</SecretAccessKey></R>"),
+            "ab&lt;'");
+  const std::string error =
+      loaded_from(R"({"AccessKeyId":"a","SecretAccessKey":"cut sho)");
+  EXPECT_TRUE(absl::StrContains(error, "not valid JSON")) << error;
+  EXPECT_FALSE(absl::StrContains(error, "cut sho")) << error;
+}
+
 TEST_F(S3CredentialsTest, RefusedCredentialsAreFetchedAgain) {
   state.Update([&] {
     refusal = HttpAnswer(200, R"({"AccessKeyId":"a","SecretAccessKey":"b"})");
