@@ -240,6 +240,15 @@ void LeaseMachine::On(MaybeFreed&&, Effects* effects) {
   if (state_ == LeaseState::kWaiting && !confirming_) SendNext(effects);
 }
 
+// A grant that is still being confirmed needs nothing, because the backend
+// refuses its renewal.
+void LeaseMachine::On(Revoked&& event, Effects* effects) {
+  if (state_ != LeaseState::kHeld) return;
+  Lose(absl::FailedPreconditionError("the lease has ended before its time: " +
+                                     std::string(event.why.message())),
+       effects);
+}
+
 // --- Replies -----------------------------------------------------------------
 
 // REQUIRES: IsPending().

@@ -19,6 +19,9 @@ TRIVET_NAMESPACE_BEGIN
 void LockBackend::AwaitRelease(const LeaseKey&, absl::AnyInvocable<void() &&>) {
 }
 
+void LockBackend::AwaitLoss(const LeaseKey&,
+                            absl::AnyInvocable<void(absl::Status) &&>) {}
+
 void LockBackend::Inspect(const LeaseKey&, MonotonicTime,
                           Done<std::optional<LeaseHolder>> done) {
   std::move(done)(absl::UnimplementedError(

@@ -369,16 +369,20 @@ void LockClient::Impl::Send(const LeaseTable::Request& request) {
     case LeaseGroup::Method::kAcquire: {
       last_releases_->BeginAcquire();
       Reply<LeaseMachine::Acquired> reply(self, std::move(session), request);
-      if (target.key != nullptr && !target.intent.has_value())
-        return backend_->Acquire(key, ttl, deadline, std::move(reply));
-      return backend_->AcquireWithIntent(key, ttl,
-                                         target.intent.value_or(request.intent),
-                                         deadline, std::move(reply));
+      if (target.key != nullptr && !target.intent.has_value()) {
+        backend_->Acquire(key, ttl, deadline, std::move(reply));
+      } else {
+        backend_->AcquireWithIntent(key, ttl,
+                                    target.intent.value_or(request.intent),
+                                    deadline, std::move(reply));
+      }
+      return AwaitLoss(key, request);
     }
     case LeaseGroup::Method::kRenew:
-      return backend_->Renew(
+      backend_->Renew(
           key, ttl, deadline,
           Reply<LeaseMachine::Renewed>(self, std::move(session), request));
+      return AwaitLoss(key, request);
     case LeaseGroup::Method::kRelease:
       return backend_->Release(
           key, deadline,
@@ -392,6 +396,18 @@ void LockClient::Impl::Send(const LeaseTable::Request& request) {
             impl->Deliver(session->id, target.part, LeaseMachine::MaybeFreed{});
           });
   }
+}
+
+void LockClient::Impl::AwaitLoss(const LeaseKey& key,
+                                 const LeaseTable::Request& request) {
+  if (!traits_.reports_losses || !IsOpen()) return;
+  const std::weak_ptr<Impl> weak =
+      std::static_pointer_cast<Impl>(shared_from_this());
+  backend_->AwaitLoss(key, [weak, session = request.session,
+                            part = request.target.part](absl::Status why) {
+    if (const auto impl = weak.lock())
+      impl->Deliver(session, part, LeaseMachine::Revoked{std::move(why)});
+  });
 }
 
 std::shared_ptr<Lease::Session> LockClient::Impl::Find(Lease::Session::Id id) {

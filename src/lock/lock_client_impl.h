@@ -213,6 +213,8 @@ class LockClient::Impl final : public internal::Pump<internal::LockQueues> {
   void Log(const std::vector<internal::Observation>& observations);
   void PollProblemsSoon();
   void Send(const internal::LeaseTable::Request& request);
+  void AwaitLoss(const LeaseKey& key,
+                 const internal::LeaseTable::Request& request);
   std::shared_ptr<Lease::Session> Find(Lease::Session::Id id);
   std::vector<std::shared_ptr<Lease::Session>> AllSessions();
 

@@ -50,7 +50,8 @@
 //   L7  The machine renews after min(renew_after, granted_ttl / 3), so two
 //       attempts to renew fit into the validity. A renewal never shortens the
 //       validity. If a renewal returns a different token, the lease is lost.
-//   L8  A refused renewal leads to kLost, and a refused release to kReleased.
+//   L8  A refused renewal or the event Revoked leads to kLost, and a refused
+//       release to kReleased.
 //
 // The machine reads no clock, starts no thread and makes no virtual calls. It
 // is thread-compatible.
@@ -125,8 +126,12 @@ class TRIVET_EXPORT LeaseMachine {
   };
   // The backend's AwaitRelease has completed, so the lock may be free.
   struct MaybeFreed {};
+  // The backend's AwaitLoss has completed, so a held lease is lost.
+  struct Revoked {
+    absl::Status why;
+  };
   using Event = std::variant<Started, Cancelled, ReleaseRequested, Ticked,
-                             Acquired, Renewed, Released, MaybeFreed>;
+                             Acquired, Renewed, Released, MaybeFreed, Revoked>;
 
   // --- Effects ---------------------------------------------------------------
   enum class Method { kAcquire, kRenew, kRelease, kAwaitRelease };
@@ -214,6 +219,7 @@ class TRIVET_EXPORT LeaseMachine {
   void On(Renewed&& event, Effects* effects);
   void On(Released&& event, Effects* effects);
   void On(MaybeFreed&& event, Effects* effects);
+  void On(Revoked&& event, Effects* effects);
   void OnAcquireReply(const Reply& reply, Effects* effects);
   void OnConfirmReply(const Reply& reply, Effects* effects);
   void OnRenewReply(const Reply& reply, Effects* effects);

@@ -163,6 +163,8 @@ struct LockBackendTraits {
   // only the first waiter checks the permits, and it holds its place with a
   // lease of a few seconds. The field affects only load and speed.
   bool has_cheap_find_held = false;
+  // True if the backend implements AwaitLoss.
+  bool reports_losses = false;
 };
 
 class TRIVET_EXPORT LockBackend {
@@ -228,6 +230,19 @@ class TRIVET_EXPORT LockBackend {
   // changing. This method must not block or call trivet. The default always
   // returns 0.
   virtual uint64_t Progress() const { return 0; }
+
+  // --- Optional: for a store that can end a lease early ----------------------
+
+  // Calls `done` at most once, with the cause, if the backend learns that a
+  // grant of `key` which it has reported may end before its time, as when a
+  // session is shortened. The holder then loses the lease at once, instead of
+  // at its next renewal. If Traits().reports_losses, clients call AwaitLoss
+  // after each call of Acquire or Renew. The backend destroys `done` uncalled
+  // at the next AwaitLoss for that lease_id, or once the lease_id neither holds
+  // nor awaits the lock. `key` is valid only during the call. The default does
+  // nothing.
+  virtual void AwaitLoss(const LeaseKey& key,
+                         absl::AnyInvocable<void(absl::Status) &&> done);
 
   // --- Optional: for cron jobs, shared locks and LeaderObserver --------------
 

@@ -22,6 +22,7 @@
 #include <vector>
 
 #include "absl/functional/any_invocable.h"
+#include "absl/status/status.h"
 #include "absl/time/time.h"
 #include "trivet/config.h"
 #include "trivet/host/call_hint.h"
@@ -57,6 +58,10 @@ class TRIVET_EXPORT LockBackendWrapper : public LockBackend {
   void AwaitRelease(const LeaseKey& key,
                     absl::AnyInvocable<void() &&> done) override {
     target_->AwaitRelease(key, std::move(done));
+  }
+  void AwaitLoss(const LeaseKey& key,
+                 absl::AnyInvocable<void(absl::Status) &&> done) override {
+    target_->AwaitLoss(key, std::move(done));
   }
   void Inspect(const LeaseKey& key, MonotonicTime deadline,
                Done<std::optional<LeaseHolder>> done) override {
