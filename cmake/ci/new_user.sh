@@ -66,7 +66,7 @@ for prefix in /usr/local /usr; do
   cmake -S "$copy" -B "$copy/build" -G Ninja -DCMAKE_PREFIX_PATH="$prefix"
   cmake --build "$copy/build"
   "$copy/build/transfer_money"
-  "$prefix/bin/trivet" lock run nightly -- true
+  "$prefix/bin/trivet" lock run --local nightly -- true
 done
 sh cmake/dev.sh uninstall
 [ -z "$(find /usr/local -name '*trivet*')" ]

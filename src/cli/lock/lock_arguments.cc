@@ -34,7 +34,7 @@ TRIVET_NAMESPACE_BEGIN
 namespace cli {
 namespace {
 
-std::string StoreHelp() { return std::string(kBackendsHint) + kDefaultStore; }
+std::string StoreHelp() { return std::string(kBackendsHint) + kChoiceOfStore; }
 
 // CLI11 would follow a callback's own message with "Could not convert".
 // So the callbacks succeed, and leave their first error here for CheckOptions.
@@ -112,8 +112,11 @@ CLI::Option* AddNumber(CLI::App* app, const std::string& name,
 }
 
 void AddBackend(CLI::App* app, StoreChoice* store) {
-  app->add_option("--backend", store->url, "URL of the store")
-      ->each([store](const std::string&) { store->has_url_option = true; });
+  app->add_option_function<std::string>(
+      "--backend", [store](const std::string& url) { store->url = url; },
+      "URL of the store");
+  app->add_flag("--local", store->local,
+                "Use this user's own store on this machine");
   app->add_flag("--all-users", store->all_users,
                 "Use the store that all users of this machine share");
   app->add_flag(
@@ -135,10 +138,7 @@ std::string CheckBackend(const StoreChoice& store,
              "URL with --backend";
     }
   }
-  return StoreUrl(store).empty()
-             ? "--backend is required: the default store needs an absolute "
-               "path in XDG_STATE_HOME or HOME"
-             : "";
+  return CheckChoice(store);
 }
 
 bool IsOption(const std::string& argument) {
@@ -218,6 +218,7 @@ std::optional<CLI::ParseError> CheckOptions(const CLI::App& command) {
     return CLI::ParseError(BadValue(), Codes::ConversionError);
   const auto has = [&](const char* name) { return command.count(name) > 0; };
   constexpr std::pair<const char*, const char*> kConflicts[] = {
+      {"--local", "--backend"},       {"--local", "--all-users"},
       {"--all-users", "--backend"},   {"--shared", "--exclusive"},
       {"--limit", "--exclusive"},     {"--shared", "--once-per"},
       {"--limit", "--once-per"},      {"--shared", "--at-most-every"},

@@ -12,10 +12,10 @@ TRIVET_NAMESPACE_BEGIN
 namespace cli {
 
 inline constexpr char kRunFooter[] = R"(
-  trivet lock run nightly -- ./nightly.sh
+  trivet lock run --local nightly -- ./nightly.sh
   trivet lock run --backend redis://redis.internal -n nightly -- ./nightly.sh
   trivet lock run --backend URL --at-most-every 20h report -- ./report.sh
-  trivet lock run --limit 4 'gpu#shared' -- ./train.sh
+  trivet lock run --local --limit 4 'gpu#shared' -- ./train.sh
 
 trivet's options end at the first word of COMMAND. A DURATION is a number of
 seconds, or a number with ms, s, m, h or d.
@@ -48,12 +48,15 @@ all descendants, and warns at the start if /proc is not usable.
 inline constexpr char kBackendsHint[] = R"(
 `trivet lock --help` lists the URLs for --backend.)";
 
-inline constexpr char kDefaultStore[] = R"(
-Percent-encode reserved characters. Without --backend, the URL comes from
-TRIVET_LOCK_BACKEND, which keeps a password out of the process list. Without
-that, the store is trivet/locks.db in $XDG_STATE_HOME or ~/.local/state, and a
-lock excludes only this user's processes. --all-users selects locks.db in
-$TRIVET_SHARED_DIR or /var/lib/trivet, which root's first use creates.
+inline constexpr char kChoiceOfStore[] = R"(
+Percent-encode reserved characters. There is no default store: pass --backend,
+--local or --all-users, or else set TRIVET_LOCK_BACKEND to a URL. Cron and sudo
+drop that variable, and a nested run inherits none of the flags.
+
+--local selects trivet/locks.db in $XDG_STATE_HOME or ~/.local/state, so a lock
+excludes only this user's commands on this machine. --all-users selects locks.db
+in $TRIVET_SHARED_DIR or /var/lib/trivet, which root's first use creates. Both
+files must be on a local disk.
 )";
 
 inline constexpr char kStatusFooter[] = R"(

@@ -85,18 +85,6 @@ absl::Status WithTtlFlag(const absl::Status& error) {
       absl::StrReplaceAll(error.message(), {{"LeaseOptions.ttl", "--ttl"}}));
 }
 
-void NoteDefaultStore(const LockRun& run, Reporter* reporter) {
-  if (HasEmptyUrl(run.store)) {
-    reporter->Print(
-        "note: the store's URL is empty, so this lock is in the default store, "
-        "and covers one host only; check --backend and TRIVET_LOCK_BACKEND");
-  } else if (run.store.verbose && run.is_job() && IsDefaultStore(run.store)) {
-    reporter->Print(
-        absl::StrCat("the default store ", StoreUrl(run.store),
-                     " covers one host only; for several, pass --backend"));
-  }
-}
-
 class Supervisor {
  public:
   Supervisor(const LockRun& run, const Signals& signals,
@@ -328,7 +316,6 @@ int ReportError(Reporter& reporter, const absl::Status& error) {
 int RunUnderLock(const LockRun& run) {
   const auto open = [&run](const LockClientOptions& options,
                            Reporter* reporter) -> absl::StatusOr<OpenedClient> {
-    NoteDefaultStore(run, reporter);
     // Wait for an unreachable server only if --wait has a limit. Otherwise a
     // mistyped address would make the tool wait forever.
     const bool waits_for_server =

@@ -25,6 +25,7 @@
 #include "src/cli/text.h"
 #include "src/facades/urls/backend_url.h"
 #include "src/facades/urls/stores.h"
+#include "src/internal/status.h"
 #include "trivet/adapters/backends/locks.h"
 #include "trivet/adapters/backends/open_lock_backend.h"
 #include "trivet/adapters/backends/register_store.h"
@@ -45,12 +46,8 @@ std::string Variable(const char* name) {
   return value == nullptr ? "" : value;
 }
 
-std::string GivenUrl(const StoreChoice& choice) {
-  if (choice.all_users) return "";
-  return choice.url.empty() ? Variable("TRIVET_LOCK_BACKEND") : choice.url;
-}
-
-std::filesystem::path DefaultFile(const StoreChoice& choice) {
+// Returns the file of --all-users or --local.
+std::filesystem::path FileOf(const StoreChoice& choice) {
   if (choice.all_users) {
     const std::filesystem::path folder = Variable("TRIVET_SHARED_DIR");
     return (folder.empty() ? "/var/lib/trivet" : folder) / "locks.db";
@@ -74,40 +71,40 @@ void CreateForAllUsers(const std::filesystem::path& file) {
 
 }  // namespace
 
-bool IsDefaultStore(const StoreChoice& choice) {
-  return GivenUrl(choice).empty();
-}
-
-bool HasEmptyUrl(const StoreChoice& choice) {
-  // NOLINTNEXTLINE(concurrency-mt-unsafe): the tool never sets a variable.
-  const bool has_variable = std::getenv("TRIVET_LOCK_BACKEND") != nullptr;
-  return !choice.all_users && (choice.has_url_option || has_variable) &&
-         GivenUrl(choice).empty();
+std::string CheckChoice(const StoreChoice& choice) {
+  if (choice.local && !FileOf(choice).is_absolute()) {
+    return "--local needs an absolute path in XDG_STATE_HOME or HOME; set one "
+           "of them, or pass --backend URL";
+  }
+  if (!StoreUrl(choice).empty()) return "";
+  return absl::StrCat(
+      choice.url.has_value() ? "the URL of --backend is empty"
+                             : "no store is given",
+      "; pass --backend URL, set TRIVET_LOCK_BACKEND (cron and sudo drop it), "
+      "or pass --local to exclude only this user's commands on this machine");
 }
 
 bool StoreChoice::may_be_missing() const {
-  if (all_users || (must_exist && !IsDefaultStore(*this))) return false;
+  if (all_users || (must_exist && !local)) return false;
   const std::string whole = StoreUrl(*this);
   if (internal::CheckStoreExists(whole).ok()) return false;
-  // Only the file may be missing. A missing folder is an error, except for the
-  // default store.
+  // Only the file may be missing. A missing folder is an error, except with
+  // --local.
   std::error_code ignored;
-  return IsDefaultStore(*this) ||
-         std::filesystem::exists(
-             std::filesystem::path(internal::ParseBackendUrl(whole)
-                                       .value_or(trivet::StoreUrl())
-                                       .path)
-                 .parent_path(),
-             ignored);
+  return local || std::filesystem::exists(
+                      std::filesystem::path(internal::ParseBackendUrl(whole)
+                                                .value_or(trivet::StoreUrl())
+                                                .path)
+                          .parent_path(),
+                      ignored);
 }
 
 std::string StoreUrl(const StoreChoice& choice) {
-  if (std::string url = GivenUrl(choice); !url.empty()) return url;
-  const std::filesystem::path file = DefaultFile(choice);
-  if (!file.is_absolute() && !choice.all_users) return "";
+  if (!choice.local && !choice.all_users)
+    return choice.url.value_or(Variable("TRIVET_LOCK_BACKEND"));
   return "sqlite://" +
          absl::StrReplaceAll(
-             file.string(),
+             FileOf(choice).string(),
              {{"%", "%25"}, {"?", "%3F"}, {"\n", "%0A"}, {"\r", "%0D"}});
 }
 
@@ -128,12 +125,28 @@ std::string WithOption(std::string url,
   return url;
 }
 
+// The library's advice is about a URL or a path, but the user of --local or
+// --all-users has given neither.
+const char* WayOut(const StoreChoice& choice, const absl::Status& error) {
+  if (choice.local) {
+    return ". To move the file of --local, set XDG_STATE_HOME to a folder on a "
+           "local disk; or pass --backend URL instead";
+  }
+  if (!choice.all_users) return "";
+  if (absl::IsNotFound(error) || absl::IsPermissionDenied(error)) {
+    return ". To set up the shared store, run once: sudo trivet lock status "
+           "--all-users NAME";
+  }
+  return ". To move the file of --all-users, set TRIVET_SHARED_DIR to a folder "
+         "on a local disk; or pass --backend URL instead";
+}
+
 // Calls `open` with the store's URL and a ConnectionLog.
 template <typename T, typename Open>
 absl::StatusOr<std::unique_ptr<T>> OpenChosen(const StoreChoice& choice,
                                               Reporter* reporter, Open open) {
   // Creation errors are ignored here, because OpenLockBackend then fails.
-  const std::filesystem::path file = DefaultFile(choice);
+  const std::filesystem::path file = FileOf(choice);
   if (choice.all_users) {
     if (!file.is_absolute()) {
       return absl::InvalidArgumentError(absl::StrCat(
@@ -141,7 +154,7 @@ absl::StatusOr<std::unique_ptr<T>> OpenChosen(const StoreChoice& choice,
           "; it must be an absolute path"));
     }
     CreateForAllUsers(file);
-  } else if (GivenUrl(choice).empty()) {
+  } else if (choice.local) {
     std::error_code ignored;
     std::filesystem::create_directories(file.parent_path(), ignored);
   }
@@ -152,15 +165,10 @@ absl::StatusOr<std::unique_ptr<T>> OpenChosen(const StoreChoice& choice,
     };
   }
   auto opened = open(StoreUrl(choice), std::move(log));
+  if (opened.ok()) return opened;
   const absl::Status error = opened.status();
-  if (choice.all_users &&
-      (absl::IsNotFound(error) || absl::IsPermissionDenied(error))) {
-    return absl::Status(
-        error.code(), absl::StrCat(error.message(),
-                                   ". To set up the shared store, run once: "
-                                   "sudo trivet lock status --all-users NAME"));
-  }
-  return opened;
+  return internal::WithMessage(
+      error, absl::StrCat(error.message(), WayOut(choice, error)));
 }
 
 }  // namespace
@@ -169,9 +177,10 @@ absl::StatusOr<std::unique_ptr<LockBackend>> OpenStore(
     const StoreChoice& choice, Executor* executor, Reporter* reporter) {
   if (!choice.all_users) {
     absl::Status found = internal::CheckStoreExists(StoreUrl(choice));
-    if (!found.ok() && IsDefaultStore(choice))
-      return absl::NotFoundError(Brief(DefaultFile(choice).string()) +
-                                 " is created by the first `trivet lock run`");
+    if (!found.ok() && choice.local)
+      return absl::NotFoundError(Brief(FileOf(choice).string()) +
+                                 " is created by the first `trivet lock run "
+                                 "--local`");
     if (!found.ok()) return found;
   }
   return OpenChosen<LockBackend>(

@@ -6,6 +6,7 @@
 #define TRIVET_SRC_CLI_LOCK_STORE_H_
 
 #include <memory>
+#include <optional>
 #include <string>
 
 #include "absl/status/statusor.h"
@@ -21,7 +22,8 @@ TRIVET_NAMESPACE_BEGIN
 namespace cli {
 
 struct StoreChoice {
-  std::string url;  // --backend
+  std::optional<std::string> url;  // --backend
+  bool local = false;
   bool all_users = false;
   bool verbose = false;
   // If set, a missing SQLite file is an error, because its name may be
@@ -31,17 +33,14 @@ struct StoreChoice {
   // Whether a read-only command treats the store's missing file as an empty
   // store.
   bool may_be_missing() const;
-  bool has_url_option = false;
 };
 
-// Returns the store's URL, or "" if none is chosen and there is no home folder.
+// Returns an error message unless the user has chosen a store, and else "". The
+// tool has no default, because two commands that end up in different stores
+// would both run. The functions below require a choice that passes this check.
+std::string CheckChoice(const StoreChoice& choice);
+
 std::string StoreUrl(const StoreChoice& choice);
-
-// Whether the store is a file that only this machine's processes share.
-bool IsDefaultStore(const StoreChoice& choice);
-
-// Whether --backend or the environment variable for the URL is set, but empty.
-bool HasEmptyUrl(const StoreChoice& choice);
 
 // Opens the store. Does not create a missing store, except the store of
 // --all-users. `reporter` must outlive the store.

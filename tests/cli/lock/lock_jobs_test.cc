@@ -100,24 +100,6 @@ TEST_F(LockJobsTest, AScriptWithoutItsInterpreterUsesUpNoPeriod) {
   EXPECT_EQ(run("#! /bin/sh -e", 0), "ran\n");
 }
 
-TEST_F(LockJobsTest, TheDefaultStoreSaysThatItCoversOneHost) {
-  const TempDir home;
-  Process run({"/usr/bin/env", "-u", "TRIVET_LOCK_BACKEND",
-               "XDG_STATE_HOME=" + home.path(), TRIVET_TOOL, "lock", "run",
-               "-v", "--at-most-every", "1h", "job", "true"});
-  EXPECT_EQ(run.Status(), 0);
-  EXPECT_THAT(run.said(), HasSubstr("covers one host only"));
-}
-
-TEST_F(LockJobsTest, AnEmptyUrlIsNotTakenInSilence) {
-  const TempDir home;
-  Process run({"/usr/bin/env", "-u", "TRIVET_LOCK_BACKEND",
-               "XDG_STATE_HOME=" + home.path(), TRIVET_TOOL, "lock", "run",
-               "--backend", "", "job", "true"});
-  EXPECT_EQ(run.Status(), 0);
-  EXPECT_THAT(run.said(), HasSubstr("URL is empty"));
-}
-
 TEST_F(LockJobsTest, AfterSigtermTheLockLastsUntilTheDescendantsHaveEnded) {
   const auto run = RunShell(
       "sh -c 'trap \"echo saving; trap - TERM\" TERM; echo began; "

@@ -436,27 +436,6 @@ TEST_F(LockRunTest, WhatTheReadmeSaysWorks) {
   EXPECT_EQ(shell.said(), "my token is 0.1\n");
 }
 
-TEST_F(LockRunTest, WithoutABackendItIsAFileOfTheUsers) {
-  const std::string home = folder_.Sub("home");
-  // An empty environment would lack the sanitizers' options.
-  const auto run = [&](const std::string& variable) {
-    return std::make_unique<Process>(
-        Words{"/usr/bin/env", "-uHOME", "-uXDG_STATE_HOME",
-              "-uTRIVET_LOCK_BACKEND", variable, TRIVET_TOOL, "lock", "run",
-              "job", "--", "/bin/sh", "-c", "echo $TRIVET_FENCING_TOKEN"});
-  };
-  EXPECT_EQ(run("HOME=" + home)->Status(), 0);
-  EXPECT_TRUE(std::filesystem::exists(home + "/.local/state/trivet/locks.db"));
-  EXPECT_EQ(run("XDG_STATE_HOME=" + home + "/%?")->Status(), 0);
-  EXPECT_TRUE(std::filesystem::exists(home + "/%?/trivet/locks.db"));
-  auto other = run("TRIVET_LOCK_BACKEND=" + backend_);
-  EXPECT_EQ(other->Status(), 0);
-  EXPECT_THAT(other->said(), MatchesRegex("0\\.1\n"));
-  other = run("NOTHING=1");
-  EXPECT_GT(other->Status(), 100);
-  EXPECT_THAT(other->said(), HasSubstr("--backend"));
-}
-
 TEST_F(LockRunTest, LostLockStopsTheCommandWhateverStderrDoes) {
   const std::string fifo = folder_.Sub("stderr");
   ASSERT_EQ(mkfifo(fifo.c_str(), 0600), 0);
