@@ -8,6 +8,7 @@
 
 #include <algorithm>
 #include <csignal>
+#include <cstddef>
 #include <iostream>
 #include <sstream>
 #include <string>
@@ -50,6 +51,24 @@ void ReserveStandardStreams() {
   }
 }
 
+// Overwrites the passwords in `argv`, which every user of the machine can read
+// in the process list. The guard of `trivet lock run` inherits the result.
+//
+// `own` are the arguments that are left for the parser. The others belong to
+// the user's command and stay readable, except for the URL of a nested run.
+void HidePasswords(const std::vector<std::string>& given,
+                   const std::vector<std::string>& own, char** argv) {
+  for (size_t i = 1; i < given.size(); ++i) {
+    const bool is_own = i < own.size() && own[i] == given[i];
+    const bool is_backend =
+        given[i - 1] == "--backend" || absl::StartsWith(given[i], "--backend=");
+    if (!is_own && !is_backend) continue;
+    std::string shown = WithoutPassword(given[i]);
+    shown.resize(given[i].size(), '.');
+    shown.copy(argv[i], shown.size());
+  }
+}
+
 int Run(int argc, char** argv) {
   CLI::App app(
       "trivet: inspect rings and transactions, and run commands under a lock");
@@ -68,10 +87,12 @@ int Run(int argc, char** argv) {
 #ifdef TRIVET_CLI_TXN
   AddTxn(&app, &commands);
 #endif
-  std::vector<std::string> arguments(argv, argv + argc);
+  const std::vector<std::string> given(argv, argv + argc);
+  std::vector<std::string> arguments = given;
   for (const Subcommand& command : commands) {
     if (command.take_raw != nullptr) command.take_raw(&arguments);
   }
+  HidePasswords(given, arguments, argv);
   if (!arguments.empty()) {
     app.name(arguments.front());
     arguments.erase(arguments.begin());
@@ -87,8 +108,8 @@ int Run(int argc, char** argv) {
     // The parser's message quotes unexpected arguments, such as the URL after a
     // misspelt option, so the message may contain a password.
     std::string text = message.str();
-    for (int i = 1; i < argc; ++i)
-      absl::StrReplaceAll({{argv[i], WithoutPassword(argv[i])}}, &text);
+    for (const std::string& word : given)
+      absl::StrReplaceAll({{word, WithoutPassword(word)}}, &text);
     std::cerr << text;
     return status;
   }

@@ -2,12 +2,15 @@
 trivet_test(NAME cli_lock_run_test
             SOURCES lock_arguments_test.cc lock_container_test.cc lock_jobs_test.cc
                     lock_kill_test.cc lock_modes_test.cc lock_run_test.cc
-                    lock_start_test.cc lock_store_test.cc
+                    lock_start_test.cc lock_store_test.cc process_list_test.cc
             DEPS trivet_cli_lock trivet::thread absl::strings TIMEOUT 300)
 target_compile_definitions(cli_lock_run_test
                            PRIVATE TRIVET_TOOL="$<TARGET_FILE:trivet_cli>"
                                    $<$<TARGET_EXISTS:trivet_mysql>:TRIVET_CLI_MYSQL>
                                    $<$<TARGET_EXISTS:trivet_redis>:TRIVET_CLI_REDIS>)
+if(TARGET trivet_postgres AND TARGET trivet_cli_shards AND TARGET trivet_cli_txn)
+  target_compile_definitions(cli_lock_run_test PRIVATE TRIVET_CLI_ALL_ON_POSTGRES)
+endif()
 add_dependencies(cli_lock_run_test trivet_cli)
 
 # The smoke run of `dev.sh test --tools`: the manual's commands.
