@@ -80,10 +80,6 @@ Options ParseOptions(const std::vector<std::string>& words) {
 // Makes the folder, checks that it is this shop's, and locks it until the exit.
 void TakeFolder(const std::string& data) {
   std::error_code error;
-  if (fs::exists(data + "/registers", error)) {
-    Quit(kWrongInput, data, " belongs to the shop of trivet 0.3.0 or earlier",
-         "; open it with that release's examples/06_shop, or name a new one");
-  }
   fs::create_directories(data, error);
   for (const auto& entry :
        error ? fs::directory_iterator() : fs::directory_iterator(data, error)) {

@@ -9,6 +9,7 @@
 #include <memory>
 #include <string>
 #include <utility>
+#include <utility>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
@@ -30,7 +31,7 @@ using ::testing::HasSubstr;
 constexpr char kOrders[] =
     "order_id,customer,sku,quantity,unit_price_cents\n"
     "1,ann,tea,2,150\n"
-    "2,\"Bob \"\"B\"\", Jr.\",tea,1,150\n"
+    "2,\"Zo\u00EB \"\"B\"\", Jr.\",tea,1,150\n"
     "3,ann,gold,1,300001\n"
     "4,cy,salt,2001,0\n";
 constexpr char kTally[] =
@@ -78,37 +79,36 @@ TEST_F(ShopTest, SellsEachOrderOnceHoweverOftenItRuns) {
 TEST_F(ShopTest, ReadsFilesAsPeopleSaveThem) {
   Run(0);
   const std::string plain = kOrders;
-  const auto with = [&](const char* separator) {
-    return absl::StrReplaceAll(plain, {{", Jr", ", Jr"}, {",", separator}});
-  };
   for (const std::string& text :
-       {"\xEF\xBB\xBF" + plain, with(";"), with("\t"), with(" , "),
-        plain + "\n\n,,,,\n", plain.substr(plain.find('\n') + 1),
+       {"\xEF\xBB\xBF" + plain, plain + "\n\n,,,,\n",
         plain.substr(0, plain.size() - 1),
+        absl::StrReplaceAll(plain, {{", Jr", ", Jr"}, {",", " , "}}),
         absl::StrReplaceAll(plain, {{"\n", "\r\n"}}),
-        absl::StrReplaceAll(plain, {{"\n", "\r"}}),
         absl::StrReplaceAll(
-            plain, {{"3,ann", "3,\u00A0ann\u3000"}, {"Bob ", "Bob\u00A0"}}),
-        absl::StrReplaceAll(plain, {{"3,ann", "3,ann\xA0"}}),
-        absl::StrReplaceAll(
-            plain, {{"300001", "\"300,001\""}, {"2001", "2\u202F001"}}),
-        absl::StrReplaceAll(plain, {{",2,150", ",2.0,1.5E+02"},
-                                    {"300001", "\"300,001.00\""},
-                                    {"2001,0", "2.001E+03,0.00"}}),
-        absl::StrReplaceAll(with(";"), {{";2;150", ";2,00;1,50E+02"},
-                                        {"300001", "300.001,00"}}),
-        absl::StrReplaceAll(plain, {{",1,", ",1E+00,"}}),
-        std::string("Unit Price (cents);Qty;Note;SKU;Customer;Order "
-                    "ID\n150;2;;tea;ann;1\n"
-                    "150;1;gift;tea;\"Bob \"\"B\"\", "
-                    "Jr.\";2\n300'001;1;;gold;ann;3\n0;2001;;salt;cy;4\n"),
-        absl::StrReplaceAll(plain, {{"order_id", "\"Order_ID\""},
-                                    {"ann", "\"ann\""},
-                                    {"\n", ",\n"}})}) {
+            plain, {{"order_id", "\"order_id\""}, {"ann", "\"ann\""}})}) {
     Write(text);
     EXPECT_THAT(Run(0, {"--audit"}), HasSubstr(": 4 orders, 0 lines skipped"))
         << text;
   }
+}
+
+TEST_F(ShopTest, RefusesOtherFormsWithTheLineAndTheCause) {
+  const auto with = [](const char* part, const char* other) {
+    return absl::StrReplaceAll(kOrders, {{part, other}});
+  };
+  const std::pair<std::string, const char*> cases[] = {
+      {with(",", ";"), "line 1: the header must be"},
+      {with("\n", "\r"), "line 1: the header must be"},
+      {with("customer,sku", "sku,customer"), "line 1: the header must be"},
+      {"1,ann,tea,2,150\n", "line 1: the header must be"},
+      {with("3,ann", "3,ann\u00A0"), "line 4: a no-break"},
+      {with("gold", "caf\xE9"), "line 4: the text is not UTF-8"},
+      {"", "is empty"}};
+  for (const auto& [text, cause] : cases) {
+    Write(text);
+    EXPECT_THAT(Run(2), HasSubstr(cause)) << text;
+  }
+  EXPECT_FALSE(std::filesystem::exists(data));
 }
 
 TEST_F(ShopTest, NamesBadLines) {
@@ -148,24 +148,13 @@ TEST_F(ShopTest, RefusesWrongInputBeforeItWrites) {
               HasSubstr("No such file"));
   EXPECT_THAT(Run(2, {"--orders", folder.path()}), HasSubstr("Is a directory"));
   Write(std::string("\xFF\xFEo\0r\0", 6));
-  EXPECT_THAT(Run(2), HasSubstr("UTF-16"));
-  Write("Order ID,Customer,SKU,Price (cents),Quantity\n1,ann,tea,150,2\n");
-  EXPECT_THAT(
-      Run(2),
-      HasSubstr("line 1: the header has 0 columns for unit_price_cents"));
-  Write("Nr;Kunde;Artikel;Preis;Menge\n1;ann;tea;150;2\n");
-  EXPECT_THAT(Run(2), HasSubstr("the columns must be"));
-  Write("1;ann;tea;2;1.500\n");
-  EXPECT_THAT(Run(2), HasSubstr("\"1.500\" may be 1500 or a decimal number"));
-  Write("1,ann,tea,9.000,1\n");
-  EXPECT_THAT(Run(2), HasSubstr("\"9.000\" may be 9000 or a decimal number"));
-  for (const char* const price :
-       {"1.55E+01", "1E-01", "E+01", "1.23457E+11", "+150.000"}) {
-    Write(absl::StrCat("1,ann,tea,2,", price, "\n"));
+  EXPECT_THAT(Run(2), HasSubstr("line 1: the text is not UTF-8"));
+  const std::string header =
+      "order_id,customer,sku,quantity,unit_price_cents\n";
+  for (const char* const price : {"1.500", "\"1,500\"", "1.5E+02", "-1"}) {
+    Write(absl::StrCat(header, "1,ann,tea,2,", price, "\n"));
     EXPECT_THAT(Run(2), HasSubstr("is not a whole number")) << price;
   }
-  Write("hello\n");
-  EXPECT_THAT(Run(2), HasSubstr("no line of"));
   EXPECT_FALSE(std::filesystem::exists(data));
 }
 
@@ -192,9 +181,7 @@ TEST_F(ShopTest, TakesEveryFlagOfTheEarlierShop) {
 }
 
 TEST_F(ShopTest, LeavesOtherFoldersAlone) {
-  std::filesystem::create_directories(data + "/registers");
-  EXPECT_THAT(Run(2), HasSubstr("the shop of trivet 0.3.0 or earlier"));
-  std::filesystem::rename(data + "/registers", data + "/photos");
+  std::filesystem::create_directories(data + "/photos");
   EXPECT_THAT(Run(2), HasSubstr("holds photos"));
   std::filesystem::remove(data + "/photos");
   EXPECT_TRUE(std::filesystem::is_empty(data));
