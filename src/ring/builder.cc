@@ -37,7 +37,7 @@ constexpr size_t kSecretSizeMax = 4096;
 
 absl::Status CheckOptions(const HashRingOptions& options) {
   if (options.placement < Placement::kTrivet ||
-      options.placement > Placement::kEven)
+      options.placement > Placement::kTwemproxy)
     return absl::InvalidArgumentError(
         absl::StrCat("placement is ", static_cast<int>(options.placement),
                      "; it must be a value of trivet::Placement"));
@@ -65,6 +65,12 @@ absl::Status CheckOptions(const HashRingOptions& options) {
         absl::StrCat("secret has ", options.secret.size(),
                      " bytes; the limit is ", kSecretSizeMax));
   return absl::OkStatus();
+}
+
+Members::Order OrderOf(Placement placement) {
+  if (placement == Placement::kTwemproxy) return Members::Order::kAsTwemproxy;
+  return internal::IsCompatible(placement) ? Members::Order::kByAdd
+                                           : Members::Order::kById;
 }
 
 // Returns the total number of points, or an error if it exceeds the limit.
@@ -175,10 +181,9 @@ absl::StatusOr<HashRing> HashRing::Builder::Build() const {
   if (base_ != nullptr && steps_.empty()) return HashRing(base_);
   if (absl::Status status = CheckOptions(options_); !status.ok()) return status;
 
-  const bool compatible = internal::IsCompatible(options_.placement);
   Members members(base_ == nullptr ? absl::Span<const RingNode>()
                                    : absl::MakeConstSpan(base_->nodes),
-                  compatible ? Members::Order::kByAdd : Members::Order::kById);
+                  OrderOf(options_.placement));
   for (const auto& [kind, node] : steps_) {
     absl::Status status = kind == Step::kAdd   ? members.Add(node)
                           : kind == Step::kSet ? members.Set(node)

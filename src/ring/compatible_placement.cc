@@ -18,6 +18,7 @@
 #include <numeric>
 #include <string>
 #include <string_view>
+#include <tuple>
 #include <vector>
 
 #include "absl/status/status.h"
@@ -65,6 +66,8 @@ std::string NameOf(Placement placement) {
       return "kKetamaUnweighted";
     case Placement::kEven:
       return "kEven";
+    case Placement::kTwemproxy:
+      return "kTwemproxy";
   }
   return absl::StrCat(static_cast<int>(placement));
 }
@@ -244,7 +247,7 @@ void ForEachUnweightedPoint(KeyHash hash, std::string_view name, Emit emit) {
     emit(Widened(HashKey(hash, absl::StrCat(Sv(name), "-", i))));
 }
 
-// libmemcached does not hash memcached's default port.
+// libmemcached and twemproxy do not hash memcached's default port.
 std::string_view WithoutDefaultPort(std::string_view id) {
   constexpr std::string_view kPort = ":11211";
   if (absl::EndsWith(Sv(id), Sv(kPort))) id.remove_suffix(kPort.size());
@@ -293,6 +296,7 @@ void ForEachPoint(const HashRingOptions& options, std::string_view id,
     case Placement::kKetama:
       return ForEachKetamaPoint(id, count, emit);
     case Placement::kKetamaWeighted:
+    case Placement::kTwemproxy:
       return ForEachKetamaPoint(WithoutDefaultPort(id), count, emit);
     case Placement::kNginx:
       return ForEachNginxPoint(id, count, emit);
@@ -304,6 +308,14 @@ void ForEachPoint(const HashRingOptions& options, std::string_view id,
 }
 
 }  // namespace
+
+bool IsBeforeInTwemproxy(std::string_view a, std::string_view b) {
+  const auto rank = [](std::string_view id) {
+    const std::string_view name = WithoutDefaultPort(id);
+    return std::tuple(name.size(), name, id);
+  };
+  return rank(a) < rank(b);
+}
 
 Token CompatibleTokenOf(Placement placement, std::string_view key,
                         KeyHash hash) {

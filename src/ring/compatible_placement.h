@@ -33,8 +33,13 @@ inline bool IsCompatible(Placement placement) {
 inline bool IsKetama(Placement placement) {
   return placement == Placement::kKetama ||
          placement == Placement::kKetamaWeighted ||
-         placement == Placement::kKetamaUnweighted;
+         placement == Placement::kKetamaUnweighted ||
+         placement == Placement::kTwemproxy;
 }
+
+// The order in which twemproxy sorts its servers' ids. It decides which server
+// owns a point that several of them have.
+TRIVET_EXPORT bool IsBeforeInTwemproxy(std::string_view a, std::string_view b);
 
 inline constexpr uint32_t kUnweightedPoints = 100;  // For each server.
 
@@ -45,8 +50,8 @@ TRIVET_EXPORT Token CompatibleTokenOf(Placement placement, std::string_view key,
                                       KeyHash hash = KeyHash::kDefault);
 
 // Returns the points of `nodes`, sorted by (token, owner). `nodes` must be in
-// the order of Add; an owner is an index into it. As in the original programs,
-// a node may get no points.
+// the order of HashRing::nodes(); an owner is an index into it. As in the
+// original programs, a node may get no points.
 //
 // Returns kInvalidArgument if the placement does not support the options or
 // weights. The limit of 2^24 points is checked before they are allocated.

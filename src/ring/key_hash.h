@@ -21,6 +21,7 @@ namespace internal {
 // Replaces kDefault with the hash that it stands for in a ketama placement.
 inline KeyHash KeyHashOf(Placement placement, KeyHash hash) {
   if (hash != KeyHash::kDefault) return hash;
+  if (placement == Placement::kTwemproxy) return KeyHash::kFnv1a64;
   return placement == Placement::kKetamaUnweighted ? KeyHash::kOneAtATime
                                                    : KeyHash::kMd5;
 }

@@ -13,6 +13,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/types/span.h"
 #include "src/internal/quoted.h"
+#include "src/ring/compatible_placement.h"
 #include "trivet/ring/hash_ring.h"
 #include "trivet/ring/placement.h"
 
@@ -62,7 +63,7 @@ Members::Members(absl::Span<const RingNode> base, Order order)
 bool Members::Has(std::string_view id) const {
   if (const auto found = edits_.find(id); found != edits_.end())
     return found->second.node != nullptr;
-  if (order_ == Order::kByAdd) return false;
+  if (order_ != Order::kById) return false;
   const RingNode* const end = base_.data() + base_.size();
   const RingNode* const at = LowerBound(base_.data(), end, id);
   return at != end && at->id == id;
@@ -97,8 +98,9 @@ void Members::Finish() {
   std::vector<Edit> members;
   for (const auto& [id, edit] : edits_)
     if (edit.node != nullptr) members.push_back(edit);
-  std::sort(members.begin(), members.end(), [](const Edit& a, const Edit& b) {
-    return a.sequence < b.sequence;
+  std::sort(members.begin(), members.end(), [&](const Edit& a, const Edit& b) {
+    if (order_ == Order::kByAdd) return a.sequence < b.sequence;
+    return IsBeforeInTwemproxy(a.node->id, b.node->id);
   });
   for (const Edit& member : members) list_.push_back({member.node, kNone});
 }

@@ -34,8 +34,9 @@ absl::Status InvalidNode(const RingNode& node, const std::string& what);
 
 class Members {
  public:
-  // The order of nodes(): by id, or in the order in which they were added.
-  enum class Order { kById, kByAdd };
+  // The order of nodes(): by id, as they were added, or as twemproxy sorts
+  // them.
+  enum class Order { kById, kByAdd, kAsTwemproxy };
 
   static constexpr NodeIndex kNone = std::numeric_limits<NodeIndex>::max();
 
@@ -81,7 +82,7 @@ class Members {
   absl::Span<const RingNode> base_;
   Order order_;
   size_t next_sequence_;
-  std::map<std::string_view, Edit> edits_;  // With kByAdd, includes the base.
+  std::map<std::string_view, Edit> edits_;  // Unless kById, with the base.
   std::vector<Member> list_;
   std::vector<Change> changes_;
 };

@@ -307,12 +307,7 @@ bool TokenRange::Contains(Token token) const {
 }
 
 std::vector<RangeTransfer> Diff(const HashRing& before, const HashRing& after) {
-  return Diff(before, after, 1);
-}
-
-std::vector<RangeTransfer> Diff(const HashRing& before, const HashRing& after,
-                                size_t replicas) {
-  return Diff(before, after, replicas, ReplicaPolicy::kPreferenceList);
+  return Diff(before, after, 1, ReplicaPolicy::kPreferenceList);
 }
 
 std::vector<RangeTransfer> Diff(const HashRing& before, const HashRing& after,

@@ -38,6 +38,7 @@ HashRingOptions OptionsOf(Input* input) {
   options.ring_size_max = options.ring_size_min * 2U + input->Byte() % 2;
   options.secret = std::string(placement < 10 ? 0U : placement - 9U, 's');
   if (placement == 6 || placement == 15) options.placement = Placement::kEven;
+  if (placement == 7) options.placement = Placement::kTwemproxy;
   options.arc_bits = options.ring_size_min == 255 ? 7 : 8;
   return options;
 }
@@ -147,7 +148,7 @@ void CheckEqual(const HashRing& a, const HashRing& b) {
                           return x.token == y.token && x.owner == y.owner;
                         }));
   FUZZ_CHECK(Diff(a, b).empty());
-  FUZZ_CHECK(Diff(a, b, 2).empty());
+  FUZZ_CHECK(Diff(a, b, 2, ReplicaPolicy::kPreferenceList).empty());
 }
 
 // Every arc that changes hands is in the difference, and no other.

@@ -95,7 +95,8 @@ TEST_P(RingBatch, EveryPlacementEqualsSingleLookupsAtEveryCount) {
   for (const HashRing& ring :
        {RingOf(Placement::kTrivet), RingOf(Placement::kTrivet, "a secret"),
         RingOf(Placement::kEnvoy), RingOf(Placement::kKetama),
-        RingOf(Placement::kKetamaWeighted), RingOf(Placement::kNginx)}) {
+        RingOf(Placement::kKetamaWeighted), RingOf(Placement::kNginx),
+        RingOf(Placement::kTwemproxy)}) {
     for (size_t count = 0; count <= 131; ++count) {
       SCOPED_TRACE(count);
       ExpectSingleLookups(ring, RandomKeys(count, 0, 2 * count));

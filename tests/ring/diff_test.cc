@@ -67,7 +67,8 @@ void ExpectExact(const Change& change, size_t replicas) {
 
   const std::vector<RangeTransfer> diff =
       Diff(MustBuild(change.before, change.options_before),
-           MustBuild(change.after, change.options_after), replicas);
+           MustBuild(change.after, change.options_after), replicas,
+           ReplicaPolicy::kPreferenceList);
   for (const Token token : Probes(Boundaries(change))) {
     const List had = model_before.List(token, replicas);
     const List has = model_after.List(token, replicas);
@@ -139,9 +140,10 @@ TEST(RingDiff, IsOrderedAndMergedAsFarAsItGoes) {
     const HashRing before = MustBuild(change.before, change.options_before);
     const HashRing after = MustBuild(change.after, change.options_after);
     for (const size_t replicas : std::vector<size_t>{1, 2, 3, 100})
-      ASSERT_NO_FATAL_FAILURE(
-          ExpectOrderedAndMerged(Diff(before, after, replicas)));
-    ASSERT_EQ(Diff(before, after), Diff(before, after, 1));
+      ASSERT_NO_FATAL_FAILURE(ExpectOrderedAndMerged(
+          Diff(before, after, replicas, ReplicaPolicy::kPreferenceList)));
+    ASSERT_EQ(Diff(before, after),
+              Diff(before, after, 1, ReplicaPolicy::kPreferenceList));
   }
 }
 
@@ -157,7 +159,8 @@ TEST(RingDiff, IsEmptyIffEveryKeyHasTheSameOwner) {
       same &= before.LookupToken(token).id == after.LookupToken(token).id;
     ASSERT_EQ(Diff(before, after).empty(), same);
     equal += same;
-    ASSERT_THAT(Diff(before, before, 3), IsEmpty());
+    ASSERT_THAT(Diff(before, before, 3, ReplicaPolicy::kPreferenceList),
+                IsEmpty());
   }
   EXPECT_GT(equal, 0);
   EXPECT_LT(equal, 200);
@@ -167,7 +170,7 @@ TEST(RingDiff, AZoneOrAnEqualMembershipMovesNothing) {
   const HashRing a = MustBuild({{"a", 1, ""}, {"b", 1, ""}, {"c", 1, ""}});
   const HashRing b = MustBuild({{"c", 1, "x"}, {"b", 1, ""}, {"a", 1, "y"}});
   EXPECT_THAT(Diff(a, b), IsEmpty());
-  EXPECT_THAT(Diff(a, b, 2), IsEmpty());
+  EXPECT_THAT(Diff(a, b, 2, ReplicaPolicy::kPreferenceList), IsEmpty());
 }
 
 TEST(RingDiff, TwoRingsOfOneNodeEachMoveTheWholeCircle) {
@@ -180,7 +183,7 @@ TEST(RingDiff, TwoRingsOfOneNodeEachMoveTheWholeCircle) {
   EXPECT_EQ(diff[0].to, "b");
   EXPECT_TRUE(diff[0].range.Contains(0));
   EXPECT_TRUE(diff[0].range.Contains(~Token{0}));
-  EXPECT_EQ(Diff(a, b, 7), diff);
+  EXPECT_EQ(Diff(a, b, 7, ReplicaPolicy::kPreferenceList), diff);
 }
 
 // One point each, so the plan can be written down.
@@ -195,13 +198,15 @@ TEST(RingDiff, ANodeThatJoinsTakesItsArcFromTheNextPoint) {
               ElementsAre(RangeTransfer{{a, b}, "b", "a"}));
   // With two replicas both hold everything.
   EXPECT_THAT(
-      Diff(before, after, 2),
+      Diff(before, after, 2, ReplicaPolicy::kPreferenceList),
       ElementsAre(RangeTransfer{{std::max(a, b), std::max(a, b)}, "a", "b"}));
-  EXPECT_THAT(Diff(after, before, 2), IsEmpty());
+  EXPECT_THAT(Diff(after, before, 2, ReplicaPolicy::kPreferenceList),
+              IsEmpty());
 }
 
 TEST(RingDiff, NoReplicasMoveNothing) {
-  EXPECT_THAT(Diff(MustBuild({{"a", 1, ""}}), MustBuild({{"b", 1, ""}}), 0),
+  EXPECT_THAT(Diff(MustBuild({{"a", 1, ""}}), MustBuild({{"b", 1, ""}}), 0,
+                   ReplicaPolicy::kPreferenceList),
               IsEmpty());
 }
 
@@ -215,7 +220,8 @@ TEST(RingDiff, ALostNodeIsNoSourceWhileAnybodyElseHadTheData) {
     nodes.back().id = "replacement";
     const HashRing after = MustBuild(nodes, Vnodes(20));
     for (const size_t replicas : std::vector<size_t>{2, 3})
-      for (const RangeTransfer& t : Diff(before, after, replicas))
+      for (const RangeTransfer& t :
+           Diff(before, after, replicas, ReplicaPolicy::kPreferenceList))
         ASSERT_NE(t.from, lost);
   }
 }
@@ -248,7 +254,7 @@ TEST(RingDiff, AHostThatFollowsThePlansKeepsItsData) {
     const std::map<std::string, std::set<Token>> had = disks;
     for (const RangeTransfer& t :
          Diff(MustBuild(before, Vnodes(10)), MustBuild(nodes, Vnodes(10)),
-              replicas)) {
+              replicas, ReplicaPolicy::kPreferenceList)) {
       for (const Token key : keys) {
         if (!t.range.Contains(key)) continue;
         ASSERT_EQ(had.at(t.from).count(key), 1u);

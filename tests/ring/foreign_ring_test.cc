@@ -242,11 +242,12 @@ TEST_P(RingForeignRing, DiffIsWhatMoves) {
 }
 
 TEST_P(RingForeignRing, DiffWithReplicasMovesNothingBetweenEqualRings) {
-  EXPECT_TRUE(Diff(Ring(), Ring(), 20).empty());
+  EXPECT_TRUE(Diff(Ring(), Ring(), 20, ReplicaPolicy::kPreferenceList).empty());
   std::vector<RingNode> nodes = nodes_;
   nodes.erase(nodes.begin());
   const HashRing after = MustBuild(nodes, options_);
-  for (const RangeTransfer& transfer : Diff(Ring(), after, 3)) {
+  for (const RangeTransfer& transfer :
+       Diff(Ring(), after, 3, ReplicaPolicy::kPreferenceList)) {
     EXPECT_NE(transfer.from, nodes_[0].id);
     EXPECT_NE(transfer.to, nodes_[0].id);
   }

@@ -181,6 +181,28 @@ INSTANTIATE_TEST_SUITE_P(
                       Program{"nginx", Placement::kNginx, 6}),
     [](const ::testing::TestParamInfo<Program>& of) { return of.param.name; });
 
+TEST(RingForeign, TwemproxysDefaultsGiveItsOwnersInAnyOrder) {
+  const std::vector<Pool> pools =
+      PoolsOf("tests/golden/ring_twemproxy_defaults.tsv");
+  ASSERT_EQ(pools.size(), 6u);
+  HashRingOptions options;
+  options.placement = Placement::kTwemproxy;
+  for (const Pool& pool : pools) {
+    const HashRing ring = MustBuild(pool.nodes, options);
+    const RingNode& last = pool.nodes.back();
+    const HashRing reversed =
+        MustBuild({pool.nodes.rbegin(), pool.nodes.rend()}, options);
+    const HashRing changed =
+        MustBuild(HashRing::Builder(ring).Remove(last.id).Add(last));
+    for (const HashRing* one : {&ring, &reversed, &changed}) {
+      EXPECT_EQ(one->Fingerprint(), ring.Fingerprint());
+      ASSERT_GE(pool.owners.size(), 200u);
+      for (const auto& [key, owner] : pool.owners)
+        ASSERT_EQ(one->Lookup(key).id, pool.nodes[owner].id) << key;
+    }
+  }
+}
+
 TEST(RingForeign, EnvoyAnswersAsItsVectorsSay) {
   std::vector<RingNode> nodes;
   for (int port = 90; port <= 95; ++port)

@@ -88,7 +88,8 @@ TEST(RingTies, DiffSeesEveryPointOfAToken) {
     const Points after = RandomPoints(&random, nodes);
     for (const size_t replicas : std::vector<size_t>{1, 2, 3, 9}) {
       const std::vector<RangeTransfer> diff =
-          Diff(WithPoints(before, nodes), WithPoints(after, nodes), replicas);
+          Diff(WithPoints(before, nodes), WithPoints(after, nodes), replicas,
+               ReplicaPolicy::kPreferenceList);
       for (const Token token : Everywhere()) {
         const std::vector<std::string> had = List(before, token, replicas);
         size_t newcomers = 0;
@@ -132,7 +133,7 @@ TEST(RingTies, ANodeWhosePointsAreAllTakenIsStillANode) {
   EXPECT_EQ(two.Shares(), (std::vector<double>{1, 0}));
   EXPECT_TRUE(Diff(one, two).empty());
   const Token tie = ModelPoint("", kSmaller, 0);
-  EXPECT_EQ(Diff(one, two, 2),
+  EXPECT_EQ(Diff(one, two, 2, ReplicaPolicy::kPreferenceList),
             (std::vector<RangeTransfer>{{{tie, tie}, kSmaller, kLarger}}));
 }
 

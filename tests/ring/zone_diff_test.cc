@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "absl/types/span.h"
@@ -58,7 +59,26 @@ TEST(RingZoneDiff, OnlyTheZoneAwarePlanMakesEveryCopy) {
   const HashRing after = MustBuild(builder.Add("n6", 1, "west"));
   const auto plan = Diff(before, after, 2, ReplicaPolicy::kPreferZones);
   EXPECT_EQ(WrongKeys(before, after, 2, plan, 10'000), 0);
-  EXPECT_GT(WrongKeys(before, after, 2, Diff(before, after, 2), 1000), 0);
+  EXPECT_GT(
+      WrongKeys(before, after, 2,
+                Diff(before, after, 2, ReplicaPolicy::kPreferenceList), 1000),
+      0);
+}
+
+template <typename... Arguments>
+constexpr auto Compiles(int)
+    -> decltype(Diff(std::declval<Arguments>()...).empty()) {
+  return true;
+}
+template <typename...>
+constexpr bool Compiles(...) {
+  return false;
+}
+
+// A default policy would plan too few copies for the users of the other one.
+TEST(RingZoneDiff, APlanForReplicasNeedsThePolicy) {
+  EXPECT_FALSE((Compiles<HashRing, HashRing, size_t>(0)));
+  EXPECT_TRUE((Compiles<HashRing, HashRing, size_t, ReplicaPolicy>(0)));
 }
 
 // Two of these differ in members, weights and zones.

@@ -120,8 +120,8 @@ class TRIVET_EXPORT HashRing {
   NodeSpan PreferZones(std::string_view key, NodeSpan into) const&;
 
   // Returns the nodes, sorted bytewise by id. With a placement that matches
-  // another program (see placement.h), the nodes are instead in the order in
-  // which they were added.
+  // another program (see placement.h), the nodes are instead in that program's
+  // order: as they were added, or for kTwemproxy with shorter names first.
   absl::Span<const RingNode> nodes() const& ABSL_ATTRIBUTE_LIFETIME_BOUND;
 
   // Returns the fraction of all hashes that each node owns, in the order of

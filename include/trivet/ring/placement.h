@@ -67,7 +67,8 @@ struct RingNode {
 // placement:
 // - A node's id must be the text that the other program hashes.
 // - Order matters. Add nodes in the order of that program's configuration.
-// - HashRing::nodes() keeps the order in which nodes were added.
+//   HashRing::nodes() keeps that order. The exception is kTwemproxy, which
+//   sorts the nodes as twemproxy does.
 // - The weights must add up to at most 4294967295.
 enum class Placement {
   // The default. A node's 64-bit points depend only on that node: each point is
@@ -97,12 +98,9 @@ enum class Placement {
   // server 156 points instead of 160.
   kKetama,
 
-  // Matches libmemcached 1.1.4 with MEMCACHED_BEHAVIOR_KETAMA_WEIGHTED, and
-  // twemproxy 0.5.0 with "distribution: ketama". Set HashRingOptions::key_hash
-  // to the function with which that program hashes keys. The id is "HOST:PORT".
-  // A trailing ":11211" is not hashed, so "HOST" and "HOST:11211" get the same
-  // points. twemproxy sorts servers by name, shorter names first; to match
-  // twemproxy, add the nodes in that order.
+  // Matches libmemcached 1.1.4 with MEMCACHED_BEHAVIOR_KETAMA_WEIGHTED. The id
+  // is "HOST:PORT". A trailing ":11211" is not hashed, so "HOST" and
+  // "HOST:11211" get the same points. For twemproxy, use kTwemproxy.
   //
   // Defects: as for kKetama, except that the pools in which each server gets
   // only 156 points are those of 25, 47, 50, 55... equal servers.
@@ -140,6 +138,15 @@ enum class Placement {
   // nodes. Every change of the members builds the whole ring again, and Diff
   // (in ring_diff.h) returns many short ranges.
   kEven,
+
+  // Matches twemproxy 0.5.0 with its default settings, "distribution: ketama"
+  // and "hash: fnv1a_64". For another hash, set HashRingOptions::key_hash. The
+  // order of Add does not matter. The id is the server's name if it has one, or
+  // else "HOST:PORT" or a socket's "PATH:". A trailing ":11211" is not hashed,
+  // so append a second ":11211" to a name that ends in one.
+  //
+  // This is a ketama placement, and has the defects of kKetamaWeighted.
+  kTwemproxy,
 };
 
 // The function that hashes keys in the ketama placements. The values have the
@@ -147,9 +154,9 @@ enum class Placement {
 // programs read each byte as a char. trivet treats that char as signed, as
 // their builds for x86-64 do.
 enum class KeyHash {
-  // Means kMd5, except with kKetamaUnweighted, where it means libmemcached's
-  // default, kOneAtATime. Placements other than the ketama ones allow only
-  // kDefault.
+  // The default of the program that the placement matches: kFnv1a64 for
+  // kTwemproxy, kOneAtATime for kKetamaUnweighted, and kMd5 for the other
+  // ketama placements. The remaining placements allow only kDefault.
   kDefault,
   kMd5,
   kFnv1a64,  // twemproxy's default.
@@ -167,10 +174,10 @@ struct HashRingOptions {
   Placement placement = Placement::kTrivet;
 
   // For kTrivet and kNginx, this is the number of points per unit of weight,
-  // and must be at least 1. For kKetama and kKetamaWeighted, it is the number
-  // of points of a server of average weight, and must be a multiple of 4. nginx
-  // and the ketama programs use 160. The remaining placements ignore this
-  // option.
+  // and must be at least 1. For kKetama, kKetamaWeighted and kTwemproxy, it is
+  // the number of points of a server of average weight, and must be a multiple
+  // of 4. nginx and the ketama programs use 160. The remaining placements
+  // ignore this option.
   //
   // More points even out the shares and cost 17 bytes each. Among many equal
   // nodes, the largest share is about 1.3 times the mean with 160 points per

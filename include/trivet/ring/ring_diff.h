@@ -14,12 +14,10 @@
 //     Copy(t.from, t.to, /*keys whose token is in*/ t.range);
 //   }
 //
-// If each key is stored on several nodes, pass the number of replicas:
+// If each key is stored on several nodes, pass the number of replicas, and the
+// method of HashRing that placed them:
 //
-//   Diff(before, after, 3);  // The ranges that new replicas must copy.
-//
-// If HashRing::PreferZones placed the replicas, pass that policy:
-//
+//   Diff(before, after, 3, ReplicaPolicy::kPreferenceList);
 //   Diff(before, after, 3, ReplicaPolicy::kPreferZones);
 //
 // The source of a transfer is always a node that held the data in `before`. A
@@ -83,10 +81,16 @@ struct RangeTransfer {
 TRIVET_EXPORT std::vector<RangeTransfer> Diff(const HashRing& before,
                                               const HashRing& after);
 
-// Like the overload above, but for data that is stored on the first `replicas`
-// nodes of each key's HashRing::PreferenceList. If the ring has fewer nodes,
-// the data is stored on all of them. A range's *list* consists of the nodes
-// that store the range's keys. Returns one transfer for each node that is on a
+// The method of HashRing that chooses the nodes for a key's copies.
+enum class ReplicaPolicy { kPreferenceList, kPreferZones };
+
+// Like the overload above, but for data that is stored on `replicas` nodes, or
+// on all nodes of a smaller ring. `policy` must name the method that chose
+// those nodes, or else the plan leaves keys without some of their copies. With
+// kPreferZones, changing a node's zone moves data.
+//
+// A range's *list* consists of the nodes that store the range's keys, in the
+// order of HashRing::Walk. Returns one transfer for each node that is on a
 // range's list in `after`, but not on its list in `before`. The transfers are
 // sorted by range.through, and then by `to`.
 //
@@ -98,20 +102,6 @@ TRIVET_EXPORT std::vector<RangeTransfer> Diff(const HashRing& before,
 // 1. the first node that is also on the list in `after`, or else
 // 2. the first node that is still a member of `after`, or else
 // 3. the first node.
-//
-// This overload ignores zones. For copies placed by PreferZones, use the
-// overload below.
-TRIVET_EXPORT std::vector<RangeTransfer> Diff(const HashRing& before,
-                                              const HashRing& after,
-                                              size_t replicas);
-
-// The method of HashRing that chooses the nodes for a key's copies.
-enum class ReplicaPolicy { kPreferenceList, kPreferZones };
-
-// Like the overload above, but for replicas placed by `policy`. To choose
-// `from`, it sorts the range's list into the order of HashRing::Walk, and then
-// applies the three rules above. With kPreferZones, changing a node's zone
-// moves data.
 TRIVET_EXPORT std::vector<RangeTransfer> Diff(const HashRing& before,
                                               const HashRing& after,
                                               size_t replicas,

@@ -207,13 +207,13 @@ class LineReader {
       members_.Note(
           offset, "11211",
           absl::StrCat("twemproxy hashes all of the name ", Brief(words[1]),
-                       ", but ketama_weighted drops a last "
+                       ", but the placement drops a last "
                        "\":11211\"; to match it, write that twice"));
     }
     const size_t id_size = server[0] == '/' ? colon + 1 : colon;
     row->fields = {is_named ? words[1] : server.substr(0, id_size),
                    server.substr(colon + 1)};
-    members_.file.written_for = Placement::kKetamaWeighted;
+    members_.file.written_for = Placement::kTwemproxy;
     return true;
   }
 

@@ -20,6 +20,7 @@
 #include "src/cli/ring/ring_options.h"
 #include "src/cli/ring/yaml_settings.h"
 #include "src/cli/text.h"
+#include "src/ring/compatible_placement.h"
 #include "trivet/ring/placement.h"
 
 namespace trivet {
@@ -50,8 +51,6 @@ bool HasNoEffectOnOwners(std::string_view setting) {
 
 struct Server {
   RingNode node;
-  // twemproxy hashes only this many bytes at the start of the id.
-  size_t hashed_size;
   size_t offset;
 };
 
@@ -66,7 +65,7 @@ absl::StatusOr<Server> ServerOf(const YamlText& line, MemberList* members) {
         line.offset,
         "the server " + Brief(line.text) + " is not 'HOST:PORT:WEIGHT [NAME]'");
   }
-  Server server = {{}, 0, line.offset};
+  Server server = {{}, line.offset};
   std::string& id = server.node.id;
   const bool is_named = blank != line.text.npos;
   id = is_named ? line.text.substr(blank + 1)
@@ -75,16 +74,12 @@ absl::StatusOr<Server> ServerOf(const YamlText& line, MemberList* members) {
           SetWeight(address.substr(colon + 1), &server.node);
       !read.ok())
     return members->Reject(line.offset, std::string(read.message()));
-  server.hashed_size = id.size();
-  if (!absl::EndsWith(id, std::string(kDefaultPort))) return server;
-  if (is_named) {
+  if (is_named && absl::EndsWith(id, std::string(kDefaultPort))) {
     members->Note(line.offset, "11211",
                   absl::StrCat("twemproxy hashes all of the name ", Brief(id),
                                ", so its id here has a second \":11211\", "
                                "which the placement drops"));
     id += kDefaultPort;
-  } else {
-    server.hashed_size -= kDefaultPort.size();
   }
   return server;
 }
@@ -97,13 +92,11 @@ absl::Status AddServers(const std::vector<YamlText>& lines,
     if (!server.ok()) return server.status();
     servers.push_back(*std::move(server));
   }
-  // Sort the servers as twemproxy does, because their order decides which
-  // server owns a point that several of them have.
-  std::stable_sort(
-      servers.begin(), servers.end(), [](const Server& a, const Server& b) {
-        return a.hashed_size != b.hashed_size ? a.hashed_size < b.hashed_size
-                                              : a.node.id < b.node.id;
-      });
+  // With --placement ketama_weighted, the ring would not sort the servers.
+  std::stable_sort(servers.begin(), servers.end(),
+                   [](const Server& a, const Server& b) {
+                     return internal::IsBeforeInTwemproxy(a.node.id, b.node.id);
+                   });
   for (Server& server : servers) {
     absl::Status added = members->Add(std::move(server.node), server.offset);
     if (!added.ok()) return added;
@@ -166,7 +159,8 @@ absl::Status ParseTwemproxyFile(std::string_view text, MemberList* members) {
   const absl::StatusOr<size_t> chosen = members->ChoosePool(names, "pool");
   if (!chosen.ok()) return chosen.status();
   MembersFile& file = members->file;
-  file.written_for = file.options.placement = Placement::kKetamaWeighted;
+  file.written_for = file.options.placement = Placement::kTwemproxy;
+  // The pool has this hash under any other --placement too.
   file.options.key_hash = KeyHash::kFnv1a64;
   file.is_whole_pool = true;
   for (const YamlSetting& setting : (*pools)[*chosen].settings) {

@@ -53,7 +53,7 @@ absl::StatusOr<MembersFile> LoadMembers(const RingCommand& command) {
     return absl::InvalidArgumentError(absl::StrCat(
         "--key-hash needs a ketama placement, but the placement is ",
         NameOf(options.placement),
-        "; for twemproxy, add --placement ketama_weighted"));
+        "; for twemproxy, add --placement twemproxy"));
   }
   if (!command.secret_file.empty()) {
     absl::StatusOr<std::string> secret = ReadInput(command.secret_file);

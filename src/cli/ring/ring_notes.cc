@@ -53,11 +53,6 @@ const char* KeyWarning(std::string_view key, bool is_first) {
   return nullptr;
 }
 
-// twemproxy's order of servers.
-bool IsBeforeByName(const RingNode& a, const RingNode& b) {
-  return a.id.size() != b.id.size() ? a.id.size() < b.id.size() : a.id < b.id;
-}
-
 }  // namespace
 
 void RingNotes::Print(const std::string& text) {
@@ -88,24 +83,12 @@ void RingNotes::CheckOptions(const MembersFile& members) {
         "the file lists servers of ",
         members.written_for == Placement::kNginx ? "nginx" : "twemproxy",
         ", but the placement is ", placement, "; to match it, use --placement ",
-        NameOf(*members.written_for),
-        members.written_for == Placement::kNginx || members.is_whole_pool
-            ? ""
-            : " and --key-hash, or pass the whole nutcracker.yml"));
-  } else if (members.written_for == Placement::kKetamaWeighted &&
-             !members.is_whole_pool) {
-    if (command_.key_hash.empty()) {
-      Print(
-          "the owners match twemproxy only with 'distribution: ketama' and "
-          "'hash: md5'; for its default hash, add --key-hash fnv1a_64, or pass "
-          "the whole nutcracker.yml");
-    }
-    if (!std::is_sorted(members.nodes.begin(), members.nodes.end(),
-                        IsBeforeByName)) {
-      Print(
-          "twemproxy sorts its servers by name, shorter names first; sort "
-          "the file likewise, or a few keys may get another owner");
-    }
+        NameOf(*members.written_for)));
+  } else if (members.written_for == Placement::kTwemproxy &&
+             !members.is_whole_pool && command_.key_hash.empty()) {
+    Print(
+        "these owners are for twemproxy's default hash; if the pool sets "
+        "another, add --key-hash, or pass the whole nutcracker.yml");
   }
   for (const NumberOption& option : kNumberOptions) {
     const bool is_given =

@@ -32,6 +32,7 @@ inline constexpr PlacementName kPlacements[] = {
     {"nginx", Placement::kNginx},
     {"ketama_unweighted", Placement::kKetamaUnweighted},
     {"even", Placement::kEven},
+    {"twemproxy", Placement::kTwemproxy},
 };
 
 struct KeyHashName {

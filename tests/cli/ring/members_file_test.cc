@@ -138,7 +138,8 @@ TEST(MembersFileTest, BadJsonIsRefusedWithItsPlaceFieldAndValue) {
        "are \"id\", \"weight\", \"zone\""},
       {R"({"secret":"x"})",
        "line 1, column 9: the object has the unknown field \"secret\"; the "
-       "fields are \"nodes\", \"placement\", \"key_hash\", \"vnodes_per_weight\", "
+       "fields are \"nodes\", \"placement\", \"key_hash\", "
+       "\"vnodes_per_weight\", "
        "\"ring_size_min\", \"ring_size_max\", \"arc_bits\""},
       {R"([{"id":"a","id":"b"}])",
        "line 1, column 15: node 1 has the field \"id\" twice"},
@@ -149,7 +150,7 @@ TEST(MembersFileTest, BadJsonIsRefusedWithItsPlaceFieldAndValue) {
       {R"({"nodes":[],"placement":"maglev"})",
        "line 1, column 32: the object: placement is \"maglev\"; it must be one "
        "of \"trivet\", \"envoy\", \"ketama\", \"ketama_weighted\", "
-       "\"nginx\", \"ketama_unweighted\", \"even\""},
+       "\"nginx\", \"ketama_unweighted\", \"even\", \"twemproxy\""},
       {R"({"vnodes_per_weight":0})",
        "line 1, column 23: the object: vnodes_per_weight is 0" + number},
       {"[{\"id\":\"a\"},\n{\"id\":\"a\"}]",

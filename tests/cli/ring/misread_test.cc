@@ -189,11 +189,9 @@ TEST_F(Misread, TwemproxyNamesAreIds) {
   EXPECT_EQ(
       Nodes("- h:1:2 7\n- \"h:2:3 b\"\nh:3:4 c\n- /run/s:5\n- /run/t:6 d"),
       "7 2|b 3|c 4|/run/s: 5|d 6|");
-  EXPECT_THAT(Said(named), HasSubstr("use --placement ketama_weighted"));
-  command_.placement = "ketama_weighted";
-  EXPECT_THAT(Said(named),
-              AllOf(HasSubstr("hash: md5"), Not(HasSubstr("sort"))));
-  EXPECT_THAT(Said("- h:1:1 s10\n- h:2:1 s9"), HasSubstr("sorts its servers"));
+  EXPECT_THAT(Said(named), HasSubstr("use --placement twemproxy"));
+  command_.placement = "twemproxy";
+  EXPECT_THAT(Said(named), HasSubstr("twemproxy's default hash"));
   EXPECT_EQ(Nodes("h:1:2 7"), "h:1:2 7|");
   EXPECT_THAT(Said("h:1:2 7"), HasSubstr("all of \"h:1:2\" is the id"));
   EXPECT_THAT(Said("- h:1:1 g:11211"), HasSubstr("hashes all of the name"));

@@ -124,7 +124,8 @@ TEST_F(RingCommandTest, MovesAreThoseOfDiffArcByArcAndSummedByPair) {
     AskForD();
     command_.replicas = replicas;
     command_.arcs = true;
-    const auto transfers = Diff(Before(), AfterD(), replicas);
+    const auto transfers =
+        Diff(Before(), AfterD(), replicas, ReplicaPolicy::kPreferenceList);
     const Json json = RunJson();
     const Json& moves = json["moves"];
     EXPECT_EQ(json["after"]["fingerprint"],

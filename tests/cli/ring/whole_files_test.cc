@@ -156,8 +156,10 @@ TEST_F(WholeFiles, TheKeyHashIsAnOptionOfKetama) {
   command_.key_hash = "fnv1a_64";
   EXPECT_THAT(Said(lines), HasSubstr("--key-hash needs a ketama placement"));
   command_.placement = "ketama_weighted";
-  EXPECT_THAT(Said(lines),
-              ::testing::EndsWith("literally\nuser:777 -> server2\n"));
+  EXPECT_THAT(Said(lines), ::testing::EndsWith("\nuser:777 -> server2\n"));
+  command_.key_hash = "";
+  command_.placement = "twemproxy";
+  EXPECT_THAT(Said(lines), ::testing::EndsWith("\nuser:777 -> server2\n"));
   command_ = {};
   command_.format = cli::RingCommand::kJson;
   EXPECT_THAT(
