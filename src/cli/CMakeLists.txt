@@ -22,8 +22,7 @@ function(trivet_cli_library name)
   target_link_libraries(${name} PUBLIC ${arg_DEPS} PRIVATE ${arg_PRIVATE_DEPS})
 endfunction()
 
-trivet_cli_library(trivet_cli_text SOURCES input.cc text.cc text_decoder.cc
-                   DEPS trivet::host)
+trivet_cli_library(trivet_cli_text SOURCES input.cc text.cc DEPS trivet::host)
 add_executable(trivet_cli main.cc)
 trivet_compile_options(trivet_cli)
 target_include_directories(trivet_cli PRIVATE ${PROJECT_SOURCE_DIR})

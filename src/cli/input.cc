@@ -16,8 +16,8 @@
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "src/cli/text_decoder.h"
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
@@ -52,7 +52,23 @@ std::string ReadAvailable(std::istream& in) {
           1 + static_cast<size_t>(in.readsome(bytes + 1, sizeof bytes - 1))};
 }
 
+// `text` is the start of a file.
+absl::Status DropMark(std::string* text) {
+  if (absl::StartsWith(*text, "\xFF\xFE") ||
+      absl::StartsWith(*text, "\xFE\xFF")) {
+    return absl::InvalidArgumentError(
+        "line 1: the file is UTF-16; save it as UTF-8");
+  }
+  DropUtf8Mark(text);
+  return absl::OkStatus();
+}
+
 }  // namespace
+
+void DropUtf8Mark(std::string* text) {
+  constexpr char kMark[] = "\uFEFF";
+  if (absl::StartsWith(*text, kMark)) text->erase(0, sizeof kMark - 1);
+}
 
 absl::StatusOr<std::string> ReadInput(const std::string& name) {
   std::string text;
@@ -76,16 +92,16 @@ absl::StatusOr<std::string> ReadInput(const std::string& name) {
 absl::Status ReadLines(const std::string& name,
                        absl::FunctionRef<bool(std::string_view)> take) {
   return WithInput(name, [&](std::istream& in) {
-    TextDecoder decoder;
-    // The decoded text that has not been passed to `take` yet.
+    // The text that has not been passed to `take` yet.
     std::string text;
     uint64_t number = 1;
     for (bool at_end = false; !at_end;) {
       const std::string bytes = ReadAvailable(in);
       at_end = bytes.empty();
-      absl::Status decoded =
-          at_end ? decoder.Finish(&text) : decoder.Feed(bytes, &text);
-      if (!decoded.ok() || in.bad()) return decoded;
+      if (in.bad()) break;
+      text += bytes;
+      absl::Status mark = number == 1 ? DropMark(&text) : absl::OkStatus();
+      if (!mark.ok()) return mark;
       size_t begin = 0;
       for (; begin < text.size(); ++number) {
         const size_t end = std::min(text.find('\n', begin), text.size());

@@ -19,13 +19,17 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace cli {
 
+// Removes the byte-order mark that some editors put at the start of UTF-8.
+void DropUtf8Mark(std::string* text);
+
 // Reads a whole file. The limit keeps an endless device from exhausting memory.
 constexpr size_t kInputSizeMax = size_t{256} << 20;
 absl::StatusOr<std::string> ReadInput(const std::string& name);
 
-// Decodes a file with TextDecoder and calls `take` with each line as it
-// arrives, without the LF or CRLF. Empty lines count, but a final LF does not
-// start a new line. Stops and returns OK when `take` returns false.
+// Calls `take` with each line of a file as it arrives, without the LF or CRLF.
+// Empty lines count, but a final LF does not start a new line. Stops and
+// returns OK when `take` returns false. Lines may have any bytes, but a UTF-8
+// byte-order mark is dropped, and a file with the mark of UTF-16 is refused.
 constexpr size_t kLineSizeMax = size_t{1} << 20;
 absl::Status ReadLines(const std::string& name,
                        absl::FunctionRef<bool(std::string_view)> take);

@@ -95,6 +95,10 @@ bool IsUtf8(std::string_view bytes) {
   return true;
 }
 
+bool IsUtf8Text(std::string_view bytes) {
+  return bytes.find('\0') == bytes.npos && IsUtf8(bytes);
+}
+
 }  // namespace cli
 TRIVET_NAMESPACE_END
 }  // namespace trivet

@@ -52,6 +52,10 @@ bool HasInvisibleCharacter(std::string_view bytes);
 // Returns whether `bytes` is valid UTF-8, as JSON strings must be.
 bool IsUtf8(std::string_view bytes);
 
+// Like IsUtf8, but also rejects NUL. Otherwise ASCII characters that were saved
+// as UTF-16 would pass.
+bool IsUtf8Text(std::string_view bytes);
+
 }  // namespace cli
 TRIVET_NAMESPACE_END
 }  // namespace trivet

@@ -14,7 +14,6 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "src/cli/ring/members_file.h"
-#include "src/cli/text.h"
 #include "tests/fuzz/allocations.h"
 #include "tests/fuzz/fuzz_target.h"
 #include "tests/fuzz/input.h"
@@ -74,10 +73,6 @@ void Run(const std::string& text) {
 
   FUZZ_CHECK(!file->nodes.empty());
   for (const std::string& note : file->notes) CheckPlain(note);
-  for (const RingNode& node : file->nodes) {
-    // Lines take any bytes, JSON does not.
-    if (!cli::IsUtf8(node.id) || !cli::IsUtf8(node.zone)) return;
-  }
   const absl::StatusOr<cli::MembersFile> again =
       cli::ParseMembers(JsonOf(*file));
   FUZZ_CHECK(again.ok() && again->nodes == file->nodes);

@@ -110,7 +110,8 @@ bool IsNginxLine(std::string_view line);
 
 absl::Status ParseNginxMembers(std::string_view text, MemberList* members);
 
-// Parses all of `text` as one JSON document.
+// Parses all of `text` as one JSON document. REQUIRES: `text` has no NUL, which
+// the parser would treat as its end.
 absl::Status ParseJsonMembers(std::string_view text, MemberList* members);
 
 // The following functions handle other programs' files, which none of the

@@ -30,10 +30,8 @@ class RowScanner {
 
   absl::StatusOr<MemberRow> Scan() {
     SkipBlanks();
-    row_.has_dash = At("- ");
-    if (Take("- ") || Take("* ") || Take("\u2022 ") || Take("|")) {
-      row_.is_plain = false;
-    }
+    row_.has_dash = Take("- ");
+    if (row_.has_dash || Take("|")) row_.is_plain = false;
     for (SkipBlanks(); !rest_.empty() && !AtComment(); SkipBlanks()) {
       if (std::max(separators_, words_.size()) > kMembersMax) {
         return absl::InvalidArgumentError(absl::StrCat(
@@ -133,14 +131,12 @@ class RowScanner {
   }
 
   absl::StatusOr<std::string> Word() {
-    constexpr std::pair<std::string_view, std::string_view> kQuotes[] = {
-        {"\"", "\""},
-        {"'", "'"},
-        {"`", "`"},
-        {"\u201C", "\u201D"},
-        {"\u2018", "\u2019"}};
-    for (const auto& [open, close] : kQuotes) {
-      if (Take(open)) return QuotedWord(close);
+    for (const char* const quote : {"\"", "'", "`"}) {
+      if (Take(quote)) return QuotedWord(quote);
+    }
+    if (At("\u201C") || At("\u201E") || At("\u2018")) {
+      return absl::InvalidArgumentError(
+          "a curly quote; remove it, or use a straight one");
     }
     const std::string_view start = rest_;
     // If the fields are not separated by commas or blanks, the comma of "2,0"

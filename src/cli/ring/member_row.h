@@ -34,9 +34,9 @@ struct MemberRow {
 
 // Splits `line`. `table_separator` is the separator of the table's heading, or
 // ' ' if there is no heading. A tab counts as a blank unless it is that
-// separator. Drops a list's bullet, and a comma or semicolon at the end. Fails
-// with kInvalidArgument if a quote is open or misplaced, separators are mixed,
-// or there are more than kMembersMax fields.
+// separator. Drops a list's dash, and a comma or semicolon at the end. Fails
+// with kInvalidArgument if a quote is curly, open or misplaced, separators are
+// mixed, or there are more than kMembersMax fields.
 absl::StatusOr<MemberRow> SplitRow(std::string_view line, char table_separator);
 
 enum Column { kIdColumn, kWeightColumn, kZoneColumn, kOtherColumn };

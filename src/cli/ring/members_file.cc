@@ -21,12 +21,12 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "absl/strings/string_view.h"
+#include "src/cli/input.h"
 #include "src/cli/ring/member_list.h"
 #include "src/cli/ring/member_row.h"
 #include "src/cli/ring/node_checker.h"
 #include "src/cli/ring/ring_options.h"
 #include "src/cli/text.h"
-#include "src/cli/text_decoder.h"
 #include "src/internal/strings.h"
 #include "src/ring/compatible_placement.h"
 #include "src/ring/point.h"
@@ -69,19 +69,22 @@ absl::StatusOr<RingNode> ParseNode(std::string_view text, size_t words_min,
   return node;
 }
 
-// Blanks out a Markdown code fence around the whole text, which keeps the line
-// numbers. Returns whether there was one.
-bool RemoveCodeFence(std::string* text) {
-  const size_t open = text->find_first_not_of(kBlank);
-  const size_t body = text->find('\n', open);
-  const size_t close = text->find("```", body);
-  if (close == text->npos || text->compare(open, 3, "```") != 0 ||
-      text->find_first_not_of(kBlank, close + 3) != text->npos) {
-    return false;
+// Refuses what no format allows. In another encoding, an id would have other
+// bytes, and so other points on the ring.
+absl::Status CheckLines(std::string_view text, const MemberList& members) {
+  for (size_t at = text.find_first_not_of(kBlank); at != text.npos;) {
+    const size_t end = text.find('\n', at);
+    const std::string_view line = text.substr(at, end - at);
+    if (!IsUtf8Text(line))
+      return members.Reject(at,
+                            "the line is not UTF-8; save the file as UTF-8");
+    if (line.substr(0, 3) == "```") {
+      return members.Reject(
+          at, "a Markdown code fence; keep only the text between the fences");
+    }
+    at = text.find_first_not_of(kBlank, end);
   }
-  text->resize(close);
-  text->replace(open, body - open, body - open, ' ');
-  return true;
+  return absl::OkStatus();
 }
 
 // An IPv6 address and the section of an INI file also start with '['.
@@ -171,22 +174,6 @@ Parser WholeFileParserOf(std::string_view text) {
   if (!IsJson(text) && HasKey(text, "apiVersion")) return RefuseKubernetesYaml;
   if (IsTwemproxyFile(text)) return ParseTwemproxyFile;
   return !IsJson(text) && HasSrvRecords(text) ? ParseSrvRecords : nullptr;
-}
-
-// Decodes in pieces and frees `bytes`, so that a large file is in memory at
-// most twice.
-absl::Status Decode(std::string bytes, std::string* text) {
-  constexpr size_t kPiece = size_t{1} << 20;
-  const std::string owned = std::move(bytes);
-  const std::string_view all = owned;
-  // UTF-16 can grow by half. Doubling the capacity would take more.
-  text->reserve(all.size() + all.size() / 2);
-  TextDecoder decoder;
-  for (size_t at = 0; at < all.size(); at += kPiece) {
-    absl::Status status = decoder.Feed(all.substr(at, kPiece), text);
-    if (!status.ok()) return status;
-  }
-  return decoder.Finish(text);
 }
 
 }  // namespace
@@ -390,23 +377,15 @@ absl::StatusOr<RingNode> ParseWeight(std::string_view text) {
   return ParseNode(text, 2, 2, "a new weight is 'id weight'");
 }
 
-absl::StatusOr<MembersFile> ParseMembers(std::string bytes,
+absl::StatusOr<MembersFile> ParseMembers(std::string text,
                                          const RingOverrides* overrides) {
-  std::string text;
-  absl::Status status = Decode(std::move(bytes), &text);
+  DropUtf8Mark(&text);
   if (!absl::StrContains(text, '\n')) {
     std::replace(text.begin(), text.end(), '\r', '\n');
   }
-  const bool fenced = RemoveCodeFence(&text);
   MemberList members(text, overrides);
-  if (!status.ok()) {
-    return members.Reject(text.size(), std::string(status.message()));
-  }
-  if (LooksLikeUtf16(text)) {
-    return members.Reject(
-        0, "the file is UTF-16 without a byte-order mark; save it as UTF-8");
-  }
-  if (fenced) members.Note(0, "fence", "skipped a Markdown code fence");
+  absl::Status status = CheckLines(text, members);
+  if (!status.ok()) return status;
   status = ParseAnyFormat(text, &members);
   if (const Parser parse = status.ok() ? nullptr : WholeFileParserOf(text)) {
     constexpr size_t kWholeFileMax = size_t{16} << 20;

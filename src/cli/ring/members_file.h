@@ -60,14 +60,14 @@ std::string InPlainForm(const std::string& text, const MembersFile& file);
 // Reads a node's new weight: "id weight", and nothing else.
 absl::StatusOr<RingNode> ParseWeight(std::string_view text);
 
-// Parses a whole file. A kInvalidArgument error names the line, column, field,
-// value and expected form. The returned ids are unique. HashRing::Builder
-// checks the remaining limits.
+// Parses a whole file, which must be UTF-8. A kInvalidArgument error names the
+// line, column, field, value and expected form. The returned ids are unique.
+// HashRing::Builder checks the remaining limits.
 //
 // With `overrides`, the ring's options are known, so reading stops at the node
 // that exceeds the limit on points. They are not applied to the result.
 absl::StatusOr<MembersFile> ParseMembers(
-    std::string bytes, const RingOverrides* overrides = nullptr);
+    std::string text, const RingOverrides* overrides = nullptr);
 
 }  // namespace cli
 TRIVET_NAMESPACE_END

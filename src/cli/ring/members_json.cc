@@ -298,9 +298,6 @@ class MembersReader : public nlohmann::json_sax<nlohmann::json> {
 }  // namespace
 
 absl::Status ParseJsonMembers(std::string_view text, MemberList* members) {
-  // The parser would treat a NUL as the end of the text.
-  if (const size_t at = text.find('\0'); at != std::string_view::npos)
-    return members->Reject(at, "control character \"\\x00\"");
   return MembersReader(text, members).Read();
 }
 

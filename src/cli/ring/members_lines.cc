@@ -71,6 +71,14 @@ bool IsTwemproxyServer(std::string_view word, bool in_list) {
          (IsHostAndPort(word.substr(0, colon)) || (in_list && word[0] == '/'));
 }
 
+// Only twemproxy's list of servers may have dashes.
+// REQUIRES: `row` has a field.
+bool HasBullet(const MemberRow& row) {
+  const std::string word = row.fields[0].substr(0, row.fields[0].find(' '));
+  if (row.has_dash) return !IsTwemproxyServer(word, /*in_list=*/true);
+  return !row.has_quotes && (word == "*" || absl::StartsWith(word, "\u2022"));
+}
+
 class LineReader {
  public:
   explicit LineReader(MemberList* members) : members_(*members) {}
@@ -99,6 +107,9 @@ class LineReader {
     if (fields.empty() || IsDecoration(line)) {
       members_.Note(offset, "skipped", "skipped " + Brief(line));
       return nodes;
+    }
+    if (HasBullet(*row)) {
+      return AmbiguousLine(Brief(line) + " starts with a bullet; remove it");
     }
     if (IsForeignComment(fields[0]) && fields.size() > 1 &&
         !WeightOf(fields[1]).has_value() && !has_heading_) {
@@ -279,11 +290,6 @@ absl::Status ParseMemberLines(std::string_view text, MemberList* members) {
     }
     const size_t indent = line.find_first_not_of(" \t");
     if (indent == line.npos) continue;
-    if (line.substr(indent, 3) == "```") {
-      return members->Reject(
-          begin,
-          "a Markdown code fence; keep only the text between the fences");
-    }
     absl::Status status = reader.Read(line, begin + indent);
     if (!status.ok()) return status;
   }

@@ -28,8 +28,8 @@ namespace cli {
 namespace {
 
 constexpr char kFooter[] = R"(
-The members file has one 'id [weight [zone]]' per line. A '#' at the start of a
-word begins a comment:
+The members file is UTF-8, and has one 'id [weight [zone]]' per line. A '#' at
+the start of a word begins a comment:
   cache-1
   cache-2 2 east
 It may also be CSV with the columns id, weight and zone, twemproxy's lines

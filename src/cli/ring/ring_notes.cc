@@ -20,7 +20,6 @@
 #include "src/cli/ring/ring_command.h"
 #include "src/cli/ring/ring_options.h"
 #include "src/cli/text.h"
-#include "src/cli/text_decoder.h"
 #include "src/internal/strings.h"
 #include "src/ring/compatible_placement.h"
 #include "src/ring/shares.h"
@@ -37,7 +36,7 @@ namespace {
 // unchanged in either case, because a key may contain any bytes.
 const char* KeyWarning(std::string_view key, bool is_first) {
   if (key.empty()) return "is empty";
-  if (LooksLikeUtf16(key)) return "looks like UTF-16 without a byte-order mark";
+  if (!IsUtf8Text(key)) return "is not UTF-8";
   if (key.find('\r') != key.npos) return "has a carriage return without LF";
   if (key.find_first_of(",;\t") != key.npos) return "has a column separator";
   if (key.find_first_of("\"'`") == 0 || key.substr(0, 3) == "\u201C") {

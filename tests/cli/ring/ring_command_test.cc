@@ -278,14 +278,16 @@ TEST_F(RingCommandTest, ZonesSpreadTheNodesOfAKey) {
 }
 
 TEST_F(RingCommandTest, BytesThatAreNotUtf8AreHexInJson) {
-  command_.members_file = File("latin", "a\xFF\n");
+  command_.members_file = File("one", "a\n");
+  command_.removed = {"a"};
+  command_.added = {"a\xFF"};
   command_.keys = {"\xFE", "\x01\""};
   const Json json = RunJson();
   EXPECT_EQ(json["keys"][0]["key"], (Json{{"hex", "fe"}}));
   EXPECT_EQ(json["keys"][1]["key"], "\x01\"");
-  EXPECT_EQ(json["keys"][0]["nodes"][0], (Json{{"hex", "61ff"}}));
+  EXPECT_EQ(json["keys"][0]["nodes_after"][0], (Json{{"hex", "61ff"}}));
   command_.keys.clear();
-  EXPECT_EQ(RunJson()["ring"]["nodes"][0]["id"], (Json{{"hex", "61ff"}}));
+  EXPECT_EQ(RunJson()["after"]["nodes"][0]["id"], (Json{{"hex", "61ff"}}));
 }
 
 TEST_F(RingCommandTest, WhatIsWrongIsNamed) {

@@ -8,12 +8,12 @@
 #include <utility>
 #include <vector>
 
+#include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "src/cli/ring/members_file.h"
 #include "src/cli/ring/ring_command.h"
-#include "src/cli/text_decoder.h"
 #include "src/internal/backoff.h"
 #include "tests/support/temp_dir.h"
 #include "trivet/ring/placement.h"
@@ -22,7 +22,10 @@ namespace trivet {
 namespace saved_files_test {
 namespace {
 
+using ::testing::AllOf;
 using ::testing::HasSubstr;
+using ::testing::Not;
+using ::testing::StartsWith;
 
 // The nodes as "id weight zone|...", or the error. A '!' marks a note.
 std::string Read(const std::string& text) {
@@ -55,8 +58,7 @@ TEST(SavedMembers, TablesAreReadWithANote) {
         "\"a\",\"1\",\"east\"\n\"b\",\"2\",\"\"\n",
         "a, 1, east # first\nb, 2\n",
         "| id | weight | zone |\n|---|---|---|\n| a | 1 | east |\n|b|2||",
-        "- \u201Ca\u201D 1 east\n- 'b'\u00A02\n",
-        "```\na 1 east\nb 2\n```\n"}) {
+        "`a` 1 east\n'b'\u00A02\n"}) {
     EXPECT_EQ(Read(text), "!a 1 east|b 2|") << text;
   }
 }
@@ -75,11 +77,22 @@ TEST(SavedMembers, Ipv6AddressesAreIds) {
       "[::1]:11211 1|[fe80::1%eth0]:80 1|2001:db8::1 1|2001::1 1|::1:2 1|");
 }
 
-TEST(SavedMembers, EncodingAndLineEndsDoNotMatter) {
-  const std::u16string wide = u"\u00E4 2\r\n\U0001F600";
-  for (const std::string& text : {Utf16(wide), Utf16(wide, true),
-                                  std::string("\uFEFF\u00E4 2\r\U0001F600")}) {
+TEST(SavedMembers, TheMarkAndLineEndsDoNotMatter) {
+  for (const char* const text :
+       {"\u00E4 2\r\n\U0001F600", "\uFEFF\u00E4 2\r\U0001F600"}) {
     EXPECT_EQ(Read(text), "\u00E4 2|\U0001F600 1|");
+  }
+}
+
+TEST(SavedMembers, OtherEncodingsAreRefusedWithTheLine) {
+  const std::pair<std::string, int> cases[] = {
+      {"a\nz\xFCrich 2\n", 2},      {"a\rb\r# caf\xE9\r", 3},
+      {"[\n\"z\xFCrich\"]", 2},     {"p:\n servers:\n - h:1:1 z\xFCrich\n", 3},
+      {Utf16(u"a\nb"), 1},          {Utf16(u"a\nb", /*big_endian=*/true), 1},
+      {Utf16(u"a\nb").substr(2), 1}};
+  for (const auto& [text, line] : cases) {
+    EXPECT_THAT(Read(text), AllOf(StartsWith(absl::StrCat("line ", line, ",")),
+                                  HasSubstr("save the file as UTF-8")));
   }
 }
 
@@ -89,11 +102,10 @@ TEST(SavedMembers, JsonTakesExportedNumbersAndLiteralIds) {
       "a 2|b 3|");
   EXPECT_EQ(Read(R"(["id,weight", {"id":"h:1:5"}, "[x]"])"),
             "id,weight 1|h:1:5 1|[x] 1|");
-  EXPECT_EQ(Read("```json\n[{\"id\":\"a\",\"weight\":2}]\n```\n"), "!a 2|");
 }
 
 TEST(SavedMembers, DoubtfulIdsStayButGetANote) {
-  for (const std::string id : {"host", "Total", "a=2", "a\u200B", "\xE4"}) {
+  for (const std::string id : {"host", "Total", "a=2", "a\u200B"}) {
     EXPECT_EQ(Read(id + "\nb"), "!" + id + " 1|b 1|");
   }
   EXPECT_EQ(Read("a 1 east\nb 1 EAST"), "!a 1 east|b 1 EAST|");
@@ -112,15 +124,18 @@ TEST(SavedMembers, AmbiguousFilesAreRefusedWithTheCause) {
       {"a 1.000", "weight \"1.000\""},
       {"\"a\n", "quote is not closed"},
       {"Here\n```\na\n```", "code fence"},
-      {Utf16(u"abc").substr(2), "UTF-16 without a byte-order mark"},
-      {Utf16(u"abc") + "x", "damaged UTF-16"},
-      {Utf16({u'\0', u'a', u'\0'}), "UTF-32"}};
+      {"```json\n[\"a\"]\n```\n", "code fence"},
+      {"- a 2\n", "bullet"},
+      {"a\n* 2\n", "line 2, column 1: \"* 2\" starts with a bullet"},
+      {"\u2022\ta\n", "bullet"},
+      {"\u2022 a,2\n", "bullet"},
+      {"\u201Ca\u201D 2\n", "curly quote"},
+      {"a 2 \u2018east\u2019\n", "curly quote"}};
   for (const auto& [text, cause] : cases) {
     EXPECT_THAT(Read(text), HasSubstr(cause));
   }
 }
 
-// Plain lines are how trivet 0.1.0 read every file that was not JSON.
 TEST(SavedMembers, ALineThatIsNotTakenWordForWordAlwaysGetsAMessage) {
   const std::vector<std::string> parts = {
       "a", "id", "2", "80", ":",   ":", " ", " 2", "\t",     ",",  ";",
@@ -141,7 +156,7 @@ TEST(SavedMembers, ALineThatIsNotTakenWordForWordAlwaysGetsAMessage) {
   EXPECT_GT(unchanged, 1000);
 }
 
-// Returns the output and the notes together.
+// Returns the output, the notes and the error together.
 std::string LookUp(const std::string& keys) {
   const TempDir folder;
   cli::RingCommand command;
@@ -150,31 +165,24 @@ std::string LookUp(const std::string& keys) {
   std::ofstream(command.members_file) << "a";
   std::ofstream(command.keys_file) << keys;
   std::ostringstream out;
-  EXPECT_TRUE(cli::RunRingCommand(command, out, out).ok());
+  const absl::Status status = cli::RunRingCommand(command, out, out);
+  out << status.message();
   return out.str();
 }
 
-TEST(SavedKeys, EncodingDoesNotMatter) {
+TEST(SavedKeys, TheMarkOfUtf8IsDroppedAndUtf16IsRefused) {
   const std::string owners = "user:42 -> a\nuser:43 -> a\n";
   EXPECT_EQ(LookUp("\uFEFFuser:42\r\nuser:43"), owners);
-  EXPECT_EQ(LookUp(Utf16(u"user:42\r\nuser:43\r\n")), owners);
+  EXPECT_THAT(LookUp(Utf16(u"user:42\r\nuser:43\r\n")),
+              AllOf(HasSubstr("save it as UTF-8"), Not(HasSubstr("->"))));
 }
 
 TEST(SavedKeys, DoubtfulLinesGetANote) {
   EXPECT_THAT(LookUp("key\nx\n"), HasSubstr("line 1 looks like a heading"));
   EXPECT_THAT(LookUp("x\n\"y\"\n"), HasSubstr("line 2 starts with a quote"));
   EXPECT_THAT(LookUp("x;7\n"), HasSubstr("column separator"));
-  EXPECT_THAT(LookUp(Utf16(u"user").substr(2)), HasSubstr("UTF-16"));
-}
-
-TEST(TextDecoder, PiecesMayEndAnywhere) {
-  cli::TextDecoder decoder;
-  std::string text;
-  for (const char byte : Utf16(u"a\u20AC\U0001F600")) {
-    ASSERT_TRUE(decoder.Feed({&byte, 1}, &text).ok());
-  }
-  EXPECT_TRUE(decoder.Finish(&text).ok());
-  EXPECT_EQ(text, "a\u20AC\U0001F600");
+  EXPECT_THAT(LookUp(Utf16(u"user").substr(2)), HasSubstr("is not UTF-8"));
+  EXPECT_THAT(LookUp("z\xFCrich"), HasSubstr("is not UTF-8"));
 }
 
 }  // namespace

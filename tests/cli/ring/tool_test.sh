@@ -86,11 +86,11 @@ while IFS='|' read -r text error; do
 done <<'TABLE'
 |the file lists no members
 # nobody\n|the file lists no members
-\377\376a|line 1, column 1: the file is damaged UTF-16
+\377\376a|line 1, column 1: the line is not UTF-8
 a\nb x\n|line 2, column 1: weight "x" of node "b"
 a\nb\na\n|line 3, column 1: node "a" is already defined at line 1, column 1
-a\000b\000|line 1, column 1: the file is UTF-16
-\037\213\010\n|line 1, column 1: control character "\\x1f"
+a\000b\000|line 1, column 1: the line is not UTF-8
+\037\010\n|line 1, column 1: control character "\\x1f"
 []|the file lists no members
 [{"id":"a","weight":2.5}]|line 1, column 24: node 1: weight is 2.5
 [\n{"id":"a"},\n{"id":"a"}]|line 3, column 1: node "a" is already defined
