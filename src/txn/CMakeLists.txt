@@ -50,6 +50,7 @@ trivet_library(
           requests/request_machine.cc
           requests/requests.cc
           status/append_watch.cc
+          status/bad_frames.cc
           status/describe_pending.cc
           status/role_problems.cc
           status/symptoms.cc

@@ -234,6 +234,8 @@ class FieldReader {
     return bytes_.Finished();
   }
 
+  bool has_rejected_name() const { return has_rejected_name_; }
+
  private:
   void Read(bool* flag) {
     const uint8_t byte = bytes_.U8();
@@ -245,6 +247,7 @@ class FieldReader {
     const std::string_view name = bytes_.Bytes(PeerTable::kNameBytesMax);
     if (!bytes_.ok()) return;
     const std::optional<PeerId> known = resolve_(name);
+    has_rejected_name_ = !known;
     if (!known) return bytes_.Fail();
     *peer = *known;
   }
@@ -293,6 +296,7 @@ class FieldReader {
 
   ByteReader bytes_;
   Resolver resolve_;
+  bool has_rejected_name_ = false;
 };
 
 template <typename Variant>
@@ -541,15 +545,17 @@ DecodedPayload DecodePayload(std::string_view payload,
   TxnMessage detail;
   bool has_detail = false;
   while (frames.remaining() > 0) {
+    const auto version =
+        static_cast<uint8_t>(payload[payload.size() - frames.remaining()]);
     const std::string_view version_and_type = frames.Raw(2);
     const uint32_t size = frames.U32();
     const uint32_t checksum = frames.U32();
     const std::string_view body = frames.Raw(size);
     if (!frames.ok() || FrameChecksum(version_and_type, body) != checksum) {
       ++decoded.dropped;
+      decoded.bad_frame = BadFrame{version, std::nullopt};
       break;
     }
-    const auto version = static_cast<uint8_t>(version_and_type[0]);
     const auto type = static_cast<uint8_t>(version_and_type[1]);
     FieldReader reader(body, resolve);
     TxnMessage& message = decoded.messages.emplace_back();
@@ -559,6 +565,8 @@ DecodedPayload DecodePayload(std::string_view payload,
       has_detail = false;
       continue;
     }
+    if (!ok && !reader.has_rejected_name())
+      decoded.bad_frame = BadFrame{version, type};
     if (ok && IsSecondDetail(type) && has_detail &&
         AddDetail(&detail, &message))
       --decoded.dropped;

@@ -78,11 +78,20 @@ TRIVET_EXPORT size_t VoteFrameSizeMax(size_t result_size);
 using CoordinatorResolver =
     absl::FunctionRef<std::optional<PeerId>(std::string_view full_name)>;
 
+// The head of a frame that could not be decoded.
+struct BadFrame {
+  int version = 0;
+  std::optional<int> type;  // Absent if the frame's size or checksum is wrong.
+};
+
 struct DecodedPayload {
   std::vector<TxnMessage> messages;
   // The number of dropped frames. A damaged frame and everything after it count
   // as one frame.
   size_t dropped = 0;
+  // The last frame that could not be decoded. A frame that only the resolver
+  // has rejected does not count.
+  std::optional<BadFrame> bad_frame;
 };
 
 // Decodes a payload frame by frame. A frame with a valid checksum but an

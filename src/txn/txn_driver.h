@@ -37,6 +37,7 @@
 #include "src/txn/route_limits.h"
 #include "src/txn/shared_peers.h"
 #include "src/txn/status/append_watch.h"
+#include "src/txn/status/bad_frames.h"
 #include "src/txn/status/describe_pending.h"
 #include "src/txn/status/role_problems.h"
 #include "src/txn/status/symptoms.h"
@@ -133,8 +134,9 @@ class TxnDriver : public Pump<Machine> {
         [](const Machine& machine) { return machine.Unfinished(); });
     DescribePending(pending, this->executor()->Now(), peers_, *transport_,
                     address_, symptoms_, &report);
-    if (report.status.health.ok())
-      appends_.Warn(this->executor()->Now(), &report);
+    if (!report.status.health.ok()) return report;
+    appends_.Warn(this->executor()->Now(), &report);
+    bad_frames_.Warn(this->executor()->Now(), &report);
     return report;
   }
 
@@ -267,6 +269,10 @@ class TxnDriver : public Pump<Machine> {
     if (decoded.dropped > refused) {
       Count(&TxnCounters::malformed);
     }
+    if (decoded.bad_frame.has_value()) {
+      bad_frames_.Note(envelope.from, *decoded.bad_frame,
+                       this->executor()->Now());
+    }
     if (peer.has_value())
       symptoms_.NoteMessage(envelope.from, last_name, this->executor()->Now());
     Count(&TxnCounters::messages_received, decoded.messages.size());
@@ -378,6 +384,7 @@ class TxnDriver : public Pump<Machine> {
   SharedPeers peers_;
   Symptoms symptoms_;
   AppendWatch appends_;
+  BadFrames bad_frames_;
   MonotonicTime stepped_at_;  // Used only by the pump's runner.
   AppendOrder append_order_;  // Used only by the pump's runner.
   LogWriter log_writer_;      // Used only by the pump's runner.

@@ -12,6 +12,8 @@
 #include "absl/time/time.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "src/embed/journal/fields.h"
+#include "src/embed/network/frame.h"
 #include "tests/embed/hosts.h"
 #include "tests/embed/test_store.h"
 #include "tests/support/real_time.h"
@@ -62,6 +64,17 @@ TEST(HostProblemsTest, TheWorksOwnErrorIsShownUnchanged) {
   });
   EXPECT_THAT(status.warnings, ::testing::Contains(::testing::EndsWith(text)));
   EXPECT_THAT(status.obstacle.ToString(), HasSubstr(text));
+}
+
+TEST(HostProblemsTest, ATransactionsMessageThatCannotBeDecodedIsLogged) {
+  Hosts nodes;
+  nodes.OpenAll();
+  ASSERT_TRUE(nodes["b"].Deliver(
+      Seal(Frame{Frame::kToCoordinator, 0, "a", "b", "\2"})));
+  nodes.RunUntil([&] { return !nodes.warnings.Text().empty(); });
+  EXPECT_THAT(nodes.warnings.Text(),
+              HasSubstr(R"(txn.bad_message: node "b": it has dropped a )"
+                        R"(message from "a" with version 2)"));
 }
 
 // The store of "a" hangs, that of "b" fails, and "c" waits for both nodes.

@@ -94,6 +94,14 @@ TEST_F(RoleEventsTest, SqlReadsItsRequestAndARepeatMayHaveAnotherTrace) {
   EXPECT_THAT(events.Names(), IsEmpty());
 }
 
+TEST_F(RoleEventsTest, AMessageThatCannotBeDecodedIsLogged) {
+  Start();
+  ASSERT_TRUE(Pay().ok());
+  transport.Send({"till", "east", "\2"});
+  events.Await("txn.bad_message");
+  EXPECT_THAT(events.Text(), HasSubstr("from \"till\" with version 2"));
+}
+
 TEST_F(RoleEventsTest, LostDataIsOneError) {
   Start();
   ASSERT_TRUE(Pay().ok());
