@@ -9,6 +9,9 @@ add_custom_target(mutants)  # For `dev.sh check mutants`.
 add_custom_target(threads)  # For `dev.sh check tsan`.
 add_custom_target(sanitized)  # For the sanitizer stage of CI.
 
+# The fixture previous_release builds its programs in this folder; see tests/fleet.
+set(TRIVET_PREVIOUS_RELEASE ${PROJECT_BINARY_DIR}/tests/previous_release)
+
 # The components that a test can link. `rocksdb` exists even without its library.
 function(trivet_linkable_components out)
   get_property(components GLOBAL PROPERTY TRIVET_COMPONENTS)
@@ -108,17 +111,17 @@ function(trivet_add_batch test program filter labels)
 endfunction()
 
 # Registers each case of `program` that matches `filter` as a ctest test. Those
-# that may take longest start first.
+# that may take longest start first. Further arguments are properties of the tests.
 function(trivet_add_cases program filter label timeout)
   gtest_discover_tests(
     ${program} TEST_FILTER ${filter} NO_PRETTY_VALUES DISCOVERY_TIMEOUT 60
     WORKING_DIRECTORY ${PROJECT_SOURCE_DIR}
-    PROPERTIES LABELS ${label} TIMEOUT ${timeout} COST ${timeout})
+    PROPERTIES LABELS ${label} TIMEOUT ${timeout} COST ${timeout} ${ARGN})
 endfunction()
 
 # trivet_test(NAME lock_test SOURCES ... [DEPS ...] [LABELS unit]
 #             [TIMEOUT seconds] [QUICK|TOOL] [LONG pattern ...]
-#             [TOGETHER pattern ...])
+#             [TOGETHER pattern ...] [FIXTURE name])
 # Defines a GoogleTest program. Each case is a ctest test with the given label
 # and TIMEOUT. A program with the label "mutant" needs TRIVET_BUILD_MUTANTS.
 #
@@ -128,13 +131,13 @@ endfunction()
 #
 # A program with the label "servers" is part of the target `servers`, and its
 # nemeses are LONG. The cases of each TOGETHER pattern run in one process,
-# so that they can use a SharedServer.
+# so that they can use a SharedServer. Its LONG cases require the ctest fixture FIXTURE.
 #
 # With TRIVET_BATCH_TESTS, the cases of each LONG pattern run in one process, and
 # so do all others, except in programs with the label "servers". QUICK then adds
 # the program to `dev.sh test`, and TOOL to `dev.sh test --tools`.
 function(trivet_test)
-  cmake_parse_arguments(arg "QUICK;TOOL" "NAME;TIMEOUT"
+  cmake_parse_arguments(arg "QUICK;TOOL" "NAME;TIMEOUT;FIXTURE"
                         "SOURCES;DEPS;LABELS;LONG;TOGETHER" ${ARGN})
   if(arg_LABELS MATCHES "mutant" AND NOT TARGET trivet_mutants)
     return()
@@ -207,23 +210,9 @@ function(trivet_test)
   list(JOIN arg_TOGETHER ":" together)
   trivet_add_cases(${arg_NAME} "*-${long}:${together}" ${arg_LABELS} ${arg_TIMEOUT})
   if(long AND TRIVET_ALL_TESTS)
-    trivet_add_cases(${arg_NAME} ${long} ${arg_LABELS}-long ${arg_TIMEOUT})
+    list(TRANSFORM arg_FIXTURE PREPEND "FIXTURES_REQUIRED;")
+    trivet_add_cases(${arg_NAME} ${long} ${arg_LABELS}-long ${arg_TIMEOUT} ${arg_FIXTURE})
   endif()
-endfunction()
-
-# trivet_example_of_0_12(EXAMPLE PROGRAM VARIABLE)
-# Adds the fixture PROGRAM_0_12, which builds an example of release 0.12 from the git
-# history. Sets VARIABLE to the program's path.
-function(trivet_example_of_0_12 example program variable)
-  set(folder ${PROJECT_BINARY_DIR}/tests/release_0_12)
-  add_test(NAME Release0_12.Builds_${program}
-           COMMAND sh tests/shards/processes/build_release.sh a308b51b ${folder}
-                   ${example} ${program} "ring lock txn" ON
-           WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
-  set_tests_properties(Release0_12.Builds_${program} PROPERTIES
-                       LABELS servers-long TIMEOUT 1800 RESOURCE_LOCK release_0_12
-                       FIXTURES_SETUP ${program}_0_12)
-  set(${variable} ${folder}/${program} PARENT_SCOPE)
 endfunction()
 
 # trivet_planted_tests(COMPONENT SUITE [PROGRAM name] SOURCES ... [DEPS ...]

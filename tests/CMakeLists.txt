@@ -32,6 +32,7 @@ trivet_add_room(cli TARGETS trivet_cli)
 trivet_add_room(shop TARGETS trivet_ring trivet_elected trivet_sqlite)
 trivet_add_room(payments TARGETS trivet_backends trivet_postgres trivet_testkit
                                  trivet_test_servers)
+trivet_add_room(fleet TARGETS trivet_test_servers)
 trivet_add_room(bench TARGETS summary_table)
 
 # What the decoders and machines of all rooms make of any bytes.

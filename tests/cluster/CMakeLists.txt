@@ -98,45 +98,15 @@ add_test(NAME OwnServer.TheAuditSeesAPlantedBug
 set_tests_properties(OwnServer.TheAuditSeesAPlantedBug PROPERTIES LABELS servers-long
                      TIMEOUT 400 PASS_REGULAR_EXPRESSION "wrong (repeat|balance)")
 
-# Users have copies of the example of 0.10, and its stores.
-set(earlier ${CMAKE_CURRENT_BINARY_DIR}/earlier)
-execute_process(COMMAND git archive -o ${earlier}.tar 934db39f:examples/15_own_server
-                WORKING_DIRECTORY ${PROJECT_SOURCE_DIR}
-                RESULT_VARIABLE lacks_history ERROR_QUIET)
-if(lacks_history)
-  message(STATUS "trivet's tests of the earlier kv_server need the git history")
-  return()
-endif()
-file(ARCHIVE_EXTRACT INPUT ${earlier}.tar DESTINATION ${earlier})
-add_own_server(kv_server_earlier ${earlier} trivet::embed trivet::ring)
-add_test(NAME OwnServer.TheEarlierExampleChangesItsNodes
-         COMMAND python3 ${earlier}/load.py --accounts 100 --resize --clients 8
-                 $<TARGET_FILE:kv_server_earlier>)
 add_test(NAME OwnServer.AdoptsTheStoresOfTheEarlierExample
-         COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/adopt.py ${earlier}/load.py
-                 $<TARGET_FILE:kv_server_earlier> ${example}/load.py $<TARGET_FILE:kv_server>)
-set_tests_properties(OwnServer.TheEarlierExampleChangesItsNodes
-                     OwnServer.AdoptsTheStoresOfTheEarlierExample
-                     PROPERTIES LABELS servers-long TIMEOUT 400)
-
-set(release ${CMAKE_CURRENT_BINARY_DIR}/release_0_11)
-add_test(NAME OwnServer.ThePreviousReleaseBuilds
-         COMMAND sh tests/shards/processes/build_release.sh 9abc6c5f ${release}
-                 15_own_server kv_server "ring lock txn"
-         WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
-set_tests_properties(OwnServer.ThePreviousReleaseBuilds PROPERTIES
-                     LABELS servers-long TIMEOUT 1200 FIXTURES_SETUP release_0_11)
+         COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/adopt.py
+                 ${TRIVET_PREVIOUS_RELEASE}/before_cluster/load.py
+                 ${TRIVET_PREVIOUS_RELEASE}/kv_server_before_cluster
+                 ${example}/load.py $<TARGET_FILE:kv_server>)
 add_test(NAME OwnServer.UpgradesAndRollsBackUnderLoad
          COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/upgrade.py
-                 ${release}/kv_server $<TARGET_FILE:kv_server>)
-set_tests_properties(OwnServer.UpgradesAndRollsBackUnderLoad PROPERTIES
-                     LABELS servers-long TIMEOUT 400 FIXTURES_REQUIRED release_0_11
-                     ENVIRONMENT PYTHONPATH=${example})
-
-trivet_example_of_0_12(15_own_server kv_server old_program)
-add_test(NAME OwnServer.UpgradesFrom0_12UnderLoad
-         COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/upgrade.py
-                 ${old_program} $<TARGET_FILE:kv_server>)
-set_tests_properties(OwnServer.UpgradesFrom0_12UnderLoad PROPERTIES
-                     LABELS servers-long TIMEOUT 400 FIXTURES_REQUIRED kv_server_0_12
+                 ${TRIVET_PREVIOUS_RELEASE}/kv_server $<TARGET_FILE:kv_server>)
+set_tests_properties(OwnServer.AdoptsTheStoresOfTheEarlierExample
+                     OwnServer.UpgradesAndRollsBackUnderLoad PROPERTIES
+                     LABELS servers-long TIMEOUT 400 FIXTURES_REQUIRED previous_release
                      ENVIRONMENT PYTHONPATH=${example})

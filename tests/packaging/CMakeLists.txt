@@ -173,20 +173,6 @@ if(TARGET trivet_ring AND PROJECT_IS_TOP_LEVEL)
   trivet_copied_example_test(git_install git slow)
 endif()
 
-# Users have copies of the earlier shop, which must keep building and running.
-set(earlier ${CMAKE_CURRENT_BINARY_DIR}/earlier_shop)
-execute_process(COMMAND git archive -o ${earlier}.tar 7c834a0:examples/06_shop
-                WORKING_DIRECTORY ${PROJECT_SOURCE_DIR}
-                RESULT_VARIABLE lacks_history ERROR_QUIET)
-if(lacks_history)
-  message(STATUS "trivet's test packaging.earlier_shop needs the git history")
-elseif(TARGET trivet_ring AND TARGET trivet_txn AND TARGET trivet_sqlite)
-  file(ARCHIVE_EXTRACT INPUT ${earlier}.tar DESTINATION ${earlier})
-  trivet_stranger_test(
-    NAME packaging.earlier_shop PROJECT ${earlier} LABELS packaging slow
-    ARGS -DCMAKE_UNITY_BUILD=ON RUN shop RUN_ARGS --orders orders.csv --data data)
-endif()
-
 # The other ways in.
 find_program(TRIVET_PKG_CONFIG pkg-config)
 mark_as_advanced(TRIVET_PKG_CONFIG)

@@ -65,9 +65,9 @@ set_tests_properties(Devices.SurviveKillsAndAnEmptiedDisk
                      PROPERTIES LABELS servers-long TIMEOUT 600
                                 ENVIRONMENT PYTHONPATH=${PROJECT_SOURCE_DIR}/bench/replicas)
 
-trivet_example_of_0_12(16_device_states devices old_program)
-add_test(NAME Devices.UpgradeFrom0_12UnderLoad
-         COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/upgrade.py ${old_program} ${programs})
-set_tests_properties(Devices.UpgradeFrom0_12UnderLoad
-                     PROPERTIES LABELS servers-long TIMEOUT 600 FIXTURES_REQUIRED devices_0_12
+add_test(NAME Devices.UpgradeAndRollBackUnderLoad
+         COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/upgrade.py
+                 ${TRIVET_PREVIOUS_RELEASE}/devices ${programs})
+set_tests_properties(Devices.UpgradeAndRollBackUnderLoad
+                     PROPERTIES LABELS servers-long TIMEOUT 600 FIXTURES_REQUIRED previous_release
                                 ENVIRONMENT PYTHONPATH=${PROJECT_SOURCE_DIR}/bench/replicas)

@@ -41,10 +41,11 @@ struct Gateways {
       : url(store_url.empty() ? "sqlite://" + folder + "db" : store_url),
         copies(replicas) {}
 
-  // The first letter of an id is its zone.
+  // The first letter of an id is its zone. `name` is a program in
+  // TRIVET_PROGRAMS, or an absolute path.
   void Start(const std::string& id, const std::string& name = "iot") {
     running.erase(id);
-    const std::string program = TRIVET_PROGRAMS "/" + name;
+    const std::string program = std::filesystem::path(TRIVET_PROGRAMS) / name;
     if (!std::exchange(has_table, true)) {
       Process creator({program, url, folder, "create", absl::StrCat(copies)});
       EXPECT_EQ(creator.Status(), 0) << creator.said();

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Gateways of examples/11_iot_gateways under load and random faults, and beside
-// those of an earlier release.
+// Gateways of examples/11_iot_gateways under load and random faults.
 
 #include <atomic>
 #include <csignal>
@@ -11,7 +10,6 @@
 #include <iostream>
 #include <iterator>
 #include <string>
-#include <system_error>
 #include <thread>
 #include <vector>
 
@@ -195,100 +193,6 @@ TEST(ShardKillTest, OnKubernetes) {
 TEST(ShardKillTest, OnMinio) {
   const S3Server server;
   Nemesis(server.Url()).Run();
-}
-
-// The old nodes are the example of 7c834a0, with that library. It has no folder
-// for each gateway, and no "health". The new nodes have today's library, and
-// the last example that speaks the same protocol: a host without SendAhead.
-struct ShardUpgradeTest : ::testing::Test, Gateways {
-  void Restart(const std::string& id, bool is_old) {
-    running.erase(id);
-    std::filesystem::create_directory(DiskOf(id));
-    for (size_t shard = 0; shard < kShards; ++shard) {
-      const std::string old_file = absl::StrCat(folder, id, ".", shard);
-      const std::string new_file = absl::StrCat(DiskOf(id), "/", shard);
-      std::error_code absent;
-      std::filesystem::rename(is_old ? new_file : old_file,
-                              is_old ? old_file : new_file, absent);
-    }
-    running.try_emplace(id, Process::InThisSession(),
-                        Words{is_old ? TRIVET_PROGRAMS "/release/iot"
-                                     : TRIVET_PROGRAMS "/released_iot",
-                              url, folder, id});
-    if (!is_old) AwaitHealthy(id);
-  }
-  void Proceed() {
-    Settle();
-    WriteAll();
-  }
-  void UpgradeUnderLoad(const std::string& commit);
-  void Wipe(const std::string& id) {
-    running.erase(id);
-    CopyDisk("none", id);
-    Restart(id, false);
-    Proceed();
-  }
-};
-
-TEST_F(ShardUpgradeTest, OldAndNewNodesShareACluster) {
-  RunScript({"tests/shards/processes/build_release.sh", "7c834a0",
-             TRIVET_PROGRAMS "/release"});
-  for (const char* const id : {"a", "b", "c"}) Restart(id, true);
-  Proceed();
-  Restart("a", false);
-  Proceed();
-  const auto report = router.Diagnose(kFuture).get().value();
-  Words notes;
-  for (const auto& note : report.notes)
-    notes.push_back(note.node + " " + note.kind);
-  EXPECT_EQ(notes, (Words{"a one_copy", "b no_status", "c no_status"}));
-  Wipe("a");
-  Restart("b", false);
-  Proceed();
-  Restart("a", true);
-  Proceed();
-  Wipe("b");
-  for (const char* const id : {"c", "a"}) Restart(id, false);
-  Proceed();
-  Wipe("c");
-  Audit();
-}
-
-void ShardUpgradeTest::UpgradeUnderLoad(const std::string& commit) {
-  const std::string release = "release_" + commit;
-  RunScript({"tests/shards/processes/build_release.sh", commit,
-             TRIVET_PROGRAMS "/" + release});
-  const Words ids = {"a", "b", "c"};
-  for (const std::string& id : ids) Start(id, release + "/iot");
-  Proceed();
-  std::atomic<bool> is_done{false};
-  std::atomic<int> writes{0};
-  std::thread load([&] {
-    for (size_t i = 0; !is_done; ++i, LetTimePass(absl::Milliseconds(5))) {
-      if (Write(i % kDevices)) ++writes;
-    }
-  });
-  for (const std::string& id : ids) {
-    Start(id);
-    AwaitHealthy(id);
-    Settle();
-    Eventually([&, goal = writes + 200] { return writes >= goal; });
-  }
-  is_done = true;
-  load.join();
-  Audit();
-}
-
-TEST_F(ShardUpgradeTest, AClusterOf08IsUpgradedNodeByNodeUnderLoad) {
-  UpgradeUnderLoad("790f43d6");
-}
-
-TEST_F(ShardUpgradeTest, AClusterOf09IsUpgradedNodeByNodeUnderLoad) {
-  UpgradeUnderLoad("e2352de3");
-}
-
-TEST_F(ShardUpgradeTest, AClusterOf010IsUpgradedNodeByNodeUnderLoad) {
-  UpgradeUnderLoad("934db39f");
 }
 
 }  // namespace
