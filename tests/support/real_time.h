@@ -27,6 +27,7 @@
 #include "absl/time/time.h"
 #include "gtest/gtest.h"
 #include "src/internal/mutex.h"
+#include "tests/support/real_time_passing.h"  // IWYU pragma: export
 
 namespace trivet {
 
@@ -67,10 +68,6 @@ inline bool Eventually(absl::FunctionRef<bool()> goal) {
   ADD_FAILURE() << "polled in vain for " << absl::FormatDuration(kPatience);
   return false;
 }
-
-// For the length of a fault or the pace of a load. Never use it to wait for a
-// result.
-inline void LetTimePass(absl::Duration span) { absl::SleepFor(span); }
 
 // Something that happens once.
 class Event {

@@ -16,9 +16,9 @@
 #include <vector>
 
 #include "absl/status/status.h"
-#include "absl/time/clock.h"
 #include "absl/time/time.h"
 #include "tests/fleet/members/member.h"
+#include "tests/support/real_time_passing.h"
 #include "trivet/adapters/backends/locks.h"
 #include "trivet/lock/fencing_token.h"
 #include "trivet/lock/lock_client.h"
@@ -34,7 +34,7 @@ constexpr absl::Duration kRest = absl::Milliseconds(20);
 
 absl::Status Occupy(const std::string& place, const HeldLock& held) {
   Report("enters ", place, " ", ToString(held.fencing_token()));
-  absl::SleepFor(kHold);
+  LetTimePass(kHold);
   Report("leaves ", place);
   return held.Finished();
 }
@@ -44,7 +44,7 @@ absl::Status Occupy(const std::string& place, const HeldLock& held) {
     OrExit(locks->RunLocked("ledger", kWholeTest, [](const HeldLock& held) {
       return Occupy("lock", held);
     }));
-    absl::SleepFor(kRest);
+    LetTimePass(kRest);
   }
 }
 
@@ -59,7 +59,7 @@ absl::Status Occupy(const std::string& place, const HeldLock& held) {
     OrExit(locks->RunShared("pool#shared", kWholeTest, read, /*limit=*/2));
     if (also_writes && turn % 8 == 2)
       OrExit(locks->RunLocked("pool#shared", kWholeTest, write));
-    absl::SleepFor(kRest);
+    LetTimePass(kRest);
   }
 }
 
@@ -75,7 +75,7 @@ absl::Status Occupy(const std::string& place, const HeldLock& held) {
     };
     if (OrExit(locks->RunOncePer("report", absl::Minutes(1), kWholeTest, work,
                                  options))) {
-      absl::SleepFor(2 * kHold);  // Lets the other release get ahead.
+      LetTimePass(2 * kHold);  // Lets the other release get ahead.
     } else {
       Report("skips ", period);
     }
@@ -108,7 +108,7 @@ void Hold(const std::string& url, const std::string& lock) {
   const auto locks = OrExit(Locks::Open(url, options));
   const Lease lease = OrExit(locks->Lock(lock, kWholeTest));
   Report("holds ", lock, " ", ToString(lease.fencing_token()));
-  absl::SleepFor(kWholeTest);
+  LetTimePass(kWholeTest);
 }
 
 }  // namespace

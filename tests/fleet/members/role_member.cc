@@ -21,9 +21,9 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "absl/time/clock.h"
 #include "absl/time/time.h"
 #include "tests/fleet/members/member.h"
+#include "tests/support/real_time_passing.h"
 #include "trivet/service.h"
 
 namespace trivet::fleet {
@@ -88,7 +88,7 @@ std::unique_ptr<Resource> OpenDatabase(const std::string& database) {
 }
 
 [[noreturn]] void ReportTerms(const std::string& name, ElectedRole& role) {
-  for (bool has_served = false;; absl::SleepFor(absl::Milliseconds(20))) {
+  for (bool has_served = false;; LetTimePass(absl::Milliseconds(20))) {
     const absl::Status health = role.Health();
     if (absl::IsDataLoss(health)) OrExit(health);
     if (health.ok() && !has_served) Report("serves ", name);
