@@ -9,7 +9,6 @@
 #include <memory>
 #include <string>
 #include <utility>
-#include <utility>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
