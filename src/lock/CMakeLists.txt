@@ -6,6 +6,7 @@ trivet_library(
   TOP_HEADERS lock_client.h
   SOURCES client_log.cc
           fencing_token.cc
+          grace_period.cc
           inspect_all.cc
           last_releases.cc
           leader_election.cc

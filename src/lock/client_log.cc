@@ -58,6 +58,8 @@ const char* EventNameOf(Observation::Kind kind) {
       return "release";
     case Observation::Kind::kFailedAttempt:
       return "failed_attempt";
+    case Observation::Kind::kGraceRefusal:
+      return "grace_period";
     case Observation::Kind::kLoss:
       break;
   }
@@ -81,6 +83,7 @@ bool ClientLog::IsNews(const Observation& seen) {
   if (ShowsFailure(seen)) return awaits_reply_ = true;
   return (awaits_reply_ && ShowsReply(seen) && awaits_reply_.exchange(false)) ||
          seen.kind == Observation::Kind::kLoss ||
+         seen.kind == Observation::Kind::kGraceRefusal ||
          log_.Accepts(LogEvent::Level::kDebug);
 }
 
@@ -94,6 +97,13 @@ bool ClientLog::Add(MonotonicTime now, const Observation& seen,
     log_.Note(
         now, LogEvent::Level::kWarning, EventNameOf(seen.kind),
         failure_.ok() ? text : WithRunbook(runbook::kLockStoreDown, text));
+  } else if (seen.kind == Observation::Kind::kGraceRefusal) {
+    // A grace period lasts a ttl and concerns every lock, so it gets one line.
+    if (now >= grace_is_news_from_) {
+      grace_is_news_from_ = now + ttl_;
+      log_.Note(now, LogEvent::Level::kWarning, EventNameOf(seen.kind),
+                std::string(seen.status.message()));
+    }
   } else if (log_.Accepts(LogEvent::Level::kDebug)) {
     log_.Write(LogEvent::Level::kDebug, EventNameOf(seen.kind),
                MessageOf(seen, lock));

@@ -54,6 +54,7 @@ class ClientLog {
   // until this time. A store that fails only its writes still refuses the lock,
   // for as long as it has the lost lease.
   MonotonicTime refusals_count_from_ = MonotonicTime::InfinitePast();
+  MonotonicTime grace_is_news_from_ = MonotonicTime::InfinitePast();
   // True if the store's next reply is news. That holds for the first reply,
   // after which the store's safety warnings are known, and for the first reply
   // after each failure.

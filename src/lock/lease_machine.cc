@@ -17,6 +17,7 @@
 #include "src/internal/backoff.h"
 #include "src/internal/invariant.h"
 #include "src/internal/status.h"
+#include "src/lock/grace_period.h"
 #include "trivet/host/monotonic_time.h"
 #include "trivet/lock/fencing_token.h"
 #include "trivet/lock/lease_options.h"
@@ -86,7 +87,9 @@ std::string_view ToString(LeaseState state) {
 
 // The reply to an Acquire or a Renew.
 struct LeaseMachine::Reply {
-  bool Refused() const { return error.ok() && grant == nullptr; }
+  bool Refused() const {
+    return error.ok() ? grant == nullptr : internal::IsGraceRefusal(error);
+  }
 
   uint64_t request;
   bool current;           // Whether this is the awaited request.
@@ -273,9 +276,16 @@ void LeaseMachine::OnAcquireReply(const Reply& reply, Effects* effects) {
   // The release of a waiter is repeated too, because a store that restarts may
   // revive the waiter's place in its queue.
   repeat_until_ = now_ + kRepeatTtls * options_.ttl;
-  last_error_ = absl::DeadlineExceededError("someone else holds the lock");
+  last_error_ = absl::DeadlineExceededError(
+      reply.error.ok() ? "someone else holds the lock" : reply.error.message());
   ScheduleRetry(effects);
-  if (state_ != LeaseState::kWaiting || awaiting_) return;
+  if (state_ != LeaseState::kWaiting) return;
+  // L9: the lock is free, so a hint would come at once, again and again.
+  if (!reply.error.ok()) {
+    act_at_ = std::min(act_at_, now_ + internal::GraceLeftIn(reply.error));
+    return;
+  }
+  if (awaiting_) return;
   awaiting_ = true;
   Send(Method::kAwaitRelease, MonotonicTime::InfiniteFuture(), effects);
 }

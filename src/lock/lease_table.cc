@@ -12,6 +12,7 @@
 #include "absl/status/status.h"
 #include "absl/time/time.h"
 #include "src/internal/invariant.h"
+#include "src/lock/grace_period.h"
 #include "src/lock/lease_group.h"
 #include "src/lock/observation.h"
 #include "src/lock/shared/shared_names.h"
@@ -208,10 +209,14 @@ void LeaseTable::ObserveReply(SessionId session,
                               const LeaseMachine::Event& event, bool is_held,
                               absl::Duration latency, Effects* effects) {
   const auto* const acquired = std::get_if<LeaseMachine::Acquired>(&event);
-  if (acquired != nullptr && !acquired->reply.ok())
-    Observe({session, Observation::Kind::kFailedAttempt, latency,
-             acquired->reply.status()},
+  if (acquired != nullptr && !acquired->reply.ok()) {
+    const absl::Status& why = acquired->reply.status();
+    Observe({session,
+             IsGraceRefusal(why) ? Observation::Kind::kGraceRefusal
+                                 : Observation::Kind::kFailedAttempt,
+             latency, why},
             effects);
+  }
   const auto* const renewed = std::get_if<LeaseMachine::Renewed>(&event);
   if (renewed == nullptr || !is_held) return;
   absl::Status result = renewed->reply.status();

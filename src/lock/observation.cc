@@ -35,6 +35,8 @@ void Observation::AddTo(LockCounters* counters) const {
     case Kind::kFailedAttempt:
       ++counters->failed_attempts;
       break;
+    case Kind::kGraceRefusal:
+      break;
   }
 }
 
@@ -55,6 +57,8 @@ void Observation::ReportTo(LockObserver* observer,
       return observer->OnLoss(lock, Unmarked(status), duration);
     case Kind::kFailedAttempt:
       return observer->OnFailedAcquireRequest(lock, Unmarked(status));
+    case Kind::kGraceRefusal:
+      return;
   }
 }
 

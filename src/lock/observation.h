@@ -26,7 +26,8 @@ struct Observation {
     kRenewal,
     kRelease,
     kLoss,
-    kFailedAttempt
+    kFailedAttempt,
+    kGraceRefusal  // Only for the log; see GracePeriod.
   };
 
   void AddTo(LockCounters* counters) const;

@@ -27,6 +27,7 @@
 #include "src/internal/random.h"
 #include "src/internal/status.h"
 #include "src/lock/backend_checks.h"
+#include "src/lock/grace_period.h"
 #include "trivet/host/executor.h"
 #include "trivet/host/monotonic_time.h"
 #include "trivet/lock/fencing_token.h"
@@ -128,8 +129,9 @@ class QuorumLockBackend::Impl
     size_t failed = 0;
     size_t failed_permanently = 0;
     absl::Duration shortest = absl::InfiniteDuration();
-    absl::Status error;  // The first.
-    TieBreak tie;        // Of an Acquire.
+    absl::Status error;          // The first.
+    absl::Status grace_refusal;  // The latest of a member.
+    TieBreak tie;                // Of an Acquire.
     bool is_held_off = false;
     std::vector<size_t> to_regain;  // Members that have refused a Renew.
     internal::Witnesses granted;    // Only with a TokenSource.
@@ -345,11 +347,14 @@ void QuorumLockBackend::Impl::OnReply(const CallPtr& call, size_t member,
   {
     const internal::MutexLock lock(&mu_);
     TieBreak::Answer answer = TieBreak::kFailed;
-    if (reply.ok()) is_late_[member] = false;
-    if (!reply.ok()) {
+    const bool is_in_grace = internal::IsGraceRefusal(reply.status());
+    if (is_in_grace) call->grace_refusal = reply.status();
+    if (reply.ok() || is_in_grace) is_late_[member] = false;
+    if (!reply.ok() && !is_in_grace) {
       if (call->failed++ == 0) call->error = reply.status();
       if (internal::IsPermanent(reply.status())) ++call->failed_permanently;
-    } else if (const Grant& grant = *reply; !grant.has_value()) {
+    } else if (const Grant grant = reply.value_or(std::nullopt);
+               !grant.has_value()) {
       ++call->refused;
       answer = TieBreak::kRefused;
       if (call->method == Method::kRenew) call->to_regain.push_back(member);
@@ -560,6 +565,9 @@ void QuorumLockBackend::Impl::Finish(Decision decision, MonotonicTime now) {
     const internal::MutexLock lock(&mu_);
     if (waiting_.erase({call->deadline, call->number}) == 0) return;  // Closed.
     done = std::move(call->done);
+    const bool is_refused = decision.reply.ok() && !decision.reply->has_value();
+    if (is_refused && !call->grace_refusal.ok())
+      decision.reply = call->grace_refusal;
   }
   std::move(done)(std::move(decision.reply));
 }

@@ -17,6 +17,7 @@
 #include "absl/time/time.h"
 #include "src/internal/status.h"
 #include "src/lock/assumptions.h"
+#include "src/lock/grace_period.h"
 #include "src/lock/lease_group.h"
 #include "src/lock/shared/line_lookout.h"
 #include "src/lock/shared/shared_names.h"
@@ -94,6 +95,7 @@ void SharedMachine::Step(MonotonicTime now, PartId part, Event&& event,
   } else if (ReadsOnHint(part, event)) {
     OnHint(part);
   } else {
+    NoteGraceRefusal(event);
     Deliver(part, std::move(event));
   }
   if (IsPending()) Advance();
@@ -231,7 +233,7 @@ void SharedMachine::AwaitDoor() {
     // it.
     Drop(line_);
     Knock(Stage::kGate);
-  } else if (watch_.has_moved && reader_.can_read() &&
+  } else if (watch_.has_moved && reader_.can_read() && grace_refusal_.ok() &&
              absl::IsDeadlineExceeded(awaited.why) && !reader_.AreAllHeld()) {
     GiveUp(absl::DeadlineExceededError(
         "more callers arrive than the lock can admit, which is one in about "
@@ -472,7 +474,18 @@ void SharedMachine::DropSlots() {
   for (const auto& [part, slot] : std::exchange(slots_, {})) Drop(part);
 }
 
+void SharedMachine::NoteGraceRefusal(const Event& event) {
+  const auto* const acquired = std::get_if<LeaseMachine::Acquired>(
+      std::get_if<LeaseMachine::Event>(&event));
+  if (acquired == nullptr) return;
+  const absl::Status& why = acquired->reply.status();
+  grace_refusal_ = IsGraceRefusal(why)
+                       ? absl::DeadlineExceededError(why.message())
+                       : absl::OkStatus();
+}
+
 absl::Status SharedMachine::SlotsAreHeld() const {
+  if (!grace_refusal_.ok()) return grace_refusal_;
   return absl::DeadlineExceededError(
       limit_ == kExclusive
           ? "the lock has shared holders"

@@ -158,6 +158,7 @@ class SharedMachine : public LeaseGroup {
            !(has_cheap_find_held_ && reader_.can_read());
   }
   absl::Duration PollInterval() const;
+  void NoteGraceRefusal(const Event& event);
   absl::Status SlotsAreHeld() const;
 
   int limit_;
@@ -187,6 +188,8 @@ class SharedMachine : public LeaseGroup {
   int next_slot_ = 0;
   bool was_refused_ = false;      // A slot's part has given up.
   bool has_slot_failed_ = false;  // A try under the last gate got an error.
+  // Set while the store's grace period, and not a holder, refuses the parts.
+  absl::Status grace_refusal_;
   MonotonicTime watching_since_ = MonotonicTime::InfiniteFuture();
   MonotonicTime try_at_;  // When a caller that polls next tries a held slot.
   SlotReader reader_{slots()};

@@ -14,6 +14,7 @@
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "src/internal/status.h"
+#include "src/lock/grace_period.h"
 #include "tests/adapters/quorum/quorum_fixture.h"
 #include "tests/adapters/quorum/scripted_member.h"
 #include "trivet/host/executor.h"
@@ -55,6 +56,17 @@ TEST_F(QuorumLockBackendTest, GrantsTheShortestTtlOfTheMajority) {
   members_[1]->Answer(Granted(absl::Seconds(10)));  // Is not needed.
   EXPECT_EQ(told->times, 1);
   EXPECT_EQ(Count(Op::kRelease), 0);
+}
+
+TEST_F(QuorumLockBackendTest, AMembersGracePeriodCountsAsARefusal) {
+  const absl::Status grace = internal::GraceRefusal("restarted", kPatience);
+  const ToldPtr granted = Acquire();
+  AnswerAll({grace, Granted(), Granted()});
+  EXPECT_TRUE(granted->IsGrant());
+  Make(3);
+  const ToldPtr refused = Acquire();
+  AnswerAll({grace, grace, grace});
+  EXPECT_EQ(refused->reply.status(), grace);
 }
 
 TEST_F(QuorumLockBackendTest, ATokenIsRefusedByEveryGate) {
