@@ -16,6 +16,7 @@
 #include "absl/time/time.h"
 #include "src/internal/backoff.h"
 #include "src/internal/invariant.h"
+#include "src/internal/runbooks.h"
 #include "src/internal/status.h"
 #include "src/lock/grace_period.h"
 #include "trivet/host/monotonic_time.h"
@@ -312,10 +313,11 @@ void LeaseMachine::OnRenewReply(const Reply& reply, Effects* effects) {
     return;
   }
   if (reply.grant == nullptr) {
-    return Lose(
-        absl::FailedPreconditionError("the lease has ended before its time: it "
-                                      "was broken, or the store has lost it"),
-        effects);
+    return Lose(absl::FailedPreconditionError(internal::WithRunbook(
+                    internal::runbook::kLockStoreLost,
+                    "the lease has ended before its time: it was broken, or "
+                    "the store has lost it")),
+                effects);
   }
   if (reply.grant->token != token_) {  // L7
     return Lose(absl::FailedPreconditionError(
