@@ -110,7 +110,6 @@ std::unique_ptr<trivet::LockClient> MakeClient(trivet::Executor* executor,
   trivet::LockClientOptions options;
   options.lease.ttl = absl::Seconds(1.5);
   options.lease.renew_after = absl::Milliseconds(500);
-  options.require_fence = trivet::FenceStrength::kMonotonic;
   options.event_log = trivet::ProcessLog();
   return OrDie(trivet::LockClient::Create(executor, backend, owner, options));
 }

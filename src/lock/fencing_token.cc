@@ -69,8 +69,8 @@ absl::Status CheckFence(std::optional<FencingToken> highest,
   if (token.value == 0) {
     return absl::InvalidArgumentError(
         "fencing token " + ToString(token) +
-        " has value 0, which is never granted; a quorum of lock_nodes needs "
-        "require_fence for tokens");
+        " has value 0, which is never granted; the writer holds no lease, or "
+        "its store issues no tokens, like a quorum of stores");
   }
   if (!highest.has_value()) return absl::OkStatus();
   if (token.generation != highest->generation) {

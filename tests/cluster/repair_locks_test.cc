@@ -22,7 +22,6 @@ namespace {
 class ClusterRepairLocksTest : public ClusterRepairTest {
  protected:
   void BootstrapWithLocks() {
-    options.locks.require_fence = FenceStrength::kMonotonic;
     Bootstrap();
     AwaitHealth();
   }
@@ -118,7 +117,6 @@ TEST_F(ClusterRepairLocksTest, R7_ALostMajorityNeedsTheHighestToken) {
 // Only "c" keeps the highest token, and the new list omits that node.
 TEST_F(ClusterRepairLocksTest, R7_AnUnfinishedChangeNeedsTheHighestToken) {
   options.lock_nodes = {"a", "b", "c"};
-  options.locks.require_fence = FenceStrength::kMonotonic;
   Start("abcd");
   Change(1, "abcd");
   Settle("abcd");
@@ -136,10 +134,12 @@ TEST_F(ClusterRepairLocksTest, R7_AnUnfinishedChangeNeedsTheHighestToken) {
   EXPECT_GT(TokenOf("new"), token);
 }
 
-TEST_F(ClusterRepairLocksTest, AQuorumWithoutTokensNeedsNone) {
+TEST_F(ClusterRepairLocksTest, TheHighestTokenMayBeZeroIfNoneIsChecked) {
   options.lock_nodes = {"a", "b", "c"};
   Bootstrap();
   Strike({{'a', {}}, {'b', {}}});
+  ExpectRefusal("abc", "or to 0 if nothing checks your tokens");
+  repair_.highest_token = 0;
   Repair("abc");
   AuditRepair("abc");
 }

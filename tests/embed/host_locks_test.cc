@@ -40,6 +40,8 @@ TEST(HostLocksTest, AQuorumExcludesAndSurvivesTheLossOfAnyNode) {
     Hosts nodes;
     nodes.options.lock_nodes = {"a", "b", "c"};
     nodes.OpenAll();
+    for (const char* node : {"a", "b", "c"})
+      nodes.RunUntil([&] { return nodes[node].Health().ok(); });
     nodes.CutPower(names[dead]);
     Lease lease = TakeLock(nodes, names[dead + 1], kPatience).value();
     const std::string& rival = names[dead + 2];
@@ -173,7 +175,7 @@ TEST(HostLocksTest, DifferentListsStopLocksUntilTheyAgree) {
   EXPECT_EQ(nodes.Run("a", "k", {{"d", "x 1"}}), "1;");
   for (const char* node : {"a", "b"}) restart(node);
   EXPECT_TRUE(TakeLock(nodes, "d", kPatience).ok());
-  EXPECT_EQ(nodes["d"].Health(), absl::OkStatus());
+  nodes.RunUntil([&] { return nodes["d"].Health().ok(); });
 }
 
 TEST(HostLocksTest, ATransactionRevealsAnotherListUntilThatNodeIsGone) {

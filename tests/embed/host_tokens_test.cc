@@ -38,10 +38,7 @@ using ::testing::Not;
 
 class HostTokensTest : public ::testing::Test, public Hosts {
  protected:
-  HostTokensTest() {
-    options.locks.require_fence = FenceStrength::kMonotonic;
-    Deploy({"a", "b", "c"});
-  }
+  HostTokensTest() { Deploy({"a", "b", "c"}); }
 
   void Deploy(const std::vector<std::string>& list) {
     for (const std::string& node : std::exchange(options.lock_nodes, list))
@@ -266,15 +263,30 @@ TEST_F(HostTokensTest, ATryFailsWhileALockNodeCatchesUpAndHealthSaysWhy) {
   EXPECT_THAT((*this)["a"].Health().message(), HasSubstr("no fencing tokens"));
 }
 
-TEST_F(HostTokensTest, AQuorumHasNoCounterUntilANodeRequiresAFence) {
-  EmptyAll();
-  options.locks.require_fence = FenceStrength::kNone;
-  OpenAll();
-  EXPECT_EQ(Take("a").value().fencing_token().value, 0U);
-  EXPECT_EQ(store("b").Copy().count(KeyOf(Table::kCounter)), 0U);
+TEST_F(HostTokensTest, RequireFenceChangesNothing) {
+  ExpectHigherToken("a");
   options.locks.require_fence = FenceStrength::kMonotonic;
   ASSERT_EQ(Open("d"), absl::OkStatus());
   ExpectHigherToken("d");
+  ExpectHigherToken("b");
+}
+
+// The two nodes cannot tell this case from one in which "c" has the highest
+// token, and one of them has lost its disk.
+TEST_F(HostTokensTest, ANewMajoritySaysForWhichLockNodeItWaits) {
+  EmptyAll();
+  ASSERT_TRUE(Open("a").ok() && Open("b").ok());
+  const std::string awaited = "until [c] have answered";
+  RunUntil([&] { return absl::StrContains(warnings.Text(), awaited); });
+  EXPECT_THAT((*this)["a"].Health().message(), HasSubstr(awaited));
+  EXPECT_THAT(Take("a", absl::Seconds(1)).status().message(),
+              HasSubstr(awaited));
+  EXPECT_EQ(Hosts::Run("a", "k", {{"b", "x 1"}}), "1;");
+
+  ASSERT_EQ(Open("c"), absl::OkStatus());
+  for (const char* node : {"a", "b"}) AwaitHealth(node);
+  Close("c");
+  ExpectHigherToken("a");
 }
 
 TEST_F(HostTokensTest, AGrantTakesFourRoundTripsAndARenewalTwo) {

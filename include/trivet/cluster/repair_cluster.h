@@ -94,8 +94,8 @@ struct TRIVET_EXPORT ClusterRepairReport {
 // `stores` maps each node's name to its store, and must have every node of the
 // cluster. It may also have removed nodes, whose stores are only read. The
 // stores are not owned, and nothing else may use them during the call.
-// `cluster` is the options with which you open the nodes. Only `groups`,
-// `host.lock_nodes` and `host.locks` are read.
+// `cluster` is the options with which you open the nodes. Only `groups` and
+// `host.lock_nodes` are read.
 //
 // Blocks, and calls the stores on the calling thread. It needs no network, and
 // makes one write to each store, after all checks have passed.

@@ -85,13 +85,13 @@ struct HostOptions {
   // every node. A node that hears from a node with another list takes and
   // renews no lock. To change the list, first stop taking locks on all nodes.
   //
-  // With one lock node, fencing tokens and LockClient::LockOncePer work, but no
+  // Each lease has a fencing token. With one lock node, cron jobs work, but no
   // lock is available while that node is down. With three or more, locks are
-  // available while a majority of the lock nodes runs. Cron jobs are then not
-  // supported, and fencing tokens need `locks.require_fence`. If you use
-  // tokens, a new list must include a majority of the former list's nodes. Open
-  // logs a warning if that rule would forbid a return to the former list. If
-  // the list is empty, do not call locks().
+  // available while a majority of the lock nodes runs, once all of them have
+  // run together. Cron jobs are then not supported. To keep tokens rising, a
+  // new list must include a majority of the former list's nodes. Open logs a
+  // warning if that rule would forbid a return to the former list. If the list
+  // is empty, do not call locks().
   //
   // A released lock is deleted from the stores within about two minutes, so
   // each order or user may have its own lock. A crashed holder's expired lock
@@ -251,9 +251,9 @@ class TRIVET_EXPORT Host {
   //                 as failing writes or an unreadable row, or StopAsync was
   //                 called. Also if a call of the store has made a
   //                 TransactAsync time out, or if another node has other
-  //                 lock_nodes. Also while a lock node with fencing tokens has
-  //                 not caught up with the others. The last two causes affect
-  //                 only the locks.
+  //                 lock_nodes. Also while a new lock node waits for the
+  //                 others' fencing tokens. The last two causes affect only the
+  //                 locks.
   //   kDataLoss     The store of this node or another node was lost, or was
   //                 restored from a backup; see StoppedHost.
   absl::Status Health() const;

@@ -17,7 +17,6 @@
 #include "src/embed/locks/stored_counter.h"
 #include "src/embed/locks/stored_registers.h"
 #include "src/internal/quoted.h"
-#include "trivet/lock/fencing_token.h"
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
@@ -54,7 +53,6 @@ absl::Status RestoreSingleNode(StoppedNode* node, RepairState* repair) {
 // of lock nodes.
 struct QuorumState {
   uint64_t highest = 0;
-  bool has_tokens = false;
   size_t damaged = 0;  // This many lock nodes are damaged.
   // The number of lock nodes that are undamaged and have *caught up*. A node
   // has caught up once it has read the counters of all lock nodes and stored
@@ -64,14 +62,11 @@ struct QuorumState {
 
 absl::StatusOr<QuorumState> ReadQuorum(const Names& list, RepairState* repair) {
   QuorumState quorum;
-  quorum.has_tokens =
-      repair->cluster.host.locks.require_fence != FenceStrength::kNone;
   for (auto& [name, node] : repair->all) {
     const absl::StatusOr<CounterSummary> counter = ReadCounter(node.edit());
     if (!counter.ok()) return node.InStore(counter.status());
     quorum.highest = std::max(quorum.highest, counter->value);
     if (list.count(name) == 0) continue;
-    quorum.has_tokens = quorum.has_tokens || counter->is_used;
     if (node.is_damaged()) {
       ++quorum.damaged;
     } else if (counter->caught_up_with == list) {
@@ -87,7 +82,7 @@ absl::StatusOr<QuorumState> ReadQuorum(const Names& list, RepairState* repair) {
 absl::Status RestoreQuorum(const Names& list, RepairState* repair) {
   const absl::StatusOr<QuorumState> quorum = ReadQuorum(list, repair);
   if (!quorum.ok()) return quorum.status();
-  if (!quorum->has_tokens || quorum->damaged == 0) return absl::OkStatus();
+  if (quorum->damaged == 0) return absl::OkStatus();
   const std::optional<uint64_t>& given = repair->options.highest_token;
   const size_t behind = list.size() - quorum->current;
   if (2 * behind > list.size() && !given.has_value()) {

@@ -27,7 +27,6 @@
 #include "trivet/embed/host.h"
 #include "trivet/host/executor.h"
 #include "trivet/host/monotonic_time.h"
-#include "trivet/lock/fencing_token.h"
 #include "trivet/lock/lock_backend.h"
 #include "trivet/lock/lock_backend_wrapper.h"
 #include "trivet/lock/lock_client.h"
@@ -139,27 +138,21 @@ absl::Status HostLocks::Open(Executor* executor, Router* router,
 
 absl::Status HostLocks::OpenQuorum(Executor* executor,
                                    const HostOptions& options) {
-  const bool has_tokens = options.locks.require_fence != FenceStrength::kNone;
   const internal::LockNodes list(options.lock_nodes.begin(),
                                  options.lock_nodes.end());
   std::vector<LockBackend*> backends;
   for (auto& [node, registers] : registers_) {
-    LockBackend* member = &members_[backends.size()];
-    if (has_tokens)
-      member = &token_members_.emplace_back(
-          member, list,
-          absl::bind_front(&RemoteRegisters::AskCounter, &registers));
-    backends.push_back(member);
+    backends.push_back(&token_members_.emplace_back(
+        &members_[backends.size()], list,
+        absl::bind_front(&RemoteRegisters::AskCounter, &registers)));
   }
   auto quorum = QuorumLockBackend::Create(executor, backends);
   if (!quorum.ok()) return quorum.status();
   quorum_ = *std::move(quorum);
-  if (has_tokens) {
-    internal::QuorumAccess::SetTokenSource(
-        *quorum_,
-        {absl::bind_front(internal::StoreToken, std::cref(token_members_)),
-         options.locks.lease.clock_rate_bound});
-  }
+  internal::QuorumAccess::SetTokenSource(
+      *quorum_,
+      {absl::bind_front(internal::StoreToken, std::cref(token_members_)),
+       options.locks.lease.clock_rate_bound});
   return absl::OkStatus();
 }
 

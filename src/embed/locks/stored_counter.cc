@@ -25,7 +25,6 @@
 #include "src/lock/cas/cas_register.h"
 #include "trivet/embed/host.h"
 #include "trivet/host/versioned_store.h"
-#include "trivet/lock/fencing_token.h"
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
@@ -62,14 +61,12 @@ StoredCounter::StoredCounter(std::shared_ptr<Core> core, Peers* peers,
       peers_(peers),
       counter_(options.name,
                {options.lock_nodes.begin(), options.lock_nodes.end()},
-               internal::RandomSeed()),
-      is_used_(options.locks.require_fence != FenceStrength::kNone) {}
+               internal::RandomSeed()) {}
 
 absl::Status StoredCounter::Open(std::string* warning) {
   if (peers_->empty()) return absl::OkStatus();
   return core_->journal().Call([this, warning](Edit& edit) {
     return WithCounter(edit, [this, warning](CounterState* state) {
-      is_used_ = is_used_ || !state->lists.empty();
       Publish(*state);
       absl::Status status = counter_.Open(state);
       *warning = counter_.WarnOfOneWayChange(*state);
@@ -91,7 +88,6 @@ void StoredCounter::Serve(internal::CounterRequest request,
             StoredRegisters::Read(internal::CasRegisterKey(asked.lock), edit));
         if (!lease.ok()) return lease.status();
         return WithCounter(edit, [&](CounterState* state) {
-          if (!std::exchange(is_used_, true)) Publish(*state);
           return counter_.Serve(asked, *lease, state);
         });
       },
@@ -133,7 +129,6 @@ void StoredCounter::OnAnswer(const std::string& node, CounterReply reply) {
 }
 
 void StoredCounter::Publish(const CounterState& state) {
-  if (!is_used_) return;
   const internal::MutexLock lock(&mu_);
   health_ = counter_.CheckCaughtUp(state);
   awaited_ = counter_.awaited();
@@ -148,8 +143,7 @@ absl::Status StoredCounter::Health() const {
 absl::StatusOr<CounterSummary> ReadCounter(Edit& edit) {
   return WithCounter(
       edit, [](const CounterState* state) -> absl::StatusOr<CounterSummary> {
-        return CounterSummary{state->value, !state->lists.empty(),
-                              state->caught_up_with};
+        return CounterSummary{state->value, state->caught_up_with};
       });
 }
 

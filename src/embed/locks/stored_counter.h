@@ -64,11 +64,8 @@ class StoredCounter : private CoreUser {
 
   Peers* const peers_;
 
-  // Only the journal's thread uses these.
+  // Only the journal's thread uses the counter.
   internal::TokenCounter counter_;
-  // False if the lock nodes issue no fencing tokens. They then neither store
-  // nor exchange counters.
-  bool is_used_;
 
   mutable internal::Mutex mu_;
   absl::Status health_ ABSL_GUARDED_BY(mu_);
@@ -80,7 +77,6 @@ class StoredCounter : private CoreUser {
 
 struct CounterSummary {
   uint64_t value = 0;
-  bool is_used = false;  // The node has been in a quorum with fencing tokens.
   std::set<std::string> caught_up_with;
 };
 
