@@ -19,8 +19,12 @@
 #include "src/internal/fork_generation.h"
 #include "src/internal/invariant.h"
 #include "src/internal/mutex.h"
+#include "src/internal/quoted.h"
+#include "src/internal/runbooks.h"
 #include "src/internal/status.h"
 #include "src/lock/lock_client_impl.h"  // IWYU pragma: keep
+#include "src/lock/recipient.h"
+#include "src/lock/stop_margin.h"
 #include "trivet/host/executor.h"
 #include "trivet/lock/fencing_token.h"
 #include "trivet/lock/lock_backend.h"
@@ -28,6 +32,24 @@
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
+namespace {
+
+// Explains why the holder of `lease` no longer leads.
+absl::Status WhyDeposed(const Lease& lease) {
+  absl::Status held = lease.CheckHeld();
+  if (!held.ok()) return held;
+  std::string why =
+      absl::StrCat("lock ", internal::Quoted(lease.lock_name()),
+                   ": the leader must stop, because its lease was not renewed "
+                   "in time");
+  if (const absl::Status renewal = lease.renewal_status(); !renewal.ok()) {
+    why = internal::WithRunbook(internal::runbook::kLockStoreDown,
+                                absl::StrCat(why, ": ", renewal.message()));
+  }
+  return absl::FailedPreconditionError(why);
+}
+
+}  // namespace
 
 // --- LeaderElection ----------------------------------------------------------
 
@@ -39,17 +61,21 @@ class LeaderElection::Impl
       : client_(*client), election_(std::move(election)), events_(*events) {}
 
   void Campaign();
-  std::optional<Lease> Leave();
+  std::shared_ptr<Lease> Leave();
   void Close();
-  absl::Status CheckLeading() const;
-  FencingToken term() const;
+  absl::Status CheckLeading();
+  FencingToken term();
 
  private:
   void RequestLock(uint64_t attempt);
   void WatchStore(uint64_t attempt, bool was_failing);
   void OnResult(uint64_t attempt, absl::StatusOr<Lease> lease);
   void OnError(uint64_t attempt, const absl::Status& error);
-  void OnLost(uint64_t attempt, absl::Status why);
+  absl::Duration TimeToLead() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  void WatchLease(uint64_t attempt, absl::Duration delay);
+  void CheckLease(uint64_t attempt);
+  void Depose(uint64_t attempt, Lease& lease);
+  void CampaignAgain(uint64_t attempt);
   bool IsCurrent(uint64_t attempt) const {
     const internal::MutexLock lock(&mu_);
     return attempt == attempt_;
@@ -64,7 +90,15 @@ class LeaderElection::Impl
   bool campaigning_ ABSL_GUARDED_BY(mu_) = false;
   uint64_t attempt_ ABSL_GUARDED_BY(mu_) = 0;  // Detects stale callbacks.
   LockClient::Waiting waiting_ ABSL_GUARDED_BY(mu_);
-  std::optional<Lease> lease_ ABSL_GUARDED_BY(mu_);  // May already be lost.
+
+  // The lease stays here after OnDeposed, until it has been released. It is
+  // shared because most of its methods must be called without the mutex.
+  std::shared_ptr<Lease> lease_ ABSL_GUARDED_BY(mu_);
+  internal::StopMargin margin_ ABSL_GUARDED_BY(mu_);
+  bool must_stop_ ABSL_GUARDED_BY(mu_) = false;
+  // The argument of OnDeposed for `lease_`, or OK before that call.
+  absl::Status why_deposed_ ABSL_GUARDED_BY(mu_);
+
   // The error that ended the latest wait for the lock, or OK.
   absl::Status error_ ABSL_GUARDED_BY(mu_);
   // The number of consecutive errors, for the back-off.
@@ -93,7 +127,7 @@ void LeaderElection::Impl::WatchStore(uint64_t attempt, bool was_failing) {
         std::optional<LockClient::Waiting> waiting;
         {
           const internal::MutexLock lock(&mu_);
-          if (attempt == attempt_ && campaigning_ && !lease_.has_value())
+          if (attempt == attempt_ && campaigning_ && lease_ == nullptr)
             waiting = waiting_;
         }
         if (waiting.has_value()) {
@@ -130,13 +164,20 @@ void LeaderElection::Impl::OnResult(uint64_t attempt,
   const FencingToken term = lease->fencing_token();
   lease->OnLost(gate_.WhileOpen(
       weak_from_this(),
-      [this, attempt](absl::Status why) { OnLost(attempt, std::move(why)); }));
+      [this, attempt](const absl::Status&) { CheckLease(attempt); }));
   {
     const internal::MutexLock lock(&mu_);
     if (attempt != attempt_) return;  // Destroying `lease` releases it.
-    lease_.emplace(*std::move(lease));
+    lease_ = std::make_shared<Lease>(*std::move(lease));
+    // An election has no option like LocksOptions::stop_before, so it takes the
+    // largest margin that RunLocked allows.
+    margin_ = internal::StopMargin(*lease_, client_.impl_->options().ttl,
+                                   absl::InfiniteDuration());
+    must_stop_ = false;
+    why_deposed_ = absl::OkStatus();
     errors_ = 0;
   }
+  WatchLease(attempt, absl::ZeroDuration());
   events_.OnElected(term);
 }
 
@@ -166,30 +207,73 @@ void LeaderElection::Impl::OnError(uint64_t attempt,
   events_.OnCampaignError(error);
 }
 
-// Keeps the lease until OnDeposed returns. A concurrent Resign then completes
-// through the lease's callback queue, and therefore after OnDeposed.
-void LeaderElection::Impl::OnLost(uint64_t attempt, absl::Status why) {
-  if (!IsCurrent(attempt)) return;
-  events_.OnDeposed(std::move(why));
-  // `lost` is destroyed after the mutex is unlocked.
-  std::optional<Lease> lost;
+// Returns how long the leader may go on if its lease is not renewed. After the
+// first result of zero, a renewal changes nothing, because the leader's work
+// may already have stopped.
+absl::Duration LeaderElection::Impl::TimeToLead() {
+  if (lease_ == nullptr || must_stop_) return absl::ZeroDuration();
+  const absl::Duration left = margin_.TimeLeft(*lease_);
+  must_stop_ = left <= absl::ZeroDuration();
+  return must_stop_ ? absl::ZeroDuration() : left;
+}
+
+void LeaderElection::Impl::WatchLease(uint64_t attempt, absl::Duration delay) {
+  client_.impl_->CallBackAfter(
+      delay, gate_.WhileOpen(weak_from_this(),
+                             [this, attempt] { CheckLease(attempt); }));
+}
+
+void LeaderElection::Impl::CheckLease(uint64_t attempt) {
+  std::shared_ptr<Lease> lease;
+  absl::Duration left;
+  {
+    const internal::MutexLock lock(&mu_);
+    if (attempt != attempt_ || !why_deposed_.ok()) return;
+    lease = lease_;
+    left = TimeToLead();
+  }
+  if (left > absl::ZeroDuration()) return WatchLease(attempt, left);
+  Depose(attempt, *lease);
+}
+
+// The leader's work may need all the time that the lease has left. So from here
+// on, every release waits for that time, also one by Resign or the destructor.
+// Otherwise a store that comes back would let the next leader start at once.
+void LeaderElection::Impl::Depose(uint64_t attempt, Lease& lease) {
+  const absl::Status why = WhyDeposed(lease);
+  {
+    const internal::MutexLock lock(&mu_);
+    if (attempt != attempt_) return;
+    why_deposed_ = why;
+    internal::LeaseAccess::KeepForTimeLeft(lease);
+  }
+  if (lease.CheckHeld().ok()) lease.CountAsLost(why);
+  events_.OnDeposed(why);
+  lease.ReleaseAsync(gate_.WhileOpen(
+      weak_from_this(),
+      [this, attempt](const absl::Status&) { CampaignAgain(attempt); }));
+}
+
+void LeaderElection::Impl::CampaignAgain(uint64_t attempt) {
+  // `released` is destroyed after the mutex is unlocked.
+  std::shared_ptr<Lease> released;
   {
     const internal::MutexLock lock(&mu_);
     if (attempt != attempt_) return;  // Resigned or destroyed.
     attempt = ++attempt_;
-    lost.swap(lease_);
+    released.swap(lease_);
   }
   WatchStore(attempt, /*was_failing=*/false);
   RequestLock(attempt);
 }
 
 // Ends the campaign and returns the lease, if any.
-std::optional<Lease> LeaderElection::Impl::Leave() {
-  std::optional<Lease> lease;
+std::shared_ptr<Lease> LeaderElection::Impl::Leave() {
+  std::shared_ptr<Lease> lease;
   LockClient::Waiting waiting;
   {
     const internal::MutexLock lock(&mu_);
-    if (!std::exchange(campaigning_, false)) return std::nullopt;
+    if (!std::exchange(campaigning_, false)) return nullptr;
     ++attempt_;
     lease.swap(lease_);
     std::swap(waiting, waiting_);
@@ -203,23 +287,27 @@ void LeaderElection::Impl::Close() {
   Leave();  // Destroying the returned lease releases it.
 }
 
-absl::Status LeaderElection::Impl::CheckLeading() const {
+absl::Status LeaderElection::Impl::CheckLeading() {
   if (IsForked()) {
     return absl::FailedPreconditionError(
         "the election belongs to the process that forked this one");
   }
+  std::shared_ptr<Lease> lease;
   LockClient::Waiting waiting;
   absl::Status error;
   {
     const internal::MutexLock lock(&mu_);
-    if (lease_.has_value()) return lease_->CheckHeld();
+    if (TimeToLead() > absl::ZeroDuration()) return absl::OkStatus();
+    if (lease_ != nullptr && !why_deposed_.ok()) return why_deposed_;
     if (!campaigning_) {
       return absl::FailedPreconditionError(
           "not a candidate; call Campaign first");
     }
+    lease = lease_;
     waiting = waiting_;
     error = error_;
   }
+  if (lease != nullptr) return WhyDeposed(*lease);
   error.Update(waiting.status());
   const bool is_normal = error.ok() || absl::IsDeadlineExceeded(error);
   return absl::FailedPreconditionError(
@@ -227,10 +315,10 @@ absl::Status LeaderElection::Impl::CheckLeading() const {
                    is_normal ? "" : error.message()));
 }
 
-FencingToken LeaderElection::Impl::term() const {
+FencingToken LeaderElection::Impl::term() {
   if (IsForked()) return FencingToken();
   const internal::MutexLock lock(&mu_);
-  const bool leads = lease_.has_value() && lease_->CheckHeld().ok();
+  const bool leads = TimeToLead() > absl::ZeroDuration();
   return leads ? lease_->fencing_token() : FencingToken();
 }
 
@@ -252,15 +340,15 @@ void LeaderElection::Campaign() {
 void LeaderElection::ResignAsync(
     absl::AnyInvocable<void(absl::Status) &&> done) {
   if (impl_->IsForked()) return std::move(done)(impl_->CheckLeading());
-  std::optional<Lease> lease = impl_->Leave();
-  if (!lease.has_value()) return std::move(done)(absl::OkStatus());
+  const std::shared_ptr<Lease> lease = impl_->Leave();
+  if (lease == nullptr) return std::move(done)(absl::OkStatus());
   lease->ReleaseAsync(std::move(done));
 }
 
 absl::Status LeaderElection::Resign() {
   if (impl_->IsForked()) return impl_->CheckLeading();
-  std::optional<Lease> lease = impl_->Leave();
-  return lease.has_value() ? lease->Release() : absl::OkStatus();
+  const std::shared_ptr<Lease> lease = impl_->Leave();
+  return lease != nullptr ? lease->Release() : absl::OkStatus();
 }
 
 absl::Status LeaderElection::CheckLeading() const {

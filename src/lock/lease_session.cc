@@ -154,9 +154,11 @@ void Lease::Session::Release(ReleaseDone done, Recipient recipient) {
   }
   const auto client = OpenClient();
   bool finished;
+  MonotonicTime kept_until;
   {
     const internal::MutexLock lock(&mu_);
     finished = finished_;
+    kept_until = kept_until_;
     if (!finished) {
       released_ = true;
       valid_until_ = MonotonicTime::InfinitePast();
@@ -169,11 +171,25 @@ void Lease::Session::Release(ReleaseDone done, Recipient recipient) {
   if (client == nullptr) {  // The client's Shutdown sends the release.
     if (has_callback) std::move(done)(ClosedError());
   } else if (!finished) {
-    client->Enqueue(
-        LeaseTable::SessionEvent{id, LeaseMachine::ReleaseRequested{}});
+    SendReleaseAt(kept_until, client.get());
   } else if (has_callback) {
     client->Dispatch(BindStatus(std::move(done), absl::OkStatus(), recipient));
   }
+}
+
+void Lease::Session::SendReleaseAt(MonotonicTime time,
+                                   LockClient::Impl* client) const {
+  const auto send = [client, session = id] {
+    client->Enqueue(
+        LeaseTable::SessionEvent{session, LeaseMachine::ReleaseRequested{}});
+  };
+  if (time == MonotonicTime::InfinitePast()) return send();
+  client->CallBackAfter(time - executor_->Now(), send);
+}
+
+void Lease::Session::KeepForTimeLeft() {
+  const internal::MutexLock lock(&mu_);
+  kept_until_ = valid_until_;
 }
 
 absl::Status Lease::Session::BlockingRelease() {
@@ -433,6 +449,10 @@ void internal::LeaseAccess::Release(
     Recipient recipient) {
   if (lease.session_ == nullptr) return std::move(done)(absl::OkStatus());
   lease.session_->Release(std::move(done), recipient);
+}
+
+void internal::LeaseAccess::KeepForTimeLeft(const Lease& lease) {
+  lease.session_->KeepForTimeLeft();
 }
 
 TRIVET_NAMESPACE_END

@@ -82,6 +82,7 @@ class Lease::Session : public std::enable_shared_from_this<Lease::Session>,
   void OnLost(LostDone on_lost);
   void Release(ReleaseDone done, Recipient recipient);  // `done` may be null.
   absl::Status BlockingRelease();
+  void KeepForTimeLeft();
   // An empty `failure` means that the job has succeeded.
   void MarkDone(std::string failure, ReleaseDone done, Recipient recipient);
   absl::Status BlockingMarkDone(const std::string& failure);
@@ -122,6 +123,7 @@ class Lease::Session : public std::enable_shared_from_this<Lease::Session>,
 
   // Returns nullptr once the client's destruction has begun.
   std::shared_ptr<LockClient::Impl> OpenClient() const;
+  void SendReleaseAt(MonotonicTime time, LockClient::Impl* client) const;
 
   const std::weak_ptr<LockClient::Impl> client_;
   const Executor* const executor_;
@@ -134,6 +136,9 @@ class Lease::Session : public std::enable_shared_from_this<Lease::Session>,
   absl::Status end_reason_ ABSL_GUARDED_BY(mu_);  // OK while held.
   // The user has released the lease.
   bool released_ ABSL_GUARDED_BY(mu_) = false;
+  // No release is sent before this time.
+  MonotonicTime kept_until_ ABSL_GUARDED_BY(mu_) =
+      MonotonicTime::InfinitePast();
   bool lost_ ABSL_GUARDED_BY(mu_) = false;
   bool finished_ ABSL_GUARDED_BY(mu_) = false;  // Lost or released.
   LockClient::LockDone acquired_ ABSL_GUARDED_BY(mu_);

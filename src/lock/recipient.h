@@ -22,13 +22,17 @@ enum class Recipient {
   kBlockedThread,
 };
 
-// Lets trivet's own blocking calls name the recipient of a release.
+// The operations on a Lease that only trivet itself uses.
 class TRIVET_EXPORT LeaseAccess {
  public:
   // Like Lease::ReleaseAsync, but with a `recipient`.
   static void Release(const Lease& lease,
                       absl::AnyInvocable<void(absl::Status) &&> done,
                       Recipient recipient);
+
+  // Makes any release of `lease` wait until the time that the lease has left
+  // now is over. The LockClient's shutdown does not wait.
+  static void KeepForTimeLeft(const Lease& lease);
 };
 
 }  // namespace internal

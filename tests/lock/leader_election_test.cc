@@ -129,6 +129,141 @@ TEST_F(LeaderElectionTest, WhoIsDeposedIsTold) {
   EXPECT_THAT(a->notes.told.back(), HasSubstr("elected"));
 }
 
+// --- The margin --------------------------------------------------------------
+
+// With default options, a lease is valid for 14.85 s.
+class LeaderMarginTest : public LeaderElectionTest {
+ protected:
+  // Fails renewals until `leader_` is deposed, and then lets them succeed.
+  void Depose() {
+    LoseRenewals();
+    ASSERT_TRUE(executor_.RunUntil(
+        [&] { return leader_->notes.told.back() == "deposed"; },
+        absl::Minutes(1)));
+    flaky_.fate = nullptr;
+  }
+
+  // Returns how long it takes until `candidate` is elected.
+  absl::Duration TimeUntilElected(const Candidate& candidate) {
+    const MonotonicTime start = executor_.Now();
+    EXPECT_TRUE(executor_.RunUntil(
+        [&] { return candidate.election->CheckLeading().ok(); },
+        absl::Minutes(1)));
+    return executor_.Now() - start;
+  }
+
+  const std::unique_ptr<Candidate> leader_ = Stand("a");
+};
+
+TEST_F(LeaderMarginTest, ALeaderIsToldWhenAThirdOfTheTtlIsLeft) {
+  LoseRenewals();
+  executor_.AdvanceBy(absl::Milliseconds(9800));
+  EXPECT_THAT(leader_->notes.told, ElementsAre("elected 1"));
+  EXPECT_EQ(leader_->election->CheckLeading(), absl::OkStatus());
+  executor_.AdvanceBy(absl::Milliseconds(100));
+  EXPECT_THAT(leader_->notes.told, ElementsAre("elected 1", "deposed"));
+  EXPECT_EQ(leader_->election->term(), FencingToken());
+  const absl::Status why = leader_->election->CheckLeading();
+  EXPECT_TRUE(absl::IsFailedPrecondition(why));
+  EXPECT_THAT(why.message(), HasSubstr("not renewed in time"));
+  EXPECT_THAT(why.message(), HasSubstr("(runbook: lock-store-down)"));
+}
+
+TEST_F(LeaderMarginTest, AnOutageOfTwoSecondsDeposesNoLeader) {
+  executor_.AdvanceBy(absl::Milliseconds(4900));
+  LoseRenewals();
+  executor_.AdvanceBy(absl::Seconds(2));
+  flaky_.fate = nullptr;
+  executor_.AdvanceBy(absl::Minutes(10));
+  EXPECT_THAT(leader_->notes.told, ElementsAre("elected 1"));
+}
+
+TEST_F(LeaderMarginTest, TheLeaseIsKeptForTheTimeLeftAlthoughRenewalsSucceed) {
+  const auto next = Stand("b");
+  Depose();
+  EXPECT_EQ(TimeUntilElected(*next), absl::Seconds(5));
+  EXPECT_THAT(leader_->notes.told, ElementsAre("elected 1", "deposed"));
+  const LockCounters counters = leader_->client->Counters();
+  EXPECT_EQ(counters.renewals - counters.failed_renewals, 1U);
+  EXPECT_EQ(counters.losses, 1U);
+}
+
+TEST_F(LeaderMarginTest, AResignationAfterOnDeposedWaitsForTheTimeLeft) {
+  const auto next = Stand("b");
+  Depose();
+  std::optional<absl::Status> resigned;
+  leader_->election->ResignAsync(
+      [&](const absl::Status& status) { resigned = status; });
+  executor_.AdvanceBy(absl::Seconds(4));
+  EXPECT_EQ(resigned, std::nullopt);
+  EXPECT_EQ(TimeUntilElected(*next), absl::Seconds(1));
+  executor_.RunUntilIdle();
+  EXPECT_EQ(resigned, absl::OkStatus());
+}
+
+TEST_F(LeaderMarginTest, DestroyingTheElectionDoesNotShortenTheTimeLeft) {
+  const auto next = Stand("b");
+  leader_->notes.when_deposed = [&] { leader_->election.reset(); };
+  Depose();
+  EXPECT_EQ(TimeUntilElected(*next), absl::Seconds(5));
+}
+
+TEST_F(LeaderMarginTest, DestroyingTheClientEndsAWaitingResignation) {
+  Depose();
+  absl::Status resigned;
+  leader_->election->ResignAsync(
+      [&](const absl::Status& status) { resigned = status; });
+  leader_->election.reset();
+  leader_->client.reset();
+  EXPECT_TRUE(absl::IsCancelled(resigned));
+  executor_.RunUntilIdle();
+  EXPECT_TRUE(IsFree("role"));
+  executor_.AdvanceBy(absl::Minutes(1));
+}
+
+TEST_F(LeaderMarginTest, ANewCampaignWaitsForTheTimeLeftAndGetsANewTerm) {
+  Depose();
+  leader_->election->ResignAsync([](const absl::Status&) {});
+  leader_->election->Campaign();
+  EXPECT_EQ(TimeUntilElected(*leader_), absl::Seconds(5));
+  EXPECT_THAT(leader_->notes.told,
+              ElementsAre("elected 1", "deposed", "elected 2"));
+}
+
+// The reply to a renewal is handled before the election's timer.
+TEST_F(LeaderMarginTest, AFailedCheckIsFinalAndOnDeposedFollows) {
+  flaky_.fate = [](Op) { return Fate::kHoldReply; };
+  executor_.AdvanceBy(absl::Seconds(6));
+  flaky_.fate = nullptr;
+  executor_.JumpBy(absl::Seconds(4));
+  EXPECT_FALSE(leader_->election->CheckLeading().ok());
+  flaky_.DeliverHeld();
+  EXPECT_FALSE(leader_->election->CheckLeading().ok());
+  executor_.RunUntilIdle();
+  EXPECT_THAT(leader_->notes.told, ElementsAre("elected 1", "deposed"));
+}
+
+TEST_F(LeaderElectionTest, ALateGrantGetsTheWholeMarginOnceItIsRenewed) {
+  const auto client = MakeClient();
+  Notes notes;
+  LeaderElection election(client.get(), "role", &notes);
+  flaky_.fate = [](Op) { return Fate::kHoldReply; };
+  election.Campaign();
+  executor_.RunUntilIdle();
+  executor_.JumpBy(absl::Seconds(9));
+  flaky_.fate = nullptr;
+  flaky_.DeliverHeld();
+  executor_.AdvanceBy(absl::Minutes(1));
+  ASSERT_THAT(notes.told, ElementsAre("elected 1"));
+
+  LoseRenewals();
+  executor_.RunUntil([&] { return notes.told.size() > 1; }, absl::Minutes(1));
+  executor_.AdvanceBy(absl::Milliseconds(4999));
+  EXPECT_FALSE(IsFree("role"));
+}
+
+// --- Resigning, and other events ---------------------------------------------
+
 // It was stopped while its lease ran out: nobody has told it yet.
 TEST_F(LeaderElectionTest, APauseIsNoticedWithoutBeingTold) {
   const auto a = Stand("a");

@@ -14,7 +14,7 @@ if(TARGET trivet_txn)
 endif()
 if(TARGET trivet_memory)
   list(APPEND worlds lock_process.cc lock_world.cc modes_world.cc once_world.cc
-       queue_world.cc shared_world.cc token_world.cc)
+       leader_world.cc queue_world.cc shared_world.cc token_world.cc)
   list(APPEND definitions TRIVET_SIM_LOCK)
   list(APPEND modules lock memory quorum)
 endif()
@@ -82,6 +82,7 @@ trivet_sim_sample(lock lock 400)
 trivet_sim_sample(shared_lock lock 20)
 trivet_sim_sample(queued_lock lock 20)
 trivet_sim_sample(once_lock lock 200)
+trivet_sim_sample(leader_lock lock 20)
 trivet_sim_sample(fenced_lock lock 20)
 trivet_sim_sample(ring ring 100)
 
@@ -126,7 +127,9 @@ if(lock IN_LIST modules)
   add_test(NAME Sim.once_lock COMMAND trivet_sim once_lock --seeds 1-1000)
   add_test(NAME Sim.queued_lock COMMAND trivet_sim queued_lock --seeds 1-300)
   add_test(NAME Sim.fenced_lock COMMAND trivet_sim fenced_lock --seeds 1-200)
+  add_test(NAME Sim.leader_lock COMMAND trivet_sim leader_lock --seeds 1-300)
   set_tests_properties(Sim.shared_lock Sim.once_lock Sim.queued_lock Sim.fenced_lock
+                       Sim.leader_lock
                        PROPERTIES LABELS sim-long TIMEOUT 600)
   add_test(NAME Sim.fenced_lock_seeds_that_once_failed
            COMMAND trivet_sim fenced_lock --replay

@@ -148,6 +148,9 @@ constexpr Line kBugs[] = {
     {"queue_meets_own_release", "queued_lock", 5000},
     {"queue_keeps_unclaimed_grant", "queued_lock", 5000},
     {"queue_stalls_after_loss", "queued_lock", 5000},
+    {"leader_told_at_the_end", "leader_lock", 5000},
+    {"leader_told_only_of_loss", "leader_lock", 5000},
+    {"leader_releases_at_once", "leader_lock", 5000},
     {"token_t1_counter_falls", "fenced_lock", 5000},
     {"token_t1_starts_at_zero", "fenced_lock", 5000},
     {"token_t2_reads_one_witness", "fenced_lock", 5000},
@@ -196,7 +199,7 @@ bool IsThere(std::string_view scenario) {
 #ifdef TRIVET_SIM_LOCK
   if (scenario == "lock" || scenario == "shared_lock" ||
       scenario == "once_lock" || scenario == "queued_lock" ||
-      scenario == "fenced_lock") {
+      scenario == "fenced_lock" || scenario == "leader_lock") {
     return true;
   }
 #endif

@@ -55,6 +55,9 @@ History RunSharedLockHistory(const HistoryOptions& options);
 History RunQueuedLockHistory(const HistoryOptions& options);
 History RunOnceLockHistory(const HistoryOptions& options);
 
+// Candidates of a LeaderElection, whose work needs the whole margin.
+History RunLeaderHistory(const HistoryOptions& options);
+
 // Fencing tokens on a quorum, while disks are lost and the list changes.
 History RunTokenHistory(const HistoryOptions& options);
 

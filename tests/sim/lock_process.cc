@@ -18,7 +18,6 @@
 #include "trivet/lock/fencing_token.h"
 #include "trivet/lock/lock_backend.h"
 #include "trivet/lock/lock_client.h"
-#include "trivet/testing/fault_options.h"
 #include "trivet/testing/sim_host.h"
 
 namespace trivet {
@@ -331,14 +330,9 @@ void LockProcess::After(absl::Duration delay, Executor::Task task) {
 }
 
 // Runs `task` after every timer that is set for `due` or earlier, and after the
-// callbacks that those post. A timer is late once, by its own delay and by a
-// suspend. A pause delays all events, and keeps their order.
+// callbacks that those post.
 void LockProcess::AfterTimersDueAt(MonotonicTime due, Executor::Task task) {
-  const testing::FaultOptions& faults = world_->plan().faults;
-  absl::Duration late = faults.timer_late_max + absl::Microseconds(1);
-  if (faults.suspend > 0) late += faults.suspend_max;
-  // The faults are measured on the world's clock, and this one may be faster.
-  executor_->PostAt(due + late * (1 + faults.clock_rate_spread),
+  executor_->PostAt(due + world_->plan().TimerLatenessMax(),
                     [this, task = std::move(task)]() mutable {
                       executor_->Post(std::move(task));
                     });

@@ -97,6 +97,15 @@ std::string LockPlan::ToString() const {
                       " ttl=", absl::FormatDuration(lease.ttl));
 }
 
+// A timer is late once, by its own delay and by a suspend. A pause delays all
+// events, and keeps their order.
+absl::Duration LockPlan::TimerLatenessMax() const {
+  absl::Duration late = faults.timer_late_max + absl::Microseconds(1);
+  if (faults.suspend > 0) late += faults.suspend_max;
+  // The faults are measured on the world's clock, and a host's may be faster.
+  return late * (1 + faults.clock_rate_spread);
+}
+
 LockWorld::LockWorld(const HistoryOptions& options)
     : plan_(options.seed),
       exclusion_(&violations_),

@@ -47,6 +47,9 @@ struct LockPlan {
   explicit LockPlan(uint64_t seed);
   std::string ToString() const;
 
+  // Returns how late a timer can be, on the clock of its host.
+  absl::Duration TimerLatenessMax() const;
+
   bool cas = false;        // Registers with compare-and-set, or a service.
   bool stingy = false;     // The service renews only what is to be renewed.
   bool end_early = false;  // The service may lose leases.

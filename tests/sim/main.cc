@@ -39,6 +39,7 @@ std::vector<testing::Scenario> Scenarios() {
       {"shared_lock", RunSharedLockHistory},
       {"queued_lock", RunQueuedLockHistory},
       {"once_lock", RunOnceLockHistory},
+      {"leader_lock", RunLeaderHistory},
       {"fenced_lock", RunTokenHistory},
 #endif
 #ifdef TRIVET_SIM_RING

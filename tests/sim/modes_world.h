@@ -36,6 +36,7 @@ class ModesWorld {
     ~Process() {
       is_ending = true;
       lease = nullptr;
+      state = nullptr;
       client = nullptr;  // It runs the remaining callbacks.
     }
     void After(absl::Duration delay, Executor::Task task) const {
@@ -48,6 +49,7 @@ class ModesWorld {
     std::unique_ptr<LockBackend> backend;
     std::unique_ptr<LockClient> client;
     std::shared_ptr<Lease> lease;
+    std::shared_ptr<void> state;  // Whatever else the scenario needs.
   };
 
   virtual ~ModesWorld() = default;

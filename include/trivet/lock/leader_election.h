@@ -5,8 +5,10 @@
 // thread. LockedWorker, in trivet/locks.h, runs the leader's code on a thread
 // for you.
 //
-// The leader holds the lock that has the election's name. A leader that loses
-// the lock becomes a candidate again.
+// The leader holds the lock that has the election's name. If the leader cannot
+// renew its lease, it is deposed when a third of the ttl is left, which is 5 s
+// by default. No other candidate is elected during that time, so the leader's
+// work can finish its current step. A deposed leader becomes a candidate again.
 //
 //   Scheduler events;  // Your subclass of LeaderEvents.
 //   LeaderElection election(locks.get(), "scheduler", &events);
@@ -17,9 +19,9 @@
 //     ^                 |   ^                  |
 //     +---- Resign -----+   +--- OnDeposed ----+
 //
-// A leader can lose its lock before OnDeposed tells it so. Call CheckLeading()
-// before each step of the leader's work. Pass term(), which is the leader's
-// fencing token, with every write.
+// A paused leader can lose its lock before OnDeposed tells it so. Call
+// CheckLeading() before each step of the leader's work. Pass term(), which is
+// the leader's fencing token, with every write.
 //
 // LeaderObserver reports the current leader. Any process can use it.
 //
@@ -60,7 +62,10 @@ class TRIVET_EXPORT LeaderEvents {
   // LeaderElection::CheckLeading before you act.
   virtual void OnElected(FencingToken term) = 0;
 
-  // The leader lost its lease and is a candidate again.
+  // The leader must stop its work, because its lease is about to expire or is
+  // already lost. The election keeps the lease for the time that is left now,
+  // and then releases it and campaigns again, even if renewals have succeeded
+  // meanwhile. Only destroying the LockClient releases the lease sooner.
   virtual void OnDeposed(absl::Status why) = 0;
 
   // The campaign ended because of a permanent error: the election's name is
@@ -95,10 +100,11 @@ class TRIVET_EXPORT LeaderElection {
   void Campaign();
 
   // Ends the campaign, and any leadership, immediately. Does not call
-  // OnDeposed. If this object is the leader, the call releases the lock, and
-  // `done` receives the result as in Lease::ReleaseAsync. `done` then runs
-  // after any LeaderEvents callback in progress. If this object is not the
-  // leader, `done` runs inside this call.
+  // OnDeposed, so stop the leader's work first. If this object is the leader,
+  // the call releases the lock, and `done` receives the result as in
+  // Lease::ReleaseAsync. If it still keeps a lease after OnDeposed, `done`
+  // waits for the release of that lease. In both cases, `done` runs after any
+  // LeaderEvents callback in progress. Otherwise `done` runs inside this call.
   void ResignAsync(absl::AnyInvocable<void(absl::Status) &&> done);
 
   // The blocking form of ResignAsync.
@@ -114,7 +120,8 @@ class TRIVET_EXPORT LeaderElection {
   }
 
   // Returns OK if this candidate is certainly the leader now, and otherwise
-  // kFailedPrecondition with the reason. Does no I/O.
+  // kFailedPrecondition with the reason. It fails as soon as OnDeposed is due,
+  // and then keeps failing until the next OnElected. Does no I/O.
   absl::Status CheckLeading() const;
 
   // Returns the leader's fencing token, without I/O. If this candidate is not

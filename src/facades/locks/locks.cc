@@ -5,7 +5,6 @@
 
 #include "trivet/adapters/backends/locks.h"
 
-#include <algorithm>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -32,7 +31,6 @@
 #include "src/internal/status.h"
 #include "src/internal/wait.h"
 #include "src/lock/last_releases.h"
-#include "src/lock/lease_timing.h"
 #include "src/lock/recipient.h"
 #include "src/lock/running_work.h"
 #include "trivet/adapters/thread/thread_executor.h"
@@ -314,15 +312,7 @@ absl::Status Locks::RunWork(const Lease& lease, internal::StopState& stop,
 absl::Status Locks::RunWithLease(Lease lease, internal::StopState& stop,
                                  Work work, std::optional<bool> until_success) {
   const LeaseOptions& timing = impl_->options.client.lease;
-  // The second argument is the margin: how long before the lease's end the work
-  // is asked to stop. A store may grant a shorter lease than was asked for, and
-  // the configured margin could then stop the work at once. So the margin is
-  // limited to half the lease's remaining time.
-  stop.Attach(
-      &lease,
-      std::min(internal::StopMarginFor(timing.ttl, impl_->options.stop_before),
-               lease.ValidFor() / 2),
-      timing.ttl);
+  stop.Attach(&lease, impl_->options.stop_before, timing.ttl);
   const std::shared_ptr<internal::StopState> shared = stop.shared_from_this();
   impl_->shutdown.Add(shared);
   const absl::Cleanup release = [&] {

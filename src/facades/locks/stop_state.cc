@@ -17,6 +17,7 @@
 #include "absl/time/time.h"
 #include "src/internal/call_gate.h"
 #include "src/internal/mutex.h"
+#include "src/lock/stop_margin.h"
 #include "trivet/host/monotonic_time.h"
 #include "trivet/lock/lock_client.h"
 
@@ -31,7 +32,7 @@ void StopState::Attach(Lease* lease, absl::Duration margin,
   });
   const MutexLock lock(&mu_);
   lease_ = lease;
-  margin_ = margin;
+  margin_ = StopMargin(*lease, ttl, margin);
   ttl_ = ttl;
 }
 
@@ -173,7 +174,7 @@ absl::Duration StopState::TimeLeft() {
   const MutexLock lock(&mu_);
   if (requested_) return absl::ZeroDuration();
   if (lease_ == nullptr) return absl::InfiniteDuration();
-  const absl::Duration left = lease_->ValidFor() - margin_;
+  const absl::Duration left = margin_.TimeLeft(*lease_);
   ran_out_ = left <= absl::ZeroDuration();
   requested_ = ran_out_ || follows;
   if (!requested_) return std::min(left, end - now);

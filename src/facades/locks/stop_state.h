@@ -31,6 +31,7 @@
 #include "src/internal/fork_generation.h"
 #include "src/internal/mutex.h"
 #include "src/lock/running_work.h"
+#include "src/lock/stop_margin.h"
 #include "trivet/config.h"
 #include "trivet/host/executor.h"
 #include "trivet/host/monotonic_time.h"
@@ -49,7 +50,8 @@ class TRIVET_EXPORT StopState final
   explicit StopState(Executor* executor) : executor_(executor) {}
 
   // From Attach until Detach, requests a stop when `lease` has no more than
-  // `margin` left. Detach waits for running callbacks and prevents later ones.
+  // `margin` left, within the limits of StopMargin. Detach waits for running
+  // callbacks and prevents later ones.
   void Attach(Lease* lease, absl::Duration margin, absl::Duration ttl);
   void Detach();
 
@@ -97,7 +99,7 @@ class TRIVET_EXPORT StopState final
 
   Mutex mu_;
   const Lease* lease_ ABSL_GUARDED_BY(mu_) = nullptr;
-  absl::Duration margin_ ABSL_GUARDED_BY(mu_);
+  StopMargin margin_ ABSL_GUARDED_BY(mu_);
   absl::Duration ttl_ ABSL_GUARDED_BY(mu_);
   bool requested_ ABSL_GUARDED_BY(mu_) = false;
   MonotonicTime stopped_at_ ABSL_GUARDED_BY(mu_) =
