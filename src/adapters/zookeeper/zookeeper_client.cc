@@ -70,7 +70,7 @@ std::vector<std::string> ZooKeeperClient::Warnings() {
       absl::FormatDuration(options_.session_timeout), " to ",
       absl::FormatDuration(granted_timeout_),
       ", so leases can be shorter than their ttl; set maxSessionTimeout=",
-      asked, " on each server")};
+      asked, " on each server, which takes effect with the next session")};
 }
 
 void ZooKeeperClient::ShortenTimeout(absl::Duration limit) {
@@ -230,10 +230,23 @@ void ZooKeeperClient::SendHeartbeatIfDue() {
 
 // --- Responses ---------------------------------------------------------------
 
+void ZooKeeperClient::HandleHandshake(MonotonicTime dialed_at) {
+  const absl::Duration before = life_.timeout();
+  granted_timeout_ = connection_.session().timeout;
+  life_.Connected(granted_timeout_, dialed_at);
+  if (granted_timeout_ >= before) return;
+  PassTime();
+  leases_.SessionShortened(absl::UnavailableError(
+      absl::StrCat("a ZooKeeper server has shortened the session from ",
+                   absl::FormatDuration(before), " to ",
+                   absl::FormatDuration(granted_timeout_),
+                   "; give all servers the same maxSessionTimeout")));
+}
+
 void ZooKeeperClient::HandleProgress(Progress progress) {
+  // A shorter timeout applies even if the connection was lost right away.
+  if (progress.came_up) HandleHandshake(progress.dialed_at);
   if (progress.came_up && !progress.lost) {
-    granted_timeout_ = connection_.session().timeout;
-    life_.Connected(granted_timeout_, progress.dialed_at);
     read_due_ = write_due_ = MonotonicTime::InfinitePast();
     SendHeartbeatIfDue();  // Its reply lengthens the grants that follow.
     std::vector<ZooKeeperRequest> unsent = std::exchange(unsent_, {});
@@ -268,7 +281,7 @@ MonotonicTime ZooKeeperClient::AbandonAt() const {
   const MonotonicTime at = connection_.session().id == 0
                                ? MonotonicTime::InfiniteFuture()
                                : life_.Until();
-  if (!IsUnused()) return at;
+  if (!IsUnused()) return std::max(at, leases_.kept_until());
   // Close an idle session while a new lease would still have time for its first
   // quorum heartbeat.
   return std::min(at - 2 * life_.HeartbeatInterval(),

@@ -94,6 +94,8 @@ class ZooKeeperClient final : public PollLoop::Client {
   void Send(ZooKeeperRequest request) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void SendHeartbeatIfDue() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   MonotonicTime HeartbeatDue() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  void HandleHandshake(MonotonicTime dialed_at)
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void HandleProgress(Progress progress) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void FailUnsent(const absl::Status& why) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   PendingClose AbandonSession() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);

@@ -209,6 +209,7 @@ absl::Status ZooKeeperConnection::Receive(MonotonicTime now,
 
 absl::Status ZooKeeperConnection::HandleHandshake(std::string_view message,
                                                   Progress* progress) {
+  const bool is_new = session_.id == 0;
   absl::Status status = DecodeZooKeeperHandshake(message, &session_);
   if (!status.ok()) return status;
   if (session_.id == 0) {
@@ -216,6 +217,10 @@ absl::Status ZooKeeperConnection::HandleHandshake(std::string_view message,
     progress->ended = true;
     return ZooKeeperError(ZooKeeperResponse::kSessionEnded);
   }
+  // ZooKeeper stores a session's timeout only at its creation. Each new leader
+  // starts from that value, whatever a later handshake has granted.
+  if (is_new) stored_timeout_ = session_.timeout;
+  session_.timeout = std::min(session_.timeout, stored_timeout_);
   link_.MarkUp();
   handshake_timeouts_ = 0;
   progress->came_up = true;

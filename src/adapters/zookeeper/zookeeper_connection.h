@@ -54,7 +54,8 @@ class TRIVET_EXPORT ZooKeeperConnection {
   // server has failed twice, or the login or a certificate was rejected.
   absl::Status ConnectError() const;
 
-  // The id is 0 while there is no session.
+  // The id is 0 while there is no session. After a handshake, the timeout is
+  // one that the present leader and every later one will honor.
   const ZooKeeperSession& session() const { return session_; }
 
   // The number of requests that await a response.
@@ -136,6 +137,7 @@ class TRIVET_EXPORT ZooKeeperConnection {
 
   Attempt attempt_;
   ZooKeeperSession session_;
+  absl::Duration stored_timeout_;    // Granted when the session was created.
   std::string password_;             // Of the latest login.
   absl::Status status_;              // The latest connection error.
   uint32_t handshake_timeouts_ = 0;  // Consecutive ones.

@@ -74,6 +74,12 @@ absl::Status TooManyTries() {
       "check for another client that deletes them");
 }
 
+absl::Status SessionEndedError() {
+  return absl::UnavailableError(
+      "the ZooKeeper session has ended, because the servers did not hear from "
+      "this process in time; check the network between them");
+}
+
 }  // namespace
 
 // --- Calls -------------------------------------------------------------------
@@ -130,19 +136,35 @@ void ZooKeeperLeases::Release(const LeaseKey& key, Done<bool> done) {
   call.kind = Call::Kind::kRelease;
   call.released = std::move(done);
   Lease* const lease = Find(key);
-  if (lease != nullptr) DropHint(&lease->hint);
+  if (lease != nullptr) Drop(&lease->hint);
   Add(key, std::move(call));
 }
 
-// Destroys the hint without calling it. This is an effect, so that the
+// Destroys the callback without calling it. This is an effect, so that the
 // destructor runs outside the owner's mutex.
-void ZooKeeperLeases::DropHint(Hint* hint) {
-  if (*hint == nullptr) return;
-  effects_.calls.emplace_back([forgotten = std::exchange(*hint, nullptr)] {});
+template <typename Callback>
+void ZooKeeperLeases::Drop(Callback* callback) {
+  if (*callback == nullptr) return;
+  effects_.calls.emplace_back(
+      [forgotten = std::exchange(*callback, nullptr)] {});
 }
 
 void ZooKeeperLeases::DropHints() {
-  for (const auto& [key, lease] : leases_) DropHint(&lease->hint);
+  for (const auto& [key, lease] : leases_) {
+    Drop(&lease->hint);
+    Drop(&lease->on_loss);
+  }
+}
+
+void ZooKeeperLeases::ReadClock(Done<absl::Time> done) {
+  if (clock_.has_value()) {
+    return Complete<absl::Time>(std::move(done),
+                                clock_->server_time + (now_ - clock_->at));
+  }
+  Complete<absl::Time>(
+      std::move(done),
+      absl::UnimplementedError("ZooKeeper shows its time only as the date of "
+                               "a queue entry; request a lock first"));
 }
 
 void ZooKeeperLeases::AwaitRelease(const LeaseKey& key, Hint hint) {
@@ -188,7 +210,9 @@ void ZooKeeperLeases::WatchesLost() {
 }
 
 void ZooKeeperLeases::SessionEnded() {
+  kept_until_ = MonotonicTime::InfinitePast();
   for (const auto& [key, lease] : leases_) {
+    if (lease->held) Revoke(lease.get(), SessionEndedError());
     // The entry may remain for a while if the session was not closed.
     if (!lease->entry.empty()) MarkEntryLost(lease.get());
     // A search for the entry would be denied again and again.
@@ -200,9 +224,46 @@ void ZooKeeperLeases::SessionEnded() {
 }
 
 bool ZooKeeperLeases::ShouldEndSession() const {
+  if (now_ < kept_until_) return false;
   if (stranded_.empty()) return false;
   return std::none_of(leases_.begin(), leases_.end(),
                       [](const auto& lease) { return lease.second->held; });
+}
+
+// --- Revoking a grant --------------------------------------------------------
+
+void ZooKeeperLeases::AwaitLoss(const LeaseKey& key, OnLoss on_loss) {
+  if (Lease* const lease = Find(key)) {
+    std::swap(lease->on_loss, on_loss);
+    ReportLoss(lease);
+  }
+  Drop(&on_loss);
+}
+
+void ZooKeeperLeases::SessionShortened(const absl::Status& why) {
+  for (const auto& [key, lease] : leases_) {
+    if (!lease->held || lease->granted_until <= session_.until) continue;
+    kept_until_ = std::max(kept_until_, lease->granted_until);
+    Revoke(lease.get(), why);
+  }
+}
+
+void ZooKeeperLeases::Revoke(Lease* lease, const absl::Status& why) {
+  lease->held = false;
+  lease->loss = why;
+  ReportLoss(lease);
+}
+
+void ZooKeeperLeases::ReportLoss(Lease* lease) {
+  if (lease->loss.ok() || lease->on_loss == nullptr) return;
+  effects_.calls.emplace_back(
+      [on_loss = std::exchange(lease->on_loss, nullptr),
+       why = lease->loss]() mutable { std::move(on_loss)(std::move(why)); });
+}
+
+// A client releases a lost lease at once, without waiting for the work to stop.
+bool ZooKeeperLeases::IsKept(const Lease& lease) const {
+  return !lease.loss.ok() && now_ < std::min(lease.granted_until, kept_until_);
 }
 
 // --- Running a lease's calls in order ----------------------------------------
@@ -238,6 +299,7 @@ void ZooKeeperLeases::Advance(Lease* lease) {
     return;
   }
   if (lease->hint != nullptr) effects_.calls.push_back(std::move(lease->hint));
+  Drop(&lease->on_loss);
   stranded_.erase(lease);
   leases_.erase({lease->queue, lease->id});
 }
@@ -253,6 +315,7 @@ void ZooKeeperLeases::Step(Lease* lease) {
       return Send(lease, Kind::kRead, entry, &ZooKeeperLeases::OnEntryRead);
     case Call::Kind::kRelease:
       lease->held = false;
+      if (IsKept(*lease)) return FinishRelease(lease, absl::OkStatus());
       if (search) return Search(lease);
       if (lease->entry.empty()) return FinishRelease(lease, absl::OkStatus());
       return Send(lease, Kind::kDelete, entry, &ZooKeeperLeases::OnDeleted);
@@ -340,6 +403,8 @@ void ZooKeeperLeases::Hold(Lease* lease) {
     return Finish(
         lease, absl::UnavailableError("ZooKeeper: the session may have ended"));
   }
+  lease->loss = absl::OkStatus();
+  lease->granted_until = std::max(lease->granted_until, now_ + ttl);
   // The holder relies on the whole grant, so the entry must stay that long.
   lease->ends_at = std::max(lease->ends_at, now_ + ttl);
   Finish(lease, LeaseGrant{{0, lease->token}, ttl});
@@ -414,6 +479,7 @@ void ZooKeeperLeases::CreateEntry(Lease* lease) {
   Call& call = lease->calls.front();
   if (++call.tries > kTriesMax) return Fail(lease, TooManyTries());
   if (call.missing != Missing::kNothing) CreateParents(lease);
+  lease->joined_at = now_;
   Send(lease, Kind::kCreateEntry, absl::StrCat(lease->queue, "/", lease->name),
        &ZooKeeperLeases::OnEntryCreated,
        absl::StrCat(std::string(kOwnerPrefix), lease->owner),
@@ -441,6 +507,7 @@ void ZooKeeperLeases::OnEntryCreated(Lease* lease,
   lease->calls.front().previous = response;
   lease->in_doubt = lease->in_doubt || response.unknown;
   if (!response.status.ok()) return;
+  clock_ = {response.changed_at, now_};
   sweeper_.Use(lease->queue);
   lease->entry = response.text.substr(response.text.rfind('/') + 1);
   lease->token = response.czxid;
@@ -543,6 +610,7 @@ void ZooKeeperLeases::OnSearched(Lease* lease,
 
 void ZooKeeperLeases::OnFound(Lease* lease, const ZooKeeperResponse& response) {
   if (response.status.ok() && response.session == session_.id) {
+    clock_ = {response.changed_at, lease->joined_at};
     lease->token = response.czxid;
     return Step(lease);
   }

@@ -16,6 +16,11 @@
 // holder's entry when its grant does. A grant can be longer than the ttl; see
 // DESIGN.md. Session expiry is needed only for a dead or partitioned process.
 //
+// If the session ends, or becomes too short for a grant, that lease is
+// *revoked*: its holder is told at once, and its renewals are refused. While
+// the session lasts, the entry stays until the grant's end, even after a
+// release, so that the holder's work has time to stop.
+//
 // After a lost connection, a create may or may not have succeeded. The entry is
 // then searched for by name before another is created or a release is
 // confirmed. The same applies to entries left by an earlier session.
@@ -71,6 +76,7 @@ class TRIVET_EXPORT ZooKeeperLeases {
   using Grant = std::optional<LeaseGrant>;
   using Holder = std::optional<LeaseHolder>;
   using Hint = absl::AnyInvocable<void() &&>;
+  using OnLoss = absl::AnyInvocable<void(absl::Status) &&>;
 
   struct Session {
     int64_t id = 0;
@@ -95,7 +101,12 @@ class TRIVET_EXPORT ZooKeeperLeases {
   void Renew(const LeaseKey& key, absl::Duration ttl, Done<Grant> done);
   void Release(const LeaseKey& key, Done<bool> done);
   void AwaitRelease(const LeaseKey& key, Hint hint);
+  void AwaitLoss(const LeaseKey& key, OnLoss on_loss);
   void Inspect(const std::string& lock, Done<Holder> done);
+
+  // Reports the leader's time of day, from the date of this client's latest
+  // entry. Reports kUnimplemented before the first entry.
+  void ReadClock(Done<absl::Time> done);
 
   // Like Inspect, but also watches the holder's entry. Until that watch fires,
   // it reports a holder without a request, and without an owner or a token.
@@ -114,7 +125,14 @@ class TRIVET_EXPORT ZooKeeperLeases {
   // Reports the end of the session. Its entries are gone or will be soon.
   void SessionEnded();
 
-  // Drops all hints without calling them.
+  // Revokes each lease whose grant goes beyond the session's new `until`.
+  void SessionShortened(const absl::Status& why);
+
+  // The owner must not end the session before this time, because the work of a
+  // revoked lease may still be stopping.
+  MonotonicTime kept_until() const { return kept_until_; }
+
+  // Drops the callbacks of AwaitRelease and AwaitLoss without calling them.
   void DropHints();
 
   // When PassTime must be called next.
@@ -167,9 +185,18 @@ class TRIVET_EXPORT ZooKeeperLeases {
     bool was_release_denied = false;
     std::string predecessor;  // The entry that this one waits for.
     Hint hint;
+    OnLoss on_loss;
+    absl::Status loss;        // Why the latest grant was revoked.
+    MonotonicTime joined_at;  // When the entry was requested.
+    // The latest end of a reported grant.
+    MonotonicTime granted_until = MonotonicTime::InfinitePast();
     MonotonicTime ends_at;
     std::deque<Call> calls;
     bool busy = false;  // Whether the first call has started.
+  };
+  struct ClockReading {
+    absl::Time server_time;
+    MonotonicTime at;
   };
   using Handler = void (ZooKeeperLeases::*)(Lease*, const ZooKeeperResponse&);
 
@@ -189,7 +216,11 @@ class TRIVET_EXPORT ZooKeeperLeases {
   void Fail(Lease* lease, const absl::Status& why);
   void Hold(Lease* lease);
   void MarkEntryLost(Lease* lease);
-  void DropHint(Hint* hint);
+  void Revoke(Lease* lease, const absl::Status& why);
+  void ReportLoss(Lease* lease);
+  bool IsKept(const Lease& lease) const;
+  template <typename Callback>
+  void Drop(Callback* callback);
 
   void Join(Lease* lease);
   void OnAclRead(Lease* lease, const ZooKeeperResponse& response);
@@ -224,6 +255,8 @@ class TRIVET_EXPORT ZooKeeperLeases {
   std::set<std::string> watched_;    // CheckHeld watches these queues' holders.
   MonotonicTime check_watches_at_;
   absl::Duration longest_ttl_;
+  MonotonicTime kept_until_ = MonotonicTime::InfinitePast();
+  std::optional<ClockReading> clock_;
   MonotonicTime wake_at_ = MonotonicTime::InfiniteFuture();
   Effects effects_;
   ZooKeeperSweeper sweeper_{paths_.base(), &effects_.requests};

@@ -141,6 +141,7 @@ uint64_t ZooKeeperLockBackend::Progress() const {
 LockBackendTraits ZooKeeperLockBackend::Traits() const {
   LockBackendTraits traits = impl_->traits();
   traits.keeps_job_records = true;
+  traits.reports_losses = true;
   return traits;
 }
 
@@ -190,6 +191,22 @@ void ZooKeeperLockBackend::AwaitRelease(const LeaseKey& key,
   impl_->client().Do([&](ZooKeeperLeases* leases) {
     leases->AwaitRelease(key, std::move(done));
   });
+}
+
+void ZooKeeperLockBackend::AwaitLoss(
+    const LeaseKey& key, absl::AnyInvocable<void(absl::Status) &&> done) {
+  if (impl_->IsForked()) return;
+  impl_->client().Do([&](ZooKeeperLeases* leases) {
+    leases->AwaitLoss(key, std::move(done));
+  });
+}
+
+void ZooKeeperLockBackend::ReadClock(const LeaseKey&, MonotonicTime,
+                                     Done<absl::Time> done) {
+  impl_->Do(impl_->CheckNotForked(), std::move(done),
+            [](ZooKeeperLeases* leases, Done<absl::Time> callback) {
+              leases->ReadClock(std::move(callback));
+            });
 }
 
 void ZooKeeperLockBackend::Inspect(const LeaseKey& key, MonotonicTime,

@@ -101,7 +101,7 @@ ZooKeeperResponse ToyZooKeeper::Make(int64_t session,
   if (nodes_.count(answer.text) > 0)
     return Refuse(ZooKeeperResponse::kNodeExists);
   node.czxid = answer.czxid = ++transactions_;
-  node.changed_at = time_;
+  node.changed_at = answer.changed_at = time_;
   nodes_[answer.text] = node;
   return answer;
 }

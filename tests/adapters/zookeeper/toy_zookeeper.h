@@ -54,6 +54,7 @@ class ToyZooKeeper {
 
   // Advances the clock that dates the changes of nodes.
   void Pass(absl::Duration span) { time_ += span; }
+  absl::Time time() const { return time_; }
 
  private:
   struct Node {

@@ -41,19 +41,21 @@ class ForgetfulServer {
   // Until then it refuses connections.
   void Listen() const { EXPECT_EQ(listen(fd_, 10), 0); }
 
-  // Grants session 7 for 40 s to a waiting connection, and closes it. Returns
-  // false if there is none.
-  bool GrantASession() const {
+  // Grants session 7 to a waiting connection, and closes it. Returns false if
+  // there is none.
+  bool GrantASession(int milliseconds = 40'000) const {
     pollfd next{fd_, POLLIN, 0};
     if (poll(&next, 1, 0) != 1) return false;
-    constexpr char kReply[] = {0, 0, 0,      20,   0, 0, 0, 0,  // Version.
-                               0, 0, '\x9c', 0x40,              // Timeout.
-                               0, 0, 0,      0,    0, 0, 0, 7,  // Session.
-                               0, 0, 0,      0};                // Password.
+    const auto high = static_cast<char>(milliseconds >> 8);
+    const auto low = static_cast<char>(milliseconds);
+    const char reply[] = {0, 0, 0,    20,  0, 0, 0, 0,  // Version.
+                          0, 0, high, low,              // Timeout.
+                          0, 0, 0,    0,   0, 0, 0, 7,  // Session.
+                          0, 0, 0,    0};               // Password.
     const int client = accept(fd_, nullptr, nullptr);
     char handshake[256];
     EXPECT_GT(read(client, handshake, sizeof handshake), 0);
-    EXPECT_GT(write(client, kReply, sizeof kReply), 0);
+    EXPECT_GT(write(client, reply, sizeof reply), 0);
     close(client);
     return true;
   }
@@ -95,6 +97,32 @@ TEST(ZooKeeperConnectionTest, PatienceGrowsWithSilenceAlone) {
     now = connection.Next().until;
     EXPECT_TRUE(connection.Advance(0, now).lost);
   }
+}
+
+TEST(ZooKeeperConnectionTest, ASessionNeverOutgrowsItsFirstTimeout) {
+  const ForgetfulServer server;
+  server.Listen();
+  ZooKeeperOptions options;
+  options.servers = {server.name()};
+  ZooKeeperConnection connection(options);
+  MonotonicTime now = MonotonicTime::FromOrigin(absl::Hours(1));
+  const auto receive = [&] {
+    pollfd input{connection.Next().fd, POLLIN, 0};
+    EXPECT_EQ(poll(&input, 1, 60'000), 1);
+    return connection.Advance(POLLIN, now);
+  };
+  const auto timeout_after_grant_of = [&](int milliseconds) {
+    now = std::max(now, connection.Next().until);
+    connection.Advance(0, now);
+    if (connection.is_down()) receive();
+    Eventually([&] { return server.GrantASession(milliseconds); });
+    EXPECT_TRUE(receive().came_up);
+    EXPECT_TRUE(receive().lost);
+    return connection.session().timeout;
+  };
+  EXPECT_EQ(timeout_after_grant_of(16'000), absl::Seconds(16));
+  EXPECT_EQ(timeout_after_grant_of(6'000), absl::Seconds(6));
+  EXPECT_EQ(timeout_after_grant_of(40'000), absl::Seconds(16));
 }
 
 // While the leader is dead, the client must not settle into a long wait for it.

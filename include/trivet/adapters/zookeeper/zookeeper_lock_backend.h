@@ -26,7 +26,9 @@
 //
 // A ttl of at least 15 s, the default, gets a longer grant, so that the lease
 // outlasts the election of a new leader. The grant ends before the session can
-// expire, and lasts at most twice the ttl.
+// expire, and lasts at most twice the ttl. If the session ends early, or a
+// server shortens it to less than the grant, the holder loses its lease at
+// once. A release of that lease takes effect only at the grant's end.
 //
 // Each waiter watches the entry before its own in the lock's queue, so a
 // release wakes only one waiter. With ZooKeeperLayout::kPlain, Curator's
@@ -35,7 +37,7 @@
 //
 // The records of cron jobs are persistent nodes with the ACL of the job's lock.
 // See LockBackendTraits::keeps_job_records for their names, which a lock cannot
-// have. The backend has no ReadClock, so jobs use the clock of their caller.
+// have. A job's interval is measured on the clock of ZooKeeper's leader.
 //
 // Errors:
 //   kInvalidArgument     A name or a ttl is out of bounds.
@@ -62,6 +64,7 @@
 #include <vector>
 
 #include "absl/functional/any_invocable.h"
+#include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "trivet/adapters/zookeeper/zookeeper_options.h"
@@ -103,12 +106,19 @@ class TRIVET_EXPORT ZooKeeperLockBackend : public LockBackend {
                Done<bool> done) override;
   void AwaitRelease(const LeaseKey& key,
                     absl::AnyInvocable<void() &&> done) override;
+  void AwaitLoss(const LeaseKey& key,
+                 absl::AnyInvocable<void(absl::Status) &&> done) override;
   void Inspect(const LeaseKey& key, MonotonicTime deadline,
                Done<std::optional<LeaseHolder>> done) override;
   void ListHeld(const std::string& prefix, MonotonicTime deadline,
                 Done<std::vector<HeldLease>> done) override;
   void FindHeld(const std::string& prefix, int count, MonotonicTime deadline,
                 Done<std::vector<int>> done) override;
+
+  // Reports the date of this backend's latest queue entry, plus the time that
+  // has passed since. Fails with kUnimplemented before the first entry.
+  void ReadClock(const LeaseKey& key, MonotonicTime deadline,
+                 Done<absl::Time> done) override;
 
   // Reports a session that the server has shortened to less than two ttls.
   std::vector<std::string> SafetyWarnings() const override;

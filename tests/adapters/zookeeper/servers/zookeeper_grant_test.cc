@@ -4,6 +4,8 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <fstream>
+#include <ios>
 #include <memory>
 #include <string>
 #include <vector>
@@ -13,6 +15,7 @@
 #include "gtest/gtest.h"
 #include "src/io/poll_loop.h"
 #include "tests/adapters/zookeeper/servers/zookeeper_test_support.h"
+#include "tests/servers/tcp_proxy.h"
 #include "tests/servers/zookeeper_servers.h"
 #include "tests/support/lease_calls.h"
 #include "tests/support/real_time.h"
@@ -28,6 +31,7 @@ namespace zookeeper_grant_test {
 namespace {
 
 using internal::PollLoop;
+using ::testing::HasSubstr;
 using ::testing::IsEmpty;
 using ::testing::SizeIs;
 
@@ -88,6 +92,66 @@ TEST(ZooKeeperLongGrantTest, NoSecondHolderBeforeTheGrantEnds) {
     return TokenOf(AcquireWhenUp(waiter.get(), {"job", "b", ""}, ttl)) > 0;
   }));
   EXPECT_GE(PollLoop::Now(), sent_at + grant.granted_ttl);
+}
+
+void RestartWithLimit(ZooKeeperServers* servers, int milliseconds) {
+  servers->Kill();
+  std::ofstream(servers->FolderOf(0) + "/zoo.cfg", std::ios::app)
+      << "maxSessionTimeout=" << milliseconds << "\n";
+  servers->Start();
+}
+
+// A restarted server, like a new leader, gives each session the timeout with
+// which the session was created.
+TEST(ZooKeeperLongGrantTest, NoSecondHolderAfterTheLimitWasRaised) {
+  ZooKeeperServers servers(1, {"maxSessionTimeout=20000"});
+  TcpProxy network(servers.port());
+  ZooKeeperOptions options = At({network.port()});
+  options.session_timeout = absl::Seconds(60);
+  const auto holder = Open(options);
+  const LeaseKey key = {"job", "a", ""};
+  const absl::Duration ttl = options.session_timeout / 2;
+  ASSERT_NE(TokenOf(AcquireAtLast(holder.get(), key, ttl)), 0U);
+
+  RestartWithLimit(&servers, 60'000);
+  const MonotonicTime sent_at = PollLoop::Now();
+  const Granted renewed = RenewWhenUp(holder.get(), key, ttl);
+  ASSERT_NE(TokenOf(renewed), 0U);
+  network.Hold(/*to_server=*/true, /*to_client=*/true);
+  servers.Kill();
+  servers.Start();
+
+  const auto waiter = Open(At(servers.ports()));
+  ASSERT_NE(TokenOf(AcquireAtLast(waiter.get(), {"job", "b", ""}, ttl / 2)),
+            0U);
+  EXPECT_GE(PollLoop::Now(),
+            sent_at + renewed.value().value_or(LeaseGrant()).granted_ttl);
+}
+
+TEST(ZooKeeperSessionTest, AHolderIsToldWhenItsSessionIsShortened) {
+  ZooKeeperServers servers;
+  TcpProxy network(servers.port());
+  const auto executor = ThreadExecutor::Create({1}).value();
+  const auto holder = Open(At({network.port()}));
+  const auto client =
+      LockClient::Create(executor.get(), holder.get(), "host", {}).value();
+  const Lease lease = client->Lock("job", kPatience).value();
+  const Lease permit = client->LockShared("pool#shared", kPatience, 3).value();
+
+  RestartWithLimit(&servers, 6'000);
+  // The warning shows that the holder has reached the restarted server.
+  ASSERT_TRUE(Eventually([&] { return !holder->SafetyWarnings().empty(); }));
+  network.Hold(/*to_server=*/true, /*to_client=*/true);
+
+  const auto waiter = Open(At(servers.ports()));
+  ASSERT_TRUE(Eventually([&] {
+    const LeaseKey key = {"job", "b", ""};
+    return TokenOf(AcquireWhenUp(waiter.get(), key, absl::Seconds(3))) > 0;
+  }));
+  for (const Lease* const lost : {&lease, &permit}) {
+    EXPECT_THAT(lost->CheckHeld().ToString(),
+                HasSubstr("shortened the session from 40s to 6s"));
+  }
 }
 
 TEST(ZooKeeperSessionTest, AShortenedSessionWarnsOnlyIfATtlNeedsMore) {

@@ -100,6 +100,22 @@ TEST_F(ZooKeeperJobsTest, OneRecordOutlivesEachProcess) {
   }
 }
 
+// Without the store's clock, OnceOptions::at is a host's present time.
+TEST_F(ZooKeeperJobsTest, AWrongClockOfAHostRepeatsNoJob) {
+  const auto runs = [&](const std::string& job, absl::Duration clock_error) {
+    const Host host(Options());
+    return host.locks()
+        .LockAtMostEvery(job, kDay, kPatience,
+                         {/*until_success=*/false, absl::Now() + clock_error})
+        .value()
+        .has_value();
+  };
+  EXPECT_TRUE(runs("ahead", absl::ZeroDuration()));
+  EXPECT_FALSE(runs("ahead", 2 * kDay));
+  EXPECT_TRUE(runs("behind", -2 * kDay));
+  EXPECT_FALSE(runs("behind", absl::ZeroDuration()));
+}
+
 TEST_F(ZooKeeperJobsTest, OnlyUntilSuccessRepeatsARunThatNeverEnded) {
   for (const bool until_success : {false, true}) {
     const std::string job = until_success ? "repeated" : "single";
@@ -110,17 +126,16 @@ TEST_F(ZooKeeperJobsTest, OnlyUntilSuccessRepeatsARunThatNeverEnded) {
 }
 
 TEST_F(ZooKeeperJobsTest, AnIntervalCountsFromTheLastRun) {
-  const auto runs_at = [&](absl::Time at) {
+  const auto runs = [&](absl::Duration interval) {
     return Host(Options())
         .locks()
-        .LockAtMostEvery("report", kDay, kPatience, {false, at})
+        .LockAtMostEvery("report", interval, kPatience)
         .value()
         .has_value();
   };
-  const absl::Time now = absl::Now();
-  EXPECT_TRUE(runs_at(now));
-  EXPECT_FALSE(runs_at(now + kDay / 2));
-  EXPECT_TRUE(runs_at(now + 2 * kDay));
+  EXPECT_TRUE(runs(kDay));
+  EXPECT_FALSE(runs(kDay));
+  EXPECT_TRUE(Eventually([&] { return runs(absl::Seconds(1)); }));
 }
 
 TEST_F(ZooKeeperJobsTest, ARecordHasTheAclOfItsLock) {
