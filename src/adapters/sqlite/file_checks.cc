@@ -19,6 +19,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
+#include "absl/types/span.h"
 #include "src/internal/quoted.h"
 
 namespace trivet {
@@ -26,14 +27,19 @@ TRIVET_NAMESPACE_BEGIN
 namespace internal {
 namespace {
 
-// The network file systems, by the f_type of statfs. 9P and FUSE are left out,
-// because both also serve local disks.
-constexpr std::pair<uint32_t, const char*> kNetworkFileSystems[] = {
+// The f_type that statfs reports for a file system, and its name.
+using FileSystem = std::pair<uint32_t, const char*>;
+
+constexpr FileSystem kNetworkFileSystems[] = {
     {0x00006969, "NFS"},   {0x0000517B, "SMB"},    {0xFF534D42, "SMB"},
     {0xFE534D42, "SMB"},   {0x5346414F, "AFS"},    {0x6B414653, "AFS"},
     {0x73757245, "Coda"},  {0x00C36400, "CephFS"}, {0x7461636F, "OCFS2"},
     {0x01161970, "GFS2"},  {0x0BD00BD0, "Lustre"}, {0x47504653, "GPFS"},
     {0x19830326, "BeeGFS"}};
+
+// These serve both local and remote disks. virtiofs reports itself as FUSE.
+constexpr FileSystem kDoubtfulFileSystems[] = {{0x65735546, "FUSE"},
+                                               {0x01021997, "9P"}};
 
 absl::StatusCode CodeOfErrno(int error) {
   switch (error) {
@@ -66,6 +72,36 @@ std::string FolderOf(const std::string& path) {
 
 int AccessError(const std::string& path, int mode) {
   return faccessat(AT_FDCWD, path.c_str(), mode, AT_EACCESS) == 0 ? 0 : errno;
+}
+
+// Returns the name of the file system of `database`, or of its folder if the
+// file is missing. Returns null unless that file system is among `known`.
+const char* FileSystemAmong(absl::Span<const FileSystem> known,
+                            const std::string& database) {
+  struct statfs system {};
+  if (statfs(database.c_str(), &system) != 0 &&
+      statfs(FolderOf(database).c_str(), &system) != 0) {
+    return nullptr;
+  }
+  for (const auto& [type, name] : known) {
+    if (type == static_cast<uint32_t>(system.f_type)) return name;
+  }
+  return nullptr;
+}
+
+// Returns nullopt if there is no regular file. Opening the path then creates
+// the file, or reports what is wrong.
+std::optional<struct statx> RegularFileAt(const std::string& path) {
+  struct statx file {};
+  if (statx(AT_FDCWD, path.c_str(), 0, STATX_TYPE | STATX_NLINK, &file) != 0 ||
+      !S_ISREG(file.stx_mode)) {
+    return std::nullopt;
+  }
+  return file;
+}
+
+std::string DatabaseName(const std::string& database) {
+  return "database " + Quoted(database, PATH_MAX);
 }
 
 }  // namespace
@@ -104,21 +140,50 @@ absl::StatusOr<std::string> FileIdentity(const std::string& path) {
                       absl::Hex(info.stx_btime.tv_nsec));
 }
 
-std::optional<std::string> NetworkFileSystemWarning(
-    const std::string& database) {
-  struct statfs system {};
-  if (statfs(database.c_str(), &system) != 0 &&
-      statfs(FolderOf(database).c_str(), &system) != 0) {
+absl::Status CheckSharedSideFiles(const std::string& database) {
+  const auto unsafe = [&](const std::string& fact, const char* remedy) {
+    return absl::InvalidArgumentError(absl::StrCat(
+        DatabaseName(database), " ", fact,
+        ", so two processes could hold the same lock or corrupt the file; ",
+        remedy));
+  };
+  if (const char* const name = FileSystemAmong(kNetworkFileSystems, database)) {
+    return unsafe(
+        absl::StrCat("is on ", name),
+        "name a file on a local disk, as in "
+        "sqlite:///var/lib/app/locks.db, or use a store with a server");
+  }
+  const std::optional<struct statx> file = RegularFileAt(database);
+  if (!file.has_value()) return absl::OkStatus();
+  if ((file->stx_attributes & STATX_ATTR_MOUNT_ROOT) != 0)
+    return unsafe("is mounted without its -wal", "mount its whole folder");
+  if (file->stx_nlink > 1) {
+    return unsafe(absl::StrCat("has ", file->stx_nlink,
+                               " hard links, each with its own -wal"),
+                  "stop the processes that use the other names, and remove "
+                  "those names, which `find FOLDER -samefile FILE` lists");
+  }
+  return absl::OkStatus();
+}
+
+std::optional<std::string> SideFilesWarning(const std::string& database) {
+  if (const char* const name =
+          FileSystemAmong(kDoubtfulFileSystems, database)) {
+    return absl::StrCat(
+        "cannot check that ", DatabaseName(database), " is local (it is on ",
+        name,
+        "), so two machines could hold the same lock or corrupt the file; use "
+        "a local disk, or a container's named volume");
+  }
+  const std::optional<struct statx> file = RegularFileAt(database);
+  if (!file.has_value() ||
+      (file->stx_attributes_mask & STATX_ATTR_MOUNT_ROOT) != 0) {
     return std::nullopt;
   }
-  for (const auto& [type, name] : kNetworkFileSystems) {
-    if (type != static_cast<uint32_t>(system.f_type)) continue;
-    return absl::StrCat("database ", Quoted(database, PATH_MAX), " is on ",
-                        name,
-                        ", where two machines can hold the same lock; use a "
-                        "local disk or a store with a server");
-  }
-  return std::nullopt;
+  return absl::StrCat(
+      "cannot check whether ", DatabaseName(database),
+      " is mounted without its -wal (that needs Linux 5.8), in which case two "
+      "containers could hold the same lock; always mount its whole folder");
 }
 
 }  // namespace internal

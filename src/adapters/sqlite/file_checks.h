@@ -28,9 +28,15 @@ absl::Status CheckDatabaseAccess(const std::string& database);
 // system records it, the birth time.
 absl::StatusOr<std::string> FileIdentity(const std::string& path);
 
-// Returns a warning if `database` is on a network file system.
-std::optional<std::string> NetworkFileSystemWarning(
-    const std::string& database);
+// All processes that open a database must share its side files, such as the
+// -wal, or each would see only its own writes. Returns kInvalidArgument if
+// `database` is mounted alone, has a second hard link, or is on a network file
+// system. Call it before each open.
+absl::Status CheckSharedSideFiles(const std::string& database);
+
+// Returns a warning if CheckSharedSideFiles cannot tell whether `database` is
+// safe.
+std::optional<std::string> SideFilesWarning(const std::string& database);
 
 }  // namespace internal
 TRIVET_NAMESPACE_END

@@ -51,9 +51,10 @@ absl::StatusOr<std::shared_ptr<SqliteWorker>> SqliteWorker::Open(
     absl::FunctionRef<absl::Status(SqliteConnection* database)> prepare,
     const char* setting) {
   absl::Status status = Check(path, options);
+  if (status.ok()) status = CheckSharedSideFiles(path);
   if (!status.ok()) return status;
   auto worker = MakeForkSafe<SqliteWorker>(options.busy_timeout);
-  if (const auto warning = NetworkFileSystemWarning(path)) {
+  if (const auto warning = SideFilesWarning(path)) {
     if (options.strict) return absl::InvalidArgumentError(*warning);
     worker->warnings_.push_back(*warning);
   }

@@ -4,7 +4,6 @@
 // root, or a system that allows user namespaces.
 
 #include <rocksdb/db.h>
-#include <sched.h>
 #include <sys/mount.h>
 #include <unistd.h>
 
@@ -14,10 +13,10 @@
 #include <string>
 
 #include "absl/status/status.h"
-#include "absl/strings/str_cat.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "tests/adapters/rocksdb/fixture.h"
+#include "tests/support/mount_namespace.h"
 #include "tests/support/real_time.h"
 #include "trivet/adapters/rocksdb/rocksdb_store.h"
 
@@ -26,20 +25,6 @@ namespace {
 
 using ::absl::OkStatus;
 using ::absl::StatusCode;
-
-// A process can enter a user namespace only while it has a single thread, so
-// this must precede any use of RocksDB.
-bool EnterOwnMountNamespace() {
-  if (unshare(CLONE_NEWNS) != 0) {
-    const std::string user = absl::StrCat("0 ", getuid(), " 1");
-    const std::string group = absl::StrCat("0 ", getgid(), " 1");
-    if (unshare(CLONE_NEWUSER | CLONE_NEWNS) != 0) return false;
-    WriteFile("/proc/self/setgroups", "deny");
-    WriteFile("/proc/self/uid_map", user);
-    WriteFile("/proc/self/gid_map", group);
-  }
-  return mount(nullptr, "/", nullptr, MS_REC | MS_PRIVATE, nullptr) == 0;
-}
 
 class RocksDbMountTest : public RocksDbTest {
  protected:

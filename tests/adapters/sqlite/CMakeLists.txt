@@ -15,9 +15,26 @@ trivet_test(NAME sqlite_system_test SOURCES sqlite_system_test.cc
             DEPS trivet::lock $<TARGET_NAME_IF_EXISTS:trivet_databases>
                  absl::strings SQLite3::SQLite3)
 target_sources(sqlite_system_test PRIVATE $<TARGET_OBJECTS:trivet_sqlite>)
-foreach(call faccessat fcntl ftruncate mmap pwrite statfs)
+foreach(call faccessat fcntl ftruncate mmap pwrite)
   target_link_options(sqlite_system_test PRIVATE LINKER:--wrap=${call})
 endforeach()
+
+if(TARGET trivet_databases)
+  set(wraps LINKER:--wrap=statfs LINKER:--wrap=statx)
+  trivet_test(NAME sqlite_location_test SOURCES sqlite_location_test.cc
+              DEPS trivet::lock trivet::databases absl::strings SQLite3::SQLite3)
+  target_sources(sqlite_location_test PRIVATE $<TARGET_OBJECTS:trivet_sqlite>)
+  target_link_options(sqlite_location_test PRIVATE ${wraps})
+  trivet_planted_tests(
+    sqlite SqliteMutant
+    SOURCES sqlite_location_test.cc
+    BUGS Location:mount_unnoticed:AFileThatIsMountedAloneIsRefused
+         Location:link_unnoticed:AFileWithASecondHardLinkIsRefused
+         Location:network_unnoticed:AFileOnANetworkFileSystemIsRefused)
+  if(TARGET sqlite_mutant_test)
+    target_link_options(sqlite_mutant_test PRIVATE ${wraps})
+  endif()
+endif()
 
 if(TARGET trivet_txn AND TARGET trivet_testkit)
   trivet_test(NAME sqlite_resource_test SOURCES sqlite_repair_test.cc sqlite_resource_test.cc

@@ -1,13 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The SQLite store where system calls fail, rights are missing or the file
-// system is unfit. The linker's --wrap sends the adapter's own calls here.
+// The SQLite store where system calls fail or rights are missing. The linker's
+// --wrap sends the adapter's own calls here.
 
 #include <fcntl.h>
-#include <linux/magic.h>
 #include <sys/mman.h>
 #include <sys/stat.h>
-#include <sys/statfs.h>
 #include <unistd.h>
 
 #include <atomic>
@@ -29,21 +27,17 @@
 #include "tests/support/lease_calls.h"
 #include "tests/support/temp_dir.h"
 #include "trivet/adapters/sqlite/sqlite_lock_backend.h"
-#include "trivet/adapters/sqlite/sqlite_options.h"
-#include "trivet/adapters/sqlite/sqlite_versioned_store.h"
 
 namespace trivet {
 namespace sqlite_system_test {
 namespace {
 
 using ::testing::AllOf;
-using ::testing::ElementsAre;
 using ::testing::HasSubstr;
 
 std::atomic<int> calls_until_failure = 0;
 bool has_ofd_locks = true;
 bool is_read_only = false;
-int file_system_type = 0;
 
 int FailWith(int error) {
   errno = error;
@@ -85,10 +79,6 @@ void* __wrap_mmap(void* at, size_t size, int access, int flags, int fd,
 ssize_t __wrap_pwrite(int fd, const void* bytes, size_t size, off_t offset) {
   return Fails() ? -1 : __real_pwrite(fd, bytes, size, offset);
 }
-int __wrap_statfs(const char*, struct statfs* system) {
-  system->f_type = file_system_type;
-  return 0;
-}
 }
 // NOLINTEND(bugprone-reserved-identifier)
 
@@ -97,7 +87,7 @@ namespace {
 class SqliteSystemTest : public ::testing::Test {
  protected:
   void TearDown() override {
-    calls_until_failure = file_system_type = 0;
+    calls_until_failure = 0;
     has_ofd_locks = true;
     is_read_only = false;
   }
@@ -143,20 +133,6 @@ TEST_F(SqliteSystemTest, AKernelWithoutTheLocksIsRefused) {
   has_ofd_locks = false;
   EXPECT_THAT(OpenError(path_),
               AllOf(HasSubstr("UNIMPLEMENTED"), HasSubstr("F_OFD_SETLK")));
-}
-
-TEST_F(SqliteSystemTest, ANetworkFileSystemIsAWarningOrByOptionAnError) {
-  EXPECT_TRUE(SqliteLockBackend::Open(path_).value()->SafetyWarnings().empty());
-  file_system_type = NFS_SUPER_MAGIC;
-  EXPECT_THAT(SqliteLockBackend::Open(path_).value()->SafetyWarnings(),
-              ElementsAre(HasSubstr("is on NFS")));
-  EXPECT_THAT(SqliteVersionedStore::Open(path_).value()->SafetyWarnings(),
-              ElementsAre(HasSubstr("is on NFS")));
-  SqliteOptions options;
-  options.strict = true;
-  EXPECT_TRUE(absl::IsInvalidArgument(
-      SqliteLockBackend::Open(path_ + "2", options).status()));
-  EXPECT_FALSE(std::filesystem::exists(path_ + "2"));
 }
 
 TEST_F(SqliteSystemTest, OpenNamesWhatIsWrongWithThePath) {

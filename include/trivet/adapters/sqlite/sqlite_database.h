@@ -34,6 +34,8 @@ class TRIVET_EXPORT SqliteDatabase : public Database {
   // Opens a connection for recovery, and adds the tables trivet_decision and
   // trivet_identity if they are missing. Errors:
   //   kNotFound            There is no such file.
+  //   kInvalidArgument     The file is mounted without its folder, has a second
+  //                        hard link, or is on a network file system.
   //   kFailedPrecondition  One of those tables was changed or dropped.
   static absl::StatusOr<std::unique_ptr<SqliteDatabase>> Open(
       const std::string& path);

@@ -26,11 +26,10 @@
 // file, tokens start again from the beginning, so do not delete the file while
 // one of its tokens may be in use.
 //
-// The file is a SQLite database in WAL mode and may contain other tables. It
-// must be on a local disk, because WAL does not work on a network file system.
-// The file must have only one name, so create no hard links to it. Mount its
-// whole folder into a container, never the file alone. Any process that can
-// write the file can take any lease in it.
+// The file is a SQLite database in WAL mode and may contain other tables. All
+// processes must share its -wal, so Open refuses a file that is mounted without
+// its folder, has a second hard link, or is on a network file system. Any
+// process that can write the file can take any lease in it.
 //
 // Waiters are served in order and notified of a release. If the next waiter
 // does not take the free lock within 500 ms, it is skipped until it repeats its
@@ -84,8 +83,9 @@ class TRIVET_EXPORT SqliteLockBackend : public LockBackend {
  public:
   // Opens the database at `path`, creating it if it is missing. Fails with the
   // errors above, and:
-  //   kInvalidArgument   The path is empty, a "file:" URI or ":memory:", or an
-  //                      option is out of range.
+  //   kInvalidArgument   The path is empty, a "file:" URI or ":memory:", the
+  //                      file's location is unsafe, or an option is out of
+  //                      range.
   //   kUnimplemented     A newer version of trivet wrote the file.
   //   kNotFound          The folder does not exist.
   //   kPermissionDenied  The file or its folder is not writable.

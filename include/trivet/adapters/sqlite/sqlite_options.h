@@ -18,9 +18,11 @@ struct SqliteOptions {
   // this value.
   absl::Duration busy_timeout = absl::Seconds(1);
 
-  // If true, Open fails with kInvalidArgument when the file is on a network
-  // file system, where SQLite's WAL mode is not safe. If false, Open succeeds,
-  // and SafetyWarnings() of the opened object reports the risk.
+  // Open always refuses a file that is mounted alone, has a second hard link,
+  // or is on a network file system. If this is true, Open also fails with
+  // kInvalidArgument where it cannot verify that: on FUSE or 9P, and for an
+  // existing file before Linux 5.8. If false, Open succeeds there, and
+  // SafetyWarnings() of the opened object reports the risk.
   bool strict = false;
 };
 

@@ -50,8 +50,8 @@ class TRIVET_EXPORT SqliteVersionedStore : public VersionedStore {
   void CompareAndSet(std::string key, uint64_t expected_version,
                      std::string value, Done<uint64_t> done) override;
 
-  // Returns a warning if the file is on a network file system, as
-  // LockBackend::SafetyWarnings does.
+  // Returns a warning if Open could not verify the file's location; see
+  // SqliteOptions::strict.
   std::vector<std::string> SafetyWarnings() const;
 
  private:

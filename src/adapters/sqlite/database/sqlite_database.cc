@@ -227,6 +227,7 @@ class SqliteDatabaseImpl final : public SqliteDatabase, ForkGuard {
     // The file must exist, because a new, empty file would have none of the
     // decisions.
     if (access(path.c_str(), R_OK | W_OK) != 0) return FileError(path, errno);
+    if (absl::Status safe = CheckSharedSideFiles(path); !safe.ok()) return safe;
     const int code =
         sqlite3_open_v2(path.c_str(), &own_, SQLITE_OPEN_READWRITE, nullptr);
     if (code != SQLITE_OK) return SqliteError(path, code, sqlite3_errstr(code));

@@ -49,10 +49,6 @@ class SqliteLeases {
   // Creates the table if it is missing.
   absl::Status Open(SqliteConnection* database);
 
-  // Call this before any request if other machines may use the file too. The
-  // uptime then no longer proves that another clock's lease has expired.
-  void ExpectOtherMachines() { clock_offset_ = std::nullopt; }
-
   // These work like the methods of LockBackend, except that a refused Acquire
   // does not join the queue.
   absl::StatusOr<Grant> Acquire(const LeaseKey& key, absl::Duration ttl);
@@ -81,7 +77,8 @@ class SqliteLeases {
 
   const MachineClock* const clock_;
   const std::string clock_name_ = clock_->name();
-  std::optional<absl::Duration> clock_offset_ = OffsetFromUptime(clock_name_);
+  const std::optional<absl::Duration> clock_offset_ =
+      OffsetFromUptime(clock_name_);
   WaiterTable* const waiters_;
   SqliteConnection* database_ = nullptr;
   std::map<std::string, Observation> observations_;

@@ -53,7 +53,6 @@ class SqliteLockBackend::Impl : public internal::LeaseChecks {
         });
     if (!worker.ok()) return worker.status();
     worker_ = *std::move(worker);
-    if (!worker_->warnings().empty()) leases_.ExpectOtherMachines();
     notifications_ = std::make_unique<internal::SqliteNotifications>(
         worker_.get(), &leases_, &waiters_);
     return absl::OkStatus();

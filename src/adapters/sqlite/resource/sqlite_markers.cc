@@ -18,6 +18,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/escaping.h"
 #include "absl/time/time.h"
+#include "src/adapters/sqlite/file_checks.h"
 #include "src/adapters/sqlite/resource/sqlite_session.h"
 #include "src/databases/sql_markers.h"
 #include "src/internal/quoted.h"
@@ -63,6 +64,8 @@ class SqliteResourceData final : public ResourceData {
   // Opens the file. If the file belongs to a participant, this sets
   // participant() to that name.
   absl::Status Open() {
+    if (absl::Status safe = CheckSharedSideFiles(path_); !safe.ok())
+      return safe;
     sqlite3* handle = nullptr;
     const int code =
         sqlite3_open_v2(path_.c_str(), &handle, SQLITE_OPEN_READWRITE, nullptr);

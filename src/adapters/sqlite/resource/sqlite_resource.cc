@@ -312,7 +312,7 @@ class SqliteResourceImpl final : public SqliteResource {
   }
 
   std::vector<std::string> SafetyWarnings() const override {
-    std::vector<std::string> warnings;
+    std::vector<std::string> warnings = worker_->warnings();
     if (has_ignored_pragma_) {
       warnings.push_back(absl::StrCat(
           path_, ": PRAGMA foreign_keys has no effect, so foreign keys are ",
