@@ -143,24 +143,32 @@ absl::StatusOr<HttpReply> SendToS3(HttpClient& http, const S3Options& options,
   return reply;
 }
 
-absl::StatusOr<std::vector<std::string>> ListS3Folder(
-    HttpClient& http, const S3Options& options, const std::string& folder,
-    const std::string& after) {
+absl::StatusOr<S3Page> ListS3Folder(HttpClient& http, const S3Options& options,
+                                    const std::string& folder,
+                                    const std::string& token) {
   const std::string prefix = FullKey(options, folder);
   // The query is signed as it is, so it must be sorted and escaped.
-  const absl::StatusOr<HttpReply> reply = SendSigned(
-      http, options,
-      {"GET", absl::StrCat("/?list-type=2&prefix=", PercentEncoded(prefix),
-                           "&start-after=", PercentEncoded(prefix + after))});
+  std::string query = "list-type=2&prefix=" + PercentEncoded(prefix);
+  if (!token.empty())
+    query = "continuation-token=" + PercentEncoded(token) + "&" + query;
+  const absl::StatusOr<HttpReply> reply =
+      SendSigned(http, options, {"GET", "/?" + query});
   if (!reply.ok()) return reply.status();
   if (reply->status != 200 ||
       !absl::StrContains(reply->body, "<ListBucketResult"))
     return S3Error(*reply);
-  std::vector<std::string> names =
-      absl::StrSplit(reply->body, "<Key>" + prefix);
-  names.erase(names.begin());
-  for (std::string& name : names) name = name.substr(0, name.find('<'));
-  return names;
+  S3Page page;
+  for (const auto object : absl::StrSplit(reply->body, "<Contents>")) {
+    const std::string key = XmlField(std::string(object), "Key");
+    if (absl::StartsWith(key, prefix))
+      page.names.push_back(key.substr(prefix.size()));
+  }
+  if (XmlField(reply->body, "IsTruncated") != "true") return page;
+  page.next = XmlField(reply->body, "NextContinuationToken");
+  if (!page.next.empty() && page.next != token) return page;
+  return absl::UnimplementedError(
+      "a truncated list has no new NextContinuationToken; the server must "
+      "support ListObjectsV2");
 }
 
 bool IsNoSuchKey(const HttpReply& reply) {

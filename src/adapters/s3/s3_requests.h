@@ -33,12 +33,15 @@ absl::StatusOr<HttpReply> PutIf(HttpClient& http, const S3Options& options,
 absl::StatusOr<HttpReply> SendToS3(HttpClient& http, const S3Options& options,
                                    HttpRequest request);
 
-// Returns the next names in `folder`, in ascending order, or none at the end.
-// XML escapes are not decoded, because the names of trivet's objects need none.
-absl::StatusOr<std::vector<std::string>> ListS3Folder(HttpClient& http,
-                                                      const S3Options& options,
-                                                      const std::string& folder,
-                                                      const std::string& after);
+struct S3Page {
+  std::vector<std::string> names;  // May be empty although more pages follow.
+  std::string next;                // The next page's token; "" at the end.
+};
+
+// Lists one page of the names in `folder`. `token` is "" for the first page.
+absl::StatusOr<S3Page> ListS3Folder(HttpClient& http, const S3Options& options,
+                                    const std::string& folder,
+                                    const std::string& token);
 
 // A missing bucket is a 404 too, but does not count.
 bool IsNoSuchKey(const HttpReply& reply);

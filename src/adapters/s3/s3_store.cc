@@ -99,11 +99,10 @@ class S3Session final : public ObjectSession {
 
   absl::Status VisitLocks(const std::string& prefix,
                           LockVisitor visit) override {
-    for (std::string after;;) {
-      const auto names = ListS3Folder(http(), options_, kLocksFolder, after);
-      if (!names.ok()) return names.status();
-      if (names->empty() || names->back() <= after) return absl::OkStatus();
-      for (const std::string& name : *names) {
+    for (std::string token;;) {
+      const auto page = ListS3Folder(http(), options_, kLocksFolder, token);
+      if (!page.ok()) return page.status();
+      for (const std::string& name : page->names) {
         if (!MayHavePrefix(name, prefix) || PercentEncoded(name) != name)
           continue;
         std::string key;
@@ -113,7 +112,8 @@ class S3Session final : public ObjectSession {
         absl::Status status = visit(LockOfRegister(key).value_or(""), *object);
         if (!status.ok()) return status;
       }
-      after = names->back();
+      token = page->next;
+      if (token.empty()) return absl::OkStatus();
     }
   }
 

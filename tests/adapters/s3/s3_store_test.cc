@@ -7,6 +7,7 @@
 #include <filesystem>
 #include <fstream>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "absl/status/status.h"
@@ -16,7 +17,10 @@
 #include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
 #include "absl/time/time.h"
+#include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "tests/servers/queue_checks.h"
+#include "tests/servers/rewriting_proxy.h"
 #include "tests/servers/s3_server.h"
 #include "tests/servers/store_at_url.h"
 #include "tests/servers/store_rules.h"
@@ -121,6 +125,38 @@ TEST_F(S3Test, AListSkipsAStrayObjectBelowAnUnusualPrefix) {
   Awaiter<absl::StatusOr<std::vector<HeldLease>>> held;
   client.locks()->ListHeld("", MonotonicTime::InfiniteFuture(), held.Done());
   EXPECT_EQ(held.Wait().value().size(), 1U);
+}
+
+// The proxy replaces the request for the first page with a download of a page
+// that has no keys. MinIO's tokens are the Base64 of the last key, here of "a".
+TEST_F(S3Test, AListGoesOnAfterAnEmptyPage) {
+  StoreClient holder(url);
+  ASSERT_GT(TokenOf(holder.Take("a")), 0U);
+  ASSERT_GT(TokenOf(holder.Take("b")), 0U);
+  const std::string policy =
+      R"({"Version":"2012-10-17","Statement":[{"Effect":"Allow",)"
+      R"("Principal":"*","Action":["s3:GetObject"],)"
+      R"("Resource":["arn:aws:s3:::locks/page"]}]})";
+  ASSERT_EQ(server.Call("PUT", "/locks?policy=", policy).status, 204);
+  const RewritingProxy proxy(server.port(), [](std::string* unread) {
+    const std::string request = std::exchange(*unread, "");
+    return absl::StrContains(request, "/?list-type=2")
+               ? "GET /locks/page HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\n"
+               : request;
+  });
+  const StoreClient client(server.Url(proxy.port()));
+  const auto list_with = [&](const std::string& token) {
+    server.Call("PUT", "/locks/page",
+                "<ListBucketResult><IsTruncated>true</IsTruncated>" + token +
+                    "</ListBucketResult>");
+    return HeldLocks(client.locks(), "");
+  };
+  EXPECT_THAT(
+      list_with(
+          "<NextContinuationToken>YXBwL2xvY2tzL2E=</NextContinuationToken>"),
+      ::testing::ElementsAre("b"));
+  EXPECT_THAT(list_with(""), ::testing::ElementsAre(::testing::HasSubstr(
+                                 "no new NextContinuationToken")));
 }
 
 TEST_F(S3Test, AWriteWithAKmsKeyIsSignedRightly) {
