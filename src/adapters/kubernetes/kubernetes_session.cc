@@ -123,12 +123,25 @@ absl::Status KubernetesSession::CheckNamespace() {
   return absl::OkStatus();
 }
 
+// Nothing retries a failed list, so each page outlasts some throttling. Send
+// waits for the Retry-After, or fails if that is long.
+absl::StatusOr<HttpReply> KubernetesSession::ReadPage(
+    const std::string& token) {
+  constexpr int kSendsMax = 5;
+  for (int sends = 1;; ++sends) {
+    absl::StatusOr<HttpReply> reply = Send(
+        {"GET", collection_ + "?limit=50&continue=" + PercentEncoded(token)});
+    if (!reply.ok() || reply->status != 429 || sends == kSendsMax ||
+        reply->retry_after <= absl::ZeroDuration())
+      return reply;
+  }
+}
+
 absl::Status KubernetesSession::VisitLocks(const std::string&,
                                            LockVisitor visit) {
   absl::Status status = CheckNamespace();
   for (std::string next; status.ok();) {
-    const absl::StatusOr<HttpReply> reply = Send(
-        {"GET", collection_ + "?limit=50&continue=" + PercentEncoded(next)});
+    const absl::StatusOr<HttpReply> reply = ReadPage(next);
     if (!reply.ok()) return reply.status();
     const nlohmann::json page = ParseReply(reply->body);
     if (TextAt(page, {"kind"}) != "LeaseList")

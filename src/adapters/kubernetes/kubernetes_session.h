@@ -49,6 +49,7 @@ class KubernetesSession final : public ObjectSession {
                                                  const Object& before) override;
 
   absl::StatusOr<HttpReply> Send(HttpRequest request);
+  absl::StatusOr<HttpReply> ReadPage(const std::string& token);
   absl::StatusOr<Object> Call(const std::string& verb, const std::string& name,
                               std::string body);
   absl::StatusOr<Object> Interpret(const std::string& verb,

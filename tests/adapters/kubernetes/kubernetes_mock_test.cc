@@ -309,6 +309,25 @@ TEST(KubernetesReplyTest, A429WithAShortRetryAfterIsRepeatedOnce) {
   EXPECT_TRUE(Says(client.Get("key").status(), Code::kUnavailable, {"429"}));
 }
 
+TEST(KubernetesReplyTest, AListOutlastsSeveral429s) {
+  std::atomic<int> refusals{3};
+  const NonsenseServer server(
+      1,
+      [&](auto*, int, std::string_view said) {
+        const bool is_list = said.find("?limit=") != said.npos;
+        return is_list && refusals-- > 0
+                   ? HttpAnswer(429, "", "Retry-After: 1\r\n")
+                   : HttpAnswer(200, R"({"kind":"LeaseList","items":[]})");
+      },
+      /*hangs_up=*/false);
+  const StoreClient client(
+      absl::StrCat("kubernetes+http://127.0.0.1:", server.port(), "/shop"));
+  Awaiter<absl::StatusOr<std::vector<HeldLease>>> held;
+  client.locks()->ListHeld("", MonotonicTime::InfiniteFuture(), held.Done());
+  EXPECT_EQ(held.Wait().status(), absl::OkStatus());
+  EXPECT_EQ(refusals, -1);
+}
+
 TEST(KubernetesReplyTest, ARenewalDoesNotWaitForALongRetryAfter) {
   std::atomic<int> refusals{1};
   const NonsenseServer server(
