@@ -8,7 +8,7 @@
 parts="asan tsan proof fuzz debian packaging systems builds manual"
 # These run only by name. CONTRIBUTING.md says which are pieces of a part.
 named_stages="servers valkey mutants sim overload states models linking vcpkg conan \
-processors windows macos macos_intel ring lock txn toolchains tidy coverage"
+newest_etcd processors windows macos macos_intel ring lock txn toolchains tidy coverage"
 
 # Sets $budget, $chosen and TRIVET_FULL.
 parse_check_arguments() {

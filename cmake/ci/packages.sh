@@ -79,6 +79,38 @@ deps() {
     apt-get install -y -qq --no-install-recommends $missing
 }
 
+# own_apt_lists FOLDER: empties FOLDER, and writes an apt.conf there. With that
+# file, apt reads FOLDER/sources.list and leaves the machine's lists alone.
+own_apt_lists() {
+  rm -rf "$1"
+  mkdir -p "$1/lists/partial" "$1/cache"
+  cat >"$1/apt.conf" <<CONF
+Dir::Etc::SourceList "$1/sources.list";
+Dir::Etc::SourceParts "-";
+Dir::Etc::Trusted "/usr/share/keyrings/debian-archive-keyring.gpg";
+Dir::State::Lists "$1/lists";
+Dir::Cache "$1/cache";
+APT::Sandbox::User "root";
+CONF
+}
+
+# unpack_from_unstable NAME PACKAGE...: unpacks packages of Debian unstable into
+# build/NAME, without their dependencies.
+unpack_from_unstable() {
+  into=$PWD/build/$1
+  shift
+  own_apt_lists "$into"
+  as_root apt-get update -qq || :
+  # shellcheck disable=SC2016  # apt expands it.
+  apt-get indextargets --format 'deb $(REPO_URI) unstable main' 'Label: Debian' |
+    head -n 1 >"$into/sources.list"
+  (
+    cd "$into" && apt-get -c apt.conf update -qq &&
+      apt-get -c apt.conf download -qq "$@"
+  ) || fail "apt-get cannot download $* from Debian unstable"
+  for archive in "$into"/*.deb; do dpkg-deb -x "$archive" "$into"; done
+}
+
 # Debian's abseil is not instrumented: ThreadSanitizer does not see what its
 # mutexes order, and reports what is no race. So 'tsan' builds one of its own,
 # from the source package, which comes from where the machine has its packages
@@ -91,16 +123,7 @@ abseil_source() {
       "with TRIVET_DEPS=present; put it into build/abseil-source/abseil"
   fi
   say "getting the source of abseil"
-  rm -rf "$from"
-  mkdir -p "$from/lists/partial" "$from/cache"
-  cat >"$from/apt.conf" <<CONF
-Dir::Etc::SourceList "$from/sources.list";
-Dir::Etc::SourceParts "-";
-Dir::Etc::Trusted "/usr/share/keyrings/debian-archive-keyring.gpg";
-Dir::State::Lists "$from/lists";
-Dir::Cache "$from/cache";
-APT::Sandbox::User "root";
-CONF
+  own_apt_lists "$from"
   # shellcheck disable=SC2016  # Those are apt's own.
   line='deb-src $(REPO_URI) $(CODENAME) $(COMPONENT)'
   (

@@ -70,6 +70,16 @@ valkey() {
   run_tests valkey asan -L servers -R Redis -j "$server_jobs"
 }
 
+# Debian unstable has a newer etcd than conda-forge.
+newest_etcd() {
+  target=servers
+  build_asan
+  unpack_from_unstable newest-etcd etcd-server etcd-client
+  export TRIVET_ETCD_FOLDER="$PWD/build/newest-etcd/usr/bin"
+  say "$("$TRIVET_ETCD_FOLDER/etcd" --version | head -n 1)"
+  run_tests newest-etcd asan -L servers -R Etcd -j "$server_jobs"
+}
+
 # A seed gives the same history with clang and its sanitizers as with g++.
 same_histories() {
   target=trivet_sim

@@ -3,6 +3,7 @@
 #include "tests/servers/etcd_server.h"
 
 #include <algorithm>
+#include <cstdlib>
 #include <filesystem>
 #include <iterator>
 #include <memory>
@@ -33,6 +34,12 @@ EtcdServer::EtcdServer(int members, std::vector<std::string> arguments)
   EXPECT_TRUE(StartAll()) << "etcd does not start: " << members_.back()->said();
 }
 
+std::string EtcdServer::Program(const std::string& name) {
+  // NOLINTNEXTLINE(concurrency-mt-unsafe): no test sets this variable.
+  const char* const other = std::getenv("TRIVET_ETCD_FOLDER");
+  return (other != nullptr ? other : ServersFolder() + "/usr/bin") + "/" + name;
+}
+
 // None serves before most have begun.
 bool EtcdServer::StartAll() {
   const std::string scheme = std::find(arguments_.begin(), arguments_.end(),
@@ -49,7 +56,7 @@ bool EtcdServer::StartAll() {
     const std::string name = absl::StrCat("n", i);
     const std::string clients = absl::StrCat(scheme, ports_[i]);
     const std::string peers = absl::StrCat("http://127.0.0.1:", peer_ports_[i]);
-    std::vector<std::string> words = {ServersFolder() + "/usr/bin/etcd",
+    std::vector<std::string> words = {Program("etcd"),
                                       "--name",
                                       name,
                                       "--data-dir",
@@ -66,7 +73,7 @@ bool EtcdServer::StartAll() {
                                       absl::StrJoin(cluster, ",")};
     words.insert(words.end(), arguments_.begin(), arguments_.end());
     members_.push_back(std::make_unique<ServerProcess>(std::move(words)));
-    if (!members_.back()->Start("starting server...")) return false;
+    if (!members_.back()->Start("starting ")) return false;
   }
   return std::all_of(members_.begin(), members_.end(),
                      [](const auto& member) { return member->Await(kServes); });
@@ -104,8 +111,8 @@ std::vector<std::string> EtcdServer::Command(
     std::vector<std::string> words) const {
   const std::string endpoints =
       absl::StrCat("127.0.0.1:", absl::StrJoin(ports_, ",127.0.0.1:"));
-  std::vector<std::string> command = {ServersFolder() + "/usr/bin/etcdctl",
-                                      "--endpoints", endpoints};
+  std::vector<std::string> command = {Program("etcdctl"), "--endpoints",
+                                      endpoints};
   std::move(words.begin(), words.end(), std::back_inserter(command));
   return command;
 }

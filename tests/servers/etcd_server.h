@@ -22,6 +22,10 @@ class EtcdServer {
   // `arguments` are words of each member's command line.
   explicit EtcdServer(int members = 1, std::vector<std::string> arguments = {});
 
+  // Returns the path of "etcd" or "etcdctl": in the folder $TRIVET_ETCD_FOLDER,
+  // or else Debian's.
+  static std::string Program(const std::string& name);
+
   const std::vector<int>& ports() const { return ports_; }
 
   // Returns when the member serves clients, which takes a majority of them.

@@ -16,10 +16,10 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
-#include "absl/strings/str_cat.h"
 #include "etcd_messages.pb.h"
 #include "src/adapters/etcd/etcd_calls.h"
 #include "src/adapters/etcd/etcd_errors.h"
+#include "src/adapters/etcd/etcd_login.h"
 #include "src/adapters/etcd/etcd_settings.h"
 #include "src/adapters/etcd/etcd_watches.h"
 #include "src/internal/mutex.h"
@@ -35,8 +35,6 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 namespace {
-
-constexpr char kAuthenticate[] = "/etcdserverpb.Auth/Authenticate";
 
 // Rejects unprintable tokens, because gRPC aborts on an invalid header value.
 bool ParseToken(const std::string& bytes,
@@ -152,16 +150,11 @@ void EtcdClient::HandleResponse(PendingRequest pending,
 
 void EtcdClient::Authenticate(
     const std::shared_ptr<EtcdConnection>& connection) {
-  trivet_etcd::AuthenticateRequest login;
-  login.set_name(options_.username);
-  login.set_password(connection->password());
-  const EtcdCalls::Request request{connection, kAuthenticate,
-                                   login.SerializeAsString(), "",
-                                   options_.answer_timeout};
-  calls_.SendUnary(request, [this, connection](const grpc::Status& status,
-                                               const std::string& bytes) {
-    HandleLogin(connection, status, bytes);
-  });
+  calls_.SendUnary(
+      EtcdLogin(connection, options_),
+      [this, connection](const grpc::Status& status, const std::string& bytes) {
+        HandleLogin(connection, status, bytes);
+      });
 }
 
 void EtcdClient::HandleLogin(const std::shared_ptr<EtcdConnection>& connection,
@@ -176,9 +169,7 @@ void EtcdClient::HandleLogin(const std::shared_ptr<EtcdConnection>& connection,
   if (!succeeded && IsLoginRejected(status) && !IsFromLearner(status)) {
     // A new connection loads the password again.
     has_old_password = CredentialSource::Of(options_).password_changes();
-    refused = absl::UnauthenticatedError(
-        absl::StrCat("etcd at ", connection->endpoint(),
-                     " rejected the username or password"));
+    refused = EtcdLoginRejected(*connection);
     if (has_old_password) connector_.Drop(*connection, refused);
   } else if (status.ok() && !ParseToken(bytes, &response)) {
     refused = InvalidResponse();

@@ -22,6 +22,7 @@
 #include "etcd_messages.pb.h"
 #include "src/adapters/etcd/etcd_calls.h"
 #include "src/adapters/etcd/etcd_errors.h"
+#include "src/adapters/etcd/etcd_login.h"
 #include "src/adapters/etcd/etcd_settings.h"
 #include "src/internal/mutex.h"
 #include "src/internal/status.h"
@@ -49,8 +50,15 @@ constexpr ServerCheck kClusterCheck = {
 
 absl::Status WhyWithoutClusterId(const grpc::Status& status, uint64_t id) {
   if (id != 0) return absl::OkStatus();
-  return absl::UnknownError(status.ok() ? "MemberList has no cluster id"
+  return absl::UnknownError(status.ok() ? "the server reports no cluster id"
                                         : "the server refuses MemberList");
+}
+
+absl::Status WhyUnfit(const grpc::Status& status, const EtcdOptions& options,
+                      const EtcdConnection& connection) {
+  if (absl::StrContains(status.error_message(), "authentication failed"))
+    return EtcdLoginRejected(connection);
+  return EtcdError(status, options, connection.password());
 }
 
 }  // namespace
@@ -220,6 +228,27 @@ void EtcdConnector::Probe(const std::shared_ptr<EtcdConnection>& connection,
       {connection, kMemberList, "", "", std::min(patience, timeout_),
        /*needs_leader=*/patience < absl::InfiniteDuration()},
       [this, connection](const grpc::Status& status, const std::string& bytes) {
+        if (IsTokenError(status) && !options_.username.empty())
+          return ProbeByLogin(connection);
+        OnProbe(*connection, status, bytes);
+      });
+}
+
+// Since 3.4.42, 3.5.28 and 3.6.9, MemberList needs a login, and on some
+// releases an administrator's. The response to a login has the cluster's id
+// too.
+void EtcdConnector::ProbeByLogin(
+    const std::shared_ptr<EtcdConnection>& connection) {
+  loop_.progress().Add();
+  {
+    const MutexLock lock(&mu_);
+    if (stopped_ || probed_ != connection) return;
+    // The member is alive, but checks a password slowly by design.
+    choose_at_ = PollLoop::Now() + timeout_;
+  }
+  calls_->SendUnary(
+      EtcdLogin(connection, options_),
+      [this, connection](const grpc::Status& status, const std::string& bytes) {
         OnProbe(*connection, status, bytes);
       });
 }
@@ -230,7 +259,7 @@ void EtcdConnector::OnProbe(const EtcdConnection& connection,
   const MonotonicTime now = PollLoop::Now();
   if (status.ok()) loop_.progress().Add();
   // An error leaves the cluster id at 0.
-  trivet_etcd::MemberListResponse response;
+  trivet_etcd::AnyResponse response;
   const uint64_t id =
       response.ParseFromString(bytes) ? response.header().cluster_id() : 0;
   const grpc::StatusCode code = status.error_code();
@@ -248,7 +277,7 @@ void EtcdConnector::OnProbe(const EtcdConnection& connection,
   if (is_last_resort && dialer_.patience() < absl::InfiniteDuration()) {
     dialer_.Postpone(now);
   } else if (!is_fit) {
-    dialer_.Rejected(EtcdError(status, options_, connection.password()), now);
+    dialer_.Rejected(WhyUnfit(status, options_, connection), now);
   } else if (cluster_.Admit(connection.endpoint(), id)) {
     if (endpoints_.size() > 1)
       skipped_.Note(kClusterCheck, WhyWithoutClusterId(status, id));

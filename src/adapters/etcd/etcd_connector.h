@@ -85,6 +85,7 @@ class EtcdConnector final : public PollLoop::Client {
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void Probe(const std::shared_ptr<EtcdConnection>& connection,
              absl::Duration patience);
+  void ProbeByLogin(const std::shared_ptr<EtcdConnection>& connection);
   void OnProbe(const EtcdConnection& connection, const grpc::Status& status,
                const std::string& bytes);
   void KeepAlive(const std::shared_ptr<EtcdConnection>& connection);

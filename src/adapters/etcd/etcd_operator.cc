@@ -30,6 +30,7 @@ namespace {
 
 using trivet_etcd::LeaseTimeToLiveResponse;
 using trivet_etcd::RangeResponse;
+using trivet_etcd::TxnResponse;
 
 // Reads the keys page by page, and then each lock's holder and remaining time.
 struct EtcdListing : std::enable_shared_from_this<EtcdListing> {
@@ -54,16 +55,14 @@ struct EtcdListing : std::enable_shared_from_this<EtcdListing> {
     Send(EtcdClient::kRange, request, &EtcdListing::OnKeys);
   }
 
-  // An entry is NAME/ID and has a lease. Other keys are not of a lock.
+  // An entry is NAME/ID and has a lease. The lease is checked later, because
+  // etcd 3.7 omits it from a response with only keys.
   void OnKeys(const RangeResponse& page) {
     for (const trivet_etcd::KeyValue& entry : page.kvs()) {
-      if (entry.lease() == 0) continue;
       const std::optional<std::string> lock = keys.LockOf(entry.key());
-      if (lock.has_value() && absl::StartsWith(*lock, prefix) &&
-          locks.count(*lock) == 0 && limit.Admit(*lock))
+      if (lock.has_value() && absl::StartsWith(*lock, prefix))
         locks.insert(*lock);
     }
-    if (!limit.status().ok()) return std::move(done)(limit.status());
     if (!page.more() || page.kvs().empty()) return ReadHolders();
     ReadKeys(page.kvs().rbegin()->key() + '\0');
   }
@@ -91,15 +90,33 @@ struct EtcdListing : std::enable_shared_from_this<EtcdListing> {
     }
     if (is_last_lane) return Finish();
     const EtcdQueue queue(keys, lock);
-    client->Send<RangeResponse>(
-        EtcdClient::kRange, queue.First(),
-        [self = shared_from_this(), queue,
-         lock](const absl::StatusOr<RangeResponse>& first) {
-          const std::optional<LeaseHolder> holder =
-              first.ok() ? queue.HolderIn(*first) : std::nullopt;
-          if (!holder.has_value()) return self->ReadHolder(first.status());
-          self->ReadTime({lock, *holder}, queue.EntryIn(*first)->lease());
-        });
+    client->Send<TxnResponse>(EtcdClient::kTxn, queue.FirstIfLeased(),
+                              [self = shared_from_this(), queue,
+                               lock](const absl::StatusOr<TxnResponse>& txn) {
+                                if (!txn.ok() || txn->responses().empty())
+                                  return self->ReadHolder(txn.status());
+                                self->OnFirst(lock, queue, *txn);
+                              });
+  }
+
+  void OnFirst(const std::string& lock, const EtcdQueue& queue,
+               const TxnResponse& txn) {
+    RangeResponse first = txn.responses(0).range();
+    *first.mutable_header() = txn.header();  // Only this has the cluster's id.
+    const std::optional<LeaseHolder> holder = queue.HolderIn(first);
+    if (!holder.has_value()) return ReadHolder(absl::OkStatus());
+    const int64_t lease = queue.EntryIn(first)->lease();
+    // The leased key may belong to a lock whose name continues this one.
+    if ((queue.can_nest && lease == 0) || !Admit(lock))
+      return ReadHolder(absl::OkStatus());
+    ReadTime({lock, *holder}, lease);
+  }
+
+  bool Admit(const std::string& lock) {
+    const MutexLock guard(&mu);
+    const bool is_admitted = limit.Admit(lock);
+    error.Update(limit.status());
+    return is_admitted;
   }
 
   void Finish() {
@@ -132,9 +149,9 @@ struct EtcdListing : std::enable_shared_from_this<EtcdListing> {
   std::string prefix;
   std::string end;
   LockBackend::Done<std::vector<HeldLease>> done;
-  ListLimit limit;
 
   Mutex mu;  // Guards the rest while the lanes run.
+  ListLimit limit;
   int lanes = 0;
   absl::Status error;
   std::set<std::string> locks;

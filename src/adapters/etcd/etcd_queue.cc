@@ -137,6 +137,17 @@ RangeRequest EtcdQueue::First() const {
   return request;
 }
 
+TxnRequest EtcdQueue::FirstIfLeased() const {
+  TxnRequest txn;
+  Compare* const has_no_lease = txn.add_compare();
+  has_no_lease->set_target(Compare::LEASE);
+  has_no_lease->set_key(begin);
+  has_no_lease->set_range_end(end);
+  has_no_lease->set_lease(0);
+  *txn.add_failure()->mutable_range() = First();
+  return txn;
+}
+
 RangeRequest EtcdQueue::LastBefore(int64_t revision) const {
   RangeRequest request = First();
   request.set_sort_order(RangeRequest::DESCEND);

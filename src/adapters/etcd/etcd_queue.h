@@ -65,6 +65,10 @@ struct EtcdQueue {
   trivet_etcd::RangeRequest First() const;
   trivet_etcd::RangeRequest LastBefore(int64_t revision) const;
 
+  // Runs First only if a key in the range has a lease. Otherwise the keys are
+  // another program's data, which may be large.
+  trivet_etcd::TxnRequest FirstIfLeased() const;
+
   // Returns the entry in a response to First or LastBefore, or null.
   const trivet_etcd::KeyValue* EntryIn(
       const trivet_etcd::RangeResponse& response) const;

@@ -16,8 +16,9 @@ trivet_test(
 
 # Speaks as a server, in etcd's words.
 trivet_test(NAME etcd_hostile_test
-            SOURCES etcd_hostile_test.cc etcd_watch_order_test.cc
-            DEPS trivet::etcd absl::strings gRPC::grpc++ protobuf::libprotobuf
+            SOURCES etcd_hostile_test.cc etcd_keys_only_test.cc
+                    etcd_login_probe_test.cc etcd_watch_order_test.cc
+            DEPS ${deps} gRPC::grpc++ protobuf::libprotobuf
             LABELS servers)
 # A shared library does not export the messages.
 target_sources(etcd_hostile_test
@@ -25,6 +26,18 @@ target_sources(etcd_hostile_test
 target_include_directories(
   etcd_hostile_test SYSTEM
   PRIVATE $<TARGET_PROPERTY:trivet_etcd,BINARY_DIR>)
+
+if(TARGET trivet_etcd_mutants)
+  add_executable(etcd_mutants etcd_login_probe_test.cc ../databases/servers/planted_main.cc)
+  target_include_directories(etcd_mutants PRIVATE ${PROJECT_SOURCE_DIR})
+  target_compile_options(etcd_mutants PRIVATE ${TRIVET_TEST_OPTIONS})
+  target_link_libraries(etcd_mutants PRIVATE trivet_etcd_mutants GTest::gmock)
+  add_dependencies(servers etcd_mutants)
+  add_test(NAME Mutant.etcd_login_skips_check
+           COMMAND etcd_mutants etcd_login_skips_check
+                   --gtest_filter=*.TheMajorityIsChosenWithoutAWarning)
+  set_tests_properties(Mutant.etcd_login_skips_check PROPERTIES LABELS "servers;long" TIMEOUT 300)
+endif()
 
 if(TARGET trivet_embed)
   trivet_test(NAME etcd_on_a_host_test SOURCES etcd_on_a_host_test.cc

@@ -38,7 +38,7 @@ class EtcdProxyTest : public ::testing::Test {
     const int port = FreePort();
     const std::string address = absl::StrCat("127.0.0.1:", port);
     std::vector<std::string> words = {
-        ServersFolder() + "/usr/bin/etcd", kind, "start",
+        EtcdServer::Program("etcd"), kind, "start",
         absl::StrCat("--endpoints=127.0.0.1:", server_.ports()[0]),
         "--listen-addr=" + address};
     if (kind == "grpc-proxy") {

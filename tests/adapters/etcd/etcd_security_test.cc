@@ -32,7 +32,7 @@ const LeaseKey kJob = {"job", "lease", "host"};
 
 class EtcdUsersTest : public ::testing::Test {
  protected:
-  EtcdUsersTest() {
+  explicit EtcdUsersTest(int members = 1) : server_(members) {
     server_.Run({"user", "add", "root:r00t"});
     server_.Run({"user", "grant-role", "root", "root"});
     server_.Run({"user", "add", "me:s3cret"});
@@ -77,6 +77,21 @@ TEST_F(EtcdUsersTest, WhoIsNobodyIsToldSo) {
   status = Acquire(Open(options_).get(), kJob, kTtl).status();
   EXPECT_TRUE(absl::IsUnauthenticated(status)) << status;
   EXPECT_THAT(std::string(status.message()), Not(HasSubstr("wr0ng")));
+}
+
+class EtcdClusterUsersTest : public EtcdUsersTest {
+ protected:
+  EtcdClusterUsersTest() : EtcdUsersTest(3) {}
+};
+
+TEST_F(EtcdClusterUsersTest, ALoginCausesNoWarning) {
+  const auto backend = Open(options_);
+  EXPECT_NE(TokenOf(AcquireWhenUp(backend.get(), kJob, kTtl)), 0U);
+  EXPECT_THAT(backend->SafetyWarnings(), ::testing::IsEmpty());
+  options_.password = "wr0ng";
+  const absl::Status status =
+      Acquire(Open(options_).get(), kJob, kTtl).status();
+  EXPECT_TRUE(absl::IsUnauthenticated(status)) << status;
 }
 
 // It forgets its tokens when it ends, and takes none from before a change of
