@@ -136,7 +136,8 @@ Contest::Side WithRunLocked(Redis* redis) {
 // As the backend's Acquire sends them with default options.
 constexpr char kRetention[] = "3600000";
 Words AcquireArguments() {
-  return {"60000", "bench", "1", kRetention, "", "", "3660000", "a-run"};
+  return {"60000", "bench", kRetention, "", "", "60000",
+          "held",  "a-run", "3600000",  "", "a-run"};
 }
 
 // Makes the command that runs `script` for a lock.
@@ -161,7 +162,7 @@ Contest::Side WithOurScripts(Hiredis* raw) {
   return raw->AcquireAndRelease(
       Runs(raw, internal::AcquireScript(), "me", AcquireArguments()),
       Runs(raw, internal::ReleaseScript(), "me",
-           {"released", kRetention, "a-run"}));
+           {"released", kRetention, "", "a-run"}));
 }
 
 Contest::Side RawHandOver(Redis* redis) {
@@ -175,7 +176,7 @@ Contest::Side RawHandOver(Redis* redis) {
     };
     const auto release = [&](const char* holder, const char* channel) {
       return Runs(&redis->raw, internal::ReleaseScript(), holder,
-                  {channel, kRetention, "a-run"})(lock);
+                  {channel, kRetention, "", "a-run"})(lock);
     };
     absl::Duration taken;
     for (int i = 0; i < times; ++i) {

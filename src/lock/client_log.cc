@@ -17,6 +17,7 @@
 #include "src/internal/quoted.h"
 #include "src/internal/runbooks.h"
 #include "src/internal/status.h"
+#include "src/lock/grace_period.h"
 #include "src/lock/observation.h"
 #include "trivet/host/event_log.h"
 #include "trivet/host/monotonic_time.h"
@@ -59,7 +60,7 @@ const char* EventNameOf(Observation::Kind kind) {
     case Observation::Kind::kFailedAttempt:
       return "failed_attempt";
     case Observation::Kind::kGraceRefusal:
-      return "grace_period";
+      return kGraceEvent;
     case Observation::Kind::kLoss:
       break;
   }

@@ -29,6 +29,9 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
+// The name of the event that a LockClient logs during a grace period.
+inline constexpr char kGraceEvent[] = "grace_period";
+
 class TRIVET_EXPORT GracePeriod {
  public:
   // Returns for how long after the takeover an Acquire of a free lock is

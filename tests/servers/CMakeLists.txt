@@ -29,5 +29,14 @@ target_link_libraries(trivet_test_servers
 # Tests read the stores' clock, which no shared library exports.
 target_link_libraries(trivet_test_servers PRIVATE trivet_io)
 
+# Redis loads this library, so it must not need a sanitizer's runtime.
+add_library(long_uptime MODULE long_uptime.cc)
+target_compile_features(long_uptime PRIVATE cxx_std_17)
+target_compile_options(long_uptime PRIVATE -fno-sanitize=all -fvisibility=default)
+target_link_options(long_uptime PRIVATE -fno-sanitize=all)
+set_target_properties(long_uptime PROPERTIES LIBRARY_OUTPUT_DIRECTORY
+                                             ${CMAKE_CURRENT_BINARY_DIR})
+add_dependencies(trivet_test_servers long_uptime)
+
 trivet_test(NAME free_port_test SOURCES free_port_test.cc
             DEPS trivet::host trivet_test_servers)

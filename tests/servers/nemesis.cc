@@ -161,7 +161,8 @@ class Run {
       CheckFree(NameOfResource(i));
     }
     CheckFree(NemesisLock(kNemesisSharedLock));
-    if (losses_.empty() && result_.periods != static_cast<int>(periods_.size()))
+    if (!may_repeat_jobs_ &&
+        result_.periods != static_cast<int>(periods_.size()))
       result_.violations.Add("Once", "a period ran twice");
     return std::move(result_);
   }
@@ -362,6 +363,7 @@ class Run {
     ServeFor(std::max(fault.duration_min, Random(kFaultMin, kFaultMax)));
     fault.end();
     if (fault.loses_data) losses_.push_back({begun_at, Now()});
+    if (fault.loses_data || fault.forgets_jobs) may_repeat_jobs_ = true;
   }
 
   void KillAll() {
@@ -392,6 +394,7 @@ class Run {
   std::vector<Client> clients_;
   std::vector<Resource::Belief> losses_;  // Of data.
   size_t own_faults_tried_ = 0;
+  bool may_repeat_jobs_ = false;
   bool ending_ = false;
   bool failed_ = false;
 };

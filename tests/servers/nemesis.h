@@ -56,6 +56,10 @@ class NemesisSubject {
 
     // `end` comes no earlier.
     absl::Duration duration_min = absl::ZeroDuration();
+
+    // The store loses its latest writes, so a job may run twice. Unlike with
+    // `loses_data`, holders must still exclude each other.
+    bool forgets_jobs = false;
   };
 
   virtual ~NemesisSubject() = default;

@@ -31,6 +31,10 @@ void RedisServer::Start() {
       "--dir",   folder_.path(), "--save",    "",       "--daemonize",
       "no"};
   words.insert(words.end(), arguments_.begin(), arguments_.end());
+  if (!shows_real_uptime_) {
+    words.insert(words.begin(), {"/usr/bin/env", "LD_PRELOAD=" TRIVET_BUILD
+                                                 "/liblong_uptime.so"});
+  }
   process_ = std::make_unique<ServerProcess>(std::move(words));
   ASSERT_TRUE(process_->Start("Ready to accept connections"))
       << "Redis does not start: " << process_->said();

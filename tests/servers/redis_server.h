@@ -35,6 +35,10 @@ class RedisServer {
   void Pause() { process_->Pause(); }
   void Continue() { process_->Continue(); }
 
+  // The server reports an uptime of years, so that tests need not wait for its
+  // grace period. This call switches that off for all later starts.
+  void ShowRealUptime() { shows_real_uptime_ = true; }
+
   // REQUIRES: it does not run. Forgets all that it has ever written.
   void LoseData();
 
@@ -42,6 +46,7 @@ class RedisServer {
   const TempDir folder_;
   const std::vector<std::string> arguments_;
   int port_ = 0;  // The same after the first start.
+  bool shows_real_uptime_ = false;
   std::unique_ptr<ServerProcess> process_;
 };
 

@@ -1,12 +1,14 @@
 # SPDX-License-Identifier: Apache-2.0
 trivet_library(
   NAME redis
-  SOURCES redis_choice.cc
+  SOURCES redis_acquire_script.cc
+          redis_choice.cc
           redis_client.cc
           redis_confirmations.cc
           redis_connection.cc
           redis_discovery.cc
           redis_fence.cc
+          redis_find_held.cc
           redis_info.cc
           redis_keys.cc
           redis_lock_backend.cc
@@ -18,6 +20,7 @@ trivet_library(
           redis_scan.cc
           redis_scripts.cc
           redis_settings.cc
+          redis_takeover.cc
           redis_topology.cc
   PRIVATE_LIBRARIES io stream
   HEADERS adapters/redis

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The constants on which the safety of a planned failover of Redis depends,
-// each with what breaks beyond it.
+// The constants on which the safety of a restart or a planned failover of Redis
+// depends, each with what breaks beyond it.
 
 #ifndef TRIVET_SRC_ADAPTERS_REDIS_ASSUMPTIONS_H_
 #define TRIVET_SRC_ADAPTERS_REDIS_ASSUMPTIONS_H_
@@ -12,6 +12,12 @@
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
+
+// After an empty server's first request, a client that has known an earlier
+// server at that address reconnects within this time. The time exceeds the
+// longest pause between two attempts to connect. Beyond it, the server counts
+// as new, and grants locks whose holders it has forgotten.
+inline constexpr absl::Duration kWitnessesArriveWithin = absl::Seconds(3);
 
 // A promotion reaches the other Sentinels within this time. It matters only if
 // some Sentinel cannot be asked. Beyond it, the promoted replica is skipped as

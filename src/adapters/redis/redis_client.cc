@@ -6,6 +6,7 @@
 #include <sys/poll.h>
 
 #include <algorithm>
+#include <array>
 #include <deque>
 #include <functional>
 #include <optional>
@@ -20,6 +21,7 @@
 #include "absl/time/time.h"
 #include "src/adapters/redis/redis_connection.h"
 #include "src/adapters/redis/redis_info.h"
+#include "src/adapters/redis/redis_keys.h"
 #include "src/adapters/redis/redis_replicas.h"
 #include "src/adapters/redis/redis_reply.h"
 #include "src/adapters/redis/redis_scripts.h"
@@ -52,13 +54,17 @@ RedisClient::RedisClient(const RedisOptions* options, const RedisTarget& target,
                          ProgressCounter progress)
     : loop_(loop),
       in_cluster_(target.role == RedisTarget::Role::kClusterNode),
+      high_water_key_(RedisKeys{false, false, options->prefix + kRedisPrefix}
+                          .Of("", 4)
+                          .back()),
       check_interval_(target.role == RedisTarget::Role::kSentinel
                           ? absl::InfiniteDuration()
                           : KeepAliveInterval(options->answer_timeout)),
       ask_discovery_(std::move(ask_discovery)),
       progress_(std::move(progress)),
       connection_(*options, target, RedisConnection::Kind::kCommands),
-      confirmations_(options->min_replicas, ask_discovery_ != nullptr) {}
+      confirmations_(options->min_replicas, ask_discovery_ != nullptr),
+      takeover_(*options) {}
 
 void RedisClient::SetView(const RedisMasterView& view) {
   const MutexLock lock(&mu_);
@@ -156,12 +162,17 @@ void RedisClient::Send(Request request, std::vector<Completion>* completions) {
       Defer(&request, completions))
     return;
   std::vector<std::string_view> words;
-  words.reserve(request.words.size() + 3);
+  words.reserve(request.words.size() + 6);
   if (script != nullptr) {
     words = {request.send_text ? "EVAL" : "EVALSHA",
              request.send_text ? script->text : script->sha1};
   }
   words.insert(words.end(), request.words.begin(), request.words.end());
+  std::array<std::string, 3> takeover;
+  if (script != nullptr && script->takes_takeover) {
+    takeover = takeover_.Arguments(PollLoop::Now());
+    words.insert(words.end(), takeover.begin(), takeover.end());
+  }
   if (script != nullptr) words.push_back(connection_.info().run_id);
   if (request.timeout < absl::InfiniteDuration())
     connection_.answer_timeout().Shorten(request.timeout, PollLoop::Now());
@@ -229,6 +240,16 @@ absl::Status RedisClient::HandleOwnReply(Purpose purpose,
                                           : absl::OkStatus();
 }
 
+void RedisClient::NoticeTakeover(MonotonicTime now,
+                                 std::vector<Completion>* completions) {
+  if (!takeover_.OnInfo(connection_.info(), now)) return;
+  Request witness;
+  witness.script = &WitnessScript();
+  witness.words = {"1", high_water_key_};
+  witness.send_text = true;  // A new server has no script yet.
+  Send(std::move(witness), completions);
+}
+
 void RedisClient::FailSent(const absl::Status& why,
                            std::vector<Completion>* completions) {
   infos_due_ = 0;
@@ -246,7 +267,7 @@ void RedisClient::Fail(std::deque<Request>* requests, const absl::Status& why,
 
 std::vector<std::string> RedisClient::warnings() {
   const MutexLock lock(&mu_);
-  std::vector<std::string> all = connection_.info().Warnings();
+  std::vector<std::string> all = connection_.info().warnings;
   if (std::string last = confirmations_.Warning(); !last.empty())
     all.push_back(std::move(last));
   for (std::string& one : all)
@@ -346,6 +367,9 @@ std::vector<RedisClient::Completion> RedisClient::Advance(int events) {
   if (!unusable.ok() && progress.lost.ok()) {
     progress.lost = connection_.Disconnect(unusable, now);
   }
+  // A proxy can change its server and keep the connection, so every INFO
+  // counts.
+  if (connection_.is_up()) NoticeTakeover(now, &completions);
   if (!progress.lost.ok()) {
     FailSent(progress.lost, &completions);
   } else if (progress.came_up) {

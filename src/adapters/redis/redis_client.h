@@ -38,6 +38,7 @@
 #include "src/adapters/redis/redis_reply.h"
 #include "src/adapters/redis/redis_scripts.h"
 #include "src/adapters/redis/redis_settings.h"
+#include "src/adapters/redis/redis_takeover.h"
 #include "src/internal/mutex.h"
 #include "src/internal/progress_counter.h"
 #include "src/io/endpoint.h"
@@ -52,7 +53,8 @@ namespace internal {
 
 struct RedisRequest {
   // If set, `words` are the key count, the keys and the arguments. The client
-  // appends the server's run_id. Otherwise they are a whole command.
+  // appends the takeover and the server's run_id. Otherwise they are a whole
+  // command.
   const RedisScript* script = nullptr;
   std::vector<std::string> words;
   size_t lease_id_at = 0;  // In `words`. Errors do not show it.
@@ -121,6 +123,8 @@ class RedisClient final : public PollLoop::Client {
   absl::Status HandleOwnReply(Purpose purpose, const redisReply& reply,
                               std::vector<Completion>* completions)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  void NoticeTakeover(MonotonicTime now, std::vector<Completion>* completions)
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   bool HasCallers() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   MonotonicTime NextInfoAt() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void FailSent(const absl::Status& why, std::vector<Completion>* completions)
@@ -130,6 +134,7 @@ class RedisClient final : public PollLoop::Client {
 
   PollLoop* const loop_;
   const bool in_cluster_;
+  const std::string high_water_key_;  // Of a single server.
   const absl::Duration check_interval_;
   const std::function<void()> ask_discovery_;
   ProgressCounter progress_;
@@ -140,6 +145,7 @@ class RedisClient final : public PollLoop::Client {
   std::deque<Request> sent_ ABSL_GUARDED_BY(mu_);
   std::deque<Request> unsent_ ABSL_GUARDED_BY(mu_);  // Until connected.
   RedisConfirmations confirmations_ ABSL_GUARDED_BY(mu_);
+  RedisTakeover takeover_ ABSL_GUARDED_BY(mu_);
   MonotonicTime check_at_ ABSL_GUARDED_BY(mu_);
   int infos_due_ ABSL_GUARDED_BY(mu_) = 0;
 };

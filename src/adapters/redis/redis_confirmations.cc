@@ -39,7 +39,8 @@ constexpr absl::Duration kRepeatedWaitMax = absl::Milliseconds(300);
 constexpr absl::Duration kForbiddenWaitRetry = absl::Seconds(1);
 
 bool IsRelease(const RedisScript& script) {
-  return &script == &ReleaseScript() || &script == &ReleaseLeaseScript();
+  return &script == &ReleaseScript() || &script == &ReleaseFenceScript() ||
+         &script == &ReleaseLeaseScript();
 }
 
 absl::Status WithoutWaitError(const absl::Status& refusal) {

@@ -201,9 +201,9 @@ absl::Status RedisConnection::HandleHandshakeReply(const redisReply& reply) {
 
 absl::Status RedisConnection::CheckServer(const redisReply& reply) {
   absl::StatusOr<RedisInfo> parsed =
-      IsRefusal(reply)
-          ? RedisInfo::OfRefusal(StatusOf(reply, password_))
-          : RedisInfo::Parse(TextOf(reply).value_or(""), target_.role);
+      IsRefusal(reply) ? RedisInfo::OfRefusal(StatusOf(reply, password_))
+                       : RedisInfo::Parse(TextOf(reply).value_or(""),
+                                          target_.role, options_.layout);
   if (!parsed.ok()) return parsed.status();
   // A replica is accepted if it is the only server, because it still answers
   // Inspect. In a cluster, a replica redirects requests to its master.
@@ -214,9 +214,9 @@ absl::Status RedisConnection::CheckServer(const redisReply& reply) {
     return absl::UnavailableError("the server is a replica");
   }
   if (options_.strict && target_.role != Role::kSentinel &&
-      !parsed->risks.empty()) {
+      !parsed->warnings.empty()) {
     return absl::InvalidArgumentError(
-        "the option strict refuses this server: " + parsed->risks.front());
+        "the option strict refuses this server: " + parsed->warnings.front());
   }
   info_ = *std::move(parsed);
   return absl::OkStatus();

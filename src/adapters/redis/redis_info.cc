@@ -2,6 +2,7 @@
 
 #include "src/adapters/redis/redis_info.h"
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <map>
@@ -11,13 +12,16 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
+#include "absl/time/time.h"
 #include "src/adapters/redis/redis_replicas.h"
 #include "src/adapters/redis/redis_settings.h"
 #include "src/internal/quoted.h"
 #include "src/io/endpoint.h"
+#include "trivet/adapters/redis/redis_options.h"
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
@@ -56,30 +60,73 @@ absl::Status CheckMode(const std::string& mode, RedisTarget::Role role) {
   return absl::OkStatus();
 }
 
-std::vector<std::string> RisksIn(std::string_view info, Role role) {
-  std::vector<std::string> risks;
-  const std::string policy = FieldOf(info, "maxmemory_policy");
-  if (policy.empty()) {
-    risks.emplace_back(
-        "INFO hides maxmemory-policy, so the server may evict a lease while "
-        "it is held; check that the policy is noeviction, or keep the memory "
-        "from filling up");
-  } else if (policy != "noeviction" && FieldOf(info, "maxmemory") != "0") {
-    risks.push_back(absl::StrCat(
+absl::Status CheckEviction(std::string_view text, RedisLayout layout,
+                           RedisInfo* info) {
+  const std::string policy = FieldOf(text, "maxmemory_policy");
+  if (policy == "noeviction" || FieldOf(text, "maxmemory") == "0")
+    return absl::OkStatus();
+  if (absl::StartsWith(policy, "allkeys-")) {
+    return absl::InvalidArgumentError(absl::StrCat(
         "maxmemory-policy ", Quoted(policy),
-        " can evict a lease while it is held; set it to noeviction"));
+        " can evict a held lock, which then gets two holders; set it to "
+        "noeviction or a volatile-* policy, or keep the locks on another "
+        "server"));
   }
-  if (role != Role::kSingleServer) return risks;
-  if (FieldOf(info, "slave_read_only") == "0") {
-    risks.emplace_back(
+  if (!absl::StartsWith(policy, "volatile-")) {
+    info->warnings.push_back(absl::StrCat(
+        policy.empty() ? "INFO hides maxmemory-policy"
+                       : "maxmemory-policy " + Quoted(policy) + " is unknown",
+        ", so the server may evict a lease while it is held; check that it "
+        "evicts only keys with an expiry, or keep the memory from filling up"));
+  } else if (layout == RedisLayout::kPlain) {
+    info->warnings.push_back(absl::StrCat(
+        "maxmemory-policy ", Quoted(policy),
+        " can evict a lease while it is held, and other libraries then take "
+        "the lock; set it to noeviction"));
+  }
+  return absl::OkStatus();
+}
+
+absl::Status CheckIsOnlyMaster(std::string_view text, RedisInfo* info) {
+  if (FieldOf(text, "slave_read_only") == "0") {
+    return absl::InvalidArgumentError(
         "the server is a writable replica, so its master grants the same "
         "locks; connect to the master");
-  } else if (FieldOf(info, "role").empty()) {
-    risks.emplace_back(
+  }
+  if (FieldOf(text, "role").empty()) {
+    info->warnings.emplace_back(
         "INFO hides the server's role, so it may be a writable replica whose "
         "master grants the same locks; check that it is the only master");
   }
-  return risks;
+  return absl::OkStatus();
+}
+
+// A master that has started from a snapshot shows a second replication id too,
+// but has received no bytes from a master.
+std::string FormerMasterIn(std::string_view text, Role role) {
+  if (FieldOf(text, "role") == "slave") return FieldOf(text, "master_replid");
+  std::string id = FieldOf(text, "master_replid2");
+  const std::string received = FieldOf(text, "total_net_repl_input_bytes");
+  // Without that number, assume whichever takeover begins a grace period.
+  const bool was_replica =
+      received.empty() ? role == Role::kSingleServer : received != "0";
+  if (!was_replica || id.find_first_not_of('0') == id.npos) id.clear();
+  return id;
+}
+
+void ReadTakeover(std::string_view text, Role role, RedisInfo* info) {
+  // Redis subtracts two times in whole seconds, which can add nearly one.
+  int64_t seconds = 0;
+  if (absl::SimpleAtoi(FieldOf(text, "uptime_in_seconds"), &seconds))
+    info->uptime = absl::Seconds(std::max<int64_t>(seconds, 1) - 1);
+  info->former_master = FormerMasterIn(text, role);
+  if (info->run_id.empty() || info->run_id == "0" ||
+      info->uptime == absl::InfiniteDuration()) {
+    info->warnings.emplace_back(
+        "INFO hides run_id or the uptime, so trivet cannot notice that the "
+        "server has restarted and forgotten its leases; protect your data with "
+        "fences, and never set the server's clock back");
+  }
 }
 
 }  // namespace
@@ -87,25 +134,16 @@ std::vector<std::string> RisksIn(std::string_view info, Role role) {
 RedisInfo RedisInfo::OfRefusal(const absl::Status& refusal) {
   RedisInfo info;
   info.refusal = refusal;
-  info.risks = {absl::StrCat(
+  info.warnings = {absl::StrCat(
       "INFO fails (", refusal.message(),
       "), so trivet cannot tell whether the server evicts leases, is a "
       "replica, has replicas or has restarted; allow +info")};
   return info;
 }
 
-std::vector<std::string> RedisInfo::Warnings() const {
-  std::vector<std::string> warnings = risks;
-  if (hides_restarts) {
-    warnings.emplace_back(
-        "INFO hides run_id, so a fencing token can repeat if the server "
-        "restarts with a clock that is behind; never set that clock back");
-  }
-  return warnings;
-}
-
 absl::StatusOr<RedisInfo> RedisInfo::Parse(std::string_view text,
-                                           RedisTarget::Role role) {
+                                           RedisTarget::Role role,
+                                           RedisLayout layout) {
   RedisInfo info;
   info.run_id = FieldOf(text, "run_id");
   const std::string version = FieldOf(text, "redis_version");
@@ -126,8 +164,10 @@ absl::StatusOr<RedisInfo> RedisInfo::Parse(std::string_view text,
         absl::StrCat("version ", Quoted(version),
                      " is too old; use Redis 7.0 or newer, or Valkey"));
   }
-  info.hides_restarts = info.run_id.empty() || info.run_id == "0";
-  info.risks = RisksIn(text, role);
+  fit = CheckEviction(text, layout, &info);
+  if (role == Role::kSingleServer) fit.Update(CheckIsOnlyMaster(text, &info));
+  if (!fit.ok()) return fit;
+  ReadTakeover(text, role, &info);
   info.replication = ParseRedisReplication(text);
   return info;
 }

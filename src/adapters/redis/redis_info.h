@@ -11,8 +11,10 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "absl/time/time.h"
 #include "src/adapters/redis/redis_replicas.h"
 #include "src/adapters/redis/redis_settings.h"
+#include "trivet/adapters/redis/redis_options.h"
 #include "trivet/config.h"
 
 namespace trivet {
@@ -20,25 +22,29 @@ TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 struct RedisInfo {
-  // kUnimplemented: the server does not fit `role`, or is older than 7.0.
+  // kUnimplemented: the server does not fit the role, or is older than 7.0.
+  // kInvalidArgument: a setting of the server gives a lock two holders.
   // kUnavailable: `text` is not from Redis.
   static absl::StatusOr<RedisInfo> Parse(std::string_view text,
-                                         RedisTarget::Role role);
+                                         RedisTarget::Role role,
+                                         RedisLayout layout);
 
   // For a server that has refused INFO with the error `refusal`.
   static RedisInfo OfRefusal(const absl::Status& refusal);
-
-  // Returns `risks`, and every other protection that is missing.
-  std::vector<std::string> Warnings() const;
 
   // Changes with every start of the server. Some hosted services omit it.
   // Tokens then follow the clock alone, as they do on other servers without a
   // restart.
   std::string run_id;
-  bool hides_restarts = false;
+  // The server has run for at least this long. Infinite if INFO hides that.
+  absl::Duration uptime = absl::InfiniteDuration();
+  // If the server has been a replica since its start: the replication id of its
+  // last master. The server's own id would not identify a promotion, because it
+  // also changes when a first replica connects.
+  std::string former_master;
 
-  // Settings that can give a lock two holders, or that the server hides.
-  std::vector<std::string> risks;
+  // What trivet cannot verify or prevent. The option `strict` refuses each.
+  std::vector<std::string> warnings;
   absl::Status refusal;
   RedisReplication replication;
 };

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "src/internal/crc32c.h"
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
@@ -67,20 +68,28 @@ std::vector<std::string> RedisKeys::Of(const std::string& lock,
   return keys;
 }
 
-// In the plain layout, the pattern matches the fences, because a lease's key
-// cannot be told from the application's own keys.
+std::string RedisKeys::HeldListOf(std::string_view lock) const {
+  if (cluster) return "held";
+  return absl::StrCat("held", Crc32c(lock) % kRedisHeldLists);
+}
+
+// The pattern matches both "lease" and "fence", because an eviction can leave
+// either key alone. In the plain layout, it matches only the fences, because a
+// lease's key cannot be told from the application's own keys.
 std::string RedisKeys::PatternOf(const std::string& prefix) const {
-  return absl::StrCat(LiteralPattern(base), cluster ? "{*}:" : "",
-                      plain ? "plain-fence:" : "lease:", LiteralPattern(prefix),
-                      "*");
+  return absl::StrCat(
+      LiteralPattern(base), cluster ? "{*}:" : "",
+      plain ? "plain-fence:" : "[lf]e[an][sc]e:", LiteralPattern(prefix), "*");
 }
 
 std::optional<std::string> RedisKeys::LockOf(std::string_view key) const {
-  const std::string_view kind = plain ? ":plain-fence:" : ":lease:";
-  const size_t at = key.find(kind, base.size() - 1);
-  if (at == key.npos) return std::nullopt;
-  std::string lock(key.substr(at + kind.size()));
-  if (lock.empty() || Of(lock, 2)[plain ? 1 : 0] != key) return std::nullopt;
+  size_t end = base.size() - 1;
+  if (cluster) end = key.find(':', end + 1);
+  if (end != key.npos) end = key.find(':', end + 1);
+  if (end == key.npos) return std::nullopt;
+  std::string lock(key.substr(end + 1));
+  const std::vector<std::string> own = Of(lock, 2);
+  if (lock.empty() || (key != own[0] && key != own[1])) return std::nullopt;
   return lock;
 }
 

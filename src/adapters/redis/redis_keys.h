@@ -23,6 +23,7 @@ namespace internal {
 
 inline constexpr char kRedisPrefix[] = "trivet:";
 inline constexpr int kRedisSlots = 16384;
+inline constexpr int kRedisHeldLists = 1024;
 
 // As CLUSTER KEYSLOT.
 TRIVET_EXPORT int RedisSlotOf(std::string_view key);
@@ -32,7 +33,11 @@ struct TRIVET_EXPORT RedisKeys {
   // REQUIRES: `count` is 2 to 4.
   std::vector<std::string> Of(const std::string& lock, size_t count) const;
 
-  // PatternOf returns a SCAN pattern that matches one key of each lock that
+  // Returns the field of the high-water mark that lists the lock's fence while
+  // it has no expiry. In a cluster, each slot has one such list.
+  std::string HeldListOf(std::string_view lock) const;
+
+  // PatternOf returns a SCAN pattern that matches a key of each lock that
   // starts with `prefix` and may be held. LockOf returns the lock of such a
   // key.
   std::string PatternOf(const std::string& prefix) const;

@@ -19,6 +19,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "absl/types/span.h"
+#include "src/adapters/redis/redis_find_held.h"
 #include "src/adapters/redis/redis_keys.h"
 #include "src/adapters/redis/redis_migration.h"
 #include "src/adapters/redis/redis_notifications.h"
@@ -32,7 +33,9 @@
 #include "src/io/background_log.h"
 #include "src/io/poll_loop.h"
 #include "src/lock/backend_checks.h"
+#include "src/lock/grace_period.h"
 #include "src/lock/inspect_all.h"
+#include "src/lock/jobs/job_names.h"
 #include "src/lock/lease_timing.h"
 #include "src/store/lease_checks.h"
 #include "trivet/adapters/redis/redis_options.h"
@@ -44,9 +47,11 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace {
 
+using internal::InvalidScriptReplyError;
 using internal::kRedisPrefix;
 using internal::PollLoop;
 using internal::RedisNotifications;
+using internal::RedisRefusal;
 using internal::RedisReply;
 using internal::RedisRouter;
 using internal::RedisScript;
@@ -56,25 +61,22 @@ int64_t InMilliseconds(absl::Duration ttl) {
   return absl::ToInt64Milliseconds(absl::Ceil(ttl, absl::Milliseconds(1)));
 }
 
-absl::Status InvalidReplyError() {
-  return absl::DataLossError("Redis: a lock script returned an invalid reply");
-}
+// Why the Acquire script has refused a lock, and for how long.
+struct Refusal {
+  RedisRefusal kind = RedisRefusal::kPlain;
+  absl::Duration left;
+};
 
-// Reads what a reply of the Acquire script means for waiters. A lease that
-// never expires counts as one with the maximum ttl.
-RedisNotifications::Outlook ParseOutlook(const redisReply& reply,
-                                         absl::Duration ttl) {
+// A grant gives `ttl`. A lease that never expires counts as one with the
+// maximum ttl.
+Refusal ParseRefusal(const redisReply& reply, absl::Duration ttl) {
   const absl::Span<redisReply* const> parts = internal::ElementsOf(reply);
-  if (parts.size() != 3 || internal::IntOf(*parts[0]) != 0) return {ttl};
+  if (parts.size() != 3 || internal::IntOf(*parts[0]) != 0)
+    return {RedisRefusal::kPlain, ttl};
   const int64_t left = internal::IntOf(*parts[1]).value_or(-1);
-  return {left < 0 ? internal::kStoreTtlMax : absl::Milliseconds(left),
-          /*has_reserved=*/internal::IntOf(*parts[2]) == 1};
+  return {static_cast<RedisRefusal>(internal::IntOf(*parts[2]).value_or(0)),
+          left < 0 ? internal::kStoreTtlMax : absl::Milliseconds(left)};
 }
-
-// The generation for a Redis that has not stored one yet. It can be a constant,
-// because tokens follow the server's clock and so stay comparable after a loss
-// of data. Other stores have the generation 0.
-constexpr char kFirstGeneration[] = "1";
 
 // Parses a reply of the Acquire or Renew script.
 absl::StatusOr<Grant> ParseGrant(const redisReply& reply, absl::Duration ttl) {
@@ -82,11 +84,11 @@ absl::StatusOr<Grant> ParseGrant(const redisReply& reply, absl::Duration ttl) {
   const std::optional<int64_t> granted =
       parts.empty() ? std::nullopt : internal::IntOf(*parts[0]);
   if (granted == 0) return std::nullopt;
-  if (granted != 1 || parts.size() != 3) return InvalidReplyError();
+  if (granted != 1 || parts.size() != 3) return InvalidScriptReplyError();
   const std::optional<uint64_t> token = internal::NumberIn(*parts[1]);
   const std::optional<uint64_t> generation = internal::NumberIn(*parts[2]);
   if (!token.has_value() || *token == 0 || !generation.has_value()) {
-    return InvalidReplyError();
+    return InvalidScriptReplyError();
   }
   return LeaseGrant{{*generation, *token}, ttl};
 }
@@ -94,16 +96,16 @@ absl::StatusOr<Grant> ParseGrant(const redisReply& reply, absl::Duration ttl) {
 absl::StatusOr<std::optional<LeaseHolder>> ParseHolder(
     const redisReply& reply) {
   const absl::Span<redisReply* const> parts = internal::ElementsOf(reply);
-  if (parts.empty()) return InvalidReplyError();
+  if (parts.empty()) return InvalidScriptReplyError();
   const int64_t held = internal::IntOf(*parts[0]).value_or(-1);
   if (held == 0) return std::nullopt;
   if (held == 1 && parts.size() == 1) return LeaseHolder();  // Foreign client.
-  if (held != 1 || parts.size() != 6) return InvalidReplyError();
+  if (held != 1 || parts.size() != 6) return InvalidScriptReplyError();
   const std::optional<uint64_t> token = internal::NumberIn(*parts[1]);
   const std::optional<uint64_t> generation = internal::NumberIn(*parts[2]);
   const std::optional<std::string_view> owner = internal::TextOf(*parts[3]);
   if (!token.has_value() || !generation.has_value() || !owner.has_value()) {
-    return InvalidReplyError();
+    return InvalidScriptReplyError();
   }
   LeaseHolder holder = {std::string(*owner),
                         {*generation, *token},
@@ -113,25 +115,13 @@ absl::StatusOr<std::optional<LeaseHolder>> ParseHolder(
   return holder;
 }
 
-absl::StatusOr<std::vector<int>> ParseNumbers(const redisReply& reply) {
-  const absl::Span<redisReply* const> parts = internal::ElementsOf(reply);
-  if (parts.empty() || internal::IntOf(*parts[0]) != 1)
-    return InvalidReplyError();
-  std::vector<int> numbers;
-  for (const redisReply* const part : parts.subspan(1)) {
-    const std::optional<int64_t> number = internal::IntOf(*part);
-    if (!number.has_value()) return InvalidReplyError();
-    numbers.push_back(static_cast<int>(*number));
-  }
-  return numbers;
-}
-
 absl::StatusOr<absl::Time> ParseTime(const redisReply& reply) {
   const absl::Span<redisReply* const> parts = internal::ElementsOf(reply);
-  if (parts.size() != 2) return InvalidReplyError();
+  if (parts.size() != 2) return InvalidScriptReplyError();
   const std::optional<uint64_t> seconds = internal::NumberIn(*parts[0]);
   const std::optional<uint64_t> micros = internal::NumberIn(*parts[1]);
-  if (!seconds.has_value() || !micros.has_value()) return InvalidReplyError();
+  if (!seconds.has_value() || !micros.has_value())
+    return InvalidScriptReplyError();
   return absl::UnixEpoch() + absl::Seconds(*seconds) +
          absl::Microseconds(*micros);
 }
@@ -160,6 +150,7 @@ class RedisLockBackend::Impl : public internal::LeaseChecks {
   RedisNotifications& notifications() { return notifications_; }
   const internal::RedisKeys& keys() const { return keys_; }
   const std::string& retention() const { return retention_; }
+  const internal::GracePeriod& grace() const { return grace_; }
 
   // Runs `script` on `lock` if `valid` is OK. The first argument is the lease
   // id. `read` converts the reply to a T.
@@ -190,16 +181,22 @@ class RedisLockBackend::Impl : public internal::LeaseChecks {
                Done<Grant> done) {
     Run<Grant>(
         CheckLease(key, ttl), internal::AcquireScript(), key.lock,
-        {key.lease_id, absl::StrCat(InMilliseconds(ttl)), key.owner,
-         kFirstGeneration, retention_, std::move(turn),
-         options_.min_replicas > 0 ? "1" : "",
-         retention_.empty()
-             ? ""
-             : absl::StrCat(InMilliseconds(ttl + options_.fence_retention))},
-        [this, ttl, key = &key,
-         sent_at = PollLoop::Now()](const redisReply& reply) {
-          notifications_.OnAcquireReply(key->lock, key->lease_id, sent_at,
-                                        ParseOutlook(reply, ttl));
+        {key.lease_id, absl::StrCat(InMilliseconds(ttl)), key.owner, retention_,
+         std::move(turn), options_.min_replicas > 0 ? "1" : "",
+         absl::StrCat(InMilliseconds(grace_.OfAcquire(key.lock, ttl))),
+         keys_.HeldListOf(key.lock)},
+        [this, ttl, key = &key, sent_at = PollLoop::Now()](
+            const redisReply& reply) -> absl::StatusOr<Grant> {
+          const auto [kind, left] = ParseRefusal(reply, ttl);
+          notifications_.OnAcquireReply(
+              key->lock, key->lease_id, sent_at,
+              {left, /*has_reserved=*/kind == RedisRefusal::kHasReserved});
+          if (kind == RedisRefusal::kAfterTakeover)
+            return internal::GraceRefusal("Redis has restarted or failed over",
+                                          left);
+          if (kind == RedisRefusal::kOnAnEmptyServer)
+            return internal::GraceRefusal("Redis is new or has restarted",
+                                          left);
           return ParseGrant(reply, ttl);
         },
         std::move(done));
@@ -223,6 +220,7 @@ class RedisLockBackend::Impl : public internal::LeaseChecks {
       options_.fence_retention == absl::InfiniteDuration()
           ? ""
           : absl::StrCat(InMilliseconds(options_.fence_retention));
+  internal::GracePeriod grace_;
   PollLoop loop_;
   RedisNotifications notifications_;
   RedisRouter router_;
@@ -283,7 +281,7 @@ void RedisLockBackend::Renew(const LeaseKey& key, absl::Duration ttl,
                              MonotonicTime, Done<Grant> done) {
   impl_->Run<Grant>(
       impl_->CheckLease(key, ttl), internal::RenewScript(), key.lock,
-      {key.lease_id, absl::StrCat(InMilliseconds(ttl)), impl_->retention()},
+      {key.lease_id, absl::StrCat(InMilliseconds(ttl))},
       [ttl](const redisReply& reply) { return ParseGrant(reply, ttl); },
       std::move(done), internal::RenewalTimeoutFor(key.lock, ttl));
 }
@@ -294,11 +292,11 @@ void RedisLockBackend::Release(const LeaseKey& key, MonotonicTime,
   impl_->Run<bool>(
       impl_->CheckKey(key), internal::ReleaseScript(), key.lock,
       {key.lease_id, absl::StrCat(impl_->keys().ChannelPrefix(), key.lock),
-       impl_->retention()},
+       impl_->retention(), internal::IsJobRecord(key.lock) ? "1" : ""},
       [](const redisReply& reply) -> absl::StatusOr<bool> {
         const absl::Span<redisReply* const> parts = internal::ElementsOf(reply);
         if (parts.size() == 1 && internal::IntOf(*parts[0]) == 1) return true;
-        return InvalidReplyError();
+        return InvalidScriptReplyError();
       },
       std::move(done));
 }
@@ -332,38 +330,17 @@ void RedisLockBackend::BreakLease(const LeaseKey& key, FencingToken token,
       {internal::kBrokenLeaseId, absl::StrCat(token.value)},
       [](const redisReply& reply) -> absl::StatusOr<bool> {
         const absl::Span<redisReply* const> parts = internal::ElementsOf(reply);
-        if (parts.size() != 1) return InvalidReplyError();
+        if (parts.size() != 1) return InvalidScriptReplyError();
         return internal::IntOf(*parts[0]) == 1;
       },
       std::move(done));
 }
 
 void RedisLockBackend::FindHeld(const std::string& prefix, int count,
-                                MonotonicTime deadline,
-                                Done<std::vector<int>> done) {
+                                MonotonicTime, Done<std::vector<int>> done) {
   if (impl_->IsForked()) return std::move(done)(impl_->CheckNotForked());
-  std::vector<std::string> names;
-  std::vector<std::string> keys;
-  bool are_together = count > 0;
-  for (int i = 0; i < count; ++i) {
-    names.push_back(absl::StrCat(prefix, i));
-    keys.push_back(impl_->keys().Of(names.back(), 2)[0]);
-    are_together = are_together && (!impl_->keys().cluster ||
-                                    internal::RedisSlotOf(keys.back()) ==
-                                        internal::RedisSlotOf(keys[0]));
-  }
-  if (!are_together) {
-    return internal::InspectAll(
-        this, names, deadline,
-        internal::ThenNumbers(prefix, count, std::move(done)));
-  }
-  impl_->router().Run(internal::FindHeldScript(), std::move(keys),
-                      {/*lease_id=*/""}, absl::InfiniteDuration(),
-                      [done = std::move(done)](
-                          const absl::StatusOr<RedisReply>& reply) mutable {
-                        if (!reply.ok()) return std::move(done)(reply.status());
-                        std::move(done)(ParseNumbers(**reply));
-                      });
+  internal::FindHeldInRedis(&impl_->router(), &impl_->keys(), prefix, count,
+                            impl_->grace().OfFindHeld(), std::move(done));
 }
 
 void RedisLockBackend::ReadClock(const LeaseKey& key, MonotonicTime,

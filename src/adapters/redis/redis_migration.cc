@@ -28,6 +28,18 @@ void RenewInParts(const RedisLeaseCall& call, RedisClient::Done done) {
       });
 }
 
+// The fence is released first, because a script would put back a lease that its
+// fence still has.
+void ReleaseInParts(const RedisLeaseCall& call, RedisClient::Done done) {
+  call.router->Run(
+      ReleaseFenceScript(), {call.keys[1]}, call.arguments, call.timeout,
+      [call, done = std::move(done)](absl::StatusOr<RedisReply> reply) mutable {
+        if (!reply.ok()) return std::move(done)(std::move(reply));
+        call.router->Run(ReleaseLeaseScript(), {call.keys[0]}, call.arguments,
+                         call.timeout, std::move(done));
+      });
+}
+
 }  // namespace
 
 void RunWholeOrInParts(const RedisLeaseCall& call, RedisClient::Done done) {
@@ -38,8 +50,7 @@ void RunWholeOrInParts(const RedisLeaseCall& call, RedisClient::Done done) {
           return std::move(done)(std::move(reply));
         if (call.script == &RenewScript())
           return RenewInParts(call, std::move(done));
-        call.router->Run(ReleaseLeaseScript(), {call.keys[0]}, call.arguments,
-                         call.timeout, std::move(done));
+        ReleaseInParts(call, std::move(done));
       });
 }
 

@@ -70,6 +70,10 @@ class TRIVET_EXPORT RedisReader {
 // Encodes a command in RESP. Arguments may contain any bytes.
 std::string RedisCommand(absl::Span<const std::string_view> arguments);
 
+inline absl::Status InvalidScriptReplyError() {
+  return absl::DataLossError("Redis: a lock script returned an invalid reply");
+}
+
 }  // namespace internal
 TRIVET_NAMESPACE_END
 }  // namespace trivet

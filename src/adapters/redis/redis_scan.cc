@@ -41,7 +41,8 @@ absl::Status WithRight(const absl::Status& error) {
 struct RedisScan : std::enable_shared_from_this<RedisScan> {
   void ReadPage(const std::string& cursor) {
     router->Run(ScanScript(), {keys->PrefixIn(slots[master])},
-                {/*lease_id=*/"", cursor, pattern}, absl::InfiniteDuration(),
+                {/*lease_id=*/"", cursor, pattern, keys->plain ? "" : "1"},
+                absl::InfiniteDuration(),
                 [self = shared_from_this()](absl::StatusOr<RedisReply> page) {
                   if (!page.ok())
                     return std::move(self->done)(WithRight(page.status()));

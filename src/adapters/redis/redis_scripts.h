@@ -5,8 +5,9 @@
 //   KEYS[1]  the lease: a string with the lease id; expires with the lease
 //   KEYS[2]  the fence: a hash that describes the last grant
 //   KEYS[3]  the generation of all tokens: a string
-//   KEYS[4]  the high-water mark: a hash, the last grant with a retention
-//   ARGV     the lease id, the script's own arguments, the server's run_id
+//   KEYS[4]  the high-water mark: a hash, the last grant of any lock
+//   ARGV     the lease id, the script's own arguments, the takeover if the
+//            script takes it, the server's run_id
 //
 // See "Scripting with Lua" in the Redis 7.0 manual.
 
@@ -14,6 +15,7 @@
 #define TRIVET_SRC_ADAPTERS_REDIS_REDIS_SCRIPTS_H_
 
 #include <cstddef>
+#include <cstdint>
 #include <string_view>
 
 #include "trivet/config.h"
@@ -26,27 +28,36 @@ namespace internal {
 struct RedisScript {
   std::string_view sha1;
   std::string_view text;
-  size_t keys;             // How many of the keys above it takes.
-  bool has_parts = false;  // See RenewLeaseScript.
+  size_t keys;                  // How many of the keys above it takes.
+  bool has_parts = false;       // See RenewLeaseScript.
+  bool takes_takeover = false;  // See RedisTakeover::Arguments.
 };
 
-// Arguments: ttl in ms, owner, a first generation, fence retention in ms (""
-// for unlimited), the ms that a waiter has waited ("try" for a try, "" to
-// ignore reservations), "1" if a refusal must write, ttl plus retention ("" for
-// unlimited). In newer servers, WAIT covers a lease of another connection only
-// after a write of its own.
+// Arguments: ttl in ms, owner, fence retention in ms ("" for unlimited), the ms
+// that a waiter has waited ("try" for a try, "" to ignore reservations), "1" if
+// a refusal must write, the grace period in ms, RedisKeys::HeldListOf. In newer
+// servers, WAIT covers a lease of another connection only after a write of its
+// own.
 //
 // Returns {1, token, generation} if granted. Otherwise returns {0, the
-// remaining ms of the lease or reservation, N}, where -1 ms means no expiry. N
-// is 1 if the caller has reserved the next grant, 2 if it is a new waiter that
-// only a reservation refuses, and otherwise 0.
+// remaining ms of the lease, reservation or grace period, a RedisRefusal},
+// where -1 ms means no expiry.
 TRIVET_EXPORT const RedisScript& AcquireScript();
 
-// Arguments: ttl in ms, fence retention. Returns {1, token, generation}, or {0}
-// if the lease is lost.
+enum class RedisRefusal : int64_t {
+  kPlain = 0,
+  kHasReserved = 1,     // The caller has reserved the next grant.
+  kOnlyReserved = 2,    // Only a reservation refuses this new waiter.
+  kAfterTakeover = 3,   // The grace period refuses a free lock.
+  kOnAnEmptyServer = 4  // The same, but the server may be a new one.
+};
+
+// Argument: ttl in ms. Returns {1, token, generation}, or {0} if the lease is
+// lost.
 TRIVET_EXPORT const RedisScript& RenewScript();
 
-// Arguments: the channel to publish on, fence retention. Returns {1}.
+// Arguments: the channel to publish on, fence retention, "1" if the lock is a
+// job's record. Returns {1}.
 TRIVET_EXPORT const RedisScript& ReleaseScript();
 
 // The parts of Renew and Release, for a migrating slot whose keys are split
@@ -55,6 +66,7 @@ TRIVET_EXPORT const RedisScript& ReleaseScript();
 // what the whole script does.
 TRIVET_EXPORT const RedisScript& RenewLeaseScript();
 TRIVET_EXPORT const RedisScript& RenewFenceScript();
+TRIVET_EXPORT const RedisScript& ReleaseFenceScript();
 TRIVET_EXPORT const RedisScript& ReleaseLeaseScript();
 
 // Read-only. Returns {1, token, generation, owner, 1 if the holder has this
@@ -67,12 +79,18 @@ TRIVET_EXPORT const RedisScript& InspectScript();
 TRIVET_EXPORT const RedisScript& BreakScript();
 
 // Read-only. Its key only chooses the server. Arguments: a cursor and a
-// pattern, as for SCAN. Returns {the next cursor, keys...}.
+// pattern, as for SCAN; "1" to omit the fences of free locks. Returns {the next
+// cursor, keys...}.
 TRIVET_EXPORT const RedisScript& ScanScript();
 
-// Read-only. Its keys are any number of leases. Returns {1, the indexes of
-// those that exist...}.
+// Read-only. Its keys are the lease and the fence of any number of locks, and
+// then the high-water mark. Argument: the grace period in ms. Returns {1, the
+// indexes of the locks that may be held...}.
 TRIVET_EXPORT const RedisScript& FindHeldScript();
+
+// Tells the other clients that the server has replaced an earlier one. Its only
+// key is the high-water mark. Returns {1}.
+TRIVET_EXPORT const RedisScript& WitnessScript();
 
 // Read-only. Returns {seconds, microseconds}.
 TRIVET_EXPORT const RedisScript& ClockScript();

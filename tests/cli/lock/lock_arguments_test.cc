@@ -126,15 +126,15 @@ TEST_F(LockArgumentsTest, AMissingFolderEndsTheWaitAtOnce) {
 
 #ifdef TRIVET_CLI_REDIS
 TEST_F(LockArgumentsTest, SafetyWarningsArePrinted) {
-  const NonsenseServer evicting(
+  const NonsenseServer unknown(
       0,
       [](auto*, int heard, auto) {
         return heard == 0
-                   ? "$38\r\n\nrun_id:7\nmaxmemory_policy:allkeys-lru\r\n"
+                   ? "$38\r\n\nrun_id:7\nmaxmemory_policy:some-policy\r\n"
                    : "*1\r\n:0\r\n";
       },
       /*hangs_up=*/false);
-  const std::string url = absl::StrCat("redis://127.0.0.1:", evicting.port());
+  const std::string url = absl::StrCat("redis://127.0.0.1:", unknown.port());
   EXPECT_THAT(Lock({"status", "--backend", url, "job"}),
               HasSubstr("warning: Redis at"));
   EXPECT_THAT(Lock({"run", "--backend", url + "?fence_retention=1h", "-n",
@@ -143,7 +143,7 @@ TEST_F(LockArgumentsTest, SafetyWarningsArePrinted) {
               HasSubstr("warning: Redis at"));
   EXPECT_THAT(
       Lock({"run", "--backend", url + "?strict=true", "job", "true"}, 1),
-      HasSubstr("allkeys-lru"));
+      HasSubstr("some-policy"));
 }
 #endif
 

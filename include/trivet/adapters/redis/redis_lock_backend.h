@@ -15,17 +15,15 @@
 // adds a round trip to each write; see RedisOptions::min_replicas.
 //
 // Fencing tokens have the strength FenceStrength::kMonotonic.
-// They increase as long as Redis keeps its data, including across restarts. If
-// Redis loses all data, they still increase unless the server's clock has gone
-// back. If Redis loses recent writes, as in a
-// failover or a restart from a snapshot, it can grant a lock that is still
-// held. The new token is larger, so a fence that has seen it rejects the
-// earlier holder's writes.
+// If Redis loses data, they still increase, unless the server's clock has gone
+// back too.
+//
+// After Redis has started, or after a promotion for which the backend has not
+// waited for the replicas, Redis may have forgotten a lease. It then grants no
+// free lock for the caller's ttl. A LockClient waits as for a held lock.
 //
 // Leases expire by the server's wall clock. Do not set that clock forward while
-// leases are held. Evicting a lease frees its lock, so maxmemory-policy must be
-// noeviction, the default. SafetyWarnings() reports a server that may evict
-// keys.
+// leases are held. A held lock survives the volatile-* eviction policies.
 //
 // Waiters are notified of a release through pub/sub, on a second connection.
 // They also retry when the holder's lease is due to expire. Waiters are at
@@ -34,7 +32,10 @@
 // waited longest gets the reservation.
 //
 // Errors:
-//   kInvalidArgument     A name or ttl is out of range.
+//   kInvalidArgument     A name or ttl is out of range, or the server is
+//   unsafe;
+//                        see RedisOptions::strict.
+//   kDeadlineExceeded    Acquire is refused after a restart or a promotion.
 //   kUnavailable         The server is unreachable, did not reply, is loading
 //                        its data or is a replica; too few replicas have the
 //                        lease; or TLS failed.

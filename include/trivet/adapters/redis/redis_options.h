@@ -51,16 +51,17 @@ struct RedisOptions {
   // ttl / 8), so that it can be retried before the lease expires.
   absl::Duration answer_timeout = absl::Seconds(5);
 
-  // If true, requests fail with kInvalidArgument when Redis may evict keys, is
-  // a writable replica, or hides either setting. Both can give a lock two
-  // holders. If false, RedisLockBackend::SafetyWarnings() only reports the
-  // risk. The server's settings are read at least every 5 s.
+  // Requests always fail with kInvalidArgument if Redis may evict any key, or
+  // is a writable replica. If `strict` is true, they also fail if trivet cannot
+  // verify the server: if it hides its eviction policy, its role or its
+  // restarts, or if it may evict the keys that RedisLayout::kPlain shares with
+  // other libraries. Otherwise RedisLockBackend::SafetyWarnings() reports these
+  // cases. The server's settings are read at least every 5 s.
   bool strict = false;
 
   // How long Redis keeps a lock's last fencing token after the lock's lease has
   // ended: 1 s to 365 days, or infinite. Tokens keep increasing even after
-  // Redis has deleted the last token. The value must be infinite while clients
-  // older than trivet 0.2 use the same locks.
+  // Redis has deleted the last token.
   absl::Duration fence_retention = absl::Hours(1);
 
   // With `tls`, the server's certificate must be signed by an authority in
@@ -108,7 +109,7 @@ struct RedisOptions {
   // replica does not respond for about 1 to 3 s, trivet stops waiting for it. A
   // failover to that replica could give a lock two holders, so
   // SafetyWarnings() reports the replica. On a single server, trivet by default
-  // waits for no replica.
+  // waits for no replica, and grants no free lock for a ttl after a failover.
   //
   // If `min_replicas` is 1 to 64, a grant or renewal must also reach that many
   // replicas, as counted by Redis's WAIT, or it fails with kUnavailable. So no

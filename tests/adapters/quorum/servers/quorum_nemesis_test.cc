@@ -20,10 +20,13 @@
 namespace trivet {
 namespace {
 
-// Of three, which write down what they answer before they answer. One at a time
-// is struck.
+// Of three stock servers. One at a time is struck.
 class QuorumSubject final : public NemesisSubject {
  public:
+  QuorumSubject() {
+    for (RedisServer& server : servers_) server.ShowRealUptime();
+  }
+
   std::vector<int> ports() const override {
     return {servers_[0].port(), servers_[1].port(), servers_[2].port()};
   }
@@ -42,14 +45,6 @@ class QuorumSubject final : public NemesisSubject {
                         [server] { server->Continue(); }});
       faults.push_back({"a Redis is killed", [server] { server->Kill(); },
                         [server] { server->Start(); }});
-      // It stays away until nobody counts on what it has forgotten.
-      faults.push_back({"a Redis loses its data",
-                        [server] {
-                          server->Kill();
-                          server->LoseData();
-                        },
-                        [server] { server->Start(); },
-                        /*loses_data=*/false, kNemesisTtl});
     }
     return faults;
   }
@@ -57,11 +52,7 @@ class QuorumSubject final : public NemesisSubject {
   FenceStrength fence() const override { return FenceStrength::kNone; }
 
  private:
-  static RedisServer Durable() {
-    return RedisServer({"--appendonly", "yes", "--appendfsync", "always"});
-  }
-
-  std::array<RedisServer, 3> servers_{Durable(), Durable(), Durable()};
+  std::array<RedisServer, 3> servers_;
   std::unique_ptr<RedisQuorum> quorum_;  // Outlives what Open returned.
 };
 

@@ -212,7 +212,10 @@ class RedisReservationTest : public RedisHintsTest {
   }
 
   // The reservation's time then starts with the next request, however late.
-  void ExpireLease() { other_.Run({"DEL", "trivet:lease:job"}); }
+  void ExpireLease() {
+    other_.Run({"HSET", "trivet:fence:job", "ends", "1"});
+    other_.Run({"DEL", "trivet:lease:job"});
+  }
 };
 
 TEST_F(RedisReservationTest, ALongWaiterGoesBeforeAFasterOne) {
@@ -250,7 +253,7 @@ TEST_F(RedisReservationTest, ATryYieldsToNoWaiterThatHasLeft) {
   EXPECT_FALSE(Gets(b_, absl::Hours(1)));
   ExpireLease();  // The waiter may have died long ago.
   EXPECT_TRUE(Gets(c_, {}, /*is_try=*/true));
-  EXPECT_EQ(Field("next"), "");
+  EXPECT_EQ(Field("next"), "nil");
   EXPECT_FALSE(Gets(b_, absl::Hours(1)));
   EXPECT_TRUE(Release(holding_.get(), b_).ok());
   EXPECT_TRUE(Release(holding_.get(), c_).ok());

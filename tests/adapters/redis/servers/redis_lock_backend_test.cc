@@ -42,6 +42,14 @@ class RedisLockBackendTest : public ::testing::Test {
       info = replica->Run({"INFO", "replication"});
     } while (!absl::StrContains(info, "master_link_status:up"));
   }
+
+  // Sees the grace period of a takeover, and ends it.
+  Granted AcquireAfterGrace(const LeaseKey& key) {
+    EXPECT_TRUE(absl::IsDeadlineExceeded(
+        AcquireWhenUp(backend_.get(), key, kTtl).status()));
+    Connection(server_.port()).Run({"HSET", "trivet:high-water", "since", "0"});
+    return Acquire(backend_.get(), key, kTtl);
+  }
 };
 
 TEST_F(RedisLockBackendTest, KnowsItsScriptsByTheNamesThatRedisGivesThem) {
@@ -52,7 +60,8 @@ TEST_F(RedisLockBackendTest, KnowsItsScriptsByTheNamesThatRedisGivesThem) {
         &internal::BreakScript(), &internal::ScanScript(),
         &internal::FindHeldScript(), &internal::ClockScript(),
         &internal::RenewLeaseScript(), &internal::RenewFenceScript(),
-        &internal::ReleaseLeaseScript()}) {
+        &internal::ReleaseLeaseScript(), &internal::ReleaseFenceScript(),
+        &internal::WitnessScript()}) {
     EXPECT_EQ(other.Run({"SCRIPT", "LOAD", std::string(script->text)}),
               script->sha1);
   }
@@ -74,7 +83,7 @@ TEST_F(RedisLockBackendTest, FencesAdmitTheTokensOfAnEmptiedServer) {
   server_.Kill();
   server_.LoseData();
   server_.Start();
-  const Granted after = AcquireWhenUp(backend_.get(), b_, kTtl);
+  const Granted after = AcquireAfterGrace(b_);
   ASSERT_NE(TokenOf(after), 0U);
   EXPECT_EQ(CheckFence((*before)->token, (*after)->token), absl::OkStatus());
   EXPECT_FALSE(CheckFence((*after)->token, (*before)->token).ok());
@@ -115,13 +124,14 @@ TEST_F(RedisLockBackendTest, TokensRiseThoughRestartsForgetTheLast) {
   EXPECT_EQ(other.Run({"SAVE"}), "OK");
   for (int i = 0; i < 3; ++i) {
     EXPECT_TRUE(*Release(backend_.get(), i % 2 == 0 ? a_ : b_));
+    server_.ShowRealUptime();
     server_.Kill();
     server_.Start();
     // The snapshot has a's lease.
     const Granted again = AcquireWhenUp(backend_.get(), a_, kTtl);
     ASSERT_NE(TokenOf(again), 0U);
     EXPECT_TRUE(*Release(backend_.get(), a_));
-    const uint64_t token = TokenOf(Acquire(backend_.get(), b_, kTtl));
+    const uint64_t token = TokenOf(AcquireAfterGrace(b_));
     EXPECT_GT(token, last);
     last = token;
   }
@@ -146,7 +156,7 @@ TEST_F(RedisLockBackendTest, TokensRiseThoughAMasterComesBack) {
   // Whatever is asked of it now is not answered by what it has.
   EXPECT_TRUE(absl::IsUnavailable(Release(backend_.get(), a_).status()));
   EXPECT_EQ(first.Run({"REPLICAOF", "NO", "ONE"}), "OK");
-  EXPECT_GT(TokenOf(AcquireWhenUp(backend_.get(), b_, kTtl)), lost);
+  EXPECT_GT(TokenOf(AcquireAfterGrace(b_)), lost);
 }
 
 TEST_F(RedisLockBackendTest, ALostConnectionIsMended) {

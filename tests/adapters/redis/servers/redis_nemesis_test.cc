@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -10,6 +11,7 @@
 #include "absl/time/time.h"
 #include "gtest/gtest.h"
 #include "src/internal/random.h"
+#include "tests/adapters/redis/servers/redis_test_support.h"
 #include "tests/servers/fake_dns.h"
 #include "tests/servers/nemesis.h"
 #include "tests/servers/redis_server.h"
@@ -22,10 +24,12 @@ namespace trivet {
 namespace redis_nemesis_test {
 namespace {
 
-// A Redis that writes down what it answers before it answers.
+// A stock Redis, with the eviction policy that managed services add.
 class Redis : public NemesisSubject {
  public:
-  explicit Redis(RedisLayout layout = RedisLayout::kTrivet) : layout_(layout) {}
+  explicit Redis(RedisLayout layout = RedisLayout::kTrivet) : layout_(layout) {
+    server_.ShowRealUptime();
+  }
 
   std::vector<int> ports() const override { return {server_.port()}; }
 
@@ -39,17 +43,30 @@ class Redis : public NemesisSubject {
   }
 
   std::vector<Fault> faults() override {
+    const auto lose_data = [this] {
+      server_.Kill();
+      server_.LoseData();
+      server_.Start();
+    };
+    const auto crash = [this] {
+      server_.Kill();
+      server_.Start();
+    };
+    const auto limit = [this](const char* bytes) {
+      Connection(server_.port()).Run({"CONFIG", "SET", "maxmemory", bytes});
+    };
     return {
+        {"Redis evicts all keys with an expiry",
+         [limit] { limit("1"), limit("1gb"); }},
         {"Redis is stopped", [this] { server_.Pause(); },
          [this] { server_.Continue(); }},
-        {"Redis is killed", [this] { server_.Kill(); },
-         [this] { server_.Start(); }},
-        {"Redis loses its data",
-         [this] {
-           server_.Kill();
-           server_.LoseData();
-         },
-         [this] { server_.Start(); }, true},
+        Forgetting("Redis restarts without its disk", lose_data, [] {}),
+        Forgetting(
+            "Redis crashes after a snapshot",
+            [this] { Connection(server_.port()).Run({"SAVE"}); }, crash),
+        Forgetting(
+            "Redis is killed", [this] { server_.Kill(); },
+            [this] { server_.Start(); }),
     };
   }
 
@@ -58,8 +75,16 @@ class Redis : public NemesisSubject {
   }
 
  private:
+  static Fault Forgetting(const char* name, std::function<void()> begin,
+                          std::function<void()> end) {
+    Fault fault = {name, std::move(begin), std::move(end)};
+    fault.forgets_jobs = true;
+    return fault;
+  }
+
   const RedisLayout layout_;
-  RedisServer server_{{"--appendonly", "yes", "--appendfsync", "always"}};
+  RedisServer server_{
+      {"--maxmemory", "1gb", "--maxmemory-policy", "volatile-lru"}};
 };
 
 TEST(RedisNemesisTest, NothingIsViolated) {

@@ -582,8 +582,8 @@ TEST(RedisSweepTest, WorksInAClusterInBothLayouts) {
     SweepAsInTheManual(node.port());
     EXPECT_NE(TokenOf(Renew(backend.get(), {"held", "id", ""}, kTtl)), 0U);
   }
-  // Three generations, two high-water marks, and two leases with their fences.
-  EXPECT_EQ(Connection(node.port()).Run({"DBSIZE"}), "9");
+  // Three generations, three high-water marks, and two leases with fences.
+  EXPECT_EQ(Connection(node.port()).Run({"DBSIZE"}), "10");
 }
 
 }  // namespace

@@ -24,9 +24,7 @@ namespace redis_refusal_test {
 namespace {
 
 using ::testing::AllOf;
-using ::testing::ElementsAre;
 using ::testing::HasSubstr;
-using ::testing::IsEmpty;
 using ::testing::Not;
 
 // Returns only if the error ends the wait.
@@ -75,21 +73,6 @@ TEST(RedisRefusalTest, AnErrorDoesNotRepeatTheLeaseId) {
             Not(HasSubstr("s3cret"))));
 }
 
-TEST(RedisRefusalTest, EvictionIsAWarningOrByOptionAnError) {
-  const RedisServer server({"--maxmemory-policy", "volatile-lru"});
-  const auto warnings = [&] {
-    const auto backend = Open(At(server));
-    EXPECT_TRUE(Release(backend.get(), {"job", "lease", ""}).ok());
-    return backend->SafetyWarnings();
-  };
-  EXPECT_THAT(warnings(), IsEmpty());  // Without a limit nothing is evicted.
-  Connection(server.port()).Run({"CONFIG", "SET", "maxmemory", "1gb"});
-  EXPECT_THAT(warnings(), ElementsAre(HasSubstr("volatile-lru")));
-  RedisOptions options = At(server);
-  options.strict = true;
-  EXPECT_THAT(ErrorOfWait(options), HasSubstr("set it to noeviction"));
-}
-
 TEST(RedisRefusalTest, AFullClusterNodeIsNotAWrongPassword) {
   const RedisServer server({"--cluster-enabled", "yes", "--cluster-port",
                             std::to_string(FreePort()), "--maxclients", "1",
@@ -114,20 +97,13 @@ TEST(RedisRefusalTest, AnEvictionPolicyThatIsSetLaterIsNoticed) {
   const RedisServer server({"--maxmemory", "1gb"});
   RedisOptions options = At(server);
   options.answer_timeout = absl::Seconds(1);  // Also the interval of INFO.
-  const auto lenient = Open(options);
-  options.strict = true;
-  const auto strict = Open(options);
-  const auto is_healthy = [&] {
-    return HolderOf(strict.get(), "job").ok() &&
-           HolderOf(lenient.get(), "job").ok() &&
-           lenient->SafetyWarnings().empty();
-  };
+  const auto backend = Open(options);
+  const auto is_healthy = [&] { return HolderOf(backend.get(), "job").ok(); };
   ASSERT_TRUE(Eventually(is_healthy));
   Connection admin(server.port());
   admin.Run({"CONFIG", "SET", "maxmemory-policy", "allkeys-lru"});
   EXPECT_TRUE(Eventually([&] {
-    return absl::IsInvalidArgument(HolderOf(strict.get(), "job").status()) &&
-           !lenient->SafetyWarnings().empty();
+    return absl::IsInvalidArgument(HolderOf(backend.get(), "job").status());
   }));
   admin.Run({"CONFIG", "SET", "maxmemory-policy", "noeviction"});
   EXPECT_TRUE(Eventually(is_healthy));
@@ -138,9 +114,7 @@ TEST(RedisRefusalTest, AWritableReplicaIsUnsafe) {
   const RedisServer replica({"--replicaof", "127.0.0.1",
                              std::to_string(master.port()),
                              "--replica-read-only", "no"});
-  RedisOptions options = At(replica);
-  options.strict = true;
-  EXPECT_THAT(ErrorOfWait(options), HasSubstr("writable replica"));
+  EXPECT_THAT(ErrorOfWait(At(replica)), HasSubstr("writable replica"));
 }
 
 }  // namespace

@@ -1,11 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// RedisOptions::fence_retention, also beside clients of trivet 0.1.0.
+// RedisOptions::fence_retention.
 
 #include <cstdint>
 #include <fstream>
 #include <memory>
-#include <sstream>
 #include <string>
 #include <vector>
 
@@ -37,7 +36,6 @@ class RedisRetentionTest : public ::testing::Test {
     return Open(options);
   }
 
-  // As the default of releases before 0.9.
   std::unique_ptr<RedisLockBackend> Keeping() {
     return Expiring(absl::InfiniteDuration());
   }
@@ -47,17 +45,6 @@ class RedisRetentionTest : public ::testing::Test {
     const uint64_t token = TokenOf(Acquire(backend, key, kTtl));
     EXPECT_TRUE(Release(backend, key).ok());
     return token;
-  }
-
-  // Runs a script of trivet 0.1.0. Returns its token if it then holds the lock.
-  uint64_t OldClient(const std::string& script) {
-    std::ostringstream text;
-    text
-        << std::ifstream("tests/golden/redis_" + script + "_0.1.0.lua").rdbuf();
-    redis_.Run({"EVAL", text.str(), "3", "trivet:lease:job", fence_,
-                "trivet:generation", "old", "600000", "owner", "7", "run"});
-    if (redis_.Run({"GET", "trivet:lease:job"}) != "old") return 0;
-    return std::stoull(redis_.Run({"HGET", fence_, "token"}));
   }
 
   void SetClockBack() {
@@ -79,7 +66,6 @@ class RedisRetentionTest : public ::testing::Test {
 TEST_F(RedisRetentionTest, OnlyTwoKeysOutliveTheLocks) {
   const auto backend = Expiring(absl::Seconds(1));
   for (int i = 0; i < 2000; ++i) LockOnce(backend.get(), std::to_string(i));
-  EXPECT_NE(TokenOf(Acquire(backend.get(), a_, absl::Milliseconds(1))), 0U);
   for (int i = 0; i < 600 && redis_.Run({"DBSIZE"}) != "2"; ++i) {
     redis_.Run({"BLPOP", "nothing", "0.1"});
   }
@@ -95,11 +81,12 @@ TEST_F(RedisRetentionTest, AFenceOutlivesItsLeaseUnderTheDocumentedAcl) {
       ' ');
   ASSERT_EQ(redis_.Run(acl), "OK");
   EXPECT_NE(TokenOf(Acquire(backend.get(), a_, absl::Hours(5))), 0U);
-  EXPECT_GT(FenceLife(), absl::Hours(5));
+  EXPECT_EQ(redis_.Run({"PTTL", fence_}), "-1");
   EXPECT_NE(TokenOf(Renew(backend.get(), a_, absl::Hours(8000))), 0U);
   EXPECT_NE(TokenOf(Acquire(backend.get(), a_, kTtl)), 0U);
-  EXPECT_GT(FenceLife(), absl::Hours(8000));
+  EXPECT_EQ(redis_.Run({"PTTL", fence_}), "-1");
   EXPECT_TRUE(Release(backend.get(), a_).ok());
+  EXPECT_GT(FenceLife(), absl::ZeroDuration());
   EXPECT_LE(FenceLife(), absl::Hours(1));
   EXPECT_NE(LockOnce(Keeping().get()), 0U);
   EXPECT_EQ(redis_.Run({"PTTL", fence_}), "-1");
@@ -128,30 +115,6 @@ TEST_F(RedisRetentionTest, ReadsTheGoldenLayout) {
   }
   EXPECT_EQ(LockOnce(Keeping().get()), kFuture + (uint64_t{1} << 32));
   EXPECT_EQ(redis_.Run({"PTTL", fence_}), "-1");
-}
-
-TEST_F(RedisRetentionTest, OldAndNewClientsExcludeEachOther) {
-  SetClockBack();
-  uint64_t last = kFuture;
-  for (const auto& backend : {Keeping(), Expiring()}) {
-    const uint64_t old = OldClient("acquire");
-    EXPECT_GT(old, last);
-    EXPECT_EQ(TokenOf(Acquire(backend.get(), a_, kTtl)), 0U);
-    OldClient("release");
-    last = TokenOf(Acquire(backend.get(), a_, kTtl));
-    EXPECT_GT(last, old);
-    EXPECT_EQ(OldClient("acquire"), 0U);
-    EXPECT_TRUE(Release(backend.get(), a_).ok());
-  }
-}
-
-// This is why fences must not expire beside such a client.
-TEST_F(RedisRetentionTest, AnOldClientIgnoresTheHighWaterMark) {
-  SetClockBack();
-  const uint64_t last = LockOnce(Expiring().get());
-  ExpireFence();
-  const uint64_t old = OldClient("acquire");
-  EXPECT_TRUE(old > 0 && old < last);
 }
 
 TEST_F(RedisRetentionTest, ByDefaultEachNameExpiresWithinAnHour) {

@@ -59,9 +59,14 @@ inline std::unique_ptr<RedisLockBackend> Open(RedisOptions options) {
   return *std::move(backend);
 }
 
-// Runs the changelog's script that removes the fences of older releases.
+// The rights that the manual gives trivet's user.
+inline constexpr char kRedisAcl[] =
+    "+evalsha +eval +info +ping +subscribe +unsubscribe +publish +get +set "
+    "+del +pttl +pexpire +hmget +hset +time +wait ~trivet:* &trivet:*";
+
+// Runs the manual's script that removes the permanent fences of free locks.
 inline void SweepAsInTheManual(int port) {
-  std::ifstream page("CHANGELOG.md");
+  std::ifstream page("src/manual/stores/redis.md");
   std::string line;
   while (std::getline(page, line) && line != "```lua") {
   }
