@@ -55,6 +55,16 @@ absl::Status ConfirmReset(const std::vector<ShownJob>& jobs, std::istream& in,
   return Confirm("reset", in, err);
 }
 
+// A record without a text has lost its fence on Redis, and its lease id with
+// it. A release with any id clears such a record.
+absl::Status Forget(const HolderStore& store, const HeldLease& lease) {
+  if (lease.holder.owner.empty())
+    return store.Release({lease.lock, "unknown", ""});
+  const auto record = internal::JobRecord::Decode(lease.holder.owner);
+  if (!record.ok()) return record.status();
+  return store.Release({lease.lock, record->lease_id, ""});
+}
+
 }  // namespace
 
 int ResetJob(const LockReset& command, std::istream& in, std::ostream& out,
@@ -77,10 +87,7 @@ int ResetJob(const LockReset& command, std::istream& in, std::ostream& out,
                               ? absl::OkStatus()
                               : ConfirmReset(JobsIn(records), in, err);
     for (const HeldLease& lease : records) {
-      const auto record = internal::JobRecord::Decode(lease.holder.owner);
-      if (status.ok())
-        status = record.ok() ? store.Release({lease.lock, record->lease_id, ""})
-                             : record.status();
+      if (status.ok()) status = Forget(store, lease);
     }
     if (status.ok())
       out << Shown(command.lock)

@@ -13,7 +13,9 @@
 
 #include "absl/status/status.h"
 #include "src/io/background_thread.h"
+#include "src/lock/grace_period.h"
 #include "trivet/config.h"
+#include "trivet/host/event_log.h"
 #include "trivet/lock/lock_backend.h"
 
 namespace trivet {
@@ -39,11 +41,18 @@ class Reporter {
   // Queues the backend's safety warnings.
   void PrintWarnings(const LockBackend& backend);
 
+  // Prints only the library's event for a store's grace period, which explains
+  // a long wait. The tool has its own messages for all other events.
+  const EventLog* event_log() const { return &event_log_; }
+
  private:
   struct Queue;
   const std::shared_ptr<Queue> queue_;
   internal::BackgroundThread thread_;
   absl::Status status_;
+  const EventLog event_log_{[this](const LogEvent& event) {
+    if (event.name == internal::kGraceEvent) Print(event.message);
+  }};
 };
 
 }  // namespace cli

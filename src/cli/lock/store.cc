@@ -30,7 +30,6 @@
 #include "trivet/adapters/backends/open_lock_backend.h"
 #include "trivet/adapters/backends/register_store.h"
 #include "trivet/host/connection_log.h"
-#include "trivet/host/event_log.h"
 #include "trivet/host/executor.h"
 #include "trivet/lock/lock_backend.h"
 #include "trivet/lock/lock_client.h"
@@ -204,12 +203,9 @@ absl::StatusOr<std::unique_ptr<Locks>> OpenLocks(
                            "wait_for_server", "true");
         LocksOptions options;
         options.client = client;
-        // Silence the library's event log, because the tool prints its own
-        // messages for the same events.
-        static const EventLog silent(nullptr);
         // NOLINTNEXTLINE(concurrency-mt-unsafe): no thread sets a variable.
         if (std::getenv("TRIVET_LOG") == nullptr)
-          options.client.event_log = &silent;
+          options.client.event_log = reporter->event_log();
         options.log = std::move(log);
         // Turn `listen` off, because each waiting process would otherwise take
         // two of PostgreSQL's 100 connections.

@@ -116,6 +116,12 @@ absl::StatusOr<JobRecord> JobRecord::Decode(const std::string& text) {
       record.ranges.clear();
     return record;
   }
+  if (text.empty()) {
+    return absl::DataLossError(
+        "the record of the job's runs is damaged, as after an eviction on "
+        "Redis; see whether the job has run, and clear the record with "
+        "`trivet lock reset`");
+  }
   return absl::DataLossError("it is held by " + Quoted(text) +
                              ", which is no mark; give the job another name");
 }

@@ -18,6 +18,7 @@
 #include "absl/time/time.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "tests/adapters/redis/servers/redis_test_support.h"
 #include "tests/servers/mysql_server.h"
 #include "tests/servers/postgres_server.h"
 #include "tests/servers/redis_server.h"
@@ -89,6 +90,38 @@ TEST(LockToolOnRedisTest, StatusAndResetNeedNoRightToScan) {
   const auto reset = StartTool(url, {"reset", "--yes", "job"});
   EXPECT_EQ(reset->Status(), 1);
   EXPECT_THAT(reset->said(), HasSubstr("+scan"));
+}
+
+TEST(LockToolOnRedisTest, ResetClearsARecordThatAnEvictionHasDamaged) {
+  const RedisServer server;
+  const std::string url = absl::StrCat("redis://127.0.0.1:", server.port());
+  const Words job = {"run", "--at-most-every", "1d", "job", "echo", "has run"};
+  RunTool(url, job);
+  ASSERT_EQ(
+      Connection(server.port()).Run({"DEL", "trivet:fence:job#once.0s.2"}),
+      "1");
+  const auto failed = StartTool(url, job);
+  EXPECT_NE(failed->Status(), 0);
+  EXPECT_THAT(failed->said(), HasSubstr("trivet lock reset"));
+  EXPECT_THAT(RunTool(url, {"reset", "--yes", "job"}),
+              HasSubstr("its runs are forgotten"));
+  EXPECT_THAT(RunTool(url, job), HasSubstr("has run"));
+}
+
+TEST(LockToolOnRedisTest, ATryAndAWaitNameTheRestart) {
+  RedisServer server;
+  const std::string url = absl::StrCat("redis://127.0.0.1:", server.port());
+  RunTool(url, {"run", "job", "true"});
+  Connection(server.port()).Run({"SAVE"});
+  server.ShowRealUptime();
+  server.Kill();
+  server.Start();
+  const auto tried =
+      StartTool(url, {"run", "-n", "--ttl", "1h", "job", "true"});
+  EXPECT_EQ(tried->Status(), 75);
+  EXPECT_THAT(tried->said(), HasSubstr("Redis has restarted"));
+  StartTool(url, {"run", "--ttl", "1h", "job", "true"})
+      ->AwaitSaying("Redis has restarted");
 }
 
 // Beside 20,000 keys, a whole scan has 40 round trips of at least 100 ms.
