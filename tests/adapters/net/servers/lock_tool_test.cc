@@ -97,9 +97,10 @@ TEST(LockToolOnRedisTest, ResetClearsARecordThatAnEvictionHasDamaged) {
   const std::string url = absl::StrCat("redis://127.0.0.1:", server.port());
   const Words job = {"run", "--at-most-every", "1d", "job", "echo", "has run"};
   RunTool(url, job);
-  ASSERT_EQ(
-      Connection(server.port()).Run({"DEL", "trivet:fence:job#once.0s.2"}),
-      "1");
+  const std::string fence = "trivet:fence:job#once.0s.";
+  ASSERT_NE(Connection(server.port())
+                .Run({"DEL", fence + "0", fence + "1", fence + "2"}),
+            "0");
   const auto failed = StartTool(url, job);
   EXPECT_NE(failed->Status(), 0);
   EXPECT_THAT(failed->said(), HasSubstr("trivet lock reset"));

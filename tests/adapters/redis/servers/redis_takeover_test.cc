@@ -193,6 +193,7 @@ TEST_F(RedisTakeoverTest, APromotionWithMinReplicasCausesNoWait) {
 TEST_F(RedisTakeoverTest, AMasterThatRestartsFromASnapshotWaits) {
   const auto replica = Promoted();
   Ask({"SAVE"});
+  holder_.reset();
   Crash();
   RedisOptions options = At(server_);
   options.min_replicas = 1;
