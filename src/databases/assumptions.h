@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The time limits on which the safety of DatabaseTransaction depends. Each
-// comment says what happens once its limit has passed. Processes of different
-// releases delete each other's expired rows, so the times for which rows are
-// kept are part of the stored format.
+// comment says what happens once its limit has passed. Processes delete each
+// other's expired rows, so the times for which rows are kept are part of the
+// stored format.
 //
 // DESIGN.md defines the terms.
 
@@ -20,9 +20,9 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
-// In every release, Database::Expire deletes a row this long after the time in
-// the row's column `finished`. To keep a row for a shorter or longer time,
-// trivet sets `finished` to a time in the past or the future.
+// Database::Expire deletes a row this long after the time in the row's column
+// `finished`. To keep a row for a shorter or longer time, trivet sets
+// `finished` to a time in the past or the future.
 //
 // The end row of a span stays this long. After that, the decision table has no
 // row of the span and no row of the span's commits. That matters if a restore

@@ -93,9 +93,6 @@ absl::StatusOr<std::vector<Database::DecisionRow>> Database::ReadCommitsAfter(
     const TxnId*) {
   return std::vector<DecisionRow>();
 }
-absl::StatusOr<bool> Database::HasRowOutlivedADay(const TxnId&) {
-  return false;
-}
 absl::StatusOr<std::string> Database::ReadServerRun() { return ""; }
 absl::StatusOr<std::map<std::string, absl::Status>> Database::FindLostReceipts(
     const std::vector<std::string>&) {

@@ -23,7 +23,6 @@ Ruling RuleOn(const Evidence& evidence) {
     return Ruling::kFormerPrimary;
   if (!evidence.is_own_table) return Ruling::kOtherTable;
   if (evidence.span == Evidence::kEnded) return Ruling::kDecisionDeleted;
-  if (evidence.may_have_expired) return Ruling::kRowsLost;
   if (evidence.span != Evidence::kNoRows) return Ruling::kAbort;
   // The span's begin row was written, but is missing now. If the generation has
   // changed, assume that a failover has lost the begin row. A commit would

@@ -37,13 +37,6 @@ struct Evidence {
   // it is unknown.
   uint64_t generation_then = 0;
   uint64_t generation_now = 0;
-
-  // Whether the transaction may have committed and its row expired, although
-  // the span has not ended. That can happen if a process of release 0.8 has
-  // finished the commit, because that release deletes the row a day later. The
-  // value is true if the span began over a day ago, and the transaction is not
-  // known to be prepared in any database.
-  bool may_have_expired = false;
 };
 
 enum class Ruling {

@@ -49,23 +49,8 @@ std::vector<TxnId> RowsToRead(const std::vector<TxnId>& ids,
   return wanted;
 }
 
-absl::Status AddAges(Database* database, const std::vector<TxnId>& ids,
-                     std::vector<Evidence>* all) {
-  std::map<std::string, absl::StatusOr<bool>> is_old;  // By span name.
-  for (size_t i = 0; i < ids.size(); ++i) {
-    Evidence& evidence = (*all)[i];
-    if (evidence.row.has_value() || evidence.span != Evidence::kBegun) continue;
-    absl::StatusOr<bool>& known = is_old[ids[i].coordinator];
-    if (!known.ok())
-      known = database->HasRowOutlivedADay(BeginRow(ids[i].coordinator));
-    if (!known.ok()) return known.status();
-    evidence.may_have_expired = *known;
-  }
-  return absl::OkStatus();
-}
-
 absl::StatusOr<std::vector<Evidence>> ReadEvidence(
-    Database* database, const std::vector<TxnId>& ids, bool are_unfinished) {
+    Database* database, const std::vector<TxnId>& ids) {
   const bool needs_generation = std::any_of(
       ids.begin(), ids.end(),
       [](const TxnId& id) { return HasSpan(id) || GenerationOf(id) != 0; });
@@ -94,9 +79,6 @@ absl::StatusOr<std::vector<Evidence>> ReadEvidence(
                       ? Evidence::kBegun
                       : Evidence::kNoRows;
   }
-  absl::Status status =
-      are_unfinished ? absl::OkStatus() : AddAges(database, ids, &all);
-  if (!status.ok()) return status;
   return all;
 }
 
@@ -149,8 +131,7 @@ std::vector<absl::StatusOr<Database::DecisionRow>> SettleAll(
   std::vector<absl::StatusOr<Database::DecisionRow>> results;
   absl::StatusOr<std::vector<Evidence>> evidence = std::vector<Evidence>();
   const auto settle = [&](const std::vector<TxnId>& batch) {
-    if (evidence.ok())
-      evidence = ReadEvidence(commit_point, batch, are_unfinished);
+    if (evidence.ok()) evidence = ReadEvidence(commit_point, batch);
     std::vector<TxnId> known;
     std::vector<size_t> places;
     for (size_t i = 0; i < batch.size(); ++i) {

@@ -39,8 +39,7 @@ void ForEachBatch(const std::vector<T>& items, Use use, ptrdiff_t size = 500) {
 //
 // Set `are_unfinished` if the caller has just seen that each transaction is
 // unfinished: it is still prepared in a database, or its commit row is not
-// marked as finished. This function then skips the check of whether a missing
-// commit row may have expired.
+// marked as finished. An error then links to the runbook for the repair.
 //
 // REQUIRES: each id names a decision table in `commit_point` (see
 // MayHoldDecision), or the caller has seen the transaction's row there.

@@ -33,13 +33,6 @@ constexpr int64_t FinishedOffset(
   return (kLongRetention - kDecisionRetention).count();
 }
 
-// Database::HasRowOutlivedADay uses this value to tell whether a row has had
-// the retention kLong for over a day. Such a row starts with its `finished`
-// time FinishedOffset() seconds in the future. After a day, that time is only
-// this many seconds in the future.
-inline constexpr int64_t kOffsetAfterADay =
-    FinishedOffset() - kDecisionRetention.count();
-
 }  // namespace internal
 TRIVET_NAMESPACE_END
 }  // namespace trivet

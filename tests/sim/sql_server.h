@@ -138,16 +138,6 @@ class SqlDatabase final : public Database {
     return Retain(txns, RowRetention::kMinute, /*of_unfinished=*/true);
   }
 
-  absl::StatusOr<bool> HasRowOutlivedADay(const TxnId& txn) override {
-    return Ask<bool>([&](bool& is_old) {
-      const auto row = server_.rows.find(txn);
-      is_old = row != server_.rows.end() &&
-               row->second.finished > server_.clock &&
-               row->second.finished <
-                   server_.clock + absl::Seconds(internal::kOffsetAfterADay);
-    });
-  }
-
   absl::Status Expire() override {
     return Tell([&] {
       const absl::Duration cutoff =

@@ -201,14 +201,6 @@ class MysqlDatabaseImpl final : public MysqlDatabase {
                      " AND"),
         txns);
   }
-  absl::StatusOr<bool> HasRowOutlivedADay(const TxnId& txn) override {
-    const auto rows = RowsOf(own_.Read(
-        absl::StrCat(kSelectDecisions, "txn = ", MysqlBytes(txn.ToString()),
-                     " AND finished - ", kMysqlNow, " BETWEEN 1 AND ",
-                     kOffsetAfterADay * 1'000'000)));
-    if (!rows.ok()) return rows.status();
-    return !rows->empty();
-  }
 
   absl::Status KeepDecision(const TxnId& txn) override {
     return own_

@@ -47,8 +47,6 @@ TEST(DecisionRuleTest, RulesOnEveryKindOfEvidence) {
                            static_cast<Evidence::Span>(span), line.then,
                            line.now};
       EXPECT_EQ(RuleOn(evidence), line.without_row[span]);
-      evidence.may_have_expired = true;
-      EXPECT_NE(RuleOn(evidence), kAbort);
       evidence.row = Decision::kCommit;
       EXPECT_EQ(RuleOn(evidence), Ruling::kCommit);
       evidence.row = Decision::kAbort;

@@ -251,14 +251,6 @@ class TRIVET_EXPORT Database {
   virtual absl::Status SetRowRetention(const std::vector<TxnId>& txns,
                                        RowRetention retention);
 
-  // Returns whether the row of `txn` has been kept with the 40-day retention
-  // (kLong) for over a day. Recovery asks this about a bookkeeping row that a
-  // process wrote before a series of commits, to learn how old those commits
-  // are. A missing decision row normally means an abort. After a day it no
-  // longer does, because an older release deletes the row of a finished commit
-  // at that age.
-  virtual absl::StatusOr<bool> HasRowOutlivedADay(const TxnId& txn);
-
   // --- Commits that a failover has lost --------------------------------------
   // The following methods let recovery notice a lost branch after the commit
   // was marked as finished. If you do not override them, recovery notices a

@@ -142,9 +142,7 @@ class TRIVET_EXPORT Databases {
   //   kFailedPrecondition  The outcome cannot be determined. The decision is in
   //                        another schema or in another copy of the SQLite
   //                        file, or the decision table has lost the rows from
-  //                        the time of the transaction. After a day, an aborted
-  //                        transaction that had prepared no branch also gets
-  //                        this error.
+  //                        the time of the transaction.
   absl::StatusOr<std::optional<Decision>> OutcomeOf(const TxnId& id);
 
   // Runs recovery once, on this thread. Returns what Health then returns.

@@ -147,9 +147,6 @@ class PostgresDatabaseImpl final : public PostgresDatabase {
                                RowRetention retention) override {
     return table_.SetRetention(txns, retention);
   }
-  absl::StatusOr<bool> HasRowOutlivedADay(const TxnId& txn) override {
-    return table_.HasOutlivedADay(txn);
-  }
   absl::Status KeepDecision(const TxnId& txn) override {
     return table_.Keep(txn);
   }

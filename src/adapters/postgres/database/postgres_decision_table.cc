@@ -207,8 +207,7 @@ PostgresDecisionTable::SettleInEverySchema(const TxnId& txn) {
     return absl::FailedPreconditionError(absl::StrCat(
         row.ok() ? own_.identity().name + ": the transaction has committed"
                  : absl::StrCat(row.status().message(),
-                                "; an older trivet may have committed the "
-                                "transaction"),
+                                "; the transaction may have committed"),
         " in the schema ", schema,
         "; start the service that uses that schema, or run trivet txn resolve "
         "as a user who may write every trivet_decision"));
@@ -261,15 +260,6 @@ absl::Status PostgresDecisionTable::SetRetention(
           retention == Retention::kLong ? "IS NULL" : "< 'infinity'",
           " AND txn IN (", KeysOf(txns), ") ORDER BY txn FOR UPDATE))"))
       .status;
-}
-
-absl::StatusOr<bool> PostgresDecisionTable::HasOutlivedADay(const TxnId& txn) {
-  const auto rows = ReadWhere(
-      absl::StrCat("txn = ", KeysOf({txn}),
-                   " AND finished BETWEEN now() AND now() + interval '",
-                   kOffsetAfterADay, " s'"));
-  if (!rows.ok()) return rows.status();
-  return !rows->empty();
 }
 
 absl::Status PostgresDecisionTable::Keep(const TxnId& txn) {

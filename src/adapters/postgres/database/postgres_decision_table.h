@@ -43,7 +43,6 @@ class PostgresDecisionTable {
   absl::StatusOr<std::vector<Row>> ReadCommitsAfter(const TxnId* after);
   absl::Status SetRetention(const std::vector<TxnId>& txns,
                             Database::RowRetention retention);
-  absl::StatusOr<bool> HasOutlivedADay(const TxnId& txn);
   absl::Status Keep(const TxnId& txn);
   absl::Status Forget(const std::vector<TxnId>& txns);
   absl::Status Expire();

@@ -327,14 +327,6 @@ class SqliteDatabaseImpl final : public SqliteDatabase, ForkGuard {
     return absl::OkStatus();
   }
 
-  absl::StatusOr<bool> HasRowOutlivedADay(const TxnId& txn) override {
-    const auto rows = ReadWhere(absl::StrCat(
-        "txn = ", TextLiteral(txn.ToString()),
-        " AND finished - strftime('%s') BETWEEN 1 AND ", kOffsetAfterADay));
-    if (!rows.ok()) return rows.status();
-    return !rows->empty();
-  }
-
   absl::Status KeepDecision(const TxnId& txn) override {
     return Write(
                "EXTRA",

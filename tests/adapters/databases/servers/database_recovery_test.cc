@@ -111,19 +111,16 @@ TEST_F(DatabaseRecoveryTest, AMonthlyJobFinishesItsLastRunAndExits) {
   EXPECT_EQ(InEast("SELECT count(*) FROM trivet_decision"), "0");
 }
 
-TEST_F(DatabaseRecoveryTest, AnOldOutcomeIsRightOrUnknownBesideRelease08) {
-  const auto crash_before = [&](const char* step) {
-    CrashBefore(step, [&] { New().Move().IgnoreError(); });
-    return New().west_db->ListPrepared().value().at(0).id;
-  };
-  const TxnId committed = crash_before("COMMIT PREPARED");
+TEST_F(DatabaseRecoveryTest, AnOutcomeIsKnownForAMonth) {
+  CrashBefore("COMMIT PREPARED", [&] { New().Move().IgnoreError(); });
+  const TxnId committed = New().west_db->ListPrepared().value().at(0).id;
   ASSERT_EQ(New().all.Recover(), absl::OkStatus());
-  InEast("UPDATE trivet_decision SET finished = now() WHERE parts IS NOT NULL");
-  const TxnId aborted = crash_before(kDecision);
-  Pass("25 h");
-  EXPECT_EQ(New().all.OutcomeOf(aborted).value(), Decision::kAbort);
-  EXPECT_THAT(New().all.OutcomeOf(committed).status().ToString(),
-              HasSubstr("cannot tell"));
+  // The process's next transaction has left neither a branch nor a row.
+  TxnId unprepared = committed;
+  ++unprepared.number.sequence;
+  Pass("31 days");
+  EXPECT_EQ(New().all.OutcomeOf(committed).value(), Decision::kCommit);
+  EXPECT_EQ(New().all.OutcomeOf(unprepared).value(), Decision::kAbort);
 }
 
 TEST_F(DatabaseRecoveryTest, AConnectionToAStandbyIsWorthARetry) {
