@@ -75,6 +75,11 @@ constexpr const char* kUsesOfCommitPoint[] = {
     "UPDATE trivet_decision SET settled = settled WHERE 0",
     "DELETE FROM trivet_decision WHERE 0"};
 
+constexpr const char* kUsesOfBranch[] = {
+    "INSERT INTO trivet_branch (xid, txn, prepared) SELECT '', '', 0 FROM DUAL "
+    "WHERE 0",
+    "DELETE FROM trivet_branch WHERE 0", kMysqlSync};
+
 // Runs each statement of `uses`, so that a missing privilege is reported now,
 // rather than when recovery needs it after a crash.
 template <typename Connection>
@@ -88,15 +93,6 @@ absl::Status CheckRights(Connection& connection,
       return reply.status;
   }
   return absl::OkStatus();
-}
-
-// Checks the privileges that a branch needs. Also inserts the row with an empty
-// xid, which mysql_prepared.h explains.
-absl::Status SetUpBranches(MysqlQuery& query) {
-  const std::string insert = absl::StrCat(
-      "INSERT IGNORE INTO trivet_branch VALUES ('', '', ", kMysqlNow, ")");
-  return CheckRights(
-      query, {insert.c_str(), "DELETE FROM trivet_branch WHERE 0", kMysqlSync});
 }
 
 // The id is stored after the tables are created. So if the id exists, a missing
@@ -275,6 +271,8 @@ absl::Status MysqlOwnConnection::DeleteOld(const MysqlTable& table,
       &table == &kBranchTable ? branches_behind_ : decisions_behind_;
   const MonotonicTime end =
       PollLoop::Now() + absl::Milliseconds(250) * (1 + rounds_behind);
+  // A row with an empty key never expires. Processes of 0.13 store one in
+  // trivet_branch, and need it to notice the loss of the oldest branches.
   const std::string select = absl::StrCat(
       "SELECT ", table.key, " FROM ", table.name, " WHERE ", time_column, " < ",
       "LEAST(", kMysqlNow, ", ",
@@ -331,7 +329,7 @@ absl::Status MysqlOwnConnection::SetUp(MysqlQuery& query, bool is_durable) {
   // since then must not come back empty.
   const bool creates = create_ && !is_identified_;
   if (status.ok()) status = EnsureTables(query, creates);
-  if (status.ok() && creates) status = SetUpBranches(query);
+  if (status.ok() && creates) status = CheckRights(query, kUsesOfBranch);
   if (status.ok() && creates)
     may_decide_ = CheckRights(query, kUsesOfCommitPoint).ok();
   return status.ok() ? SetUpIdentity(query) : status;

@@ -151,20 +151,18 @@ std::string WordOf(const std::string& receipt) {
 
 struct BranchRows {
   // Returns whether the receipt's row is absent and cannot have expired. The
-  // row cannot have expired if the receipt is younger than `age_max`, and an
-  // older row still exists.
+  // row cannot have expired if the receipt is younger than `age_max`.
   bool Lacks(const std::string& receipt, uint64_t age_max) const {
     const std::pair<std::string, std::string> parts =
         absl::StrSplit(receipt, '.');
     uint64_t prepared = 0;
     return words.count(parts.first) == 0 &&
            absl::SimpleAtoi(parts.second, &prepared) &&
-           prepared + age_max > now && oldest <= prepared;
+           prepared + age_max > now;
   }
 
   std::set<std::string> words;
   uint64_t now = 0;
-  uint64_t oldest = 0;
 };
 
 // Reads the rows of `words` without waiting for row locks. The query forces the
@@ -175,17 +173,15 @@ absl::StatusOr<BranchRows> ReadBranchRows(MysqlOwnConnection& own,
                                           bool with_prepared) {
   const MysqlReply reply = own.Read(absl::StrCat(
       with_prepared ? kMysqlReadUncommitted : "",
-      "SELECT xid, 0, 0 FROM trivet_branch FORCE INDEX (PRIMARY) WHERE xid IN ",
+      "SELECT xid, 0 FROM trivet_branch FORCE INDEX (PRIMARY) WHERE xid IN ",
       MysqlList(words), " UNION ALL SELECT NULL, GREATEST(", kMysqlNow, ", ",
-      kMysqlNewestBranch, "), IFNULL(MIN(prepared), ", INT64_MAX,
-      ") FROM trivet_branch"));
+      kMysqlNewestBranch, ")"));
   if (!reply.status.ok()) return ErrorOfList(reply);
   BranchRows rows;
   for (const std::vector<std::string>& row : reply.rows) {
     if (!row.front().empty()) {
       rows.words.insert(row.front());
-    } else if (row.size() != 3 || !absl::SimpleAtoi(row[1], &rows.now) ||
-               !absl::SimpleAtoi(row[2], &rows.oldest)) {
+    } else if (row.size() != 2 || !absl::SimpleAtoi(row[1], &rows.now)) {
       return absl::UnavailableError(own.target().name +
                                     ": the server's time is invalid");
     }

@@ -14,12 +14,8 @@
 //
 // A branch's *receipt* is stored with the decision, so that recovery can find
 // the row. The receipt is "WORD.TIME", where TIME is the server's time just
-// before the row was written.
-//
-// Release 0.8 expires rows by the server's clock alone, which may have been
-// ahead. So an absent row proves a loss only if an older row remains. To give
-// the first branches an older row too, each process inserts a row with an empty
-// xid at its start, unless that row exists. Only releases up to 0.8 delete it.
+// before the row was written. TIME shows whether an absent row can have
+// expired.
 
 #ifndef TRIVET_SRC_ADAPTERS_MYSQL_MYSQL_PREPARED_H_
 #define TRIVET_SRC_ADAPTERS_MYSQL_MYSQL_PREPARED_H_

@@ -447,9 +447,11 @@ TEST_P(MysqlDatabaseTest, ExpiryTakesMoreTimeWhileItIsBehind) {
 
 TEST_P(MysqlDatabaseTest, OldRowsExpireWhileABranchIsPrepared) {
   Bank bank(*this);
-  for (int i = 0; i < 11; ++i) {
+  // Rows expire only once a branch of a later day has committed.
+  for (int i = 0; i < 12; ++i) {
     EXPECT_EQ(
-        Root(i == 0 ? "INSERT INTO trivet_branch VALUES ('0', '0', 1e12)"
+        Root(i == 0 ? "INSERT INTO trivet_branch VALUES ('0', '0', "
+                      "UNIX_TIMESTAMP() * 1e6)"
                     : absl::StrCat(
                           "INSERT INTO trivet_branch SELECT CONCAT(xid, '.", i,
                           "'), CONCAT(txn, '.", i, "'), 1 FROM trivet_branch")),
@@ -464,7 +466,7 @@ TEST_P(MysqlDatabaseTest, OldRowsExpireWhileABranchIsPrepared) {
       EXPECT_EQ(bank.my_db->Expire(), absl::OkStatus());
   });
   const TxnId id = bank.Move().value().id;
-  EXPECT_EQ(Root("SELECT COUNT(*) FROM trivet_branch WHERE xid > ''"), "1");
+  EXPECT_EQ(Root("SELECT COUNT(*) FROM trivet_branch"), "2");
   EXPECT_EQ(Root("SELECT txn FROM trivet_decision WHERE finished IS NULL"), "");
   EXPECT_EQ(
       bank.my_db->Finish(id, Decision::kCommit, std::string(32, 'a') + ".1"),

@@ -184,7 +184,6 @@ TEST_P(MysqlRecoveryTest, OnlyARecentBranchWithoutItsRowIsLost) {
   mysql.Start();
   EXPECT_NE(database->ReadServerRun().value(), run);
   ASSERT_TRUE(database->Finish({"p", {0, 2}}, Decision::kCommit, "").ok());
-  ASSERT_EQ(Root("UPDATE trivet_branch SET prepared = 1 WHERE xid = ''"), "");
   const std::string lost = Receipt(3, 11);
   EXPECT_THAT(database
                   ->FindLostReceipts({Receipt(1), Receipt(2), lost,
@@ -230,15 +229,6 @@ TEST_P(MysqlRecoveryTest, AClockThatWasAheadCausesNoFalseLoss) {
                  "FROM trivet_branch WHERE xid > ''"),
             "");
   expire_in_two_days();
-}
-
-TEST_P(MysqlRecoveryTest, RowsThatRelease08HasExpiredAreNoLoss) {
-  Bank bank(*this);
-  ASSERT_EQ(bank.Move().value().decision, Decision::kCommit);
-  ASSERT_EQ(Root("DELETE FROM trivet_branch"), "");  // Its clock was ahead.
-  EXPECT_EQ(bank.all.Recover(), absl::OkStatus());
-  ASSERT_EQ(bank.Move().value().decision, Decision::kCommit);
-  EXPECT_EQ(Bank(*this).all.Recover(), absl::OkStatus());
 }
 
 TEST_P(MysqlRecoveryTest, TheGoldenRowShowsTheLossOfAFirstBranch) {
