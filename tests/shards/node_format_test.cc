@@ -76,11 +76,8 @@ TEST_F(ShardNodeFormatTest, ReleasedNotesKeepTheirTopics) {
         .topic;
   };
   const char* const open = "Open of shard 3 has not ended after 5s";
-  const char* const backup = "its disk (a backup with mark 2 of 7)";
   EXPECT_EQ(topic("host_error", open), Topic::kOpenFails);
-  EXPECT_EQ(topic("not_joined", backup), Topic::kWaitsWithBackup);
   EXPECT_EQ(topic("not_joined", open), Topic::kOther);
-  EXPECT_EQ(topic("host_error", backup), Topic::kOther);
   EXPECT_EQ(topic("host_error", "Send of shard 3: Open failed"), Topic::kOther);
 }
 

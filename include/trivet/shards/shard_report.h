@@ -40,8 +40,6 @@ struct ShardReport {
   // A fact about a node that an operator should know. `kind` is one of the
   // following, in which "it" is the node. Later releases may add more kinds.
   //   no_local      It keeps data without ShardOptions::local.
-  //   no_rights     The store does not let it read the key that is needed to
-  //                 notice a lost or restored table.
   //   other_locks   It and another node use different lock stores.
   //   one_copy      It acknowledges a write when only one of a shard's several
   //                 copies has the write.

@@ -29,6 +29,7 @@
 #include "src/shards/planner/keeper.h"
 #include "src/shards/restore/clearance.h"
 #include "src/shards/restore/counter_machine.h"
+#include "src/shards/table/cluster_format.h"
 #include "src/shards/table/node_format.h"
 #include "src/shards/table/shard_table.h"
 #include "src/shards/table/table_format.h"
@@ -239,9 +240,9 @@ void ShardMachine::OnCheckDone(const RegisterDone& event) {
 }
 
 void ShardMachine::OnHeadRead(const absl::StatusOr<VersionedValue>& stored) {
-  absl::StatusOr<VersionedValue> head = restore_.OnHead(options_, stored);
-  if (!head.ok()) return On(ReadDone{head.status()});
-  exchange_.OnHead(Context(), *std::move(head));
+  if (!stored.ok())
+    return On(ReadDone{OfRegister(HeadKey(options_.table), stored.status())});
+  exchange_.OnHead(Context(), *stored);
 }
 
 void ShardMachine::On(const ReadDone& event) {

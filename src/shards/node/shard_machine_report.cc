@@ -177,14 +177,6 @@ std::vector<NodeStatus::Note> ShardMachine::UnsafeOptions() const {
     notes.push_back({kOtherLocksNote, kOtherLocksText});
   if (!options_.kept_data || options_.begin_anew) return notes;
   if (options_.local == nullptr) notes.push_back({kNoLocalNote, kNoLocalText});
-  if (options_.local != nullptr && restore_.guard().is_headless()) {
-    notes.push_back(
-        {kNoRightsNote, absl::StrCat("may not read the register ",
-                                     Quoted(HeadKey(options_.table)),
-                                     ", so a lost or restored table can erase "
-                                     "data; grant it all registers below ",
-                                     Quoted(options_.table + "/"))});
-  }
   if (options_.min_copies == 1 &&
       (has_table_ ? table_.replicas : options_.replicas) > 1)
     notes.push_back({kOneCopyNote, kOneCopyText});

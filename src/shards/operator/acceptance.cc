@@ -31,20 +31,10 @@ namespace internal {
 
 namespace {
 
-// Whether the node's status says that the node cannot join because its disk is
-// a backup. For a node that writes no answer, this is the only evidence.
-bool WaitsWithBackup(const NodeStatus& status) {
-  return std::any_of(status.notes.begin(), status.notes.end(),
-                     [](const NodeStatus::Note& note) {
-                       return note.topic == NodeStatus::Topic::kWaitsWithBackup;
-                     });
-}
-
 // The copies that remain on the nodes' disks, according to the nodes' answers.
 class Remains {
  public:
   explicit Remains(const ClusterView& view) : table_(*view.table) {
-    old_backup_.mark.count = 2;
     const uint64_t loss = table_.LossDigest();
     for (const ShardMember& member : table_.members) {
       const NodeView& node = view.Node(member.id);
@@ -54,15 +44,11 @@ class Remains {
         answer = &node.answer;
       // A live node is *late* if it has not yet reported its copies for the
       // present set of lost shards. Only a node that saves the table on its
-      // disk ever makes that report, so no other node counts as late. The tests
-      // of `floor` and `table_version` identify the nodes that save the table.
+      // disk ever makes that report, so no other node counts as late. Only such
+      // a node has a floor.
       const bool is_late = member.session != 0 && node.floor > 0 &&
-                           node.mark.table_version == 0 &&
                            (answer == nullptr || answer->loss != loss);
       if (is_late) late_.push_back(member.id);
-      if (answer == nullptr && member.session == 0 &&
-          WaitsWithBackup(node.status))
-        answer = &old_backup_;
       answers_.push_back(is_late ? nullptr : answer);
     }
   }
@@ -75,7 +61,7 @@ class Remains {
     const NodeAnswer* const answer = answers_[node];
     if (answer == nullptr) return std::nullopt;
     // The disk has been in use, but its answer has no list of copies, as with a
-    // backup from an older release. Assume that the disk has every shard that
+    // backup without a saved table. Assume that the disk has every shard that
     // the table lists on its node.
     if (answer->record.held.empty() && answer->mark.count > 1 &&
         table_.rows[shard].Has(node))
@@ -133,9 +119,6 @@ class Remains {
   }
 
   const ShardTable& table_;
-  // The answer that is assumed for a node that has written no answer, but whose
-  // status says that its disk is a backup.
-  NodeAnswer old_backup_;
   std::vector<const NodeAnswer*> answers_;  // By member.
   std::vector<std::string> late_;
 };

@@ -131,10 +131,6 @@ void ClusterStore::ReadTable(ViewDone done) const {
           [table = name, done = std::move(done)](Values values) mutable {
             if (!values[0].ok())
               return std::move(done)(OfTable(table, values[0].status()));
-            // A client may have the right to read the table, but not the head.
-            // Treat the head as missing then.
-            if (absl::IsPermissionDenied(values[1].status()))
-              values[1] = VersionedValue();
             absl::StatusOr<ClusterHead> head =
                 values[1].ok() ? DecodeHead(*values[1]) : values[1].status();
             if (!head.ok())

@@ -83,9 +83,10 @@ absl::Status CheckMayHaveCopies(const ClusterView& view, uint32_t copies) {
     if (member.session == 0) continue;
     const NodeAnswer* const answer = view.AnswerOf(member);
     if (answer == nullptr) {
-      return absl::FailedPreconditionError(absl::StrCat(
-          Quoted(member.id), " is restarting, or its version of trivet cannot ",
-          "change its copies; try again, or upgrade it"));
+      return absl::FailedPreconditionError(
+          absl::StrCat(Quoted(member.id),
+                       " has not reported its options; try again if it is ",
+                       "restarting, and otherwise check its Health()"));
     }
     if (copies >= answer->min_copies && copies <= answer->replicas) continue;
     return absl::FailedPreconditionError(absl::StrCat(
@@ -176,8 +177,8 @@ void OperatorCalls::SetDrained(const std::string& id, bool is_drained,
       if (is_drained && table.IsLive(node) &&
           !status->IsOf(table.members[node].session)) {
         return absl::FailedPreconditionError(absl::StrCat(
-            Quoted(id), " is restarting, or its version of trivet takes no ",
-            "orders; try again, upgrade it, or call SetWeight in it"));
+            Quoted(id), " has not reported its status, so it takes no orders; ",
+            "try again if it is restarting, or call SetWeight in it"));
       }
       status->drain =
           is_drained ? NodeStatus::Drain::kLasting : NodeStatus::Drain::kNone;

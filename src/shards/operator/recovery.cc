@@ -167,8 +167,8 @@ class RecoveryPlanner {
     if (newest_ != nullptr) return absl::OkStatus();
     return absl::UnavailableError(
         "no node has answered with a saved table; start the nodes with their "
-        "disks and this store's URL, and try again. A node that last ran an "
-        "earlier release has none; first run it once on its old store");
+        "disks and this store's URL, and try again. If their disks have no "
+        "saved table, first run them once on their old store");
   }
 
   // Fails if the recovered table would exceed the default size limit. The table

@@ -54,9 +54,8 @@ class Diagnosis {
       }
       if (is_live && !IsCurrent(node) && !is_outside) {
         add("no_status",
-            "reports nothing. Unless it is restarting, it runs a version "
-            "without ShardOptions::local; if it keeps data, a start with an "
-            "empty disk can erase the good copies");
+            "reports nothing. Unless it is restarting, it cannot write its "
+            "status to the store; check its Health()");
       }
       if (status->twin_beats > 0) {
         add("duplicate_id",

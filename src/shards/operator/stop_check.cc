@@ -189,8 +189,7 @@ class StopCheck : public std::enable_shared_from_this<StopCheck> {
       const bool has_risen =
           first_.nodes.count(peer) > 0 &&
           node.mark.count >= first_.Node(peer).mark.count + 2;  // S49
-      if (!has_risen || std::max(node.floor, node.mark.table_version) < epoch)
-        unproven.push_back(peer);
+      if (!has_risen || node.floor < epoch) unproven.push_back(peer);
     }
     return unproven;
   }

@@ -255,7 +255,6 @@ absl::Status CounterMachine::Conclude(const StepContext& context,
   next_.series = shared_.series != 0 ? shared_.series : new_series_;
   next_.count = shared_.count + 1;
   next_.must_yield = must_yield();
-  next_.table_version = saves_versions_ ? table.version : 0;
   step_ = Step::kWriteLocal;  // S16
   return absl::OkStatus();
 }

@@ -56,10 +56,6 @@ class TRIVET_EXPORT CounterMachine {
   // process may have used this node's id since the previous lease.
   void OnNewLease();
   void OnEntered();
-  // Sets whether the mark also stores the shard table's version. A node that
-  // does not save the whole table on its disk needs that version, to notice
-  // that the table has reverted to an earlier state.
-  void SetSavesVersions(bool saves) { saves_versions_ = saves; }
   // Stops comparing the table's version with the version stored in the mark.
   // Call it if an operator has rebuilt the table, because the new table may be
   // in another store, with unrelated versions.
@@ -164,7 +160,6 @@ class TRIVET_EXPORT CounterMachine {
   MonotonicTime next_round_ = MonotonicTime::InfinitePast();
   uint64_t rounds_ = 0;  // Rounds completed under this lease.
   Disk disk_ = Disk::kCurrent;
-  bool saves_versions_ = false;
   bool compares_versions_ = true;
   bool has_entered_ = false;  // The node has joined the table under this lease.
   // The register's latest error. Cleared once the mark rises again.

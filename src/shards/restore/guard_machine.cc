@@ -241,7 +241,7 @@ void GuardMachine::Advance(const StepContext& context, bool has_answered) {
   if (!has_local_) return;
   record_.Advance(context);
   floors_.Advance(context);
-  if (is_writing_ || !is_head_fresh_ || is_headless_) return;
+  if (is_writing_ || !is_head_fresh_) return;
   const std::optional<ClusterHead> next = NextHead(context, has_answered);
   if (!next.has_value()) return;
   is_writing_ = true;

@@ -67,15 +67,6 @@ class TRIVET_EXPORT GuardMachine {
   // local store or does not know its cluster's id.
   bool RaiseAlarm(const std::string& cause);
 
-  // A node is headless if the store denies it the right to read the head. Such
-  // a node keeps no record. REQUIRES: `is_headless` is false if knows_cluster()
-  // is true.
-  void SetHeadless(bool is_headless) { is_headless_ = is_headless; }
-  bool is_headless() const { return is_headless_; }
-  bool knows_cluster() const {
-    return cluster_ != 0 || record_.saved().cluster != 0;
-  }
-
   bool may_read() const { return !floors_.is_reading() && !is_writing_; }
   // Returns whether the machine wants the node to read the head and the table
   // again, and clears that request. The machine asks for a read after it has
@@ -135,7 +126,6 @@ class TRIVET_EXPORT GuardMachine {
   uint64_t head_version_ = 0;
   bool is_head_fresh_ = false;  // `head_` was read after the latest write.
   bool is_writing_ = false;
-  bool is_headless_ = false;
   absl::Status write_error_;
   // The node's cluster id. It comes from the node's record if there is one, and
   // otherwise from the first head that the node has read.

@@ -168,14 +168,14 @@ absl::Status RecordMachine::OnLoaded(const VersionedValue& stored) {
     const absl::StatusOr<DiskCounter> mark = DecodeDiskCounter(stored);
     if (!mark.ok()) return OfRegister(kLocalMarkKey, mark.status());
     owner_ = CheckOwner(*mark, table_, id_);
-    is_of_old_release_ = mark->table_version != 0;
+    is_record_outdated_ = mark->table_version != 0;
     step_ = owner_.ok() ? Step::kReadRecord : Step::kIdle;
     return absl::OkStatus();
   }
   absl::StatusOr<NodeRecord> record = DecodeRecord(stored);
   if (!record.ok()) return OfRegister(kLocalRecordKey, record.status());
   saved_version_ = stored.version;
-  if (is_of_old_release_ && record->has_table()) {
+  if (is_record_outdated_ && record->has_table()) {
     next_ = {record->cluster};
     step_ = Step::kForget;
   } else {

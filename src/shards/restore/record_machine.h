@@ -132,7 +132,7 @@ class TRIVET_EXPORT RecordMachine {
   // When the pending read or write began. Empty if none is pending.
   std::optional<MonotonicTime> calling_since_;
   absl::Status owner_;
-  bool is_of_old_release_ = false;
+  bool is_record_outdated_ = false;  // See DiskCounter::table_version.
 
   NodeRecord saved_;
   uint64_t saved_version_ = 0;

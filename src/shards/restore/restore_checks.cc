@@ -12,7 +12,6 @@
 #include "src/shards/restore/clearance.h"
 #include "src/shards/restore/guard_machine.h"
 #include "src/shards/table/cluster_format.h"
-#include "src/shards/table/node_format.h"
 #include "src/shards/table/shard_table.h"
 #include "trivet/host/monotonic_time.h"
 #include "trivet/host/versioned_store.h"
@@ -28,20 +27,6 @@ RestoreChecks::RestoreChecks(const ShardOptions& options, const std::string& id,
       guard_(options, id, run),
       answer_(AnswerKey(options.table, id), process),
       counter_(options, id, series) {}
-
-absl::StatusOr<VersionedValue> RestoreChecks::OnHead(
-    const ShardOptions& options, const absl::StatusOr<VersionedValue>& head) {
-  // The store may deny this node the read of the head, because access rights
-  // that were set up for an earlier release may not cover that key. The node
-  // then runs without the head, unless it already knows its cluster's id.
-  const bool is_denied = absl::IsPermissionDenied(head.status());
-  if (is_denied && has_local_ && !guard_.record().is_loaded()) return head;
-  if (!head.ok() && (!is_denied || guard_.knows_cluster()))
-    return OfRegister(HeadKey(options.table), head.status());
-  guard_.SetHeadless(is_denied);
-  counter_.SetSavesVersions(is_denied);
-  return head.value_or(VersionedValue());
-}
 
 absl::StatusOr<Clearance> RestoreChecks::JudgeTable(
     const StepContext& context, const GuardMachine::Read& read,

@@ -42,12 +42,6 @@ class TRIVET_EXPORT RestoreChecks {
   RestoreChecks(const ShardOptions& options, const std::string& id,
                 uint64_t process, uint64_t run, uint64_t series);
 
-  // Takes the result of reading the head, and returns the value to pass to
-  // JudgeTable with the next table. That value is empty if the node may not
-  // read the head and can run without it. An error fails only this read, and
-  // does not stop the node.
-  absl::StatusOr<VersionedValue> OnHead(
-      const ShardOptions& options, const absl::StatusOr<VersionedValue>& head);
   // If JudgeTable or OnDone returns kHalt, the node must forget its table.
   // `grant` identifies the lease under which the node began to read the table.
   absl::StatusOr<Clearance> JudgeTable(const StepContext& context,
@@ -91,7 +85,7 @@ class TRIVET_EXPORT RestoreChecks {
   // Returns the machine that saves the node's record, or null if the node keeps
   // no record.
   const RecordMachine* record() const {
-    return has_local_ && !guard_.is_headless() ? &guard_.record() : nullptr;
+    return has_local_ ? &guard_.record() : nullptr;
   }
   const GuardMachine& guard() const { return guard_; }
   const CounterMachine& counter() const { return counter_; }

@@ -31,14 +31,11 @@ constexpr std::string_view kZonesMagic = "TVZ1";
 
 // A note is a warning that a node publishes for operators. This function
 // derives the note's topic from its text, because the stored format has no
-// field for the topic. Earlier releases write and look for the same phrases as
-// the code below, so those phrases must not change.
+// field for the topic. The phrase below is therefore a part of the format. If
+// it changed, `can-stop` would overlook a shard that cannot open.
 NodeStatus::Topic TopicOf(const NodeStatus::Note& note) {
   if (note.kind == kHostErrorNote && absl::StartsWith(note.text, "Open "))
     return NodeStatus::Topic::kOpenFails;
-  if (note.kind == kNotJoinedNote &&
-      absl::StrContains(note.text, "(a backup with mark "))
-    return NodeStatus::Topic::kWaitsWithBackup;
   return NodeStatus::Topic::kOther;
 }
 

@@ -44,10 +44,10 @@ struct DiskCounter {
   // A random id that tells this mark from those of other clusters.
   uint64_t series = 0;
   uint64_t count = 0;
-  // The latest version of the shard table that the node has seen, or 0 if the
-  // node saves the whole table on its disk, in a NodeRecord. A node saves no
-  // NodeRecord if it runs release 0.7 or older, or if the store forbids it to
-  // read TABLE/head.
+  // Always written as 0, because a node saves the whole table on its disk, in a
+  // NodeRecord. A mark of release 0.13 or older can instead hold the latest
+  // version of the table that its node had seen. That node kept no NodeRecord,
+  // so any table that is saved on its disk is outdated.
   uint64_t table_version = 0;
   // Whether an operator has allowed the node to join with its outdated disk.
   bool is_accepted = false;
@@ -71,8 +71,7 @@ struct NodeStatus {
   // have a topic other than kOther.
   enum class Topic {
     kOther,
-    kOpenFails,        // ShardHost::Open fails or hangs.
-    kWaitsWithBackup,  // The node has not joined, because its disk is a backup.
+    kOpenFails,  // ShardHost::Open fails or hangs.
   };
   struct Note {
     std::string kind;  // As in ShardReport::Note.

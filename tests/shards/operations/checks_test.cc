@@ -385,19 +385,6 @@ TEST_F(ShardChecksTest, ACloneIsNotAcceptedWhileItsOriginalWaits) {
   ExpectAllCopies("ab", 2);
 }
 
-TEST_F(ShardChecksTest, ABackupCountsOnANodeThatWritesNoAnswer) {
-  Begin("ab", 2);
-  const Volume backup = volume('b');
-  Wait(options.poll * 1.1);
-  Kill("ab");
-  volume('a') = {};
-  volume('b') = backup;
-  Start("ab");
-  ExpectNote("b best_copy");
-  stores["store"].values.erase("shards/answer/b");
-  EXPECT_THAT(Accept("a").ToString(), HasSubstr(R"("b" has a newer copy)"));
-}
-
 TEST_F(ShardChecksTest, ACopyThatCannotBeOpenedDoesNotCount) {
   Begin("ab", 2);
   fault = [](char name, std::string_view call, ShardId) {

@@ -507,24 +507,18 @@ TEST_F(ShardTableLossTest, ADiskThatWasRestoredWithTheStoreErasesNothing) {
   EXPECT_EQ(Stored('b', 2), kKeys);
 }
 
-TEST_F(ShardTableLossTest, RightsFromAnEarlierReleaseStillWork) {
+TEST_F(ShardTableLossTest, ANodeJoinsOnlyOnceItMayReadTheHead) {
   store().is_denied = [](const std::string& key) {
-    return key != "shards" && !absl::StartsWith(key, "shards/disk/") &&
-           !absl::StartsWith(key, "shards/status/") && key != "shards/zones";
+    return key == "shards/head";
   };
-  Begin("abc", 2);
-  ExpectNote(R"(a no_rights: may not read the register "shards/head")");
-  Kill("a");
-  volume('a') = {};
-  Start("a");
-  ExpectAllCopies("abc", 1);
+  Start("ab");
+  ExpectHealth('a', R"(register "shards/head")");
+  EXPECT_TRUE(absl::IsPermissionDenied(node('a').Health()));
+  EXPECT_TRUE(absl::IsPermissionDenied(CanStop("a")));
+  Wait(absl::Minutes(1));
+  EXPECT_EQ(store().values["shards"].version, 0U);
   store().is_denied = nullptr;
-  Await([&] { return Notes().empty() && !Report().cluster.empty(); });
-  Wait(options.poll * 3);
-  Fill(2);
-  store().values.erase("shards");
-  ExpectAlarm("abc");
-  ExpectRecovery("abc", 2);
+  Settle("ab");
 }
 
 // The node c has saved that the shard was on d and a, and a that it was on b
