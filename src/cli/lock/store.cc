@@ -184,7 +184,7 @@ absl::StatusOr<std::unique_ptr<LockBackend>> OpenStore(
   }
   return OpenChosen<LockBackend>(
       choice, reporter, [executor](const std::string& url, ConnectionLog log) {
-        return OpenLockBackendWithLog(
+        return OpenLockBackend(
             WithOption(url,
                        {"postgres://", "postgresql://", "mysql://", "mysqls://",
                         "mariadb://"},

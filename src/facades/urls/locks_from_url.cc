@@ -52,7 +52,7 @@ absl::StatusOr<std::unique_ptr<Locks>> Locks::Open(std::string_view url,
     };
   }
   return OpenWith(std::move(options), [&](Executor* executor) {
-    return OpenLockBackendWithLog(url, executor, std::move(log));
+    return OpenLockBackend(url, executor, std::move(log));
   });
 }
 

@@ -164,11 +164,6 @@ absl::Status RegisterStore(StoreType type) {
 }
 
 absl::StatusOr<std::unique_ptr<LockBackend>> OpenLockBackend(
-    std::string_view url, Executor* executor) {
-  return OpenLockBackendWithLog(url, executor, nullptr);
-}
-
-absl::StatusOr<std::unique_ptr<LockBackend>> OpenLockBackendWithLog(
     std::string_view text, Executor* executor, ConnectionLog log) {
   absl::StatusOr<StoreUrl> url = internal::ParseBackendUrl(text);
   if (!url.ok()) return url.status();
@@ -188,11 +183,6 @@ absl::StatusOr<std::unique_ptr<LockBackend>> OpenLockBackendWithLog(
 }
 
 absl::StatusOr<std::unique_ptr<VersionedStore>> OpenVersionedStore(
-    std::string_view url) {
-  return OpenVersionedStoreWithLog(url, nullptr);
-}
-
-absl::StatusOr<std::unique_ptr<VersionedStore>> OpenVersionedStoreWithLog(
     std::string_view text, ConnectionLog log) {
   absl::StatusOr<StoreUrl> url = internal::ParseBackendUrl(text);
   if (!url.ok()) return url.status();

@@ -30,7 +30,8 @@ TRIVET_NAMESPACE_BEGIN
 
 // Opens the backend that `url` names. Does not own `executor`, which must
 // outlive the backend. Only the memory, Kubernetes and S3 backends and the
-// stores added with RegisterStore use the executor. Errors:
+// stores added with RegisterStore use the executor. If `log` is set, it is told
+// of the store's reconnects and failovers. Errors:
 //   kInvalidArgument  `url` is malformed, names an unknown store, or has a part
 //                     that the store does not support.
 //   kUnimplemented    trivet was built without the store's adapter.
@@ -39,13 +40,7 @@ TRIVET_NAMESPACE_BEGIN
 //
 // Thread safety: thread-safe.
 TRIVET_EXPORT absl::StatusOr<std::unique_ptr<LockBackend>> OpenLockBackend(
-    std::string_view url, Executor* executor);
-
-// Like OpenLockBackend, but also reports the store's reconnects and failovers
-// to `log`.
-TRIVET_EXPORT absl::StatusOr<std::unique_ptr<LockBackend>>
-OpenLockBackendWithLog(std::string_view url, Executor* executor,
-                       ConnectionLog log);
+    std::string_view url, Executor* executor, ConnectionLog log = nullptr);
 
 TRIVET_NAMESPACE_END
 }  // namespace trivet

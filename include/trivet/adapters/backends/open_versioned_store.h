@@ -21,14 +21,10 @@ TRIVET_NAMESPACE_BEGIN
 // Opens the store that `url` names. Accepts the same URLs as OpenLockBackend,
 // including schemes added with RegisterStore, and fails like OpenLockBackend.
 // Returns kUnimplemented for Redis, ZooKeeper and memory, which have no
-// registers.
+// registers. If `log` is set, it is told of the store's reconnects and
+// failovers.
 TRIVET_EXPORT absl::StatusOr<std::unique_ptr<VersionedStore>>
-OpenVersionedStore(std::string_view url);
-
-// Like OpenVersionedStore, but also reports the store's reconnects and
-// failovers to `log`.
-TRIVET_EXPORT absl::StatusOr<std::unique_ptr<VersionedStore>>
-OpenVersionedStoreWithLog(std::string_view url, ConnectionLog log);
+OpenVersionedStore(std::string_view url, ConnectionLog log = nullptr);
 
 TRIVET_NAMESPACE_END
 }  // namespace trivet
