@@ -15,7 +15,5 @@ trivet_library(
           store/store_driver.cc
   HEADERS replicas
   TOP_HEADERS replicas.h
-  # No code here uses cluster. It is passed on because released programs may use a
-  # Cluster although they link only trivet::replicas.
-  PUBLIC_DEPS trivet::cluster trivet::embed trivet::shards
+  PUBLIC_DEPS trivet::embed trivet::shards
   PRIVATE_DEPS trivet::thread absl::cord absl::int128 absl::strings)
