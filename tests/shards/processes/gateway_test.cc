@@ -164,13 +164,11 @@ TEST_F(GatewayTest, APeersErrorReachesTheClientAndTheStatus) {
   });
 }
 
-// A leader of release 0.8 would take any text for an acknowledgement.
-TEST_F(GatewayTest, AnOldCallerGetsAnErrorAsAnEmptyReply) {
-  const RpcServer server(folder + "a", 1, [](const std::string&) {
-    return absl::UnavailableError("not ready");
-  });
+TEST_F(GatewayTest, AMessageThatIsNoRequestGetsNoReply) {
+  const RpcServer server(folder + "a", 1,
+                         [](const std::string&) { return "stored"; });
   const int fd = OpenSocket(folder + "a", connect).value();
-  ASSERT_EQ(send(fd, "write", 5, 0), 5);
+  ASSERT_EQ(WriteMessage(folder + "a", fd, "write"), absl::OkStatus());
   char byte = 0;
   Eventually([&] { return recv(fd, &byte, 1, 0) >= 0; });
   EXPECT_EQ(byte, 0);
