@@ -6,9 +6,10 @@ if(NOT TRIVET_ALL_TESTS)
   return()
 endif()
 
-foreach(adapter quorum redis zookeeper postgres prometheus databases node server)
+foreach(adapter quorum redis zookeeper postgres prometheus databases server)
   trivet_add_room(${adapter} TARGETS trivet_${adapter})
 endforeach()
+trivet_add_room(node TARGETS trivet_node trivet_elected)
 trivet_add_room(asio TARGETS trivet_asio trivet_backends trivet_memory trivet_sqlite
                      trivet_testkit)
 trivet_add_room(elected TARGETS trivet_elected trivet_sqlite)

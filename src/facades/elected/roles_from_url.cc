@@ -17,9 +17,9 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "src/adapters/file/directory.h"
 #include "src/adapters/file/file_ops.h"
 #include "src/adapters/file/log_files.h"
-#include "src/facades/log_folder.h"
 #include "src/facades/roles/role_log.h"
 #include "src/facades/urls/backend_url.h"
 #include "src/facades/urls/stores.h"
@@ -29,6 +29,7 @@
 #include "trivet/adapters/backends/locks.h"
 #include "trivet/adapters/backends/register_store.h"
 #include "trivet/adapters/elected/elected.h"
+#include "trivet/adapters/file/file_log_store.h"
 #include "trivet/host/log_store.h"
 #include "trivet/txn/coordinator_machine.h"
 #include "trivet/txn/participant_machine.h"
@@ -47,6 +48,29 @@ std::string UrlsWithLogs() {
     if (store.role_syntax != nullptr) forms.emplace_back(store.role_syntax);
   }
   return absl::StrJoin(forms, ", ");
+}
+
+// Opens the log `folder`/`name`. With `create`, it creates a missing log and
+// `folder`, but not the folder's parents.
+absl::StatusOr<std::unique_ptr<FileLogStore>> OpenLogInFolder(
+    const std::string& folder, const std::string& name, bool create) {
+  if (name.empty() || name.size() > 255 || name.front() == '.' ||
+      absl::StrContains(name, '/') || absl::StrContains(name, '\0')) {
+    return absl::InvalidArgumentError(
+        "the name is also that of its log's directory, so it must have 1 to "
+        "255 bytes, no '/' or NUL, and no leading '.'");
+  }
+  const std::string path = folder + "/" + name;
+  auto log = FileLogStore::Open(path);
+  if (!absl::IsNotFound(log.status())) return log;
+  if (!create) {
+    return absl::NotFoundError("there is no log in '" + path +
+                               "'; check that its disk is mounted, or set "
+                               "ElectedOptions.create for the first start");
+  }
+  const auto parent = Directory::OpenOrMake(FileOps::Posix(), folder);
+  if (!parent.ok()) return parent.status();
+  return FileLogStore::Create(path);
 }
 
 absl::StatusOr<std::string> PlaceInFolder(const std::string& folder,
@@ -76,8 +100,7 @@ class UrlRoleLog final : public RoleLog {
                          placed->Probe(std::move(done));
                        }};
     }
-    auto log =
-        OpenLogInFolder(folder_, name, create, "ElectedOptions.create", {});
+    auto log = OpenLogInFolder(folder_, name, create);
     if (!log.ok()) return log.status();
     return OpenedLog{*std::move(log), [folder = folder_, name] {
                        return PlaceInFolder(folder, name);

@@ -3,4 +3,4 @@ trivet_library(
   NAME node
   SOURCES coordinator_client_over_grpc.cc node.cc
   HEADERS adapters/node
-  PUBLIC_DEPS trivet::txn trivet::file trivet::grpc trivet::thread)
+  PUBLIC_DEPS trivet::txn trivet::grpc trivet::thread)

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-trivet_test(NAME node_test SOURCES node_test.cc DEPS trivet::node)
+trivet_test(NAME node_test SOURCES node_test.cc DEPS trivet::node trivet::elected)
 if(cxx_std_20 IN_LIST CMAKE_CXX_COMPILE_FEATURES)
   target_compile_features(node_test PRIVATE cxx_std_20)
   set_target_properties(node_test PROPERTIES DISABLE_PRECOMPILE_HEADERS ON)

@@ -5,7 +5,9 @@
 #include "trivet/adapters/node/node.h"
 
 #include <filesystem>
+#include <future>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -16,13 +18,17 @@
 #include "absl/time/time.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "tests/adapters/node/role_on_node.h"
 #include "tests/support/file_resource.h"
 #include "tests/support/real_time.h"
 #include "tests/support/recorded_log.h"
 #include "tests/support/temp_dir.h"
+#include "trivet/adapters/elected/elected.h"
+#include "trivet/adapters/file/file_log_store.h"
 #include "trivet/host/completion.h"
 #include "trivet/host/event_log.h"
 #include "trivet/host/executor.h"
+#include "trivet/host/log_store.h"
 #include "trivet/host/process_log.h"
 #include "trivet/txn/coordinator.h"
 #include "trivet/txn/participant.h"
@@ -33,11 +39,7 @@
 #endif
 
 #ifdef __cpp_impl_coroutine
-#include <atomic>
-#include <chrono>
 #include <coroutine>
-#include <future>
-#include <thread>
 #endif
 
 namespace trivet {
@@ -47,10 +49,10 @@ namespace {
 using ::testing::HasSubstr;
 
 struct NodeTest : ::testing::Test {
-  std::unique_ptr<Node> Open(const std::string& role, bool create_logs) const {
+  NodeTest() { StartBank(); }
+
+  std::unique_ptr<Node> Open(const std::string& role) const {
     NodeOptions options;
-    options.directory = folder.Sub("logs");
-    options.create_logs = create_logs;
     options.net.envelope_size_max = 1 << 19;
     for (const char* const name : {"bank", "a", "absent", "north", "south"})
       options.net.peers[name] = "unix:" + folder.Sub(name);
@@ -58,28 +60,56 @@ struct NodeTest : ::testing::Test {
     return Node::Open(options).value();
   }
 
+  void StartBank() {
+    near = Open("bank");
+    bank = bank_role.emplace(*near, "bank", bank_log.get()).get();
+  }
+
+  void StopBank() {
+    bank_role.reset();
+    near = nullptr;
+  }
+
+  absl::StatusOr<std::unique_ptr<ElectedCoordinator>> Elect(
+      const Node& node, const std::string& name, bool create = true) const {
+    return ElectedCoordinator::Start(
+        RoleNetwork(node.executor(), node.transport()), name,
+        {"file://" + folder.Sub("logs"), create});
+  }
+
   const TempDir folder{WhereSyncsAreCheap()};
   FileResource files{folder.path()};
-  std::unique_ptr<Node> near = Open("bank", true);
-  std::unique_ptr<Node> far = Open("a", true);
-  Coordinator* bank = near->AddCoordinator("bank").value();
-  Participant* a = far->AddParticipant("a", &files).value();
+  const std::unique_ptr<LogStore> bank_log =
+      FileLogStore::Create(folder.Sub("bank.log")).value();
+  const std::unique_ptr<LogStore> a_log =
+      FileLogStore::Create(folder.Sub("a.log")).value();
+  std::unique_ptr<Node> near;
+  const std::unique_ptr<Node> far = Open("a");
+  std::optional<RoleOnNode<Coordinator>> bank_role;
+  Coordinator* bank = nullptr;
+  const RoleOnNode<Participant> a{*far, "a", a_log.get(), &files};
 };
 
-TEST_F(NodeTest, CommitsByFutureAndDrains) {
+TEST_F(NodeTest, CommitsByFuture) {
   EXPECT_EQ(bank->RunAsync({{"a", "w"}}, kFuture).get().value().decision,
             Decision::kCommit);
-  EXPECT_TRUE(near->Drain(absl::InfiniteDuration()) && far->Drain(kPatience));
   EXPECT_EQ(bank->Counters().commits, 1U);
-  EXPECT_TRUE(absl::IsFailedPrecondition(bank->Run({{"a", "w"}}).status()));
-  EXPECT_EQ(files.committed().size(), 1U);
+  Eventually([&] { return files.committed().size() == 1; });
 }
 
-TEST_F(NodeTest, LogsAnUnreachablePeerToTheProcessLog) {
+TEST_F(NodeTest, AnElectedRoleLogsAnUnreachablePeerToTheProcessLog) {
   RecordedLog events;
   RedirectProcessLog([&](const LogEvent& event) { events.Write(event); });
-  for (int i = 0; i < 2; ++i)
-    bank->RunAsync({{"absent", "w"}}, {absl::Milliseconds(50)}, kFuture).wait();
+  const auto north = Elect(*near, "north").value();
+  EXPECT_EQ(north->AwaitServing(kPatience), absl::OkStatus());
+  for (int i = 0; i < 2; ++i) {
+    std::future<absl::StatusOr<Outcome>> outcome;
+    EXPECT_TRUE(north->With([&](Coordinator& role) {
+      outcome =
+          role.RunAsync({{"absent", "w"}}, {absl::Milliseconds(50)}, kFuture);
+    }));
+    outcome.wait();
+  }
   EXPECT_TRUE(events.Await("txn.peer_silent"));
   RedirectProcessLog(nullptr);
 }
@@ -118,28 +148,24 @@ TEST_F(NodeTest, ATimeOutNamesTheParticipantsThatDidNotVote) {
   EXPECT_EQ(bank->Counters().aborts, 1U);
 }
 
-TEST_F(NodeTest, ADoubtDelaysDrainUntilTheCoordinatorIsBack) {
+TEST_F(NodeTest, ADoubtLastsUntilTheCoordinatorIsBack) {
   auto outcome =
       bank->RunAsync({{"a", "w"}, {"absent", "w"}}, {kPatience}, kFuture);
   Eventually([&] { return !a->InDoubt().empty(); });
-  EXPECT_FALSE(near->Drain(absl::Milliseconds(1)));
-  near = nullptr;
+  StopBank();
   EXPECT_TRUE(absl::IsCancelled(outcome.get().status()));
-  EXPECT_FALSE(far->Drain(absl::Milliseconds(10)));
-  near = Open("bank", false);
-  EXPECT_TRUE(near->AddCoordinator("bank").ok());
-  EXPECT_TRUE(far->Drain(kPatience));
+  EXPECT_EQ(a->InDoubt().size(), 1U);
+  StartBank();
+  Eventually([&] { return a->Status().unfinished.empty(); });
+  EXPECT_THAT(files.committed(), ::testing::IsEmpty());
 }
 
-TEST_F(NodeTest, CreatesLogsOnlyOnRequestAndOnlyInItsDirectory) {
-  EXPECT_THAT(Open("c", false)->AddCoordinator("c").status().ToString(),
-              HasSubstr("set create_logs"));
-  EXPECT_FALSE(std::filesystem::exists(folder.Sub("logs/c")));
+TEST_F(NodeTest, AnElectedRoleCreatesItsLogOnlyOnRequestAndInItsFolder) {
+  EXPECT_THAT(Elect(*near, "c", /*create=*/false).status().ToString(),
+              HasSubstr("set ElectedOptions.create"));
   for (const char* const name : {"", "..", "a/b"})
-    EXPECT_TRUE(absl::IsInvalidArgument(near->AddCoordinator(name).status()));
-  EXPECT_TRUE(absl::IsAlreadyExists(near->AddCoordinator("bank").status()));
-  near->Remove("bank");
-  EXPECT_TRUE(near->AddCoordinator("bank").ok());
+    EXPECT_TRUE(absl::IsInvalidArgument(Elect(*near, name).status())) << name;
+  EXPECT_FALSE(std::filesystem::exists(folder.Sub("logs")));
 }
 
 TEST_F(NodeTest, RefusesABranchThatCanNeverBeDelivered) {
@@ -156,7 +182,7 @@ TEST_F(NodeTest, TheStatusSaysWhyAPeerIsUnreachable) {
   bank->RunAsync({{"a", "w"}, {"absent", "w"}}, {kPatience},
                  [](const auto&) {});
   Eventually([&] { return !a->InDoubt().empty(); });
-  near = nullptr;
+  StopBank();
   const auto error = [&] {
     return a->Status().unfinished.at(0).last_error.ToString();
   };
@@ -165,69 +191,19 @@ TEST_F(NodeTest, TheStatusSaysWhyAPeerIsUnreachable) {
   EXPECT_THAT(error(), HasSubstr("has no address"));
 }
 
-TEST_F(NodeTest, DrainFailsUntilTheCommitIsAppliedAndAdmitsNoNewBranch) {
-  std::atomic<bool> is_broken = true;
-  files.on_apply = [&](const std::string&) {
-    return is_broken ? absl::UnavailableError("read-only") : absl::OkStatus();
-  };
-  EXPECT_EQ(bank->Run({{"a", "w"}}).value().decision, Decision::kCommit);
-  Eventually([&] { return a->InDoubt().empty(); });
-  EXPECT_FALSE(far->Drain(absl::Milliseconds(20)));
-  EXPECT_THAT(bank->Run({{"a", "w"}}).value().reason, HasSubstr("draining"));
-  is_broken = false;
-  EXPECT_TRUE(far->Drain(kPatience));
-  EXPECT_EQ(files.committed().size(), 1U);
-}
-
-TEST_F(NodeTest, ARoleCanBeAddedRightAfterRemoveBesideOtherCalls) {
-  NodeOptions options;
-  options.directory = folder.Sub("small");
-  options.create_logs = true;
-  options.logs = {1 << 20, 600 << 10};
-  const auto node = Node::Open(options).value();
-  std::atomic<bool> stop = false;
-  std::thread checker([&] {
-    while (!stop) {
-      EXPECT_EQ(node->Health(), absl::OkStatus());
-      node->Remove("c");
-    }
-  });
-  for (int round = 0; round < 100; ++round) {
-    for (const char* const name : {"b", "c"}) {
-      node->Remove(name);
-      EXPECT_EQ(node->AddCoordinator(name).status(), absl::OkStatus());
-    }
-  }
-  stop = true;
-  checker.join();
-}
-
-TEST_F(NodeTest, RemoveDestroysARoleThatAnotherThreadDrains) {
-  auto outcome = bank->RunAsync({{"absent", "w"}}, {kPatience}, kFuture);
-  std::thread drainer([&] { EXPECT_FALSE(near->Drain(kPatience)); });
-  Eventually(
-      [&] { return absl::IsFailedPrecondition(bank->Run({}).status()); });
-  near->Remove("bank");
-  EXPECT_EQ(outcome.wait_for(std::chrono::seconds(0)),
-            std::future_status::ready);
-  EXPECT_EQ(near->AddCoordinator("bank").status(), absl::OkStatus());
-  drainer.join();
-}
-
 #ifdef TRIVET_HAS_OPENSSL
 TEST_F(NodeTest, RefusesARoleThatItsCertificateLacks) {
   const Certificates pem;
   NodeOptions options;
-  options.directory = folder.Sub("tls");
-  options.create_logs = true;
   options.net.tls = {pem.File("ca.pem"), pem.File("client.pem"),
                      pem.File("client.key")};
   const auto node = Node::Open(options).value();
-  EXPECT_THAT(node->AddCoordinator("bank").status().ToString(),
+  EXPECT_THAT(Elect(*node, "bank").status().ToString(),
               HasSubstr(R"(issue one with "bank")"));
-  EXPECT_FALSE(std::filesystem::exists(options.directory));
-  EXPECT_NE(node->AddCoordinator("client").value()->Status().certificate_expiry,
-            absl::InfiniteFuture());
+  EXPECT_FALSE(std::filesystem::exists(folder.Sub("logs")));
+  const auto client = Elect(*node, "client").value();
+  ASSERT_EQ(client->AwaitServing(kPatience), absl::OkStatus());
+  EXPECT_NE(client->Status().certificate_expiry, absl::InfiniteFuture());
 }
 #endif
 

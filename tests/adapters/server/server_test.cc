@@ -284,13 +284,9 @@ TYPED_TEST(ServerTest, AStoreInUseIsRefusedOnAnotherNodeAndByTheRepair) {
 TYPED_TEST(ServerTest, NoRoleCanTakeTheName) {
   this->StartBoth();
   Node& node = *this->nodes_["b"];
-  const auto log = this->shared_->NewLog("b");
-  for (const absl::Status& status :
-       {this->StartRole(node, "b").status(),
-        node.AddCoordinator("b", {}, log.get()).status()}) {
-    EXPECT_TRUE(absl::IsAlreadyExists(status)) << status;
-    EXPECT_THAT(status.ToString(), HasSubstr("by a Cluster or ReplicatedRows"));
-  }
+  const absl::Status status = this->StartRole(node, "b").status();
+  EXPECT_TRUE(absl::IsAlreadyExists(status)) << status;
+  EXPECT_THAT(status.ToString(), HasSubstr("by a Cluster or ReplicatedRows"));
   EXPECT_EQ(this->Commit(*this->a_, "first", "x 5"), "5");
   this->b_ = nullptr;
   EXPECT_EQ(this->StartRole(node, "b").status(), absl::OkStatus());

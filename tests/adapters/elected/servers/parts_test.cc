@@ -105,11 +105,12 @@ struct Parts : ::testing::Test {
     return status;
   }
 
-  absl::Status InElected(Resource* resource, const std::string& work) {
+  absl::Status InElected(const RoleNetwork& network, Resource* resource,
+                         const std::string& work) const {
     const ElectedOptions where = {"file://" + folder.Sub("logs"), true};
     const auto east =
-        ElectedParticipant::Start(net, "east", resource, where).value();
-    const auto bank = ElectedCoordinator::Start(net, "bank", where).value();
+        ElectedParticipant::Start(network, "east", resource, where).value();
+    const auto bank = ElectedCoordinator::Start(network, "bank", where).value();
     absl::Status status = east->AwaitServing(kPatience);
     status.Update(bank->AwaitServing(kPatience));
     // Without a key, which the files do not support.
@@ -124,17 +125,11 @@ struct Parts : ::testing::Test {
   }
 
   absl::Status InNode(Resource* resource, const std::string& work) const {
-    NodeOptions options = {folder.Sub("logs"), true, {}, {}, {}};
+    NodeOptions options;
     options.net.listen = "unix:" + folder.Sub("socket");
     const auto node = Node::Open(options).value();
-    absl::Status status = node->AddParticipant("east", resource).status();
-    if (!status.ok()) return status;
-    status = node->AddCoordinator("bank")
-                 .value()
-                 ->RunOrError({{"east", work}})
-                 .status();
-    EXPECT_TRUE(node->Drain(kPatience));
-    return status;
+    return InElected(RoleNetwork(node->executor(), node->transport()), resource,
+                     work);
   }
 
   absl::Status InDatabaseTransaction(Resource* resource,
@@ -154,7 +149,7 @@ struct Parts : ::testing::Test {
 
   absl::Status Run(Host host, Resource* resource, const std::string& work) {
     if (host == Host::kParticipant) return InParticipant(resource, work);
-    if (host == Host::kElected) return InElected(resource, work);
+    if (host == Host::kElected) return InElected(net, resource, work);
     if (host == Host::kNode) return InNode(resource, work);
     return InDatabaseTransaction(resource, work);
   }

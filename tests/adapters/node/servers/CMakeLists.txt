@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 add_executable(standby standby.cc)
+target_include_directories(standby PRIVATE ${PROJECT_SOURCE_DIR})
 target_link_libraries(standby PRIVATE trivet::node trivet::etcd trivet::postgres)
 trivet_test(NAME node_servers_test
             SOURCES failover_test.cc front_end_test.cc idle_front_end_test.cc

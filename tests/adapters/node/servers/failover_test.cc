@@ -17,6 +17,7 @@
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "tests/adapters/etcd/etcd_test_support.h"
+#include "tests/adapters/node/role_on_node.h"
 #include "tests/adapters/postgres/servers/postgres_test_support.h"
 #include "tests/cli/txn/txn_tool.h"
 #include "tests/servers/etcd_server.h"
@@ -26,8 +27,11 @@
 #include "tests/support/real_time.h"
 #include "tests/support/temp_dir.h"
 #include "trivet/adapters/etcd/etcd_log_store.h"
+#include "trivet/adapters/file/file_log_store.h"
 #include "trivet/adapters/node/node.h"
 #include "trivet/adapters/postgres/postgres_log_store.h"
+#include "trivet/host/log_store.h"
+#include "trivet/txn/participant.h"
 
 namespace trivet {
 namespace failover_test {
@@ -40,14 +44,13 @@ struct FailoverTest : ::testing::Test {
       Freeze(&stop_at_commit);
       return absl::OkStatus();
     };
+  }
+
+  std::unique_ptr<Node> OpenNode() const {
     NodeOptions options;
-    options.directory = folder.Sub("logs");
-    options.create_logs = true;
     options.net.listen = Socket("p");
     options.net.peers["bank"] = Socket("0") + "," + Socket("1");
-    node = Node::Open(options).value();
-    EXPECT_TRUE(node->AddParticipant("a", &a).ok() &&
-                node->AddParticipant("b", &b).ok());
+    return Node::Open(options).value();
   }
 
   std::string Socket(const char* name) const {
@@ -101,7 +104,13 @@ struct FailoverTest : ::testing::Test {
   std::atomic<pid_t> stop_at_commit{0};
   FileResource a{folder.Sub("a")};
   FileResource b{folder.Sub("b")};
-  std::unique_ptr<Node> node;
+  const std::unique_ptr<LogStore> a_log =
+      FileLogStore::Create(folder.Sub("a.log")).value();
+  const std::unique_ptr<LogStore> b_log =
+      FileLogStore::Create(folder.Sub("b.log")).value();
+  const std::unique_ptr<Node> node = OpenNode();
+  const RoleOnNode<Participant> a_role{*node, "a", a_log.get(), &a};
+  const RoleOnNode<Participant> b_role{*node, "b", b_log.get(), &b};
 };
 
 TEST_F(FailoverTest, NothingIsDecidedTwiceOnPostgres) {

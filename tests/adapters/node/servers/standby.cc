@@ -5,9 +5,11 @@
 // A coordinator on a shared log. It answers the commands "lead" and "run".
 
 #include <iostream>
+#include <optional>
 #include <string>
 
 #include "absl/time/time.h"
+#include "tests/adapters/node/role_on_node.h"
 #include "trivet/adapters/etcd/etcd_log_store.h"
 #include "trivet/adapters/etcd/etcd_options.h"
 #include "trivet/adapters/node/node.h"
@@ -35,14 +37,13 @@ int main(int argc, char** argv) {
   const auto node = trivet::Node::Open(options).value();
   trivet::CoordinatorOptions patient;
   patient.prepare_timeout = absl::Seconds(30);
-  trivet::Coordinator* bank = nullptr;
+  std::optional<trivet::RoleOnNode<trivet::Coordinator>> bank;
   for (std::string command; std::cin >> command;) {
-    if (command == "lead" || bank == nullptr) {
-      node->Remove("bank");
-      bank = node->AddCoordinator("bank", patient, log.get()).value();
+    if (command == "lead" || !bank.has_value()) {
+      bank.emplace(*node, "bank", log.get(), patient);
       std::cout << "leading\n";
     } else {
-      const auto outcome = bank->Run({{"a", "w"}, {"b", "w"}});
+      const auto outcome = (*bank)->Run({{"a", "w"}, {"b", "w"}});
       const bool committed =
           outcome.ok() && outcome->decision == trivet::Decision::kCommit;
       std::cout << (committed ? "commit" : "no commit") << "\n";
