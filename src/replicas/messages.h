@@ -50,9 +50,8 @@ struct Request {
   //
   // R13: kProbe asks whether the leader is still working on the request whose
   // id is `call`. If so, the leader sends no reply to the probe. Otherwise it
-  // replies with kUnavailable. Release 0.11 does not know kProbe, but it
-  // handles every unknown verb in exactly this way. So probes also work if the
-  // leader runs that release.
+  // replies with kUnavailable. The leader treats any verb that it does not know
+  // in the same way.
   enum class Verb : uint8_t { kRun, kRead, kList, kProbe };
 
   // Returns how long the request or its result may wait in any one queue.
@@ -185,9 +184,8 @@ struct Hint {
 
 // A Hello names the sender's release of trivet, so that a receiver with a later
 // release can tell which formats the sender understands. The sender can be
-// rolled back to an older release at any time, so sending a Hello only once
+// rolled back at any time, so sending a Hello only once
 // would not be enough. Instead, every Bundle (see below) ends with a Hello.
-// Release 0.11 sends no Hello, and ignores any Hello that it receives.
 struct Hello {
   static constexpr Kind kKind = Kind::kHello;
 
@@ -258,8 +256,8 @@ std::optional<Message> Unpack(std::string_view bytes) {
 
 // R12: the answer to a Ping shows that the letters sent before the ping are no
 // longer queued in the network. That answer, a *pong*, is a Reply. A ping is
-// encoded as a kProbe request for a call that does not exist, so that a node
-// that runs trivet 0.11 also answers it.
+// encoded as a kProbe request for a call that does not exist, which every
+// node answers at once.
 struct Ping {
   uint64_t id = 0;
   // The latest round-trip time that the pinging node has measured on this link,

@@ -2,7 +2,7 @@
 //
 // VoteCause: the reasons of a no vote that are part of the protocol.
 //
-// Released peers, a host's Resource, and hosts that carry a machine's messages
+// Participants, a host's Resource, and hosts that carry a machine's messages
 // themselves can pass these causes only as text in Vote::reason. So those texts
 // must never change, and only VoteCauseOf parses them.
 

@@ -72,8 +72,7 @@ struct ClusterOptions {
   // Set it if your clients use a new key to try again after a refusal. It costs
   // a sync for each refusal, and a read for each group of each request.
   //
-  // A refusal is final only if all nodes have this option. trivet 0.11 ignores
-  // stored refusals.
+  // A refusal is final only if all nodes have this option.
   bool store_refusals = false;
 };
 

@@ -155,7 +155,8 @@ class GrpcCallerImpl final : public GrpcCaller {
     const auto code = static_cast<absl::StatusCode>(status.error_code());
     if (code == absl::StatusCode::kUnimplemented) {
       return absl::UnimplementedError(
-          "it takes no calls of front ends; upgrade it to release 0.9");
+          "it is a gRPC server without trivet's coordinator service; check "
+          "the address");
     }
     // Only gRPC itself sends this code, for a message that is too large.
     if (code == absl::StatusCode::kResourceExhausted) {

@@ -130,7 +130,7 @@ absl::StatusOr<CounterReply> TokenCounter::Serve(const CounterRequest& request,
     case Verb::kCompare:
       return CounterReply{state->value};
   }
-  return absl::UnavailableError("it runs an earlier release of trivet");
+  return absl::UnavailableError("it does not know this kind of request");
 }
 
 void TokenCounter::HelpToCatchUp(uint64_t process, CounterState* state) {
@@ -162,8 +162,7 @@ absl::Status TokenCounter::CheckCaughtUp(const CounterState& state) const {
       absl::StrCat("this lock node is new, emptied or has a new list, so it "
                    "gives no fencing tokens until ",
                    TextOf(awaited_),
-                   " have answered once; start them with the same lock_nodes, "
-                   "on trivet 0.11 or later"));
+                   " have answered once; start them with the same lock_nodes"));
 }
 
 }  // namespace internal

@@ -37,8 +37,8 @@ struct Ticket {
 
 // When the owner votes yes in a two-phase commit, it adds a Ticket to the
 // vote's results, which are a map from group names (ByGroup). The Ticket's key
-// in that map is the empty name, which no request can use. So a node that runs
-// trivet 0.11, which has no tickets, ignores the extra entry.
+// in that map is the empty name, which no request can use. That key is a part
+// of the format, because a node must tell the ticket from the results.
 inline constexpr char kTicketGroup[] = "";
 
 // One attempt of a request, on its way to the owner of its groups. The owner

@@ -46,8 +46,7 @@ class OwnerLink {
   void BeginTwoPhases() { ++in_two_phases_; }
 
   // `granted` is the ticket that came with the owner's vote. `granted` is
-  // nullopt if the attempt has not committed, or if the owner runs trivet 0.11,
-  // which issues no tickets.
+  // nullopt if the attempt has not committed.
   void OnTwoPhases(MonotonicTime now, absl::Duration took,
                    const std::optional<Ticket>& granted) {
     is_renewing_ = false;

@@ -5,8 +5,7 @@
 //
 // A refusal is stored as a special Receipt (the record of a request's results),
 // under a key that no commit uses. So refusals move between nodes and expire
-// like other receipts. Even trivet 0.11 moves and expires refusals, although it
-// does not enforce them.
+// like other receipts.
 //
 // Thread safety: only the journal's thread may use it.
 

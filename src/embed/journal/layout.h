@@ -95,9 +95,9 @@ inline bool IsOwnKey(std::string_view key) {
 }
 
 // Returns whether `key` is the key of a *node-local row*. Such a row holds the
-// user's data, and stays on its node under every release of trivet. Its key
-// sorts after all of trivet's tables. IsOwnKey is also true for the key,
-// because kLocalPrefix starts with kReservedPrefix.
+// user's data, and stays on its node. Its key sorts after all of trivet's
+// tables. IsOwnKey is also true for the key, because kLocalPrefix starts with
+// kReservedPrefix.
 inline bool HasLocalPrefix(std::string_view key) {
   constexpr std::string_view kPrefix = KeyValueStore::kLocalPrefix;
   return key.substr(0, kPrefix.size()) == kPrefix;

@@ -2,8 +2,8 @@
 //
 // The formats of Partitions: the names of its locks, the label in which each
 // process states its number of partitions, and the assignment of partitions to
-// processes. Processes that share partitions may run different releases of
-// trivet, so these formats must never change.
+// processes. Processes meet only through these formats, and nothing would
+// notice one that used others, so the formats must never change.
 
 #ifndef TRIVET_SRC_FACADES_LOCKS_PARTITION_FORMAT_H_
 #define TRIVET_SRC_FACADES_LOCKS_PARTITION_FORMAT_H_

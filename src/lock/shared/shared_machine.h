@@ -10,8 +10,10 @@
 // If all its slots are held, a shared caller watches them. With a line it
 // leaves the gate meanwhile, so that writers and larger limits get past it.
 // A reader, whose limit is 64, lines up only if an unfair store refuses it.
-// Releases before 0.8 know no lines, and take all 64 slots for an exclusive
-// lock.
+//
+// The locks' names (shared_names.h) and the number of slots are a part of the
+// format. Processes that disagreed on them would admit too many holders,
+// without any error.
 //
 // The line and the gate are the two *doors*. To *knock* at a door is to begin
 // to acquire its lock. A door *moves* while it passes from holder to holder.

@@ -181,8 +181,7 @@ void Copy::Take(Piece piece) {
   Area& area = draft_.has_value() ? *draft_ : head_.live;
   for (std::string& bytes : piece.batches) {
     std::optional<Batch> batch = Unseal<Batch>(bytes);
-    // Stop at a corrupt batch. Only a node that runs 0.11 sends one, because it
-    // does not check the batches that it reads.
+    // Stop at a corrupt batch, because the later batches build on it.
     if (!batch.has_value()) return Save();
     Apply(*std::move(batch), std::move(bytes), &area);
   }

@@ -98,7 +98,7 @@ KeyValueStore::Value BatchBuilder::Get(const std::string& key,
 
 Reply BatchBuilder::Run(const Request& request) {
   Edit edit = context_.BeginReads();
-  Reply reply = {0, Code::kUnavailable, "it runs an earlier release of trivet"};
+  Reply reply = {0, Code::kUnavailable, "the leader has no such request"};
   if (request.verb == Request::Verb::kRun) reply = RunOnce(request, edit);
   if (request.verb == Request::Verb::kRead) reply = RunWork(request, edit);
   if (request.verb == Request::Verb::kList) reply = List(request, edit);

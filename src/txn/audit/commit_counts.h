@@ -3,8 +3,8 @@
 // CommitCounts: how many commits a coordinator has logged for each participant.
 //
 // Each compaction ends by writing the counts, and a replay adds the commits
-// that follow them. Release 0.7 refuses a log with unknown record types, so the
-// counts are disguised as a finished transaction with the number 0.0:
+// that follow them. The counts have no record type of their own. They are
+// stored as a finished transaction with the number 0.0:
 //
 //   Ended(0.0)  CommitDecided(0.0)...  Ended(0.0)
 //
@@ -43,7 +43,7 @@ class TRIVET_EXPORT CommitCounts {
   explicit CommitCounts(absl::Span<const LoggedRecord> recovered);
 
   // The transaction number at which counting began. It is nullopt if the log
-  // has lost its counts, as after a compaction by release 0.7.
+  // has no counts, as when release 0.7 or older last compacted it.
   const std::optional<TxnNumber>& origin() const { return origin_; }
   // The index of the LogIdentity record from which the log must be kept, so
   // that the next replay can recover the counts; 0 if there are no counts.

@@ -157,8 +157,7 @@ bool ParticipantAudits::Hurry(PeerId coordinator, MonotonicTime now) {
   return true;
 }
 
-// A participant with markers always asks for a statement, by setting `seen`. A
-// reply without a statement can then only come from an older release.
+// A participant with markers always asks for a statement, by setting `seen`.
 HorizonRequest ParticipantAudits::RequestTo(PeerId coordinator,
                                             TxnNumber horizon) const {
   if (!has_markers_) return {coordinator};

@@ -5,9 +5,8 @@
 //   12 random digits | 6f776e65723a ("owner:") | CRC-32C of the name
 //
 // All 32 digits are hexadecimal. Logs from older releases have wholly random
-// ids, which name no owner. Apart from the check of the owner, every release
-// treats an id as opaque text, so standbys of different releases can share a
-// log.
+// ids, which name no owner. Apart from the check of the owner, an id is opaque
+// text.
 
 #ifndef TRIVET_SRC_TXN_COORDINATOR_LOG_ID_H_
 #define TRIVET_SRC_TXN_COORDINATOR_LOG_ID_H_
