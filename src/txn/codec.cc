@@ -483,8 +483,8 @@ bool ReadRecord(uint8_t type, FieldReader* reader, TxnRecord* record) {
 void AppendFrame(const TxnMessage& message, const PeerTable& peers,
                  std::string* payload) {
   if (const auto* request = std::get_if<PrepareRequest>(&message)) {
-    // The trace goes first. Release 0.8 does not know this frame, and would
-    // drop a detail that came before it.
+    // The trace goes first, because a reader that skips a frame also drops the
+    // details that came before that frame.
     if (!request->trace.empty())
       WriteFrame(kTraceFrame, std::tie(request->txn, request->trace), peers,
                  payload);

@@ -29,10 +29,11 @@
 // absl::StatusCode. A list of numbers is preceded by its length. A statement
 // has the fields origin, next, undecided, unacknowledged and acknowledged.
 //
-// An older release skips a frame whose type or kind of no it does not know. So
-// it still reads the message that follows frame 8, 10, 11, 13, 14 or 15, but it
-// never runs the request in frame 9 or 12. It refuses to open a log that has an
-// unknown record.
+// A reader skips a frame whose type or kind of no it does not know, and
+// reads the frames that follow. So a detail that may be ignored has a frame of
+// its own before its message (8, 10, 11, 13, 14 and 15). A request that must
+// not run without its detail has a type of its own (9 and 12). A log with an
+// unknown record does not open.
 //
 // A body must have no trailing bytes. Lengths are
 // checked against the remaining input before any allocation.

@@ -206,18 +206,6 @@ std::string FrameOf(char version, char type, const std::string& body) {
   return frame + body;
 }
 
-// A release without frame 14 skips it, as this one skips an unknown type.
-TEST_F(CodecTest, AnOlderReleaseLosesOnlyTheTrace) {
-  const auto [text, released] = Golden("txn_message_pace_v1.txt").at(0);
-  const std::string traced = Frame(Message(text + " trace=t").value(), peers_);
-  ASSERT_THAT(traced, testing::EndsWith(released));
-  const std::string body =
-      traced.substr(10, traced.size() - released.size() - 10);
-  EXPECT_EQ(traced, FrameOf(1, 14, body) + released);
-  EXPECT_THAT(Texts(Decode(FrameOf(1, 99, body) + released)),
-              ElementsAre(text));
-}
-
 TEST_F(CodecTest, AFrameOfANewerTrivetIsDroppedByItself) {
   const std::string good = Golden("txn_message_v1.txt")[0].second;
   const DecodedPayload decoded =

@@ -75,8 +75,8 @@ void S3LockHistory::Judge(const std::string& lock, const std::string& nonce,
   const uint64_t undone = Record(lock, stored);
   const bool is_copy = modified > TimeIn(nonce) + kWriteTimeMax;
   const uint64_t floor = is_copy ? VersionAbove(modified) : MicrosOf(modified);
-  // Releases before 0.8 add 1 to the stored version. The remainder keeps two of
-  // their writes in one second apart.
+  // The remainder keeps two low versions of one second apart. It is a part of
+  // the format, because all processes must derive one version from an object.
   if (stored < floor) content->version = floor + stored % (kHalfSecond / 2);
   content->version = std::max(content->version, undone + 1);
   if ((!is_copy && undone == 0) || !AwaitsErasedHolder(lock)) return;

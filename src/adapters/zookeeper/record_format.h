@@ -10,8 +10,8 @@
 // child is named after the lease id, so that a transaction can require that id.
 // A node's version could not serve, because it restarts at 0 with each record.
 //
-// Releases that know no records leave both nodes alone. Neither has the data of
-// a container, and the child's name does not end in a sequence number.
+// Neither node has the data of a container, and the child's name does not end
+// in a sequence number. So neither is swept, or taken for a queue entry.
 //
 // Thread safety: the functions are pure.
 

@@ -55,8 +55,8 @@ bool LockLists::Receive(const Frame& frame) {
     is_new = peers_.count(frame.from) == 0;
     Peer& peer = peers_[frame.from];
     peer.silent_seconds = 0;
-    // A node that takes no locks, or runs trivet 0.9, sends an empty list,
-    // which counts as equal to this node's list.
+    // A node that takes no locks sends an empty list, which counts as equal to
+    // this node's list.
     if (list.has_value()) peer.list = list->empty() ? own_ : *list;
   }
   if (!list.has_value()) {

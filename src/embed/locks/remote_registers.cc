@@ -74,7 +74,8 @@ void RemoteRegisters::AskCounter(const internal::CounterRequest& request,
           return std::move(reply)(*counter);
         std::move(reply)(absl::UnavailableError(
             "lock node " + internal::Quoted(node_) +
-            " has no fencing tokens; upgrade it to trivet 0.11 or later"));
+            " has sent an unreadable reply about fencing tokens; check which "
+            "release of trivet it runs"));
       });
 }
 

@@ -4,7 +4,7 @@
 //
 // While there are waiters, a thread sleeps on the WaitFile and has the worker
 // check their locks. It also checks four times a second, for the events that
-// wake no process: an expiry, a dead waiter, a release by an older trivet.
+// wake no process: an expiry, or the death of a waiter.
 
 #ifndef TRIVET_SRC_ADAPTERS_SQLITE_LOCKS_SQLITE_NOTIFICATIONS_H_
 #define TRIVET_SRC_ADAPTERS_SQLITE_LOCKS_SQLITE_NOTIFICATIONS_H_

@@ -69,8 +69,7 @@ absl::Status MakeResourceTables(SqliteConnection* database) {
         {"trivet_branch",
          "txn BLOB PRIMARY KEY, key BLOB UNIQUE, work BLOB NOT NULL, result "
          "BLOB NOT NULL"},
-        // The times have a table of their own, because release 0.7 could not
-        // write to a trivet_branch with more columns.
+        // A branch of release 0.7 or older has no row in this table.
         {"trivet_branch_time",
          "txn BLOB PRIMARY KEY, prepared INTEGER NOT NULL"},
         {"trivet_request",
@@ -339,8 +338,8 @@ class SqliteResourceImpl final : public SqliteResource {
           if (stored->epoch >= epoch) return Deposed();
           sql.Run("UPDATE trivet_participant SET epoch = $1",
                   {static_cast<int64_t>(epoch)});
-          // Release 0.7 finishes a branch without deleting its row in
-          // trivet_branch_time, so such rows are deleted here.
+          // A file that release 0.7 has used can have times of finished
+          // branches.
           sql.Run(
               "DELETE FROM trivet_branch_time WHERE txn NOT IN (SELECT txn "
               "FROM trivet_branch)");
