@@ -141,6 +141,7 @@ absl::Status HostLocks::OpenQuorum(Executor* executor,
   const internal::LockNodes list(options.lock_nodes.begin(),
                                  options.lock_nodes.end());
   std::vector<LockBackend*> backends;
+  backends.reserve(registers_.size());
   for (auto& [node, registers] : registers_) {
     backends.push_back(&token_members_.emplace_back(
         &members_[backends.size()], list,

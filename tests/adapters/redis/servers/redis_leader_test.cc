@@ -53,7 +53,7 @@ using RedisLeaderTest = ::testing::TestWithParam<bool>;
 
 // A busy machine can only lengthen the time that this test measures.
 TEST_P(RedisLeaderTest, ALeaderThatIsCutOffHasAThirdOfTheTtlForItsLastStep) {
-  RedisServer server;
+  const RedisServer server;
   TcpProxy network(server.port());
   Candidate first(network.port());
   ASSERT_TRUE(first.elected.Wait());
