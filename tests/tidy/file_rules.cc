@@ -96,6 +96,7 @@ bool RoomMayInclude(const std::string& room, const std::string& header) {
   };
   static const std::set<std::string> interfaces = {
       "src/lock/backend_checks.h",
+      "src/lock/grace_period.h",
       "src/lock/lease_timing.h",
       "trivet/lock/fencing_token.h",
       "trivet/lock/lock_backend.h",
