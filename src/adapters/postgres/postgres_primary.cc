@@ -30,16 +30,13 @@ enum ViewColumn : size_t {
 
 }  // namespace
 
-// A primary's timeline is read from the name of its WAL file, because the
-// checkpoint's timeline is outdated just after a promotion.
 std::string PostgresViewSql() {
   return TryEachSql({
       "pg_catalog.pg_is_in_recovery()",
       "pg_catalog.current_setting('default_transaction_read_only')",
       "extract(epoch FROM pg_catalog.pg_postmaster_start_time())",
       "(pg_catalog.pg_control_system()).system_identifier",
-      ("('x' || pg_catalog.left(pg_catalog.pg_walfile_name("
-       "pg_catalog.pg_current_wal_lsn()), 8))::bit(32)::int"),
+      kPostgresTimeline,
       "(pg_catalog.pg_control_checkpoint()).timeline_id",
   });
 }
@@ -77,7 +74,8 @@ absl::StatusOr<ServerView> PostgresViewOf(const Endpoint& endpoint,
       reply, view.is_writable ? kViewPrimarysTimeline : kViewStandbysTimeline);
   if (!timeline.ok()) {
     warn("its timeline", timeline.status(),
-         "a former primary that accepts writes");
+         "a failover that has lost leases, or a former primary that accepts "
+         "writes");
   } else if (absl::SimpleAtoi(*timeline, &view.generation)) {
     view.primary = view.self = *timeline;
   }

@@ -17,6 +17,12 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
+// An SQL expression for a primary's timeline. It reads the name of the WAL
+// file, because the checkpoint's timeline is outdated just after a promotion.
+inline constexpr char kPostgresTimeline[] =
+    "('x' || pg_catalog.left(pg_catalog.pg_walfile_name("
+    "pg_catalog.pg_current_wal_lsn()), 8))::bit(32)::int";
+
 // Returns a query for one row that describes the server. If the server refuses
 // a function, only that function's column is lost.
 std::string PostgresViewSql();

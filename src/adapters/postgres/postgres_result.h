@@ -64,6 +64,12 @@ class PostgresResult {
   int rows() const { return PQntuples(result_.get()); }
   bool has_row() const { return rows() > 0; }
 
+  // Whether the first row's column is NULL or missing.
+  bool IsNull(int column) const {
+    return !has_row() || column >= PQnfields(get()) ||
+           PQgetisnull(get(), 0, column) != 0;
+  }
+
   // These return nullopt if the column is missing, NULL or in the wrong format.
   std::optional<int64_t> Int(int column, int row = 0) const;
   std::optional<std::string_view> Bytes(int column, int row = 0) const;

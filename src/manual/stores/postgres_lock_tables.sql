@@ -2,7 +2,7 @@
 -- trivet's tables for locks and shards on PostgreSQL. Replace `locks` with
 -- trivet's database user, and `public` with your value of the URL option `schema`.
 CREATE TABLE public.trivet_lease (
-  lock bytea PRIMARY KEY,
+  lock bytea PRIMARY KEY,              -- empty: a row that describes the server
   token bigint NOT NULL,               -- of the last grant; never decreases
   lease_id bytea NOT NULL,             -- empty: free
   owner bytea NOT NULL,                -- for display

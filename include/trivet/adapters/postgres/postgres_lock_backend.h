@@ -18,10 +18,11 @@
 //
 // Fencing tokens increase with each new holder (FenceStrength::kMonotonic). A
 // grant is reported only after it is on disk, and has reached the standbys that
-// synchronous_standby_names requires. A failover to a lagging standby can lose
-// a grant, so that two clients hold the lock. Tokens are derived from the
-// server's clock. They still increase after such a failover, provided that the
-// two servers' clocks differ by less than the duration of the failover.
+// synchronous_standby_names requires. A failover without a synchronous standby
+// can lose a grant, so the new primary grants no free lock until the caller's
+// ttl has passed. Tokens are derived from the server's clock. They still
+// increase after such a failover, provided that the two servers' clocks differ
+// by less than the duration of the failover.
 //
 // Leases expire by the server's wall clock. Do not set that clock forward while
 // leases are held. Setting it back, or failing over to a server with another
@@ -40,6 +41,8 @@
 //
 // Errors:
 //   kInvalidArgument     A name or ttl is out of range.
+//   kDeadlineExceeded    The lock is free, but the ttl has not yet passed since
+//                        a failover. A LockClient treats the lock as held.
 //   kUnavailable         The server is unreachable, did not reply, is a
 //                        standby, or has default_transaction_read_only on.
 //   kUnauthenticated     The server rejects the user or the password.

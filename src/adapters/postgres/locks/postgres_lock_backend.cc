@@ -3,8 +3,10 @@
 #include "trivet/adapters/postgres/postgres_lock_backend.h"
 
 #include <algorithm>
+#include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <numeric>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -25,6 +27,7 @@
 #include "src/io/poll_loop.h"
 #include "src/io/primary_watch.h"
 #include "src/lock/backend_checks.h"
+#include "src/lock/grace_period.h"
 #include "src/lock/lease_timing.h"
 #include "src/store/lease_checks.h"
 #include "trivet/adapters/postgres/postgres_options.h"
@@ -43,6 +46,8 @@ using internal::PostgresSql;
 using internal::PostgresTarget;
 using Grant = std::optional<LeaseGrant>;
 
+constexpr int64_t kListedRowsMax = 2 * LockBackend::kListedMax + 1;
+
 int64_t InMicroseconds(absl::Duration ttl) {
   return absl::ToInt64Microseconds(absl::Ceil(ttl, absl::Microseconds(1)));
 }
@@ -51,9 +56,19 @@ absl::Status InvalidRowError() {
   return absl::DataLossError("trivet_lease has an invalid row");
 }
 
+// The columns in which `acquire` and `find_held` return what is left of the
+// grace period.
+constexpr int kGraceOfAcquire = 1;
+constexpr int kGraceOfFindHeld = 5;
+
+absl::Duration GraceColumn(const PostgresResult& result, int column) {
+  return absl::Microseconds(
+      std::max<int64_t>(result.Int(column).value_or(0), 0));
+}
+
 absl::StatusOr<Grant> ParseGrant(const PostgresResult& result,
                                  absl::Duration ttl) {
-  if (!result.has_row()) return std::nullopt;
+  if (result.IsNull(0)) return std::nullopt;
   const std::optional<int64_t> token = result.Int(0);
   if (!token.has_value() || *token <= 0) return InvalidRowError();
   return LeaseGrant{{0, static_cast<uint64_t>(*token)}, ttl};
@@ -88,6 +103,18 @@ absl::StatusOr<std::optional<LeaseHolder>> ParseHolder(
   return held->front().holder;
 }
 
+absl::StatusOr<std::vector<int>> ParseFound(const PostgresResult& result,
+                                            const std::string& prefix,
+                                            int count) {
+  std::vector<int> numbers;
+  if (result.IsNull(0)) return numbers;
+  const absl::StatusOr<std::vector<HeldLease>> held = ParseHeld(result);
+  if (!held.ok()) return held.status();
+  for (const HeldLease& lease : *held)
+    internal::AddNumberOf(lease.lock, prefix, count, &numbers);
+  return numbers;
+}
+
 }  // namespace
 
 class PostgresLockBackend::Impl : public internal::LeaseChecks {
@@ -97,7 +124,8 @@ class PostgresLockBackend::Impl : public internal::LeaseChecks {
         target_(std::move(target)),
         client_(&target_,
                 (options.create_lease_table
-                     ? sql_.make_leases + sql_.make_reservations
+                     ? sql_.make_leases + sql_.make_reservations +
+                           sql_.try_record_server
                      : sql_.find_leases) +
                     sql_.find_reservations,
                 &loop_),
@@ -121,8 +149,25 @@ class PostgresLockBackend::Impl : public internal::LeaseChecks {
   // Without an `intent`, the request ignores reservations.
   void Acquire(const LeaseKey& key, absl::Duration ttl,
                std::optional<AcquireIntent> intent, Done<Grant> done);
+  void FindHeld(const std::string& prefix, int count,
+                Done<std::vector<int>> done);
+
+  // Brings the server record up to date; see postgres_sql.h.
+  void RecordServer(PostgresClient::Done done);
 
  private:
+  // Calls `send(PostgresClient::Done)`, which starts a request that returns no
+  // row while the server record is outdated. In that case, this updates the
+  // record and calls `send` again. `done` gets `read(result)`.
+  template <typename Send, typename Read, typename T>
+  void RunWithRecord(Send send, Read read, Done<T> done,
+                     bool is_repeat = false);
+
+  void SendAcquire(const LeaseKey& key, absl::Duration ttl,
+                   std::optional<AcquireIntent> intent,
+                   PostgresClient::Done done);
+
+  internal::GracePeriod grace_;
   const PostgresTarget target_;
   const PostgresSql sql_{target_.schema};
   internal::PollLoop loop_;
@@ -173,33 +218,107 @@ void PostgresLockBackend::AcquireWithIntent(const LeaseKey& key,
   impl_->Acquire(key, ttl, intent, std::move(done));
 }
 
+// The first statement only supplies the record's name as the sort key.
+void PostgresLockBackend::Impl::RecordServer(PostgresClient::Done done) {
+  client_.Run(
+      {{sql_.clock.c_str(), {std::string()}}, {sql_.record_server.c_str(), {}}},
+      PostgresClient::Durability::kAsync, std::move(done));
+}
+
+template <typename Send, typename Read, typename T>
+void PostgresLockBackend::Impl::RunWithRecord(Send send, Read read,
+                                              Done<T> done, bool is_repeat) {
+  send([this, send, read, done = std::move(done),
+        is_repeat](const absl::StatusOr<PostgresResult>& result) mutable {
+    if (!result.ok()) return std::move(done)(result.status());
+    if (result->has_row()) return std::move(done)(read(*result));
+    if (is_repeat) {
+      return std::move(done)(absl::UnavailableError(
+          "the PostgreSQL server or its synchronous_standby_names has changed "
+          "twice during one request; a proxy must lead to a single server"));
+    }
+    RecordServer([this, send, read, done = std::move(done)](
+                     const absl::StatusOr<PostgresResult>& recorded) mutable {
+      if (!recorded.ok()) return std::move(done)(recorded.status());
+      RunWithRecord(send, read, std::move(done), /*is_repeat=*/true);
+    });
+  });
+}
+
 void PostgresLockBackend::Impl::Acquire(const LeaseKey& key, absl::Duration ttl,
                                         std::optional<AcquireIntent> intent,
                                         Done<Grant> done) {
-  absl::Status valid = CheckLease(key, ttl);
+  if (absl::Status valid = CheckLease(key, ttl); !valid.ok())
+    return std::move(done)(std::move(valid));
+  RunWithRecord(
+      [this, &key, ttl, intent](PostgresClient::Done on_reply) {
+        SendAcquire(key, ttl, intent, std::move(on_reply));
+      },
+      [this, &key, ttl](const PostgresResult& result) -> absl::StatusOr<Grant> {
+        const absl::Duration grace_left = GraceColumn(result, kGraceOfAcquire);
+        if (grace_left > absl::ZeroDuration())
+          notifications_.OnGracePeriod(key.lock, grace_left);
+        notifications_.OnAcquireReply(key.lock, key.lease_id);
+        if (grace_left > absl::ZeroDuration())
+          return internal::GraceRefusal("PostgreSQL has had a failover",
+                                        grace_left);
+        if (!result.IsNull(0)) reservations_.OnGranted(key);
+        return ParseGrant(result, ttl);
+      },
+      std::move(done));
+}
+
+void PostgresLockBackend::Impl::SendAcquire(const LeaseKey& key,
+                                            absl::Duration ttl,
+                                            std::optional<AcquireIntent> intent,
+                                            PostgresClient::Done done) {
+  const int64_t grace = InMicroseconds(grace_.OfAcquire(key.lock, ttl));
   PostgresClient::Fairness fairness;
-  if (valid.ok() && intent.has_value()) {
+  if (intent.has_value()) {
     const absl::Duration waited =
         intent->is_try ? absl::ZeroDuration()
                        : std::clamp(intent->waited, absl::ZeroDuration(),
                                     internal::kStoreTtlMax);
     fairness.last = {sql_.acquire_in_turn.c_str(),
                      {key.lock, key.lease_id, key.owner, InMicroseconds(ttl),
-                      InMicroseconds(waited)}};
+                      grace, InMicroseconds(waited)}};
     fairness.deferred = reservations_.Reserve(key, waited);
   }
-  client_.RunIfValid(
-      std::move(valid),
+  client_.Run(
       {{sql_.anchor.c_str(), {key.lock}},
        {sql_.acquire.c_str(),
-        {key.lock, key.lease_id, key.owner, InMicroseconds(ttl)}}},
-      PostgresClient::Durability::kSync,
-      [this, ttl, key = &key](const PostgresResult& result) {
-        notifications_.OnAcquireReply(key->lock, key->lease_id);
-        if (result.has_row()) reservations_.OnGranted(*key);
-        return ParseGrant(result, ttl);
+        {key.lock, key.lease_id, key.owner, InMicroseconds(ttl), grace}}},
+      PostgresClient::Durability::kSync, std::move(done), std::move(fairness));
+}
+
+void PostgresLockBackend::Impl::FindHeld(const std::string& prefix, int count,
+                                         Done<std::vector<int>> done) {
+  if (absl::Status valid = CheckNotForked(); !valid.ok())
+    return std::move(done)(std::move(valid));
+  const auto read =
+      [this, prefix, count](
+          const PostgresResult& result) -> absl::StatusOr<std::vector<int>> {
+    const absl::Duration grace_left = GraceColumn(result, kGraceOfFindHeld);
+    if (grace_left == absl::ZeroDuration())
+      return ParseFound(result, prefix, count);
+    notifications_.OnGracePeriod(prefix, grace_left);
+    std::vector<int> all(static_cast<size_t>(std::max(count, 0)));
+    std::iota(all.begin(), all.end(), 0);
+    return all;
+  };
+  const int64_t grace = InMicroseconds(grace_.OfFindHeld());
+  // A client that only inspects locks may lack the right to write the record.
+  if (grace == 0) {
+    return client_.RunIfValid(
+        absl::OkStatus(), {{sql_.list.c_str(), {prefix, kListedRowsMax}}},
+        PostgresClient::Durability::kAsync, read, std::move(done));
+  }
+  RunWithRecord(
+      [this, prefix, grace](PostgresClient::Done on_reply) {
+        client_.Run({{sql_.find_held.c_str(), {prefix, kListedRowsMax, grace}}},
+                    PostgresClient::Durability::kAsync, std::move(on_reply));
       },
-      std::move(done), std::move(fairness));
+      read, std::move(done));
 }
 
 // A renewal must be durable: a server that lost it would end the lease early.
@@ -214,7 +333,11 @@ void PostgresLockBackend::Renew(const LeaseKey& key, absl::Duration ttl,
       {{sql.anchor.c_str(), {key.lock}},
        {sql.renew.c_str(), {key.lock, key.lease_id, InMicroseconds(ttl)}}},
       PostgresClient::Durability::kSync,
-      [ttl](const PostgresResult& result) { return ParseGrant(result, ttl); },
+      [impl = impl_.get(), ttl](const PostgresResult& result) {
+        // Behind a pooler, a renewal can be the first sign of a failover.
+        if (result.IsNull(1)) impl->RecordServer([](const auto&) {});
+        return ParseGrant(result, ttl);
+      },
       std::move(done));
 }
 
@@ -254,7 +377,7 @@ void PostgresLockBackend::ListHeld(const std::string& prefix, MonotonicTime,
                                    Done<std::vector<HeldLease>> done) {
   impl_->client().RunIfValid(
       impl_->CheckNotForked(),
-      {{impl_->sql().list.c_str(), {prefix, int64_t{2 * kListedMax + 1}}}},
+      {{impl_->sql().list.c_str(), {prefix, kListedRowsMax}}},
       PostgresClient::Durability::kAsync, ParseHeld, std::move(done));
 }
 
@@ -271,10 +394,8 @@ void PostgresLockBackend::BreakLease(const LeaseKey& key, FencingToken token,
 }
 
 void PostgresLockBackend::FindHeld(const std::string& prefix, int count,
-                                   MonotonicTime deadline,
-                                   Done<std::vector<int>> done) {
-  PostgresLockBackend::ListHeld(
-      prefix, deadline, internal::ThenNumbers(prefix, count, std::move(done)));
+                                   MonotonicTime, Done<std::vector<int>> done) {
+  impl_->FindHeld(prefix, count, std::move(done));
 }
 
 void PostgresLockBackend::ReadClock(const LeaseKey&, MonotonicTime,

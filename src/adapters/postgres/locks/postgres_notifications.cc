@@ -70,7 +70,7 @@ void PostgresNotifications::Await(std::string_view lock,
     // A poll that is in flight also serves this waiter, because any release
     // after that poll sends a notification.
     if (state.poll_at < MonotonicTime::InfiniteFuture()) {
-      state.poll_at = state.used_at;
+      state.poll_at = std::max(state.used_at, state.grace_ends_at);
     }
   }
   loop_->Wake();
@@ -87,7 +87,18 @@ void PostgresNotifications::OnAcquireReply(std::string_view lock,
   if (state->waiters.ClearWoken(waiter) ||
       (connection_.may_reserve() && !connection_.has_own_session() &&
        state->poll_at < MonotonicTime::InfiniteFuture()))
-    state->poll_at = PollLoop::Now();
+    state->poll_at = std::max(PollLoop::Now(), state->grace_ends_at);
+}
+
+// The pause is limited, because other waiters may have shorter ttls.
+void PostgresNotifications::OnGracePeriod(std::string_view prefix,
+                                          absl::Duration left) {
+  const MonotonicTime end =
+      PollLoop::Now() + std::min(left, target_.answer_timeout);
+  const MutexLock guard(&mu_);
+  for (auto& [lock, state] : locks_) {
+    if (lock.compare(0, prefix.size(), prefix) == 0) state.grace_ends_at = end;
+  }
 }
 
 void PostgresNotifications::GiveUp(std::string_view lock,

@@ -62,6 +62,11 @@ class PostgresNotifications final : public PollLoop::Client {
   // REQUIRES: called on the loop's thread.
   void OnAcquireReply(std::string_view lock, std::string_view waiter);
 
+  // Reports that a grace period keeps the locks with this prefix from being
+  // granted. They are not polled meanwhile, because each poll would find them
+  // free and wake a waiter.
+  void OnGracePeriod(std::string_view prefix, absl::Duration left);
+
   // Removes `waiter` from the queue.
   void GiveUp(std::string_view lock, std::string_view waiter);
 
@@ -76,6 +81,7 @@ class PostgresNotifications final : public PollLoop::Client {
     // InfiniteFuture() means that a poll is in flight.
     MonotonicTime poll_at;
     MonotonicTime used_at;
+    MonotonicTime grace_ends_at;
     bool listening = false;
   };
 

@@ -8,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
 #include "absl/time/time.h"
+#include "src/adapters/postgres/postgres_primary.h"
 #include "src/internal/strings.h"
 #include "src/lock/jobs/job_names.h"
 #include "src/store/reservation.h"
@@ -61,6 +62,58 @@ constexpr char kLeaseColumns[] =
 constexpr char kRegisterColumns[] =
     "key bytea PRIMARY KEY, version bigint NOT NULL, value bytea NOT NULL";
 
+// Whether the row s is the server record, and describes the running server as
+// it is configured now. Each restart or failover changes {clock}, so a grant
+// needs no function for the timeline, which a managed service may refuse.
+constexpr char kIsCurrentRecord[] = R"sql(
+  s.lock = '' AND s.clock = {clock} AND s.owner = {standbys}
+  AND s.until <= {now})sql";
+
+constexpr char kStandbysOfRecord[] = R"sql(
+  CASE current_setting('synchronous_standby_names')
+    WHEN '' THEN ''::bytea ELSE 'sync' END)sql";
+
+// Only a promotion raises the timeline. It has lost nothing if the previous
+// primary waited for a synchronous standby. The record describes that primary
+// only if no timeline lies between the two.
+//
+// A grace period that seems to begin in the future is moved to the present, so
+// that a clock that is behind cannot prolong it.
+constexpr char kRecordServer[] = R"sql(
+DO $do$
+DECLARE timeline bigint;
+BEGIN
+  BEGIN
+    timeline := {timeline};
+  EXCEPTION WHEN OTHERS THEN NULL;
+  END;
+  IF EXISTS (SELECT FROM {lease} s
+      WHERE {is_current} AND s.ttl = coalesce(timeline, s.ttl)) THEN
+    RETURN;
+  END IF;
+  INSERT INTO {lease} AS s (lock, token, lease_id, owner, ttl, until, clock)
+  VALUES ('', 0, '', {standbys}, coalesce(timeline, 0), 0, {clock})
+  ON CONFLICT (lock) DO UPDATE SET
+    until = CASE
+      WHEN s.ttl > 0 AND timeline > s.ttl + (s.owner = 'sync')::int THEN {now}
+      ELSE least(s.until, {now}) END,
+    owner = excluded.owner,
+    ttl = coalesce(timeline, s.ttl),
+    clock = excluded.clock;
+{on_error}END
+$do$)sql";
+
+// The commit waits for no standby, because any later grant also replicates it.
+// If the statement fails, the first Acquire repeats it and reports the error.
+constexpr char kTryRecordServer[] = R"sql(
+BEGIN ISOLATION LEVEL READ COMMITTED;
+SET LOCAL search_path = pg_catalog;
+SET LOCAL synchronous_commit = off;
+SET LOCAL lock_timeout = '100ms';
+{record_server};
+COMMIT;
+)sql";
+
 // {now} is evaluated at each use, because the statement may wait for the row.
 //
 // If the statement restarts this lease's ttl, it also restarts all other leases
@@ -78,24 +131,27 @@ WHERE EXISTS (SELECT FROM own) AND lock = ANY (ARRAY(
   WHERE lock <> $1 AND lease_id <> '' AND clock <> {clock} AND until <= {now}
   FOR UPDATE SKIP LOCKED)))sql";
 
-// NOT EXISTS lets a refused request finish without writing, so it waits for
+// `holder` lets a refused request finish without writing, so it waits for
 // neither the disk nor a row lock. The final WHERE catches a concurrent grant
-// that NOT EXISTS missed.
+// that `holder` missed.
 //
 // A token is the current time, or the last token + 1 if that is larger. A plain
 // counter would repeat tokens, because a promoted or restored server may have
 // lost its last grants. If such a server's clock is behind, the token jumps by
 // 2^32.
 //
-// The row with an empty name holds a lower bound for new tokens, so that the
-// tokens of deleted rows do not repeat.
+// The server record holds a lower bound for new tokens, so that the tokens of
+// deleted rows do not repeat.
 constexpr char kAcquire[] = R"sql(
-WITH asked AS MATERIALIZED (SELECT {now} AS at)
+WITH asked AS MATERIALIZED (
+  SELECT at, s.token AS lowest, s.until + $5 - at AS grace_left,
+    (SELECT lease_id FROM {lease} h
+     WHERE h.lock = $1 AND h.lease_id <> '' AND h.until > at) AS holder
+  FROM (SELECT {now} AS at) AS present, {lease} s WHERE {is_current}),
+granted AS (
 INSERT INTO {lease} AS l (lock, token, lease_id, owner, ttl, until, clock)
-SELECT $1, greatest(at, (SELECT token + 1 FROM {lease} WHERE lock = '')),
-  $2, $3, $4, at + $4, {clock} FROM asked
-WHERE NOT EXISTS (SELECT FROM {lease} h
-  WHERE h.lock = $1 AND h.lease_id NOT IN ('', $2) AND h.until > at){in_turn}
+SELECT $1, greatest(at, lowest + 1), $2, $3, $4, at + $4, {clock} FROM asked
+WHERE coalesce(holder = $2, grace_left <= 0){in_turn}
 ON CONFLICT (lock) DO UPDATE SET
   token = CASE
     WHEN l.lease_id = excluded.lease_id AND l.until > {asked}
@@ -112,14 +168,16 @@ ON CONFLICT (lock) DO UPDATE SET
   until = greatest(l.until, excluded.until),
   clock = excluded.clock
 WHERE l.lease_id IN ('', excluded.lease_id) OR l.until <= {asked}
-RETURNING token)sql";
+RETURNING token)
+SELECT (TABLE granted), CASE WHEN holder IS NULL THEN grace_left END
+FROM asked)sql";
 
 // A renewal never shortens a lease.
 constexpr char kRenew[] = R"sql(
 UPDATE {lease}
 SET ttl = greatest(ttl, $3), until = greatest(until, {now} + $3)
 WHERE lock = $1 AND lease_id = $2 AND until > {now}
-RETURNING token)sql";
+RETURNING token, (SELECT s.clock FROM {lease} s WHERE {is_current}))sql";
 
 // A release keeps the row, because the next token must exceed the row's token.
 // `until` gets the time of the release, from which a reservation is timed. That
@@ -136,6 +194,10 @@ constexpr char kSelectHeld[] = R"sql(
 SELECT lock, owner, token, lease_id,
   CASE WHEN clock = {clock} THEN greatest(until - {now}, 0) END
 FROM {lease} WHERE lease_id <> '' AND (clock <> {clock} OR until > {now}))sql";
+
+constexpr char kFindHeld[] = R"sql(
+SELECT held.*, s.until + $3 - {now}
+FROM {lease} s LEFT JOIN ({list}) AS held ON true WHERE {is_current})sql";
 
 constexpr char kBreak[] = R"sql(
 UPDATE {lease} SET lease_id = $3, clock = {clock},
@@ -190,7 +252,7 @@ constexpr char kInForce[] = R"sql(
 constexpr char kInTurn[] = R"sql(
 AND NOT EXISTS (SELECT FROM {reservation} r, {lease} h
   WHERE r.lock = $1 AND $2 NOT IN (r.lease_id, h.lease_id)
-    AND r.since <= at - $5 AND {in_force}))sql";
+    AND r.since <= at - $6 AND {in_force}))sql";
 
 // A reservation ends when the lease's token exceeds the reservation's token.
 // The latter is at least the current time, so that the reservation survives a
@@ -253,14 +315,17 @@ PostgresSql::PostgresSql(std::string_view schema) {
   const std::string registers = absl::StrCat(quoted, ".trivet_register");
   const auto sql = [&](const std::string& text) {
     return absl::StrReplaceAll(
-        absl::StrReplaceAll(text,
-                            {{"{in_force}", kInForce}, {"{poll}", kPollLease}}),
+        absl::StrReplaceAll(text, {{"{in_force}", kInForce},
+                                   {"{poll}", kPollLease},
+                                   {"{is_current}", kIsCurrentRecord}}),
         {{"{lease}", lease},
          {"{reservation}", quoted + ".trivet_reservation"},
          {"{may_reserve}", kMayReserveColumn},
          {"{lasts}",
           absl::StrCat(absl::ToInt64Microseconds(kReservationLasts))},
          {"{register}", registers},
+         {"{standbys}", kStandbysOfRecord},
+         {"{timeline}", kPostgresTimeline},
          {"{asked}", "excluded.until - excluded.ttl"},
          {"{now}", "(extract(epoch FROM clock_timestamp()) * 1000000)::bigint"},
          {"{clock}",
@@ -274,6 +339,11 @@ PostgresSql::PostgresSql(std::string_view schema) {
   };
   make_leases = make(lease, kLeaseColumns);
   make_registers = make(registers, kRegisterColumns);
+  record_server = sql(absl::StrReplaceAll(kRecordServer, {{"{on_error}", ""}}));
+  try_record_server = absl::StrReplaceAll(
+      sql(absl::StrReplaceAll(kTryRecordServer,
+                              {{"{record_server}", kRecordServer}})),
+      {{"{on_error}", "EXCEPTION WHEN OTHERS THEN NULL;\n"}});
   anchor = sql(kAnchor);
   acquire = sql(absl::StrReplaceAll(kAcquire, {{"{in_turn}", ""}}));
   renew = sql(kRenew);
@@ -283,6 +353,7 @@ PostgresSql::PostgresSql(std::string_view schema) {
          " AND lock BETWEEN $1 AND $1 || decode(repeat('ff', 512), 'hex') "
          "ORDER BY position('" +
          kJobInfix + "'::bytea IN lock) > 0 LIMIT $2";
+  find_held = absl::StrReplaceAll(sql(kFindHeld), {{"{list}", list}});
   clock = sql("SELECT {now}, $1");
   find_leases = sql(kFind);
   break_lease = sql(kBreak);

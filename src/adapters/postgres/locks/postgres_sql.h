@@ -5,6 +5,16 @@
 // Times are microseconds on the server's clock. The column `clock` identifies
 // the server run that wrote `until`, because the clock may differ after a
 // failover or restart.
+//
+// The row of trivet_lease with an empty name is the *server record*. It is
+// replicated with the leases, so it tells a promoted standby about the previous
+// primary:
+//
+//   token  a lower bound for new tokens
+//   owner  "sync" if commits wait for a synchronous standby, and otherwise ""
+//   ttl    the timeline, or 0 if the server hides it
+//   until  when the last grace period began (see GracePeriod), or 0
+//   clock  the server run that the record describes
 
 #ifndef TRIVET_SRC_ADAPTERS_POSTGRES_LOCKS_POSTGRES_SQL_H_
 #define TRIVET_SRC_ADAPTERS_POSTGRES_LOCKS_POSTGRES_SQL_H_
@@ -29,6 +39,12 @@ struct PostgresSql {
   std::string make_registers;
   std::string find_leases;  // Fails if the table is missing.
 
+  // Brings the server record up to date. After a promotion that may have lost
+  // leases, that begins a grace period. It has no parameters.
+  std::string record_server;
+  // The same, as a transaction that ignores any error.
+  std::string try_record_server;
+
   // In the lease statements, $1 is the lock.
   //
   // `anchor` runs before `acquire` and `renew`. It restarts a lease's full ttl
@@ -36,11 +52,13 @@ struct PostgresSql {
   // back.
   std::string anchor;
 
-  // $2 is the lease id, $3 the owner and $4 the ttl. Returns the token if the
-  // lease is granted.
+  // $2 is the lease id, $3 the owner, $4 the ttl and $5 the grace period.
+  // Returns the token if the lease is granted, and what is left of the grace
+  // period if the lock is free. Either may be NULL. No row means that the
+  // server record is outdated.
   std::string acquire;
-  // $2 is the lease id and $3 the ttl. Returns the token if the lease is
-  // renewed.
+  // $2 is the lease id and $3 the ttl. If the lease is renewed, returns the
+  // token, and NULL as a second column if the server record is outdated.
   std::string renew;
   // $2 is the lease id, and $3 the number of the channel to notify.
   std::string release;
@@ -50,6 +68,10 @@ struct PostgresSql {
   // Like `inspect`, for up to $2 locks with the prefix $1. The records of cron
   // jobs come last.
   std::string list;
+  // Like `list`, with a sixth column for what is left of the grace period $3.
+  // If no lock is held, the other columns are NULL. No row means that the
+  // server record is outdated.
+  std::string find_held;
   // Returns the server's time, and ignores $1.
   std::string clock;
   // $2 is the token and $3 the new lease id. Returns the token if the lease is
@@ -65,7 +87,7 @@ struct PostgresSql {
   std::string find_reservations;
 
   // Like `acquire`, but yields to the reservation of a waiter that has waited
-  // for longer than $5.
+  // for longer than $6.
   std::string acquire_in_turn;
   // $2 is the lease id, and $3 how long it has waited. Does nothing for the
   // current holder.

@@ -304,7 +304,9 @@ TEST_F(ManagedPostgresTest, ARefusedFunctionLeavesTheOtherChecks) {
               HasSubstr("accept writes"));
   Freeze(east);
   EXPECT_GT(TokenOf(Acquire(Open(both).get(), key, kTtl)), 0U);
-  EXPECT_EQ(Session(west).Run("SELECT count(*) FROM trivet_lease"), "1");
+  EXPECT_EQ(
+      Session(west).Run("SELECT count(*) FROM trivet_lease WHERE lock <> ''"),
+      "1");
 }
 
 TEST_F(ManagedPostgresTest, AResourceWorksWithoutPlpgsqlAndWarns) {

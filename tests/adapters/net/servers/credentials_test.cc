@@ -269,8 +269,8 @@ TEST_F(PasswordTest, PostgresTakesLibpqUrlsAndAChangingPassword) {
   // Destroying Locks has waited for the release.
   EXPECT_TRUE(Eventually([&] {
     return Session(server).Run(
-               "SELECT count(*) FROM jobs.trivet_lease WHERE lease_id = ''") ==
-           "1";
+               "SELECT count(*) FROM jobs.trivet_lease "
+               "WHERE lock <> '' AND lease_id = ''") == "1";
   }));
   // The listed server that is down may come back, so these end no wait.
   const auto first_error = [&](const char* option) {

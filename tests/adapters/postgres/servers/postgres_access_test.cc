@@ -167,7 +167,9 @@ class PostgresStandbyTest : public ::testing::Test {
 
 TEST_F(PostgresStandbyTest, AStandbyIsPassedOver) {
   EXPECT_TRUE(ErrorOf(options_).ok()) << ErrorOf(options_);
-  EXPECT_EQ(Session(primary_).Run("SELECT count(*) FROM trivet_lease"), "1");
+  EXPECT_EQ(Session(primary_).Run(
+                "SELECT count(*) FROM trivet_lease WHERE lock <> ''"),
+            "1");
 }
 
 TEST_F(PostgresStandbyTest, AHostThatSaysNothingIsPassedOver) {

@@ -61,7 +61,7 @@ TEST_F(PostgresLockBackendTest, DeadLeasesEndTogetherAfterARestart) {
   for (const char* lock : {"job", "second", "third", "live"})
     ASSERT_NE(TokenOf(Acquire(backend_.get(), {lock, "a", ""}, kTtl)), 0U);
   ASSERT_EQ(other_.Run("UPDATE trivet_lease SET clock = 1, until = CASE lock "
-                       "WHEN 'live' THEN until ELSE 1 END"),
+                       "WHEN 'live' THEN until ELSE 1 END WHERE lock <> ''"),
             "");
   EXPECT_EQ(TokenOf(Acquire(backend_.get(), b_, kTtl)), 0U);
   EXPECT_EQ(other_.Run("SELECT count(*) FROM trivet_lease WHERE clock > 1 AND "
@@ -199,7 +199,8 @@ TEST_F(PostgresLockBackendTest, SomebodyElsesTableIsLeftAlone) {
 TEST_F(PostgresLockBackendTest, ADamagedRowDisturbsNoOtherLock) {
   EXPECT_NE(TokenOf(Acquire(backend_.get(), a_, kTtl)), 0U);
   EXPECT_TRUE(*Release(backend_.get(), a_));
-  EXPECT_EQ(other_.Run("UPDATE trivet_lease SET token = 9223372036854775807"),
+  EXPECT_EQ(other_.Run("UPDATE trivet_lease SET token = 9223372036854775807 "
+                       "WHERE lock = 'job'"),
             "");
   constexpr size_t kLocks = 20;
   std::vector<LeaseKey> keys;

@@ -90,8 +90,8 @@ class PostgresReservationTest : public ::testing::Test {
   }
 
   void ExpectToOutwaitTheReserver() {
-    const absl::Time ended = absl::FromUnixMicros(
-        std::stoll(admin_.Run("SELECT abs(until) FROM trivet_lease")));
+    const absl::Time ended = absl::FromUnixMicros(std::stoll(
+        admin_.Run("SELECT abs(until) FROM trivet_lease WHERE lock <> ''")));
     EXPECT_NE(WaitFor(backend_.get(), near_), 0U);
     EXPECT_GE(absl::Now(), ended + internal::kReservationLasts);
   }
@@ -179,7 +179,8 @@ TEST_F(PostgresReservationTest, AReserverBehindAPoolerSeesTheRelease) {
 
 TEST_F(PostgresReservationTest, AnExpiryCountsAsARelease) {
   EXPECT_FALSE(Gets(far_, kLongWait));
-  Sql("UPDATE trivet_lease SET until = extract(epoch FROM now()) * 1e6");
+  Sql("UPDATE trivet_lease SET until = extract(epoch FROM now()) * 1e6 "
+      "WHERE lock <> ''");
   ExpectToOutwaitTheReserver();
 }
 
@@ -208,7 +209,8 @@ TEST_F(PostgresReservationTest, APlainAcquireIgnoresIt) {
 TEST_F(PostgresReservationTest, AnOldClientOrAClockThatIsSetBackEndsIt) {
   for (const std::string until : {"0", "-4e15"}) {
     EXPECT_FALSE(Gets(far_, kLongWait));
-    Sql("UPDATE trivet_lease SET lease_id = '', ttl = 0, until = " + until);
+    Sql("UPDATE trivet_lease SET lease_id = '', ttl = 0, until = " + until +
+        " WHERE lock <> ''");
     EXPECT_TRUE(Gets(holder_));
   }
 }
