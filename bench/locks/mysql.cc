@@ -54,8 +54,8 @@ struct MysqlSides {
 Contest MysqlContest(const char* name, MysqlServer::Product product) {
   const auto sides = std::make_shared<MysqlSides>(product);
   const LeaseKey key = {LockName(0), "me", "bench"};
-  const std::string acquire =
-      internal::IfWritable(internal::MysqlAcquireSql(key, absl::Minutes(1)));
+  const std::string acquire = internal::IfWritable(internal::MysqlAcquireSql(
+      key, absl::Minutes(1), /*grace=*/absl::ZeroDuration()));
   const std::string release =
       internal::IfWritable(internal::MysqlReleaseSql(key));
   const Contest::Side theirs = [=](int, int times) {

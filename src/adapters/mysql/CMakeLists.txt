@@ -10,6 +10,7 @@ trivet_library(
           mysql_lock_backend.cc
           mysql_primary.cc
           mysql_query.cc
+          mysql_server_record.cc
           mysql_tables.cc
           mysql_target.cc
           mysql_tls.cc

@@ -4,6 +4,7 @@
 
 #include <mysqld_error.h>
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <iterator>
@@ -21,6 +22,7 @@
 #include "src/adapters/mysql/mysql_connection.h"
 #include "src/adapters/mysql/mysql_lease_sql.h"
 #include "src/adapters/mysql/mysql_query.h"
+#include "src/adapters/mysql/mysql_server_record.h"
 #include "trivet/lock/lock_backend.h"
 
 namespace trivet {
@@ -68,10 +70,16 @@ void MysqlLeaseBatch::Add(MysqlLeaseRequest request) {
   for (const std::string& lock : request.reads) {
     if (reads_.insert(lock).second) size_ += MysqlBytes(lock).size();
   }
+  if (request.grace > absl::ZeroDuration()) has_grace_ = true;
   requests_.push_back(std::move(request));
 }
 
 std::string MysqlLeaseBatch::Sql() const {
+  if (!has_grace_) return LeasesSql();
+  return absl::StrCat(MysqlReadGraceSql(), "; ", LeasesSql());
+}
+
+std::string MysqlLeaseBatch::LeasesSql() const {
   if (writes_.empty()) return MysqlReadSql(reads_, "''");
   if (writes_.size() == 1) {
     const std::string write = WriteOf(requests_[writes_.begin()->second]);
@@ -92,6 +100,11 @@ absl::Status MysqlLeaseBatch::Run(MysqlConnection& mysql) {
   status_ = reply.status.ok() ? Parse(reply) : reply.status;
   if (reply.error == ER_LOCK_WAIT_TIMEOUT || reply.error == ER_LOCK_DEADLOCK)
     FindBlockedLock(mysql);
+  if (status_.ok() && has_grace_ && !grace_begin_.has_value()) {
+    recorded_ = RecordMysqlServer([&](const std::string& sql) {
+                  return mysql.Run(sql);
+                }).status;
+  }
   return reply.is_lost ? status_ : absl::OkStatus();
 }
 
@@ -101,6 +114,7 @@ absl::Status MysqlLeaseBatch::Parse(const MysqlReply& reply) {
   for (const HeldLease& lease : *held) held_[lease.lock] = lease.holder;
   const MysqlReadHead head = MysqlHeadIn(reply);
   now_ = head.now;
+  grace_begin_ = head.grace_begin;
   std::vector<std::string> words = WordsOfWrites(head.note);
   if (writes_.size() == 1)
     words = {reply.changed > 0 ? absl::StrCat(reply.insert_id) : "-"};
@@ -138,14 +152,40 @@ MysqlLeaseAnswer MysqlLeaseBatch::AnswerTo(size_t request) const {
     if (const auto holder = held_.find(lock); holder != held_.end())
       answer.held.push_back({lock, holder->second});
   }
+  const absl::Duration grace = requests_[request].grace;
+  if (grace > absl::ZeroDuration() && grace_begin_.has_value()) {
+    answer.grace_left =
+        std::max(*grace_begin_ + grace - now_, absl::ZeroDuration());
+  }
   return answer;
+}
+
+bool MysqlLeaseBatch::MustRepeat(
+    MysqlLeaseRequest* request,
+    absl::StatusOr<MysqlLeaseAnswer>* answer) const {
+  const bool is_acquire = request->kind == MysqlLeaseRequest::Kind::kAcquire;
+  if (is_acquire &&
+      ((*answer)->written.has_value() || !(*answer)->held.empty()))
+    return false;
+  if (request->grace == absl::ZeroDuration() || grace_begin_.has_value()) {
+    return is_acquire && (*answer)->grace_left == absl::ZeroDuration() &&
+           !std::exchange(request->adds_row, true);
+  }
+  if (!recorded_.ok()) {
+    *answer = recorded_;
+  } else if (std::exchange(request->has_met_old_record, true)) {
+    *answer = absl::UnavailableError(
+        "the MySQL server has changed twice during one request; a proxy must "
+        "send all of trivet's statements to a single server");
+  }
+  return answer->ok();
 }
 
 std::vector<MysqlLeaseRequest> MysqlLeaseBatch::Finish() {
   std::vector<MysqlLeaseRequest> again;
-  // The locks that have no row yet. Their Acquire runs again, and so do their
-  // later writes. Otherwise a grant could take effect after its own release.
-  std::set<std::string> missing;
+  // If an Acquire runs again, so do the later writes of its lock. Otherwise a
+  // grant could take effect after its own release.
+  std::set<std::string> repeated;
   for (size_t i = 0; i < requests_.size(); ++i) {
     MysqlLeaseRequest& request = requests_[i];
     if (!status_.ok()) {
@@ -157,12 +197,9 @@ std::vector<MysqlLeaseRequest> MysqlLeaseBatch::Finish() {
       }
       continue;
     }
-    MysqlLeaseAnswer answer = AnswerTo(i);
-    if (request.kind == MysqlLeaseRequest::Kind::kAcquire &&
-        !answer.written.has_value() && answer.held.empty() &&
-        !std::exchange(request.adds_row, true))
-      missing.insert(request.lock);
-    if (missing.count(request.lock) > 0) {
+    absl::StatusOr<MysqlLeaseAnswer> answer = AnswerTo(i);
+    if (MustRepeat(&request, &answer)) repeated.insert(request.lock);
+    if (repeated.count(request.lock) > 0) {
       again.push_back(std::move(request));
     } else {
       std::move(request.done)(std::move(answer));

@@ -18,6 +18,7 @@
 #include <vector>
 
 #include "absl/status/status.h"
+#include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "src/adapters/mysql/mysql_connection.h"
 #include "src/adapters/mysql/mysql_query.h"
@@ -35,6 +36,8 @@ struct MysqlLeaseAnswer {
   std::vector<HeldLease> held;
   // The server's time. It is valid for a request without a write.
   absl::Time now;
+  // What is left of the request's grace period, or zero.
+  absl::Duration grace_left;
 };
 
 struct MysqlLeaseRequest {
@@ -47,10 +50,13 @@ struct MysqlLeaseRequest {
   std::vector<std::string> reads;
   LockBackend::Done<MysqlLeaseAnswer> done;
   absl::Duration timeout = absl::InfiniteDuration();  // See AnswerTimeout.
+  absl::Duration grace = absl::ZeroDuration();        // See GracePeriod.
 
   // These are set when the request is repeated: because its lock has no row
-  // yet, or because another request's locked row has rolled the batch back.
+  // yet, because the server record was outdated, or because another request's
+  // locked row has rolled the batch back.
   bool adds_row = false;
+  bool has_met_old_record = false;
   bool was_rolled_back = false;
 };
 
@@ -77,21 +83,30 @@ class MysqlLeaseBatch {
 
  private:
   std::string Sql() const;
+  std::string LeasesSql() const;
   absl::Status Parse(const MysqlReply& reply);
   void FindBlockedLock(MysqlConnection& mysql);
   MysqlLeaseAnswer AnswerTo(size_t request) const;
+  // Returns whether the request must run again to get its final answer.
+  bool MustRepeat(MysqlLeaseRequest* request,
+                  absl::StatusOr<MysqlLeaseAnswer>* answer) const;
 
   std::vector<MysqlLeaseRequest> requests_;
   // Maps a lock's name to the indexes of its writes in `requests_`.
   std::multimap<std::string, size_t> writes_;
   std::set<std::string> reads_;
-  size_t size_ = 0;  // The approximate size of the statements, in bytes.
+  size_t size_ = 0;         // The approximate size of the statements, in bytes.
+  bool has_grace_ = false;  // Whether a request has a grace period.
 
   absl::Status status_;
   std::string blocked_lock_;
   std::map<size_t, uint64_t> written_;
   std::map<std::string, LeaseHolder> held_;
   absl::Time now_;
+  // Unset if the server record was outdated. `recorded_` then has the result of
+  // the update.
+  std::optional<absl::Time> grace_begin_;
+  absl::Status recorded_;
 };
 
 }  // namespace internal

@@ -2,6 +2,7 @@
 
 #include "src/adapters/mysql/mysql_lease_queue.h"
 
+#include <algorithm>
 #include <cstddef>
 #include <deque>
 #include <iterator>
@@ -12,10 +13,16 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "absl/time/time.h"
 #include "src/adapters/mysql/mysql_connection.h"
 #include "src/adapters/mysql/mysql_lease_batch.h"
 #include "src/adapters/mysql/mysql_lease_sql.h"
+#include "src/adapters/mysql/mysql_query.h"
+#include "src/adapters/mysql/mysql_server_record.h"
+#include "src/adapters/mysql/mysql_target.h"
 #include "src/internal/mutex.h"
+#include "src/io/poll_loop.h"
+#include "trivet/host/monotonic_time.h"
 #include "trivet/lock/lock_backend.h"
 
 namespace trivet {
@@ -27,7 +34,15 @@ namespace {
 // would stay in it forever.
 constexpr size_t kBlockedLocksMax = 1024;
 
+constexpr absl::Duration kRecordRefreshInterval = absl::Seconds(4);
+
 }  // namespace
+
+MysqlLeaseQueue::MysqlLeaseQueue(
+    const std::shared_ptr<const MysqlTarget>& target,
+    const MysqlConnection::SetUp& set_up)
+    : refresh_at_(PollLoop::Now() + kRecordRefreshInterval),
+      owner_(MakeMysqlLanes(1, target, set_up)) {}
 
 void MysqlLeaseQueue::Add(MysqlLeaseRequest request) {
   if (IsForked()) return std::move(request.done)(CheckNotForked());
@@ -89,6 +104,13 @@ void MysqlLeaseQueue::Take(Line* line, MysqlLeaseBatch* batch) {
 
 void MysqlLeaseQueue::Finish(Line* line, MysqlLeaseBatch* batch) {
   NoteBlockedLocks(*batch);
+  const bool has_leased =
+      batch->status().ok() &&
+      std::any_of(batch->requests().begin(), batch->requests().end(),
+                  [](const MysqlLeaseRequest& request) {
+                    return request.kind == MysqlLeaseRequest::Kind::kAcquire ||
+                           request.kind == MysqlLeaseRequest::Kind::kRenew;
+                  });
   std::vector<MysqlLeaseRequest> again = batch->Finish();
   {
     const MutexLock lock(&mu_);
@@ -97,6 +119,28 @@ void MysqlLeaseQueue::Finish(Line* line, MysqlLeaseBatch* batch) {
                          std::make_move_iterator(again.end()));
   }
   Schedule(line);
+  if (has_leased) RefreshServerRecord();
+}
+
+// No statement of a grant can afford to read the settings of replication, which
+// can change at any time. So they are read after a request has been answered.
+// Behind a proxy, this also lets a renewal begin the grace period.
+void MysqlLeaseQueue::RefreshServerRecord() {
+  {
+    const MutexLock lock(&mu_);
+    const MonotonicTime now = PollLoop::Now();
+    if (now < refresh_at_) return;
+    refresh_at_ = now + kRecordRefreshInterval;
+  }
+  lanes_.Add(
+      "",
+      [](MysqlConnection& mysql) -> absl::StatusOr<bool> {
+        const MysqlReply reply = RecordMysqlServer(
+            [&](const std::string& sql) { return mysql.Run(sql); });
+        if (reply.is_lost) return reply.status;
+        return true;
+      },
+      [](const absl::StatusOr<bool>&) {});
 }
 
 void MysqlLeaseQueue::NoteBlockedLocks(const MysqlLeaseBatch& batch) {

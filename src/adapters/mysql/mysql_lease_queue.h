@@ -29,6 +29,7 @@
 #include "src/internal/fork_generation.h"
 #include "src/internal/mutex.h"
 #include "trivet/config.h"
+#include "trivet/host/monotonic_time.h"
 #include "trivet/lock/lock_backend.h"
 
 namespace trivet {
@@ -39,8 +40,7 @@ class MysqlLeaseQueue : public ForkGuard {
  public:
   // The destructor waits for the current batches, and fails the other requests.
   MysqlLeaseQueue(const std::shared_ptr<const MysqlTarget>& target,
-                  const MysqlConnection::SetUp& set_up)
-      : owner_(MakeMysqlLanes(1, target, set_up)) {}
+                  const MysqlConnection::SetUp& set_up);
 
   // Both methods call `done` on a connection's thread. After some errors, they
   // call it before they return.
@@ -64,6 +64,7 @@ class MysqlLeaseQueue : public ForkGuard {
   void Take(Line* line, MysqlLeaseBatch* batch);
   void Finish(Line* line, MysqlLeaseBatch* batch);
   void NoteBlockedLocks(const MysqlLeaseBatch& batch);
+  void RefreshServerRecord();
   void FailAll(Line* line, const absl::Status& error);
 
   Mutex mu_;
@@ -71,6 +72,7 @@ class MysqlLeaseQueue : public ForkGuard {
   Line renewals_;
   Line blocked_;
   std::set<std::string> blocked_locks_ ABSL_GUARDED_BY(mu_);
+  MonotonicTime refresh_at_ ABSL_GUARDED_BY(mu_);
   const std::shared_ptr<MysqlLanes> owner_;
   // Callbacks use this reference, because they may run while `owner_` is being
   // destroyed.

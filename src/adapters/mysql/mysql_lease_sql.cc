@@ -16,6 +16,7 @@
 #include "absl/strings/substitute.h"
 #include "absl/time/time.h"
 #include "src/adapters/mysql/mysql_query.h"
+#include "src/adapters/mysql/mysql_server_record.h"
 #include "src/adapters/mysql/mysql_tables.h"
 #include "src/lock/backend_checks.h"
 #include "src/lock/jobs/job_names.h"
@@ -42,6 +43,10 @@ UPDATE trivet_lease SET
   expires = GREATEST(expires + 1, $0 + $4), lease_id = $2, owner = $3
 WHERE name = $1 AND (lease_id = $2 OR expires <= $0))sql";
 
+// $1 is the time at which the grace period began, and $2 its length. A lease
+// that has not expired is the caller's own, because kAcquireLease has matched.
+constexpr char kAfterGrace[] = " AND (expires > $0 OR $1 + $2 <= $0)";
+
 constexpr char kRenewLease[] = R"sql(
 UPDATE trivet_lease
 SET token = LAST_INSERT_ID(token), expires = GREATEST(expires + 1, $0 + $4)
@@ -56,9 +61,9 @@ constexpr char kSelectLease[] =
     "SELECT owner, token, lease_id, expires - $0, name "
     "FROM trivet_lease WHERE expires > $0 AND ";
 enum LeaseColumn : size_t {
-  kOwnerColumn,  // In the head row, whose name is empty, this is the note.
-  kTokenColumn,  // In the head row, this is the server's time.
-  kLeaseIdColumn,
+  kOwnerColumn,    // In the head row, whose name is empty, this is the note.
+  kTokenColumn,    // In the head row, this is the server's time.
+  kLeaseIdColumn,  // In the head row, this is kMysqlGraceBegin.
   kLeftColumn,
   kNameColumn,
   kLeaseColumns
@@ -86,8 +91,14 @@ std::string LeaseSql(const std::string& text, const LeaseKey& key,
 
 }  // namespace
 
-std::string MysqlAcquireSql(const LeaseKey& key, absl::Duration ttl) {
-  return LeaseSql(kAcquireLease, key, ttl);
+std::string MysqlAcquireSql(const LeaseKey& key, absl::Duration ttl,
+                            absl::Duration grace) {
+  std::string sql = LeaseSql(kAcquireLease, key, ttl);
+  if (grace > absl::ZeroDuration()) {
+    absl::SubstituteAndAppend(&sql, kAfterGrace, kMysqlNow, kMysqlGraceBegin,
+                              absl::ToInt64Microseconds(grace));
+  }
+  return sql;
 }
 std::string MysqlRenewSql(const LeaseKey& key, absl::Duration ttl) {
   return LeaseSql(kRenewLease, key, ttl);
@@ -97,8 +108,8 @@ std::string MysqlReleaseSql(const LeaseKey& key) {
 }
 std::string MysqlReadSql(const std::set<std::string>& locks,
                          const std::string& note) {
-  std::string sql =
-      absl::StrCat("SELECT ", note, ", ", kMysqlNow, ", '', 0, ''");
+  std::string sql = absl::StrCat("SELECT ", note, ", ", kMysqlNow, ", ",
+                                 kMysqlGraceBegin, ", 0, ''");
   if (locks.empty()) return sql;
   absl::StrAppend(&sql, " UNION ALL ", LeaseSql(kSelectLease, {}), "name IN (");
   for (const std::string& lock : locks)
@@ -127,9 +138,13 @@ std::string MysqlAddLockSql(const LeaseKey& key) {
 MysqlReadHead MysqlHeadIn(const MysqlReply& reply) {
   for (const std::vector<std::string>& row : reply.rows) {
     int64_t now = 0;
-    if (row.size() == kLeaseColumns && row[kNameColumn].empty() &&
-        absl::SimpleAtoi(row[kTokenColumn], &now))
-      return {absl::FromUnixMicros(now), row[kOwnerColumn]};
+    if (row.size() != kLeaseColumns || !row[kNameColumn].empty() ||
+        !absl::SimpleAtoi(row[kTokenColumn], &now))
+      continue;
+    MysqlReadHead head = {absl::FromUnixMicros(now), row[kOwnerColumn], {}};
+    if (int64_t begin = 0; absl::SimpleAtoi(row[kLeaseIdColumn], &begin))
+      head.grace_begin = absl::FromUnixMicros(begin);
+    return head;
   }
   return {};
 }

@@ -6,6 +6,7 @@
 #ifndef TRIVET_SRC_ADAPTERS_MYSQL_MYSQL_LEASE_SQL_H_
 #define TRIVET_SRC_ADAPTERS_MYSQL_MYSQL_LEASE_SQL_H_
 
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -22,15 +23,18 @@ TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 // Each of these statements changes the lock's row if the request succeeds, and
-// otherwise changes no row.
+// otherwise changes no row. Unless `grace` is zero, MysqlReadGraceSql must
+// precede the statement.
 TRIVET_EXPORT std::string MysqlAcquireSql(const LeaseKey& key,
-                                          absl::Duration ttl);
+                                          absl::Duration ttl,
+                                          absl::Duration grace);
 std::string MysqlRenewSql(const LeaseKey& key, absl::Duration ttl);
 TRIVET_EXPORT std::string MysqlReleaseSql(const LeaseKey& key);
 std::string MysqlBreakSql(const std::string& lock, FencingToken token);
 
 // Both statements select held locks. MysqlReadSql also selects a head row,
-// which has the server's time and the value of the SQL expression `note`.
+// which has the server's time, the value of the SQL expression `note`, and that
+// of the variable kMysqlGraceBegin.
 std::string MysqlReadSql(const std::set<std::string>& locks,
                          const std::string& note);
 std::string MysqlListSql(const std::string& prefix);
@@ -39,6 +43,7 @@ std::string MysqlListSql(const std::string& prefix);
 struct MysqlReadHead {
   absl::Time now;
   std::string note;
+  std::optional<absl::Time> grace_begin;
 };
 MysqlReadHead MysqlHeadIn(const MysqlReply& reply);
 absl::StatusOr<std::vector<HeldLease>> MysqlHeldIn(const MysqlReply& reply);

@@ -7,6 +7,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <numeric>
 #include <optional>
 #include <string>
 #include <utility>
@@ -22,10 +23,12 @@
 #include "src/adapters/mysql/mysql_lease_queue.h"
 #include "src/adapters/mysql/mysql_lease_sql.h"
 #include "src/adapters/mysql/mysql_query.h"
+#include "src/adapters/mysql/mysql_server_record.h"
 #include "src/adapters/mysql/mysql_tables.h"
 #include "src/adapters/mysql/mysql_target.h"
 #include "src/internal/fork_generation.h"
 #include "src/lock/backend_checks.h"
+#include "src/lock/grace_period.h"
 #include "src/lock/lease_timing.h"
 #include "trivet/adapters/mysql/mysql_options.h"
 #include "trivet/host/monotonic_time.h"
@@ -54,11 +57,28 @@ LockBackend::Done<MysqlLeaseAnswer> ThenConvert(LockBackend::Done<T> done,
 
 LockBackend::Done<MysqlLeaseAnswer> ThenGrant(LockBackend::Done<Grant> done,
                                               absl::Duration ttl) {
-  return ThenConvert(std::move(done),
-                     [ttl](const MysqlLeaseAnswer& answer) -> Grant {
-                       if (!answer.written.has_value()) return std::nullopt;
-                       return LeaseGrant{{0, *answer.written}, ttl};
-                     });
+  return ThenConvert(
+      std::move(done),
+      [ttl](const MysqlLeaseAnswer& answer) -> absl::StatusOr<Grant> {
+        if (answer.written.has_value())
+          return LeaseGrant{{0, *answer.written}, ttl};
+        if (answer.held.empty() && answer.grace_left > absl::ZeroDuration())
+          return GraceRefusal("MySQL has had a failover", answer.grace_left);
+        return std::nullopt;
+      });
+}
+
+std::vector<int> NumbersIn(const MysqlLeaseAnswer& answer,
+                           const std::string& prefix, int count) {
+  std::vector<int> numbers;
+  if (answer.grace_left > absl::ZeroDuration()) {
+    numbers.resize(static_cast<size_t>(std::max(count, 0)));
+    std::iota(numbers.begin(), numbers.end(), 0);
+    return numbers;
+  }
+  for (const HeldLease& lease : answer.held)
+    AddNumberOf(lease.lock, prefix, count, &numbers);
+  return numbers;
 }
 
 class MysqlLocks final : public MysqlLockBackend {
@@ -86,11 +106,14 @@ class MysqlLocks final : public MysqlLockBackend {
                Done<Grant> done) override {
     if (absl::Status valid = CheckLease(Traits(), key, ttl); !valid.ok())
       return std::move(done)(valid);
+    const absl::Duration grace = grace_.OfAcquire(key.lock, ttl);
     queue_.Add({LeaseRequestKind::kAcquire,
                 key.lock,
-                MysqlAcquireSql(key, ttl),
+                MysqlAcquireSql(key, ttl, grace),
                 {key.lock},
-                ThenGrant(std::move(done), ttl)});
+                ThenGrant(std::move(done), ttl),
+                absl::InfiniteDuration(),
+                grace});
   }
 
   void Renew(const LeaseKey& key, absl::Duration ttl, MonotonicTime,
@@ -145,8 +168,12 @@ class MysqlLocks final : public MysqlLockBackend {
     std::vector<std::string> locks;
     locks.reserve(static_cast<size_t>(std::max(count, 0)));
     for (int i = 0; i < count; ++i) locks.push_back(absl::StrCat(prefix, i));
-    Read(std::move(locks), ThenNumbers(prefix, count, std::move(done)),
-         [](const MysqlLeaseAnswer& answer) { return answer.held; });
+    Read(
+        std::move(locks), std::move(done),
+        [prefix, count](const MysqlLeaseAnswer& answer) {
+          return NumbersIn(answer, prefix, count);
+        },
+        grace_.OfFindHeld());
   }
 
   void ReadClock(const LeaseKey&, MonotonicTime,
@@ -167,9 +194,11 @@ class MysqlLocks final : public MysqlLockBackend {
 
  private:
   template <typename T, typename Convert>
-  void Read(std::vector<std::string> locks, Done<T> done, Convert convert) {
+  void Read(std::vector<std::string> locks, Done<T> done, Convert convert,
+            absl::Duration grace = absl::ZeroDuration()) {
     queue_.Add({LeaseRequestKind::kRead, "", "", std::move(locks),
-                ThenConvert(std::move(done), convert)});
+                ThenConvert(std::move(done), convert), absl::InfiniteDuration(),
+                grace});
   }
 
   void End(const std::string& lock, std::string sql,
@@ -180,12 +209,18 @@ class MysqlLocks final : public MysqlLockBackend {
 
   absl::Status SetUp(MysqlQuery& query, bool is_durable) {
     is_durable_ = is_durable;
-    return EnsureMysqlTable(query, kLeaseTable,
-                            target_->options.create_lease_table);
+    const bool writes = target_->options.create_lease_table;
+    absl::Status table = EnsureMysqlTable(query, kLeaseTable, writes);
+    if (!table.ok() || !writes) return table;
+    // If the record cannot be written now, the first Acquire reports why.
+    const MysqlReply recorded = RecordMysqlServer(
+        [&](const std::string& sql) { return query.RunToEnd(sql); });
+    return recorded.is_lost ? recorded.status : absl::OkStatus();
   }
 
   const std::shared_ptr<const MysqlTarget> target_;
   std::atomic<bool> is_durable_{true};
+  GracePeriod grace_;
   const std::shared_ptr<MysqlLeaseQueue> owner_ = MakeForkSafe<MysqlLeaseQueue>(
       target_, absl::bind_front(&MysqlLocks::SetUp, this));
   // Callbacks use this reference, because they may run while `owner_` is being

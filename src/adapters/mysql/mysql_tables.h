@@ -27,8 +27,7 @@ struct MysqlTable {
 };
 
 // A free lock keeps its row, with an empty lease_id. The row with an empty name
-// holds a lower bound for new tokens, so that the tokens of deleted rows do not
-// repeat.
+// is the server record; see mysql_server_record.h.
 inline constexpr MysqlTable kLeaseTable = {
     "trivet_lease", "name", 512,
     "token BIGINT NOT NULL, lease_id VARBINARY(512) NOT NULL, "

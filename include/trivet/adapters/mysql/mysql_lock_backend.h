@@ -15,15 +15,17 @@
 // no particular order. A ttl is 1 ms to 1 year.
 //
 // Fencing tokens increase with each new holder (FenceStrength::kMonotonic). A
-// failover to a lagging replica can lose a grant, so that two clients hold the
-// lock. Tokens are derived from the server's clock. The tokens still increase
-// after such a failover, provided that the two servers' clocks differ by less
-// than the duration of the failover. Leases also expire by the server's clock,
-// so do not set that clock forward while leases are held. See
-// src/manual/stores/mysql.md.
+// failover to a lagging replica can lose a grant, so the new primary grants no
+// free lock until the caller's ttl has passed. Tokens are derived from the
+// server's clock. The tokens still increase after such a failover, provided
+// that the two servers' clocks differ by less than the duration of the
+// failover. Leases also expire by the server's clock, so do not set that clock
+// forward while leases are held. See src/manual/stores/mysql.md.
 //
 // Errors:
 //   kInvalidArgument     A name or ttl is out of range.
+//   kDeadlineExceeded    The lock is free, but the ttl has not yet passed since
+//                        a failover. A LockClient treats the lock as held.
 //   kUnavailable         The server is unreachable, did not reply, is
 //                        read-only, or may not be the current primary.
 //   kUnauthenticated     The server rejects the user or the password.
