@@ -30,6 +30,7 @@ add_executable(
   kubernetes/kubernetes_peers_test.cc kubernetes/kubernetes_store_test.cc
   mysql/mysql_and_postgres.cc mysql/mysql_database_test.cc mysql/mysql_store_test.cc
   mysql/mysql_administration_test.cc mysql/mysql_replica_test.cc
+  mysql/mysql_failover_test.cc postgres/servers/postgres_failover_test.cc
   s3/s3_store_test.cc)
 target_include_directories(store_mutants PRIVATE ${PROJECT_SOURCE_DIR})
 target_compile_definitions(store_mutants PRIVATE TRIVET_LEADER="$<TARGET_FILE:leader>")
@@ -67,3 +68,10 @@ trivet_store_bug(mysql_settles_on_old_server ACopyThatTakesOverTheAddressIsAnoth
 trivet_store_bug(mysql_any_writable_is_primary TheOldPrimaryDoesNotComeBack/MariaDb)
 trivet_store_bug(mysql_replica_counts_as_promoted AWritableReplicaServesOnlyAfterItsPromotion/MariaDb)
 trivet_store_bug(mysql_killed_wait_unnoticed AKilledWaitForTheReplicaIsNoPlainCommit)
+trivet_store_bug(mysql_promotion_unnoticed OnlyHoldersGoOnAfterALaggingPromotion/MariaDb)
+trivet_store_bug(mysql_fallback_counts SemiSyncThatMayFallBackDoesNotCount/MariaDb)
+trivet_store_bug(mysql_readers_overlooked AWriterSeesForgottenReaders/MariaDb)
+trivet_store_bug(postgres_promotion_unnoticed PostgresFailoverTest.OnlyHoldersGoOn*)
+trivet_store_bug(postgres_always_synchronous PostgresFailoverTest.AnAcquireBehindAPooler*)
+trivet_store_bug(postgres_reload_unnoticed PostgresFailoverTest.TheSettingAtTheLastGrantCounts)
+trivet_store_bug(postgres_readers_overlooked PostgresFailoverTest.AWriterSeesForgottenReaders)

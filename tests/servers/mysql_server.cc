@@ -100,6 +100,7 @@ MysqlServer::MysqlServer(Product product,
                {"--bind-address=127.0.0.1", absl::StrCat("--port=", port_),
                 "--socket=" + socket(), absl::StrCat("--server-id=", port_)});
   words.insert(words.end(), arguments.begin(), arguments.end());
+  words_ = words;
   process_ = std::make_unique<ServerProcess>(words);
   LoseData();
   Start();
@@ -119,6 +120,13 @@ void MysqlServer::CopyDataFrom(const MysqlServer& other) {
   fs::copy(other.folder_.Sub("data"), folder_.Sub("data"),
            fs::copy_options::recursive);
   fs::remove(folder_.Sub("data/auto.cnf"));
+}
+
+void MysqlServer::ChangeServerId() {
+  server_id_ += 65536;
+  std::vector<std::string> words = words_;
+  words.push_back(absl::StrCat("--server-id=", server_id_));
+  process_ = std::make_unique<ServerProcess>(words);
 }
 
 void MysqlServer::LoseData() {

@@ -45,10 +45,16 @@ class MysqlServer {
   // REQUIRES: neither runs.
   void CopyDataFrom(const MysqlServer& other);
 
+  // REQUIRES: it does not run. It starts with a server_id that no server has
+  // had.
+  void ChangeServerId();
+
  private:
   const Product product_;
   const TempDir folder_;
   const int port_ = FreePort();
+  std::vector<std::string> words_;
+  int server_id_ = port_;
   std::unique_ptr<ServerProcess> process_;
 };
 

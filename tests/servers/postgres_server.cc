@@ -94,6 +94,15 @@ void PostgresServer::Follow(PostgresServer* primary) {
   Start();
 }
 
+void PostgresServer::ReplaceWith(PostgresServer* standby) {
+  Kill();
+  standby->Kill();
+  fs::remove_all(Data());
+  fs::rename(standby->Data(), Data());
+  fs::remove(Data() + "/postgresql.auto.conf");  // It would follow itself.
+  Start();
+}
+
 void PostgresServer::SetAccess(const std::string& lines) {
   std::ofstream(Data() + "/pg_hba.conf") << lines << "\n";
 }

@@ -52,6 +52,10 @@ class PostgresServer {
   // Restarts both, with this one as a streaming standby of `primary`.
   void Follow(PostgresServer* primary);
 
+  // Kills both, and starts this one on the data of `standby`. So the standby
+  // has taken over this server's address, and can be promoted.
+  void ReplaceWith(PostgresServer* standby);
+
   // Who may connect, as lines of pg_hba.conf; from the next start on.
   void SetAccess(const std::string& lines);
 

@@ -161,7 +161,7 @@ class NemesisAtUrl final : public NemesisSubject {
 
   std::vector<int> ports() const override { return {server.port()}; }
   FenceStrength fence() const override { return FenceStrength::kMonotonic; }
-  absl::Duration writer_ttl() const override { return 8 * kNemesisTtl; }
+  absl::Duration writer_ttl() const override { return ttl_of_writer; }
 
   // It runs in forked children, so the executor is made there, and is kept.
   std::unique_ptr<LockBackend> Open(const std::vector<int>& ports) override {
@@ -186,6 +186,7 @@ class NemesisAtUrl final : public NemesisSubject {
 
   Server server;
   std::vector<Fault> more_faults;
+  absl::Duration ttl_of_writer = 8 * kNemesisTtl;
 
  private:
   std::vector<std::unique_ptr<Executor>> executors_;

@@ -15,7 +15,7 @@ endif()
 trivet_test(NAME mysql_servers_test
             SOURCES mysql_administration_test.cc mysql_application_test.cc
                     mysql_and_postgres.cc mysql_crash_test.cc mysql_database_test.cc
-                    mysql_dial_test.cc
+                    mysql_dial_test.cc mysql_failover_test.cc
                     mysql_guide_test.cc mysql_lease_batch_test.cc mysql_replica_test.cc
                     mysql_managed_test.cc mysql_prepare_test.cc
                     mysql_recovery_test.cc mysql_retry_test.cc
@@ -26,6 +26,7 @@ trivet_test(NAME mysql_servers_test
             LABELS servers TIMEOUT 900
             LONG */MysqlCrashTest.* MysqlGuideTest.* */MysqlAdministrationTest.*/Mysql
                  */MysqlReplicaTest.*/Mysql MysqlMoveTest.* MysqlIdleTest.*
+                 */MysqlFailoverTest.*/Mysql */MysqlServerRecordTest.*/Mysql
                  */MysqlRecoveryTest.*/Mysql */MysqlApplicationTest.*/Mysql
                  */MysqlRetryTest.*/Mysql */MysqlPrepareTest.*/Mysql
                  *.TheManualsRebuildKeepsAReplicaRunning/*

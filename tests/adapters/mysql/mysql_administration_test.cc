@@ -20,6 +20,7 @@
 #include "gtest/gtest.h"
 #include "tests/adapters/mysql/mysql_and_postgres.h"
 #include "tests/adapters/mysql/mysql_session.h"
+#include "tests/servers/failover_checks.h"
 #include "tests/servers/mysql_server.h"
 #include "tests/servers/store_at_url.h"
 #include "tests/support/lease_calls.h"
@@ -113,9 +114,9 @@ TEST_P(MysqlAdministrationTest, TheOldPrimaryDoesNotComeBack) {
   MysqlServer replica(GetParam(), WithBinaryLog());
   Follow(replica, mysql);
   StoreClient holder(UrlWith(replica));
-  ASSERT_GT(TokenOf(holder.Take("before")), 0U);
-  FailOverTo(replica);
   const uint64_t token = TokenOf(holder.Take("job"));
+  FailOverTo(replica);
+  ASSERT_EQ(TokenOf(holder.Keep("job")), token);
   Reboot();
   EXPECT_FALSE(StoreClient(UrlWith(replica)).Take("job").ok());
   EXPECT_EQ(TokenOf(holder.Keep("job")), token);
@@ -163,11 +164,12 @@ TEST_P(MysqlAdministrationTest, TwoWritableServersStopTheClients) {
   EXPECT_TRUE(Says(client.Take("job").status(), Code::kUnavailable,
                    {"both", "accept writes"}));
   EXPECT_EQ(Root("SET GLOBAL read_only = 1"), "");
-  Eventually([&] { return client.Take("job").ok(); });
+  EXPECT_GT(TakeAfterGrace(client, "job", absl::Milliseconds(200)), 0U);
   const std::string twice =
       absl::StrCat("mysql://app:secret@127.0.0.1:", replica.port(),
                    ",localhost:", replica.port(), "/shop");
-  EXPECT_EQ(StoreClient(twice).Take("job").status(), absl::OkStatus());
+  EXPECT_EQ(StoreClient(twice).Take("job", absl::Milliseconds(200)).status(),
+            absl::OkStatus());
 }
 
 TEST_P(MysqlAdministrationTest, AServerWhoseEngineIsReadOnlyIsPassedOver) {
@@ -176,7 +178,7 @@ TEST_P(MysqlAdministrationTest, AServerWhoseEngineIsReadOnlyIsPassedOver) {
       absl::StrCat("mysql://app:secret@127.0.0.1:", frozen.port(),
                    ",127.0.0.1:", mysql.port(), "/shop");
   EXPECT_GT(TokenOf(StoreClient(url).Take("job")), 0U);
-  EXPECT_EQ(Root("SELECT name FROM trivet_lease"), "job");
+  EXPECT_EQ(Root("SELECT name FROM trivet_lease WHERE name <> ''"), "job");
 }
 
 TEST_P(MysqlAdministrationTest, NoDefaultLeavesATransactionOpen) {

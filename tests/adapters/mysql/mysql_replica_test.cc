@@ -14,6 +14,7 @@
 #include "gtest/gtest.h"
 #include "tests/adapters/mysql/mysql_and_postgres.h"
 #include "tests/adapters/mysql/mysql_session.h"
+#include "tests/servers/failover_checks.h"
 #include "tests/servers/mysql_server.h"
 #include "tests/servers/store_at_url.h"
 #include "tests/servers/tcp_proxy.h"
@@ -50,7 +51,7 @@ TEST_P(MysqlReplicaTest, AWritableReplicaServesOnlyAfterItsPromotion) {
   EXPECT_THAT(client.Take("job").status().ToString(),
               HasSubstr("still replicates"));
   Promote(replica);
-  Eventually([&] { return client.Take("job").ok(); });
+  EXPECT_GT(TakeAfterGrace(client, "job", absl::Milliseconds(200)), 0U);
 }
 
 TEST_P(MysqlReplicaTest, HealthShowsABranchUnderTheOriginalsId) {

@@ -18,6 +18,7 @@
 #include "gtest/gtest.h"
 #include "src/internal/status.h"
 #include "tests/adapters/mysql/mysql_session.h"
+#include "tests/servers/failover_checks.h"
 #include "tests/servers/fake_dns.h"
 #include "tests/servers/mysql_server.h"
 #include "tests/servers/server_process.h"
@@ -152,7 +153,8 @@ TEST_P(MysqlStoreTest, FollowsAPlannedFailOverEvenAsAnAdministrator) {
   StoreClient holder(all);
   const uint64_t token = TokenOf(holder.Take("job"));
   const uint64_t version = holder.Set("key", 0, "old").value();
-  EXPECT_EQ(Root("SELECT token FROM trivet_lease"), absl::StrCat(token));
+  EXPECT_EQ(Root("SELECT token FROM trivet_lease WHERE name = 'job'"),
+            absl::StrCat(token));
   EXPECT_TRUE(Says(StoreClient(replica.Url()).Get("key").status(),
                    Code::kUnavailable, {"read-only"}));
 
@@ -165,8 +167,9 @@ TEST_P(MysqlStoreTest, FollowsAPlannedFailOverEvenAsAnAdministrator) {
   EXPECT_EQ(holder.Get("key").value().value, "new");
   EXPECT_EQ(TokenOf(holder.Keep("job")), token);
   ASSERT_TRUE(holder.Free("job").ok());
-  EXPECT_GT(TokenOf(other.Take("job")), token);
-  EXPECT_EQ(Root("SELECT owner FROM trivet_lease"), "host");
+  EXPECT_TRUE(AwaitsGrace(other.Take("job")));
+  EXPECT_GT(TakeAfterGrace(other, "job", absl::Milliseconds(200)), token);
+  EXPECT_EQ(Root("SELECT owner FROM trivet_lease WHERE name = 'job'"), "host");
 }
 
 // The server would accept the write, and the connection is in use already.

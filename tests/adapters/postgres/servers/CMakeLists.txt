@@ -1,10 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
-set(deps trivet::testkit trivet::postgres trivet::thread PostgreSQL::PostgreSQL
+set(deps trivet::testkit trivet::backends trivet::postgres trivet::thread PostgreSQL::PostgreSQL
          trivet_test_servers)
 trivet_test(
   NAME postgres_servers_test
   SOURCES postgres_access_test.cc postgres_conformance_test.cc
-          postgres_fence_test.cc postgres_hints_test.cc
+          postgres_failover_test.cc postgres_fence_test.cc postgres_hints_test.cc
           postgres_lock_backend_test.cc postgres_pooler_test.cc
           postgres_reservation_test.cc postgres_waits_test.cc
   DEPS ${deps}

@@ -14,6 +14,7 @@
 #include "tests/servers/fake_dns.h"
 #include "tests/servers/nemesis.h"
 #include "tests/servers/postgres_server.h"
+#include "tests/support/lease_calls.h"
 #include "trivet/adapters/postgres/postgres_lock_backend.h"
 #include "trivet/adapters/postgres/postgres_options.h"
 #include "trivet/lock/fencing_token.h"
@@ -24,6 +25,11 @@ namespace {
 
 class Postgres final : public NemesisSubject {
  public:
+  explicit Postgres(const std::vector<std::string>& settings)
+      : server_(settings) {
+    standby_.Kill();
+  }
+
   std::vector<int> ports() const override { return {server_.port()}; }
 
   std::unique_ptr<LockBackend> Open(const std::vector<int>& ports) override {
@@ -35,7 +41,11 @@ class Postgres final : public NemesisSubject {
   }
 
   std::vector<Fault> faults() override {
+    Fault failover = {"a lagging standby is promoted", [this] { FallBehind(); },
+                      [this] { Promote(); }};
+    failover.forgets_jobs = true;
     return {
+        failover,
         {"PostgreSQL is stopped", [this] { server_.Pause(); },
          [this] { server_.Continue(); }},
         {"PostgreSQL is killed", [this] { server_.Kill(); },
@@ -55,12 +65,32 @@ class Postgres final : public NemesisSubject {
   FenceStrength fence() const override { return FenceStrength::kMonotonic; }
 
  private:
-  // Nothing but what we ask for is on disk when it is told.
-  PostgresServer server_{{"synchronous_commit=off", "wal_writer_delay=10s"}};
+  // The standby has trivet's first use of the server, and then stops.
+  void FallBehind() {
+    AcquireWhenUp(trivet::Open(At(server_)).get(), {"first use", "1", ""},
+                  kNemesisTtl)
+        .IgnoreError();
+    standby_.Follow(&server_);
+    standby_.Kill();
+  }
+
+  void Promote() {
+    server_.ReplaceWith(&standby_);
+    EXPECT_EQ(Session(server_).Run("SELECT pg_promote()"), "t");
+  }
+
+  PostgresServer server_;
+  PostgresServer standby_;
 };
 
+TEST(PostgresNemesisTest, NothingIsViolatedOnAStockServer) {
+  Postgres postgres({});
+  ExpectNoViolations("a stock postgres", &postgres);
+}
+
 TEST(PostgresNemesisTest, NothingIsViolated) {
-  Postgres postgres;
+  // Nothing but what we ask for is on disk when it is told.
+  Postgres postgres({"synchronous_commit=off", "wal_writer_delay=10s"});
   const uint64_t seed = internal::RandomSeed();
   const NemesisResult result = RunNemesis(&postgres, NemesisDuration(), seed);
   std::printf("nemesis of postgres, seed %llu: %s",
