@@ -47,7 +47,6 @@ class ByteWriter {
   explicit ByteWriter(std::string* out) : out_(out) {}
 
   void U8(uint8_t value) { out_->push_back(static_cast<char>(value)); }
-  void U16(uint16_t value) { Fixed(value); }
   void U32(uint32_t value) { Fixed(value); }
   void U64(uint64_t value) { Fixed(value); }
 
@@ -85,7 +84,6 @@ class ByteReader {
   explicit ByteReader(std::string_view bytes) : rest_(bytes) {}
 
   uint8_t U8() { return Fixed<uint8_t>(); }
-  uint16_t U16() { return Fixed<uint16_t>(); }
   uint32_t U32() { return Fixed<uint32_t>(); }
   uint64_t U64() { return Fixed<uint64_t>(); }
 

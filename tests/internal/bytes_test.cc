@@ -24,15 +24,12 @@ TEST(Bytes, FixedNumbersAreLittleEndian) {
   std::string bytes;
   ByteWriter writer(&bytes);
   writer.U8(0x01);
-  writer.U16(0x0203);
   writer.U32(0x04050607);
   writer.U64(0x08090A0B0C0D0E0F);
-  EXPECT_EQ(bytes,
-            "\x01\x03\x02\x07\x06\x05\x04\x0F\x0E\x0D\x0C\x0B\x0A\x09\x08"s);
+  EXPECT_EQ(bytes, "\x01\x07\x06\x05\x04\x0F\x0E\x0D\x0C\x0B\x0A\x09\x08"s);
 
   ByteReader reader(bytes);
   EXPECT_EQ(reader.U8(), 0x01);
-  EXPECT_EQ(reader.U16(), 0x0203);
   EXPECT_EQ(reader.U32(), 0x04050607U);
   EXPECT_EQ(reader.U64(), 0x08090A0B0C0D0E0FU);
   EXPECT_TRUE(reader.Finished());
@@ -42,12 +39,10 @@ TEST(Bytes, HighBitsSurvive) {
   std::string bytes;
   ByteWriter writer(&bytes);
   writer.U8(0xFF);
-  writer.U16(0xFEDC);
   writer.U32(0xFEDCBA98);
   writer.U64(UINT64_MAX - 1);
   ByteReader reader(bytes);
   EXPECT_EQ(reader.U8(), 0xFF);
-  EXPECT_EQ(reader.U16(), 0xFEDC);
   EXPECT_EQ(reader.U32(), 0xFEDCBA98);
   EXPECT_EQ(reader.U64(), UINT64_MAX - 1);
   EXPECT_TRUE(reader.Finished());
@@ -140,12 +135,12 @@ TEST(Bytes, LeftoversAreNotFinished) {
 TEST(Bytes, EveryTruncationFails) {
   std::string bytes;
   ByteWriter writer(&bytes);
-  writer.U16(7);
+  writer.U32(7);
   writer.Bytes("name");
   writer.Varint(70000);
   for (size_t size = 0; size <= bytes.size(); ++size) {
     ByteReader reader(std::string_view(bytes).substr(0, size));
-    reader.U16();
+    reader.U32();
     reader.Bytes(100);
     reader.Varint();
     EXPECT_EQ(reader.Finished(), size == bytes.size()) << size;
