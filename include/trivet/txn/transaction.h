@@ -141,7 +141,7 @@ struct RunOptions {
   // kResourceExhausted if too little of its timeout is left.
   //
   // Up to kKeyBytesMax bytes; empty means no line. It is neither stored nor
-  // compared. A single Run, and a coordinator before trivet 0.11, ignore it.
+  // compared. A single Run ignores it.
   std::string line = {};
 };
 

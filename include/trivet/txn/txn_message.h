@@ -19,7 +19,6 @@
 // HorizonRequest to ask a participant for an audit (audit.h). The participant
 // replies with a HorizonNotice once the audit has passed. In this use, both
 // messages carry the first transaction number of the restarted coordinator.
-// trivet 0.8 ignores both messages in this use.
 //
 // The protocol (src/txn/DESIGN.md) tolerates lost, duplicated, delayed and
 // reordered messages.
