@@ -47,7 +47,7 @@ inputs_of() {
   case $1 in
     proof | fuzz | builds) pages='^$' ;;
     systems) pages=src/txn/ ;;
-    asan | tsan) pages='src/(manual|txn)/|examples/|CHANGELOG' ;;
+    asan | tsan) pages='src/(manual|txn)/|examples/' ;;
     *) pages=. ;;
   esac
   git ls-tree -r HEAD | awk -v pages="$pages" '!/\.md$/ || $0 ~ pages' |
