@@ -10,6 +10,7 @@
 
 #include <cstdlib>
 #include <fstream>
+#include <ios>
 #include <string>
 #include <utility>
 #include <vector>

@@ -25,6 +25,7 @@
 #include "tests/fleet/members/member.h"
 #include "tests/support/real_time_passing.h"
 #include "trivet/service.h"
+#include "trivet/txn/resource.h"
 
 namespace trivet::fleet {
 namespace {

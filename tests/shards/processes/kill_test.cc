@@ -28,7 +28,6 @@
 #include "tests/support/process.h"
 #include "tests/support/real_time.h"
 #include "tests/support/repetitions.h"
-#include "trivet/host/completion.h"
 
 namespace trivet {
 namespace kill_test {
