@@ -12,6 +12,8 @@
 #include "absl/functional/function_ref.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
+#include "absl/time/clock.h"
+#include "absl/time/time.h"
 #include "gtest/gtest.h"
 #include "tests/support/process.h"
 #include "tests/support/real_time.h"
@@ -51,15 +53,20 @@ Journal Fleet::Await(absl::FunctionRef<bool(const Journal&)> goal) const {
   const auto has_ended = [](const auto& member) {
     return member.second.HasEnded();
   };
-  Journal journal;
-  Eventually([&] {
-    journal = ReadJournal();
-    if (std::none_of(members_.begin(), members_.end(), has_ended))
-      return goal(journal);
-    ADD_FAILURE() << "a member has ended by itself";
-    return true;
-  });
-  return journal;
+  // A semaphore's writer alone sends over a hundred requests, and Kubernetes on
+  // a busy machine answers only a few in a second.
+  const absl::Time end = absl::Now() + 4 * kPatience;
+  for (;; LetTimePass(absl::Milliseconds(50))) {
+    Journal journal = ReadJournal();
+    if (std::any_of(members_.begin(), members_.end(), has_ended)) {
+      ADD_FAILURE() << "a member has ended by itself";
+    } else if (absl::Now() > end) {
+      ADD_FAILURE() << "the journal has never met the goal";
+    } else if (!goal(journal)) {
+      continue;
+    }
+    return journal;
+  }
 }
 
 Journal Fleet::ReadJournal() const {
