@@ -5,7 +5,6 @@
 
 #include <rocksdb/db.h>
 #include <sys/mount.h>
-#include <unistd.h>
 
 #include <cerrno>
 #include <cstddef>

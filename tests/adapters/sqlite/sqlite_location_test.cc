@@ -5,8 +5,8 @@
 // systems and an old kernel.
 
 #include <linux/magic.h>
+#include <linux/stat.h>
 #include <sys/mount.h>
-#include <sys/stat.h>
 #include <sys/statfs.h>
 
 #include <cstdint>

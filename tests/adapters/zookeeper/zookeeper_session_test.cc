@@ -35,7 +35,8 @@ class ZooKeeperHolderTest : public ::testing::Test {
 
   void StartAcquire() {
     client_.Do([&](ZooKeeperLeases* leases) {
-      leases->Acquire(key_, kTtl, [&](Granted grant) { granted_ = grant; });
+      leases->Acquire(key_, kTtl,
+                      [&](const Granted& grant) { granted_ = grant; });
     });
   }
   void Acquire() {
@@ -45,7 +46,8 @@ class ZooKeeperHolderTest : public ::testing::Test {
   }
   bool Renew() {
     client_.Do([&](ZooKeeperLeases* leases) {
-      leases->Renew(key_, kTtl, [&](Granted grant) { granted_ = grant; });
+      leases->Renew(key_, kTtl,
+                    [&](const Granted& grant) { granted_ = grant; });
     });
     client_.AnswerAll();
     return granted_.value().has_value();
