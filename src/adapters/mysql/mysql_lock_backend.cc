@@ -47,7 +47,7 @@ using LeaseRequestKind = MysqlLeaseRequest::Kind;
 // Calls `done` with the error, or with `convert(answer)`.
 template <typename T, typename Convert>
 LockBackend::Done<MysqlLeaseAnswer> ThenConvert(LockBackend::Done<T> done,
-                                                Convert convert) {
+                                                const Convert& convert) {
   return [done = std::move(done),
           convert](const absl::StatusOr<MysqlLeaseAnswer>& answer) mutable {
     if (!answer.ok()) return std::move(done)(answer.status());
@@ -194,7 +194,8 @@ class MysqlLocks final : public MysqlLockBackend {
 
  private:
   template <typename T, typename Convert>
-  void Read(std::vector<std::string> locks, Done<T> done, Convert convert,
+  void Read(std::vector<std::string> locks, Done<T> done,
+            const Convert& convert,
             absl::Duration grace = absl::ZeroDuration()) {
     queue_.Add({LeaseRequestKind::kRead, "", "", std::move(locks),
                 ThenConvert(std::move(done), convert), absl::InfiniteDuration(),

@@ -160,7 +160,7 @@ class PostgresLockBackend::Impl : public internal::LeaseChecks {
   // row while the server record is outdated. In that case, this updates the
   // record and calls `send` again. `done` gets `read(result)`.
   template <typename Send, typename Read, typename T>
-  void RunWithRecord(Send send, Read read, Done<T> done,
+  void RunWithRecord(const Send& send, const Read& read, Done<T> done,
                      bool is_repeat = false);
 
   void SendAcquire(const LeaseKey& key, absl::Duration ttl,
@@ -226,8 +226,9 @@ void PostgresLockBackend::Impl::RecordServer(PostgresClient::Done done) {
 }
 
 template <typename Send, typename Read, typename T>
-void PostgresLockBackend::Impl::RunWithRecord(Send send, Read read,
-                                              Done<T> done, bool is_repeat) {
+void PostgresLockBackend::Impl::RunWithRecord(const Send& send,
+                                              const Read& read, Done<T> done,
+                                              bool is_repeat) {
   send([this, send, read, done = std::move(done),
         is_repeat](const absl::StatusOr<PostgresResult>& result) mutable {
     if (!result.ok()) return std::move(done)(result.status());
