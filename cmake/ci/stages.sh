@@ -159,11 +159,11 @@ proof() {
 }
 
 # With the planted bugs; one ctest test per case. Compiling with -O3 pays only for
-# the histories of --full.
+# the histories of --full. ZooKeeper's planted bugs need no server.
 build_full() {
   build full -DCMAKE_BUILD_TYPE=Release \
     -DCMAKE_CXX_FLAGS_RELEASE="$(amount -O1 -O3) -DNDEBUG" -DTRIVET_WERROR=ON \
-    $(network_stores OFF)
+    $(network_stores OFF) -DTRIVET_WITH_ZOOKEEPER=ON
 }
 
 # Builds $target without sanitizers, and sets $plain to the build's name. CI has
