@@ -45,6 +45,10 @@
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 
+namespace internal {
+class ServerLink;
+}  // namespace internal
+
 // A node's network and threads.
 struct NodeOptions {
   GrpcTransportOptions net;
@@ -69,6 +73,7 @@ class TRIVET_EXPORT Node {
   GrpcTransport* transport() const;
 
  private:
+  friend class internal::ServerLink;
   struct Impl;
   explicit Node(std::shared_ptr<Impl> impl);
   std::shared_ptr<Impl> impl_;
