@@ -30,9 +30,10 @@ constexpr RedisScript kRenewScript = {
     /*keys=*/3, /*has_parts=*/true};
 
 // Ends the lease in the fence `fence_key`, by starting the fence's retention if
-// it has one. `fence` must begin with the field `expires`.
+// it has one. A reserved fence gets no expiry, so that the next Acquire reads
+// it. `fence` must begin with the fields `expires` and `next`.
 constexpr char kLuaReleaseFence[] = R"lua(
-if ARGV[3] ~= '' and fence[1] then
+if ARGV[3] ~= '' and fence[1] and (fence[2] or '') == '' then
   redis.call('PEXPIRE', fence_key, ARGV[3])
 else
   redis.call('HSET', fence_key, 'ends', '0')
@@ -45,13 +46,13 @@ end
 static_assert(kReservationLasts == absl::Milliseconds(250), "see LASTS");
 constexpr LuaText kReleaseText(R"lua(#!lua flags=allow-oom
 local LASTS, fence_key = 250, KEYS[2]
-local fence = redis.call('HMGET', fence_key, 'expires', 'next', 'next_until', 'lease')
+local fence = redis.call('HMGET', fence_key, 'expires', 'next', 'lease')
 )lua",
-                               kLuaHolder, "if fence[4] == ARGV[1] then",
+                               kLuaHolder, "if fence[3] == ARGV[1] then",
                                kLuaReleaseFence, R"lua(end
-if holder == ARGV[1] or (holder and not fence[4] and ARGV[4] == '1') then
+if holder == ARGV[1] or (holder and not fence[3] and ARGV[4] == '1') then
   redis.call('DEL', KEYS[1])
-  if fence[2] ~= '' and fence[3] == '' then
+  if (fence[2] or '') ~= '' and redis.call('HMGET', fence_key, 'next_until')[1] == '' then
 )lua",
                                kLuaNow, R"lua(
     redis.call('HSET', fence_key, 'next_until', ms + LASTS)
@@ -64,7 +65,7 @@ end
 return {1}
 )lua");
 constexpr RedisScript kReleaseScript = {
-    "36e1e1353605b74237c61d6157e56fad5f844874", kReleaseText.view(),
+    "f12c0d271118c82142283533ec36c53cfd857b40", kReleaseText.view(),
     /*keys=*/2, /*has_parts=*/true};
 
 constexpr RedisScript kRenewLeaseScript = {
@@ -94,12 +95,12 @@ constexpr RedisScript kRenewFenceScript = {
 
 constexpr LuaText kReleaseFenceText(R"lua(#!lua flags=allow-oom
 local fence_key = KEYS[1]
-local fence = redis.call('HMGET', fence_key, 'expires', 'lease')
-if fence[2] ~= ARGV[1] then return {1} end
+local fence = redis.call('HMGET', fence_key, 'expires', 'next', 'lease')
+if fence[3] ~= ARGV[1] then return {1} end
 )lua",
                                     kLuaReleaseFence, "return {1}\n");
 constexpr RedisScript kReleaseFenceScript = {
-    "7992f08923cb14b9d0a2136a395d33e696765109", kReleaseFenceText.view(),
+    "67172781c53b5cea6e4e0ad9d796b08d8adb6092", kReleaseFenceText.view(),
     /*keys=*/1};
 
 constexpr RedisScript kReleaseLeaseScript = {
