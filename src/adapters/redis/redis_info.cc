@@ -101,25 +101,17 @@ absl::Status CheckIsOnlyMaster(std::string_view text, RedisInfo* info) {
   return absl::OkStatus();
 }
 
-// A master that has started from a snapshot shows a second replication id too,
-// but has received no bytes from a master.
-std::string FormerMasterIn(std::string_view text, Role role) {
-  if (FieldOf(text, "role") == "slave") return FieldOf(text, "master_replid");
-  std::string id = FieldOf(text, "master_replid2");
-  const std::string received = FieldOf(text, "total_net_repl_input_bytes");
-  // Without that number, assume whichever takeover begins a grace period.
-  const bool was_replica =
-      received.empty() ? role == Role::kSingleServer : received != "0";
-  if (!was_replica || id.find_first_not_of('0') == id.npos) id.clear();
-  return id;
-}
-
-void ReadTakeover(std::string_view text, Role role, RedisInfo* info) {
+void ReadTakeover(std::string_view text, RedisInfo* info) {
   // Redis subtracts two times in whole seconds, which can add nearly one.
   int64_t seconds = 0;
   if (absl::SimpleAtoi(FieldOf(text, "uptime_in_seconds"), &seconds))
     info->uptime = absl::Seconds(std::max<int64_t>(seconds, 1) - 1);
-  info->former_master = FormerMasterIn(text, role);
+  const bool is_replica = FieldOf(text, "role") == "slave";
+  const std::string id =
+      FieldOf(text, is_replica ? "master_replid" : "master_replid2");
+  if (id.find_first_not_of('0') != id.npos) info->former_master = id;
+  const std::string received = FieldOf(text, "total_net_repl_input_bytes");
+  info->has_replicated = is_replica || (!received.empty() && received != "0");
   if (info->run_id.empty() || info->run_id == "0" ||
       info->uptime == absl::InfiniteDuration()) {
     info->warnings.emplace_back(
@@ -167,7 +159,7 @@ absl::StatusOr<RedisInfo> RedisInfo::Parse(std::string_view text,
   fit = CheckEviction(text, layout, &info);
   if (role == Role::kSingleServer) fit.Update(CheckIsOnlyMaster(text, &info));
   if (!fit.ok()) return fit;
-  ReadTakeover(text, role, &info);
+  ReadTakeover(text, &info);
   info.replication = ParseRedisReplication(text);
   return info;
 }

@@ -38,10 +38,12 @@ struct RedisInfo {
   std::string run_id;
   // The server has run for at least this long. Infinite if INFO hides that.
   absl::Duration uptime = absl::InfiniteDuration();
-  // If the server has been a replica since its start: the replication id of its
-  // last master. The server's own id would not identify a promotion, because it
-  // also changes when a first replica connects.
+  // The replication id of the server's last master, or of the snapshot from
+  // which a master has started. The server's own id would not identify a
+  // promotion, because it also changes when a first replica connects.
   std::string former_master;
+  // Whether the server has followed a master since its start.
+  bool has_replicated = false;
 
   // What trivet cannot verify or prevent. The option `strict` refuses each.
   std::vector<std::string> warnings;

@@ -20,6 +20,7 @@
 #include "tests/adapters/redis/servers/redis_groups.h"
 #include "tests/adapters/redis/servers/redis_test_support.h"
 #include "tests/servers/redis_server.h"
+#include "tests/servers/server_process.h"
 #include "tests/support/lease_calls.h"
 #include "tests/support/real_time.h"
 #include "trivet/adapters/redis/redis_lock_backend.h"
@@ -177,6 +178,13 @@ TEST_F(RedisTakeoverTest, APromotionBeginsOneWaitForAllClients) {
   EXPECT_GT(GraceLeft(Open(At(*replica)).get(), "third"), kWhole);
   EXPECT_EQ(master.Run({"HGET", "trivet:high-water", "since"}), since);
   EXPECT_NE(TokenOf(Renew(Open(At(*replica)).get(), held_, kTtl)), 0U);
+}
+
+TEST_F(RedisTakeoverTest, AReplicaThatHasNeverReachedItsMasterWaitsToo) {
+  const RedisServer replica(
+      {"--replicaof", "127.0.0.1", absl::StrCat(FreePort())});
+  EXPECT_EQ(Connection(replica.port()).Run({"REPLICAOF", "NO", "ONE"}), "OK");
+  EXPECT_GT(GraceLeft(Open(At(replica)).get(), "job"), absl::ZeroDuration());
 }
 
 TEST_F(RedisTakeoverTest, APromotionWithMinReplicasCausesNoWait) {
