@@ -309,6 +309,14 @@ void RedisLockBackend::AwaitRelease(const LeaseKey& key,
 
 void RedisLockBackend::Inspect(const LeaseKey& key, MonotonicTime,
                                Done<std::optional<LeaseHolder>> done) {
+  // Only a run replaces a job's record, and the next run may be a month away.
+  // The result is ignored, because a client that only reads may not write.
+  if (internal::IsJobRecord(key.lock)) {
+    impl_->Run<bool>(
+        impl_->CheckName(key.lock), internal::KeepRecordScript(), key.lock,
+        {/*lease_id=*/"", impl_->keys().HeldListOf(key.lock)},
+        [](const redisReply&) { return true; }, [](const auto&) {});
+  }
   impl_->Run<std::optional<LeaseHolder>>(
       impl_->CheckName(key.lock), internal::InspectScript(), key.lock,
       {internal::kBrokenLeaseId}, ParseHolder, std::move(done));

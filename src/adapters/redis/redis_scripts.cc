@@ -129,6 +129,25 @@ constexpr RedisScript kInspectScript = {
     "105c17d794c009a2923a1ca8d8048eb4f23dac01", kInspectText.view(),
     /*keys=*/2};
 
+// Releases up to 0.13 give the fence of a held lease an expiry.
+constexpr LuaText kKeepRecordText(R"lua(#!lua flags=allow-oom
+local left = redis.call('PTTL', KEYS[1])
+if left <= 0 or redis.call('PTTL', KEYS[2]) < 0 then return {1} end
+local fence = redis.call('HMGET', KEYS[2], 'lease', 'token', 'generation', 'owner')
+if fence[1] ~= redis.call('GET', KEYS[1]) then return {1} end
+local list = redis.call('HMGET', KEYS[4], ARGV[2])[1] or ''
+)lua",
+                                  kLuaNow, R"lua(
+redis.call('HSET', KEYS[4], ARGV[2], list .. #KEYS[2] .. ':' .. KEYS[2] .. ' ')
+redis.call('DEL', KEYS[2])
+redis.call('HSET', KEYS[2], 'lease', fence[1], 'token', fence[2], 'generation', fence[3],
+           'owner', fence[4], 'ends', ms + left, 'expires', '1')
+return {1}
+)lua");
+constexpr RedisScript kKeepRecordScript = {
+    "e15528e52f45814fa7c8c085bfd64c0cb065007d", kKeepRecordText.view(),
+    /*keys=*/4};
+
 constexpr LuaText kBreakText(R"lua(#!lua flags=allow-oom
 local fence = redis.call('HMGET', KEYS[2], 'lease', 'token')
 )lua",
@@ -208,6 +227,7 @@ const RedisScript& RenewFenceScript() { return kRenewFenceScript; }
 const RedisScript& ReleaseFenceScript() { return kReleaseFenceScript; }
 const RedisScript& ReleaseLeaseScript() { return kReleaseLeaseScript; }
 const RedisScript& InspectScript() { return kInspectScript; }
+const RedisScript& KeepRecordScript() { return kKeepRecordScript; }
 const RedisScript& BreakScript() { return kBreakScript; }
 const RedisScript& ScanScript() { return kScanScript; }
 const RedisScript& FindHeldScript() { return kFindHeldScript; }

@@ -74,6 +74,10 @@ TRIVET_EXPORT const RedisScript& ReleaseLeaseScript();
 // lock, or {0} if it is free.
 TRIVET_EXPORT const RedisScript& InspectScript();
 
+// Takes the expiry off the fence of a job's record that still has one, so that
+// the record cannot be evicted. Argument: RedisKeys::HeldListOf. Returns {1}.
+TRIVET_EXPORT const RedisScript& KeepRecordScript();
+
 // Argument: a token. Gives the lease with that token this lease id. Returns
 // {1}, or {0} if there is no such lease.
 TRIVET_EXPORT const RedisScript& BreakScript();

@@ -22,8 +22,8 @@ RedisTakeover::RedisTakeover(const RedisOptions& options)
       waits_for_replicas_(!is_single_ || options.min_replicas > 0) {}
 
 bool RedisTakeover::OnInfo(const RedisInfo& info, MonotonicTime now) {
-  // A start from a snapshot looks like the promotion of a replica that has never
-  // reached its master. Assume whichever begins the later grace period.
+  // A start from a snapshot looks like the promotion of a replica that has
+  // never reached its master. Assume whichever begins the later grace period.
   const bool is_promotion = !info.former_master.empty() &&
                             (info.has_replicated || !waits_for_replicas_);
   const std::string& id = is_promotion ? info.former_master : info.run_id;

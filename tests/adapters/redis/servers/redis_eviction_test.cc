@@ -174,6 +174,21 @@ TEST_F(RedisEvictionTest, AReleaseClearsOnlyARecordThatHasLostItsFence) {
   EXPECT_THAT(Listed(backend_.get()), ElementsAre("plain"));
 }
 
+TEST_F(RedisEvictionTest, ReadingARecordWithAnExpiringFenceProtectsIt) {
+  const std::string record = internal::JobPlaceName("job", absl::Hours(1), 0);
+  const std::string fence = "trivet:fence:" + record;
+  admin_.Run({"SET", "trivet:lease:" + record, "id", "PX", "600000"});
+  admin_.Run({"HSET", fence, "token", "5", "run", "a", "generation", "1",
+              "lease", "id", "owner", "the runs", "expires", "1"});
+  admin_.Run({"PEXPIRE", fence, "4200000"});
+  EXPECT_TRUE(HolderOf(backend_.get(), record).ok());
+  FillMemory();
+  const auto holder = HolderOf(backend_.get(), record).value();
+  EXPECT_EQ(holder.value_or(LeaseHolder()).owner, "the runs");
+  EXPECT_TRUE(Release(backend_.get(), {record, "id", ""}).ok());
+  EXPECT_FALSE(HolderOf(backend_.get(), record).value().has_value());
+}
+
 TEST_F(RedisEvictionTest, APolicyThatEvictsAnyKeyIsRefused) {
   admin_.Run({"CONFIG", "SET", "maxmemory-policy", "allkeys-lru"});
   const absl::Status why = Acquire(Open(options_).get(), a_, kTtl).status();

@@ -61,7 +61,7 @@ TEST_F(RedisLockBackendTest, KnowsItsScriptsByTheNamesThatRedisGivesThem) {
         &internal::FindHeldScript(), &internal::ClockScript(),
         &internal::RenewLeaseScript(), &internal::RenewFenceScript(),
         &internal::ReleaseLeaseScript(), &internal::ReleaseFenceScript(),
-        &internal::WitnessScript()}) {
+        &internal::WitnessScript(), &internal::KeepRecordScript()}) {
     EXPECT_EQ(other.Run({"SCRIPT", "LOAD", std::string(script->text)}),
               script->sha1);
   }
