@@ -200,11 +200,13 @@ TEST_F(RedisTakeoverTest, APromotionWithMinReplicasCausesNoWait) {
 // Such a master shows a second replication id, as a promoted replica does.
 TEST_F(RedisTakeoverTest, AMasterThatRestartsFromASnapshotWaits) {
   const auto replica = Promoted();
-  Ask({"SAVE"});
+  // SAVE fails until the process that has fed the replica has ended.
+  ASSERT_TRUE(Eventually([&] { return Ask({"SAVE"}) == "OK"; }));
   holder_.reset();
   Crash();
   RedisOptions options = At(server_);
   options.min_replicas = 1;
+  Ask({"CONFIG", "SET", "repl-diskless-sync-delay", "0"});
   Connection(replica->port())
       .Run({"REPLICAOF", "127.0.0.1", absl::StrCat(server_.port())});
   EXPECT_GT(GraceLeft(Open(options).get(), "other"), kWhole);
