@@ -19,10 +19,10 @@ TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 // Joins string literals at compile time.
-template <size_t... kSizes>
+template <size_t... Sizes>
 class LuaText {
  public:
-  constexpr explicit LuaText(const char (&... pieces)[kSizes]) {
+  constexpr explicit LuaText(const char (&... pieces)[Sizes]) {
     size_t size = 0;
     for (const std::string_view piece : {std::string_view(pieces)...}) {
       for (const char byte : piece) bytes_[size++] = byte;
@@ -34,7 +34,7 @@ class LuaText {
   }
 
  private:
-  std::array<char, (... + (kSizes - 1))> bytes_ = {};
+  std::array<char, (... + (Sizes - 1))> bytes_ = {};
 };
 
 // Sets `time`, `micros` to the same time as text, and `ms` to it as a number.

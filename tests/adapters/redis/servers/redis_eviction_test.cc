@@ -11,6 +11,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "absl/time/time.h"
@@ -74,8 +75,7 @@ class RedisEvictionTest : public ::testing::Test {
   void FillMemory() {
     admin_.Run({"CONFIG", "SET", "maxmemory", "1"});
     EXPECT_TRUE(Eventually([&] {
-      return admin_.Run({"INFO", "keyspace"}).find("expires=0") !=
-             std::string::npos;
+      return absl::StrContains(admin_.Run({"INFO", "keyspace"}), "expires=0");
     }));
     admin_.Run({"CONFIG", "SET", "maxmemory", "100mb"});
   }
