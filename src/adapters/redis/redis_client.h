@@ -134,7 +134,7 @@ class RedisClient final : public PollLoop::Client {
 
   PollLoop* const loop_;
   const bool in_cluster_;
-  const std::string high_water_key_;  // Of a single server.
+  const std::string high_water_key_;  // Not used in a cluster.
   const absl::Duration check_interval_;
   const std::function<void()> ask_discovery_;
   ProgressCounter progress_;

@@ -18,7 +18,8 @@ TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 RedisTakeover::RedisTakeover(const RedisOptions& options)
-    : is_single_(options.sentinels.empty() && options.cluster_nodes.empty()),
+    : is_cluster_(!options.cluster_nodes.empty()),
+      is_single_(options.sentinels.empty() && !is_cluster_),
       waits_for_replicas_(!is_single_ || options.min_replicas > 0) {}
 
 bool RedisTakeover::OnInfo(const RedisInfo& info, MonotonicTime now) {
@@ -38,7 +39,7 @@ bool RedisTakeover::OnInfo(const RedisInfo& info, MonotonicTime now) {
     at_ = MonotonicTime::InfiniteFuture();
   }
   const bool has_witnessed =
-      is_single_ && knew_another && at_ > MonotonicTime::InfinitePast();
+      !is_cluster_ && knew_another && at_ > MonotonicTime::InfinitePast();
   is_witness_ = is_witness_ || has_witnessed;
   return has_witnessed;
 }

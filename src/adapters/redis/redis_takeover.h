@@ -45,6 +45,7 @@ class RedisTakeover {
   std::array<std::string, 3> Arguments(MonotonicTime now) const;
 
  private:
+  const bool is_cluster_;
   const bool is_single_;
   // A promotion loses no grant if each grant has waited for the replicas.
   const bool waits_for_replicas_;

@@ -276,6 +276,21 @@ TEST(RedisGroupTakeoverTest, AMasterThatRestartsUnderSentinelWaits) {
   EXPECT_GT(GraceLeft(Open(group.options()).get(), "job"), kWhole);
 }
 
+TEST(RedisGroupTakeoverTest, AFailoverUnderSentinelKeepsTheWaitOfARestart) {
+  RedisSentinels group;
+  const auto holder = Open(group.options());
+  EXPECT_EQ(GraceLeft(holder.get(), "job"), absl::ZeroDuration());
+  RedisServer& master = group.node(group.MasterOf("job"));
+  master.ShowRealUptime();
+  master.Kill();
+  master.LoseData();
+  master.Start();
+  EXPECT_TRUE(WhenUp([&] { return HolderOf(holder.get(), "job"); }).ok());
+  group.AwaitReplication();
+  group.FinishFailOver(group.BeginFailOver("job"));
+  EXPECT_GT(GraceLeft(Open(group.options()).get(), "job"), kWhole);
+}
+
 TEST(RedisGroupTakeoverTest, TheSlotsOfARestartedClusterShareOneWait) {
   RedisCluster group;
   for (size_t i = 0; i < group.size(); ++i) group.node(i).ShowRealUptime();
