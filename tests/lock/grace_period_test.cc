@@ -37,6 +37,8 @@ class RestartedStore final : public LockBackendWrapper {
   RestartedStore(LockBackend* target, const Executor* executor)
       : LockBackendWrapper(target), executor_(executor) {}
 
+  void RestartAgain() { started_at_ = executor_->Now(); }
+
   void Acquire(const LeaseKey& key, absl::Duration ttl, MonotonicTime deadline,
                Done<std::optional<LeaseGrant>> done) override {
     const absl::Duration left =
@@ -48,7 +50,7 @@ class RestartedStore final : public LockBackendWrapper {
 
  private:
   const Executor* const executor_;
-  const MonotonicTime started_at_ = executor_->Now();
+  MonotonicTime started_at_ = executor_->Now();
   internal::GracePeriod grace_;
 };
 
@@ -96,6 +98,32 @@ TEST_F(GracePeriodTest, L9_ASemaphoreNamesTheRestartAndNotItsLimit) {
       /*limit=*/2);
   EXPECT_THAT(std::string(Await(result).status().message()),
               HasSubstr("it has restarted"));
+}
+
+TEST_F(GracePeriodTest, L9_CallersOfAJobThatWaitTogetherMissNoRun) {
+  const std::unique_ptr<LockClient> other = Connect();
+  int runs = 0;
+  int answers = 0;
+  const auto on_answer = [&](const absl::StatusOr<std::optional<Lease>>& job) {
+    ++answers;
+    ASSERT_TRUE(job.ok()) << job.status();
+    if (job->has_value()) ++runs;
+  };
+  OnceOptions once;
+  for (LockClient* const caller : {client.get(), other.get()}) {
+    once.at =
+        absl::FromUnixSeconds(1'000'000) + (executor_.Now() - MonotonicTime());
+    caller->LockAtMostEveryAsync("job", absl::Hours(20), absl::Minutes(5),
+                                 on_answer, once);
+    executor_.AdvanceBy(absl::Seconds(1));
+  }
+  for (int i = 0; i < 10; ++i) {
+    executor_.AdvanceBy(kTtl / 2);
+    store.RestartAgain();
+  }
+  executor_.AdvanceBy(absl::Minutes(2));
+  EXPECT_EQ(answers, 2);
+  EXPECT_EQ(runs, 1);
 }
 
 TEST(GracePeriodRuleTest, L9_AJobsRecordDoesNotWaitForItsYear) {

@@ -17,6 +17,7 @@
 #include "src/internal/quoted.h"
 #include "src/internal/runbooks.h"
 #include "src/internal/status.h"
+#include "src/lock/grace_period.h"
 #include "src/lock/jobs/job_exchange.h"
 #include "src/lock/jobs/job_names.h"
 #include "src/lock/jobs/job_record.h"
@@ -44,6 +45,10 @@ void OnceMachine::Step(MonotonicTime now, PartId part, Event&& event,
     OnMarkDoneRequested(done->failure);
   } else if (!exchange_.TakeReply(this, part, event)) {
     const bool was_writing = IsPending() && MayBeUsedUp();
+    const auto* const acquired = std::get_if<LeaseMachine::Acquired>(
+        std::get_if<LeaseMachine::Event>(&event));
+    if (acquired != nullptr && IsGraceRefusal(acquired->reply.status()))
+      in_grace_at_ = now;
     Deliver(part, std::move(event));
     if (was_writing && !IsPending())
       effects->why = absl::CancelledError(Unrecorded("cancelled").message());
@@ -263,9 +268,10 @@ bool OnceMachine::IsOvertaken() {
   if (job_.is_interval) {
     // A caller that started at nearly the same time is not a later caller. It
     // counts as one only after a ttl, by which time the holder's record exists.
+    // That ttl begins after a grace period, during which there is no holder.
     return latest > own && latest <= present && !had_lock_ &&
            (absl::Milliseconds(latest - own) >= job_.length ||
-            now() - began_ >= options().ttl);
+            now() - std::max(began_, in_grace_at_) >= options().ttl);
   }
   if (!first_seen_.has_value()) first_seen_ = newest;
   if (present == own) return false;

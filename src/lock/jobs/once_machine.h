@@ -98,6 +98,8 @@ class OnceMachine : public LeaseGroup {
   Job job_;
   JobExchange exchange_;
   MonotonicTime began_;
+  // When the store's grace period has last refused the lock.
+  MonotonicTime in_grace_at_ = MonotonicTime::InfinitePast();
   PartId lock_ = kWhole;
   bool had_lock_ = false;
   // The error of a wait that has timed out. The records are read once more
