@@ -9,10 +9,12 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "absl/time/clock.h"
 #include "absl/time/time.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "src/lock/jobs/job_names.h"
+#include "src/lock/jobs/job_record.h"
 #include "tests/lock/support/modes_fixture.h"
 #include "tests/support/recorded_log.h"
 #include "trivet/host/executor.h"
@@ -100,30 +102,24 @@ TEST_F(GracePeriodTest, L9_ASemaphoreNamesTheRestartAndNotItsLimit) {
               HasSubstr("it has restarted"));
 }
 
-TEST_F(GracePeriodTest, L9_CallersOfAJobThatWaitTogetherMissNoRun) {
-  const std::unique_ptr<LockClient> other = Connect();
-  int runs = 0;
-  int answers = 0;
-  const auto on_answer = [&](const absl::StatusOr<std::optional<Lease>>& job) {
-    ++answers;
-    ASSERT_TRUE(job.ok()) << job.status();
-    if (job->has_value()) ++runs;
-  };
-  OnceOptions once;
-  for (LockClient* const caller : {client.get(), other.get()}) {
-    once.at =
-        absl::FromUnixSeconds(1'000'000) + (executor_.Now() - MonotonicTime());
-    caller->LockAtMostEveryAsync("job", absl::Hours(20), absl::Minutes(5),
-                                 on_answer, once);
-    executor_.AdvanceBy(absl::Seconds(1));
-  }
-  for (int i = 0; i < 10; ++i) {
+TEST_F(GracePeriodTest, L9_AJobIsNotMissedBesideACallerOfTheSameSchedule) {
+  const Tried job = std::make_shared<Tried::element_type>();
+  client->LockAtMostEveryAsync(
+      "job", absl::Hours(20), absl::Minutes(10),
+      [job](absl::StatusOr<std::optional<Lease>> lease) {
+        *job = std::move(lease);
+      });
+  const absl::Time later = absl::Now() + absl::Seconds(1);
+  memory_.Acquire({internal::JobPlaceName("job", absl::ZeroDuration(), 4), "id",
+                   internal::EncodeNote(absl::ToUnixMillis(later))},
+                  absl::Hours(1), {}, [](const auto&) {});
+  for (int i = 0; i < 20; ++i) {
     executor_.AdvanceBy(kTtl / 2);
     store.RestartAgain();
   }
-  executor_.AdvanceBy(absl::Minutes(2));
-  EXPECT_EQ(answers, 2);
-  EXPECT_EQ(runs, 1);
+  const auto lease = Await(job);
+  ASSERT_TRUE(lease.ok()) << lease.status();
+  EXPECT_TRUE(lease->has_value());
 }
 
 TEST(GracePeriodRuleTest, L9_AJobsRecordDoesNotWaitForItsYear) {
