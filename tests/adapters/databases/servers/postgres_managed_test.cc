@@ -254,7 +254,7 @@ TEST_P(AuroraTest, EveryPartWorksAndWarnsOnceAndTheServerLogsNoError) {
   ExpectMoved(1);
   EXPECT_THAT(log.Names(), SizeIs(2));
   EXPECT_THAT(log.Names(), Each("databases.safety_warning"));
-  EXPECT_THAT(log.Text(), HasSubstr("cannot recognize a former primary"));
+  EXPECT_THAT(log.Text(), HasSubstr("a former primary that accepts writes"));
   EXPECT_THAT(log.Text(), HasSubstr("has lost can go unnoticed"));
 
   const auto locks = Open(EastByName());
