@@ -21,6 +21,7 @@
 #include "tests/servers/store_at_url.h"
 #include "tests/support/http_answer.h"
 #include "tests/support/lease_calls.h"
+#include "tests/support/real_time_passing.h"
 #include "trivet/adapters/s3/s3_options.h"
 #include "trivet/adapters/s3/s3_versioned_store.h"
 #include "trivet/host/monotonic_time.h"

@@ -244,9 +244,8 @@ TEST(RedisRestartTest, TheDocumentedAclSufficesForAWitness) {
   EXPECT_GT(GraceLeft(Open(options).get(), "job"), kWhole);
 }
 
-template <typename Group>
-void ExpectNoWaitAfterPromotingAYoungReplica() {
-  Group group;
+TEST(RedisGroupTakeoverTest, APromotionUnderSentinelCausesNoWait) {
+  RedisSentinels group;
   const size_t master = group.MasterOf("job");
   const size_t replica = (master + group.size() / 2) % group.size();
   group.node(replica).ShowRealUptime();
@@ -258,12 +257,13 @@ void ExpectNoWaitAfterPromotingAYoungReplica() {
             absl::ZeroDuration());
 }
 
-TEST(RedisGroupTakeoverTest, APromotionUnderSentinelCausesNoWait) {
-  ExpectNoWaitAfterPromotingAYoungReplica<RedisSentinels>();
-}
-
 TEST(RedisGroupTakeoverTest, APromotionInAClusterCausesNoWait) {
-  ExpectNoWaitAfterPromotingAYoungReplica<RedisCluster>();
+  RedisCluster group;
+  const size_t master = group.BeginFailOver("job");
+  group.FinishFailOver(master);
+  ASSERT_NE(group.MasterOf("job"), master);
+  EXPECT_EQ(GraceLeft(Open(group.options()).get(), "job"),
+            absl::ZeroDuration());
 }
 
 TEST(RedisGroupTakeoverTest, AMasterThatRestartsUnderSentinelWaits) {
