@@ -19,7 +19,7 @@ namespace internal {
 namespace {
 
 // When semi-synchronous replication times out, the primary goes on alone, and
-// the replica cannot tell. So it counts only if nobody would wait for that.
+// the replica cannot tell. So it counts only with at least this timeout.
 constexpr absl::Duration kSemiSyncTimeoutMin = absl::Hours(1);
 
 // $0 is the time. Another server's record is good enough if it says "sync",
