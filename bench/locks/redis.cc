@@ -136,7 +136,7 @@ Contest::Side WithRunLocked(Redis* redis) {
 // As the backend's Acquire sends them with default options.
 constexpr char kRetention[] = "3600000";
 Words AcquireArguments() {
-  return {"60000", "bench", kRetention, "", "", "60000",
+  return {"60000", "bench", kRetention, "", "",     "60000",
           "held",  "a-run", "3600000",  "", "a-run"};
 }
 
