@@ -11,8 +11,6 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
-#include "absl/time/clock.h"
-#include "absl/time/time.h"
 #include "gtest/gtest.h"
 #include "src/adapters/redis/redis_keys.h"
 #include "tests/adapters/redis/servers/redis_test_support.h"
@@ -272,18 +270,8 @@ size_t RedisCluster::BeginFailOver(const std::string& lock) {
   return master;
 }
 
-// Redis gives a fail-over up after 5 s, as when the replica has just restarted
-// and lacks a link to some master.
 void RedisCluster::FinishFailOver(size_t old_master) {
-  constexpr absl::Duration kRepeatAfter = absl::Seconds(6);
-  absl::Time repeat_at = absl::Now() + kRepeatAfter;
-  Eventually([&] {
-    if (!IsMaster(old_master)) return true;
-    if (absl::Now() < repeat_at) return false;
-    repeat_at = absl::Now() + kRepeatAfter;
-    Run((old_master + 3) % 6, {"CLUSTER", "FAILOVER"});
-    return false;
-  });
+  Eventually([&] { return !IsMaster(old_master); });
   AwaitReplication();
   AwaitAgreement();
 }
