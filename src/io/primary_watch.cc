@@ -134,6 +134,13 @@ std::string PrimaryWatch::FirstUnseen(const Probes& servers) {
   return "";
 }
 
+bool PrimaryWatch::HasSeen(const std::string& self) {
+  const MutexLock lock(&mu_);
+  return std::any_of(seen_.begin(), seen_.end(), [&](const auto& server) {
+    return server.second.self == self;
+  });
+}
+
 void PrimaryWatch::Note(const ServerView& own) {
   const MutexLock lock(&mu_);
   See(own);

@@ -91,6 +91,9 @@ class TRIVET_EXPORT PrimaryWatch {
   // reach, or "".
   std::string FirstUnseen(const Probes& servers);
 
+  // Returns whether the last probes have reached the server with this `self`.
+  bool HasSeen(const std::string& self);
+
   // Records the generation that an admitted server has just begun.
   void Note(const ServerView& own);
   uint64_t LatestGeneration(const std::string& family);

@@ -96,20 +96,26 @@ absl::StatusOr<bool> IsReplicating(MysqlQuery& query) {
   return running.Number(0) > 0;
 }
 
-// Rejects a writable server that still replicates, while the server `unseen`
-// does not answer. That server may be the primary and only slow, and this one
-// may be a replica that has lost read_only in a restart. A real promotion would
-// have stopped the replication.
+// Rejects a writable server that still replicates, because a replica with stock
+// settings accepts writes, and a real promotion would have stopped the
+// replication. Two servers that replicate from each other are the exception. So
+// the replication does not matter if the probes of `others` have found the last
+// primary, and no listed server that could be the next one is silent.
 absl::Status CheckWasPromoted(MysqlQuery& query, const ServerView& view,
-                              const std::string& unseen) {
-  if (unseen.empty() || view.primary.empty() || view.primary == view.self)
+                              PrimaryWatch& watch,
+                              const PrimaryWatch::Probes& others) {
+  if (view.primary.empty() || view.primary == view.self)
     return absl::OkStatus();
+  const std::string unseen = watch.FirstUnseen(others);
+  if (unseen.empty() && watch.HasSeen(view.primary)) return absl::OkStatus();
   const absl::StatusOr<bool> is_replica = IsReplicating(query);
   if (!is_replica.value_or(false)) return is_replica.status();
   return absl::UnavailableError(absl::StrCat(
-      view.name, " accepts writes, but still replicates, and ", unseen,
-      " does not answer; set read_only on it, or run STOP REPLICA there to "
-      "make it the primary"));
+      view.name, " accepts writes, but still replicates, and ",
+      unseen.empty() ? "the primary that trivet last used (server_id " +
+                           view.primary + ") is not listed in the URL"
+                     : unseen + " does not answer",
+      "; use the primary, or run STOP REPLICA on this server to promote it"));
 }
 
 absl::Status BeginGeneration(MysqlQuery& query, uint64_t latest,
@@ -165,7 +171,7 @@ absl::Status AdmitMysqlPrimary(const MysqlTarget& target,
   }
   absl::Status status = target.watch->Admit(*view, others);
   if (status.ok())
-    status = CheckWasPromoted(query, *view, target.watch->FirstUnseen(others));
+    status = CheckWasPromoted(query, *view, *target.watch, others);
   const uint64_t latest = target.watch->LatestGeneration(view->family);
   if (!status.ok() || target.use != MysqlTarget::Use::kStore) return status;
   if (view->primary != view->self || view->generation < latest) {

@@ -54,6 +54,20 @@ TEST_P(MysqlReplicaTest, AWritableReplicaServesOnlyAfterItsPromotion) {
   EXPECT_GT(TakeAfterGrace(client, "job", absl::Milliseconds(200)), 0U);
 }
 
+TEST_P(MysqlReplicaTest, AWritableReplicaIsRefusedIfTheUrlListsNoOtherServer) {
+  const MysqlServer replica(GetParam(), WithBinaryLog());
+  Follow(replica, mysql);
+  ASSERT_TRUE(StoreClient(mysql.Url()).Take("before").ok());
+  AwaitReplica(replica, mysql);
+  MysqlSession(replica).Must("SET GLOBAL read_only = 0");
+  StoreClient client(replica.Url());
+  EXPECT_THAT(client.Take("job").status().ToString(),
+              HasSubstr("is not listed in the URL"));
+  mysql.Kill();
+  Promote(replica);
+  EXPECT_TRUE(AwaitsGrace(TakeWhenUp(client, "job")));
+}
+
 TEST_P(MysqlReplicaTest, HealthShowsABranchUnderTheOriginalsId) {
   CrashBefore("XA COMMIT");
   ASSERT_EQ(Root("UPDATE trivet_identity SET id = 'copy'"), "");
