@@ -284,7 +284,6 @@ TEST_F(LockGuideTest, TtlBoundsTheValidity) {
   // [ttl]
   LocksOptions options;
   options.client.lease.ttl = absl::Seconds(60);
-  options.client.lease.renew_after = absl::Seconds(20);
   // [/ttl]
   const std::unique_ptr<Locks> patient = Open(options);
   const Lease lease = patient->Lock("report", kTimeout).value();

@@ -74,7 +74,6 @@ LockClientOptions OptionsOf(const LockRun& run, LockObserver* observer) {
   LockClientOptions options;
   options.observer = observer;
   options.lease = internal::LeaseOptionsFor(run.ttl, /*polls=*/10);
-  options.lease.renew_after = run.ttl / 3;
   return options;
 }
 

@@ -14,6 +14,7 @@
 #include <utility>
 #include <vector>
 
+#include "absl/status/status.h"
 #include "absl/time/time.h"
 #include "gtest/gtest.h"
 #include "src/cli/lock/lock_run.h"
@@ -119,6 +120,19 @@ struct LockStartTest : ::testing::Test {
 
 TEST_F(LockStartTest, AfterAQuickGrantItWaitsForNoRenewal) {
   EXPECT_TRUE(EndsWith(1, {}, {"test", "-e", renewed}));
+}
+
+// After a crash of the store, a caller with the default ttl waits only for 15
+// s. So a holder with a longer ttl must learn of its loss just as soon.
+TEST_F(LockStartTest, ALongLeaseIsRenewedAsOftenAsADefaultOne) {
+  const auto open = [](const LockClientOptions& options, cli::Reporter*) {
+    EXPECT_EQ(options.lease.renew_after, LockClientOptions().lease.renew_after);
+    return absl::CancelledError("only the options matter");
+  };
+  cli::LockRun run;
+  run.ttl = absl::Hours(1);
+  EXPECT_TRUE(InChild(
+      [&] { return cli::RunUnderLockOf(open, run) != 0 && !HasFailure(); }));
 }
 
 TEST_F(LockStartTest, AfterASlowGrantItWaitsForARenewal) {
