@@ -8,6 +8,7 @@
 #ifndef TRIVET_SRC_CLI_LOCK_REPORTER_H_
 #define TRIVET_SRC_CLI_LOCK_REPORTER_H_
 
+#include <atomic>
 #include <memory>
 #include <string>
 
@@ -44,14 +45,18 @@ class Reporter {
   // Prints only the library's event for a store's grace period, which explains
   // a long wait. The tool has its own messages for all other events.
   const EventLog* event_log() const { return &event_log_; }
+  bool has_seen_grace_period() const { return has_seen_grace_period_; }
 
  private:
   struct Queue;
   const std::shared_ptr<Queue> queue_;
   internal::BackgroundThread thread_;
   absl::Status status_;
+  std::atomic<bool> has_seen_grace_period_{false};
   const EventLog event_log_{[this](const LogEvent& event) {
-    if (event.name == internal::kGraceEvent) Print(event.message);
+    if (event.name != internal::kGraceEvent) return;
+    has_seen_grace_period_ = true;
+    Print(event.message);
   }};
 };
 

@@ -30,6 +30,7 @@ namespace cli {
 namespace {
 
 constexpr absl::Duration kHurriedWaitMax = absl::Seconds(3);
+constexpr absl::Duration kGraceWaitMax = absl::Minutes(1);
 
 bool IsTerminating(int number) {
   return number != 0 && number != SIGCHLD && number != SIGUSR1 &&
@@ -132,7 +133,8 @@ Waiter::Taken Waiter::Take(LockClient* locks, LockBackend* backend) {
   if (run_.wait < absl::InfiniteDuration()) {
     const absl::Duration spent =
         absl::Trunc(executor_.Now() - began, absl::Seconds(1));
-    return TakeWithin(locks, std::max(run_.wait - spent, absl::ZeroDuration()));
+    return TakeDespiteGrace(locks,
+                            std::max(run_.wait - spent, absl::ZeroDuration()));
   }
   Taken lease = TakeWithin(locks, absl::ZeroDuration());
   if (absl::IsUnavailable(lease.status()))
@@ -154,6 +156,20 @@ void Waiter::MarkFailed(Lease* lease, const std::string& cause) {
 
 absl::Status Waiter::Release(Lease* lease) {
   return AwaitStatus([&](auto done) { lease->ReleaseAsync(std::move(done)); });
+}
+
+// A store cannot tell when it was promoted, so its grace period begins with the
+// first request. For a nightly job with -n, that may be days after the
+// failover, and the job would miss its run although nobody holds the lock.
+Waiter::Taken Waiter::TakeDespiteGrace(LockClient* locks, absl::Duration wait) {
+  Taken lease = TakeWithin(locks, wait);
+  // A waiter needs a moment to get the lock once the grace period has ended.
+  const absl::Duration more =
+      std::min(run_.ttl, kGraceWaitMax) + absl::Seconds(2) - wait;
+  if (!absl::IsDeadlineExceeded(lease.status()) ||
+      !reporter_.has_seen_grace_period() || more <= absl::ZeroDuration())
+    return lease;
+  return TakeWithin(locks, more);
 }
 
 Waiter::Taken Waiter::TakeWithin(LockClient* locks, absl::Duration wait) {

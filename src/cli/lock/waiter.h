@@ -63,6 +63,7 @@ class Waiter {
   template <typename Start>
   absl::Status AwaitStatus(Start start);
   void GiveWay(LockBackend* backend, MonotonicTime until);
+  Taken TakeDespiteGrace(LockClient* locks, absl::Duration wait);
   Taken TakeWithin(LockClient* locks, absl::Duration wait);
   LockClient::Waiting StartTaking(LockClient* locks, absl::Duration wait,
                                   LockClient::TryLockDone done) const;

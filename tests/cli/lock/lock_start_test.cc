@@ -19,6 +19,7 @@
 #include "gtest/gtest.h"
 #include "src/cli/lock/lock_run.h"
 #include "src/cli/lock/reporter.h"
+#include "src/lock/grace_period.h"
 #include "tests/support/fork.h"
 #include "tests/support/temp_dir.h"
 #include "trivet/adapters/thread/thread_executor.h"
@@ -38,6 +39,7 @@ class DelayedStore final : public Executor, public LockBackend {
     absl::Duration of_grant;
     absl::Duration after_grant;
     absl::Duration of_fork;  // Only the new process sees it.
+    int grace_refusals = 0;  // Before the first grant.
   };
 
   // It creates the file `renewed` before it answers a renewal.
@@ -55,6 +57,10 @@ class DelayedStore final : public Executor, public LockBackend {
   uint64_t Progress() const override { return skipped_seconds_; }
   void Acquire(const LeaseKey&, absl::Duration ttl, MonotonicTime,
                Done<std::optional<LeaseGrant>> done) override {
+    if (acquires_++ < delays_.grace_refusals) {
+      return std::move(done)(
+          internal::GraceRefusal("a failover", absl::Milliseconds(1)));
+    }
     Skip(delays_.of_grant);
     std::move(done)(LeaseGrant{{0, 1}, ttl});
   }
@@ -88,6 +94,7 @@ class DelayedStore final : public Executor, public LockBackend {
   const Delays delays_;
   const std::string renewed_;
   const pid_t pid_ = getpid();
+  std::atomic<int> acquires_{0};
   mutable std::atomic<uint64_t> skipped_seconds_{0};
   const std::unique_ptr<Executor> threads_ = *ThreadExecutor::Create({1});
 };
@@ -99,8 +106,10 @@ struct LockStartTest : ::testing::Test {
     cli::LockRun run;
     run.lock = "job";
     run.ttl = run.grace = absl::Hours(1);
+    run.wait = wait;
     run.command = std::move(command);
-    const auto open = [&](const LockClientOptions& options, cli::Reporter*) {
+    const auto open = [&](LockClientOptions options, cli::Reporter* reporter) {
+      options.event_log = reporter->event_log();
       const auto store = std::make_shared<DelayedStore>(delays, renewed);
       LockClient* const client =
           LockClient::Create(store.get(), store.get(), "me", options)
@@ -114,6 +123,7 @@ struct LockStartTest : ::testing::Test {
     return InChild([&] { return cli::RunUnderLockOf(open, run) == status; });
   }
 
+  absl::Duration wait = absl::InfiniteDuration();
   const TempDir folder;
   const std::string renewed = folder.Sub("renewed");
 };
@@ -133,6 +143,11 @@ TEST_F(LockStartTest, ALongLeaseIsRenewedAsOftenAsADefaultOne) {
   run.ttl = absl::Hours(1);
   EXPECT_TRUE(InChild(
       [&] { return cli::RunUnderLockOf(open, run) != 0 && !HasFailure(); }));
+}
+
+TEST_F(LockStartTest, ARunThatDoesNotWaitOutlastsAGracePeriod) {
+  wait = absl::ZeroDuration();
+  EXPECT_TRUE(EndsWith(0, {{}, {}, {}, /*grace_refusals=*/3}, {"true"}));
 }
 
 TEST_F(LockStartTest, AfterASlowGrantItWaitsForARenewal) {
