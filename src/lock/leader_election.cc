@@ -248,10 +248,12 @@ void LeaderElection::Impl::Depose(uint64_t attempt, Lease& lease) {
     internal::LeaseAccess::KeepForTimeLeft(lease);
   }
   if (lease.CheckHeld().ok()) lease.CountAsLost(why);
-  events_.OnDeposed(why);
+  // The release is ordered first, so that the lease is not renewed for ever if
+  // the callback never returns.
   lease.ReleaseAsync(gate_.WhileOpen(
       weak_from_this(),
       [this, attempt](const absl::Status&) { CampaignAgain(attempt); }));
+  events_.OnDeposed(why);
 }
 
 void LeaderElection::Impl::CampaignAgain(uint64_t attempt) {

@@ -171,20 +171,22 @@ void Lease::Session::Release(ReleaseDone done, Recipient recipient) {
   if (client == nullptr) {  // The client's Shutdown sends the release.
     if (has_callback) std::move(done)(ClosedError());
   } else if (!finished) {
-    SendReleaseAt(kept_until, client.get());
+    SendReleaseAt(kept_until, client->executor());
   } else if (has_callback) {
     client->Dispatch(BindStatus(std::move(done), absl::OkStatus(), recipient));
   }
 }
 
 void Lease::Session::SendReleaseAt(MonotonicTime time,
-                                   LockClient::Impl* client) const {
-  const auto send = [client, session = id] {
-    client->Enqueue(
-        LeaseTable::SessionEvent{session, LeaseMachine::ReleaseRequested{}});
+                                   Executor* executor) const {
+  const auto send = [weak = client_, session = id] {
+    if (const auto client = weak.lock()) {
+      client->Enqueue(
+          LeaseTable::SessionEvent{session, LeaseMachine::ReleaseRequested{}});
+    }
   };
   if (time == MonotonicTime::InfinitePast()) return send();
-  client->CallBackAfter(time - executor_->Now(), send);
+  executor->PostAt(time, send);  // A user's slow callback must not delay it.
 }
 
 void Lease::Session::KeepForTimeLeft() {

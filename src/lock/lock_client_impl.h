@@ -123,7 +123,7 @@ class Lease::Session : public std::enable_shared_from_this<Lease::Session>,
 
   // Returns nullptr once the client's destruction has begun.
   std::shared_ptr<LockClient::Impl> OpenClient() const;
-  void SendReleaseAt(MonotonicTime time, LockClient::Impl* client) const;
+  void SendReleaseAt(MonotonicTime time, Executor* executor) const;
 
   const std::weak_ptr<LockClient::Impl> client_;
   const Executor* const executor_;

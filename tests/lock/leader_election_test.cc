@@ -188,6 +188,17 @@ TEST_F(LeaderMarginTest, TheLeaseIsKeptForTheTimeLeftAlthoughRenewalsSucceed) {
   EXPECT_EQ(counters.losses, 1U);
 }
 
+TEST_F(LeaderMarginTest, ACallbackThatHangsDoesNotKeepTheLease) {
+  const auto next = Stand("b");
+  std::optional<absl::Duration> waited;
+  leader_->notes.when_deposed = [&] {
+    flaky_.fate = nullptr;
+    waited = TimeUntilElected(*next);
+  };
+  Depose();
+  EXPECT_EQ(waited, absl::Seconds(5));
+}
+
 TEST_F(LeaderMarginTest, AResignationAfterOnDeposedWaitsForTheTimeLeft) {
   const auto next = Stand("b");
   Depose();
