@@ -20,6 +20,7 @@ trivet_library(
           redis_scan.cc
           redis_scripts.cc
           redis_settings.cc
+          redis_successor_watch.cc
           redis_takeover.cc
           redis_topology.cc
   PRIVATE_LIBRARIES io stream

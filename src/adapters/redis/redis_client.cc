@@ -88,13 +88,13 @@ void RedisClient::SetEndpoints(std::vector<Endpoint> endpoints) {
   connection_.SetEndpoints(std::move(endpoints));
 }
 
-void RedisClient::SwitchServer() {
+void RedisClient::SwitchServer(const char* reason) {
   std::vector<Completion> completions;
   {
     const MutexLock lock(&mu_);
     if (!connection_.is_up()) return;
-    const absl::Status why = connection_.Disconnect(
-        absl::UnavailableError("trying another server"), PollLoop::Now());
+    const absl::Status why =
+        connection_.Disconnect(absl::UnavailableError(reason), PollLoop::Now());
     FailSent(why, &completions);
   }
   RunCompletions(std::move(completions));
@@ -108,6 +108,11 @@ std::string RedisClient::host() {
 std::string RedisClient::run_id() {
   const MutexLock lock(&mu_);
   return connection_.info().run_id;
+}
+
+std::string RedisClient::replication_id() {
+  const MutexLock lock(&mu_);
+  return connection_.info().replication_id;
 }
 
 void RedisClient::Run(RedisRequest command, Done done) {

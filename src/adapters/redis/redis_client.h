@@ -87,10 +87,16 @@ class RedisClient final : public PollLoop::Client {
 
   // For a target with several servers. REQUIRES: on the loop's thread.
   void SetEndpoints(std::vector<Endpoint> endpoints);
-  void SwitchServer();
   std::string host();
 
-  std::string run_id();  // Of the latest connection's server.
+  // Closes the connection, so that the next one may reach another server.
+  // REQUIRES: on the loop's thread.
+  void SwitchServer(const char* reason = "trying another server");
+
+  // Of the latest connection's server; see RedisInfo.
+  std::string run_id();
+  std::string replication_id();
+
   std::vector<std::string> warnings();
 
   // Whether the destructor would have to wait for a password function.

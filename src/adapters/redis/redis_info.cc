@@ -110,6 +110,8 @@ void ReadTakeover(std::string_view text, RedisInfo* info) {
   const std::string id =
       FieldOf(text, is_replica ? "master_replid" : "master_replid2");
   if (id.find_first_not_of('0') != id.npos) info->former_master = id;
+  if (!is_replica && FieldOf(text, "repl_backlog_active") == "1")
+    info->replication_id = FieldOf(text, "master_replid");
   const std::string received = FieldOf(text, "total_net_repl_input_bytes");
   info->has_replicated = is_replica || (!received.empty() && received != "0");
   if (info->run_id.empty() || info->run_id == "0" ||

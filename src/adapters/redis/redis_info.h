@@ -42,6 +42,9 @@ struct RedisInfo {
   // which a master has started. The server's own id would not identify a
   // promotion, because it also changes when a first replica connects.
   std::string former_master;
+  // What a promoted replica of this server would show as its `former_master`.
+  // It is empty if the server is a replica, or has had no replica recently.
+  std::string replication_id;
   // Whether the server has followed a master since its start.
   bool has_replicated = false;
 

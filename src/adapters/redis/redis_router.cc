@@ -25,6 +25,7 @@
 #include "src/adapters/redis/redis_reply.h"
 #include "src/adapters/redis/redis_scripts.h"
 #include "src/adapters/redis/redis_settings.h"
+#include "src/adapters/redis/redis_successor_watch.h"
 #include "src/adapters/redis/redis_topology.h"
 #include "src/internal/mutex.h"
 #include "src/internal/status.h"
@@ -43,7 +44,10 @@ RedisRouter::RedisRouter(const RedisOptions* options, PollLoop* loop,
   const RedisTarget target = RedisTarget::Configured(options_);
   if (target.role == RedisTarget::Role::kSingleServer) {
     single_ = std::make_shared<RedisClient>(options, target, loop);
+    successor_watch_ =
+        std::make_shared<RedisSuccessorWatch>(options_, target, single_.get());
     loop->Add(single_);
+    loop->Add(successor_watch_);
     on_masters_(target);
     return;
   }

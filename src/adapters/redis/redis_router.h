@@ -35,6 +35,7 @@
 #include "src/adapters/redis/redis_discovery.h"
 #include "src/adapters/redis/redis_scripts.h"
 #include "src/adapters/redis/redis_settings.h"
+#include "src/adapters/redis/redis_successor_watch.h"
 #include "src/adapters/redis/redis_topology.h"
 #include "src/internal/mutex.h"
 #include "src/internal/progress_counter.h"
@@ -108,6 +109,7 @@ class RedisRouter {
   OnMasters on_masters_;
   ClientPointer single_;  // Exactly one of these two is set.
   std::shared_ptr<RedisDiscovery> discovery_;
+  std::shared_ptr<RedisSuccessorWatch> successor_watch_;  // With `single_`.
   // Closed clients, which are kept until their password function has returned.
   // Used only by the loop's thread.
   std::vector<ClientPointer> closed_;

@@ -180,6 +180,24 @@ TEST_F(RedisTakeoverTest, APromotionBeginsOneWaitForAllClients) {
   EXPECT_NE(TokenOf(Renew(Open(At(*replica)).get(), held_, kTtl)), 0U);
 }
 
+// The two servers swap their ports, which leaves open connections as they are.
+TEST_F(RedisTakeoverTest, AClientLeavesAFormerMasterWhoseAddressHasMoved) {
+  RedisOptions options = At(server_);
+  options.answer_timeout = absl::Seconds(1);  // Also the time between probes.
+  const auto client = Open(options);
+  const auto replica = Promoted();
+  const LeaseKey forgotten = {"forgotten", "holder", ""};
+  ASSERT_NE(TokenOf(AcquireWhenUp(client.get(), forgotten, kTtl)), 0U);
+  Connection successor(replica->port());
+  ASSERT_EQ(Ask({"CONFIG", "SET", "port", absl::StrCat(FreePort())}), "OK");
+  ASSERT_EQ(
+      successor.Run({"CONFIG", "SET", "port", absl::StrCat(server_.port())}),
+      "OK");
+  EXPECT_TRUE(Eventually([&] {
+    return TokenOf(RenewWhenUp(client.get(), forgotten, kTtl)) == 0;
+  }));
+}
+
 TEST_F(RedisTakeoverTest, AReplicaThatHasNeverReachedItsMasterWaitsToo) {
   const RedisServer replica(
       {"--replicaof", "127.0.0.1", absl::StrCat(FreePort())});
