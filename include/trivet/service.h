@@ -14,6 +14,7 @@
 #include "trivet/adapters/file/file_log_store.h"
 #include "trivet/adapters/inprocess/inprocess_transport.h"
 #include "trivet/adapters/thread/thread_executor.h"
+#include "trivet/host/completion.h"
 #include "trivet/host/event_log.h"
 #include "trivet/host/process_log.h"
 #include "trivet/txn/coordinator_client.h"

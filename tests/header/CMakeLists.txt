@@ -18,9 +18,14 @@ foreach(component IN LISTS components)
   set(sources "")
   foreach(header IN LISTS headers)
     set(source ${CMAKE_CURRENT_BINARY_DIR}/${header}.cc)
+    set(use "")
+    if(header STREQUAL trivet/service.h)  # Its classes take completion tokens.
+      set(use "static_assert(sizeof(trivet::kFuture) > 0);\n")
+      set_source_files_properties(${source} PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
+    endif()
     file(CONFIGURE OUTPUT ${source} CONTENT "#include \"${header}\"
 #include \"${header}\"  // Its guard holds.
-")
+${use}")
     list(APPEND sources ${source})
   endforeach()
   set(target trivet_header_test_${component})
