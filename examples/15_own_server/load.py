@@ -8,6 +8,8 @@ With --resize, it goes from one node to three, five and four instead, with
 
 import argparse
 import asyncio
+import itertools
+import os
 import pathlib
 import random
 import socket
@@ -21,11 +23,13 @@ Link = tuple[asyncio.StreamReader, asyncio.StreamWriter]
 
 
 class Cluster:
-    def __init__(self, program: str, folder: str) -> None:
-        self.program, self.folder = program, folder
+    def __init__(self, program: str, folder: str, tcp: bool = False) -> None:
+        self.program, self.folder, self.tcp = program, folder, tcp
+        self.options = ["--allow-plaintext"] if tcp else []
         self.reserved: list[socket.socket] = []
-        self.ports = {node: self.free_port() for node in NODES}
-        self.peer_ports = {node: self.free_port() for node in NODES}
+        self.serial = itertools.count()
+        self.addresses = {node: self.new_address() for node in NODES}
+        self.peer_addresses = {node: self.new_address() for node in NODES}
         self.members = self.lock_nodes = "abc"
         self.joining: set[str] = set()
         self.number = 1
@@ -33,18 +37,21 @@ class Cluster:
         self.stopping: subprocess.Popen[bytes] | None = None
         self.idle: dict[str, list[Link]] = {node: [] for node in NODES}
 
-    def free_port(self) -> int:
-        """The socket keeps other programs off the port between restarts."""
+    def new_address(self) -> str:
+        if not self.tcp:  # A socket's path must be short.
+            return os.path.relpath(f"{self.folder}/{next(self.serial)}.socket")
+        # The holder keeps other programs off the port between restarts.
         self.reserved.append(holder := socket.socket())
         holder.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
         holder.bind(("127.0.0.1", 0))
-        return int(holder.getsockname()[1])
+        return str(holder.getsockname()[1])
 
     def write_file(self) -> None:
         """Only the nodes that run or are listed have an address."""
+        kind = "port" if self.tcp else "socket"
         lines = [f"list {self.number} {' '.join(self.members)}",
                  f"locks {' '.join(self.lock_nodes)}",
-                 *(f"port {node} {self.peer_ports[node]}"
+                 *(f"{kind} {node} {self.peer_addresses[node]}"
                    for node in {*self.members, *self.running})]
         draft = pathlib.Path(self.folder, "nodes.new")
         draft.write_text("\n".join(lines))
@@ -53,7 +60,7 @@ class Cluster:
     def start(self, node: str) -> None:
         self.running[node] = subprocess.Popen(
             [self.program, node, f"{self.folder}/{node}",
-             str(self.ports[node]), f"{self.folder}/nodes"])
+             self.addresses[node], f"{self.folder}/nodes", *self.options])
 
     def kill(self, node: str) -> None:
         self.running[node].kill()
@@ -72,12 +79,17 @@ class Cluster:
             self.start(node)
         del self.running[node]
 
+    async def connect(self, node: str) -> Link:
+        address = self.addresses[node]
+        if self.tcp:
+            return await asyncio.open_connection("127.0.0.1", int(address))
+        return await asyncio.open_unix_connection(address)
+
     async def ask(self, node: str, line: str) -> str:
         """Returns "" if the connection fails."""
         idle = self.idle[node]
         try:
-            reader, writer = idle.pop() if idle else (
-                await asyncio.open_connection("127.0.0.1", self.ports[node]))
+            reader, writer = idle.pop() if idle else await self.connect(node)
             writer.write(f"{line}\n".encode())
             answer = await reader.readuntil()
         except (OSError, EOFError):
@@ -190,7 +202,7 @@ class Bank:
             await self.change(members, (victims * kills)[:kills])
         if kills > 0:
             await self.cluster.stop("e")  # Its store moves to another address.
-            self.cluster.peer_ports["e"] = self.cluster.free_port()
+            self.cluster.peer_addresses["e"] = self.cluster.new_address()
             self.cluster.write_file()
             self.cluster.start("e")
         await self.await_commits(30)
@@ -255,9 +267,11 @@ def main() -> None:
         parser.add_argument(f"--{name}", type=int, default=default,
                             help=f"default: {default}")
     parser.add_argument("--resize", action="store_true")
+    parser.add_argument("--tcp", action="store_true",
+                        help="use ports that every local user can reach")
     args = parser.parse_args()
     with tempfile.TemporaryDirectory(dir=".") as folder:
-        cluster = Cluster(args.program, folder)
+        cluster = Cluster(args.program, folder, args.tcp)
         try:
             asyncio.run(asyncio.wait_for(run(cluster, args), args.timeout))
         except (RuntimeError, asyncio.TimeoutError) as error:

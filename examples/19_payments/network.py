@@ -40,17 +40,24 @@ class Network:
         self.fault: Fault | None = None
         self._lock = threading.Lock()
 
-    def open_port(self, target: str | tuple[str, int]) -> int:
-        """Returns a port of loopback that leads to a Unix socket or an address."""
+    def open_port(self, target: tuple[str, int]) -> int:
+        """Returns a port of loopback that leads to `target`."""
         listener = socket.create_server(("127.0.0.1", 0))
         threading.Thread(target=self._accept, args=(listener, target),
                          daemon=True).start()
         return int(listener.getsockname()[1])
 
+    def open_socket(self, path: str, target: str) -> None:
+        """Makes the Unix socket `path`, in a private folder, lead to `target`."""
+        listener = socket.create_server(path, family=socket.AF_UNIX)
+        threading.Thread(target=self._accept, args=(listener, target),
+                         daemon=True).start()
+
     def _accept(self, listener: socket.socket, target: str | tuple[str, int]) -> None:
         while True:
             client = listener.accept()[0]
-            client.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+            if client.family != socket.AF_UNIX:
+                client.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
             threading.Thread(target=self._connect, args=(client, target),
                              daemon=True).start()
 

@@ -62,10 +62,11 @@ class Rig:
         self.folder = folder
         self.mock = MockServer()
         self.network = Network()
-        database_port = self.network.open_port(f"{folder}/.s.PGSQL.5432")
+        # The database asks for no password, so it must not be reachable over TCP.
+        self.network.open_socket(f"{folder}/.s.PGSQL.5433", f"{folder}/.s.PGSQL.5432")
         api_port = self.network.open_port(("127.0.0.1", self.mock.server_port))
-        self.database_url = (f"postgres://postgres@127.0.0.1:{database_port}/postgres"
-                             "?sslmode=disable&gssencmode=disable")
+        self.database_url = ("postgres:///postgres?user=postgres"
+                             f"&host={folder}&port=5433")
         self.environment = dict(os.environ, no_proxy="127.0.0.1",
                                 SHOP_DATABASE=self.database_url,
                                 SHOP_API=f"http://127.0.0.1:{api_port}",

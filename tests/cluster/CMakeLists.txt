@@ -80,7 +80,11 @@ add_test(NAME OwnServer.GoesFromOneToThreeToFiveToFourNodes
 add_test(NAME OwnServer.ReachesADeadMachinesNodeAtItsNewAddress
          COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/dead_machine.py
                  $<TARGET_FILE:kv_server>)
+add_test(NAME OwnServer.AdmitsNoOtherUserByDefault
+         COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/private_sockets.py
+                 $<TARGET_FILE:kv_server>)
 set_tests_properties(OwnServer.ReachesADeadMachinesNodeAtItsNewAddress
+                     OwnServer.AdmitsNoOtherUserByDefault
                      PROPERTIES LABELS servers TIMEOUT 400
                                 ENVIRONMENT PYTHONPATH=${example})
 set_tests_properties(OwnServer.BalancesSurviveKills

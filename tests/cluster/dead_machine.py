@@ -39,8 +39,9 @@ async def move_c(cluster):
     began = time.monotonic()
     os.rename(f"{cluster.folder}/c", f"{cluster.folder}/frozen")
     shutil.copytree(f"{cluster.folder}/frozen", f"{cluster.folder}/c")
-    cluster.ports["c"] = cluster.free_port()
-    cluster.peer_ports["c"] = cluster.peer_ports["frozen"] = cluster.free_port()
+    cluster.addresses["c"] = cluster.new_address()
+    moved = cluster.new_address()
+    cluster.peer_addresses["c"] = cluster.peer_addresses["frozen"] = moved
     cluster.write_file()
     cluster.start("c")
 
@@ -52,7 +53,7 @@ async def move_c(cluster):
 
 def main():
     with tempfile.TemporaryDirectory(dir=".") as folder:
-        cluster = Cluster(sys.argv[1], folder)
+        cluster = Cluster(sys.argv[1], folder, tcp=True)
         try:
             asyncio.run(asyncio.wait_for(move_c(cluster), 90))
         except asyncio.TimeoutError:

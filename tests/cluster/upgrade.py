@@ -12,6 +12,8 @@ import tempfile
 from load import Bank, Cluster, require
 
 OLD, NEW = sys.argv[1:]
+# The old server has only TCP, and no option for it.
+OPTIONS = {OLD: [], NEW: ["--allow-plaintext"]}
 
 
 async def key_on(cluster, node):
@@ -34,6 +36,7 @@ async def replace(bank, node, program):
     await bank.await_commits(100)
     bank.cluster.kill(node)
     bank.cluster.program = program
+    bank.cluster.options = OPTIONS[program]
     bank.cluster.start(node)
     await bank.await_commits(100)
 
@@ -73,7 +76,8 @@ async def upgrade(cluster):
 
 def main():
     with tempfile.TemporaryDirectory(dir=".") as folder:
-        cluster = Cluster(OLD, folder)
+        cluster = Cluster(OLD, folder, tcp=True)
+        cluster.options = OPTIONS[OLD]
         try:
             asyncio.run(asyncio.wait_for(upgrade(cluster), 300))
         finally:

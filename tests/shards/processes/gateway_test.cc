@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include <csignal>
+#include <filesystem>
 #include <string>
 
 #include "absl/status/status.h"
@@ -80,9 +81,10 @@ TEST_F(GatewayTest, ADeploymentOverTcpMovesLargeValuesScansAndStops) {
   ASSERT_EQ(client.router().Create(layout, kFuture).get(), absl::OkStatus());
   const std::string program = TRIVET_PROGRAMS "/iot_notes";
   const auto start = [&](const std::string& zone) {
-    running.try_emplace(zone, Process::InThisSession(),
-                        Words{program, "serve", url, DiskOf(zone),
-                              AddressOfTwoPorts(), zone, "3", "2"});
+    running.try_emplace(
+        zone, Process::InThisSession(),
+        Words{program, "serve", url, DiskOf(zone), AddressOfTwoPorts(), zone,
+              "3", "2", "--allow-plaintext"});
   };
   const auto missing_copies = [&] {
     client.router().Refresh(kFuture).wait();
@@ -117,9 +119,23 @@ TEST_F(GatewayTest, ACancelledClientDoesNotRetry) {
 
 TEST_F(GatewayTest, AnAddressNeedsAPort) {
   const std::string program = TRIVET_PROGRAMS "/iot";
-  Process gateway({program, "serve", url, DiskOf("a"), "localhost", "a"});
+  Process gateway({program, "serve", url, DiskOf("a"), "localhost", "a",
+                   "--allow-plaintext"});
   EXPECT_EQ(gateway.Status(), 1);
   EXPECT_THAT(gateway.said(), HasSubstr("use HOST:PORT"));
+}
+
+TEST_F(GatewayTest, TcpNeedsConsentAndASocketIsPrivate) {
+  const std::string program = TRIVET_PROGRAMS "/iot";
+  Process gateway(
+      {program, "serve", url, DiskOf("a"), AddressOfTwoPorts(), "a"});
+  EXPECT_EQ(gateway.Status(), 1);
+  EXPECT_THAT(gateway.said(), HasSubstr("add --allow-plaintext"));
+
+  const RpcServer server(folder + "a", 1, [](const auto&) { return ""; });
+  using std::filesystem::perms;
+  EXPECT_EQ(std::filesystem::status(folder + "a").permissions(),
+            perms::owner_read | perms::owner_write);
 }
 
 TEST_F(GatewayTest, BadRequestsGetAReason) {
