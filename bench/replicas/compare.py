@@ -62,7 +62,8 @@ class Bench:
         for name in "abc":
             at = address()
             program = f"{self.programs}/bench_devices"
-            self.nodes.append(self.start(program, url, f"{self.folder}/{name}", at, at))
+            self.nodes.append(self.start(program, url, f"{self.folder}/{name}", at, at,
+                                         "--allow-plaintext"))
         await_copies(self.nodes)
         return self.load("replicas", url, f"{self.folder}/front", address())
 
@@ -70,7 +71,8 @@ class Bench:
         url = self.start_etcd("gateways", 1)
         for zone in "xyz":
             program = f"{self.programs}/bench_iot"
-            self.start(program, "serve", url, f"{self.folder}/{zone}", address(), zone)
+            self.start(program, "serve", url, f"{self.folder}/{zone}", address(), zone,
+                       "--allow-plaintext")
         return self.load("gateways", url)
 
     def deploy(self) -> None:

@@ -114,6 +114,7 @@ void LoadReplicas(const std::string& url, const std::string& folder,
   const auto executor = ThreadExecutor::Create().value();
   GrpcTransportOptions grpc;
   grpc.listen = address;
+  grpc.allow_plaintext = true;
   grpc.address_of = [](const std::string& name) { return name; };
   const auto net = GrpcTransport::Create(executor.get(), grpc).value();
   ReplicatedOptions options;

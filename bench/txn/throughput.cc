@@ -186,6 +186,7 @@ void Run(const Load& load) {
   if (load.mode == "grpc") {
     GrpcTransportOptions options;
     options.listen = "127.0.0.1:0";
+    options.allow_plaintext = true;
     std::map<std::string, std::unique_ptr<GrpcTransport>> nets;
     for (const char* const role : {"a", "b", "c"}) {
       nets[role] = GrpcTransport::Create(executor.get(), options).value();

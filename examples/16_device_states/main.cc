@@ -89,12 +89,17 @@ int Verify(const std::string& backup) {
 int main(int argc, char** argv) try {
   if (argc == 3 && std::string_view(argv[1]) == "--verify")
     return Verify(argv[2]);
-  const bool keep_serving =
-      argc > 1 && std::string_view(argv[argc - 1]) == "--keep-serving";
-  if (keep_serving) --argc;
+  bool keep_serving = false;
+  bool allow_plaintext = false;
+  for (; argc > 1; --argc) {
+    const std::string_view last = argv[argc - 1];
+    if (last != "--keep-serving" && last != "--allow-plaintext") break;
+    (last == "--keep-serving" ? keep_serving : allow_plaintext) = true;
+  }
   if (argc != 5 && argc != 8)
     throw std::runtime_error(
-        "usage: devices URL DIR NAME LISTEN [CA CERT KEY] [--keep-serving]\n"
+        "usage: devices URL DIR NAME LISTEN [CA CERT KEY] [--keep-serving] "
+        "[--allow-plaintext]\n"
         "       devices --verify BACKUP");
   const std::string url = argv[1];
   Input input(keep_serving);
@@ -107,6 +112,7 @@ int main(int argc, char** argv) try {
     return std::string(name.substr(0, name.rfind(':')));
   };
   if (argc == 8) setup.net.tls = trivet::TlsFiles{argv[5], argv[6], argv[7]};
+  setup.net.allow_plaintext = allow_plaintext;
   const auto process = trivet::Node::Open(setup).value();
 
   trivet::RocksDbOptions rocks;

@@ -38,7 +38,7 @@ struct NodesFile {
       return absl::InvalidArgumentError(absl::StrCat(
           path, ":", number, ": \"", absl::CEscape(line),
           "\" is invalid; write one line \"list VERSION NAME...\", and one "
-          "line \"address NAME HOST:PORT\" for each node, in UTF-8"));
+          "line \"address NAME ADDRESS\" for each node, in UTF-8"));
     }
     if (file.list.nodes.empty())
       return absl::InvalidArgumentError(path + " has no line \"list ...\"");
@@ -65,7 +65,7 @@ struct NodesFile {
     const auto found = addresses.find(name);
     if (found != addresses.end()) return found->second;
     return absl::InvalidArgumentError(
-        absl::StrCat(path, " has no line \"address ", name, " HOST:PORT\""));
+        absl::StrCat(path, " has no line \"address ", name, " ADDRESS\""));
   }
 
   std::string path;

@@ -2,6 +2,7 @@
 
 #include "src/internal/reservation.h"
 
+#include <algorithm>
 #include <map>
 #include <memory>
 #include <string>
@@ -66,6 +67,14 @@ absl::Status Reservation::TakeName(const Transport* transport,
       absl::StrCat("the name ", Quoted(name), " is already in use on this Node",
                    is_role ? ", by a Cluster or ReplicatedRows" : "",
                    "; destroy its user first, or choose another name"));
+}
+
+bool Reservation::HasName(const Transport* transport, const std::string& name) {
+  auto& list = OfThisProcess<List>();
+  const MutexLock lock(&list.mu);
+  const auto [first, end] = list.by_object.equal_range(transport);
+  return std::any_of(first, end,
+                     [&](const auto& at) { return at.second->name == name; });
 }
 
 bool Reservation::Take(Entry entry) {

@@ -52,6 +52,9 @@ class TRIVET_EXPORT Reservation {
   absl::Status TakeName(const Transport* transport, const std::string& name,
                         NameUser user, HasEnded has_ended = nullptr);
 
+  // Whether some Reservation has `name` on `transport`.
+  static bool HasName(const Transport* transport, const std::string& name);
+
   // Ends the reservation, if there is one. The destructor does that too.
   void Release();
 

@@ -27,6 +27,7 @@ class StaticLinkTest : public ::testing::Test {
   void SetUp() override {
     NodeOptions setup;
     setup.net.listen = "127.0.0.1:0";
+    setup.net.allow_plaintext = true;
     for (const char* const name : {"a", "b"}) {
       nodes_[name] = Node::Open(setup).value();
       embed::ClusterOptions options;

@@ -13,7 +13,7 @@ import tempfile
 from concurrent.futures import Future, ThreadPoolExecutor
 
 from kills import ask_any, is_over, reports, run_client
-from nodes import Process, await_copies, create_table, free_port, until
+from nodes import Process, await_copies, create_table, until
 
 OLD, NEW, TOOL = sys.argv[1:]
 Clients = list[Future[None]]
@@ -61,7 +61,7 @@ def main() -> None:
         assert create_table(TOOL, url)
         nodes = []
         for number in range(3):
-            address = f"127.0.0.1:{free_port()}"
+            address = f"unix:{folder}/{number}.socket"
             nodes.append(stack.enter_context(
                 Process(OLD, url, f"{folder}/{number}", address, address)))
         pool = stack.enter_context(ThreadPoolExecutor(4))

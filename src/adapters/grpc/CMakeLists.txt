@@ -9,8 +9,8 @@ endif()
 trivet_library(
   NAME grpc
   SOURCES full_sockets.cc grpc_call_service.cc grpc_caller.cc grpc_peer.cc grpc_service.cc
-          grpc_settings.cc grpc_transport.cc listen_check.cc ${own_certificate}
-          ${generated} ${generated_calls}
+          grpc_settings.cc grpc_transport.cc listen_check.cc socket_file.cc
+          ${own_certificate} ${generated} ${generated_calls}
   PRIVATE_LIBRARIES io
   HEADERS adapters/grpc
   PUBLIC_DEPS trivet::inprocess

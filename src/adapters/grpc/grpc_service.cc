@@ -17,7 +17,6 @@
 
 #include "absl/base/thread_annotations.h"
 #include "absl/strings/ascii.h"
-#include "absl/strings/str_replace.h"
 #include "src/adapters/grpc/grpc_settings.h"
 #include "src/internal/mutex.h"
 #include "transport.pb.h"
@@ -103,16 +102,6 @@ class GrpcService::Stream final
   std::optional<grpc::Status> end_ ABSL_GUARDED_BY(mu_);
 };
 
-namespace {
-
-// Converts gRPC's "ipv4:HOST:PORT" or "ipv6:%5BHOST%5D:PORT".
-std::string AddressOfClient(const std::string& uri) {
-  return absl::StrReplaceAll(
-      uri, {{"ipv4:", ""}, {"ipv6:", ""}, {"%5B", "["}, {"%5D", "]"}});
-}
-
-}  // namespace
-
 grpc::ServerBidiReactor<grpc::ByteBuffer, grpc::ByteBuffer>* GrpcService::Send(
     grpc::CallbackServerContext* context) {
   std::set<std::string> names;
@@ -139,12 +128,12 @@ grpc::Status AuthenticateClient(const GrpcSettings& settings,
                                 std::set<std::string>* names) {
   const GrpcTransportOptions& options = settings.options();
   if (!options.tls.has_value()) {
-    if (options.allow_plaintext ||
-        IsLocalAddress(AddressOfClient(context.peer())))
+    if (options.allow_plaintext || IsUnix(context.peer()))
       return grpc::Status::OK;
     return {
         grpc::StatusCode::PERMISSION_DENIED,
-        "the receiver accepts only loopback; set tls or allow_plaintext there"};
+        "the receiver refuses TCP without TLS; use unix:PATH, or set tls or "
+        "allow_plaintext there"};
   }
   if (const auto client = context.auth_context();
       client != nullptr && client->IsPeerAuthenticated()) {

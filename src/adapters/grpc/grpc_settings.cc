@@ -19,10 +19,10 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
 #include "absl/strings/string_view.h"
 #include "absl/time/time.h"
-#include "src/adapters/grpc/listen_check.h"
 #include "src/adapters/grpc/own_certificate.h"
 #include "src/internal/argument_checks.h"
 #include "src/internal/mutex.h"
@@ -38,8 +38,10 @@ namespace {
 
 constexpr size_t kGrpcMessageSizeDefault = size_t{4} << 20;
 
-bool IsUnix(const std::string& address) {
-  return absl::StartsWith(address, "unix:");
+// gRPC reads the address of a Unix socket as a URI.
+std::string EscapedForGrpc(const std::string& address) {
+  return absl::StrReplaceAll(address,
+                             {{"%", "%25"}, {"?", "%3F"}, {"#", "%23"}});
 }
 
 bool IsDnsName(const std::string& name) {
@@ -84,11 +86,8 @@ std::set<std::string> SplitAddresses(const std::string& addresses) {
   return all;
 }
 
-bool IsLocalAddress(const std::string& address) {
-  const std::string host = address.substr(0, address.rfind(':'));
-  return IsUnix(address) || host == "localhost" || host == "[::1]" ||
-         (absl::StartsWith(host, "127.") &&
-          SocketAddress::OfLiteral({host}).has_value());
+bool IsUnix(const std::string& address) {
+  return absl::StartsWith(address, "unix:");
 }
 
 absl::Status GrpcSettings::Check() const {
@@ -108,6 +107,10 @@ absl::Status GrpcSettings::Check() const {
     status.Update(CheckDuration("GrpcTransportOptions.queue_age_max",
                                 o.queue_age_max, absl::Milliseconds(1), hour));
   }
+  if (o.socket_mode > 0777) {
+    status.Update(InvalidValue("GrpcTransportOptions.socket_mode",
+                               o.socket_mode, "an octal mode, such as 0660"));
+  }
   if (!o.listen.empty()) status.Update(CheckAddress("listen", o.listen));
   for (const auto& [role, addresses] : o.peers) {
     for (const std::string& address : SplitAddresses(addresses))
@@ -123,7 +126,8 @@ absl::Status GrpcSettings::CheckAddress(const std::string& what,
   const bool any_port = what == "listen" && absl::EndsWith(address, ":0");
   const bool valid =
       IsUnix(address)
-          ? address.size() > 5 && address.size() <= 5 + 107
+          ? address.size() > 5 && address.size() <= 5 + 107 &&
+                !absl::StrContains(address, '\0')
           : Endpoint::IsValid(any_port
                                   ? address.substr(0, address.size() - 1) + "1"
                                   : address) &&
@@ -133,12 +137,13 @@ absl::Status GrpcSettings::CheckAddress(const std::string& what,
                                       "; it must be HOST:PORT, or unix:PATH "
                                       "with a path of at most 107 bytes");
   }
-  if (options_.tls.has_value() || options_.allow_plaintext ||
-      IsLocalAddress(address))
+  if (IsUnix(address) || options_.tls.has_value() || options_.allow_plaintext)
     return absl::OkStatus();
-  return absl::InvalidArgumentError(is +
-                                    ", which is not loopback; set tls, or "
-                                    "allow_plaintext on a trusted network");
+  return absl::InvalidArgumentError(
+      is +
+      ", which is TCP without TLS; use unix:PATH on one machine, or set tls, "
+      "or set allow_plaintext if you trust every user who can reach that "
+      "address");
 }
 
 absl::Status GrpcSettings::CheckPeer(const std::string& role,
@@ -250,7 +255,8 @@ std::shared_ptr<grpc::Channel> GrpcSettings::NewChannel(
     arguments.SetString(GRPC_ARG_DEFAULT_AUTHORITY, CertificateName(role));
   }
   return grpc::CreateCustomChannel(
-      IsUnix(address) ? address : "dns:///" + address, credentials, arguments);
+      IsUnix(address) ? EscapedForGrpc(address) : "dns:///" + address,
+      credentials, arguments);
 }
 
 void GrpcSettings::Configure(grpc::ServerBuilder* builder) const {
@@ -282,15 +288,14 @@ absl::StatusOr<std::unique_ptr<grpc::Server>> GrpcSettings::Listen(
   // If a NAT has forgotten a connection, its client's close never arrives.
   builder.AddChannelArgument(GRPC_ARG_MAX_CONNECTION_IDLE_MS,
                              Milliseconds(3 * kGrpcIdleMax));
-  builder.AddListeningPort(address, credentials, port);
+  builder.AddListeningPort(IsUnix(address) ? EscapedForGrpc(address) : address,
+                           credentials, port);
   for (grpc::Service* const service : services)
     builder.RegisterService(service);
-  if (!IsUnix(address) || !IsUnixSocketInUse(address.substr(5))) {
-    if (std::unique_ptr<grpc::Server> server = builder.BuildAndStart())
-      return server;
-  }
+  if (std::unique_ptr<grpc::Server> server = builder.BuildAndStart())
+    return server;
   return absl::UnavailableError(absl::StrCat(
-      "cannot listen on ", Quoted(address),
+      "cannot listen on ", Quoted(IsUnix(address) ? options_.listen : address),
       "; check that it is a free address of this machine",
       options_.tls.has_value() ? ", and that the key matches the certificate"
                                : ""));

@@ -43,8 +43,8 @@ inline size_t SizeOf(const Envelope& envelope) {
 // Splits a role's addresses at commas.
 std::set<std::string> SplitAddresses(const std::string& addresses);
 
-// Whether `address` can only be on this machine.
-bool IsLocalAddress(const std::string& address);
+// Whether `address` has the form "unix:PATH".
+bool IsUnix(const std::string& address);
 
 class GrpcSettings {
  public:

@@ -21,7 +21,6 @@
 #include "absl/cleanup/cleanup.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "src/adapters/grpc/grpc_call_service.h"
 #include "src/adapters/grpc/grpc_peer.h"
@@ -29,9 +28,11 @@
 #include "src/adapters/grpc/grpc_settings.h"
 #include "src/adapters/grpc/listen_check.h"
 #include "src/adapters/grpc/pem_watcher.h"
+#include "src/adapters/grpc/socket_file.h"
 #include "src/internal/fork_generation.h"
 #include "src/internal/mutex.h"
 #include "src/internal/quoted.h"
+#include "src/internal/reservation.h"
 #include "src/io/grpc_start.h"
 #include "src/io/native_thread.h"
 #include "trivet/adapters/inprocess/inprocess_transport.h"
@@ -374,11 +375,22 @@ class GrpcTransport::Impl : public internal::ForkGuard {
     StopServer();
     service_.Reopen();
     calls_.Reopen();
+    if (!internal::IsUnix(listen_)) return Listen(listen_);
+    absl::Status status = socket_file_.Create(
+        listen_.substr(5), settings_->options().socket_mode,
+        [this](const std::string& draft) ABSL_EXCLUSIVE_LOCKS_REQUIRED(
+            control_mu_) { return Listen(draft); });
+    if (!status.ok()) StopServer();
+    return status;
+  }
+
+  absl::Status Listen(const std::string& address)
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(control_mu_) {
     int chosen = 0;
-    auto server = settings_->Listen(listen_, {&service_, &calls_}, &chosen);
+    auto server = settings_->Listen(address, {&service_, &calls_}, &chosen);
     if (!server.ok()) return server.status();
     server_ = *std::move(server);
-    if (!absl::StartsWith(listen_, "unix:")) {
+    if (!internal::IsUnix(listen_)) {
       port_ = chosen;
       listen_ =
           absl::StrCat(listen_.substr(0, listen_.rfind(':')), ":", chosen);
@@ -387,6 +399,7 @@ class GrpcTransport::Impl : public internal::ForkGuard {
   }
 
   void StopServer() ABSL_EXCLUSIVE_LOCKS_REQUIRED(control_mu_) {
+    socket_file_.Remove();
     service_.Close();
     calls_.Close();
     // Without a deadline, Shutdown waits for unreachable clients.
@@ -406,6 +419,7 @@ class GrpcTransport::Impl : public internal::ForkGuard {
   internal::Mutex control_mu_;  // Serializes the methods that wait for gRPC.
   std::string listen_ ABSL_GUARDED_BY(control_mu_);
   std::unique_ptr<grpc::Server> server_ ABSL_GUARDED_BY(control_mu_);
+  internal::SocketFile socket_file_ ABSL_GUARDED_BY(control_mu_);
 
   mutable internal::Mutex mu_;
   std::set<std::string, std::less<>> served_ ABSL_GUARDED_BY(mu_);
@@ -471,8 +485,13 @@ void GrpcTransport::Send(Envelope envelope) {
 absl::Status GrpcTransport::CheckRoute(const std::string& from,
                                        const std::string& to,
                                        size_t payload_size) const {
-  return impl_->IsForked() ? internal::CheckGrpcNotForked()
-                           : impl_->CheckRoute(from, to, payload_size);
+  if (impl_->IsForked()) return internal::CheckGrpcNotForked();
+  // An elected role reserves its name in Start, but registers only once it is
+  // elected. Until then the role is merely down.
+  absl::Status status = impl_->CheckRoute(from, to, payload_size);
+  if (absl::IsNotFound(status) && internal::Reservation::HasName(this, to))
+    return absl::OkStatus();
+  return status;
 }
 
 TransportStatus GrpcTransport::Diagnose() const {

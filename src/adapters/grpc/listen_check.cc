@@ -34,19 +34,6 @@ bool IsPortInUse(const addrinfo& address) {
 
 }  // namespace
 
-bool IsUnixSocketInUse(const std::string& path) {
-  const auto address = SocketAddress::OfLiteral({path, 0, /*is_path=*/true});
-  const int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
-  if (fd < 0) return false;
-  const bool in_use =
-      address.has_value() &&
-      (connect(fd, reinterpret_cast<const sockaddr*>(&address->storage),
-               address->size) == 0 ||
-       errno == EAGAIN);
-  close(fd);
-  return in_use;
-}
-
 absl::Status CheckEveryAddressIsFree(const std::string& listen) {
   if (absl::StartsWith(listen, "unix:")) return absl::OkStatus();
   const Endpoint endpoint = Endpoint::Parse(listen);

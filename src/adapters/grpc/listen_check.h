@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Finds the addresses in use that gRPC would listen on without an error.
+// Finds the ports in use that gRPC would listen on without an error.
 
 #ifndef TRIVET_SRC_ADAPTERS_GRPC_LISTEN_CHECK_H_
 #define TRIVET_SRC_ADAPTERS_GRPC_LISTEN_CHECK_H_
@@ -13,10 +13,6 @@
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
-
-// Whether a process listens on `path`. gRPC does not check that, and would
-// unlink the socket.
-bool IsUnixSocketInUse(const std::string& path);
 
 // Returns kUnavailable if `listen`, a valid address, has a host name and its
 // port is taken at any address of that name. gRPC succeeds if it can bind just

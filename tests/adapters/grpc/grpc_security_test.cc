@@ -12,6 +12,7 @@
 #include "tests/adapters/grpc/grpc_side.h"
 #include "tests/adapters/grpc/host_server.h"
 #include "tests/support/certificates.h"
+#include "tests/support/temp_dir.h"
 #include "trivet/adapters/grpc/grpc_transport.h"
 
 namespace trivet {
@@ -104,6 +105,37 @@ TEST_F(GrpcSecurityTest, ReloadsCertificatesAndKeepsThemAfterABadFile) {
   EXPECT_TRUE(a.Reach(b, "kept"));
 }
 
+TEST(GrpcPlaintextTest, TheHostsServerAdmitsOnlyUnixSocketsByDefault) {
+  const GrpcSide a("a");
+  const GrpcSide b("b", {});
+  const HostServer on_loopback(b.net.get());
+  a.net->SetPeer("b", LoopbackAt(on_loopback.port()));
+  a.net->Send({"a", "b", "x"});
+  EXPECT_THAT(a.AwaitError(), HasSubstr("refuses TCP without TLS"));
+  EXPECT_EQ(b.net->Counters().received, 0U);
+
+  const TempDir folder;
+  GrpcSide c("c", {});
+  const HostServer on_socket(c.net.get(), "unix:" + folder.Sub("c"));
+  a.net->SetPeer("c", "unix:" + folder.Sub("c"));
+  EXPECT_TRUE(a.Reach(c, "x"));
+}
+
+TEST(GrpcPlaintextTest, ALaterAddressOnLoopbackIsNotDialledByDefault) {
+  const GrpcSide b("b");
+  GrpcTransportOptions asking;
+  asking.address_of = [&](const std::string&) { return b.address(); };
+  const GrpcSide asks("a", asking);
+  const GrpcSide is_told("a", {});
+  is_told.net->SetPeer("b", b.address());
+  for (const GrpcSide* const a : {&asks, &is_told}) {
+    a->net->Send({"a", "b", "x"});
+    EXPECT_EQ(a->peer().dropped, 1U);
+    EXPECT_THAT(a->net->CheckRoute("a", "b", 1).ToString(),
+                HasSubstr("TCP without TLS"));
+  }
+}
+
 // These are only validated: a peer is not contacted before its first envelope.
 TEST(GrpcOptionsTest, NamesWhatIsWrong) {
   const auto error = [](const GrpcTransportOptions& options) {
@@ -111,14 +143,16 @@ TEST(GrpcOptionsTest, NamesWhatIsWrong) {
   };
   GrpcTransportOptions options;
   for (const char* const address :
-       {"127.invalid:1", "[2001:db8::1]:1", "192.0.2.1:1"}) {
+       {"127.0.0.1:1", "localhost:1", "[::1]:1", "127.invalid:1",
+        "[2001:db8::1]:1", "192.0.2.1:1"}) {
     options.peers["b"] = address;
-    EXPECT_THAT(error(options), HasSubstr("not loopback"));
+    EXPECT_THAT(error(options), HasSubstr("TCP without TLS; use unix:PATH"));
   }
   options.allow_plaintext = true;
   EXPECT_EQ(error(options), "OK");
   for (const char* const address :
-       {"host", "host:0", "host:65536", "http://host:1", "unix:"}) {
+       {"host", "host:0", "host:65536", "http://host:1",
+        "unix:", "unix-abstract:b"}) {
     options.peers["b"] = address;
     EXPECT_THAT(error(options), HasSubstr("must be HOST:PORT"));
   }
@@ -126,8 +160,8 @@ TEST(GrpcOptionsTest, NamesWhatIsWrong) {
   options.tls.emplace();
   EXPECT_THAT(error(options), HasSubstr("ca, certificate and key"));
   options = {};
-  options.listen = "192.0.2.1:0";
-  EXPECT_THAT(error(options), HasSubstr("not loopback"));
+  options.listen = "127.0.0.1:0";
+  EXPECT_THAT(error(options), HasSubstr("TCP without TLS; use unix:PATH"));
   options.queue_size_max = 1;
   EXPECT_THAT(error(options), HasSubstr("queue_size_max is 1"));
 }

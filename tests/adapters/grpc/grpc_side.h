@@ -24,6 +24,7 @@ inline GrpcTransportOptions OnLoopback(
     const Certificates* certificates = nullptr, const std::string& name = "") {
   GrpcTransportOptions options;
   options.listen = "127.0.0.1:0";
+  options.allow_plaintext = certificates == nullptr;
   if (certificates != nullptr)
     options.tls = {certificates->File("ca.pem"),
                    certificates->File(name + ".pem"),

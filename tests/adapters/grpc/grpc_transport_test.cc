@@ -164,7 +164,7 @@ TEST(GrpcTransportTest, AnAddressHasOneListener) {
   const TempDir folder;
   for (const std::string& address :
        {LoopbackAt(0), "unix:" + folder.Sub("s")}) {
-    GrpcTransportOptions options;
+    GrpcTransportOptions options = OnLoopback();
     options.listen = address;
     const GrpcSide first("a", options);
     if (first.net->port() != 0) options.listen = first.address();
@@ -208,7 +208,7 @@ TEST(GrpcTransportTest, EnvelopesThatWaitedTooLongNeverReachALatePeer) {
 
 TEST(GrpcTransportTest, ANameIsRefusedIfOneOfItsAddressesIsTaken) {
   GrpcSide first("a");
-  GrpcTransportOptions options;
+  GrpcTransportOptions options = OnLoopback();
   options.listen = "localhost:" + std::to_string(first.net->port());
   const auto create = [&] {
     return GrpcTransport::Create(first.executor.get(), options).status();

@@ -8,6 +8,7 @@
 #include <grpcpp/grpcpp.h>
 
 #include <memory>
+#include <string>
 
 #include "trivet/adapters/grpc/grpc_transport.h"
 
@@ -15,9 +16,11 @@ namespace trivet {
 
 class HostServer {
  public:
-  explicit HostServer(GrpcTransport* transport) : transport_(transport) {
+  explicit HostServer(GrpcTransport* transport,
+                      const std::string& address = "127.0.0.1:0")
+      : transport_(transport) {
     grpc::ServerBuilder builder;
-    builder.AddListeningPort("127.0.0.1:0", grpc::InsecureServerCredentials(),
+    builder.AddListeningPort(address, grpc::InsecureServerCredentials(),
                              &port_);
     transport->AddTo(&builder);
     server_ = builder.BuildAndStart();

@@ -4,6 +4,7 @@
 
 #include "trivet/adapters/node/node.h"
 
+#include <atomic>
 #include <filesystem>
 #include <future>
 #include <memory>
@@ -166,6 +167,58 @@ TEST_F(NodeTest, AnElectedRoleCreatesItsLogOnlyOnRequestAndInItsFolder) {
   for (const char* const name : {"", "..", "a/b"})
     EXPECT_TRUE(absl::IsInvalidArgument(Elect(*near, name).status())) << name;
   EXPECT_FALSE(std::filesystem::exists(folder.Sub("logs")));
+}
+
+TEST_F(NodeTest, ARequestWaitsForAParticipantThatHasStartedOnTheSameNode) {
+  const auto node = Node::Open({}).value();
+  const RoleNetwork net(node->executor(), node->transport());
+  ElectedOptions held_back;
+  std::atomic<bool> may_open{false};
+  held_back.open_log =
+      [&](const std::string& name,
+          bool /*create*/) -> absl::StatusOr<std::shared_ptr<LogStore>> {
+    if (!may_open) return absl::FailedPreconditionError("it is open elsewhere");
+    return FileLogStore::Open(folder.Sub(name + ".log"));
+  };
+  ASSERT_TRUE(FileLogStore::Create(folder.Sub("east.log")).ok());
+  const TempDir east_folder{WhereSyncsAreCheap()};
+  FileResource east_files(east_folder.path());
+  const auto east =
+      ElectedParticipant::StartOnOwnLog(net, "east", &east_files, held_back)
+          .value();
+  const auto north = Elect(*node, "north").value();
+  ASSERT_EQ(north->AwaitServing(kPatience), absl::OkStatus());
+  const auto run = [&](const char* participant) {
+    std::future<absl::StatusOr<Outcome>> outcome;
+    EXPECT_TRUE(north->With([&](Coordinator& role) {
+      outcome = role.RunAsync({{participant, "w"}}, {kPatience}, kFuture);
+    }));
+    return outcome;
+  };
+
+  auto outcome = run("east");
+  EXPECT_TRUE(
+      Eventually([&] { return node->transport()->Counters().no_address > 0; }));
+  may_open = true;
+  EXPECT_EQ(outcome.get().value().decision, Decision::kCommit);
+  EXPECT_TRUE(absl::IsNotFound(run("eats").get().status()));
+}
+
+TEST(NodeOptionsTest, LoopbackWithoutTlsNeedsAllowPlaintext) {
+  NodeOptions options;
+  options.net.listen = "127.0.0.1:0";
+  EXPECT_THAT(Node::Open(options).status().ToString(),
+              ::testing::ContainsRegex(
+                  "INVALID_ARGUMENT: listen.*unix:PATH.*tls.*allow_plaintext"));
+  options.net.allow_plaintext = true;
+  const auto node = Node::Open(options).value();
+
+  CoordinatorClientOptions client = {
+      "bank", "127.0.0.1:" + std::to_string(node->transport()->port()), "web"};
+  EXPECT_THAT(OpenCoordinatorClient(client).status().ToString(),
+              HasSubstr("TCP without TLS; use unix:PATH"));
+  client.allow_plaintext = true;
+  EXPECT_EQ(OpenCoordinatorClient(client).status(), absl::OkStatus());
 }
 
 TEST_F(NodeTest, RefusesABranchThatCanNeverBeDelivered) {

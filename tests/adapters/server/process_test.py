@@ -125,7 +125,7 @@ def bad_input(bank):
         expect_error(bank, arguments.split(), words)
 
     nodes = bank.folder / "nodes"
-    good = f"list 1 a\naddress a {bank.free_address()}\n"
+    good = "list 1 a\naddress a unix:a.socket\n"
     for text, words in (
             (b"", 'has no line "list'),
             (good.encode("utf-16"), "in UTF-8"),
@@ -134,13 +134,14 @@ def bad_input(bank):
             (good.replace("1 a", "1 a a", 1).encode(), "nodes:1:"),
             ((good + "list 2 a").encode(), "nodes:3:"),
             ((good + "address a other:1").encode(), "nodes:3:"),
-            (good.replace("1 a", "1 a b", 1).encode(), '"address b HOST:PORT"'),
-            (b"list 1 a\naddress a 127.0.0.1", "must be HOST:PORT")):
+            (good.replace("1 a", "1 a b", 1).encode(), '"address b ADDRESS"'),
+            (b"list 1 a\naddress a 127.0.0.1", "must be HOST:PORT"),
+            (b"list 1 a\naddress a 127.0.0.1:0", "use unix:PATH")):
         nodes.write_bytes(text)
         expect_error(bank, ["a", "data", "nodes", "--create"], words)
 
     nodes.write_text(good)
-    expect_error(bank, ["z", "data", "nodes"], '"address z HOST:PORT"')
+    expect_error(bank, ["z", "data", "nodes"], '"address z ADDRESS"')
     expect_error(bank, ["a", "data", "nodes", "--tls", "."], "a.pem")
     expect_error(bank, ["a", "data", "nodes"], "NOT_FOUND")
     require(not (bank.folder / "data").exists(), "a failed start made a store")
@@ -306,7 +307,7 @@ def devices_in_a_container(bank):
                     "--copies", "2"], check=True)
 
     def arguments(name):
-        address = bank.free_address()
+        address = f"unix:{name}.socket"
         return [url, name, address, address]
 
     start_as_pid_1(bank, "a", arguments("a"))
@@ -319,7 +320,7 @@ def devices_in_a_container(bank):
             require(time.monotonic() < deadline, f"{line}: {answer}")
             time.sleep(0.1)
     back_up(bank, "b")
-    twin = run_once(bank, arguments("b"))
+    twin = run_once(bank, [url, "b", "unix:twin", "unix:twin"])
     require(twin.stderr.startswith("FAILED_PRECONDITION"), f"got {twin}")
     expect_clean_stop(bank.nodes["a"], signal.SIGTERM, is_pid_1=True)
     expect_clean_stop(other, signal.SIGTERM)  # Its input is open.

@@ -71,6 +71,7 @@ class ServerTest : public ::testing::Test {
 
   ServerTest() {
     setup_.net.listen = "127.0.0.1:0";
+    setup_.net.allow_plaintext = true;
     setup_.net.address_of = [this](const std::string& name) {
       std::string address;
       state_.Update([&] { address = addresses_[name]; });

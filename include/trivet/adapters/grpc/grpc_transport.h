@@ -55,11 +55,17 @@ struct TlsFiles {
 
 // A transport's addresses, TLS and limits.
 //
-// An address is "HOST:PORT", "[IPV6]:PORT" or "unix:PATH".
+// An address is "HOST:PORT", "[IPV6]:PORT" or "unix:PATH". PATH names a file,
+// and has at most 107 bytes. Abstract sockets are not supported, because they
+// have no permissions.
 struct GrpcTransportOptions {
   // The address of the transport's server. Port 0 picks a free port. If
   // `listen` is empty, the transport starts no server; call AddTo to receive
   // envelopes through a gRPC server of your own.
+  //
+  // For "unix:PATH", the folder must exist, and its path has at most 97 bytes.
+  // The transport replaces a socket that a crashed process has left, and
+  // removes its own socket when it stops.
   std::string listen;
 
   // The address of each role. If a role has standbys, list all of its
@@ -68,9 +74,10 @@ struct GrpcTransportOptions {
   // of them, so each standby needs a host name of its own.
   std::map<std::string, std::string> peers;
 
-  // Without TLS, any process that can connect can pose as any role. So if `tls`
-  // is not set, the transport accepts only loopback addresses and Unix sockets,
-  // unless `allow_plaintext` is set.
+  // Without TLS, any process that can connect can pose as any role, and every
+  // user of a machine can connect to its loopback addresses. So if `tls` is not
+  // set, the transport listens and connects only on Unix sockets, unless
+  // `allow_plaintext` is set.
   std::optional<TlsFiles> tls;
   bool allow_plaintext = false;
 
@@ -110,6 +117,12 @@ struct GrpcTransportOptions {
   // used it for 6 * dead_after, the transport stops dialling it. Peers and
   // Diagnose then omit the role, until the next Send.
   std::function<std::string(const std::string& role)> address_of = nullptr;
+
+  // The permissions of the Unix socket in `listen`, whatever the umask. By
+  // default, only this process's user and root can connect. 0660 also admits
+  // the socket's group. That is the folder's group if the folder has the setgid
+  // bit, and otherwise the process's group.
+  uint32_t socket_mode = 0600;
 };
 
 // The state of the connection to one address of one role. The numbers count
@@ -144,8 +157,9 @@ class TRIVET_EXPORT GrpcTransport : public Transport {
 
   // Starts listening. The transport connects to a peer when it first sends an
   // envelope to that peer. `executor` must outlive the transport. Errors:
-  //   kInvalidArgument     An option or a PEM file is invalid, or the
-  //                        certificate is unusable; see ReloadCertificates.
+  //   kInvalidArgument     An option or a PEM file is invalid, an address needs
+  //                        `tls` or `allow_plaintext`, or the certificate is
+  //                        unusable; see ReloadCertificates.
   //   kUnavailable         The transport cannot listen on `options.listen`. For
   //                        a host name, it must be able to listen on each local
   //                        address of that name.
@@ -184,7 +198,8 @@ class TRIVET_EXPORT GrpcTransport : public Transport {
   void Send(Envelope envelope) override;
 
   // Checks whether an envelope could be sent from `from` to `to`. Errors:
-  //   kNotFound            `to` has no address and was never registered here.
+  //   kNotFound            `to` has no address, was never registered here, and
+  //                        is no elected role that was started here.
   //   kInvalidArgument     The envelope exceeds envelope_size_max, `to` has no
   //                        valid address, or CheckCertificate(from) fails.
   //   kFailedPrecondition  The transport has stopped.
@@ -207,8 +222,10 @@ class TRIVET_EXPORT GrpcTransport : public Transport {
 
   // Makes the transport receive envelopes through the gRPC server that you
   // build with `builder`, and sets that server's keep-alive arguments. If the
-  // option `tls` is set, your server must verify client certificates. Call Stop
-  // before the server's Shutdown, and destroy the server before the transport.
+  // option `tls` is set, your server must verify client certificates. Without
+  // `tls` and `allow_plaintext`, the transport serves only the clients of your
+  // server's Unix sockets, whose permissions you must set. Call Stop before the
+  // server's Shutdown, and destroy the server before the transport.
   void AddTo(grpc::ServerBuilder* builder);
 
   // Reads the PEM files again for new connections, and restarts the transport's

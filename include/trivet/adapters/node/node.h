@@ -5,9 +5,9 @@
 // destroy those roles before the node.
 //
 //   NodeOptions options;
-//   options.net.listen = "127.0.0.1:7000";
-//   options.net.peers = {{"shard-a", "127.0.0.1:7001"},
-//                        {"shard-b", "127.0.0.1:7002"}};
+//   options.net.listen = "unix:/run/bank/bank";
+//   options.net.peers = {{"shard-a", "unix:/run/bank/shard-a"},
+//                        {"shard-b", "unix:/run/bank/shard-b"}};
 //   auto process = Node::Open(options).value();
 //   RoleNetwork network(process->executor(), process->transport());
 //   ElectedOptions where = {"file:///var/lib/bank", /*create=*/true};
@@ -103,8 +103,9 @@ struct CoordinatorClientOptions {
 
 // Returns a client for the coordinator. The client needs no Node, and connects
 // at its first call. Errors:
-//   kInvalidArgument     An option or a PEM file is invalid, or the certificate
-//                        lacks the caller's name or the key usage clientAuth.
+//   kInvalidArgument     An option or a PEM file is invalid, an address needs
+//                        `tls` or `allow_plaintext`, or the certificate lacks
+//                        the caller's name or the key usage clientAuth.
 //   kFailedPrecondition  The process was forked after trivet used gRPC.
 TRIVET_EXPORT absl::StatusOr<std::unique_ptr<CoordinatorClient>>
 OpenCoordinatorClient(const CoordinatorClientOptions& options);

@@ -75,14 +75,14 @@ struct FrontEndTest : ::testing::Test {
     return bank.RunOnceOrError(key, {{"east", key + " -1"}}, kPatience);
   }
 
-  static std::string NewAddress() {
-    return absl::StrCat("127.0.0.1:", FreePort());
+  std::string Socket(const char* name) const {
+    return "unix:" + folder.Sub(name) + ".socket";
   }
 
   const TempDir folder{WhereSyncsAreCheap()};
   std::optional<Certificates> certificates;
-  const std::array<std::string, 3> addresses = {NewAddress(), NewAddress(),
-                                                NewAddress()};
+  std::array<std::string, 3> addresses = {Socket("bank-1"), Socket("bank-2"),
+                                          Socket("east")};
   const std::unique_ptr<SqliteResource> data =
       SqliteResource::Open(folder.Sub("east"), SqliteAccount()).value();
   std::array<std::unique_ptr<Node>, 3> nodes;
@@ -97,7 +97,7 @@ TEST_F(FrontEndTest, TheGuidesCoordinatorServes) {
   const std::string store_url = "file://" + folder.Sub("logs");
   // [node]
   NodeOptions options;
-  options.net.listen = own_address;
+  options.net.listen = own_address;  // Such as "unix:/run/bank/bank-1".
   options.net.peers = {{"bank", bank_addresses}, {"east", east_addresses}};
   const auto node = Node::Open(options).value();
 
@@ -119,7 +119,7 @@ TEST_F(FrontEndTest, TheGuidesCallWorks) {
   // [call]
   CoordinatorClientOptions options;
   options.coordinator = "bank";
-  options.addresses = candidates;  // Such as "bank-1:7000,bank-2:7000".
+  options.addresses = candidates;  // As in the nodes' `net.peers`.
   options.caller = "web";
   const auto bank = OpenCoordinatorClient(options).value();
 
@@ -156,6 +156,8 @@ TEST_F(FrontEndTest, ManyFollowTheLeaderAndPayOnce) {
 TEST_F(FrontEndTest, WithTlsTheCertificateNamesTheCaller) {
   certificates.emplace(std::map<std::string, std::string>{
       {"bank", "DNS:bank"}, {"east", "DNS:east"}, {"web", "DNS:web"}});
+  for (std::string& address : addresses)
+    address = absl::StrCat("127.0.0.1:", FreePort());
   StartAll();
   EXPECT_THAT(Pay(*Open("web", "web").value(), "a").value(),
               ElementsAre("99999"));

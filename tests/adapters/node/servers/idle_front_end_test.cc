@@ -32,6 +32,7 @@ struct IdleFrontEndTest : ::testing::Test {
     });
     GrpcTransportOptions options;
     options.peers["bank"] = LoopbackAt(nat.port());
+    options.allow_plaintext = true;
     options.dead_after = absl::Hours(1);  // No ping may rescue a call.
     caller = internal::GrpcCaller::Create(options, "web").value();
   }
