@@ -30,6 +30,7 @@
 #include "trivet/adapters/backends/open_lock_backend.h"
 #include "trivet/adapters/backends/open_versioned_store.h"
 #include "trivet/adapters/thread/thread_executor.h"
+#include "trivet/host/completion.h"
 #include "trivet/host/versioned_store.h"
 #include "trivet/lock/lock_backend.h"
 #include "trivet/shards/shard_host.h"
@@ -88,6 +89,7 @@ class Cluster final : public ShardHost, public VersionedStore {
  public:
   explicit Cluster(uint32_t shards) {
     options_.create_table = true;
+    options_.kept_data = false;
     options_.shards = shards;
     options_.ttl = absl::Seconds(15);
     options_.steady = absl::Seconds(3);
@@ -182,8 +184,10 @@ class Cluster final : public ShardHost, public VersionedStore {
   // The nodes are durable, with default times. etcd hangs for 10 s.
   void ShowOutage(size_t count) {
     ShardOptions options = ShardOptions::Durable(nullptr, 3);
-    options.create_table = options.spread_over_zones = true;
     options.shards = options_.shards;
+    const ShardRouter router(store_.get(), options.table);
+    if (const absl::Status s = router.Create(options, kFuture).get(); !s.ok())
+      Fail(s);
     for (size_t i = 0; i < count; ++i) {
       const std::string id = absl::StrCat("node-", i);
       options.local = &disks_.emplace_back();

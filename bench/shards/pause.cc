@@ -93,7 +93,6 @@ int RunNode(const std::string& folder, const std::string& id, uint32_t copies,
       FileVersionedStore::OpenOrCreate(folder + id + ".disk/mark").value();
   ShardOptions options = ShardOptions::Durable(mark.get(), copies);
   options.rebuild_after = absl::ZeroDuration();  // Each move sends all rows.
-  options.create_table = true;
   options.shards = 1;
   options.steady = absl::Milliseconds(500);
   options.poll = absl::Milliseconds(200);
@@ -121,6 +120,10 @@ int RunNode(const std::string& folder, const std::string& id, uint32_t copies,
 class Cluster {
  public:
   Cluster(size_t rows, uint32_t copies, bool sends_ahead) : rows_(rows) {
+    ShardOptions layout = ShardOptions::Durable(nullptr, copies);
+    layout.shards = 1;
+    if (const absl::Status s = router_.Create(layout, kFuture).get(); !s.ok())
+      Fail(s);
     Rows readings;
     for (size_t row = 0; row < rows; ++row) readings[KeyOf(row)] = "1";
     for (uint32_t node = 0; node <= copies; ++node) {

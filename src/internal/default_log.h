@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Supplies the default event log for the classes that run their own threads.
+// Supplies the default event log for the classes that log by default.
 
 #ifndef TRIVET_SRC_INTERNAL_DEFAULT_LOG_H_
 #define TRIVET_SRC_INTERNAL_DEFAULT_LOG_H_

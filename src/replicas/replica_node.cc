@@ -129,13 +129,6 @@ absl::Status ReplicaNode::Start(VersionedStore* table, LockBackend* locks,
   if (!node.ok()) return node.status();
   node_ = *std::move(node);
   store_->set_node(node_.get());
-  if (!options_.zone.empty() && !options_.shards.spread_over_zones) {
-    log_.Write(
-        LogEvent::Level::kWarning, "zone_unused",
-        absl::StrCat("its zone ", internal::Quoted(options_.zone),
-                     " has no effect, so all replicas of a shard may be in one "
-                     "zone; set shards.spread_over_zones on every node"));
-  }
   CallBack([this] { Watch(); });
   return absl::OkStatus();
 }

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The default implementations of ShardHost's optional methods. They send
-// nothing.
+// The default implementations of ShardHost's optional methods.
 
 #include "trivet/shards/shard_host.h"
 
@@ -16,7 +15,10 @@ TRIVET_NAMESPACE_BEGIN
 
 // NOLINTBEGIN(performance-unnecessary-value-param): overrides may store the id.
 void ShardHost::Send(const ShardStamp&, std::string, Done done) {
-  std::move(done)(absl::OkStatus());
+  std::move(done)(absl::UnimplementedError(
+      "the ShardHost has no Send, so the shard stays where it is; implement "
+      "ShardHost::Send, or use ShardOptions::Stateless() if shards have no "
+      "data"));
 }
 
 void ShardHost::Tell(std::string, uint64_t) {}

@@ -49,7 +49,7 @@ absl::Status ShardOptions::Validate() const {
       {internal::CheckSize("table", table, 1, 128),
        CheckLimit("shards", shards, 1, internal::kShardsMax),
        CheckLimit("replicas", replicas, 1, internal::kReplicasMax),
-       CheckLimit("min_copies", min_copies, 1, replicas),
+       CheckLimit("min_copies", min_copies, 0, replicas),
        CheckDuration("rebuild_after", rebuild_after, {}, day),
        CheckLimit("moves", moves, 1, 4096),
        CheckLimit("moves_per_node", moves_per_node, 1, 4096),

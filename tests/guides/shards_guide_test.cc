@@ -116,15 +116,16 @@ absl::Status Put(ShardNode& node, KeyValueHost& host, uint64_t seen,
 }
 // [/put]
 
+// [get]
 absl::StatusOr<std::string> Get(ShardNode& node, KeyValueHost& host,
                                 uint64_t seen, const std::string& key) {
-  const ShardId shard = node.ShardOf(key);
-  const std::scoped_lock lock(host.mutexes[shard]);
-  if (absl::Status leads = node.Read(key, seen); !leads.ok()) return leads;
-  absl::StatusOr<Rows> rows = host.disk->Load(shard);
+  const absl::StatusOr<ShardNode::ReadPass> pass = node.Read(key, seen);
+  if (!pass.ok()) return pass.status();
+  absl::StatusOr<Rows> rows = host.disk->Load(node.ShardOf(key));
   if (!rows.ok()) return rows.status();
   return (*rows)[key];  // Empty if it was never written.
 }
+// [/get]
 
 // [join]
 absl::Status RunNode(const std::string& id, const std::string& url,
@@ -135,8 +136,7 @@ absl::Status RunNode(const std::string& id, const std::string& url,
   if (!mark.ok()) return mark.status();
   ShardOptions options = ShardOptions::Durable(mark->get(), /*replicas=*/2);
   options.shards = kShards;
-  options.event_log = ProcessLog();  // Problems go to stderr.
-  tune(options);                     // Optional; see "Timing".
+  tune(options);  // Optional; see "Timing".
 
   const auto executor = ThreadExecutor::Create();
   if (!executor.ok()) return executor.status();

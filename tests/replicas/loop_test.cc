@@ -25,6 +25,7 @@
 #include "trivet/host/versioned_store.h"
 #include "trivet/lock/cas_lock_backend.h"
 #include "trivet/replicas/replicated_rows.h"
+#include "trivet/shards/shard_router.h"
 
 namespace trivet::embed::replicas {
 namespace {
@@ -40,7 +41,8 @@ class ReplicaLoopTest : public ::testing::Test {
     options.work = AddToRows;  // As in the tests of Cluster.
     options.groups = GroupRule::WholeKey();
     options.shards.shards = 2;
-    options.shards.create_table = true;
+    const ShardRouter router(table_.get(), options.shards.table);
+    EXPECT_EQ(router.Create(options.shards, kFuture).get(), absl::OkStatus());
     options.shards.steady = absl::Milliseconds(100);
     options.shards.ttl = kPatience;
     options.send = [this](const std::string& to, const std::string& bytes) {
@@ -72,6 +74,19 @@ class ReplicaLoopTest : public ::testing::Test {
   CasLockBackend locks_{loop_.get(), table_.get()};
   std::map<std::string, std::unique_ptr<ReplicatedRows>> nodes_;
 };
+
+TEST_F(ReplicaLoopTest, ANodeMayNotCreateTheTable) {
+  ReplicatedOptions options;
+  options.name = "d";
+  options.work = AddToRows;
+  options.groups = GroupRule::WholeKey();
+  options.send = [](const std::string&, const std::string&) {};
+  options.shards.create_table = true;
+  const auto opened = ReplicatedRows::Open(loop_.get(), table_.get(), &locks_,
+                                           &stores_["d"], options);
+  EXPECT_THAT(opened.status().ToString(),
+              ::testing::HasSubstr("run `trivet shards create` once"));
+}
 
 TEST_F(ReplicaLoopTest, CallsFromOtherThreadsTakeEffectOnce) {
   std::vector<std::future<void>> clients;

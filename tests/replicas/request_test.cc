@@ -263,14 +263,15 @@ TEST_F(ReplicaRequestTest, OnlyTheNodeWithTheWrongRuleIsUnhealthy) {
   }
 }
 
-TEST_F(ReplicaRequestTest, AZoneWithoutEffectGetsAWarning) {
+TEST_F(ReplicaRequestTest, AZoneIsEnoughToSpreadTheReplicas) {
   options.zone = "east";
-  options.shards.spread_over_zones = true;
-  Found("abc");
-  EXPECT_THAT(warnings, ::testing::Not(HasSubstr("zone_unused")));
-  options.shards.spread_over_zones = false;
-  Start("d");
-  EXPECT_THAT(warnings, ContainsRegex("zone_unused.*east.*spread_over_zones"));
+  Found("abcd");
+  options.zone = "west";
+  Start("e");
+  const auto has_every_shard = [&] {
+    return node('e').node()->Counters().copies == options.shards.shards;
+  };
+  EXPECT_EQ(sim.RunUntil(has_every_shard, absl::Minutes(5)), absl::OkStatus());
 }
 
 TEST_F(ReplicaRequestTest, AStoppedNodeRefusesAtOnceWithItsReason) {

@@ -23,9 +23,12 @@
 #include "src/testing/conformance/memory_registers.h"
 #include "tests/support/fork.h"
 #include "tests/support/real_time.h"
+#include "tests/support/recorded_log.h"
 #include "trivet/adapters/memory/memory_lock_backend.h"
 #include "trivet/adapters/thread/thread_executor.h"
+#include "trivet/host/event_log.h"
 #include "trivet/host/monotonic_time.h"
+#include "trivet/host/process_log.h"
 #include "trivet/host/versioned_store.h"
 #include "trivet/lock/lock_backend.h"
 #include "trivet/lock/lock_backend_wrapper.h"
@@ -43,6 +46,7 @@ using ::testing::HasSubstr;
 struct ShardNodeTest : ::testing::Test, ShardHost {
   ShardNodeTest() {
     options.create_table = true;
+    options.kept_data = false;
     options.shards = 1;
     options.ttl = absl::Hours(1);
     options.steady = options.poll = absl::Milliseconds(10);
@@ -59,8 +63,9 @@ struct ShardNodeTest : ::testing::Test, ShardHost {
     ++drops;
     std::move(done)(absl::OkStatus());
   }
-  absl::StatusOr<std::unique_ptr<ShardNode>> Join(const std::string& id) {
-    return ShardNode::Join(executor.get(), &store, &locks, this, {id, 1, ""},
+  absl::StatusOr<std::unique_ptr<ShardNode>> Join(
+      const std::string& id, const std::string& zone = "") {
+    return ShardNode::Join(executor.get(), &store, &locks, this, {id, 1, zone},
                            options);
   }
   std::unique_ptr<ShardNode> Leader() {
@@ -119,11 +124,12 @@ TEST_F(ShardNodeTest, WritesNeverOverlapAMove) {
 
 TEST_F(ShardNodeTest, RefusesBadRequestsAndAPassMayOutliveIt) {
   auto node = Leader();
-  EXPECT_TRUE(absl::IsUnavailable(node->Read("", 1000)));
+  EXPECT_TRUE(absl::IsUnavailable(node->Read("", 1000).status()));
   EXPECT_TRUE(absl::IsInvalidArgument(node->Admit({1, 1, 1}).status()));
   EXPECT_TRUE(InChild([&] { return !node->Write("", 0).ok(); }));
   ShardNode::Pass pass = node->Write("", 0).value();
   pass = node->Write("", 0).value();
+  const ShardNode::ReadPass read = node->Read("", 0).value();
   node = nullptr;
   const uint64_t order = pass.NextStamp().order;
   EXPECT_EQ(pass.NextStamp().order, order + 1);
@@ -176,7 +182,7 @@ TEST_F(ShardNodeTest, ALostTableIsNotReplaced) {
   store.is_lost = true;
   ExpectError(*node, "went back from version");
   options.create_table = false;
-  ExpectError(*Join("b").value(), "set create_table");
+  ExpectError(*Join("b").value(), "run `trivet shards create`");
 }
 
 TEST_F(ShardNodeTest, ASuccessorWithItsIdStopsIt) {
@@ -195,15 +201,57 @@ TEST_F(ShardNodeTest, RefusesAnotherLayoutAndAFullTable) {
   options.table_size_max = 300;
   ExpectError(*Join(std::string(200, 'b')).value(), "table_size_max is 300");
   EXPECT_TRUE(absl::IsInvalidArgument(Join("").status()));
-  options.spread_over_zones = true;
-  EXPECT_THAT(Join("b").status().ToString(), HasSubstr("the node's zone"));
-  options.spread_over_zones = false;
+  EXPECT_THAT(Join("b", std::string(256, 'z')).status().ToString(),
+              HasSubstr("the node's zone"));
   options.min_copies = 2;
   EXPECT_THAT(Join("b").status().ToString(), HasSubstr("min_copies"));
   options.min_copies = 1;
   options.shards = 100;
   EXPECT_THAT(Join("b").status().ToString(), HasSubstr("use fewer shards"));
   EXPECT_TRUE(node->Read("", 0).ok());
+}
+
+TEST_F(ShardNodeTest, RefusesDataOnDiskWithoutLocal) {
+  ShardOptions begins_anew;
+  begins_anew.begin_anew = true;
+  begins_anew.replicas = 2;
+  for (const ShardOptions& unsafe :
+       {ShardOptions(), ShardOptions::Durable(nullptr, 2), begins_anew}) {
+    options = unsafe;
+    const absl::Status refusal = Join("a").status();
+    EXPECT_TRUE(absl::IsInvalidArgument(refusal));
+    EXPECT_THAT(refusal.message(), HasSubstr("use ShardOptions::Durable"));
+  }
+  options.replicas = 1;  // No other copy can be erased.
+  EXPECT_EQ(Join("a").status(), absl::OkStatus());
+}
+
+TEST_F(ShardNodeTest, RefusesToCreateTheTableForDataOnDisk) {
+  internal::MemoryRegisters local;
+  options = ShardOptions::Durable(&local, 1);
+  options.create_table = true;
+  for (const bool kept_data : {true, false}) {
+    options.kept_data = kept_data;
+    const absl::Status refusal = Join("a").status();
+    EXPECT_TRUE(absl::IsInvalidArgument(refusal));
+    EXPECT_THAT(refusal.message(), HasSubstr("trivet shards create"));
+  }
+  EXPECT_EQ(store.Load("shards").version, 0U);
+}
+
+TEST_F(ShardNodeTest, ServesDataInMemoryWithoutLocal) {
+  options.begin_anew = true;
+  options.replicas = 2;
+  EXPECT_EQ(Leader()->Write("", 0).status(), absl::OkStatus());
+}
+
+TEST_F(ShardNodeTest, LogsToTheProcessLogByDefault) {
+  const auto events = std::make_shared<RecordedLog>();
+  RedirectProcessLog([events](const LogEvent& event) { events->Write(event); });
+  const auto node = Leader();
+  Overwrite("junk");
+  EXPECT_TRUE(events->Await("shards.stopped"));
+  RedirectProcessLog(nullptr);
 }
 
 }  // namespace

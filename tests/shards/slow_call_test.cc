@@ -76,6 +76,7 @@ struct SlowShardCallTest : ::testing::TestWithParam<const char*>, ShardHost {
   std::unique_ptr<ShardNode> Join(const std::string& id) {
     ShardOptions options;
     options.create_table = true;
+    options.kept_data = false;
     options.shards = 1;
     options.event_log = &events;
     return ShardNode::Join(&executor, &store, &locks, this, {id, 1, ""},

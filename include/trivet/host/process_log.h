@@ -2,11 +2,12 @@
 //
 // ProcessLog: the process's default EventLog, which writes to stderr.
 //
-// The classes Locks, Databases, Node, ElectedCoordinator and ElectedParticipant
-// use this log unless their options name another log. trivet's other classes
-// log only if you pass them an EventLog:
+// The classes Locks, Databases, Node, ShardNode, ElectedCoordinator and
+// ElectedParticipant use this log unless their options name another log.
+// LockClient, Coordinator and Participant log only if you pass them an
+// EventLog:
 //
-//   ShardOptions options;
+//   CoordinatorOptions options;
 //   options.event_log = ProcessLog();
 //
 // The environment variable TRIVET_LOG sets the level: off, error, warning (the

@@ -94,9 +94,8 @@ struct ReplicatedOptions {
   // node with the weight 0 stores no rows, and only forwards requests.
   uint32_t weight = 1;
 
-  // The node's failure domain, such as its availability zone. Unless
-  // `shards.spread_over_zones` is set, a zone has no effect, and the node logs
-  // a warning.
+  // The node's failure domain, such as its availability zone. trivet spreads
+  // each shard's replicas over the zones.
   std::string zone;
 
   // Each replica keeps a request's idempotency key and outcome on disk for at

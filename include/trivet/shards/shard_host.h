@@ -35,7 +35,8 @@ struct ShardStamp {
 // The methods run on the executor that was given to ShardNode::Join, and must
 // not block. Calls for one shard never overlap each other. While a
 // ShardNode::Pass for a shard exists, the node does not call Open, Send or Drop
-// for that shard, but it may call SendAhead.
+// for that shard, but it may call SendAhead. While a ShardNode::ReadPass for a
+// shard exists, the node does not call Drop for that shard.
 //
 // Call `done` exactly once, on any thread. Report OK only when the result is
 // durable. `done` never calls back into the host, and you may call it after the
@@ -75,7 +76,10 @@ class TRIVET_EXPORT ShardHost {
   // SendAhead has already sent a part of the data, Send needs to send only the
   // rest. The receiver must pass `stamp` to ShardNode::Admit. The shard's
   // writes are paused until you call `done`, so give the transfer a timeout.
-  // The default sends nothing, which suits ShardOptions::Stateless.
+  //
+  // The default fails with kUnimplemented, so that no shard moves without its
+  // data. A node with ShardOptions::Stateless needs no Send, and ignores that
+  // error.
   virtual void Send(const ShardStamp& stamp, std::string to, Done done);
 
   // Deletes this node's data of the shard, if it has any.

@@ -39,7 +39,6 @@ struct ShardReport {
   };
   // A fact about a node that an operator should know. `kind` is one of the
   // following, in which "it" is the node. Later releases may add more kinds.
-  //   no_local      It keeps data without ShardOptions::local.
   //   other_locks   It and another node use different lock stores.
   //   one_copy      It acknowledges a write when only one of a shard's several
   //                 copies has the write.

@@ -39,9 +39,9 @@ namespace embed::replicas {
 // Gate: the interface through which the replication code reads the clock, logs
 // events, and asks the ShardNode for permission to read or write a shard.
 //
-// Other users of a ShardNode hold a ShardNode::Pass during a write, so that the
-// shard is not reopened or dropped meanwhile. The replication code need not
-// hold a Pass, because it opens, drops and writes shards on a single thread.
+// Other users of a ShardNode hold a pass during each read or write, so that the
+// shard is not reopened or dropped meanwhile. The replication code holds none,
+// because it opens, drops, reads and writes shards on a single thread.
 class Gate {
  public:
   virtual absl::Status MayRead(const std::string& group, uint64_t seen) = 0;

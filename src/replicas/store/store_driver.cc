@@ -392,7 +392,7 @@ void StoreDriver::Tell(std::string to, uint64_t version) {
 // --- Gate -------------------------------------------------------------------
 
 absl::Status StoreDriver::MayRead(const std::string& group, uint64_t seen) {
-  return node_.load()->Read(group, seen);
+  return node_.load()->Read(group, seen).status();
 }
 
 absl::StatusOr<ShardStamp> StoreDriver::NextStamp(const std::string& group) {

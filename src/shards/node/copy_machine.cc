@@ -158,7 +158,7 @@ CopyMachine::Phase CopyMachine::Next(const StepContext& context,
       if (row.to != context.me || !IsSaved(context)) break;
       epoch_ = row.epoch;
       context.effects->gates.emplace_back(
-          ShardEffects::NewEpoch{shard_, epoch_, {}});
+          ShardEffects::NewEpoch{shard_, epoch_, {}, /*is_receiver=*/true});
       return Phase::kReceiving;
     case Phase::kClosed:
       if (!is_listed) return Phase::kLeftover;

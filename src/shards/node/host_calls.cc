@@ -126,8 +126,10 @@ std::vector<ShardHostError> HostCalls::Errors(MonotonicTime now,
     if (now >= attempt.began + slow_after_) found.emplace_back(shard, &attempt);
   }
   for (const auto& [key, attempt] : failed_) {
-    if (now < attempt.ended + forget_after_ &&
-        attempt.ended - attempt.began >= lasting)
+    // A missing method is a lasting failure from its first call on.
+    const bool has_lasted = attempt.ended - attempt.began >= lasting ||
+                            absl::IsUnimplemented(attempt.status);
+    if (now < attempt.ended + forget_after_ && has_lasted)
       found.emplace_back(key.first, &attempt);
   }
   std::stable_sort(found.begin(), found.end(), [](auto a, auto b) {

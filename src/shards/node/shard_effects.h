@@ -67,6 +67,7 @@ struct ShardEffects {
     ShardId shard;
     uint64_t epoch;
     std::vector<std::string> others;
+    bool is_receiver = false;  // The shard moves to this node.
   };
   struct Call {
     // kLead and kFollow call ShardHost::Open. kLose calls

@@ -2,9 +2,10 @@
 //
 // ShardGate: admits or refuses the requests for one shard, and counts the
 // shard's *passes*. Each write in progress holds a pass (ShardNode::Pass),
-// which keeps the shard from moving. The node's ShardMachine sets which
-// requests the gate admits. Requests use only the gate, so they never wait for
-// the machine.
+// which keeps the shard from moving. The gate counts the reads in progress
+// (ShardNode::ReadPass) separately, because a read must not delay a move. The
+// node's ShardMachine sets which requests the gate admits. Requests use only
+// the gate, so they never wait for the machine.
 //
 // Thread safety: thread-safe.
 
@@ -53,13 +54,15 @@ class ShardGate {
   }
 
   // REQUIRES: no pass exists.
-  void StartEpoch(uint64_t epoch, std::vector<std::string> others) {
+  void StartEpoch(uint64_t epoch, std::vector<std::string> others,
+                  bool is_receiver) {
     const MutexLock lock(&mu_);
     stamp_.epoch = epoch;
     stamp_.order = 0;
     others_ = std::move(others);
     reversed_.assign(others_.rbegin(), others_.rend());
     first_has_failed_ = false;
+    is_receiver_ = is_receiver;
   }
 
   // Reports that a write has failed on `node`, so that others() lists `node`
@@ -69,12 +72,19 @@ class ShardGate {
     if (!others_.empty()) first_has_failed_ = node == others_.front();
   }
 
-  absl::Status Read() const {
-    const ShardAccess access = access_;
-    return access >= ShardAccess::kRead && access <= ShardAccess::kWrite
-               ? absl::OkStatus()
-               : Refusal(access);
+  // Begins a read if it succeeds. Like Write, it counts first and then checks
+  // `access_` again. So once SetAccess has closed the gate, has_readers()
+  // covers every read that was admitted.
+  absl::Status Read() {
+    if (const ShardAccess access = access_; !AdmitsReads(access))
+      return Refusal(access);
+    ++readers_;
+    if (AdmitsReads(access_)) return absl::OkStatus();
+    EndRead();
+    return NotReady();
   }
+  void EndRead() { --readers_; }
+  bool has_readers() const { return readers_ > 0; }
 
   // Write and Admit begin a pass if they succeed. Write needs no lock, because
   // it counts its pass and then checks `access_` again. So either a concurrent
@@ -94,6 +104,8 @@ class ShardGate {
     if (stamp.epoch > stamp_.epoch || access_ != ShardAccess::kAdmit)
       return NotReady();
     if (stamp.order < stamp_.order) return Stale();  // S11
+    // A move back to this node would replace the data of an earlier reader.
+    if (is_receiver_ && has_readers()) return NotReady();  // S67
     TRIVET_INVARIANT(stamp.epoch == stamp_.epoch, "S10");
     stamp_.order = stamp.order;
     ++passes_;
@@ -128,6 +140,10 @@ class ShardGate {
   }
 
  private:
+  static bool AdmitsReads(ShardAccess access) {
+    return access >= ShardAccess::kRead && access <= ShardAccess::kWrite;
+  }
+
   absl::Status Refusal(ShardAccess access) const {
     if (access == ShardAccess::kNone || access == ShardAccess::kRead)
       return NotReady();
@@ -150,10 +166,12 @@ class ShardGate {
 
   std::atomic<ShardAccess> access_{ShardAccess::kElsewhere};
   std::atomic<uint32_t> passes_{0};
+  std::atomic<uint32_t> readers_{0};
   std::atomic<bool> first_has_failed_{false};
   mutable Mutex mu_;
   std::string refusal_ ABSL_GUARDED_BY(mu_);
   OnDrained on_drained_ ABSL_GUARDED_BY(mu_);
+  bool is_receiver_ ABSL_GUARDED_BY(mu_) = false;
   ShardStamp stamp_;  // The latest stamp that was issued or admitted.
   std::vector<std::string> others_;
   std::vector<std::string> reversed_;

@@ -105,7 +105,8 @@ void ShardMachine::AdvanceRegisters(const StepContext& context) {
   if (may_report_)
     status_.Advance(context, StatusRole(), [this] { return Notes(); });
   if (!stopped_.ok()) return;
-  if (HasLease() && has_table_) zones_.Advance(context);
+  if (HasLease() && has_table_ && options_.spread_over_zones)
+    zones_.Advance(context, leases_.is_keeper);
   restore_.Advance(context, has_table_, HasLease());
 }
 
@@ -574,7 +575,8 @@ void ShardMachine::Plan(const StepContext& context) {
       table_.version != planned_version_
           ? kFastPoll
           : std::min(options_.poll, absl::Seconds(1));
-  if (!leases_.is_keeper || !zones_.is_current() ||
+  const bool awaits_zones = options_.spread_over_zones && !zones_.is_current();
+  if (!leases_.is_keeper || awaits_zones ||
       !context.IsDue(planned_at_ + plan_every))
     return;
   planned_at_ = now_;

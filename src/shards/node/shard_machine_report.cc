@@ -33,10 +33,6 @@ TRIVET_NAMESPACE_BEGIN
 namespace internal {
 namespace {
 
-constexpr char kNoLocalText[] =
-    "keeps data without ShardOptions::local, so a start with an empty disk or "
-    "a wrong store can erase the good copies; set that option";
-
 constexpr char kOneCopyText[] =
     "has min_copies=1, so it acknowledges writes on one disk while the other "
     "copies are away; ShardOptions::Durable sets a majority";
@@ -176,7 +172,6 @@ std::vector<NodeStatus::Note> ShardMachine::UnsafeOptions() const {
   if (false_deaths_.GoOn(now_, options_.ttl))
     notes.push_back({kOtherLocksNote, kOtherLocksText});
   if (!options_.kept_data || options_.begin_anew) return notes;
-  if (options_.local == nullptr) notes.push_back({kNoLocalNote, kNoLocalText});
   if (options_.min_copies == 1 &&
       (has_table_ ? table_.replicas : options_.replicas) > 1)
     notes.push_back({kOneCopyNote, kOneCopyText});

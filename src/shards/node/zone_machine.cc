@@ -33,7 +33,6 @@ constexpr size_t kSpareZonesMax = 128;
 }  // namespace
 
 void ZoneMachine::Observe(const ShardTable& table) {
-  if (zone_.empty()) return;
   std::set<uint64_t> sessions;
   for (const ShardMember& member : table.members) {
     sessions.insert(member.session);
@@ -44,8 +43,8 @@ void ZoneMachine::Observe(const ShardTable& table) {
   sessions_ = std::move(sessions);
 }
 
-void ZoneMachine::Advance(const StepContext& context) {
-  if (zone_.empty()) return;
+void ZoneMachine::Advance(const StepContext& context, bool is_keeper) {
+  if (zone_.empty() && !is_keeper) return;
   if (step_ == Step::kRead) {
     step_ = Step::kWriting;
     context.effects->registers.push_back(
@@ -83,7 +82,7 @@ void ZoneMachine::OnDone(const StepContext& context,
   absl::StatusOr<NodeZones> read =
       result.ok() ? DecodeZones(*result) : result.status();
   if (!read.ok()) {
-    error_ = read.status();
+    if (!zone_.empty()) error_ = read.status();
     is_current_ = has_published_ = true;
     next_read_ = std::min(next_read_, context.now + absl::Seconds(1));
     return;
@@ -91,7 +90,7 @@ void ZoneMachine::OnDone(const StepContext& context,
   zones_ = *std::move(read);
   version_ = result->version;
   const auto own = zones_.find(id_);
-  if (own == zones_.end() || own->second != zone_) {
+  if (!zone_.empty() && (own == zones_.end() || own->second != zone_)) {
     step_ = Step::kRead;
     return;
   }

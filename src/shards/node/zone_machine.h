@@ -30,24 +30,26 @@ namespace internal {
 
 class TRIVET_EXPORT ZoneMachine {
  public:
-  // If `zone` is empty, the machine does nothing.
+  // If `zone` is empty, the machine publishes nothing, and reads the zones only
+  // while the node is the keeper.
   ZoneMachine(std::string id, std::string zone)
       : id_(std::move(id)), zone_(std::move(zone)) {}
 
   // Call it with each new table.
   void Observe(const ShardTable& table);
   // REQUIRES: the process has its lease.
-  void Advance(const StepContext& context);
+  void Advance(const StepContext& context, bool is_keeper);
   void OnDone(const StepContext& context,
               const absl::StatusOr<VersionedValue>& result);
 
   // Whether zones() includes this node's zone, and was read after the latest
   // new session appeared in the table. Also true after an error of the
   // register, so that a failing register does not block the node.
-  bool is_current() const { return zone_.empty() || is_current_; }
+  bool is_current() const { return is_current_; }
   // Like is_current(), but only for this node's own zone.
   bool has_published() const { return zone_.empty() || has_published_; }
   const NodeZones& zones() const { return zones_; }
+  // Always OK on a node without a zone, because its cluster may have no zones.
   const absl::Status& error() const { return error_; }
 
  private:

@@ -244,10 +244,10 @@ std::vector<ShardReport::Note> NotesOf(
            absl::StrCat("the zones are unknown: ", zones.status().message())});
     } else if (member.session != 0 && !zones->empty() &&
                zones->count(member.id) == 0) {
-      notes.push_back({member.id, kNoZoneNote,
-                       "has no zone, so it counts as a zone of its own, and no "
-                       "shard is spread while it plans the moves; set "
-                       "ShardOptions::spread_over_zones on every node"});
+      notes.push_back(
+          {member.id, kNoZoneNote,
+           "has no zone, so it counts as a zone of its own; give it "
+           "a zone, and set ShardOptions::spread_over_zones"});
     }
   }
   if (zones.ok()) AddZoneNotes(table, *zones, &notes);

@@ -20,7 +20,6 @@ TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
 // The kinds of ShardReport::Note that a node writes into its status.
-inline constexpr char kNoLocalNote[] = "no_local";
 inline constexpr char kOtherLocksNote[] = "other_locks";
 inline constexpr char kOneCopyNote[] = "one_copy";
 inline constexpr char kFewerCopiesNote[] = "fewer_copies";

@@ -81,7 +81,7 @@ absl::StatusOr<ShardTable> DecodeShardTable(const VersionedValue& stored) {
   if (stored.version == 0) {
     return absl::NotFoundError(
         "it does not exist; check its name and the store. For a new cluster, "
-        "run `trivet shards create` or set create_table");
+        "run `trivet shards create`");
   }
   absl::StatusOr<ByteReader> body = ReadFrame(kTableMagic, stored.value);
   if (!body.ok()) return body.status();

@@ -48,6 +48,7 @@ ShardHosts::ShardHosts(testing::ShardHostSubject* subject, const Setup& setup)
   ids_.resize(replicas);
   ShardOptions options;
   options.create_table = true;
+  options.kept_data = false;
   options.shards = 1;
   options.replicas = replicas;
   options.ttl = absl::Hours(1);
@@ -67,6 +68,10 @@ ShardHosts::ShardHosts(testing::ShardHostSubject* subject, const Setup& setup)
 }
 
 void ShardHosts::Open(const ShardStamp&, std::vector<std::string>, Done done) {
+  std::move(done)(absl::OkStatus());
+}
+
+void ShardHosts::Send(const ShardStamp&, std::string, Done done) {
   std::move(done)(absl::OkStatus());
 }
 

@@ -45,6 +45,7 @@ class ShardHosts final : public ShardHost {
   ~ShardHosts() override { nodes_.clear(); }
 
   void Open(const ShardStamp&, std::vector<std::string>, Done done) override;
+  void Send(const ShardStamp&, std::string, Done done) override;
   void Drop(ShardId, Done done) override;
 
   const std::string& leader() const { return ids_[0]; }

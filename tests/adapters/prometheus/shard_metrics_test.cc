@@ -19,9 +19,11 @@
 #include "tests/support/real_time.h"
 #include "trivet/adapters/memory/memory_lock_backend.h"
 #include "trivet/adapters/thread/thread_executor.h"
+#include "trivet/host/completion.h"
 #include "trivet/shards/shard_host.h"
 #include "trivet/shards/shard_node.h"
 #include "trivet/shards/shard_options.h"
+#include "trivet/shards/shard_router.h"
 
 namespace trivet {
 namespace shard_metrics_test {
@@ -41,10 +43,12 @@ TEST(ShardMetricsTest, ExportsCopiesMovesAndErrors) {
   internal::MemoryRegisters store;
   MemoryLockBackend locks(executor.get());
   FirstShardIsBroken host;
-  ShardOptions options;
-  options.create_table = true;
+  internal::MemoryRegisters local;
+  ShardOptions options = ShardOptions::Durable(&local, 2);
   options.shards = 3;
-  options.replicas = 2;
+  options.min_copies = 1;  // This is the safety warning.
+  ASSERT_EQ(ShardRouter(&store, "shards").Create(options, kFuture).get(),
+            absl::OkStatus());
   options.ttl = absl::Hours(1);
   options.steady = options.poll = absl::Milliseconds(10);
   const auto node = ShardNode::Join(executor.get(), &store, &locks, &host,
@@ -58,7 +62,7 @@ TEST(ShardMetricsTest, ExportsCopiesMovesAndErrors) {
        {"# TYPE trivet_shards_host_failures_total counter",
         R"(trivet_shards_host_failures_total{name="kv",call="Drop"} 0)",
         R"(trivet_shards_healthy{name="kv"} 1)",
-        R"(trivet_shards_safety_warnings{name="kv"} 2)",
+        R"(trivet_shards_safety_warnings{name="kv"} 1)",
         R"(trivet_shards_leads{name="kv"} 3)",
         R"(trivet_shards_host_errors{name="kv"} 1)",
         R"(trivet_shards_cluster_moves{name="kv"} 0)",

@@ -31,6 +31,7 @@
 #include "trivet/cluster/repair_cluster.h"
 #include "trivet/host/versioned_store.h"
 #include "trivet/lock/cas_lock_backend.h"
+#include "trivet/shards/shard_router.h"
 
 namespace trivet {
 namespace {
@@ -83,7 +84,10 @@ class ServerTest : public ::testing::Test {
     replicated_.shards = ShardOptions::Durable(nullptr, 2);
     replicated_.shards.event_log = warnings_.log();
     replicated_.shards.shards = 2;
-    replicated_.shards.create_table = true;
+    const std::unique_ptr<VersionedStore> table = shared_->NewRegisters();
+    const ShardRouter router(table.get(), replicated_.shards.table);
+    EXPECT_EQ(router.Create(replicated_.shards, kFuture).get(),
+              absl::OkStatus());
     replicated_.shards.steady = absl::Milliseconds(100);
     replicated_.shards.ttl = kPatience;
   }

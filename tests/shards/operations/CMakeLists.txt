@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 # These programs take minutes under sanitizers, so CI runs them without.
 trivet_test(NAME shards_operations_test
-            SOURCES checks_test.cc cluster.cc copies_test.cc disks_test.cc drain_test.cc
-                    events_test.cc mistakes_test.cc pods_test.cc sick_nodes_test.cc
+            SOURCES checks_test.cc cluster.cc copies_test.cc defaults_test.cc disks_test.cc
+                    drain_test.cc events_test.cc mistakes_test.cc pods_test.cc sick_nodes_test.cc
                     giving_way_test.cc stalls_test.cc tables_test.cc
             DEPS trivet::shards trivet::testkit LABELS long)
 trivet_test(NAME sim_shards_cut_off_test SOURCES cluster.cc cut_off_test.cc
@@ -11,7 +11,7 @@ trivet_test(NAME sim_shards_cut_off_test SOURCES cluster.cc cut_off_test.cc
 if(NOT TARGET trivet_mutants)
   return()
 endif()
-add_executable(shards_operations_mutants checks_test.cc cluster.cc mistakes_test.cc
+add_executable(shards_operations_mutants checks_test.cc cluster.cc defaults_test.cc mistakes_test.cc
                giving_way_test.cc pods_test.cc sick_nodes_test.cc tables_test.cc
                ${PROJECT_SOURCE_DIR}/tests/adapters/databases/servers/planted_main.cc)
 target_include_directories(shards_operations_mutants PRIVATE ${PROJECT_SOURCE_DIR})
@@ -50,5 +50,8 @@ trivet_shards_bug(61 S61_AShardThatIsOpenWithoutAFollowerServesNothing)
 trivet_shards_bug(62 S62_WithTwoReplicasNoFollowerLeadsBesideItsLeader)
 trivet_shards_bug(63 S63_ANodeWithoutPeersKeepsARebootingCopyListed)
 trivet_shards_bug(64 S64_OneLeaderDeposesNoNode)
+trivet_shards_bug(66 S66_AShardStaysIfItsHostHasNoSend)
+trivet_shards_bug(67 S67_AReadPassDelaysDropButNoMove)
+trivet_shards_bug(67_return S67_AShardThatReturnsWaitsForAReadPass)
 trivet_shards_bug(37_anew PodsStartAnewOnAnEmptyStore)
 trivet_shards_bug(41_spare AGoneNodeThatReturnsKeepsItsData)

@@ -20,6 +20,7 @@
 #include "absl/time/time.h"
 #include "gtest/gtest.h"
 #include "trivet/host/completion.h"
+#include "trivet/host/event_log.h"
 #include "trivet/host/executor.h"
 #include "trivet/host/versioned_store.h"
 #include "trivet/lock/cas_lock_backend.h"
@@ -138,6 +139,7 @@ class Process final : public ShardHost {
     ShardOptions options = test->options;
     if (machine_.has_local && !machine_.is_old)
       options.local = &machine_.volume.mark;
+    if (options.event_log == nullptr) options.event_log = &silent_;
     if (machine_.configure) machine_.configure(&options);
     node_ = ShardNode::Join(host->executor(), &store_, &locks_, this,
                             {id_, 1, machine_.zone}, options)
@@ -157,6 +159,7 @@ class Process final : public ShardHost {
     });
   }
   void Send(const ShardStamp& stamp, std::string to, Done done) override {
+    if (!test_.has_send) return ShardHost::Send(stamp, to, std::move(done));
     Run("Send", stamp.shard, std::move(done),
         [&] { return Copy(stamp, {to}, shards()[stamp.shard]); });
   }
@@ -242,12 +245,14 @@ class Process final : public ShardHost {
   Renaming store_;
   Renaming lock_store_;
   CasLockBackend locks_;
+  const EventLog silent_{nullptr};
   std::unique_ptr<ShardNode> node_;
 };
 
 ShardOperationsTest::ShardOperationsTest() {
   options.create_table = true;
   options.shards = 24;
+  options.min_copies = 1;
 }
 
 void ShardOperationsTest::Start(std::string_view names) {

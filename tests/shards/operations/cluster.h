@@ -129,6 +129,7 @@ class ShardOperationsTest : public ::testing::Test {
   bool notes_own_writes = false;  // On the leader's disk.
   bool equalizes_two = false;  // Open calls the follower with two replicas too.
   bool tells = true;
+  bool has_send = true;  // Otherwise the hosts have the default Send.
   std::map<char, Machine> machines;
   std::map<std::string, Registers> stores;  // By URL.
   ShardRouter router{&stores["store"], "shards"};

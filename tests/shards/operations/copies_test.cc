@@ -26,13 +26,15 @@ using ::testing::IsEmpty;
 
 struct ShardCopiesTest : ShardOperationsTest {
   ShardCopiesTest() {
-    for (const char name : {'a', 'b'}) machines[name].zone = "east";
-    for (const char name : {'c', 'd'}) machines[name].zone = "west";
-    for (const char name : {'e', 'f'}) machines[name].zone = "north";
     fault = [this](char, std::string_view call, ShardId) {
       sends += call == "Send" ? 1U : 0U;
       return absl::OkStatus();
     };
+  }
+  void NameZones() {
+    for (const char name : {'a', 'b'}) machines[name].zone = "east";
+    for (const char name : {'c', 'd'}) machines[name].zone = "west";
+    for (const char name : {'e', 'f'}) machines[name].zone = "north";
   }
   ShardReport Diagnose() { return router.Diagnose(kFuture).get().value(); }
 
@@ -40,7 +42,7 @@ struct ShardCopiesTest : ShardOperationsTest {
 };
 
 TEST_F(ShardCopiesTest, AZoneIsLostWithItsDisks) {
-  options.spread_over_zones = true;
+  NameZones();
   Begin("abcdef", 2);
   EXPECT_EQ(Diagnose().nodes[2].zone, "west");
   EXPECT_THAT(Diagnose().crowded, IsEmpty());
@@ -58,6 +60,8 @@ TEST_F(ShardCopiesTest, AZoneIsLostWithItsDisks) {
 }
 
 TEST_F(ShardCopiesTest, ARollingRestartTurnsZonesOn) {
+  NameZones();
+  options.spread_over_zones = false;
   Begin("abcd", 2);
   EXPECT_EQ(stores["store"].values[internal::ZonesKey("shards")].version, 0U);
   options.spread_over_zones = true;
@@ -73,7 +77,7 @@ TEST_F(ShardCopiesTest, ARollingRestartTurnsZonesOn) {
 }
 
 TEST_F(ShardCopiesTest, ADamagedRegisterOfZonesStopsNothing) {
-  options.spread_over_zones = true;
+  NameZones();
   Begin("ace", 2);
   stores["store"].values[internal::ZonesKey("shards")].value = "damage";
   ExpectNote("no_zone: cannot publish or read zones");

@@ -252,17 +252,6 @@ TEST_F(ShardLastCopyTest, TheBackupSurvivesAClearedKeptData) {
   ExpectAllCopies("ab", 1);
 }
 
-TEST_F(ShardLastCopyTest, WithoutLocalTheBackupStartsFirst) {
-  machines['a'].has_local = machines['b'].has_local = false;
-  Begin("ab", 2);
-  Kill("ab");
-  volume('b') = {};
-  Start("a");
-  Await([&] { return !Member('b').is_live && Member('b').copies == 0; });
-  Start("b");
-  ExpectAllCopies("ab", 1);
-}
-
 TEST_F(ShardLastCopyTest, ANeedlessAcceptanceIsRefused) {
   Begin("abc", 3);
   Kill("a");
@@ -304,18 +293,15 @@ TEST_F(ShardLastCopyTest, AGoodCopyThatReturnsBeatsAnAcceptedDisk) {
   ExpectAllCopies("abc", 1);
 }
 
-TEST_F(ShardOperationsTest, OnlyANodeThatKeepsDataWithoutLocalIsWarned) {
-  machines['b'].has_local = machines['c'].has_local = false;
+TEST_F(ShardOperationsTest, OnlyANodeWithoutAStatusGetsANote) {
+  machines['c'].has_local = false;
   machines['c'].configure = [](ShardOptions* o) { o->kept_data = false; };
   machines['d'].is_old = true;
   options.min_copies = 2;
   Begin("abcd", 2);
   EXPECT_THAT(node('a').SafetyWarnings(), ::testing::IsEmpty());
-  EXPECT_THAT(node('b').SafetyWarnings(),
-              ::testing::ElementsAre(HasSubstr("without ShardOptions::local")));
   EXPECT_THAT(node('c').SafetyWarnings(), ::testing::IsEmpty());
-  EXPECT_THAT(Notes(), ::testing::MatchesRegex(
-                           "b no_local: [^\n]*\nd no_status: [^\n]*\n"));
+  EXPECT_THAT(Notes(), ::testing::MatchesRegex("d no_status: [^\n]*\n"));
 }
 
 TEST_F(ShardOperationsTest, NodesUpgradeAndDowngradeOneByOne) {

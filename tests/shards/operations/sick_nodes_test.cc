@@ -218,7 +218,7 @@ TEST_F(ShardSickNodeTest, S59_ALeaderThatEvictsItselfStopsReadsFirst) {
     if (const auto pass = node('a').Write(key, 0); pass.ok())
       node('a').NoteWrite(*pass, "a", absl::DeadlineExceededError("slow"));
   }
-  EXPECT_THAT(node('a').Read(key, 0).ToString(), HasSubstr("moving"));
+  EXPECT_THAT(node('a').Read(key, 0).status().ToString(), HasSubstr("moving"));
   stores["store"].write_error = absl::OkStatus();
   EXPECT_TRUE(WritesReturnWithin(5));
 }

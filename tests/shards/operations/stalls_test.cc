@@ -169,9 +169,9 @@ TEST_F(ShardStallTest, TheErrorAndTheReportNameTheDeadNodes) {
   while (router.Find(key).node != "c") key += "k";
   Kill("cd");
   Wait(absl::Seconds(30));
-  EXPECT_THAT(node('a').Read(key, 0).ToString(),
+  EXPECT_THAT(node('a').Read(key, 0).status().ToString(),
               ::testing::ContainsRegex(R"(^UNAVAILABLE.* waits for "c")"));
-  EXPECT_THAT(std::string(node('a').Read(key, 0).message()),
+  EXPECT_THAT(std::string(node('a').Read(key, 0).status().message()),
               ::testing::EndsWith(" (runbook: shard-last-copy-lost)"));
   EXPECT_EQ(Report().waiting_for,
             (decltype(ShardReport::waiting_for){{{"c"}, 6}, {{"d"}, 6}}));

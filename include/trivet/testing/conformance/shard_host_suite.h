@@ -27,7 +27,7 @@
 //   * data is durable before you acknowledge it;
 //   * a mutex keeps the order of Admit until the data is stored;
 //   * each Pass lives until its data is stored;
-//   * Drop cannot run between Read and your read of the data;
+//   * each ReadPass lives until its data is read;
 //   * each request has a timeout, and a slow write counts as failed;
 //   * a move ends even if writes are faster than SendAhead.
 
