@@ -2,11 +2,13 @@
 //
 // RocksDbStore::BackUp and VerifyBackup.
 
+#include <rocksdb/cache.h>
 #include <rocksdb/db.h>
 #include <rocksdb/env.h>
 #include <rocksdb/file_system.h>
 #include <rocksdb/io_status.h>
 #include <rocksdb/options.h>
+#include <rocksdb/table.h>
 
 #include <atomic>
 #include <cstddef>
@@ -124,6 +126,36 @@ TEST_F(RocksDbBackupTest, ADamagedStoreLeavesNoBackupAndKeepsWriting) {
                 FailsWith(StatusCode::kDataLoss, "runbook: rocksdb-damaged"));
     EXPECT_THAT(Folders(), ElementsAre("store"));
     EXPECT_EQ(Put("key", "value"), OkStatus());
+  }
+}
+
+TEST_F(RocksDbBackupTest, TheStoresCacheDoesNotHideADamagedIndex) {
+  for (const bool is_own_family : {false, true}) {
+    SCOPED_TRACE(is_own_family);
+    store_ = nullptr;
+    fs::remove_all(folder_);
+    rocksdb::BlockBasedTableOptions table;
+    table.block_cache = rocksdb::NewLRUCache(size_t{8} << 20);
+    table.cache_index_and_filter_blocks = true;
+    options_.tuning.table_factory.reset(
+        rocksdb::NewBlockBasedTableFactory(table));
+    options_.families = {{"mine", options_.tuning}};
+    ASSERT_EQ(Open(), OkStatus());
+    size_t index_at = 0;
+    const auto write = [&](rocksdb::DB& db, const auto& families) {
+      auto* const family =
+          is_own_family ? families[0] : db.DefaultColumnFamily();
+      rocksdb::TablePropertiesCollection files;
+      rocksdb::Status status = db.Put({}, family, "key", "value");
+      if (status.ok()) status = db.Flush({}, family);
+      if (status.ok()) status = db.GetPropertiesOfAllTables(family, &files);
+      // Without a filter, the index follows the data blocks.
+      for (const auto& [name, file] : files) index_at = file->data_size;
+      return status;
+    };
+    ASSERT_EQ(store_->Use(write), OkStatus());
+    FlipABit(NewestFile(folder_, ".sst"), index_at);
+    EXPECT_EQ(store_->BackUp(backup_).code(), StatusCode::kDataLoss);
   }
 }
 

@@ -11,6 +11,8 @@
 #include <rocksdb/iterator.h>
 #include <rocksdb/options.h>
 #include <rocksdb/status.h>
+#include <rocksdb/table.h>
+#include <rocksdb/version.h>
 
 #include <cstddef>
 #include <cstdint>
@@ -76,6 +78,23 @@ inline rocksdb::Status ReadAllRocksDbFiles(const RocksDbSession& session) {
   return status;
 }
 
+// A checkpoint's files have the same cache keys as the store's files. So a
+// cache that is shared with the store would supply intact blocks in place of
+// the damaged blocks on the disk.
+inline void UseOwnRocksDbCaches(rocksdb::ColumnFamilyOptions* family) {
+  family->blob_cache = nullptr;
+  const auto* const shared =
+      family->table_factory->GetOptions<rocksdb::BlockBasedTableOptions>();
+  if (shared == nullptr) return;
+  rocksdb::BlockBasedTableOptions table = *shared;
+  table.block_cache = nullptr;  // RocksDB then makes an empty cache.
+  table.persistent_cache = nullptr;
+#if ROCKSDB_MAJOR < 8
+  table.block_cache_compressed = nullptr;
+#endif
+  family->table_factory.reset(rocksdb::NewBlockBasedTableFactory(table));
+}
+
 inline absl::Status VerifyRocksDb(const RocksDbFolder& folder,
                                   RocksDbOptions options) {
   // A running store in this process may use 512 of the usual 1,024 descriptors.
@@ -83,6 +102,9 @@ inline absl::Status VerifyRocksDb(const RocksDbFolder& folder,
   // The result names any fault, and RocksDB 7.8 would warn about intact files.
   const EventLog no_log(nullptr);
   options.tuning.info_log = std::make_shared<RocksDbLogger>(&folder, &no_log);
+  UseOwnRocksDbCaches(&options.tuning);
+  for (rocksdb::ColumnFamilyDescriptor& family : options.families)
+    UseOwnRocksDbCaches(&family.options);
 
   RocksDbSyncedFile synced(&folder);
   absl::Status status = synced.Load(O_RDONLY);
