@@ -2,9 +2,12 @@
 //
 // Which folders RocksDbStore opens, and which it refuses.
 
+#include <fcntl.h>
 #include <rocksdb/db.h>
 #include <rocksdb/status.h>
 #include <rocksdb/utilities/checkpoint.h>
+#include <sys/file.h>
+#include <unistd.h>
 
 #include <cstddef>
 #include <filesystem>
@@ -19,6 +22,7 @@
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "tests/adapters/rocksdb/fixture.h"
+#include "tests/support/fork.h"
 #include "trivet/adapters/rocksdb/rocksdb_store.h"
 
 namespace trivet::rocksdb_folder_test {
@@ -278,6 +282,34 @@ TEST_F(RocksDbFolderTest, PlainRocksDbCanWriteInBetween) {
 
   ASSERT_EQ(Open(), OkStatus());
   EXPECT_EQ(Get("old"), "changed");
+}
+
+TEST_F(RocksDbFolderTest, AForkedChildCannotUseOrUnlockTheParentsStore) {
+  ASSERT_EQ(Open(), OkStatus());
+  ASSERT_EQ(Put("before", "parent"), OkStatus());
+  const FolderImage before = ReadFolder(folder_);
+  EXPECT_TRUE(InChild([&] {
+    bool is_refused = true;
+    for (const absl::Status& status :
+         {Put("after", "child"), store_->Get("before").status(),
+          store_->Scan("a", "z", 1).status(), Flush(),
+          store_->BackUp(directory_.Sub("backup")), store_->CheckStoreMedium(),
+          store_->CheckKnownDamage()}) {
+      is_refused &= ::testing::Value(
+          status, FailsWith(StatusCode::kFailedPrecondition, "fork before"));
+    }
+    store_ = nullptr;
+    return is_refused;
+  }));
+  EXPECT_TRUE(ReadFolder(folder_) == before);
+  ASSERT_EQ(Put("after", "parent"), OkStatus());
+
+  const int folder = open(folder_.c_str(), O_RDONLY | O_CLOEXEC);
+  EXPECT_NE(flock(folder, LOCK_EX | LOCK_NB), 0);
+  close(folder);
+  ASSERT_EQ(Open(), OkStatus());
+  EXPECT_EQ(Get("before"), "parent");
+  EXPECT_EQ(Get("after"), "parent");
 }
 
 }  // namespace

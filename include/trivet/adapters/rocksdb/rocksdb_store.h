@@ -18,7 +18,8 @@
 //
 // Thread safety: thread-safe. So while a ReplicatedRows node runs, you can
 // still read and write its node-local rows. Calls of Get, Scan and WriteAndSync
-// run one at a time, and so delay the node's own calls.
+// run one at a time, and so delay the node's own calls. In a forked child,
+// each call fails with kFailedPrecondition, and the destructor does nothing.
 
 #ifndef TRIVET_ADAPTERS_ROCKSDB_ROCKSDB_STORE_H_
 #define TRIVET_ADAPTERS_ROCKSDB_ROCKSDB_STORE_H_
@@ -28,10 +29,13 @@
 #include <rocksdb/options.h>
 #include <rocksdb/slice.h>
 #include <rocksdb/status.h>
+#include <sys/types.h>
+#include <unistd.h>
 
 #include <cstddef>
 #include <memory>
 #include <string>
+#include <tuple>
 #include <utility>
 #include <vector>
 
@@ -72,9 +76,15 @@ class RocksDbStore final : public embed::KeyValueStore {
     if (!status.ok()) return status;
     std::unique_ptr<RocksDbStore> store(
         new RocksDbStore(std::move(folder), std::move(options)));
-    status = store->database_.Open();
+    status = store->database_->Open();
     if (!status.ok()) return status;
     return store;
+  }
+
+  // A forked child leaks the database. Closing it would wait for the parent's
+  // threads, write to the parent's files, and unlock the parent's folder.
+  ~RocksDbStore() override {
+    if (IsForked()) std::ignore = database_.release();
   }
 
   // Makes a backup in the new folder `target`, and verifies it. The backup has
@@ -93,8 +103,9 @@ class RocksDbStore final : public embed::KeyValueStore {
   //   kResourceExhausted  A disk is full.
   //   kUnavailable        Any other error, including those of Use.
   absl::Status BackUp(const std::string& target) {
+    if (IsForked()) return ForkedError();
     if (target.empty()) return EmptyPathError();
-    return internal::RocksDbBackup(&database_, target).Make();
+    return internal::RocksDbBackup(database_.get(), target).Make();
   }
 
   // Reads every file of a backup or of a stopped store, and checks the
@@ -137,13 +148,15 @@ class RocksDbStore final : public embed::KeyValueStore {
   // in the same way while CheckStoreMedium does.
   absl::Status Use(
       absl::FunctionRef<rocksdb::Status(rocksdb::DB&, const Families&)> work) {
-    return database_.Lend(work);
+    if (IsForked()) return ForkedError();
+    return database_->Lend(work);
   }
 
   absl::StatusOr<Value> Get(const std::string& key) override {
+    if (IsForked()) return ForkedError();
     std::string value;
     bool is_missing = false;
-    absl::Status status = database_.Read([&](rocksdb::DB& db) {
+    absl::Status status = database_->Read([&](rocksdb::DB& db) {
       const rocksdb::Status found = db.Get({}, key, &value);
       is_missing = found.IsNotFound();
       return is_missing ? rocksdb::Status::OK() : found;
@@ -155,6 +168,7 @@ class RocksDbStore final : public embed::KeyValueStore {
 
   absl::StatusOr<Entries> Scan(const std::string& first, const std::string& end,
                                size_t limit) override {
+    if (IsForked()) return ForkedError();
     Entries entries;
     if (first >= end || limit == 0) return entries;
 
@@ -162,7 +176,7 @@ class RocksDbStore final : public embed::KeyValueStore {
     rocksdb::ReadOptions options;
     options.iterate_upper_bound = &bound;
     options.total_order_seek = true;  // A prefix_extractor would hide rows.
-    absl::Status status = database_.Read([&](rocksdb::DB& db) {
+    absl::Status status = database_->Read([&](rocksdb::DB& db) {
       const std::unique_ptr<rocksdb::Iterator> row(db.NewIterator(options));
       for (row->Seek(first); row->Valid(); row->Next()) {
         entries.emplace_back(row->key().ToString(), row->value().ToString());
@@ -179,7 +193,8 @@ class RocksDbStore final : public embed::KeyValueStore {
   // then writes. Writes nothing while CheckStoreMedium fails. Blocks while
   // RocksDB stalls writes, as when compactions lack room.
   absl::Status WriteAndSync(const Writes& writes) override {
-    return database_.Write(writes);
+    if (IsForked()) return ForkedError();
+    return database_->Write(writes);
   }
 
   size_t KeySizeMax() const override { return 65536; }
@@ -187,7 +202,8 @@ class RocksDbStore final : public embed::KeyValueStore {
   // Fails with kUnavailable while the store's path does not lead to the folder
   // that was opened, as after a mount, an unmount or a rename.
   absl::Status CheckStoreMedium() const override {
-    return database_.folder().CheckIsInPlace();
+    if (IsForked()) return ForkedError();
+    return database_->folder().CheckIsInPlace();
   }
 
   // Fails with kDataLoss once a read or a compaction has met a damaged file, or
@@ -195,19 +211,34 @@ class RocksDbStore final : public embed::KeyValueStore {
   // lasts until the store is destroyed. Intact rows can still be read and
   // written, but the store may stop compacting, and then only grows.
   absl::Status CheckKnownDamage() const override {
-    return database_.damage().Check();
+    if (IsForked()) return ForkedError();
+    return database_->damage().Check();
   }
 
  private:
   RocksDbStore(std::string folder, RocksDbOptions options)
-      : database_(std::move(folder), std::move(options)) {}
+      : database_(std::make_unique<internal::RocksDbDatabase>(
+            std::move(folder), std::move(options))) {}
+
+  // A child shares the open files with its parent, so each would overwrite the
+  // other's writes. Check this before any mutex, which another thread of the
+  // parent may have held during the fork.
+  bool IsForked() const { return getpid() != process_; }
+
+  absl::Status ForkedError() const {
+    return database_->folder().Error(
+        absl::StatusCode::kFailedPrecondition,
+        "the store was opened by this process's parent; fork before you open "
+        "the store");
+  }
 
   static absl::Status EmptyPathError() {
     return absl::InvalidArgumentError(
         "RocksDbStore: the path is empty; name a folder");
   }
 
-  internal::RocksDbDatabase database_;
+  const pid_t process_ = getpid();
+  std::unique_ptr<internal::RocksDbDatabase> database_;
 };
 
 TRIVET_NAMESPACE_END
