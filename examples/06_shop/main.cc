@@ -80,7 +80,8 @@ Options ParseOptions(const std::vector<std::string>& words) {
 // Makes the folder, checks that it is this shop's, and locks it until the exit.
 void TakeFolder(const std::string& data) {
   std::error_code error;
-  fs::create_directories(data, error);
+  if (fs::create_directories(data, error))
+    fs::permissions(data, fs::perms::owner_all, error);
   for (const auto& entry :
        error ? fs::directory_iterator() : fs::directory_iterator(data, error)) {
     const std::string name = entry.path().filename();

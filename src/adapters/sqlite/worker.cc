@@ -2,6 +2,9 @@
 
 #include "src/adapters/sqlite/worker.h"
 
+#include <fcntl.h>
+#include <unistd.h>
+
 #include <algorithm>
 #include <cstddef>
 #include <memory>
@@ -41,13 +44,22 @@ absl::Status Check(const std::string& path, const SqliteOptions& options) {
                        absl::Milliseconds(1), absl::Minutes(1));
 }
 
+// SQLite would create the file with mode 0644. An existing file is not opened,
+// because closing it would drop the process's POSIX locks on it. After an
+// error, SQLite's own attempt fails too, and reports the cause.
+void CreatePrivateIfMissing(const std::string& path) {
+  if (access(path.c_str(), F_OK) == 0) return;
+  const int fd = open(path.c_str(), O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+  if (fd >= 0) close(fd);
+}
+
 }  // namespace
 
 SqliteWorker::SqliteWorker(absl::Duration busy_timeout)
     : busy_timeout_(busy_timeout), thread_(kRequestsPerBatchMax) {}
 
 absl::StatusOr<std::shared_ptr<SqliteWorker>> SqliteWorker::Open(
-    const std::string& path, const SqliteOptions& options,
+    const std::string& path, Audience audience, const SqliteOptions& options,
     absl::FunctionRef<absl::Status(SqliteConnection* database)> prepare,
     const char* setting) {
   absl::Status status = Check(path, options);
@@ -58,6 +70,7 @@ absl::StatusOr<std::shared_ptr<SqliteWorker>> SqliteWorker::Open(
     if (options.strict) return absl::InvalidArgumentError(*warning);
     worker->warnings_.push_back(*warning);
   }
+  if (audience == Audience::kOwner) CreatePrivateIfMissing(path);
   auto database = SqliteConnection::Open(
       path,
       [self = worker.get()](int times) { return self->HandleBusy(times); });

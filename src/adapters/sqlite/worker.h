@@ -34,10 +34,17 @@ namespace internal {
 
 class SqliteWorker : public ForkGuard {
  public:
+  // Who may open a file that the worker creates. An existing file keeps its
+  // mode, and side files get the mode of their database.
+  enum class Audience : uint8_t {
+    kOwner,  // For a service's data.
+    kUmask,  // For locks and registers, which several users may share.
+  };
+
   // `prepare` creates the tables, inside a transaction. `setting` is a
   // statement that runs after that transaction, or null.
   static absl::StatusOr<std::shared_ptr<SqliteWorker>> Open(
-      const std::string& path, const SqliteOptions& options,
+      const std::string& path, Audience audience, const SqliteOptions& options,
       absl::FunctionRef<absl::Status(SqliteConnection* database)> prepare,
       const char* setting = nullptr);
 

@@ -27,6 +27,7 @@
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "tests/adapters/rocksdb/fixture.h"
+#include "tests/support/file_modes.h"
 #include "tests/support/real_time.h"
 #include "trivet/adapters/rocksdb/rocksdb_store.h"
 
@@ -113,6 +114,18 @@ TEST_F(RocksDbBackupTest, ABackupVerifiesWithoutAChangeAndCanBeRestored) {
   ASSERT_NO_FATAL_FAILURE(Restore(backup_));
   EXPECT_EQ(Get("key"), "saved");
   EXPECT_EQ(Put("key", "restored"), OkStatus());
+}
+
+TEST_F(RocksDbBackupTest, NewFoldersArePrivateAndAnExistingOneKeepsItsMode) {
+  const UsualUmask usual{};
+  OpenWithRows();
+  EXPECT_EQ(ModeOf(folder_), 0700);
+
+  fs::permissions(folder_, static_cast<fs::perms>(0755));
+  ASSERT_EQ(Open(), OkStatus());
+  ASSERT_EQ(store_->BackUp(backup_), OkStatus());
+  EXPECT_EQ(ModeOf(folder_), 0755);
+  EXPECT_EQ(ModeOf(backup_), 0700);
 }
 
 TEST_F(RocksDbBackupTest, ADamagedStoreLeavesNoBackupAndKeepsWriting) {

@@ -44,10 +44,13 @@ inline rocksdb::Options DefaultRocksDbTuning() {
 
 struct RocksDbOptions {
   // If true, Open creates a missing database and its folder, but never the
-  // folder's parent. A volume that is not mounted yet looks like a missing
-  // database, so by default Open fails instead. To set this at every start,
-  // choose a folder whose parent exists only on the volume, such as
-  // MOUNT_POINT/bank/store. Open then fails while the volume is missing.
+  // folder's parent. A new folder gets mode 0700, and an existing folder keeps
+  // its mode.
+  //
+  // A volume that is not mounted yet looks like a missing database, so by
+  // default Open fails instead. To set this at every start, choose a folder
+  // whose parent exists only on the volume, such as MOUNT_POINT/bank/store.
+  // Open then fails while the volume is missing.
   bool create = false;
 
   // The options of the database and of its default column family, which holds

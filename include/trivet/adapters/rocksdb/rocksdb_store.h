@@ -93,8 +93,9 @@ class RocksDbStore final : public embed::KeyValueStore {
   // store. The call blocks until it has read the whole backup, and the node
   // keeps running meanwhile. Do not call it from a callback of the node.
   //
-  // `target` appears only once the backup is verified. A crash can leave a
-  // folder TARGET.partial-XXXXXX, which you should delete. Fails with:
+  // `target` gets mode 0700, and appears only once the backup is verified. A
+  // crash can leave a folder TARGET.partial-XXXXXX, which you should delete.
+  // Fails with:
   //
   //   kAlreadyExists      `target` exists.
   //   kNotFound           The parent of `target` is missing.

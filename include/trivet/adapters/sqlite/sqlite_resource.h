@@ -41,9 +41,9 @@ TRIVET_NAMESPACE_BEGIN
 struct SqliteResourceOptions {
   using Finish = std::function<void(SqlSession& sql, const std::string& work)>;
 
-  // If true, Open creates the file if it is missing. If the file was lost, the
-  // new file does not hide the loss: the participant notices that the file does
-  // not match the participant's log.
+  // If true, Open creates a missing file, with mode 0600. If the file was lost,
+  // the new file does not hide the loss: the participant notices that the file
+  // does not match the participant's log.
   bool create = false;
 
   // Statements that run at every Open, such as CREATE TABLE IF NOT EXISTS. Use

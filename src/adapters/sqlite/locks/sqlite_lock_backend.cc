@@ -47,7 +47,8 @@ class SqliteLockBackend::Impl : public internal::LeaseChecks {
 
   absl::Status Open(const std::string& path, const SqliteOptions& options) {
     auto worker = internal::SqliteWorker::Open(
-        path, options, [this](SqliteConnection* database) {
+        path, internal::SqliteWorker::Audience::kUmask, options,
+        [this](SqliteConnection* database) {
           const absl::Status status = leases_.Open(database);
           return status.ok() ? waiters_.Open(database) : status;
         });

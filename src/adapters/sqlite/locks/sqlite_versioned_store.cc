@@ -96,8 +96,9 @@ class SqliteVersionedStore::Impl {
 
 absl::StatusOr<std::unique_ptr<SqliteVersionedStore>>
 SqliteVersionedStore::Open(const std::string& path, SqliteOptions options) {
-  auto worker =
-      SqliteWorker::Open(path, options, [](SqliteConnection* database) {
+  auto worker = SqliteWorker::Open(
+      path, SqliteWorker::Audience::kUmask, options,
+      [](SqliteConnection* database) {
         return MakeTable(database, "trivet_register",
                          "key BLOB PRIMARY KEY, version INTEGER NOT NULL, "
                          "value BLOB NOT NULL",

@@ -141,7 +141,7 @@ class SqliteResourceImpl final : public SqliteResource {
 
   absl::Status Start(const std::string& path) {
     auto worker = SqliteWorker::Open(
-        path, options_.file,
+        path, SqliteWorker::Audience::kOwner, options_.file,
         [&](SqliteConnection* database) {
           path_ = sqlite3_db_filename(database->handle(), "main");
           absl::Status status = MakeResourceTables(database);

@@ -14,6 +14,7 @@
 #include <rocksdb/status.h>
 #include <rocksdb/utilities/checkpoint.h>
 #include <stdlib.h>
+#include <sys/stat.h>
 
 #include <cerrno>
 #include <cstdint>
@@ -80,6 +81,7 @@ class RocksDbBackup {
         [&](rocksdb::DB& db, const auto&) { return TakeCheckpoint(db, path); });
     RocksDbFolder copy(path);
     if (status.ok()) status = copy.Open(/*create=*/false);
+    if (status.ok()) status = MakePrivate(copy);
     if (status.ok()) status = RecordSynced(copy, acknowledged);
     if (status.ok()) status = VerifyRocksDb(copy, database_->options());
     if (!status.ok()) return status;
@@ -100,6 +102,14 @@ class RocksDbBackup {
     if (!status.ok()) return status;
     const std::unique_ptr<rocksdb::Checkpoint> checkpoint(created);
     return checkpoint->CreateCheckpoint(path);
+  }
+
+  // The process owns the folder, so EPERM means that the file system has no
+  // modes, as on FAT. The options of its mount then decide who may read.
+  static absl::Status MakePrivate(const RocksDbFolder& copy) {
+    if (fchmod(copy.fd(), 0700) == 0 || errno == EPERM || errno == ENOTSUP)
+      return absl::OkStatus();
+    return copy.SystemError("cannot make the folder private", errno);
   }
 
   // Without this number, a backup whose manifest was cut short would pass for
