@@ -9,6 +9,7 @@
 
 #include <cstddef>
 
+#include "absl/time/time.h"
 #include "trivet/config.h"
 #include "trivet/embed/key_value_store.h"
 #include "trivet/txn/coordinator.h"
@@ -27,6 +28,15 @@ inline constexpr size_t kOwnKeySizeMax = 300;
 static_assert(KeyValueStore::kReservedPrefix.size() + 1 + 4 + 8 +
                   RunOptions::kKeyBytesMax <=
               kOwnKeySizeMax);
+
+// Returns how long a call may keep retrying (E7, and R7 of ReplicatedRows). A
+// node recognizes a retry by the stored outcome of the first attempt, and keeps
+// that outcome for `key_retention`. Calls use only half of that time, so that
+// the last retry has the other half to reach the node and run. A retry that is
+// delayed for longer can take effect a second time.
+inline absl::Duration CallTimeMax(absl::Duration key_retention) {
+  return key_retention / 2;
+}
 
 // A node's destructor runs the pending callbacks, which may start new calls.
 // The destructor cancels up to this many new calls and runs their callbacks

@@ -325,6 +325,7 @@ void HostNode::Run(RunOptions options, std::vector<Branch> branches,
   const absl::Status valid = internal::CheckSize(
       "trace", options.trace, 0, RunOptions::kTraceBytesMax - kStampDigits);
   if (!valid.ok()) return std::move(done)(valid);
+  timeout = std::min(timeout, CallTimeMax(stores_->core->key_retention()));
   requests_->RunDirectly(std::move(options), std::move(branches), timeout,
                          std::move(done), std::move(route));
 }

@@ -30,7 +30,6 @@
 #include "src/internal/simulated_process.h"
 #include "src/internal/wait.h"
 #include "src/replicas/access.h"
-#include "src/replicas/assumptions.h"
 #include "src/replicas/call_machine.h"
 #include "src/replicas/messages.h"
 #include "src/replicas/outbox.h"

@@ -273,8 +273,10 @@ TEST_F(ClusterRequestTest, AReceiptCostsTwiceItsKeyItsWorkAndAbout70Bytes) {
 }
 
 TEST_F(ClusterRequestTest, ReceiptsExpire) {
-  options.storage.key_retention = absl::Seconds(1);
   Found();
+  // The requests came first, because this retention also limits their time.
+  options.storage.key_retention = absl::Seconds(1);
+  Start("abcde");
   Change(2, "ad");
   for (const char node : {'a', 'b', 'd'}) {
     EXPECT_TRUE(RunUntil([&] {

@@ -50,6 +50,10 @@ struct StorageOptions {
   // request has no effect. Only the time for which the store is open counts, so
   // a wrong system clock cannot make a key expire early. The value must be at
   // least one second, and may be infinite.
+  //
+  // A request of a Host or Cluster times out after half of this time at the
+  // latest, so that its retries cannot outlast its key. Give all nodes the same
+  // value.
   absl::Duration key_retention = absl::Hours(24);
 
   // The log to which the store's problems are reported. Not owned. Null means

@@ -15,6 +15,7 @@ target_link_libraries(cluster_sim PRIVATE cluster_history)
 
 # The rule of src/cluster/DESIGN.md, a bug that breaks it, and the test that finds it.
 set(bugs
+    E7:call_outlasts_key:E7_AnEndlessCallTakesEffectOnce
     F1:forwards_transfers:ManyHistories
     F2:no_deadline:ManyHistories
     F2:ticket_outlasts_refusal:ManyHistories

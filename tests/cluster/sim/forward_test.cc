@@ -279,11 +279,32 @@ TEST_F(ClusterForwardTest, F2_ACopyFailsAfterARefusalOnAnotherOwner) {
 
 TEST_F(ClusterForwardTest, F2_ACopyFailsAfterItsReceiptHasExpired) {
   world_.options.host.coordinator.prepare_timeout = SimCluster::kTimeout;
-  world_.options.host.storage.key_retention = absl::Seconds(1);
+  // With the same retention on the sender, the try's deadline would pass first.
+  world_.configure = [](char node, ClusterOptions& options) {
+    if (node == 'b') options.host.storage.key_retention = absl::Seconds(1);
+  };
   Start();
   ASSERT_EQ(Append("late"), absl::OkStatus());
   Pass(absl::Seconds(20));
   EXPECT_EQ(RowAfterALateCopy(), " first late");
+}
+
+TEST_F(ClusterForwardTest, E7_AnEndlessCallTakesEffectOnce) {
+  world_.options.host.storage.key_retention = absl::Seconds(4);
+  Start();
+  dropped_kind_ = Frame::kTryAnswers;
+  const auto result = world_.BeginRequest('a', "pay", {AppendTo(row_, "pay")},
+                                          absl::InfiniteDuration());
+  Pass(absl::Milliseconds(100));
+  world_.sim().Partition("a", "b");
+  Pass(absl::Seconds(65));
+  dropped_kind_ = 0;
+  world_.sim().Heal();
+  const absl::Status status = world_.Await(result).status();
+  EXPECT_EQ(status.code(), absl::StatusCode::kDeadlineExceeded);
+  EXPECT_THAT(status.ToString(), HasSubstr("no outcome after 2s"));
+  Pass(absl::Seconds(30));
+  EXPECT_EQ(Row(), " first pay");
 }
 
 TEST_F(ClusterForwardTest, F3_ACopyFailsAfterTheTryHasComeBack) {
