@@ -25,7 +25,7 @@ TRIVET_NAMESPACE_BEGIN
 namespace embed {
 
 absl::StatusOr<std::shared_ptr<Core>> Core::Open(
-    KeyValueStore* store, const StorageOptions& options,
+    KeyValueStore* store, StoreUser user, const StorageOptions& options,
     std::shared_ptr<RowRules> rules) {
   if (store == nullptr)
     return absl::InvalidArgumentError("the KeyValueStore is null");
@@ -45,10 +45,7 @@ absl::StatusOr<std::shared_ptr<Core>> Core::Open(
   status = core->journal_.Call([&](Edit& edit) {
     absl::Status checked;
     if (core->rules_ != nullptr) checked = core->rules_->CheckUntouched(&edit);
-    if (checked.ok())
-      checked =
-          CheckStore(store, core->rules_ == nullptr ? StoreUser::kHost
-                                                    : StoreUser::kCluster);
+    if (checked.ok()) checked = CheckStore(store, user);
     if (!checked.ok()) return checked;
     core->key_size_max_ = store->KeySizeMax();
     const auto clock = edit.Read<ClockEntry>(KeyOf(Table::kClock));

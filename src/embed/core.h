@@ -20,6 +20,7 @@
 #include "src/embed/journal/edit.h"
 #include "src/embed/journal/journal.h"
 #include "src/embed/journal/layout.h"
+#include "src/embed/journal/store_check.h"
 #include "src/embed/rows/branches.h"
 #include "src/embed/rows/row_locks.h"
 #include "src/embed/rows/row_rules.h"
@@ -35,10 +36,9 @@ namespace embed {
 
 class TRIVET_EXPORT Core {
  public:
-  // See Storage::Open. A Cluster passes `rules` to observe the store. If
-  // `rules` is null and the store belongs to a Cluster, Open fails.
+  // See Storage::Open. A Cluster passes `rules` to observe the store.
   static absl::StatusOr<std::shared_ptr<Core>> Open(
-      KeyValueStore* store, const StorageOptions& options,
+      KeyValueStore* store, StoreUser user, const StorageOptions& options,
       std::shared_ptr<RowRules> rules = nullptr);
 
   Core(KeyValueStore* store, const StorageOptions& options);

@@ -17,6 +17,7 @@
 #include "src/embed/host_problems.h"
 #include "src/embed/host_stores.h"
 #include "src/embed/journal/edit.h"
+#include "src/embed/journal/store_check.h"
 #include "src/embed/locks/host_locks.h"
 #include "src/embed/locks/serve_registers.h"
 #include "src/embed/locks/stored_counter.h"
@@ -130,7 +131,9 @@ absl::Status HostNode::Open(KeyValueStore* store, HostOptions options,
       return (*shared)(rows, work);
     };
   }
-  auto stores = HostStores::Open(store, options.name, options.storage,
+  const StoreUser user =
+      extension_.rules != nullptr ? StoreUser::kCluster : StoreUser::kHost;
+  auto stores = HostStores::Open(store, user, options.name, options.storage,
                                  options.work, extension_.rules);
   if (!stores.ok()) return stores.status();
   stores_ = *std::move(stores);

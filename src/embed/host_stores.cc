@@ -13,6 +13,7 @@
 #include "src/embed/core.h"
 #include "src/embed/journal/edit.h"
 #include "src/embed/journal/layout.h"
+#include "src/embed/journal/store_check.h"
 #include "src/embed/journal/stored_log.h"
 #include "src/embed/network/frame.h"
 #include "src/embed/rows/row_resource.h"
@@ -36,10 +37,10 @@ absl::Status CheckNodeName(const char* field, const std::string& name) {
 }
 
 absl::StatusOr<std::unique_ptr<HostStores>> HostStores::Open(
-    KeyValueStore* store, const std::string& name,
+    KeyValueStore* store, StoreUser user, const std::string& name,
     const StorageOptions& options, RowWork work,
     std::shared_ptr<RowRules> rules) {
-  const auto core = Core::Open(store, options, std::move(rules));
+  const auto core = Core::Open(store, user, options, std::move(rules));
   if (!core.ok()) return core.status();
   absl::Status status = (*core)->journal().Call([&](Edit& edit) {
     const auto owner = edit.Read<BytesEntry>(KeyOf(Table::kHost));

@@ -12,6 +12,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "src/embed/core.h"
+#include "src/embed/journal/store_check.h"
 #include "src/embed/rows/row_rules.h"
 #include "trivet/config.h"
 #include "trivet/embed/key_value_store.h"
@@ -31,7 +32,7 @@ struct HostStores {
   // Records in a new store that it belongs to the node `name`. Fails if the
   // store already belongs to another node.
   static absl::StatusOr<std::unique_ptr<HostStores>> Open(
-      KeyValueStore* store, const std::string& name,
+      KeyValueStore* store, StoreUser user, const std::string& name,
       const StorageOptions& options, RowWork work,
       std::shared_ptr<RowRules> rules);
 

@@ -3,6 +3,7 @@
 #include "trivet/embed/stopped_host.h"
 
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -11,6 +12,8 @@
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "src/embed/host_stores.h"
+#include "src/embed/journal/edit.h"
+#include "src/embed/journal/store_check.h"
 #include "src/embed/locks/stored_counter.h"
 #include "src/embed/network/frame.h"
 #include "src/embed/rows/row_rules.h"
@@ -30,12 +33,11 @@ absl::StatusOr<std::unique_ptr<StoppedHost>> StoppedHost::Open(
   // during the repair.
   StorageOptions options;
   options.key_retention = absl::InfiniteDuration();
-  // The store may belong to a Cluster. Such a store can be opened only with a
-  // RowRules object (the hooks through which a Cluster observes writes to
-  // rows). A StoppedHost never writes a row, so pass a plain RowRules, whose
-  // hooks do nothing.
-  auto stores = HostStores::Open(store, name, options, nullptr,
-                                 std::make_shared<RowRules>());
+  // The store may belong to a Cluster. A StoppedHost never writes a row, so it
+  // needs none of the hooks through which a Cluster observes such writes.
+  auto stores =
+      HostStores::Open(store, StoreUser::kStoppedHost, name, options,
+                       /*work=*/nullptr, std::make_shared<RowRules>());
   if (!stores.ok()) return stores.status();
   return std::unique_ptr<StoppedHost>(new StoppedHost(*std::move(stores)));
 }
@@ -47,6 +49,16 @@ StoppedHost::~StoppedHost() = default;
 
 absl::Status StoppedHost::ForgetLockNodes() {
   return StoredCounter::ForgetLists(stores_->core->journal());
+}
+
+// The mark goes last, so that no crash lets the node start with an old token.
+absl::Status StoppedHost::AcceptBackup() {
+  absl::Status status = ForgetLockNodes();
+  if (!status.ok()) return status;
+  return stores_->core->journal().Call([](Edit& edit) {
+    edit.Put(std::string(KeyValueStore::kBackupKey), std::nullopt);
+    return absl::OkStatus();
+  });
 }
 
 std::vector<StoppedRole> StoppedHost::roles() const {

@@ -10,6 +10,7 @@
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "src/embed/core.h"
+#include "src/embed/journal/store_check.h"
 #include "src/embed/journal/stored_log.h"
 #include "src/embed/locks/stored_registers.h"
 #include "src/embed/rows/local_transactions.h"
@@ -27,7 +28,7 @@ namespace embed {
 
 absl::StatusOr<std::unique_ptr<Storage>> Storage::Open(
     KeyValueStore* store, const StorageOptions& options) {
-  auto core = Core::Open(store, options);
+  auto core = Core::Open(store, StoreUser::kStorage, options);
   if (!core.ok()) return core.status();
   return std::unique_ptr<Storage>(
       new Storage(std::make_unique<LocalTransactions>(*std::move(core))));

@@ -35,6 +35,7 @@ set(bugs
     N9:any_caller:ALateBranchOfARemovedNodeLocksNothing
     N9:ends_without_acks:TheEndAwaitsTheLeaversLastAcknowledgement
     N10:any_member_skips:EmptiedMembersServeNothingUntilAllAreReadmitted
+    E8:starts_on_backup:E8_ANodeStartsOnABackupOnlyAfterTheRepair
     F7:endless_round:AnOwnerConfirmsRequestsBeforeItsBacklogHasRun
     R1:repair_ignores_reads:R1_AFailedReadChangesNothing
     R2:repair_trusts_old_log:R2_ABackupsOwnBranchFollowsACommitElsewhere
@@ -43,7 +44,8 @@ set(bugs
     R4:repair_keeps_old_rows:R4_ABackupFromBeforeAChangeGetsTheNewList
     R5:repair_deletes_last_copy:R5_TheLastCopyOfARowIsNotDeleted
     R6:repair_accepts_any_loss:R6_ABackupIsNotNamedAsDamaged
-    R7:repair_keeps_versions:R7_TheOnlyLockNodeNeedsTheHighestToken)
+    R7:repair_keeps_versions:R7_TheOnlyLockNodeNeedsTheHighestToken
+    R8:repair_overlooks_backup:R8_EachBackupMustBeNamedAsDamaged)
 trivet_planted_tests(cluster ClusterMutant SOURCES ${directed} BUGS ${bugs})
 
 if(TARGET trivet_testkit)

@@ -58,7 +58,11 @@ TEST_F(ClusterLossTest, ABackupFromBeforeAChangeOverwritesNothing) {
   Change(2, "abcd");
   Count(row);
   Audit("abcd");
-  Restore('c', backup);
+  Close("c");
+  StoreOf('c').Restore(MarkedAsBackup(backup));
+  ASSERT_EQ(StoppedHost::Open(&StoreOf('c'), "c").value()->AcceptBackup(),
+            absl::OkStatus());
+  Start("c");
   RunUntil([this] { return absl::IsDataLoss(At('c').Health()); });
   AcceptLosses("c");
   EXPECT_FALSE(Set(2, "abcd", 'c', kShort).ok());

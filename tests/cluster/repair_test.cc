@@ -53,6 +53,47 @@ TEST_F(ClusterRepairTest, ANewStoreMayAlreadyHaveLocalRows) {
   EXPECT_EQ(StoreOf('c').Copy()[row], "2");
 }
 
+// A request on one node leaves no trace on the others, so only the mark shows
+// that the store has lost it.
+TEST_F(ClusterRepairTest, E8_ANodeStartsOnABackupOnlyAfterTheRepair) {
+  Bootstrap();
+  const TestStore::Data backup = MarkedAsBackup(StoreOf('c').Copy());
+  Pay(NewTransfer(RowOn('c'), RowOn('c')), 'c', "abc");
+  Strike({{'c', backup}});
+  const absl::Status refused = Open('c');
+  ASSERT_EQ(refused.code(), absl::StatusCode::kDataLoss);
+  EXPECT_THAT(refused, Says("RepairCluster"));
+  EXPECT_THAT(refused, Says("(runbook: own-server-disk-lost)"));
+  EXPECT_EQ(StoreOf('c').Copy(), backup);
+
+  ASSERT_EQ(CallRepair("abc", /*dry_run=*/true).status(), absl::OkStatus());
+  EXPECT_EQ(Open('c'), refused);
+  Repair("abc");
+  AuditRepair("abc");
+}
+
+TEST_F(ClusterRepairTest, R8_EachBackupMustBeNamedAsDamaged) {
+  Bootstrap();
+  PayMany();
+  Disks backups = DisksOf("abc");
+  for (auto& [node, data] : backups) data = MarkedAsBackup(data);
+  Strike(backups);
+  for (const auto& named : std::vector<std::set<std::string>>{{}, {"b", "c"}}) {
+    repair_.damaged = named;
+    ExpectRefusal("abc", "the store of node \"a\" is a backup");
+  }
+  repair_.damaged.insert("a");
+  Repair("abc");
+  AuditRepair("abc");
+}
+
+TEST_F(ClusterRepairTest, ABackupFromBeforeTheFirstStartCountsAsEmpty) {
+  Bootstrap();
+  Strike({{'c', MarkedAsBackup({})}});
+  Repair("abc");
+  AuditRepair("abc");
+}
+
 TEST_F(ClusterRepairTest, ABackupUnderLoadKeepsItsPreparedCommits) {
   Bootstrap();
   PayMany();

@@ -114,6 +114,19 @@ TEST_F(EmbedFormatTest, ANewerOrDamagedStoreIsRefusedAndUnchanged) {
   }
 }
 
+TEST_F(EmbedFormatTest, E8_AStorageRefusesABackupUntilItsMarkIsDeleted) {
+  const TestStore::Data golden = GoldenPairs("entry", "embed_backup_v1");
+  store_.Restore(golden);
+  const absl::Status refused = Storage::Open(&store_).status();
+  EXPECT_EQ(refused.code(), absl::StatusCode::kDataLoss);
+  EXPECT_THAT(refused.ToString(), HasSubstr("KeyValueStore::kBackupKey"));
+  EXPECT_EQ(store_.Copy(), golden);
+
+  ASSERT_EQ(store_.WriteAndSync({{std::string(KeyValueStore::kBackupKey), {}}}),
+            absl::OkStatus());
+  EXPECT_EQ(Storage::Open(&store_).status(), absl::OkStatus());
+}
+
 TEST_F(EmbedFormatTest, ARetiredNodeStaysRetired) {
   Hosts nodes;
   nodes.store("a").Restore(GoldenPairs("entry", "embed_retired_v1"));

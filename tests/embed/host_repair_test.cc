@@ -108,6 +108,28 @@ class HostRepairTest : public ::testing::Test {
     ASSERT_EQ(nodes_.Open(node), absl::OkStatus());
   }
 
+  void RestoreBackup(const std::string& node, const TestStore::Data& data) {
+    nodes_.Close(node);
+    TestStore& store = nodes_.store(node);
+    store.Restore(MarkedAsBackup(data));
+    const absl::Status refused = nodes_.Open(node);
+    EXPECT_EQ(refused.code(), absl::StatusCode::kDataLoss);
+    EXPECT_THAT(refused.ToString(),
+                ::testing::EndsWith(
+                    "AcceptBackup (runbook: own-server-repair-by-hand)"));
+    EXPECT_EQ(store.Copy(), MarkedAsBackup(data));
+
+    // Looking at a backup does not make it a live store.
+    EXPECT_EQ(
+        InspectRoles(StoppedHost::Open(&store, node).value()->roles()).status(),
+        absl::OkStatus());
+    EXPECT_EQ(nodes_.Open(node), refused);
+
+    ASSERT_EQ(StoppedHost::Open(&store, node).value()->AcceptBackup(),
+              absl::OkStatus());
+    ASSERT_EQ(nodes_.Open(node), absl::OkStatus());
+  }
+
   Hosts nodes_;
   int keys_ = 0;
   std::string repaired_;
@@ -145,7 +167,7 @@ TEST_F(HostRepairTest, ARestoredDiskIsReportedAndHasAWayBack) {
   }
   PayAndRepair();
   nodes_.Settle();
-  Replace("b", backup);
+  ASSERT_NO_FATAL_FAILURE(RestoreBackup("b", backup));
   ASSERT_NO_FATAL_FAILURE(PayAndRepair());
   // A later audit may find the rest, so the nodes restart to force one.
   for (const char* node : {"a", "b", "c"}) {
@@ -160,6 +182,11 @@ TEST_F(HostRepairTest, ARestoredDiskIsReportedAndHasAWayBack) {
   RecordProperty("repaired", repaired_);
   EXPECT_EQ(nodes_.Read("a", "x"), "-12");
   EXPECT_EQ(nodes_.Read("b", "y"), "9");
+}
+
+TEST_F(HostRepairTest, E8_ABackupFromBeforeTheFirstStartHasAWayBack) {
+  ASSERT_NO_FATAL_FAILURE(RestoreBackup("b", {{"y", "7"}}));
+  EXPECT_EQ(nodes_.Read("b", "y"), "7");
 }
 
 TEST_F(HostRepairTest, ARetiredNodeGetsNoMessagesAndDelaysNoStop) {

@@ -131,7 +131,7 @@ TEST_F(HostTokensTest, T6_AnEmptiedNodeCatchesUpByItself) {
 
 TEST_F(HostTokensTest, T6_ABackupCatchesUpAfterTheRunbooksStep) {
   LoseDiskWhileAnotherLags(store("a").Copy());
-  EXPECT_EQ(StoppedHost::Open(&store("a"), "a").value()->ForgetLockNodes(),
+  EXPECT_EQ(StoppedHost::Open(&store("a"), "a").value()->AcceptBackup(),
             absl::OkStatus());
   ExpectNoTokenUntilTheThirdAnswers();
 }

@@ -163,6 +163,12 @@ class Warnings {
   }};
 };
 
+// Returns `data` with the mark that RocksDbStore::BackUp gives its backups.
+inline TestStore::Data MarkedAsBackup(TestStore::Data data) {
+  data[std::string(KeyValueStore::kBackupKey)] = "";
+  return data;
+}
+
 }  // namespace embed
 }  // namespace trivet
 

@@ -41,7 +41,8 @@ set(bugs
     R12:small_waits:R12_ASmallWriteOvertakesTheBacklogOfItsShard
     R13:no_probe:R12_LargeResultsDelayOnlyThemselves
     R13:probe_overtakes:R13_AnImportSendsEachRowOnce
-    R14:silent_handler:R14_ASlowHandlerIsNamedAndEvictsNoNode)
+    R14:silent_handler:R14_ASlowHandlerIsNamedAndEvictsNoNode
+    R15:trusts_recent_backup:R15_ARecentBackupOfEveryReplicaWaitsForTheOperator)
 trivet_planted_tests(replicas ReplicasMutant SOURCES ${simulated} DEPS trivet::testkit
                      BUGS ${bugs})
 

@@ -17,6 +17,7 @@
 #include "src/replicas/entries.h"
 #include "tests/replicas/rows_test.h"
 #include "tests/replicas/world.h"
+#include "trivet/embed/key_value_store.h"
 #include "trivet/embed/rows.h"
 #include "trivet/replicas/replicated_rows.h"
 #include "trivet/shards/shard_report.h"
@@ -245,6 +246,46 @@ TEST_F(ReplicaFaultTest, ABackupServesOnceItIsAccepted) {
       Await<absl::Status>([&](auto done) { router.AcceptDisk("b", done); }),
       absl::OkStatus());
   EXPECT_EQ(Do('a', "3", "ann add"), "2");
+  ExpectEqualCopies();
+}
+
+TEST_F(ReplicaFaultTest, R15_ARecentBackupOfEveryReplicaWaitsForTheOperator) {
+  const std::string mark(KeyValueStore::kBackupKey);
+  Found("abc");
+  EXPECT_EQ(Do('a', "1", "ann add"), "1");
+  const auto backups = machines;
+  EXPECT_EQ(Do('a', "2", "ann add"), "2");
+  Kill("abc");
+  for (auto& [name, machine] : machines) {
+    machine.data = backups.at(name).data;
+    machine.data[mark] = "";
+  }
+  Start("abc");
+  ASSERT_THAT(Do('a', "", "ann get"), HasSubstr("trivet shards status"));
+  Restart("abc");
+  ASSERT_THAT(Do('a', "", "ann get"), HasSubstr("trivet shards status"));
+  EXPECT_EQ(
+      Await<absl::Status>([&](auto done) { router.AcceptDisk("a", done); }),
+      absl::OkStatus());
+  EXPECT_EQ(Do('a', "3", "ann add"), "2");
+  ExpectEqualCopies();
+
+  // The mark is gone, so the next restart needs no operator.
+  Restart("abc");
+  EXPECT_EQ(Do('a', "4", "ann add"), "3");
+}
+
+TEST_F(ReplicaFaultTest, R15_ANodeOnABackupIsRefilledFromTheOtherReplicas) {
+  Found("abc");
+  EXPECT_EQ(Do('a', "1", "ann add"), "1");
+  const char leader = LeaderOf("ann");
+  Data backup = machines[leader].data;
+  backup[std::string(KeyValueStore::kBackupKey)] = "";
+  EXPECT_EQ(Do('a', "2", "ann add"), "2");
+  Kill({&leader, 1});
+  machines[leader].data = backup;
+  Start({&leader, 1});
+  EXPECT_EQ(Do(leader, "3", "ann add"), "3");
   ExpectEqualCopies();
 }
 

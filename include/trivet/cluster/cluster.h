@@ -110,6 +110,7 @@ class TRIVET_EXPORT Cluster {
   // until SetNodesAsync has made it a *member*. From then on, a Host cannot
   // open its store. Blocks and fails like Host::Open, or:
   //   kFailedPrecondition  `options.groups` differs from the stored rule.
+  //   kDataLoss            The store is a backup, and needs RepairCluster.
   static absl::StatusOr<std::unique_ptr<Cluster>> Open(KeyValueStore* store,
                                                        ClusterOptions options);
 

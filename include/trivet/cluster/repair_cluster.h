@@ -89,7 +89,8 @@ struct TRIVET_EXPORT ClusterRepairReport {
 // Repairs the stores of a cluster whose nodes have all stopped. The call
 // finishes each prepared branch, and commits it if any store proves that its
 // transaction has committed. It gives the damaged nodes the current membership
-// list, accepts their lost commits, and keeps fencing tokens from falling.
+// list, accepts their lost commits, and keeps fencing tokens from falling. It
+// also removes the mark that keeps a node from starting on a backup.
 //
 // `stores` maps each node's name to its store, and must have every node of the
 // cluster. It may also have removed nodes, whose stores are only read. The

@@ -139,9 +139,9 @@ class TRIVET_EXPORT Host {
   //   kFailedPrecondition  The store belongs to a Cluster, or to a node with
   //                        another name. Or fencing tokens could fall under
   //                        the new `lock_nodes`.
-  //   kDataLoss            An earlier run of this node found that committed
-  //                        transactions were lost. Repair the store with
-  //                        StoppedHost.
+  //   kDataLoss            The store is a backup, or an earlier run of this
+  //                        node found that committed transactions were lost.
+  //                        Repair the store with StoppedHost.
   static absl::StatusOr<std::unique_ptr<Host>> Open(KeyValueStore* store,
                                                     HostOptions options);
 

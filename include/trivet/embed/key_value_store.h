@@ -70,6 +70,12 @@ class TRIVET_EXPORT KeyValueStore {
   // With ReplicatedRows, use them directly in the store.
   static constexpr std::string_view kLocalPrefix = "\xFFtrivet/~";
 
+  // An entry with this key, and any value, marks the store as a backup. A Host,
+  // Cluster or Storage refuses such a store until it is repaired, and a
+  // ReplicatedRows treats the store as outdated. RocksDbStore::BackUp sets the
+  // mark. If you back up a store of your own, write this entry into the copy.
+  static constexpr std::string_view kBackupKey = "\xFFtrivet/\x7F";
+
   // The largest `limit` that trivet passes to Scan.
   static constexpr size_t kScanLimitMax = 256;
 

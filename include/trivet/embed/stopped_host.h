@@ -29,9 +29,9 @@ struct HostStores;
 class TRIVET_EXPORT StoppedHost {
  public:
   // `name` is the node's HostOptions::name. Blocks, and fails like Host::Open,
-  // except that it succeeds even if the node has found that committed
-  // transactions were lost. Does not own `store`, which must outlive the
-  // result. Destroy the result before you open the Host again.
+  // except that it also opens a backup, and the store of a node that has found
+  // that committed transactions were lost. Does not own `store`, which must
+  // outlive the result. Destroy the result before you open the Host again.
   static absl::StatusOr<std::unique_ptr<StoppedHost>> Open(
       KeyValueStore* store, const std::string& name);
   ~StoppedHost();
@@ -42,11 +42,17 @@ class TRIVET_EXPORT StoppedHost {
   // functions of repair.h take. The result is valid while this object exists.
   std::vector<StoppedRole> roles() const;
 
+  // Lets the node start on a restored store, although the commits since the
+  // backup are lost. Calls ForgetLockNodes, and removes the backup's mark if
+  // the store has one. The runbook says when to call it, and which steps must
+  // follow before clients return. Blocks, and fails only if the store does.
+  absl::Status AcceptBackup();
+
   // Makes this node copy the highest fencing token from all other lock nodes at
-  // its next start. Call it after you have restored a backup of one of several
-  // HostOptions::lock_nodes. The next Open then also accepts any list, so the
-  // call also lets you undo a change of that list under which no lock has been
-  // granted. Blocks, and fails only if the store does.
+  // its next start. The next Open then also accepts any
+  // HostOptions::lock_nodes, so the call lets you undo a change of that list
+  // under which no lock has been granted. Blocks, and fails only if the store
+  // does.
   absl::Status ForgetLockNodes();
 
  private:

@@ -73,7 +73,9 @@ class TRIVET_EXPORT Storage {
   //                        store until the objects that it has returned are
   //                        destroyed too.
   //   kUnavailable         A call of `store` has failed.
-  //   kDataLoss            One of trivet's entries is damaged.
+  //   kDataLoss            One of trivet's entries is damaged, or `store` is a
+  //                        backup. To open a backup for a repair, first delete
+  //                        its entry KeyValueStore::kBackupKey.
   //   kUnimplemented       A newer version of trivet wrote the store.
   static absl::StatusOr<std::unique_ptr<Storage>> Open(
       KeyValueStore* store, const StorageOptions& options = {});

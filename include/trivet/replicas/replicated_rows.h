@@ -143,7 +143,8 @@ class TRIVET_EXPORT ReplicatedRows {
   // Starts the node, which joins the cluster in the background. `table` and
   // `locks` are in a store that all nodes share, as for ShardNode::Join. For
   // your own loop, pass a PolledExecutor. The pointers must outlive the node.
-  // Blocks on `store`, whose KeySizeMax must be at least 511. Fails like
+  // Blocks on `store`, whose KeySizeMax must be at least 511. The store may be
+  // a backup, whose replicas then count as outdated. Otherwise fails like
   // Storage::Open and ShardNode::Join, or:
   //   kFailedPrecondition  `store` has other rows, or another GroupRule.
   static absl::StatusOr<std::unique_ptr<ReplicatedRows>> Open(

@@ -101,6 +101,12 @@ absl::Status CheckIsCurrent(const StoppedNode& node, const NodeTable& newest) {
       node, "lacks the latest step of the change to " + DescribeList(newest));
 }
 
+// R8: a backup may have lost commits of which no other store has a trace.
+absl::Status CheckIsNoUnnamedBackup(StoppedNode* node) {
+  if (node->is_damaged() || !node->IsMarkedAsBackup()) return absl::OkStatus();
+  return UnexpectedLoss(*node, "is a backup");
+}
+
 // Returns whether the store of `owner` may lack rows that rebalancing has moved
 // there from `holder`.
 bool MayLackMovedRows(const StoppedNode& owner, const StoppedNode& holder,
@@ -191,8 +197,10 @@ absl::Status RestoreMembership(RepairState* repair) {
   if (!status.ok()) return status;
   status = CheckGroupRule(newest->Proposer(), repair->cluster.groups,
                           newest->groups);
-  for (const StoppedNode* node : repair->nodes)
+  for (StoppedNode* node : repair->nodes) {
+    status.Update(CheckIsNoUnnamedBackup(node));
     status.Update(CheckIsCurrent(*node, *newest));
+  }
   if (status.ok()) status = CheckDeletesOnlyCopies(*repair, *newest);
   if (!status.ok()) return status;
 

@@ -2,7 +2,7 @@
 //
 // The steps of RepairCluster, in the order in which they run. The steps only
 // buffer writes in memory, in one Edit for each node, so a failed step leaves
-// all stores unchanged. DESIGN.md has the rules, R1 to R7.
+// all stores unchanged. DESIGN.md has the rules, R1 to R8.
 //
 // Thread safety: thread-compatible.
 
@@ -41,7 +41,7 @@ struct RepairState {
 // Commits or aborts every prepared branch (R2 and R3).
 absl::Status FinishPreparedBranches(RepairState* repair);
 
-// Gives the newest NodeTable to each node that lacks it (R4 and R5).
+// Gives the newest NodeTable to each node that lacks it (R4, R5 and R8).
 absl::Status RestoreMembership(RepairState* repair);
 
 // Makes the coordinators' and the participants' counts of commits agree (R6).

@@ -51,6 +51,10 @@ std::string StoppedNode::Named() const {
   return "node " + internal::Quoted(name_);
 }
 
+bool StoppedNode::IsMarkedAsBackup() {
+  return edit_.Get(std::string(KeyValueStore::kBackupKey)).has_value();
+}
+
 absl::Status StoppedNode::status() const {
   return InStore(edit_.ok() ? CheckMediumOf(store()) : edit_.status());
 }
@@ -151,6 +155,7 @@ void StoppedNode::ReplayParticipant() {
 // those writes durable too.
 absl::Status StoppedNode::Save() {
   edit_.Write(KeyOf(Table::kHost), BytesEntry{name_});
+  edit_.Put(std::string(KeyValueStore::kBackupKey), std::nullopt);
   if (absl::Status before = status(); !before.ok()) return before;
   const absl::Status written = internal::Guarded(
       [this] { return overlay_.store->WriteAndSync(edit_.writes()); });

@@ -43,12 +43,13 @@ class StoppedNode {
   // belongs to another node, or has a layout that a Cluster cannot use.
   absl::Status Load();
 
-  // Writes all changes in one batch.
+  // Writes all changes in one batch, which also removes a backup's mark.
   absl::Status Save();
 
   const std::string& name() const { return name_; }
   std::string Named() const;  // Returns a text such as `node "a"`.
   bool is_damaged() const { return is_damaged_; }
+  bool IsMarkedAsBackup();
 
   // Returns an error if a read has failed, or if the store is no longer on the
   // volume on which it was opened.

@@ -17,6 +17,7 @@
 #include "src/embed/journal/layout.h"
 #include "src/internal/guarded.h"
 #include "src/internal/quoted.h"
+#include "src/internal/runbooks.h"
 #include "src/internal/status.h"
 #include "trivet/embed/key_value_store.h"
 
@@ -56,13 +57,43 @@ absl::StatusOr<std::string> CheckLayout(KeyValueStore* store,
   if (others->empty() || !IsOwnKey(others->front().first)) return if_new;
   // Keys under kLocalPrefix are reserved keys, but they hold the user's own
   // rows. The user may write them before trivet first opens the store. So the
-  // store still counts as new if these are its only reserved keys.
-  if (HasLocalPrefix(others->front().first)) return if_new;
+  // store still counts as new if these are its only reserved keys. The same
+  // holds for the mark of a backup. Both sort after all of trivet's tables.
+  if (HasLocalPrefix(others->front().first) ||
+      others->front().first == KeyValueStore::kBackupKey)
+    return if_new;
   return absl::DataLossError(
       absl::StrCat("the store has the reserved key ",
                    internal::Quoted(others->front().first),
                    " but no layout version; move that key if it is yours, or "
                    "restore the store"));
+}
+
+// E8. A StoppedHost serves nothing, and ReplicatedRows handles the mark itself.
+absl::Status CheckIsNoBackup(KeyValueStore* store, StoreUser user) {
+  if (user == StoreUser::kStoppedHost || user == StoreUser::kReplicas)
+    return absl::OkStatus();
+  const auto mark = store->Get(std::string(KeyValueStore::kBackupKey));
+  if (!mark.ok()) return StoreError("Get", mark.status());
+  if (!mark->has_value()) return absl::OkStatus();
+  const auto refuse = [](const char* runbook, const char* remedy) {
+    return internal::WithRunbook(
+        runbook,
+        absl::DataLossError(absl::StrCat(
+            "the store is a backup, so it may lack commits; ", remedy)));
+  };
+  if (user == StoreUser::kCluster) {
+    return refuse(internal::runbook::kOwnServerDiskLost,
+                  "stop all nodes, and call embed::RepairCluster with this "
+                  "node named as damaged");
+  }
+  if (user == StoreUser::kHost) {
+    return refuse(internal::runbook::kOwnServerRepairByHand,
+                  "repair it with embed::StoppedHost, and call AcceptBackup");
+  }
+  return refuse(internal::runbook::kParticipantDataLost,
+                "delete its entry KeyValueStore::kBackupKey, and repair the "
+                "roles and locks that use the store before they serve");
 }
 
 absl::Status CheckReads(KeyValueStore* store,
@@ -157,11 +188,13 @@ absl::Status CheckStore(KeyValueStore* store, StoreUser user) {
                      : "the store belongs to embed::ReplicatedRows; open it "
                        "with that");
     }
-    if (*version == kClusterLayoutVersion && user == StoreUser::kHost) {
+    if (*version == kClusterLayoutVersion &&
+        (user == StoreUser::kStorage || user == StoreUser::kHost)) {
       return absl::FailedPreconditionError(
           "the store belongs to a cluster; open it with embed::Cluster");
     }
-    return Probe(store, *version);
+    const absl::Status current = CheckIsNoBackup(store, user);
+    return current.ok() ? Probe(store, *version) : current;
   });
   if (!absl::IsInternal(status)) return status;
   return absl::UnavailableError(

@@ -13,11 +13,12 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace embed {
 
-enum class StoreUser { kHost, kCluster, kReplicas };
+enum class StoreUser { kStorage, kHost, kCluster, kStoppedHost, kReplicas };
 
 // Checks the store's format version, or writes the version if the store is new.
-// Then tests the store by writing, reading and deleting a few entries. As a
-// side effect, the test makes all earlier writes durable.
+// Refuses a backup if `user` would serve its outdated data. Then tests the
+// store by writing, reading and deleting a few entries. As a side effect, the
+// test makes all earlier writes durable.
 //
 // The test catches the usual bugs in an implementation of KeyValueStore, but it
 // cannot detect a missing sync or a non-atomic write. This function returns the

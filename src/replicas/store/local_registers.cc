@@ -2,6 +2,7 @@
 
 #include "src/replicas/store/local_registers.h"
 
+#include <algorithm>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -12,12 +13,34 @@
 #include "src/embed/journal/edit.h"
 #include "src/embed/journal/fields.h"
 #include "src/embed/journal/layout.h"
+#include "src/internal/shard_mark_key.h"
 #include "src/replicas/entries.h"
+#include "src/shards/table/node_format.h"
+#include "trivet/embed/key_value_store.h"
 #include "trivet/host/versioned_store.h"
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace embed::replicas {
+
+// A disk is outdated if its count is below the count in the shared store. A
+// node raises the count on its disk first, so a backup can be ahead by one.
+absl::Status LocalRegisters::OutdateIfBackup() {
+  const std::string backup_key(KeyValueStore::kBackupKey);
+  Edit edit = context_.BeginReads();
+  if (!edit.Get(backup_key).has_value()) return edit.status();
+  const std::string place =
+      KeyOf(Table::kLocalRegister) + internal::kLocalMarkKey;
+  if (auto stored = edit.Read<LocalRegister>(place)) {
+    auto mark = internal::DecodeDiskCounter({stored->value, stored->version});
+    if (!mark.ok()) return mark.status();
+    mark->count -= std::min<uint64_t>(mark->count, 2);
+    stored->value = internal::EncodeDiskCounter(*mark);
+    context_.disk.unwritten[place] = Seal(*stored, place);
+  }
+  if (edit.ok()) context_.disk.unwritten[backup_key] = std::nullopt;
+  return edit.status();
+}
 
 void LocalRegisters::Get(const std::string& key,
                          VersionedStore::Done<VersionedValue> done) {

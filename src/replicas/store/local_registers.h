@@ -34,6 +34,11 @@ class LocalRegisters {
  public:
   explicit LocalRegisters(Context* context) : context_(*context) {}
 
+  // R15: if the store is marked as a backup, makes the ShardNode find the disk
+  // outdated, however recent the backup is. Adds its writes to
+  // `Context::disk.unwritten`. Call it before the ShardNode starts.
+  absl::Status OutdateIfBackup();
+
   // Get and CompareAndSet only queue the call for RunCalls.
   void Get(const std::string& key, VersionedStore::Done<VersionedValue> done);
   void CompareAndSet(const std::string& key, uint64_t expected_version,

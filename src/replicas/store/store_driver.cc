@@ -112,6 +112,7 @@ absl::Status StoreDriver::Load() {
                             edit.Read<GroupRule>(key).value_or(rule));
   context_.disk.unwritten[key] = Seal(rule, key);
   status.Update(edit.status());
+  status.Update(registers_.OutdateIfBackup());
   status.Update(copies_.Load());
   return status;
 }

@@ -30,6 +30,7 @@
 #include "tests/support/file_modes.h"
 #include "tests/support/real_time.h"
 #include "trivet/adapters/rocksdb/rocksdb_store.h"
+#include "trivet/embed/storage.h"
 
 namespace trivet::rocksdb_backup_test {
 namespace {
@@ -114,6 +115,27 @@ TEST_F(RocksDbBackupTest, ABackupVerifiesWithoutAChangeAndCanBeRestored) {
   ASSERT_NO_FATAL_FAILURE(Restore(backup_));
   EXPECT_EQ(Get("key"), "saved");
   EXPECT_EQ(Put("key", "restored"), OkStatus());
+}
+
+TEST_F(RocksDbBackupTest, OnlyTheBackupIsMarkedAndItStaysSoUntilARepair) {
+  const auto start = [this] {
+    return embed::Storage::Open(store_.get()).status();
+  };
+  OpenWithRows();
+  ASSERT_EQ(start(), OkStatus());
+  ASSERT_EQ(store_->BackUp(backup_), OkStatus());
+  ASSERT_EQ(Open(), OkStatus());
+  EXPECT_EQ(start(), OkStatus());
+
+  ASSERT_NO_FATAL_FAILURE(Restore(backup_));
+  EXPECT_THAT(start(), FailsWith(StatusCode::kDataLoss, "is a backup"));
+  ASSERT_EQ(Open(), OkStatus());
+  EXPECT_THAT(start(), FailsWith(StatusCode::kDataLoss, "is a backup"));
+
+  ASSERT_EQ(store_->WriteAndSync({{std::string(RocksDbStore::kBackupKey), {}}}),
+            OkStatus());
+  ASSERT_EQ(Open(), OkStatus());
+  EXPECT_EQ(start(), OkStatus());
 }
 
 TEST_F(RocksDbBackupTest, NewFoldersArePrivateAndAnExistingOneKeepsItsMode) {

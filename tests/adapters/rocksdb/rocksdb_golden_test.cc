@@ -16,6 +16,7 @@
 #include "tests/adapters/rocksdb/fixture.h"
 #include "tests/support/hex.h"
 #include "trivet/adapters/rocksdb/rocksdb_store.h"
+#include "trivet/embed/storage.h"
 
 namespace trivet::rocksdb_golden_test {
 namespace {
@@ -32,7 +33,8 @@ FolderImage ReadGolden(const std::string& name) {
   for (std::string line; std::getline(file, line);) {
     if (line.front() == '#') continue;
     const size_t space = line.find(' ');
-    image[line.substr(0, space)] += BytesFromHex(line.substr(space + 1));
+    std::string& bytes = image[line.substr(0, space)];
+    if (space != line.npos) bytes += BytesFromHex(line.substr(space + 1));
   }
   return image;
 }
@@ -72,6 +74,29 @@ TEST_F(RocksDbGoldenTest, TheSyncedFileKeepsItsFormat) {
 
   WriteFolder(folder_, golden);
   EXPECT_THAT(Open(), FailsWith(absl::StatusCode::kDataLoss, "26 changes"));
+}
+
+TEST_F(RocksDbGoldenTest, OpensABackupWithoutAMark) {
+  WriteFolder(folder_, ReadGolden("rocksdb_backup_0.13.txt"));
+  EXPECT_EQ(RocksDbStore::VerifyBackup(folder_), OkStatus());
+  ASSERT_NO_FATAL_FAILURE(OpenEarlierStore("rocksdb_backup_0.13.txt"));
+  EXPECT_EQ(Get("ada"), "70");
+  EXPECT_EQ(embed::Storage::Open(store_.get()).status(), OkStatus());
+}
+
+TEST_F(RocksDbGoldenTest, TheMarkOfABackupKeepsItsFormat) {
+  FolderImage golden = ReadGolden("rocksdb_backup_v1.txt");
+  ASSERT_EQ(Open(), OkStatus());
+  ASSERT_EQ(store_->BackUp(directory_.Sub("backup")), OkStatus());
+  EXPECT_THAT(ReadFolder(directory_.Sub("backup")),
+              ::testing::IsSupersetOf(golden));
+
+  store_ = nullptr;
+  golden.merge(ReadGolden("rocksdb_backup_0.13.txt"));
+  WriteFolder(folder_, golden);
+  ASSERT_EQ(Open(), OkStatus());
+  EXPECT_EQ(Get("ada"), "70");
+  EXPECT_EQ(Get(BytesFromHex("ff7472697665742f7f")), "");
 }
 
 TEST_F(RocksDbGoldenTest, OpensAStoreOfTheEarlierKeyValueServer) {

@@ -209,6 +209,7 @@ def repair(bank):
 
     shutil.rmtree(data)
     backup.rename(data)
+    expect_error(bank, ["c", "data-c", "nodes", "--tls", "."], "is a backup")
     repair_c(at_the_backup)
     shutil.rmtree(data)
     repair_c(dict.fromkeys(ACCOUNTS, 1000))

@@ -43,6 +43,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "trivet/adapters/rocksdb/internal/backup.h"
+#include "trivet/adapters/rocksdb/internal/backup_mark.h"
 #include "trivet/adapters/rocksdb/internal/database.h"
 #include "trivet/adapters/rocksdb/internal/option_checks.h"
 #include "trivet/adapters/rocksdb/internal/verify.h"
@@ -77,6 +78,8 @@ class RocksDbStore final : public embed::KeyValueStore {
     std::unique_ptr<RocksDbStore> store(
         new RocksDbStore(std::move(folder), std::move(options)));
     status = store->database_->Open();
+    if (status.ok())
+      status = internal::MoveRocksDbBackupMarkToEntry(store->database_.get());
     if (!status.ok()) return status;
     return store;
   }
@@ -92,6 +95,9 @@ class RocksDbStore final : public embed::KeyValueStore {
   // On the store's file system, the backup shares its table files with the
   // store. The call blocks until it has read the whole backup, and the node
   // keeps running meanwhile. Do not call it from a callback of the node.
+  //
+  // The backup is marked, so that no node mistakes it for its current store;
+  // see kBackupKey. Open accepts a backup, and keeps its mark.
   //
   // `target` gets mode 0700, and appears only once the backup is verified. A
   // crash can leave a folder TARGET.partial-XXXXXX, which you should delete.

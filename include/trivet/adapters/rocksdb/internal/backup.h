@@ -26,6 +26,7 @@
 
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
+#include "trivet/adapters/rocksdb/internal/backup_mark.h"
 #include "trivet/adapters/rocksdb/internal/database.h"
 #include "trivet/adapters/rocksdb/internal/folder.h"
 #include "trivet/adapters/rocksdb/internal/synced_file.h"
@@ -83,6 +84,7 @@ class RocksDbBackup {
     if (status.ok()) status = copy.Open(/*create=*/false);
     if (status.ok()) status = MakePrivate(copy);
     if (status.ok()) status = RecordSynced(copy, acknowledged);
+    if (status.ok()) status = MarkRocksDbAsBackup(copy);
     if (status.ok()) status = VerifyRocksDb(copy, database_->options());
     if (!status.ok()) return status;
 
