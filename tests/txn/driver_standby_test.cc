@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "absl/status/status.h"
+#include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
@@ -33,7 +34,9 @@ using ::testing::IsEmpty;
 
 class SharedLog final : public MemoryLogStore {
  public:
-  bool IsShared() const override { return true; }
+  bool IsShared() const override { return is_shared; }
+
+  bool is_shared = true;
 };
 
 Envelope Abort(const TxnId& id) {
@@ -123,17 +126,35 @@ TEST_F(StandbyTest, P7_TheOldProcessDoesNotApplyAPresumedAbort) {
   ExpectDeposed(*old);
 }
 
-TEST_F(StandbyTest, WithoutAFenceTheCommitSurvivesAScanAndTheStatusWarns) {
+TEST_F(StandbyTest, P7_OpenRefusesASharedLogWithoutAFence) {
+  struct OnlyIdentified final : TestResource {
+    absl::StatusOr<Identity> Identify(const std::string& /*name*/) override {
+      return Identity{"data", 0};
+    }
+  } identified;
+  const auto expect_refusal = [&](Resource* resource) {
+    const absl::Status status = Participant::Open(&world.executor, &world.net,
+                                                  &log, resource, "east", {})
+                                    .status();
+    EXPECT_TRUE(absl::IsFailedPrecondition(status)) << status;
+    EXPECT_THAT(status.ToString(), HasSubstr("implement Resource::Fence"));
+  };
+  const auto running = TakeOver(&first);
+  expect_refusal(&data);
+  EXPECT_EQ(world.Run({{"east", "w"}}).decision(), Decision::kCommit);
+  expect_refusal(&identified);
+}
+
+TEST_F(StandbyTest, WithoutAFenceTheCommitSurvivesAScan) {
+  log.is_shared = false;
   const auto old = TakeOver(&data);
   const auto standby = TakeOver(&data);
-  EXPECT_THAT(standby->Status().warnings,
-              ElementsAre(HasSubstr("implement Resource::Fence")));
-  EXPECT_THAT(world.shards["west"].role->Status().warnings, IsEmpty());
   CommitAcrossAScan();
   EXPECT_EQ(data.committed, west.committed);
 }
 
 TEST_F(StandbyTest, TheCommitOfASuccessorsBranchIsNoDataLoss) {
+  log.is_shared = false;
   const auto old = TakeOver(&data);
   const auto standby = TakeOver(&data);
   BeginAndHold();
@@ -163,6 +184,7 @@ TEST_F(StandbyTest, OpenFailsWithTheFenceAndCallsNothingElse) {
 }
 
 TEST_F(StandbyTest, AbortedFromAResourceWithoutAFenceIsRetried) {
+  log.is_shared = false;
   const auto role = TakeOver(&data);
   data.apply_status = absl::AbortedError("serialization failure");
   const Answer answer = world.Run({{"east", "w"}});

@@ -135,8 +135,8 @@ class TRIVET_EXPORT LogStore {
 
   // Returns whether another process can claim the log while this process has it
   // open, as with a log on a server. With such a log, a participant that has
-  // been replaced may still be running, and could still change its data. A
-  // participant therefore warns if its log is shared and its Resource does not
+  // been replaced may still be running, and could still change its data.
+  // Participant::Open therefore fails on a shared log if the Resource does not
   // implement Resource::Fence. A wrapper around a LogStore must forward this
   // method.
   virtual bool IsShared() const { return false; }

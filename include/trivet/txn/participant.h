@@ -71,6 +71,8 @@ class TRIVET_EXPORT Participant {
   // Returns any error of the log, Resource::Identify or Resource::Fence, or:
   //   kInvalidArgument  `name` or `options` is invalid, or `options` needs
   //                     records larger than the log's RecordSizeMax.
+  //   kFailedPrecondition  The log is shared (see LogStore::IsShared), and the
+  //                     resource does not implement Fence.
   //   kAborted          A later epoch has claimed the log or the resource.
   //   kDataLoss         The log is damaged, belongs to a coordinator or another
   //                     participant, or was not written for this resource's
@@ -183,9 +185,8 @@ class TRIVET_EXPORT Participant {
   // Lists the branches that are in doubt, that are decided but not yet applied,
   // or that have a mixed outcome (see Verdicts).
   //
-  // The result has a warning if Resource::ListPrepared fails. It has another
-  // warning if other processes can claim the log and the resource does not
-  // implement Fence. It also has the warnings of Resource::SafetyWarnings.
+  // The result has a warning if Resource::ListPrepared fails. It also has the
+  // warnings of Resource::SafetyWarnings.
   //
   // Status sorts all branches that the participant has in memory, so call it
   // only about as often as a health check.

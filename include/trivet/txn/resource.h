@@ -181,7 +181,8 @@ class TRIVET_EXPORT Resource {
   //
   // `epoch` is the epoch of the participant's log. Participant::Open calls
   // Fence once it has become the log's only writer, and before it calls any
-  // method that takes a `done`. Fence may block.
+  // method that takes a `done`. Fence may block. If the log is shared, an
+  // earlier call with epoch 0 may test whether Fence is implemented.
   //
   // Fence must store `epoch` durably with the data, unless the stored epoch is
   // at least as large. It must also remember `epoch` in this object. Every
@@ -196,7 +197,8 @@ class TRIVET_EXPORT Resource {
   // so do not return that code for any other failure.
   //   kAborted          An epoch at or above `epoch` was stored before.
   //   kInvalidArgument  The resource cannot store so large an epoch or name.
-  //   kUnimplemented    The resource has no fence. Open continues without one.
+  //   kUnimplemented    The resource has no fence. Open continues without one,
+  //                     unless the log is shared (see LogStore::IsShared).
   virtual absl::Status Fence(const std::string& /*participant*/,
                              Epoch /*epoch*/) {
     return absl::UnimplementedError("the resource does not implement Fence");

@@ -44,6 +44,7 @@
 #include "src/internal/runbooks.h"
 #include "src/internal/status.h"
 #include "src/internal/wait.h"
+#include "src/txn/participant/participant_opening.h"
 #include "src/txn/status/describe_pending.h"
 #include "src/txn/status/role_problems.h"
 #include "src/txn/status/sum_counters.h"
@@ -150,16 +151,8 @@ class TermsOf final : public Terms {
   }
 
   absl::Status CheckFence() const override {
-    // Resource::Fence makes the resource refuse writes from lower epochs. With
-    // epoch 0 it changes nothing, so this call only shows whether the resource
-    // implements Fence.
-    if (resource_ == nullptr ||
-        !absl::IsUnimplemented(resource_->Fence(name_, 0)))
-      return absl::OkStatus();
-    return absl::FailedPreconditionError(
-        "with a shared log, as in PostgreSQL or etcd, the resource must "
-        "implement Resource::Fence; a deposed process could otherwise roll "
-        "back its successor's branches");
+    return resource_ == nullptr ? absl::OkStatus()
+                                : CheckHasFence(resource_, name_);
   }
 
   void SkipDrain() override { skips_drain_ = true; }

@@ -86,7 +86,6 @@ class Participant::Impl final : public internal::TxnDriver<ParticipantMachine> {
       : TxnDriver(ports, self.epoch, internal::Mailer::Peers::kCoordinators,
                   std::move(table), std::move(machine), std::move(hook)),
         resource_(resource),
-        lacks_fence_(!self.has_fence && ports.log->IsShared()),
         hides_markers_(announces_markers && !self.has_markers) {}
 
   void Receive(Envelope&& envelope);
@@ -134,7 +133,6 @@ class Participant::Impl final : public internal::TxnDriver<ParticipantMachine> {
   }
 
   Resource* const resource_;
-  const bool lacks_fence_;
   const bool hides_markers_;
   std::optional<PeerId> id_coordinator_;
   TxnId id_;
@@ -227,13 +225,6 @@ absl::Status Participant::Impl::Resolve(const TxnId& id, Decision decision) {
 RoleReport Participant::Impl::Describe() const {
   RoleReport report = TxnDriver::Describe();
   if (IsForked()) return report;
-  if (lacks_fence_) {
-    report.Warn(
-        {"safety_warning",
-         "the log is shared, but the resource has no fence, so a deposed "
-         "process can change the data beside its successor; implement "
-         "Resource::Fence"});
-  }
   if (hides_markers_) {
     report.Warn({"safety_warning",
                  "a wrapper hides the resource's markers, so commits that a "

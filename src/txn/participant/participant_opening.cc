@@ -22,6 +22,7 @@
 #include "trivet/host/executor.h"
 #include "trivet/host/log_store.h"
 #include "trivet/txn/participant.h"
+#include "trivet/txn/resource.h"
 #include "trivet/txn/txn_effects.h"
 #include "trivet/txn/txn_record.h"
 
@@ -59,7 +60,20 @@ absl::Status CheckParticipantOwns(const std::vector<LoggedRecord>& records,
       records.front().index, "; the log is damaged"));
 }
 
+absl::Status SharedLogNeedsFence() {
+  return absl::FailedPreconditionError(
+      "with a shared log, as in PostgreSQL or etcd, the resource must "
+      "implement Resource::Fence; a deposed process could otherwise roll back "
+      "its successor's branches");
+}
+
 }  // namespace
+
+absl::Status CheckHasFence(Resource* resource, const std::string& participant) {
+  return absl::IsUnimplemented(resource->Fence(participant, 0))
+             ? SharedLogNeedsFence()
+             : absl::OkStatus();
+}
 
 std::string ParticipantOpening::owner() const {
   return "participant " + Quoted(name_);
@@ -78,6 +92,13 @@ ResourceClaim::Step ParticipantOpening::Claim() {
       ResourceClaim::Begin(resource_, name_, options_.loss_remedy);
   if (!begun.ok()) return begun.status();
   resource_claim_ = std::make_unique<ResourceClaim>(*std::move(begun));
+  // This check precedes the claim, which would depose a running process. A
+  // resource with an identity is spared the call, because it should have Fence
+  // too. Advance notices if it has not.
+  if (log_->IsShared() && resource_claim_->identity().id.empty()) {
+    if (absl::Status fit = CheckHasFence(resource_, name_); !fit.ok())
+      return fit;
+  }
   absl::StatusOr<ClaimedLog> claimed =
       ClaimLog(log_, 0, owner(), BelongsToParticipant, &peers_);
   if (!claimed.ok()) return claimed.status();
@@ -95,6 +116,8 @@ absl::StatusOr<std::string> ParticipantOpening::Advance() {
         has_fenced_ ? resource_claim_->Fence(claimed_, peers_, &self_)
                     : Claim();
     if (!step.ok()) return step.status();
+    if (has_fenced_ && !self_.has_fence && log_->IsShared())
+      return SharedLogNeedsFence();
     if (const std::optional<LogOwner>& record = *step) {
       appending_ = *record;
       return EncodeRecord(appending_, peers_);

@@ -32,6 +32,11 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
+// Returns kFailedPrecondition if `resource` lacks the Fence that a shared log
+// requires. It calls Fence with epoch 0, which changes nothing.
+TRIVET_EXPORT absl::Status CheckHasFence(Resource* resource,
+                                         const std::string& participant);
+
 class TRIVET_EXPORT ParticipantOpening {
  public:
   ParticipantOpening(Executor* executor, Transport* transport, LogStore* log,
