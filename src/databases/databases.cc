@@ -17,6 +17,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
+#include "src/databases/assumptions.h"
 #include "src/databases/commit_spans.h"
 #include "src/databases/database_probes.h"
 #include "src/databases/database_set.h"
@@ -142,13 +143,25 @@ void Databases::Impl::EndCommit(Database* commit_point, const Outcome& outcome,
                                              : counters_.aborts);
   } else {
     ++counters_.unknown_outcomes;
-    unknown_.insert(outcome.id);
+    unknown_[outcome.id] = Now();
   }
 }
 
 bool Databases::Impl::HasReported(const TxnId& id) {
   const internal::MutexLock lock(&mu_);
   return internal::IsOfProcess(id, sources_.process) && unknown_.count(id) == 0;
+}
+
+bool Databases::Impl::IsRecent(const TxnId& id) {
+  const internal::MutexLock lock(&mu_);
+  const auto found = unknown_.find(id);
+  return found != unknown_.end() &&
+         Now() < found->second + internal::kDecisionRetention / 2;
+}
+
+bool Databases::Impl::IsTooYoung(const TxnId& id) {
+  const internal::MutexLock lock(&recovery_mu_);
+  return recovery_.survey().IsTooYoung(id);
 }
 
 void Databases::Impl::Run(absl::Duration interval) {
@@ -389,17 +402,18 @@ absl::StatusOr<std::optional<Decision>> Databases::OutcomeOf(const TxnId& id) {
     return absl::NotFoundError("Commit has already reported the decision of " +
                                name);
   }
-  auto row = internal::SettleOne(commit_point, id);
-  if (absl::IsFailedPrecondition(row.status())) {
+  auto outcome = internal::FindOutcome(commit_point, id, impl_->IsRecent(id));
+  if (absl::IsFailedPrecondition(outcome.status())) {
     // The rows of the decision table do not show the outcome. Run recovery, and
     // try again. If recovery finds a prepared branch of the transaction, it may
     // be able to abort the transaction, and then stores that decision.
     impl_->Recover().IgnoreError();
-    row = internal::SettleOne(commit_point, id);
+    if (impl_->IsTooYoung(id)) return std::nullopt;
+    outcome = internal::FindOutcome(commit_point, id, impl_->IsRecent(id));
   }
-  if (absl::IsUnavailable(row.status())) return std::nullopt;
-  if (!row.ok()) return row.status();
-  return row->parts.has_value() ? Decision::kCommit : Decision::kAbort;
+  if (absl::IsUnavailable(outcome.status())) return std::nullopt;
+  if (!outcome.ok()) return outcome.status();
+  return *outcome;
 }
 
 absl::Status Databases::Recover() {

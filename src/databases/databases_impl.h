@@ -60,6 +60,12 @@ class Databases::Impl : public internal::ForkGuard {
   void EndCommit(Database* commit_point, const Outcome& outcome,
                  internal::CommitEnding ending);
   bool HasReported(const TxnId& id);
+  // Whether this object has reported the outcome of `id` as unknown, and so
+  // recently that the row of a commit cannot have expired.
+  bool IsRecent(const TxnId& id);
+  // Whether the latest run of recovery has left a branch of `id` prepared,
+  // because the branch is younger than `patience`.
+  bool IsTooYoung(const TxnId& id);
   absl::Status Recover(internal::RunBy run_by = internal::RunBy::kUser,
                        const internal::Outages& outages = {});
   internal::DatabaseRecovery::Findings findings();
@@ -102,7 +108,8 @@ class Databases::Impl : public internal::ForkGuard {
 
   internal::Mutex mu_;
   std::set<const Database*> unfit_ ABSL_GUARDED_BY(mu_);
-  std::set<TxnId> unknown_ ABSL_GUARDED_BY(mu_);
+  // The commits with an unknown outcome, and the times at which they ended.
+  std::map<TxnId, internal::RecoveryTime> unknown_ ABSL_GUARDED_BY(mu_);
   // This process's transactions that may still have prepared branches. Each
   // entry has the time at which the transaction's Commit ended, and the
   // databases of those branches.

@@ -109,18 +109,72 @@ absl::Status ErrorOfRuling(Ruling ruling, const Database& database,
       ruling == Ruling::kDecisionDeleted
           ? "it had ended, and its decision was deleted"
           : "trivet_decision has lost the rows of its time: the table was "
-            "emptied or restored, or they have expired",
-      ". Put the current data back, or wait if a server is replaying its log. "
-      "Otherwise run `trivet txn resolve` without this database: commit if a "
-      "database has the transaction's changes, and else abort");
-  // Add the link to the operator's repair instructions only for an unfinished
-  // transaction. If a caller merely asks about a transaction that ended long
-  // ago, an operator has nothing to repair.
-  return absl::FailedPreconditionError(
-      is_unfinished ? WithRunbook(runbook::kCommitPointLost, why) : why);
+            "emptied or restored, or they have expired");
+  // If a caller merely asks about a transaction that ended long ago, an
+  // operator has nothing to repair.
+  if (!is_unfinished) {
+    return absl::FailedPreconditionError(
+        why + ". Look for the transaction's changes in your data");
+  }
+  return absl::FailedPreconditionError(WithRunbook(
+      runbook::kCommitPointLost,
+      why + ". Put the current data back, or wait if a server is replaying its "
+            "log. Otherwise run `trivet txn resolve` without this database: "
+            "commit if a database has the transaction's changes, and else "
+            "abort"));
+}
+
+// Whether the commit row of `id` is marked as finished. That row is durable,
+// and must not be settled: it could expire first, and Settle would then insert
+// an abort row. The row is read again after the list of the unfinished commits,
+// because a failover may have removed the row from that list.
+// REQUIRES: the caller has just read the commit row.
+absl::StatusOr<bool> IsFinishedCommit(Database* database, const TxnId& id) {
+  const auto unfinished = database->ReadDecisions(nullptr);
+  if (!unfinished.ok()) return unfinished.status();
+  for (const Database::DecisionRow& row : *unfinished) {
+    if (row.id == id) return false;
+  }
+  const auto rows = database->ReadDecisions(&id);
+  if (!rows.ok()) return rows.status();
+  if (!rows->empty() && rows->front().parts.has_value()) return true;
+  return absl::UnavailableError("the decision has just been deleted");
+}
+
+// RuleOn presumes an abort in some cases in which a commit's row may have
+// expired, which is right only for an unfinished transaction. For any other,
+// only an open span proves an abort, and only if the database keeps the span's
+// commit rows, which it does if it implements SetRowRetention.
+absl::Status CheckRowCannotHaveExpired(Database* database, const TxnId& id) {
+  const auto evidence = ReadEvidence(database, {id});
+  if (!evidence.ok()) return evidence.status();
+  Ruling ruling = RuleOn(evidence->front());
+  const bool is_proven =
+      evidence->front().span == Evidence::kBegun &&
+      !absl::IsUnimplemented(database->SetRowRetention(
+          {BeginRow(id.coordinator)}, Database::RowRetention::kLong));
+  if (ruling == Ruling::kAbort && !is_proven) ruling = Ruling::kRowsLost;
+  return ErrorOfRuling(ruling, *database, id, /*is_unfinished=*/false);
 }
 
 }  // namespace
+
+absl::StatusOr<Decision> FindOutcome(Database* commit_point, const TxnId& id,
+                                     bool is_recent) {
+  const auto rows = commit_point->ReadDecisions(&id);
+  if (!rows.ok()) return rows.status();
+  if (rows->empty() && !is_recent) {
+    absl::Status kept = CheckRowCannotHaveExpired(commit_point, id);
+    if (!kept.ok()) return kept;
+  } else if (!rows->empty() && rows->front().parts.has_value()) {
+    const absl::StatusOr<bool> is_finished = IsFinishedCommit(commit_point, id);
+    if (!is_finished.ok()) return is_finished.status();
+    if (*is_finished) return Decision::kCommit;
+  }
+  const auto row = SettleOne(commit_point, id);
+  if (!row.ok()) return row.status();
+  return row->parts.has_value() ? Decision::kCommit : Decision::kAbort;
+}
 
 std::vector<absl::StatusOr<Database::DecisionRow>> SettleAll(
     Database* commit_point, const std::vector<TxnId>& ids,

@@ -52,6 +52,12 @@ inline absl::StatusOr<Database::DecisionRow> SettleOne(Database* commit_point,
   return SettleAll(commit_point, {id}).front();
 }
 
+// Returns the decision of a transaction that may have ended long ago. Unlike
+// SettleOne, it fails with kFailedPrecondition if a commit's row could have
+// expired. Set `is_recent` if a commit's row is known to exist still.
+absl::StatusOr<Decision> FindOutcome(Database* commit_point, const TxnId& id,
+                                     bool is_recent);
+
 // Helps to implement Database::SettleDecisionBatch. Returns the row of each id,
 // in the order of `ids`. An id without a row gets the error `missing`.
 TRIVET_EXPORT std::vector<absl::StatusOr<Database::DecisionRow>> InOrderOf(

@@ -221,6 +221,13 @@ bool Survey::IsGone(const Database* database, const TxnId& id) const {
   return list != listed_.end() && list->second.count(id) == 0;
 }
 
+bool Survey::IsTooYoung(const TxnId& id) const {
+  return sightings_.count(id) == 0 &&
+         std::any_of(listed_.begin(), listed_.end(), [&](const auto& list) {
+           return list.second.count(id) > 0;
+         });
+}
+
 }  // namespace internal
 TRIVET_NAMESPACE_END
 }  // namespace trivet

@@ -114,6 +114,9 @@ class Survey {
   // was not among them.
   bool IsGone(const Database* database, const TxnId& id) const;
 
+  // Whether `id` has prepared branches, and none of them is due for recovery.
+  bool IsTooYoung(const TxnId& id) const;
+
  private:
   absl::Status Scan(RecoveryTime now, const Outages& outages);
   absl::Status ScanBranches(Database* database);

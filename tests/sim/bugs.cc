@@ -103,6 +103,7 @@ constexpr Line kBugs[] = {
     {"db_begin_row_lasts_a_day", "database_txn", 5000},
     {"db_decision_before_begin_row", "database_txn", 5000},
     {"db_new_server_not_audited", "database_txn", 5000},
+    {"db_expired_commit_is_abort", "database_txn", 5000},
     {"db_start_aborts", "database_txn", 5000},
     {"db_exit_leaves_branches", "database_txn", 5000},
     {"db_resource_blocks_recovery", "database_txn", 5000},

@@ -259,8 +259,23 @@ class World {
     for (Told& told : told_) {
       const TxnId& id = told.outcome.id;
       std::optional<Decision>& decision = told.outcome.decision;
-      if (!decision.has_value())
-        decision = job.OutcomeOf(id).value_or(std::nullopt);
+      const SqlServer& commit_point = servers_[told.servers[0]];
+      // A paused recovery can replace an expired commit row by an abort row;
+      // see the gaps in src/databases/DESIGN.md.
+      const auto row = commit_point.rows.find(id);
+      const bool is_replaced = decision == Decision::kCommit &&
+                               row != commit_point.rows.end() &&
+                               !row->second.parts.has_value();
+      const auto asked = job.OutcomeOf(id);
+      const std::optional<Decision> answer = asked.value_or(std::nullopt);
+      if (!decision.has_value()) decision = answer;
+      if (answer.has_value() && answer != decision && !is_replaced)
+        violations_.Add("Split", id.ToString() + " has two outcomes");
+      // Only an abort may stay unknown, and only if no span vouches for it.
+      if (!decision.has_value() && absl::IsFailedPrecondition(asked.status()) &&
+          (!internal::HasSpan(id) ||
+           internal::GenerationOf(id) != commit_point.generation))
+        decision = Decision::kAbort;
       if (decision == Decision::kCommit) ++commits_;
       for (const size_t i : told.servers) {
         const std::string branch = id.ToString() + " in " + servers_[i].name;

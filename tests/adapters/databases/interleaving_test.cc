@@ -129,7 +129,9 @@ struct FakeDatabase : Database {
       const TxnId* only) override {
     if (can_prepare()) return Database::ReadDecisions(only);
     return net.Get<std::vector<DecisionRow>>([&](auto& rows) {
-      if (world.row && world.row->parts && !world.finished)
+      if (!world.row) return;
+      if (only != nullptr ? world.row->id == *only
+                          : world.row->parts && !world.finished)
         rows.push_back(*world.row);
     });
   }

@@ -115,12 +115,12 @@ TEST(PostgresPrimaryTest, AFormerPrimaryAbortsNothingOfItsSuccessor) {
   const std::string golden = TextOfSource("tests/golden/database_id_v3.txt");
   const std::string process = golden.substr(golden.find('#'), 21);
   const auto decision = [&](const std::string& from) {
-    return all.OutcomeOf({database->decision_table_id() + from, {0, 1}})
-        .value();
+    return all.OutcomeOf({database->decision_table_id() + from, {0, 1}});
   };
   ASSERT_EQ(database->generation(), 1U);
-  EXPECT_EQ(decision(process), std::nullopt);
-  EXPECT_EQ(decision("#1" + process.substr(2)), Decision::kAbort);
+  EXPECT_EQ(decision(process).value(), std::nullopt);
+  EXPECT_THAT(decision("#1" + process.substr(2)).status().ToString(),
+              HasSubstr("they have expired"));
 }
 
 TEST(PostgresPrimaryTest, TwoPrimariesOfOneTimelineStopTheClients) {
