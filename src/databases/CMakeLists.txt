@@ -7,7 +7,7 @@ trivet_library(
           receipt_audit.cc recovery.cc recovery_problems.cc
           resource_calls.cc resource_database.cc resource_waiter.cc
           run_transaction.cc
-          sql_markers.cc sql_session.cc survey.cc
+          sql_markers.cc sql_session.cc statement_watch.cc survey.cc
   HEADERS adapters/databases
   PUBLIC_DEPS trivet::txn
   PRIVATE_DEPS absl::cleanup absl::cord)

@@ -87,6 +87,7 @@ class DatabaseTransaction::Impl : public internal::ForkGuard {
           "Commit was already called; start a new DatabaseTransaction");
     };
     if (!error_.ok()) return error_;
+    if (AbortIfAStatementHasFailed()) return outcome_;
     absl::StatusOr<Member> commit_point = TakeCommitPoint();
     if (absl::IsFailedPrecondition(commit_point.status()) &&
         members_.size() == 1 && CommitAlone(&members_.front()))
@@ -191,6 +192,23 @@ class DatabaseTransaction::Impl : public internal::ForkGuard {
             internal::WithContext(member.database->display_name(), status);
     }
     return finding;
+  }
+
+  // On MySQL and SQLite, a failed statement undoes only itself, so the commit
+  // would keep the other statements. Returns whether it has rolled back.
+  bool AbortIfAStatementHasFailed() {
+    for (const Member& member : members_) {
+      const absl::Status error = member.branch->CheckStatements();
+      if (error.ok()) continue;
+      outcome_.decision = Decision::kAbort;
+      Blame(member, internal::FailedStatement(error));
+    }
+    if (outcome_.decision != Decision::kAbort) return false;
+    if (const absl::Status finding = InspectBranches(); !finding.ok())
+      ForbidRetry(finding);
+    for (Member& member : members_) End(&member);
+    all_.EndCommit(/*commit_point=*/nullptr, outcome_, {});
+    return true;
   }
 
   // The databases that may become the commit point, best first.
@@ -339,11 +357,15 @@ class DatabaseTransaction::Impl : public internal::ForkGuard {
     const std::unique_ptr<DatabaseBranch> branch = std::move(member->branch);
     if (outcome_.decision != Decision::kAbort) return;
     const absl::Status undone = branch->RollBack();
-    if (undone.ok()) return;
-    absl::StrAppend(&outcome_.reason, "; ", member->database->display_name(),
-                    ": ", undone.message());
-    // Tell the caller not to retry, because a retry would repeat the changes
-    // that were not undone.
+    if (!undone.ok())
+      ForbidRetry(
+          internal::WithContext(member->database->display_name(), undone));
+  }
+
+  // Tells the caller not to retry, because a retry would repeat the changes
+  // that were not undone. `remains` describes those changes.
+  void ForbidRetry(const absl::Status& remains) {
+    absl::StrAppend(&outcome_.reason, "; ", remains.message());
     outcome_.retry_cause = RetryCause::kNone;
     outcome_.is_refusal = true;
   }

@@ -71,6 +71,22 @@ inline bool MayHavePrepared(const absl::Status& error) {
          !error.GetPayload(kNotPreparedPayload).has_value();
 }
 
+// Converts an error of DatabaseBranch::CheckStatements into the reason for an
+// abort. A conflict without a cause counts as a lock timeout.
+inline absl::Status FailedStatement(const absl::Status& error) {
+  RetryCause cause = RetryCauseOf(error);
+  if (cause == RetryCause::kNone && absl::IsAborted(error))
+    cause = RetryCause::kLockTimeout;
+  std::string text = "a statement has failed before the commit: " +
+                     std::string(error.message());
+  if (cause == RetryCause::kNone) {
+    text +=
+        "; return after an error, or avoid an expected error with ON CONFLICT "
+        "or INSERT IGNORE";
+  }
+  return WithRetryCause(absl::AbortedError(text), cause);
+}
+
 // The result of DatabaseBranch::InspectAfterFunction that prevents a retry.
 inline absl::Status CommittedByFunction() {
   return absl::FailedPreconditionError(

@@ -129,6 +129,18 @@ absl::Status CheckCallersConnection(MYSQL* connection) {
       "would commit alone; switch it off");
 }
 
+void ForgetErrors(MYSQL* connection) {
+  connection->net.last_errno = 0;
+  connection->net.last_error[0] = '\0';
+  connection->net.last_error[1] = '\0';
+}
+
+absl::Status FindClearedError(const MYSQL* connection) {
+  const char* const rest = &connection->net.last_error[1];
+  if (*rest == '\0') return absl::OkStatus();
+  return absl::FailedPreconditionError(absl::StrCat("...", rest));
+}
+
 }  // namespace internal
 TRIVET_NAMESPACE_END
 }  // namespace trivet

@@ -66,6 +66,13 @@ inline MysqlHandle NewMysqlHandle() {
 // has never connected.
 absl::Status CheckCallersConnection(MYSQL* connection);
 
+// FindClearedError returns kFailedPrecondition if any call on `connection` has
+// failed since ForgetErrors, even if later calls have succeeded. That works
+// because libmariadb clears an error's text by overwriting only its first byte;
+// see CLEAR_CLIENT_ERROR in mysql.h. The error's number is lost.
+void ForgetErrors(MYSQL* connection);
+absl::Status FindClearedError(const MYSQL* connection);
+
 }  // namespace internal
 TRIVET_NAMESPACE_END
 }  // namespace trivet

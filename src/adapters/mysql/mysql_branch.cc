@@ -27,10 +27,12 @@
 #include "src/adapters/mysql/mysql_query.h"
 #include "src/databases/decision_format.h"
 #include "src/databases/retry_cause.h"
+#include "src/databases/statement_watch.h"
 #include "src/internal/random.h"
 #include "src/internal/status.h"
 #include "src/io/poll_loop.h"
 #include "trivet/adapters/databases/database.h"
+#include "trivet/adapters/mysql/mysql_database.h"
 #include "trivet/host/monotonic_time.h"
 #include "trivet/txn/transaction.h"
 
@@ -42,19 +44,13 @@ namespace {
 // Converts an error from before the commit into kAborted, because the branch
 // cannot have committed.
 absl::Status AbortOf(const MysqlReply& reply) {
-  RetryCause cause = RetryCause::kNone;
+  RetryCause cause = MysqlConflictOf(reply.error, reply.status);
   if (reply.is_lost || reply.error == ER_OPTION_PREVENTS_STATEMENT ||
       reply.error == ER_SERVER_SHUTDOWN ||
       reply.error == ER_QUERY_INTERRUPTED ||
       reply.error == ER_USER_LIMIT_REACHED ||
       reply.error == kMysqlPrimaryIsChanging)
     cause = RetryCause::kUnavailable;
-  if (reply.error == ER_CHECKREAD) cause = RetryCause::kSerializationFailure;
-  if (reply.error == ER_LOCK_WAIT_TIMEOUT || reply.error == ER_XA_RBTIMEOUT)
-    cause = RetryCause::kLockTimeout;
-  if (reply.error == ER_LOCK_DEADLOCK || reply.error == ER_XA_RBDEADLOCK ||
-      absl::StrContains(reply.status.message(), "ROLLBACK ONLY"))
-    cause = RetryCause::kDeadlock;
   return WithRetryCause(absl::AbortedError(reply.status.message()), cause);
 }
 
@@ -124,7 +120,16 @@ class MysqlBranch final : public DatabaseBranch {
     }
     if (!started.status.ok()) return Named(started.status);
     state_ = State::kOpen;
+    ForgetErrors(query_.connection());
     return Named(limited.status);
+  }
+
+  absl::Status CheckStatements() override {
+    // This call passes the latest error to `watch_`.
+    MysqlDatabase::StatusOfStatement(query_.connection()).IgnoreError();
+    absl::Status error = watch_.FirstError();
+    error.Update(FindClearedError(query_.connection()));
+    return error;
   }
 
   // Even a branch without changes inserts its row into trivet_branch, because
@@ -425,6 +430,7 @@ class MysqlBranch final : public DatabaseBranch {
   const std::string word_ = UniqueId();
   MysqlQuery query_;
   MysqlBranchStatements statements_{&query_};
+  StatementWatch watch_{query_.connection()};
   State state_ = State::kNew;
   const MonotonicTime began_ = PollLoop::Now();
   MysqlReply server_at_begin_;
@@ -446,6 +452,16 @@ class MysqlBranch final : public DatabaseBranch {
 };
 
 }  // namespace
+
+RetryCause MysqlConflictOf(unsigned number, const absl::Status& error) {
+  if (number == ER_CHECKREAD) return RetryCause::kSerializationFailure;
+  if (number == ER_LOCK_WAIT_TIMEOUT || number == ER_XA_RBTIMEOUT)
+    return RetryCause::kLockTimeout;
+  if (number == ER_LOCK_DEADLOCK || number == ER_XA_RBDEADLOCK ||
+      absl::StrContains(error.message(), "ROLLBACK ONLY"))
+    return RetryCause::kDeadlock;
+  return RetryCause::kNone;
+}
 
 absl::StatusOr<std::unique_ptr<DatabaseBranch>> BeginMysqlBranch(
     MYSQL* connection, MysqlOwnConnection& own) {

@@ -16,14 +16,19 @@
 
 #include <memory>
 
+#include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "src/adapters/mysql/mysql_own_connection.h"
 #include "trivet/adapters/databases/database.h"
 #include "trivet/config.h"
+#include "trivet/txn/transaction.h"
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
+
+// Returns the kind of conflict that the server's error reports, or kNone.
+RetryCause MysqlConflictOf(unsigned number, const absl::Status& error);
 
 // Sends the first requests; AwaitBegin must follow.
 // `own` must outlive the branch. REQUIRES: own.Identify() has succeeded.

@@ -10,15 +10,27 @@
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
 #include "src/adapters/mysql/libmariadb.h"
+#include "src/adapters/mysql/mysql_branch.h"
 #include "src/adapters/mysql/mysql_query.h"
+#include "src/databases/retry_cause.h"
+#include "src/databases/statement_watch.h"
 #include "trivet/adapters/mysql/mysql_database.h"
+#include "trivet/txn/transaction.h"
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 
 absl::Status MysqlDatabase::StatusOfStatement(MYSQL* connection) {
-  return StatusOfErrorNumber(internal::Mariadb().error_number(connection),
-                             internal::Mariadb().error(connection));
+  const unsigned number = internal::Mariadb().error_number(connection);
+  absl::Status status =
+      StatusOfErrorNumber(number, internal::Mariadb().error(connection));
+  if (status.ok()) return status;
+  const RetryCause conflict = internal::MysqlConflictOf(number, status);
+  internal::StatementWatch::Note(
+      connection, conflict == RetryCause::kNone
+                      ? status
+                      : internal::WithRetryCause(status, conflict));
+  return status;
 }
 
 absl::Status MysqlDatabase::StatusOfErrorNumber(unsigned number,

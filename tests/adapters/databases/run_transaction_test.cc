@@ -12,6 +12,7 @@
 #include <memory>
 #include <stdexcept>
 #include <string>
+#include <thread>
 #include <tuple>
 #include <vector>
 
@@ -80,6 +81,43 @@ TEST_F(RunTransactionTest, RetriesUntilItCommitsAndDiscardsOnlyAfterAnOutage) {
   EXPECT_THAT(Insert(then).ToString(),
               HasSubstr("FAILED_PRECONDITION: UNIQUE"));
   EXPECT_THAT(reusable, ElementsAre(true, false, true, true));
+}
+
+TEST_F(RunTransactionTest, AnIgnoredErrorCommitsNothing) {
+  const auto run = [this](const char* sql) {
+    return sqlite3_exec(db.get(), sql, {}, {}, {});
+  };
+  for (const bool is_passed_on : {false, true}) {
+    const absl::Status status = Insert([&](DatabaseTransaction* txn) {
+      const int code = run("INSERT INTO t VALUES (1)");
+      if (is_passed_on) {
+        std::thread([&] {
+          SqliteDatabase::StatusOfStatement(db.get(), code).IgnoreError();
+        }).join();
+        EXPECT_EQ(run("INSERT INTO t VALUES (2)"), SQLITE_OK);
+      }
+      return files.Add("work", txn);
+    });
+    EXPECT_TRUE(absl::IsFailedPrecondition(status)) << status;
+    EXPECT_THAT(status.ToString(), HasSubstr("UNIQUE constraint failed"));
+    EXPECT_THAT(status.ToString(), HasSubstr("ON CONFLICT"));
+  }
+  EXPECT_EQ(Count(), "0");
+  EXPECT_EQ(resource.committed().size(), 0U);
+  EXPECT_THAT(reusable, ElementsAre(true, true));
+  // The error ends with its transaction.
+  EXPECT_EQ(Insert([](auto*) { return absl::OkStatus(); }), absl::OkStatus());
+}
+
+TEST_F(RunTransactionTest, AnIgnoredConflictIsRetried) {
+  const auto then = [this](DatabaseTransaction*) {
+    if (reusable.empty())
+      SqliteDatabase::StatusOfStatement(db.get(), SQLITE_LOCKED).IgnoreError();
+    return absl::OkStatus();
+  };
+  EXPECT_EQ(Insert(then), absl::OkStatus());
+  EXPECT_THAT(reusable, ElementsAre(true, true));
+  EXPECT_EQ(Count(), "1");
 }
 
 TEST_F(RunTransactionTest, ALockedFileIsAConflict) {

@@ -186,6 +186,55 @@ TEST_F(SqliteDatabaseTest, AHelpersCommitIsNoticed) {
   EXPECT_THAT(resource.committed(), IsEmpty());
 }
 
+TEST_F(SqliteDatabaseTest, AFailedStatementFailsTheCommit) {
+  const auto commit = [&](const char* first) {
+    DatabaseTransaction txn(&all);
+    EXPECT_EQ(txn.BeginAll({sqlite->On(db.get())}), absl::OkStatus());
+    EXPECT_EQ(files.Add("w", &txn), absl::OkStatus());
+    EXPECT_EQ(db.Run(first), "");
+    EXPECT_EQ(db.Run("INSERT INTO typo VALUES (1)"), "no such table: typo");
+    const absl::Status status = txn.CommitOrError();
+    EXPECT_TRUE(absl::IsFailedPrecondition(status)) << status;
+    return status.ToString();
+  };
+  EXPECT_THAT(commit("INSERT INTO t VALUES (1)"), HasSubstr("no such table"));
+  EXPECT_EQ(Rows(), "0");
+  EXPECT_THAT(commit("INSERT INTO t VALUES (1); COMMIT"),
+              HasSubstr("may have committed changes"));
+  EXPECT_THAT(resource.committed(), IsEmpty());
+  EXPECT_EQ(all.Counters().aborts, 2U);
+}
+
+// A process's first commit on SQLite has no span, so its row lasts a minute.
+TEST_F(SqliteDatabaseTest, ALaterProcessNeverCallsACommitAborted) {
+  const TxnId id = Commit("w").id;
+  ASSERT_EQ(all.Recover(), absl::OkStatus());
+  Databases later({sqlite.get(), &files}, {absl::InfiniteDuration()});
+  syncs = 0;
+  EXPECT_EQ(later.OutcomeOf(id).value(), Decision::kCommit);
+  EXPECT_EQ(syncs, 0) << "a write could replace a row that expires meanwhile";
+
+  db.Run("UPDATE trivet_decision SET finished = finished - 61");
+  ASSERT_EQ(later.Recover(), absl::OkStatus());
+  const absl::Status status = later.OutcomeOf(id).status();
+  EXPECT_TRUE(absl::IsFailedPrecondition(status)) << status;
+  EXPECT_THAT(status.ToString(), HasSubstr("cannot tell the outcome"));
+  EXPECT_THAT(sqlite->ReadDecisions(&id).value(), IsEmpty());
+}
+
+TEST_F(SqliteDatabaseTest, AnOutcomeIsOpenWhileRecoveryWaitsForItsBranch) {
+  Databases later({sqlite.get(), &files},
+                  {absl::InfiniteDuration(), absl::Hours(1)});
+  ASSERT_EQ(later.Recover(), absl::OkStatus());
+  syncs_to_fail = 100;
+  const TxnId id = Commit("w").id;
+  syncs_to_fail = 0;
+  EXPECT_EQ(later.OutcomeOf(id).value(), std::nullopt);
+  // The process that ran the commit knows that no row can have expired.
+  EXPECT_EQ(all.OutcomeOf(id).value(), Decision::kAbort);
+  EXPECT_EQ(later.OutcomeOf(id).value(), Decision::kAbort);
+}
+
 TEST_F(SqliteDatabaseTest, RecoverySkipsItsOwnProcessesCommits) {
   resource.on_prepared = [&] { EXPECT_EQ(all.Recover(), absl::OkStatus()); };
   EXPECT_EQ(Commit("w").decision, Decision::kCommit);

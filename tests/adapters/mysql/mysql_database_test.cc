@@ -296,13 +296,29 @@ TEST_P(MysqlDatabaseTest, ABranchWithoutItsRowIsRolledBack) {
   ExpectMoved(0);
 }
 
-// The manual says so: the caller must check each statement.
-TEST_P(MysqlDatabaseTest, AFailedStatementUndoesOnlyItself) {
+TEST_P(MysqlDatabaseTest, AFailedStatementFailsTheCommit) {
   Bank bank(*this);
   const auto fail = [&] {
     EXPECT_EQ(bank.my.Run("INSERT INTO account VALUES (1, 0)"), "error 1062");
   };
-  EXPECT_EQ(bank.Move(kBranch, fail).value().decision, Decision::kCommit);
+  const auto fail_and_go_on = [&] {
+    fail();
+    EXPECT_EQ(bank.my.Run("SELECT money FROM account"), "1");
+  };
+  for (const MysqlRole role : {kBranch, kCommitPoint}) {
+    for (const Outcome& outcome : {bank.Move(role, fail).value(),
+                                   bank.Move(role, fail_and_go_on).value()}) {
+      EXPECT_TRUE(absl::IsFailedPrecondition(outcome.ToStatus()));
+      EXPECT_THAT(outcome.reason, HasSubstr("plicate entry"));
+      EXPECT_THAT(outcome.reason, HasSubstr("INSERT IGNORE"));
+    }
+  }
+  ExpectMoved(0);
+
+  // Neither a warning nor an error from before Begin counts.
+  fail();
+  const auto warn = [&] { bank.my.Must("INSERT IGNORE account VALUE (1, 0)"); };
+  EXPECT_EQ(bank.Move(kBranch, warn).value().decision, Decision::kCommit);
   ExpectMoved(1);
 }
 
@@ -412,7 +428,10 @@ TEST_P(MysqlDatabaseTest, ChangesThatCannotRollBackAreReported) {
         bank.Move(role,
                   [&] {
                     bank.my.Must("INSERT INTO log VALUES (1)");
-                    bank.pg.Run("SELECT 1 / 0");
+                    // This fails only when the commit has begun.
+                    bank.pg.Run(
+                        "CREATE TABLE seat (n int UNIQUE INITIALLY DEFERRED); "
+                        "INSERT INTO seat VALUES (1), (1)");
                   })
             .value();
     EXPECT_THAT(outcome.reason, HasSubstr("1196"));

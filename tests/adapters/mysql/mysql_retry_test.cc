@@ -118,6 +118,37 @@ TEST_P(MysqlRetryTest, AStatementThatMustBePreparedAgainIsRetried) {
   EXPECT_EQ(root.Run("SELECT money FROM account"), "1");
 }
 
+TEST_P(MysqlRetryTest, AnIgnoredLockTimeoutIsRetried) {
+  int tries = 0;
+  const auto fail_once = [&](Link* taken) {
+    if (++tries == 1)
+      taken->Run("SIGNAL SQLSTATE 'HY000' SET MYSQL_ERRNO = 1205")
+          .IgnoreError();
+    return taken->Read();
+  };
+  EXPECT_EQ(Add(fail_once), absl::OkStatus());
+  EXPECT_EQ(tries, 2);
+  EXPECT_EQ(root.Run("SELECT money FROM account"), "1");
+}
+
+// The second statement fails only when its rows are read.
+TEST_P(MysqlRetryTest, APreparedStatementsUncheckedErrorCommitsNothing) {
+  for (const std::string sql :
+       {"SELECT * FROM typo",
+        "SELECT (SELECT 1 UNION SELECT money + 1) FROM account"}) {
+    const absl::Status status = Add([&](Link* taken) {
+      MYSQL_STMT* const statement = mysql_stmt_init(taken->raw);
+      EXPECT_TRUE(mysql_stmt_prepare(statement, sql.data(), sql.size()) != 0 ||
+                  mysql_stmt_execute(statement) != 0 ||
+                  mysql_stmt_store_result(statement) != 0);
+      mysql_stmt_close(statement);
+      return taken->Read();
+    });
+    EXPECT_TRUE(absl::IsFailedPrecondition(status)) << sql << ": " << status;
+  }
+  EXPECT_EQ(root.Run("SELECT money FROM account"), "0");
+}
+
 TEST_P(MysqlRetryTest, AUsersResourceLimitIsAnOutage) {
   root.Must(
       "CREATE USER limited IDENTIFIED BY 'secret' WITH MAX_UPDATES_PER_HOUR 1; "

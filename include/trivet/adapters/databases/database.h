@@ -98,6 +98,12 @@ class TRIVET_EXPORT DatabaseBranch {
   //   kFailedPrecondition  The function has committed changes by itself, so it
   //                        must not run again.
   virtual absl::Status InspectAfterFunction() { return absl::OkStatus(); }
+
+  // Returns the error of the first of the caller's statements that has failed.
+  // Every commit calls this method first, and rolls back after an error. It
+  // must not wait for the server. Return kAborted for a conflict and
+  // kUnavailable for an outage, so that the transaction is run again.
+  virtual absl::Status CheckStatements() { return absl::OkStatus(); }
 };
 
 // The operations that recovery needs from a database. They use the Database's

@@ -131,18 +131,18 @@ class TRIVET_EXPORT Databases {
 
   // Returns the decision of a transaction whose commit had an unknown outcome.
   // If the transaction has not committed, this call aborts it. Returns nullopt
-  // while the transaction's commit point is unreachable.
+  // while the transaction's commit point is unreachable, or while the outcome
+  // depends on a prepared branch that recovery will soon finish.
   //
-  // Call it within a month of the commit. Do not call it for a transaction
-  // whose outcome was known. The row with that transaction's decision may
-  // already be deleted, and a commit may be reported as an abort. Errors:
+  // A commit with an unknown outcome stays on record for a month. Any other
+  // decision may be deleted after a minute, and the call then fails. Errors:
   //   kInvalidArgument     The commit point is not one of these databases.
   //   kUnauthenticated     The password is rejected. Ask again later.
   //   kNotFound            Commit has already reported the decision.
   //   kFailedPrecondition  The outcome cannot be determined. The decision is in
   //                        another schema or in another copy of the SQLite
-  //                        file, or the decision table has lost the rows from
-  //                        the time of the transaction.
+  //                        file, or the decision table has no rows from the
+  //                        time of the transaction.
   absl::StatusOr<std::optional<Decision>> OutcomeOf(const TxnId& id);
 
   // Runs recovery once, on this thread. Returns what Health then returns.
@@ -220,6 +220,10 @@ class TRIVET_EXPORT DatabaseTransaction {
   //                        back. Run it again.
   //   kFailedPrecondition  The transaction was refused, for example by a
   //                        constraint, and was rolled back.
+  // If one of your statements has failed, the transaction is rolled back with
+  // one of the last two codes. On SQLite, that needs the help of
+  // SqliteDatabase::StatusOfStatement.
+  //
   // CommitOrError also returns the errors that are listed for Commit. Each of
   // those errors means that the transaction has been rolled back.
   absl::Status CommitOrError();

@@ -190,10 +190,11 @@ struct TRIVET_EXPORT TransactionRunner {
 //
 // If a step fails with kAborted or kUnavailable, the call rolls back, pauses
 // and starts again. So `work` must change nothing outside the transaction.
-// Convert each statement's error with your database's StatusOfStatement. An
-// exception rolls the transaction back, and propagates. An attempt that may
-// have committed is never repeated. If a migration has made a prepared
-// statement stale, the call discards that connection, and starts again.
+// Convert each statement's error with your database's StatusOfStatement. Such
+// an error fails the attempt even if `work` returns OK. An exception rolls the
+// transaction back, and propagates. An attempt that may have committed is never
+// repeated. If a migration has made a prepared statement stale, the call
+// discards that connection, and starts again.
 //
 // No retry begins after `timeout`, but an attempt that ends after the timeout
 // still commits. Neither the timeout nor a cancellation interrupts a running

@@ -4,9 +4,8 @@
 // take part in a DatabaseTransaction. See trivet/adapters/databases/databases.h
 // and src/manual/stores/mysql.md.
 //
-// Check the result of each of your statements. A failed statement does not
-// abort the transaction, so Commit would still commit the other statements.
-// Only InnoDB tables roll back.
+// If one of your statements fails, the transaction's commit fails too. Only
+// InnoDB tables roll back.
 //
 // trivet closes your connection if the server does not answer one of trivet's
 // statements within MysqlOptions.answer_timeout. It also closes your connection

@@ -71,6 +71,9 @@ class TRIVET_EXPORT SqliteDatabase : public Database {
   //   kAborted             A conflict or a timeout. A retry may succeed.
   //   kUnavailable         An outage. A retry needs another connection.
   //   kFailedPrecondition  Any other error.
+  // An error also fails the commit of the connection's transaction. Pass every
+  // result to this function, because otherwise the commit sees only the result
+  // of your last call on the connection.
   static absl::Status StatusOfStatement(sqlite3* connection, int code);
 
   // Whether `connection` is open and has no transaction. Does no I/O.

@@ -21,6 +21,7 @@
 #include "src/adapters/postgres/postgres_query.h"
 #include "src/adapters/postgres/postgres_waits.h"
 #include "src/databases/retry_cause.h"
+#include "src/databases/statement_watch.h"
 #include "src/internal/quoted.h"
 #include "src/internal/random.h"
 #include "src/internal/sql_state.h"
@@ -71,12 +72,15 @@ constexpr char kDivisionByZero[] = "22012";
 constexpr char kNoTransaction[] = "25P01";
 constexpr char kIdleTooLong[] = "25P03";
 
+RetryCause ConflictOfSqlState(const std::string& sqlstate) {
+  if (sqlstate == "40001") return RetryCause::kSerializationFailure;
+  if (sqlstate == "40P01") return RetryCause::kDeadlock;
+  return sqlstate == "55P03" ? RetryCause::kLockTimeout : RetryCause::kNone;
+}
+
 absl::Status StatementError(const QueryReply& reply) {
   if (reply.sqlstate.empty()) return reply.status;
-  RetryCause cause = RetryCause::kNone;
-  if (reply.sqlstate == "40001") cause = RetryCause::kSerializationFailure;
-  if (reply.sqlstate == "40P01") cause = RetryCause::kDeadlock;
-  if (reply.sqlstate == "55P03") cause = RetryCause::kLockTimeout;
+  RetryCause cause = ConflictOfSqlState(reply.sqlstate);
   // Class 53 means insufficient resources, and class 57 an operator's
   // intervention.
   if (absl::StartsWith(reply.sqlstate, "53") ||
@@ -140,6 +144,17 @@ class PostgresBranch final : public DatabaseBranch {
         "the connection was closed, because a migration has changed the "
         "columns of one of its prepared statements; behind a pooler that keeps "
         "prepared statements, renew the pooler's connections too");
+  }
+
+  // The server would reject the commit of a failed transaction too, but without
+  // telling whether a retry may succeed.
+  absl::Status CheckStatements() override {
+    const absl::Status& error = watch_.error();
+    if (PQtransactionStatus(query_.connection()) != PQTRANS_INERROR)
+      return rejected_calls_.FirstError();
+    return absl::IsAborted(error)
+               ? WithRetryCause(error, ConflictOfSqlState(watch_.sqlstate()))
+               : error;
   }
 
   // Only the role that prepares a branch may finish it, and SET LOCAL ROLE ends
@@ -413,6 +428,7 @@ class PostgresBranch final : public DatabaseBranch {
   const std::string limit_waits_;
   PostgresQuery query_;
   PostgresResultWatch watch_;
+  StatementWatch rejected_calls_{query_.connection()};
   PostgresBranchLimits::Kept guess_;
   std::string unplanned_;  // The latest request of SendChecked, as text.
   TxnId id_;

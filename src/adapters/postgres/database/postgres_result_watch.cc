@@ -8,6 +8,10 @@
 
 #include <string_view>
 
+#include "absl/status/status.h"
+#include "src/adapters/postgres/postgres_result.h"
+#include "trivet/adapters/postgres/postgres_database.h"
+
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
@@ -60,9 +64,14 @@ void PostgresResultWatch::OnResult(PGresult* result) {
   if (PQresultStatus(result) == PGRES_FATAL_ERROR) {
     may_have_ended_ = true;
     has_seen_stale_plan_ |= IsStalePlan(result);
+    if (error_.ok()) {
+      error_ = PostgresDatabase::StatusOfStatement(connection_, result);
+      sqlstate_ = SqlStateOf(result);
+    }
   } else if (tag == "ROLLBACK") {
     // A COMMIT in a failed transaction also has this tag.
     may_have_ended_ = true;
+    error_ = absl::OkStatus();
   } else if (tag == "COMMIT" || tag == "PREPARE TRANSACTION") {
     has_seen_commit_tag_ = true;
   } else if (!tag.empty()) {

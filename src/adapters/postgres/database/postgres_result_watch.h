@@ -18,6 +18,9 @@
 #include <libpq-events.h>
 #include <libpq-fe.h>
 
+#include <string>
+
+#include "absl/status/status.h"
 #include "trivet/config.h"
 
 namespace trivet {
@@ -41,11 +44,18 @@ class PostgresResultWatch {
   // columns. It fails in the same way until its session ends.
   bool has_seen_stale_plan() const { return has_seen_stale_plan_; }
 
+  // The first error since the last ROLLBACK, which may have been to a
+  // savepoint, and that error's SQLSTATE.
+  const absl::Status& error() const { return error_; }
+  const std::string& sqlstate() const { return sqlstate_; }
+
  private:
   static int OnEvent(PGEventId event, void* details, void* unused);
   void OnResult(PGresult* result);
 
   PGconn* const connection_;
+  absl::Status error_;
+  std::string sqlstate_;
   bool has_seen_commit_tag_ = false;
   bool has_seen_stale_plan_ = false;
   // Whether there was a ROLLBACK or an error, and whether a later statement has

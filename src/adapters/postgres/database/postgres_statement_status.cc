@@ -9,6 +9,7 @@
 #include "absl/status/status.h"
 #include "absl/strings/match.h"
 #include "src/adapters/postgres/postgres_result.h"
+#include "src/databases/statement_watch.h"
 #include "src/internal/sql_state.h"
 #include "trivet/adapters/postgres/postgres_database.h"
 
@@ -27,12 +28,18 @@ absl::Status PostgresDatabase::StatusOfStatement(const PGconn* connection,
                                 : internal::StatusOf(result).message());
   if (PQstatus(connection) != CONNECTION_OK)
     return absl::UnavailableError(message);
-  // Without an SQLSTATE, libpq itself has rejected the call. With 08P01, the
-  // parameters do not match the statement. A pooler uses that code for an
-  // outage too, but its error names no source function.
-  if (sqlstate.empty() ||
-      (sqlstate == "08P01" &&
-       PQresultErrorField(result, PG_DIAG_SOURCE_FUNCTION) != nullptr))
+  // Without an SQLSTATE, libpq itself has rejected the call. The server knows
+  // nothing of that error, and would commit the other statements.
+  if (sqlstate.empty()) {
+    absl::Status error = absl::FailedPreconditionError(message);
+    if (kind != PGRES_PIPELINE_ABORTED)
+      internal::StatementWatch::Note(connection, error);
+    return error;
+  }
+  // With 08P01, the parameters do not match the statement. A pooler uses that
+  // code for an outage too, but its error names no source function.
+  if (sqlstate == "08P01" &&
+      PQresultErrorField(result, PG_DIAG_SOURCE_FUNCTION) != nullptr)
     return absl::FailedPreconditionError(message);
   return ErrorOfSqlState(sqlstate, message);
 }

@@ -28,6 +28,7 @@
 #include "src/databases/decisions.h"
 #include "src/databases/retry_cause.h"
 #include "src/databases/row_retention.h"
+#include "src/databases/statement_watch.h"
 #include "src/internal/fork_generation.h"
 #include "src/internal/mutex.h"
 #include "src/internal/quoted.h"
@@ -175,6 +176,15 @@ class SqliteBranch final : public DatabaseBranch {
     return has_disk_failed ? absl::OkStatus() : CommittedByFunction();
   }
 
+  // SQLite keeps only the result of the latest call, and has no hook for the
+  // errors of one connection; see src/databases/DESIGN.md.
+  absl::Status CheckStatements() override {
+    // This call passes the latest error to `watch_`.
+    SqliteDatabase::StatusOfStatement(connection_, sqlite3_errcode(connection_))
+        .IgnoreError();
+    return watch_.FirstError();
+  }
+
   absl::Status CommitWithDecision(const TxnId& id,
                                   const std::string& parts) override {
     // The savepoint is gone if a statement has ended Begin's transaction.
@@ -213,6 +223,7 @@ class SqliteBranch final : public DatabaseBranch {
 
   sqlite3* const connection_;
   DeferredSql* const deferred_;
+  StatementWatch watch_{connection_};
   unsigned data_version_ = 0;
 };
 
@@ -488,12 +499,14 @@ absl::Status SqliteDatabase::StatusOfStatement(sqlite3* connection, int code) {
   code &= 0xff;
   if (code == SQLITE_OK || code == SQLITE_ROW || code == SQLITE_DONE)
     return absl::OkStatus();
-  const char* const message = sqlite3_errmsg(connection);
+  absl::StatusCode kind = absl::StatusCode::kFailedPrecondition;
   if (code == SQLITE_BUSY || code == SQLITE_LOCKED || code == SQLITE_PROTOCOL)
-    return absl::AbortedError(message);
+    kind = absl::StatusCode::kAborted;
   if (code == SQLITE_IOERR || code == SQLITE_FULL || code == SQLITE_NOMEM)
-    return absl::UnavailableError(message);
-  return absl::FailedPreconditionError(message);
+    kind = absl::StatusCode::kUnavailable;
+  absl::Status error(kind, sqlite3_errmsg(connection));
+  internal::StatementWatch::Note(connection, error);
+  return error;
 }
 
 bool SqliteDatabase::IsIdleConnection(sqlite3* connection) {

@@ -130,6 +130,40 @@ TEST_F(DatabaseRetryTest, ARollbackIsNotTakenForACommit) {
   ExpectMoved(3);
 }
 
+TEST_F(DatabaseRetryTest, AnIgnoredErrorCommitsNothing) {
+  // libpq rejects this call by itself, so the server's transaction goes on.
+  absl::Status status = Move([](PGconn*, PGconn* in_west) {
+    PGresult* const result =
+        PQexecParams(in_west, "SELECT", /*nParams=*/-1, {}, {}, {}, {}, 0);
+    PostgresDatabase::StatusOfStatement(in_west, result).IgnoreError();
+    PQclear(result);
+    return RunStatement(in_west, "SELECT");
+  });
+  EXPECT_TRUE(absl::IsFailedPrecondition(status)) << status;
+  EXPECT_THAT(status.ToString(), HasSubstr("number of parameters"));
+
+  status = Move([](PGconn* in_east, PGconn*) {
+    PQclear(PQexec(in_east, "SELECT 1 / 0"));
+    PQclear(PQexec(in_east, "SELECT"));
+    return absl::OkStatus();
+  });
+  EXPECT_TRUE(absl::IsFailedPrecondition(status)) << status;
+  EXPECT_THAT(status.ToString(), HasSubstr("division by zero"));
+  ExpectMoved(0);
+}
+
+TEST_F(DatabaseRetryTest, AnIgnoredConflictIsRetriedUnlessASavepointUndoesIt) {
+  const auto then = [this](PGconn*, PGconn* in_west) {
+    PQclear(PQexec(in_west, "SAVEPOINT a; SELECT 1 / 0"));
+    PQclear(PQexec(in_west, "ROLLBACK TO a"));
+    if (tries == 1) PQclear(PQexec(in_west, kConflict));
+    return absl::OkStatus();
+  };
+  EXPECT_EQ(Move(then), absl::OkStatus());
+  EXPECT_EQ(tries, 2);
+  ExpectMoved(1);
+}
+
 TEST_F(DatabaseRetryTest, AConnectionWithAStalePlanIsReplaced) {
   Migrate(/*connections=*/20);
   const auto read = [](PGconn*, PGconn* in_west) {
