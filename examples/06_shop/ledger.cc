@@ -47,19 +47,21 @@ absl::StatusOr<std::string> Reserve(SqlSession& sql, const std::string& work) {
     const auto rows =
         sql.Run("SELECT amount, held FROM item WHERE name = $1", change);
     if (rows.empty()) return absl::InternalError("the ledger lacks " + item);
-    const int64_t amount = rows[0][0].number;
-    const int64_t left = amount - rows[0][1].number;
+    // If a value is no integer, value() throws, and the branch is undone.
+    const int64_t amount = rows[0][0].number().value();
+    const int64_t left = amount - rows[0][1].number().value();
+    const int64_t wanted = change[1].number().value();
     // Amounts only fall, so this refusal stays true.
-    if (change[1].number > amount) {
+    if (wanted > amount) {
       return absl::FailedPreconditionError(absl::StartsWith(item, "account:")
                                                ? "insufficient funds"
                                                : "out of stock");
     }
     // Those orders may still be cancelled, so this one is tried again.
-    if (change[1].number > left)
+    if (wanted > left)
       return absl::UnavailableError("other orders hold " + item);
     sql.Run("UPDATE item SET held = held + $2 WHERE name = $1", change);
-    absl::StrAppend(&result, " ", item, "=", left - change[1].number);
+    absl::StrAppend(&result, " ", item, "=", left - wanted);
   }
   return result;
 }
@@ -90,11 +92,13 @@ struct Books {
 void ReadLedger(SqlSession& sql, Books& books) {
   for (const auto& row : sql.Run("SELECT * FROM item")) {
     const std::string& item = row[0].text;
-    if (!books.amount.emplace(item, row[1].number).second)
+    const int64_t amount = row[1].number().value();
+    const int64_t held = row[2].number().value();
+    if (!books.amount.emplace(item, amount).second)
       books.faults.push_back(item + " is on two nodes");
-    if (row[1].number < 0) books.faults.push_back(item + " is overdrawn");
-    if (row[2].number != 0) books.faults.push_back(item + " is still held");
-    books.earned[item] = row[3].number;
+    if (amount < 0) books.faults.push_back(item + " is overdrawn");
+    if (held != 0) books.faults.push_back(item + " is still held");
+    books.earned[item] = row[3].number().value();
   }
   for (const auto& row : sql.Run("SELECT * FROM sale"))
     ++books.sales[row[0].text + "\t" + row[1].text];

@@ -26,8 +26,8 @@ namespace internal {
 namespace {
 
 TxnNumber NumberOf(const SqlValue& epoch, const SqlValue& sequence) {
-  return {static_cast<uint64_t>(epoch.number),
-          static_cast<uint64_t>(sequence.number)};
+  return {static_cast<uint64_t>(OwnNumber(epoch)),
+          static_cast<uint64_t>(OwnNumber(sequence))};
 }
 
 std::string RowsOf(const std::vector<TxnNumber>& numbers) {
@@ -60,8 +60,8 @@ bool SqlMarkers::CoverTerm(Epoch epoch) {
   const auto marked =
       Run("SELECT epoch FROM {schema}trivet_term WHERE participant = "
           "{participant}");
-  return epoch == 0 ||
-         (!marked.empty() && static_cast<Epoch>(marked[0][0].number) == epoch);
+  return epoch == 0 || (!marked.empty() &&
+                        static_cast<Epoch>(OwnNumber(marked[0][0])) == epoch);
 }
 
 absl::Status SqlMarkers::BeginTerm(Epoch previous, Epoch epoch,
@@ -79,7 +79,7 @@ std::optional<absl::Time> SqlMarkers::ReadClock() {
       Run("SELECT clock FROM {schema}trivet_term WHERE participant = "
           "{participant}");
   if (rows.empty() || rows[0][0].is_null()) return std::nullopt;
-  return absl::FromUnixSeconds(rows[0][0].number);
+  return absl::FromUnixSeconds(OwnNumber(rows[0][0]));
 }
 
 void SqlMarkers::WriteClock(absl::Time time) {
@@ -131,9 +131,10 @@ std::optional<Tally> SqlMarkers::ReadTally() {
     return std::nullopt;
   }
   const SqlSession::Row& row = rows[0];
-  return Tally{NumberOf(row[0], row[1]),
-               row[2].is_null() ? std::nullopt : std::optional(row[2].number),
-               NumberOf(row[3], row[4]), row[5].text};
+  return Tally{
+      NumberOf(row[0], row[1]),
+      row[2].is_null() ? std::nullopt : std::optional(OwnNumber(row[2])),
+      NumberOf(row[3], row[4]), row[5].text};
 }
 
 // If ReadTally found no row, this never overwrites one. A missing row cannot be
@@ -178,7 +179,7 @@ int64_t SqlMarkers::CountMarkers(TxnNumber first, TxnNumber end,
           (except.empty() ? ""
                           : " AND (epoch, sequence) NOT IN " + RowsOf(except)),
       {first.epoch, first.sequence, end.epoch, end.sequence});
-  return rows.empty() ? 0 : rows[0][0].number;
+  return rows.empty() ? 0 : OwnNumber(rows[0][0]);
 }
 
 bool SqlMarkers::HasMarker(TxnNumber number) {
@@ -195,7 +196,7 @@ std::optional<SqlMarkers::Marker> SqlMarkers::FindMarker(const TxnId& id) {
                                      "AND epoch = $1 AND sequence = $2"),
                         {id.number.epoch, id.number.sequence});
   if (rows.empty()) return std::nullopt;
-  const absl::Duration age = absl::Seconds(rows[0][0].number);
+  const absl::Duration age = absl::Seconds(OwnNumber(rows[0][0]));
   return Marker{age, /*is_of_loss=*/age < -absl::Hours(24 * 365 * 1000)};
 }
 

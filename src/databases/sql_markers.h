@@ -42,6 +42,12 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
+// Reads an integer of trivet's own tables or queries. REQUIRES: the column
+// cannot be NULL, or the caller has checked is_null.
+inline int64_t OwnNumber(const SqlValue& value) {
+  return value.number().value_or(0);
+}
+
 // The parts of the SQL that differ between PostgreSQL and SQLite.
 struct SqlDialect {
   std::string prefix;  // Precedes each table's name.

@@ -15,13 +15,27 @@
 #include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "src/internal/quoted.h"
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
+namespace {
+
+absl::Status CannotReadAs(const char* kind, const SqlValue& value) {
+  if (value.is_null()) {
+    return absl::FailedPreconditionError(absl::StrCat(
+        "NULL is not ", kind, "; check is_null, or use coalesce in SQL"));
+  }
+  return absl::FailedPreconditionError(absl::StrCat(
+      value.type == SqlValue::kBlob ? "a blob" : internal::Quoted(value.text),
+      " is not ", kind, "; read SqlValue::text, or convert the value in SQL"));
+}
+
+}  // namespace
 
 // Sets `text` to the shortest text that parses as `value`, regardless of the
 // locale.
-SqlValue::SqlValue(double value) : type(kReal), real(value) {
+SqlValue::SqlValue(double value) : type(kReal) {
   std::array<char, 32> digits{};
   const auto end =
       std::to_chars(digits.data(), digits.data() + digits.size(), value);
@@ -36,12 +50,21 @@ SqlValue SqlValue::Blob(std::string bytes) {
 
 SqlValue SqlValue::Numeric(std::string digits) {
   SqlValue value(std::move(digits));
-  if (int64_t parsed = 0; absl::SimpleAtoi(value.text, &parsed)) {
+  if (int64_t parsed = 0; absl::SimpleAtoi(value.text, &parsed))
     value.type = kInteger;
-    value.number = parsed;
-    value.real = static_cast<double>(parsed);
-  }
   return value;
+}
+
+absl::StatusOr<int64_t> SqlValue::number() const {
+  if (int64_t parsed = 0; type != kBlob && absl::SimpleAtoi(text, &parsed))
+    return parsed;
+  return CannotReadAs("a 64-bit integer", *this);
+}
+
+absl::StatusOr<double> SqlValue::real() const {
+  if (double parsed = 0; type != kBlob && absl::SimpleAtod(text, &parsed))
+    return parsed;
+  return CannotReadAs("a number", *this);
 }
 
 std::vector<SqlSession::Row> SqlSession::Run(const std::string& sql,

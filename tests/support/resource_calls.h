@@ -92,8 +92,8 @@ inline void ExpectValuesStayValues(SqlSession& sql) {
     for (size_t i = 0; i < row.size(); ++i) {
       EXPECT_EQ(read[0][i].type, row[i].type) << i;
       EXPECT_EQ(read[0][i].text, row[i].text);
-      EXPECT_EQ(read[0][i].number, row[i].number);
-      EXPECT_EQ(read[0][i].real, row[i].real);
+      EXPECT_EQ(read[0][i].number(), row[i].number());
+      EXPECT_EQ(read[0][i].real(), row[i].real());
     }
   }
 }

@@ -223,7 +223,7 @@ TEST_F(ElectedTest, ALeaderRestoresARouteThatAnotherCandidateRemoved) {
 TEST_F(ElectedTest, StatusShowsAPragmaThatHasNoEffect) {
   SqliteResourceOptions hopeful = SqliteAccount();
   hopeful.reserve = [](SqlSession& sql, const std::string& /*work*/) {
-    sql.Run("PRAGMA foreign_keys = 1");
+    sql.Run("PRAGMA foreign_keys = 0");
     return "";
   };
   const Account east = Start("east", hopeful);

@@ -179,6 +179,14 @@ TEST_F(SqliteResourceTest, EnforcesForeignKeysOnRequest) {
       "; PRAGMA foreign_keys = ON; CREATE TABLE IF NOT EXISTS ticket (now "
       "REFERENCES seat (n), later REFERENCES seat (n) DEFERRABLE INITIALLY "
       "DEFERRED)";
+  const absl::Status unset = SqliteResource::Open(path, options).status();
+  EXPECT_TRUE(absl::IsInvalidArgument(unset)) << unset;
+  EXPECT_THAT(unset.ToString(),
+              HasSubstr("\"ticket\" has a foreign key; set "
+                        "SqliteResourceOptions.foreign_keys"));
+  EXPECT_EQ(Query("SELECT name FROM sqlite_master WHERE name = 'ticket'"), "");
+
+  options.foreign_keys = false;
   EXPECT_THAT(SqliteResource::Open(path, options).value()->SafetyWarnings(),
               ::testing::ElementsAre(HasSubstr(
                   "not enforced; use SqliteResourceOptions.foreign_keys")));
@@ -200,6 +208,39 @@ TEST_F(SqliteResourceTest, EnforcesForeignKeysOnRequest) {
   }),
             absl::OkStatus());
   EXPECT_EQ(Query("SELECT count(*) FROM ticket"), "1");
+}
+
+TEST_F(SqliteResourceTest, AForeignKeyFromAMigrationIsNotIgnored) {
+  constexpr char kMigration[] = "CREATE TABLE ticket (n REFERENCES seat (n))";
+  EXPECT_THAT(
+      east->Transact([&](SqlSession& sql) { sql.Run(kMigration); }).ToString(),
+      HasSubstr("has a foreign key"));
+
+  ASSERT_EQ(Query(kMigration), "");
+  EXPECT_EQ(Try("INSERT INTO ticket VALUES (7) RETURNING 1"),
+            "refusal: FOREIGN KEY constraint failed");
+  EXPECT_THAT(SqliteResource::Open(path, Options()).status().ToString(),
+              HasSubstr("has a foreign key"));
+}
+
+TEST_F(SqliteResourceTest, OnlyANumberCanBeReadAsOne) {
+  SqlSession::Row row;
+  ASSERT_EQ(east->Transact([&](SqlSession& sql) {
+    row = sql.Run("SELECT -7, 100.5, '12', NULL, 'ten', x'37', 1e19").at(0);
+  }),
+            absl::OkStatus());
+  std::vector<std::optional<int64_t>> numbers;
+  std::vector<std::optional<double>> reals;
+  for (const SqlValue& value : row) {
+    numbers.emplace_back();
+    reals.emplace_back();
+    if (value.number().ok()) numbers.back() = *value.number();
+    if (value.real().ok()) reals.back() = *value.real();
+  }
+  constexpr auto kError = std::nullopt;
+  EXPECT_THAT(numbers,
+              ElementsAre(-7, kError, 12, kError, kError, kError, kError));
+  EXPECT_THAT(reals, ElementsAre(-7, 100.5, 12, kError, kError, kError, 1e19));
 }
 
 TEST_F(SqliteResourceTest, ValuesStayValues) {

@@ -69,13 +69,20 @@ struct TRIVET_EXPORT SqlValue {
   // Returns whether the value is SQL's NULL.
   bool is_null() const { return type == kNull; }
 
+  // Returns the value as an integer. Fails with kFailedPrecondition unless
+  // `text` is an integer that fits, so NULL, a blob and "100.00" are errors.
+  absl::StatusOr<int64_t> number() const;
+
+  // Returns the double that is nearest to the value. Fails with
+  // kFailedPrecondition for NULL, a blob, or a text that is not a number. A
+  // double rounds decimals, so calculate with money in SQL, or read `text`.
+  absl::StatusOr<double> real() const;
+
   // A PostgreSQL boolean is returned as the integer 0 or 1. A PostgreSQL
-  // numeric is converted by Numeric. Dates, arrays and other types are returned
-  // as kText.
+  // numeric with decimals, a date, an array and any other type are returned as
+  // kText.
   Type type = kNull;
-  std::string text;    // The bytes, or the number as text. Empty for kNull.
-  int64_t number = 0;  // For kInteger.
-  double real = 0;     // For kInteger and kReal.
+  std::string text;  // The bytes, or the number as text. Empty for kNull.
 };
 
 // The open transaction that is passed to your function. It is valid until your

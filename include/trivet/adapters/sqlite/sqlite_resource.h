@@ -24,6 +24,7 @@
 
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 
 #include "absl/status/status.h"
@@ -70,12 +71,16 @@ struct SqliteResourceOptions {
 
   SqliteOptions file = {};
 
-  // If true, foreign keys are checked at the end of each `reserve`, `confirm`,
-  // `cancel` and Transact. They are not checked for `schema`, so that the
-  // statements in `schema` can rebuild a table. PRAGMA foreign_keys has no
-  // effect in your SQL. If your SQL sets the PRAGMA to a value other than this
-  // option, SafetyWarnings returns a warning.
-  bool foreign_keys = false;
+  // Whether foreign keys are enforced. If a table has a foreign key, Open and
+  // Transact fail until you have set this option, because neither value suits
+  // every schema. With true, ON DELETE CASCADE deletes rows, and a `confirm` or
+  // `cancel` that violates a key is retried until the data allows it.
+  //
+  // The keys are checked at the end of each `reserve`, `confirm`, `cancel` and
+  // Transact. They are not checked for `schema`, so that the statements in
+  // `schema` can rebuild a table. PRAGMA foreign_keys has no effect in your
+  // SQL. If your SQL tries to change it, SafetyWarnings returns a warning.
+  std::optional<bool> foreign_keys = std::nullopt;
 };
 
 class TRIVET_EXPORT SqliteResource : public Resource {
@@ -83,7 +88,8 @@ class TRIVET_EXPORT SqliteResource : public Resource {
   // Opens the file in WAL mode, adds trivet's tables and runs the schema. Fails
   // like SqliteLockBackend::Open, or with:
   //   kNotFound         There is no such file, and `create` is not set.
-  //   kInvalidArgument  An option is invalid, or the schema fails.
+  //   kInvalidArgument  An option is invalid, the schema fails, or a table has
+  //                     a foreign key and `foreign_keys` is not set.
   // The resource's destructor completes the queued calls. Do not destroy the
   // resource in one of its callbacks.
   static absl::StatusOr<std::unique_ptr<SqliteResource>> Open(

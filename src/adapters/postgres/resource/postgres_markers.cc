@@ -129,7 +129,7 @@ class PostgresResourceData final : public ResourceData {
                    " FROM ", TablePrefix(schema_),
                    "trivet_participant WHERE name = ",
                    SqlLiteral(participant_))))
-            identity = {row[0].text, static_cast<Epoch>(row[1].number),
+            identity = {row[0].text, static_cast<Epoch>(OwnNumber(row[1])),
                         row[2].text};
           return absl::OkStatus();
         });
@@ -144,8 +144,9 @@ class PostgresResourceData final : public ResourceData {
           for (const auto& row :
                ListGids(sql, BranchName::Prefix(schema_, participant_))) {
             if (const auto name = BranchName::Parse(row[0].text))
-              branches.push_back(
-                  {name->id, absl::Milliseconds(row[1].number), std::nullopt});
+              branches.push_back({name->id,
+                                  absl::Milliseconds(OwnNumber(row[1])),
+                                  std::nullopt});
           }
           return absl::OkStatus();
         });

@@ -89,7 +89,7 @@ class SqliteResourceData final : public ResourceData {
     absl::Status status = Transact(/*may_write=*/false, [&](SqlSession& sql) {
       for (const auto& row :
            sql.Run("SELECT id, epoch FROM trivet_participant"))
-        identity = {row[0].text, static_cast<Epoch>(row[1].number)};
+        identity = {row[0].text, static_cast<Epoch>(OwnNumber(row[1]))};
       return absl::OkStatus();
     });
     if (!status.ok()) return status;
@@ -109,7 +109,7 @@ class SqliteResourceData final : public ResourceData {
         if (!id.ok()) return id.status();
         branches.push_back({*std::move(id), std::nullopt, row[1].text});
         if (!row[2].is_null())
-          branches.back().age = absl::Seconds(row[2].number);
+          branches.back().age = absl::Seconds(OwnNumber(row[2]));
       }
       return absl::OkStatus();
     });

@@ -101,7 +101,8 @@ absl::StatusOr<Resource::Identity> IdentityIn(SqlSession& sql,
   for (const auto& row :
        sql.Run("SELECT name, id, epoch FROM trivet_participant")) {
     if (row[0].text == participant)
-      return Resource::Identity{row[1].text, static_cast<Epoch>(row[2].number)};
+      return Resource::Identity{row[1].text,
+                                static_cast<Epoch>(OwnNumber(row[2]))};
     return absl::DataLossError(
         absl::StrCat("the file belongs to participant ", Quoted(row[0].text),
                      "; give each participant a file of its own, or free this "
@@ -117,7 +118,7 @@ absl::Status CheckEpochIn(SqlSession& sql, Epoch epoch) {
   if (epoch == 0) return NotFenced();
   const auto rows = sql.Run("SELECT epoch FROM trivet_participant");
   const bool is_current =
-      !rows.empty() && static_cast<Epoch>(rows[0][0].number) == epoch;
+      !rows.empty() && static_cast<Epoch>(OwnNumber(rows[0][0])) == epoch;
   return is_current ? absl::OkStatus() : Deposed();
 }
 
@@ -148,14 +149,17 @@ class SqliteResourceImpl final : public SqliteResource {
           if (!status.ok()) return status;
           // The schema script runs with foreign keys off, so a PRAGMA that
           // switches them off needs no warning.
-          status = SqliteStatements(database->handle(), [this](bool is_on) {
-                     if (is_on) NotePragma(is_on);
-                   }).RunScript(options_.schema);
-          if (status.ok() || absl::IsUnavailable(status)) return status;
+          SqliteStatements statements(database->handle(), [this](bool is_on) {
+            if (is_on) NotePragma(is_on);
+          });
+          status = statements.RunScript(options_.schema);
+          SqliteSession sql(&statements);
+          if (status.ok()) return CheckForeignKeysAreChosen(sql);
+          if (absl::IsUnavailable(status)) return status;
           return absl::InvalidArgumentError(
               absl::StrCat("SqliteResourceOptions.schema: ", status.message()));
         },
-        options_.foreign_keys ? "PRAGMA foreign_keys = ON" : nullptr);
+        enforces_foreign_keys() ? "PRAGMA foreign_keys = ON" : nullptr);
     if (worker.ok()) worker_ = *worker;
     return worker.status();
   }
@@ -201,6 +205,8 @@ class SqliteResourceImpl final : public SqliteResource {
     return Await<bool>([&](SqlSession& sql) {
              return Guarded([&]() -> absl::StatusOr<bool> {
                function(sql);
+               absl::Status chosen = CheckForeignKeysAreChosen(sql);
+               if (!chosen.ok()) return chosen;
                return true;
              });
            })
@@ -315,7 +321,7 @@ class SqliteResourceImpl final : public SqliteResource {
     if (has_ignored_pragma_) {
       warnings.push_back(absl::StrCat(
           path_, ": PRAGMA foreign_keys has no effect, so foreign keys are ",
-          options_.foreign_keys ? "" : "not ",
+          enforces_foreign_keys() ? "" : "not ",
           "enforced; use SqliteResourceOptions.foreign_keys"));
     }
     if (worker_->IsForked()) return warnings;
@@ -367,8 +373,26 @@ class SqliteResourceImpl final : public SqliteResource {
     return SqlMarkers(&sql, &SqliteDialect(), marking_for_);
   }
 
+  // While the option is unset, the file has no foreign key, unless another
+  // process has just added one. That key must not be ignored.
+  bool enforces_foreign_keys() const {
+    return options_.foreign_keys.value_or(true);
+  }
+
+  absl::Status CheckForeignKeysAreChosen(SqlSession& sql) const {
+    if (options_.foreign_keys.has_value()) return absl::OkStatus();
+    const auto tables = sql.Run(
+        "SELECT t.name FROM sqlite_master t, pragma_foreign_key_list(t.name) "
+        "WHERE t.type = 'table' LIMIT 1");
+    if (tables.empty()) return sql.status();
+    return absl::InvalidArgumentError(absl::StrCat(
+        path_, ": the table ", Quoted(tables[0][0].text),
+        " has a foreign key; set SqliteResourceOptions.foreign_keys to true to "
+        "enforce it, or to false to ignore it"));
+  }
+
   void NotePragma(bool is_on) {
-    if (is_on != options_.foreign_keys) has_ignored_pragma_ = true;
+    if (is_on != enforces_foreign_keys()) has_ignored_pragma_ = true;
   }
 
   template <typename T>
@@ -527,7 +551,7 @@ class SqliteResourceImpl final : public SqliteResource {
               sql.Run("SELECT CAST(strftime('%s', 'now') AS INTEGER)");
           if (now.empty()) return false;
           const absl::Time cutoff = expiry_.Cutoff(
-              absl::FromUnixSeconds(now[0][0].number),
+              absl::FromUnixSeconds(OwnNumber(now[0][0])),
               ExpiryClock::Steady::now(), markers ? &*markers : nullptr);
           sql.Run(
               "DELETE FROM trivet_request WHERE key IN (SELECT key FROM "
@@ -535,7 +559,7 @@ class SqliteResourceImpl final : public SqliteResource {
               {absl::ToUnixSeconds(cutoff), kKeysPerSweep});
           const auto deleted = sql.Run("SELECT changes()");
           const bool has_keys =
-              !deleted.empty() && deleted[0][0].number == kKeysPerSweep;
+              !deleted.empty() && OwnNumber(deleted[0][0]) == kKeysPerSweep;
           const bool has_markers = markers && markers->DeleteExpired(cutoff);
           if (sql.status().ok() && (has_keys || has_markers)) Sweep(epoch);
           return true;

@@ -30,9 +30,13 @@ int BindValue(sqlite3_stmt* statement, int index, const SqlValue& value) {
   const std::string& bytes = value.text;
   switch (value.type) {
     case SqlValue::kInteger:
-      return sqlite3_bind_int64(statement, index, value.number);
+      if (const auto number = value.number(); number.ok())
+        return sqlite3_bind_int64(statement, index, *number);
+      [[fallthrough]];
     case SqlValue::kReal:
-      return sqlite3_bind_double(statement, index, value.real);
+      if (const auto real = value.real(); real.ok())
+        return sqlite3_bind_double(statement, index, *real);
+      [[fallthrough]];
     case SqlValue::kText:
       return sqlite3_bind_text64(statement, index, bytes.data(), bytes.size(),
                                  SQLITE_STATIC, SQLITE_UTF8);

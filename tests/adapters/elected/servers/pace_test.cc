@@ -487,7 +487,7 @@ TEST_P(PaceTest, RunForOneRowReturnsTheRowOrSaysWhyNot) {
     const auto run = [&](const std::string& rest) {
       return sql.RunForOneRow("SELECT id FROM account " + rest, {2});
     };
-    EXPECT_EQ(run("WHERE id = $1").value().at(0).number, 2);
+    EXPECT_EQ(run("WHERE id = $1").value().at(0).number().value(), 2);
     EXPECT_TRUE(absl::IsNotFound(run("WHERE id = -1 * $1").status()));
     EXPECT_THAT(run("WHERE id <> $1").status().ToString(), HasSubstr("2 rows"));
     EXPECT_EQ(sql.status(), absl::OkStatus());
