@@ -3,9 +3,13 @@
 // PostgresResource: a Resource in PostgreSQL, for which you supply one function
 // that runs ordinary SQL.
 //
-// For each branch, the resource runs your function in a transaction at READ
-// COMMITTED, and then prepares that transaction. The prepared transaction keeps
-// its row locks until the coordinator's decision arrives.
+// For each branch, the resource runs your function in a transaction, and then
+// prepares that transaction. The prepared transaction keeps its row locks until
+// the coordinator's decision arrives.
+//
+// The transaction has the isolation level that default_transaction_isolation
+// names at Open, and your function cannot change that level. At PostgreSQL's
+// default, READ COMMITTED, read a row with FOR UPDATE if you will write it.
 //
 // The class implements fencing, identity, markers and idempotency keys; see
 // Resource and src/manual/transactions/across-services.md.
@@ -42,10 +46,11 @@ struct PostgresResourceOptions {
   // How many branches run your function at once, 1 to 256. With 1, all
   // participants run their branches in the same order, which the coordinator
   // sets. The branches then lock rows in that order, which avoids deadlocks
-  // between participants. Raise the value for a distant server or slow SQL. The
-  // resource opens up to 2 * `connections` + 2 connections in total. The
-  // connections beyond `connections` commit or roll back prepared branches, and
-  // monitor the branches' waits for locks.
+  // between participants. A branch still begins before the previous branch has
+  // committed, so the value 1 does not isolate them. Raise the value for a
+  // distant server or slow SQL. The resource opens up to 2 * `connections` + 2
+  // connections in total. The connections beyond `connections` commit or roll
+  // back prepared branches, and monitor the branches' waits for locks.
   int connections = 1;
 
   // A wait for a locked row fails after a random time between half of
@@ -73,8 +78,8 @@ class TRIVET_EXPORT PostgresResource : public Resource {
   // Connects, and creates trivet's tables in `server.schema` if they are
   // missing. Blocks. Returns the error of connecting, or:
   //   kInvalidArgument     `work` is empty, or an option is invalid.
-  //   kFailedPrecondition  The server cannot prepare transactions, or is behind
-  //                        a pooler.
+  //   kFailedPrecondition  The server cannot prepare transactions, is behind a
+  //                        pooler, or has the default level REPEATABLE READ.
   // The resource's destructor waits for running calls and drops the queued
   // ones. Do not destroy the resource in one of its callbacks.
   static absl::StatusOr<std::unique_ptr<PostgresResource>> Open(

@@ -19,12 +19,38 @@ namespace {
 // these locks show whether a branch with the same id or request key is
 // prepared. The rows are read by a later statement, whose snapshot includes a
 // commit that has just released a lock.
-constexpr char kLockId[] = R"sql(
-SELECT set_config('lock_timeout', $2, true), set_config('statement_timeout', $3, true),
-  set_config('trivet.has_id', pg_try_advisory_xact_lock(hashtextextended($4, 0))::text, true))sql";
-constexpr char kLockKey[] = R"sql(,
-  set_config('trivet.has_key', pg_try_advisory_xact_lock(
-    hashtextextended('$0' || $1 || encode($5, 'hex'), 1))::text, true))sql";
+constexpr char kLockOfId[] = "hashtextextended($4, 0)";
+constexpr char kLockOfKey[] =
+    "hashtextextended('$0' || $1 || encode($5, 'hex'), 1)";
+
+std::string LockBranchSql(bool has_key) {
+  const auto take = [](const char* setting, const char* lock) {
+    return absl::StrCat(", set_config('", setting,
+                        "', pg_try_advisory_xact_lock(", lock,
+                        ")::text, true)");
+  };
+  return absl::StrCat(
+      "SELECT set_config('lock_timeout', $2, true), "
+      "set_config('statement_timeout', $3, true)",
+      take("trivet.has_id", kLockOfId),
+      has_key ? take("trivet.has_key", kLockOfKey) : "");
+}
+
+// A serializable transaction takes its snapshot before its first lock, so it
+// could miss a key that has just committed. Its reads of trivet's tables would
+// also conflict with unrelated branches. So the branch reads them in an earlier
+// transaction, and the session holds the locks between the two.
+std::string SerializeBranchSql(bool has_key) {
+  const auto for_session = [has_key](const char* function) {
+    return absl::StrCat(
+        "SELECT ", function, "(", kLockOfId, ")",
+        has_key ? absl::StrCat(", ", function, "(", kLockOfKey, ")") : "");
+  };
+  return absl::StrCat(for_session("pg_advisory_lock"),
+                      "; COMMIT; BEGIN ISOLATION LEVEL SERIALIZABLE; ",
+                      LockBranchSql(has_key), "; ",
+                      for_session("pg_advisory_unlock"));
+}
 
 constexpr char kReadIsPast[] = R"sql(
   EXISTS (SELECT FROM $0.trivet_marker WHERE participant = $1 AND coordinator = $2
@@ -54,7 +80,9 @@ class Plans {
     const std::string suffix =
         absl::StrCat(has_markers ? "_marked" : "", has_key ? "_keyed" : "");
     plans_.lock = Make("trivet_lock" + suffix, "text, text, text, bytea",
-                       absl::StrCat(kLockId, has_key ? kLockKey : ""));
+                       LockBranchSql(has_key));
+    plans_.serialize =
+        strings_.emplace_back(SerializeBranchSql(has_key)).c_str();
     plans_.read =
         Make("trivet_read" + suffix, "text, bigint, bigint, bytea",
              absl::StrCat("SELECT current_setting('trivet.has_id') = 'true', ",

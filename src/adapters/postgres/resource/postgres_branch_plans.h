@@ -29,6 +29,10 @@ struct PostgresBranchPlans {
   PostgresPlan read;
   // The parameters are those of `read`, followed by the payload and the result.
   PostgresPlan store;
+  // Continues a branch in a new, serializable transaction, without ever
+  // releasing the locks of `lock`. It is text for
+  // PostgresFencedConnection::Sql, with the parameters of `lock`.
+  const char* serialize;
 };
 
 // The last four columns exist only if the branch has a request key.

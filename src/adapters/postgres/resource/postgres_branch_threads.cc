@@ -62,7 +62,7 @@ PostgresBranchThreads::~PostgresBranchThreads() {
 }
 
 absl::Status PostgresBranchThreads::Start() {
-  absl::Status status = PostgresFencedConnection(&server_).CreateTables();
+  absl::Status status = PostgresFencedConnection(&server_).SetUp();
   if (status.ok()) status = watch_.Start();
   for (int i = 0; i <= 2 * options_.connections && status.ok(); ++i) {
     Worker* const worker = &workers_.emplace_back();

@@ -45,9 +45,13 @@ SET default_transaction_isolation = 'read committed';
 SET client_min_messages = warning;
 SELECT pg_backend_pid(), current_setting('max_prepared_transactions'))sql";
 
-constexpr char kHasResourceTables[] =
-    "SELECT to_regclass('$0.trivet_participant') IS NOT NULL "
-    "AND to_regclass('$0.trivet_request') IS NOT NULL";
+// Returns whether the tables exist, and the isolation level that
+// kSessionSettings has overridden.
+constexpr char kDescribeDatabase[] = R"sql(
+SET LOCAL default_transaction_isolation TO DEFAULT;
+SELECT to_regclass('$0.trivet_participant') IS NOT NULL
+    AND to_regclass('$0.trivet_request') IS NOT NULL,
+  current_setting('default_transaction_isolation'))sql";
 
 constexpr char kCreateResourceTables[] = R"sql(
 SELECT pg_advisory_xact_lock(hashtext('trivet_request'));
@@ -131,12 +135,23 @@ std::string SettingsSql() {
 
 }  // namespace
 
-absl::Status PostgresFencedConnection::CreateTables() {
+absl::Status PostgresFencedConnection::SetUp() {
   const QueryReply found =
       connection_.Run(/*is_durable=*/false, [this](PostgresQuery*, bool) {
-        return Continue(Sql(kHasResourceTables, ""));
+        return Continue(Sql(kDescribeDatabase, ""));
       });
-  if (!found.status.ok() || found.Value(0) == "t") return found.status;
+  if (!found.status.ok()) return found.status;
+  // Neither level is safe for every function: READ COMMITTED can lose updates,
+  // and REPEATABLE READ misses the rows that a lock's last holder has added.
+  if (found.Value(1) == "repeatable read") {
+    return absl::FailedPreconditionError(
+        server_->target.name +
+        ": default_transaction_isolation is 'repeatable read', which "
+        "PostgresResource does not support; set it to 'serializable' or 'read "
+        "committed' for this user, with ALTER ROLE");
+  }
+  server_->is_serializable = found.Value(1) == "serializable";
+  if (found.Value(0) == "t") return absl::OkStatus();
   // The marker tables are created now too, so that `trivet txn accept` can
   // audit a new database at once.
   return Continue(Sql(kCreateResourceTables, "") + ";" +

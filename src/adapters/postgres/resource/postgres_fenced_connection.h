@@ -74,6 +74,12 @@ struct PostgresServerState {
 
   const PostgresTarget target;
 
+  // Whether the database's default isolation level is SERIALIZABLE. Only the
+  // user's function runs at that level. trivet's own transactions need READ
+  // COMMITTED, because each statement must see the latest commits. SetUp sets
+  // this field before any thread starts.
+  bool is_serializable = false;
+
   // The server processes of lost connections. Such a process may still be
   // running its last statement, and a late PREPARE or ROLLBACK would affect a
   // retry of the same branch. So no call begins until these processes have
@@ -105,8 +111,9 @@ class PostgresFencedConnection {
 
   // Each of these four methods must be called on a new object. `waivers` is
   // null if the participant keeps no markers (the rows that record its commits,
-  // for audits).
-  absl::Status CreateTables();
+  // for audits). SetUp reads the default isolation level, and creates the
+  // missing tables.
+  absl::Status SetUp();
   absl::StatusOr<Resource::Identity> Identify(const std::string& participant);
   absl::StatusOr<PostgresTerm> Fence(const std::string& participant,
                                      Epoch epoch,

@@ -5,6 +5,7 @@
 #include <libpq-fe.h>
 
 #include <algorithm>
+#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <map>
@@ -51,6 +52,7 @@ namespace {
 constexpr size_t kGidSizeMax = 199;
 constexpr char kLockNotAvailable[] = "55P03";
 constexpr char kDeadlockDetected[] = "40P01";
+constexpr char kSerializationFailure[] = "40001";
 constexpr char kNoSuchBranch[] = "42704";
 // After a dump is restored into another database of the same server, the branch
 // may still be prepared in the old database.
@@ -62,7 +64,8 @@ constexpr char kOutOfSharedMemory[] = "53200";
 // A conflict with another transaction must not count as a failure of the
 // resource, because the participant would resign over one locked row.
 Vote VoteAfterError(const absl::Status& error, const std::string& sqlstate) {
-  if (sqlstate == kLockNotAvailable || sqlstate == kDeadlockDetected)
+  if (sqlstate == kLockNotAvailable || sqlstate == kDeadlockDetected ||
+      sqlstate == kSerializationFailure)
     return VoteAgainst(Vote::kConflict, std::string(error.message()));
   return VoteNo(error);
 }
@@ -130,6 +133,28 @@ uint64_t PostgresResourceStatements::LockWaitOfBranch(bool may_wait) const {
   return least + (may_wait ? RandomSeed() % (least + 1) : 1);
 }
 
+std::array<std::string, 4> PostgresResourceStatements::LockParameters(
+    const PostgresTerm& term, const TxnId& id, const std::string& key,
+    bool may_wait) const {
+  return {absl::StrCat("'", LockWaitOfBranch(may_wait), "'"),
+          absl::StrCat(
+              "'", absl::ToInt64Milliseconds(options_.statement_timeout), "'"),
+          SqlLiteral(Prefix(term) + id.ToString()), Bytea(key)};
+}
+
+absl::Status PostgresResourceStatements::RaiseIsolation(
+    const PostgresTerm& term, const TxnContext& branch, bool may_wait) {
+  if (!server_.is_serializable) return absl::OkStatus();
+  const auto [wait, timeout, gid, key] =
+      LockParameters(term, branch.id, branch.key, may_wait);
+  const QueryReply reply = connection_.Continue(connection_.Sql(
+      PostgresBranchPlans::For(term.has_markers, !branch.key.empty()).serialize,
+      term.participant, wait, timeout, gid, key));
+  // The session may still hold the branch's locks, which only its end releases.
+  if (!reply.status.ok()) connection_.Abandon();
+  return reply.status;
+}
+
 QueryReply PostgresResourceStatements::BeginBranch(const PostgresTerm& term,
                                                    const TxnId& id,
                                                    const std::string& key,
@@ -137,20 +162,15 @@ QueryReply PostgresResourceStatements::BeginBranch(const PostgresTerm& term,
   const std::string& name = term.participant;
   const MonotonicTime began = PollLoop::Now();
   const auto& plans = PostgresBranchPlans::For(term.has_markers, !key.empty());
+  const auto [wait, timeout, gid, bytes] =
+      LockParameters(term, id, key, may_wait);
   QueryReply reply = connection_.Begin(
       term,
       absl::StrCat(
           "BEGIN; ",
-          connection_.Call(
-              plans.lock, name,
-              absl::StrCat("'", LockWaitOfBranch(may_wait), "'"),
-              absl::StrCat(
-                  "'", absl::ToInt64Milliseconds(options_.statement_timeout),
-                  "'"),
-              SqlLiteral(Prefix(term) + id.ToString()), Bytea(key)),
-          "; ",
+          connection_.Call(plans.lock, name, wait, timeout, gid, bytes), "; ",
           connection_.Call(plans.read, name, SqlLiteral(id.coordinator),
-                           id.number.epoch, id.number.sequence, Bytea(key))),
+                           id.number.epoch, id.number.sequence, bytes)),
       {&plans.lock, &plans.read, &plans.store});
   if (reply.status.ok())
     round_trip_ = std::min(round_trip_, PollLoop::Now() - began);
@@ -189,6 +209,9 @@ Vote PostgresResourceStatements::RunBranch(const PostgresTerm& term,
   }
   if (reply.Value(kIsPast) == "t") return VoteTooLate();
   if (reply.Value(kHasKey) == "f") return VoteRetry(KeyInProgress());
+  if (const absl::Status raised = RaiseIsolation(term, branch, may_wait);
+      !raised.ok())
+    return VoteRetry(raised);
 
   PostgresSession sql(connection_.handle(),
                       options_.statement_timeout + target_.answer_timeout);

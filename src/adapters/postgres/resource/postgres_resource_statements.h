@@ -9,6 +9,7 @@
 #ifndef TRIVET_SRC_ADAPTERS_POSTGRES_RESOURCE_POSTGRES_RESOURCE_STATEMENTS_H_
 #define TRIVET_SRC_ADAPTERS_POSTGRES_RESOURCE_POSTGRES_RESOURCE_STATEMENTS_H_
 
+#include <array>
 #include <cstdint>
 #include <map>
 #include <optional>
@@ -80,6 +81,13 @@ class PostgresResourceStatements {
                            absl::FunctionRef<absl::Status(SqlMarkers&)> use);
   absl::Status WarnOfForsaken(const std::map<std::string, int>& branches);
   uint64_t LockWaitOfBranch(bool may_wait) const;
+  // Returns the parameters of PostgresBranchPlans::lock, as SQL.
+  std::array<std::string, 4> LockParameters(const PostgresTerm& term,
+                                            const TxnId& id,
+                                            const std::string& key,
+                                            bool may_wait) const;
+  absl::Status RaiseIsolation(const PostgresTerm& term,
+                              const TxnContext& branch, bool may_wait);
   QueryReply BeginBranch(const PostgresTerm& term, const TxnId& id,
                          const std::string& key, bool may_wait);
   Vote RunBranch(const PostgresTerm& term, const TxnContext& branch,

@@ -9,8 +9,10 @@
 #include <memory>
 #include <string>
 #include <thread>
+#include <utility>
 
 #include "absl/status/status.h"
+#include "absl/status/statusor.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
@@ -28,6 +30,7 @@
 #include "trivet/adapters/databases/sql_session.h"
 #include "trivet/adapters/postgres/postgres_options.h"
 #include "trivet/host/log_store.h"
+#include "trivet/txn/resource.h"
 #include "trivet/txn/transaction.h"
 
 namespace trivet {
@@ -85,10 +88,97 @@ TEST_F(PostgresResourceTest, ValuesStayValues) {
     const auto rows =
         sql.Run("SELECT true, sum(5::bigint), 1.50, date '2030-01-02'");
     const SqlSession::Row& row = rows.at(0);
-    return absl::StrCat(row[0].number, " ", row[1].number, " ", row[2].text,
-                        " ", row[3].text);
+    return absl::StrCat(row[0].number().value(), " ", row[1].number().value(),
+                        " ", row[2].text, " ", row[3].text);
   });
   EXPECT_EQ(Shown(VoteOf(*east, 1, "")), "yes: 1 5 1.50 2030-01-02");
+}
+
+TEST_F(PostgresResourceTest, ADecimalOrANullIsNeverReadAsZero) {
+  const auto east =
+      Open(1,
+           [](SqlSession& sql,
+              const std::string& value) -> absl::StatusOr<std::string> {
+             const SqlValue cell = sql.Run("SELECT " + value).at(0).at(0);
+             if (!cell.real().ok()) return cell.real().status();
+             return absl::StrCat(cell.real().value(), "; ",
+                                 cell.number().status().message());
+           });
+  EXPECT_THAT(Shown(VoteOf(*east, 1, "100.50")),
+              StartsWith("yes: 100.5; \"100.50\" is not a 64-bit integer"));
+  EXPECT_THAT(Shown(VoteOf(*east, 2, "sum(cents) FROM account WHERE false")),
+              StartsWith("refusal: NULL is not a number"));
+}
+
+TEST_F(PostgresResourceTest, ASerializableDatabaseLosesNoUpdate) {
+  bool has_rival = true;
+  const auto east = Open(1, [&](SqlSession& sql, const std::string& /*work*/) {
+    const auto old = sql.Run("TABLE account");
+    if (std::exchange(has_rival, false)) Query(kPay);
+    sql.Run("UPDATE account SET cents = $1::int - 1", old.at(0));
+    return "";
+  });
+  const Vote conflict = VoteOf(*east, 1, "", "key");
+  EXPECT_THAT(Shown(conflict), StartsWith("retry: could not serialize"));
+  EXPECT_EQ(conflict.obstacle, Vote::kConflict);
+  EXPECT_EQ(Shown(VoteOf(*east, 2, "", "key")), "yes: ");
+  EXPECT_EQ(Finish(*east, 2), absl::OkStatus());
+  EXPECT_EQ(Query("TABLE account"), "98");
+}
+
+TEST_F(PostgresResourceTest, SerializableBranchesDoNotConflictOverTheirKeys) {
+  const auto east = Open();
+  for (uint64_t txn = 1; txn <= 4; ++txn) {
+    EXPECT_EQ(Shown(VoteOf(*east, txn, "SHOW transaction_isolation",
+                           absl::StrCat("key ", txn))),
+              "yes: serializable");
+  }
+  EXPECT_EQ(VoteOf(*east, 5, kPay, "key 1").reason, Resource::kKeyInProgress);
+  EXPECT_EQ(Query("SELECT count(*) FROM pg_locks WHERE mode = 'SIReadLock' AND "
+                  "relation = 'trivet_request'::regclass"),
+            "0");
+}
+
+TEST_F(PostgresResourceTest, FollowsTheUsersLevelButRefusesRepeatableRead) {
+  const std::string set = "ALTER ROLE app SET default_transaction_isolation = ";
+  ASSERT_EQ(Query(set + "'repeatable read'"), "");
+  const absl::Status refused = PostgresResource::Open(where, RunAsSql).status();
+  EXPECT_TRUE(absl::IsFailedPrecondition(refused)) << refused;
+  EXPECT_THAT(refused.ToString(), HasSubstr("ALTER ROLE"));
+
+  ASSERT_EQ(Query(set + "'read committed'"), "");
+  EXPECT_EQ(Shown(VoteOf(*Open(), 1, "SHOW transaction_isolation")),
+            "yes: read committed");
+}
+
+// [for_update]
+absl::StatusOr<std::string> PayInterest(SqlSession& sql,
+                                        const std::string& /*work*/) {
+  const auto row = sql.RunForOneRow("SELECT cents FROM account FOR UPDATE");
+  if (!row.ok()) return row.status();
+  const absl::StatusOr<int64_t> cents = row->front().number();
+  if (!cents.ok()) return cents.status();  // It is NULL, or has decimals.
+  sql.Run("UPDATE account SET cents = $1", {*cents + *cents / 50});
+  return "paid";
+}
+// [/for_update]
+
+TEST_F(PostgresResourceTest, TheGuidesReadWaitsForAnEarlierBranch) {
+  ASSERT_EQ(Query("ALTER ROLE app SET default_transaction_isolation = 'read "
+                  "committed'"),
+            "");
+  options.lock_timeout = options.statement_timeout = kPatience;
+  const auto east = Open(1, PayInterest);
+  ASSERT_EQ(Shown(VoteOf(*east, 1, "")), "yes: paid");
+  Awaiter<Vote> second;
+  east->Prepare(Txn(2), "", second.Done());
+  Eventually([&] {
+    return Query("SELECT count(*) FROM pg_locks WHERE NOT granted") == "1";
+  });
+  EXPECT_EQ(Finish(*east, 1), absl::OkStatus());
+  EXPECT_EQ(Shown(second.Wait()), "yes: paid");
+  EXPECT_EQ(Finish(*east, 2), absl::OkStatus());
+  EXPECT_EQ(Query("TABLE account"), "104");
 }
 
 TEST_F(PostgresResourceTest, TheFunctionReadsItsRequest) {
