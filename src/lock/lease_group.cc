@@ -185,6 +185,7 @@ std::string LeaseGroup::LeaseIdOf(PartId part) const {
 void LeaseGroup::StepPart(PartId id, Part* part, LeaseMachine::Event&& event) {
   LeaseMachine::Effects own;
   part->machine.NoteProgress(progress_);
+  part->machine.NoteRenewal(latest_renewal_);
   part->machine.Step(now_, std::move(event), &own);
   if (own.entered.has_value()) part->why = std::move(own.why);
   for (const LeaseMachine::Request& request : own.requests) {

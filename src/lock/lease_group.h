@@ -112,6 +112,7 @@ class LeaseGroup {
   MonotonicTime NextWakeup() const;
   bool Finished() const;
   void NoteProgress(uint64_t progress) { progress_ = progress; }
+  void NoteRenewal(LeaseMachine::Answered latest) { latest_renewal_ = latest; }
 
   PartId kept() const { return kept_; }
   int slot() const { return slot_; }
@@ -213,6 +214,7 @@ class LeaseGroup {
   // These members describe the current step.
   MonotonicTime now_;
   uint64_t progress_ = 0;
+  LeaseMachine::Answered latest_renewal_;
   Effects* effects_ = nullptr;
 };
 

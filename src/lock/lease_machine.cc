@@ -135,6 +135,19 @@ bool LeaseMachine::IsTerminal() const {
   return state_ == LeaseState::kReleased || state_ == LeaseState::kLost;
 }
 
+// L7: the timeout leaves time to retry.
+absl::Duration LeaseMachine::RenewalTimeout() const {
+  return std::min(options_.request_timeout, renew_every_);
+}
+
+// Returns whether the backend is still answering renewals that are older than
+// the awaited one, which is the last in `sent_`.
+bool LeaseMachine::IsRenewalQueued() const {
+  return state_ == LeaseState::kHeld && !sent_.empty() &&
+         latest_renewal_.sent_at <= sent_.back().at &&
+         now_ < latest_renewal_.at + RenewalTimeout() / 2;
+}
+
 // --- Events ------------------------------------------------------------------
 
 void LeaseMachine::HandleTimers(Effects* effects) {
@@ -167,6 +180,10 @@ void LeaseMachine::HandleTimers(Effects* effects) {
       std::exchange(progress_before_, progress_) != progress_ &&
       extensions_++ < kExtensionsMax) {
     act_at_ = now_ + options_.request_timeout;
+    return;
+  }
+  if (IsRenewalQueued()) {
+    act_at_ = now_ + RenewalTimeout() / 2;
     return;
   }
   if (state_ == LeaseState::kAcquiring && !confirming_) in_doubt_ = true;
@@ -350,7 +367,7 @@ void LeaseMachine::SendNext(Effects* effects) {
     Enter(LeaseState::kAcquiring, absl::OkStatus(), effects);
   } else if (state_ == LeaseState::kHeld) {
     method = Method::kRenew;
-    timeout = std::min(timeout, renew_every_);  // L7: leave time to retry.
+    timeout = RenewalTimeout();
   } else if (state_ == LeaseState::kReleasing) {
     method = Method::kRelease;
   }

@@ -63,6 +63,7 @@ void LeaseTable::Step(MonotonicTime now, Event&& event, Effects* effects) {
   } else if (auto* const routed = std::get_if<SessionEvent>(&event)) {
     const auto found = entries_.find(routed->session);
     if (found == entries_.end()) return;
+    NoteRenewal(routed->event, {routed->sent_at, now});
     ObserveReply(routed->session, routed->event,
                  found->second->state == LeaseState::kHeld,
                  now - routed->sent_at, effects);
@@ -136,6 +137,7 @@ void LeaseTable::StepEntry(MonotonicTime now, Entry* entry,
   }
   scratch_.Clear();
   entry->machine.NoteProgress(progress_);
+  entry->machine.NoteRenewal(latest_renewal_);
   entry->machine.Step(now, std::move(event), &scratch_);
   for (const LeaseMachine::Request& request : scratch_.requests) {
     effects->requests.push_back(
@@ -150,6 +152,7 @@ void LeaseTable::StepGroup(MonotonicTime now, Entry* entry, GroupEvent&& event,
   const auto step = [&](auto& group) {
     const auto* const plain = std::get_if<LeaseMachine::Event>(&event.event);
     if (plain != nullptr) {
+      NoteRenewal(*plain, {event.sent_at, now});
       ObserveReply(
           entry->session, *plain,
           entry->state == LeaseState::kHeld && event.part == group.kept(),
@@ -157,6 +160,7 @@ void LeaseTable::StepGroup(MonotonicTime now, Entry* entry, GroupEvent&& event,
     }
     LeaseGroup::Effects own;
     group.NoteProgress(progress_);
+    group.NoteRenewal(latest_renewal_);
     group.Step(now, event.part, std::move(event.event), &own);
     for (auto& [request, target] : own.requests) {
       effects->requests.push_back(
@@ -167,6 +171,12 @@ void LeaseTable::StepGroup(MonotonicTime now, Entry* entry, GroupEvent&& event,
     AfterStep(now, entry, group, group.slot(), std::move(own.why), effects);
   };
   std::visit(step, *entry->group);
+}
+
+void LeaseTable::NoteRenewal(const LeaseMachine::Event& event,
+                             LeaseMachine::Answered times) {
+  const auto* const renewed = std::get_if<LeaseMachine::Renewed>(&event);
+  if (renewed != nullptr && renewed->reply.ok()) latest_renewal_ = times;
 }
 
 // May destroy `entry` and `machine`.

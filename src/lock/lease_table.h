@@ -172,6 +172,8 @@ class TRIVET_EXPORT LeaseTable {
                  Effects* effects);
   void StepGroup(MonotonicTime now, Entry* entry, GroupEvent&& event,
                  Effects* effects);
+  void NoteRenewal(const LeaseMachine::Event& event,
+                   LeaseMachine::Answered times);
   template <typename Machine>
   void AfterStep(MonotonicTime now, Entry* entry, const Machine& machine,
                  int slot, absl::Status why, Effects* effects);
@@ -190,6 +192,7 @@ class TRIVET_EXPORT LeaseTable {
   LeaseOptions options_;
   const LockBackend* backend_;
   uint64_t progress_ = 0;
+  LeaseMachine::Answered latest_renewal_;
   LockCounters counters_;
   HashMap<SessionId, std::unique_ptr<Entry>> entries_;
   std::vector<Entry*> wakeups_;

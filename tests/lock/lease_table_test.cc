@@ -50,7 +50,8 @@ class Twin {
     if (request.method == internal::LeaseGroup::Method::kAcquire) {
       Tell(session, LeaseMachine::Acquired{request.id, grant});
     } else if (request.method == internal::LeaseGroup::Method::kRenew) {
-      Tell(session, LeaseMachine::Renewed{request.id, grant});
+      if (machines_.count(session) > 0) latest_renewal_ = {sent_at, now_};
+      Tell(session, LeaseMachine::Renewed{request.id, grant}, sent_at);
     } else {
       Tell(session, LeaseMachine::Released{request.id, true});
     }
@@ -71,6 +72,7 @@ class Twin {
       size_t asks = 0;
       while (machine.NextWakeup() <= now_) {
         LeaseMachine::Effects own;
+        machine.NoteRenewal(latest_renewal_);
         machine.Step(now_, LeaseMachine::Ticked{}, &own);
         asks += own.requests.size();
       }
@@ -92,9 +94,11 @@ class Twin {
   uint64_t finished() const { return finished_; }
 
  private:
-  void Tell(LeaseTable::SessionId session, const LeaseMachine::Event& event) {
+  void Tell(LeaseTable::SessionId session, const LeaseMachine::Event& event,
+            MonotonicTime sent_at = {}) {
     LeaseTable::Effects effects;
-    table_.Step(now_, LeaseTable::SessionEvent{session, event}, &effects);
+    table_.Step(now_, LeaseTable::SessionEvent{session, event, sent_at},
+                &effects);
     Compare(session, event, effects);
   }
 
@@ -106,6 +110,7 @@ class Twin {
       return;
     }
     LeaseMachine::Effects own;
+    machine->second.NoteRenewal(latest_renewal_);
     machine->second.Step(now_, std::move(event), &own);
     ASSERT_EQ(effects.requests.size(), own.requests.size());
     for (size_t i = 0; i < own.requests.size(); ++i) {
@@ -134,6 +139,7 @@ class Twin {
   LeaseTable table_;
   std::map<LeaseTable::SessionId, LeaseMachine> machines_;
   std::vector<LeaseTable::Request> asks_;
+  LeaseMachine::Answered latest_renewal_;
   LeaseTable::SessionId last_ = 0;
   uint64_t finished_ = 0;
 };

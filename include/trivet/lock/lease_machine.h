@@ -167,6 +167,15 @@ class TRIVET_EXPORT LeaseMachine {
   // attempt by another LeaseOptions::request_timeout, up to 14 times.
   void NoteProgress(uint64_t progress) { progress_ = progress; }
 
+  // Keeps the machine from repeating a renewal that is only waiting in a queue,
+  // because the repeats would make that queue longer. The driver may pass the
+  // times of the latest renewal of any lease that the backend has answered.
+  struct Answered {
+    MonotonicTime sent_at = MonotonicTime::InfinitePast();
+    MonotonicTime at = MonotonicTime::InfinitePast();
+  };
+  void NoteRenewal(Answered latest) { latest_renewal_ = latest; }
+
   // Returns when the next Ticked event is due, or InfiniteFuture if none is.
   MonotonicTime NextWakeup() const;
 
@@ -209,6 +218,9 @@ class TRIVET_EXPORT LeaseMachine {
   // Returns true while the machine is still trying to acquire the lock.
   bool IsPending() const;
   bool IsTerminal() const;
+
+  absl::Duration RenewalTimeout() const;
+  bool IsRenewalQueued() const;
 
   void HandleTimers(Effects* effects);
   void On(Started&& event, Effects* effects);
@@ -291,7 +303,8 @@ class TRIVET_EXPORT LeaseMachine {
   absl::Duration poll_;
   // The ids and send times of the newest requests that have had no reply.
   std::vector<Sent> sent_;
-  uint64_t progress_ = 0;  // The latest argument of NoteProgress.
+  uint64_t progress_ = 0;    // The latest argument of NoteProgress.
+  Answered latest_renewal_;  // The latest argument of NoteRenewal.
   // The value that progress_ had when the timeout of the request current_ was
   // last set.
   uint64_t progress_before_ = 0;

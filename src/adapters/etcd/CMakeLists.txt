@@ -13,6 +13,7 @@ trivet_library(
           etcd_notifications.cc
           etcd_operator.cc
           etcd_queue.cc
+          etcd_renewals.cc
           etcd_settings.cc
           etcd_versioned_store.cc
           etcd_watches.cc

@@ -21,6 +21,7 @@
 #include "src/adapters/etcd/etcd_notifications.h"
 #include "src/adapters/etcd/etcd_operator.h"
 #include "src/adapters/etcd/etcd_queue.h"
+#include "src/adapters/etcd/etcd_renewals.h"
 #include "src/internal/fork_generation.h"
 #include "src/io/poll_loop.h"
 #include "src/lock/backend_checks.h"
@@ -130,6 +131,7 @@ class EtcdLockBackend::Impl : public internal::LeaseChecks {
             Done<Grant> done);
   void HandleEnqueued(const TxnResponse& txn, const KeyValue* first,
                       const LeaseTime& lease, Done<Grant> done);
+  void SendRenewal(const LeaseKey& key, absl::Duration ttl, Done<Grant> done);
   void Leave(const std::string& entry, Done<bool> done);
 
   // Returns the response handler for PromoteEtcdEntry.
@@ -145,6 +147,7 @@ class EtcdLockBackend::Impl : public internal::LeaseChecks {
   }
 
   const internal::EtcdKeySpace keys_;
+  internal::EtcdRenewals renewals_;
   const std::unique_ptr<EtcdClient> client_;
   internal::EtcdLeasePool lease_pool_;
   internal::EtcdNotifications notifications_;
@@ -256,6 +259,16 @@ void EtcdLockBackend::Impl::HandleEnqueued(const TxnResponse& txn,
 
 void EtcdLockBackend::Impl::Renew(const LeaseKey& key, absl::Duration ttl,
                                   Done<Grant> done) {
+  renewals_.Add(
+      EntryKeyOf(key),
+      [this, &key, ttl](Done<Grant> on_reply) {
+        SendRenewal(key, ttl, std::move(on_reply));
+      },
+      std::move(done));
+}
+
+void EtcdLockBackend::Impl::SendRenewal(const LeaseKey& key, absl::Duration ttl,
+                                        Done<Grant> done) {
   client_->ShortenTimeout(internal::RenewalTimeoutFor(key.lock, ttl));
   SendWithLease(
       key, ttl,
