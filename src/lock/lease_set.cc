@@ -3,7 +3,9 @@
 #include "trivet/lock/lease_set.h"
 
 #include <algorithm>
+#include <atomic>
 #include <cstddef>
+#include <cstdint>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -20,6 +22,7 @@
 #include "src/lock/lock_client_impl.h"  // IWYU pragma: keep
 #include "src/lock/recipient.h"
 #include "src/lock/running_work.h"
+#include "src/lock/shared/shared_names.h"
 #include "trivet/host/monotonic_time.h"
 #include "trivet/lock/fencing_token.h"
 #include "trivet/lock/lock_client.h"
@@ -29,7 +32,12 @@ TRIVET_NAMESPACE_BEGIN
 
 using internal::Recipient;
 
-// Acquires the locks one at a time. Destroying it releases those acquired.
+// Acquires the locks in the order of their names. Destroying it releases those
+// acquired.
+//
+// Each *round* either waits for one lock, or probes several at once. If a probe
+// is refused, the call releases the locks behind it, and waits for that lock.
+// So it never waits while it holds a later lock.
 class LockAllCall : public std::enable_shared_from_this<LockAllCall> {
  public:
   static LockAllWaiting Start(LockClient* client,
@@ -54,11 +62,19 @@ class LockAllCall : public std::enable_shared_from_this<LockAllCall> {
   void Stop(absl::Status why);
 
  private:
+  static constexpr size_t kRoundMax = 64;
+  // A refused probe wastes a round trip. So for a while after one, a call
+  // probes again only once it has taken several locks one by one.
+  static constexpr absl::Duration kContentionLasts = absl::Seconds(5);
+  static constexpr size_t kStreakBeforeProbes = 8;
+
   static absl::Status Check(const LockClient& client,
                             const std::vector<std::string>& locks,
                             absl::Duration timeout);
-  void AcquireNext();
-  void OnAcquired(absl::StatusOr<Lease> lease);
+  size_t SizeOfNextRound() const;
+  void StartRound();
+  void EndRound();
+  absl::Status KeepAnswers();
   absl::Status CheckAcquired() const;
   static absl::Status Lost(const absl::Status& why);
 
@@ -70,10 +86,13 @@ class LockAllCall : public std::enable_shared_from_this<LockAllCall> {
   // These need no mutex: only the client's serialized callbacks modify them.
   LockAllDone done_;
   std::vector<Lease> leases_;
+  std::vector<absl::StatusOr<Lease>> answers_;  // Of the current round.
+  std::atomic<size_t> unanswered_{0};
+  size_t streak_ = 0;  // The locks taken since the last refused probe.
 
   internal::Mutex mu_;
-  size_t current_ ABSL_GUARDED_BY(mu_) = 0;  // Index into locks_.
-  LockClient::Waiting waiting_ ABSL_GUARDED_BY(mu_);
+  uint64_t round_ ABSL_GUARDED_BY(mu_) = 0;
+  std::vector<LockClient::Waiting> waitings_ ABSL_GUARDED_BY(mu_);
   absl::Status stopped_ ABSL_GUARDED_BY(mu_);  // OK until Stop is called.
 };
 
@@ -110,11 +129,13 @@ LockAllWaiting LockAllCall::Start(LockClient* client,
   }
   std::sort(locks.begin(), locks.end());
   locks.erase(std::unique(locks.begin(), locks.end()), locks.end());
-  const MonotonicTime deadline = client->impl_->executor()->Now() + timeout;
+  const MonotonicTime now = client->impl_->executor()->Now();
   // Avoids make_shared: weak pointers in the leases would pin the memory.
   const std::shared_ptr<LockAllCall> call(new LockAllCall(
-      client, std::move(locks), deadline, std::move(done), recipient));
-  call->AcquireNext();
+      client, std::move(locks), now + timeout, std::move(done), recipient));
+  if (now >= client->impl_->probe_refused_at() + kContentionLasts)
+    call->streak_ = kRoundMax;
+  call->StartRound();
   return LockAllWaiting(call);
 }
 
@@ -133,38 +154,75 @@ absl::StatusOr<LeaseSet> LockAllCall::Run(LockClient* client,
       });
 }
 
-void LockAllCall::AcquireNext() {
-  const size_t next = leases_.size();
-  {
-    const internal::MutexLock lock(&mu_);
-    current_ = next;
-  }
-  const absl::Duration left = std::max(
-      deadline_ - client_.impl_->executor()->Now(), absl::ZeroDuration());
-  LockClient::Waiting waiting = client_.impl_->StartLock(
-      locks_[next], left,
-      [self = shared_from_this()](absl::StatusOr<Lease> lease) {
-        self->OnAcquired(std::move(lease));
-      },
-      recipient_);
-  {
-    const internal::MutexLock lock(&mu_);
-    if (current_ != next) return;  // The request has already completed.
-    waiting_ = waiting;
-    if (stopped_.ok()) return;
-  }
-  waiting.Cancel();
+// A lock that can be shared is not probed, because its writer holds up others.
+size_t LockAllCall::SizeOfNextRound() const {
+  if (streak_ < kStreakBeforeProbes) return 1;
+  const size_t first = leases_.size();
+  const size_t most = std::min({streak_, kRoundMax, locks_.size() - first});
+  size_t size = 0;
+  while (size < most && !internal::IsSharedName(locks_[first + size])) ++size;
+  return std::max<size_t>(size, 1);
 }
 
-void LockAllCall::OnAcquired(absl::StatusOr<Lease> lease) {
-  absl::Status status = lease.status();
-  if (status.ok()) {
+void LockAllCall::StartRound() {
+  LockClient::Impl& client = *client_.impl_;
+  const size_t first = leases_.size();
+  const size_t size = SizeOfNextRound();
+  const absl::Duration left =
+      std::max(deadline_ - client.executor()->Now(), absl::ZeroDuration());
+  answers_.resize(size);
+  unanswered_ = size;
+  uint64_t round = 0;
+  {
+    const internal::MutexLock lock(&mu_);
+    round = ++round_;
+    waitings_.clear();
+  }
+  const std::shared_ptr<LockAllCall> self = shared_from_this();
+  for (size_t i = 0; i < size; ++i) {
+    auto done = [self, i](absl::StatusOr<Lease> lease) {
+      self->answers_[i] = std::move(lease);
+      if (--self->unanswered_ == 0) self->EndRound();
+    };
+    const std::string& name = locks_[first + i];
+    LockClient::Waiting waiting =
+        size == 1 ? client.StartLock(name, left, std::move(done), recipient_)
+                  : client.StartProbe(name, std::move(done), recipient_);
+    {
+      const internal::MutexLock lock(&mu_);
+      if (round_ != round) return;  // The round has already ended.
+      waitings_.push_back(waiting);
+      if (stopped_.ok()) continue;
+    }
+    waiting.Cancel();
+  }
+}
+
+// Keeps the leases up to the first failure, which it returns, and releases the
+// leases behind that failure.
+absl::Status LockAllCall::KeepAnswers() {
+  for (absl::StatusOr<Lease>& lease : std::exchange(answers_, {})) {
+    if (!lease.ok()) return lease.status();
     leases_.push_back(*std::move(lease));
     leases_.back().OnLost([weak = weak_from_this()](const absl::Status& why) {
       if (const auto self = weak.lock()) self->Stop(Lost(why));
     });
-    status = CheckAcquired();
+    ++streak_;
   }
+  return absl::OkStatus();
+}
+
+void LockAllCall::EndRound() {
+  const bool has_probed = answers_.size() > 1;
+  absl::Status status = KeepAnswers();
+  if (has_probed && !status.ok()) {
+    // The next round asks for that lock alone, and reports any error.
+    status = absl::OkStatus();
+    streak_ = 0;
+    client_.impl_->NoteRefusedProbe();
+  }
+  const bool has_all = leases_.size() == locks_.size();
+  if (has_all) status = CheckAcquired();
   {
     const internal::MutexLock lock(&mu_);
     if (!stopped_.ok()) status = stopped_;
@@ -173,7 +231,7 @@ void LockAllCall::OnAcquired(absl::StatusOr<Lease> lease) {
     leases_.clear();
     return std::exchange(done_, nullptr)(std::move(status));
   }
-  if (leases_.size() < locks_.size()) return AcquireNext();
+  if (!has_all) return StartRound();
   std::exchange(done_, nullptr)(LeaseSet(std::move(leases_)));
 }
 
@@ -192,13 +250,13 @@ absl::Status LockAllCall::Lost(const absl::Status& why) {
 }
 
 void LockAllCall::Stop(absl::Status why) {
-  LockClient::Waiting waiting;
+  std::vector<LockClient::Waiting> waitings;
   {
     const internal::MutexLock lock(&mu_);
     stopped_.Update(std::move(why));
-    waiting = waiting_;
+    waitings = waitings_;
   }
-  waiting.Cancel();
+  for (LockClient::Waiting& waiting : waitings) waiting.Cancel();
 }
 
 void LockAllWaiting::Cancel() {
@@ -222,10 +280,11 @@ absl::StatusOr<LeaseSet> LockAll(LockClient* client,
 // --- LeaseSet ----------------------------------------------------------------
 
 FencingToken LeaseSet::fencing_token(std::string_view lock) const {
-  const auto found = std::find_if(
+  const auto found = std::partition_point(
       leases_.begin(), leases_.end(),
-      [lock](const Lease& lease) { return lease.lock_name() == lock; });
-  return found == leases_.end() ? FencingToken() : found->fencing_token();
+      [lock](const Lease& lease) { return lease.lock_name() < lock; });
+  if (found == leases_.end() || found->lock_name() != lock) return {};
+  return found->fencing_token();
 }
 
 absl::Status LeaseSet::CheckHeld() const {

@@ -56,7 +56,8 @@ class TRIVET_EXPORT LeaseTable {
     std::unique_ptr<Group> group = nullptr;  // Null for a plain lock.
     // The lock's name, for LockQueues. It stays valid as long as the session.
     std::string_view lock = {};
-    // If false, the session is observed only after ObserveLease.
+    // If false, the session is observed only after ObserveLease. LockQueues
+    // calls that method if a caller gets the lock.
     bool is_observed = true;
   };
   struct SessionEvent {

@@ -156,7 +156,8 @@ LockClient::Waiting LockClient::Impl::Start(absl::Status valid,
                                             std::string_view lock,
                                             absl::Duration timeout,
                                             MakeGroup make_group, LockDone done,
-                                            Recipient recipient) {
+                                            Recipient recipient,
+                                            bool is_observed) {
   valid.Update(CheckName(lock));
   if (timeout < absl::ZeroDuration()) {
     valid.Update(internal::InvalidValue(
@@ -177,7 +178,8 @@ LockClient::Waiting LockClient::Impl::Start(absl::Status valid,
     started = {executor()->Now() + timeout, /*wait=*/true,
                /*finish_first_attempt=*/true};
   }
-  return Waiting(Open(lock, started, make_group, std::move(done), recipient));
+  return Waiting(
+      Open(lock, started, make_group, std::move(done), recipient, is_observed));
 }
 
 LockClient::Waiting LockClient::Impl::StartLock(std::string_view lock,
@@ -196,6 +198,28 @@ LockClient::Waiting LockClient::Impl::StartLock(std::string_view lock,
                recipient);
 }
 
+LockClient::Waiting LockClient::Impl::StartProbe(std::string_view lock,
+                                                 LockDone done,
+                                                 Recipient recipient) {
+  const auto no_group = [](const LeaseKey&, uint64_t) { return nullptr; };
+  return Start(absl::OkStatus(), lock, absl::ZeroDuration(), no_group,
+               std::move(done), recipient, /*is_observed=*/false);
+}
+
+// A closed client's executor may no longer exist.
+void LockClient::Impl::NoteRefusedProbe() {
+  if (!IsOpen()) return;
+  const MonotonicTime now = executor()->Now();
+  const internal::MutexLock lock(&sessions_mu_);
+  probe_refused_at_ = now;
+}
+
+MonotonicTime LockClient::Impl::probe_refused_at() {
+  if (IsForked()) return MonotonicTime::InfinitePast();
+  const internal::MutexLock lock(&sessions_mu_);
+  return probe_refused_at_;
+}
+
 void LockClient::Impl::StartTry(std::string_view lock, TryLockDone done,
                                 Recipient recipient) {
   auto convert = [done = std::move(done)](absl::StatusOr<Lease> lease) mutable {
@@ -210,7 +234,7 @@ void LockClient::Impl::StartTry(std::string_view lock, TryLockDone done,
 
 std::shared_ptr<Lease::Session> LockClient::Impl::Open(
     std::string_view lock, LeaseMachine::Started started, MakeGroup make_group,
-    LockDone done, Recipient recipient) {
+    LockDone done, Recipient recipient, bool is_observed) {
   const int64_t nanos =
       absl::ToInt64Nanoseconds(executor()->Now() - MonotonicTime());
   const auto self = std::static_pointer_cast<Impl>(shared_from_this());
@@ -227,8 +251,8 @@ std::shared_ptr<Lease::Session> LockClient::Impl::Open(
   const uint64_t seed = internal::SplitMix64::Mix(jitter_seed_ ^ session->id ^
                                                   static_cast<uint64_t>(nanos));
   Enqueue(LeaseTable::Opened{session->id, seed, started,
-                             make_group(session->key, seed),
-                             session->key.lock});
+                             make_group(session->key, seed), session->key.lock,
+                             is_observed});
   // CancelWaits may have run before this session was added.
   if (cancels_waits_) session->Cancel();
   return session;

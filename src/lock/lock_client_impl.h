@@ -160,6 +160,9 @@ class LockClient::Impl final : public internal::Pump<internal::LockQueues> {
   Waiting StartLock(std::string_view lock, absl::Duration timeout,
                     LockDone done, Recipient recipient);
   void StartTry(std::string_view lock, TryLockDone done, Recipient recipient);
+  // Like StartLock with a timeout of zero, but the counters, the observer and
+  // the log see only a grant. REQUIRES: `lock` cannot be shared.
+  Waiting StartProbe(std::string_view lock, LockDone done, Recipient recipient);
   Waiting StartShared(std::string_view lock, int limit, absl::Duration timeout,
                       LockDone done, Recipient recipient);
   Waiting StartJob(std::string_view lock, const internal::OnceMachine::Job& job,
@@ -174,6 +177,10 @@ class LockClient::Impl final : public internal::Pump<internal::LockQueues> {
   void Dispatch(Lease::Session::Callback callback);
 
   void CancelWaits();
+
+  // Tell LockAll whether its locks are contended.
+  void NoteRefusedProbe();
+  MonotonicTime probe_refused_at();
 
   // Closes the client, and sends its last releases. Later calls do nothing.
   void Shutdown(LockBackend* backend);
@@ -206,11 +213,11 @@ class LockClient::Impl final : public internal::Pump<internal::LockQueues> {
   // Starts an acquisition, unless `valid` or a common check fails.
   Waiting Start(absl::Status valid, std::string_view lock,
                 absl::Duration timeout, MakeGroup make_group, LockDone done,
-                Recipient recipient);
+                Recipient recipient, bool is_observed = true);
   std::shared_ptr<Lease::Session> Open(std::string_view lock,
                                        LeaseMachine::Started started,
                                        MakeGroup make_group, LockDone done,
-                                       Recipient recipient);
+                                       Recipient recipient, bool is_observed);
   template <typename MachineEvent>
   void Deliver(Lease::Session::Id session, internal::LeaseGroup::PartId part,
                MachineEvent event, MonotonicTime sent_at = {});
@@ -242,6 +249,8 @@ class LockClient::Impl final : public internal::Pump<internal::LockQueues> {
 
   internal::Mutex sessions_mu_;
   Lease::Session::Id last_session_ ABSL_GUARDED_BY(sessions_mu_) = 0;
+  MonotonicTime probe_refused_at_ ABSL_GUARDED_BY(sessions_mu_) =
+      MonotonicTime::InfinitePast();
   std::map<Lease::Session::Id, std::shared_ptr<Lease::Session>> sessions_
       ABSL_GUARDED_BY(sessions_mu_);
 };

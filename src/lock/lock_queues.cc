@@ -86,6 +86,7 @@ std::vector<Observation> LockQueues::FinalObservations(
     MonotonicTime now) const {
   std::vector<Observation> all = table_.FinalObservations(now);
   for (const auto& [id, caller] : callers_) {
+    if (!caller->is_observed) continue;
     all.push_back({id, Observation::Kind::kGiveUp, now - caller->since,
                    absl::CancelledError("the LockClient was destroyed")});
   }
@@ -127,11 +128,13 @@ void LockQueues::Arrive(const LeaseTable::Opened& opened) {
   const bool follows_waiter = !is_try && line->waiters++ > 0;
   if (!is_try) line->is_busy = follows_waiter || now_ < line->linger_until;
   const auto caller = line->callers.insert(
-      line->callers.end(), {opened.session, line, opened.jitter_seed, is_try,
-                            now_, is_try ? now_ : opened.started.give_up_at});
+      line->callers.end(),
+      {opened.session, line, opened.jitter_seed, is_try, now_,
+       is_try ? now_ : opened.started.give_up_at, opened.is_observed});
   callers_.emplace(caller->id, caller);
   line->last_arrival = now_;
-  table_.Observe({caller->id, Observation::Kind::kWait}, effects_);
+  if (caller->is_observed)
+    table_.Observe({caller->id, Observation::Kind::kWait}, effects_);
   MarkDirty(line);
   if (line->Holds() || (follows_waiter && !line->status.ok()))
     return GiveUpAt(caller->give_up_at, &*caller);
@@ -253,6 +256,8 @@ void LockQueues::OnGrant(const LeaseTable::Change& change, Line* line) {
     if (first->id != change.session)
       effects_->answers.push_back(
           {first->id, absl::OkStatus(), change.session});
+    if (!first->is_observed)
+      table_.Observe({first->id, Observation::Kind::kWait}, effects_);
     table_.Observe({first->id, Observation::Kind::kGrant, now_ - first->since,
                     absl::OkStatus(), change.token},
                    effects_);
@@ -415,9 +420,11 @@ void LockQueues::RefuseUnanswered(Caller* caller) {
 
 void LockQueues::Refuse(Caller* caller, absl::Status why, bool is_store_busy) {
   TRIVET_INVARIANT(!why.ok(), "a caller gives up only after an answer");
-  table_.Observe({caller->id, Observation::Kind::kGiveUp, now_ - caller->since,
-                  why, FencingToken(), is_store_busy},
-                 effects_);
+  if (caller->is_observed) {
+    table_.Observe({caller->id, Observation::Kind::kGiveUp,
+                    now_ - caller->since, why, FencingToken(), is_store_busy},
+                   effects_);
+  }
   effects_->answers.push_back({caller->id, std::move(why)});
   Remove(caller);
 }

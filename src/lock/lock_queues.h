@@ -104,6 +104,7 @@ class LockQueues {
     bool is_try;
     MonotonicTime since;
     MonotonicTime give_up_at;
+    bool is_observed;  // If false, only a grant is reported.
     // The number of the first attempt whose refusal counts for this caller
     // (Q3). It is 0 once the caller has an answer.
     uint64_t first_attempt = 0;

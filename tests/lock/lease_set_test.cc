@@ -152,6 +152,8 @@ TEST_F(LeaseSetTest, AWaitThatIsCancelledAtOnceTakesNothing) {
 
 // As another thread may.
 TEST_F(LeaseSetTest, AWaitMayBeCancelledWhileTheNextIsAskedFor) {
+  std::vector<std::string> locks = {"b", "c"};  // The second round.
+  for (int i = 0; i < 64; ++i) locks.push_back("a" + std::to_string(i));
   LockAllWaiting waiting;
   flaky_.fate = [&](Op op) {
     if (op == Op::kAcquire && flaky_.calls.back().key.lock == "b") {
@@ -159,11 +161,43 @@ TEST_F(LeaseSetTest, AWaitMayBeCancelledWhileTheNextIsAskedFor) {
     }
     return Fate::kAnswer;
   };
-  const AllLocked all = StartAll({"a", "b"}, absl::Seconds(30), &waiting);
+  const AllLocked all = StartAll(locks, absl::Seconds(30), &waiting);
   executor_.RunUntilIdle();
   ASSERT_TRUE(all->has_value());
   EXPECT_TRUE(absl::IsCancelled((*all)->status()));
-  EXPECT_TRUE(AreFree({"a", "b"}));
+  EXPECT_TRUE(AreFree(locks));
+}
+
+TEST_F(LeaseSetTest, FreeLocksAreAskedForTogether) {
+  flaky_.fate = [](Op) { return Fate::kHoldReply; };
+  const AllLocked all = StartAll({"a", "b", "c"}, absl::Seconds(30));
+  executor_.RunUntilIdle();
+  EXPECT_EQ(flaky_.held(), 3U);
+  flaky_.fate = nullptr;
+  while (flaky_.held() > 0) flaky_.DeliverHeld();
+  executor_.RunUntilIdle();
+  EXPECT_TRUE(all->has_value() && (*all)->ok());
+}
+
+TEST_F(LeaseSetTest, AWaitHoldsNoLaterLockAndItsProbeIsNoFailure) {
+  const Lease held = Take(*other_, "b");
+  const AllLocked all = StartAll({"a", "b", "c"}, absl::Seconds(30));
+  executor_.AdvanceBy(absl::Seconds(1));
+  EXPECT_FALSE(IsFree("a"));
+  EXPECT_TRUE(IsFree("c"));
+  EXPECT_EQ(client_->Counters().give_ups, 0U);
+}
+
+TEST_F(LeaseSetTest, AfterContentionLocksAreAskedForOneByOne) {
+  const Lease held = Take(*other_, "b");
+  const AllLocked contended = StartAll({"a", "b"}, absl::Seconds(30));
+  executor_.RunUntilIdle();
+  flaky_.fate = [](Op) { return Fate::kHoldReply; };
+  const AllLocked next = StartAll({"x", "y", "z"}, absl::Seconds(30));
+  executor_.RunUntilIdle();
+  EXPECT_EQ(flaky_.held(), 1U);
+  flaky_.fate = nullptr;
+  flaky_.DeliverHeld();
 }
 
 TEST_F(LeaseSetTest, OneThatIsLostWhileOthersAreWaitedForEndsTheWait) {

@@ -8,9 +8,9 @@
 //   Transfer(both->fencing_token("account/3"),
 //            both->fencing_token("account/7"));
 //
-// LockAll takes the locks one at a time, sorted by name, so LockAll calls do
-// not deadlock with each other. A caller that already holds another lock can
-// still deadlock.
+// LockAll takes free locks together, and waits for the others in the order of
+// their names, so LockAll calls do not deadlock with each other. A caller that
+// already holds another lock can still deadlock.
 //
 // Each lease in the set can be lost separately. CheckHeld reports such a loss.
 // The other leases stay held until the set is released.
