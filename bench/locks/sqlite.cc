@@ -111,6 +111,9 @@ std::vector<Contest> SqliteContests() {
   const Contest::Side theirs = [sqlite](int in_flight, int times) {
     return TimeOf([&] { sqlite->raw.AcquireAndRelease(in_flight, times); });
   };
+  // A sync is slower until the write-ahead log has reached its full size. That
+  // takes 500 cycles for trivet, but only 250 for the baseline.
+  for (const Contest::Side* side : {&ours, &theirs}) (*side)(1, 600);
   const char* const rival =
       "sqlite3, its row read and written, the first synced";
   return {{"SQLite", rival, ours, theirs, 1},
