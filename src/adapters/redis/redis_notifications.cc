@@ -37,6 +37,10 @@ constexpr absl::Duration kIdleMax = absl::Seconds(10);
 // Redis expires a key only after its last millisecond has passed.
 constexpr absl::Duration kExpiryMargin = absl::Milliseconds(2);
 
+// Checks of all channels are this far apart for each channel, so that they
+// take only a small share of the loop's time.
+constexpr absl::Duration kCheckPausePerChannel = absl::Microseconds(2);
+
 }  // namespace
 
 RedisNotifications::RedisNotifications(const RedisOptions* options,
@@ -66,6 +70,7 @@ void RedisNotifications::Await(std::string_view lock, std::string_view waiter,
       channel.missed_at = MonotonicTime::InfinitePast();
       channel.expires_at = now;
     }
+    check_at_ = std::min({check_at_, channel.expires_at, now + kIdleMax});
     if (is_new && connection_ != nullptr && connection_->is_up())
       SendCommand("SUBSCRIBE", lock, now);
   }
@@ -80,6 +85,7 @@ void RedisNotifications::OnAcquireReply(std::string_view lock,
   Channel* const channel = channels_.Find(lock);
   if (channel == nullptr) return;
   channel->expires_at = PollLoop::Now() + outlook.left + kExpiryMargin;
+  check_at_ = std::min(check_at_, channel->expires_at);
   if (outlook.has_reserved) channel->reserver = waiter;
   if (channel->missed_at < sent_at) {  // The reply is more recent.
     channel->missed_at = MonotonicTime::InfinitePast();
@@ -120,12 +126,7 @@ PollLoop::Wait RedisNotifications::Next() {
   if (channels_.empty() && connection_->is_down())
     return {};  // Connect lazily.
   PollLoop::Wait wait = connection_->Next(pending_);
-  for (const auto& [name, channel] : channels_) {
-    const MonotonicTime next = channel.waiters.empty()
-                                   ? channel.used_at + kIdleMax
-                                   : channel.expires_at;
-    wait.until = std::min(wait.until, next);
-  }
+  wait.until = std::min(wait.until, check_at_);
   return wait;
 }
 
@@ -144,7 +145,8 @@ void RedisNotifications::Ready(int events) {
         SendCommand("SUBSCRIBE", name, now);
       }
     }
-    HandleTimers(now, &hints);
+    if (now >= check_at_) HandleTimers(now, &hints);
+    if (connection_->KeepAlive(pending_, now)) ++pending_;
   }
   RunHints(std::move(hints));
 }
@@ -168,8 +170,11 @@ void RedisNotifications::HandleReply(const redisReply& reply, MonotonicTime now,
 }
 
 void RedisNotifications::HandleTimers(MonotonicTime now, ReleaseHints* hints) {
+  MonotonicTime next = now + kIdleMax;
+  absl::Duration pause;
   channels_.EraseIf([&](const std::string& name, Channel& channel) {
     mu_.AssertHeld();
+    pause += kCheckPausePerChannel;
     if (channel.waiters.empty()) {
       if (now < channel.used_at + kIdleMax) return false;
       if (connection_->is_up()) SendCommand("UNSUBSCRIBE", name, now);
@@ -179,9 +184,11 @@ void RedisNotifications::HandleTimers(MonotonicTime now, ReleaseHints* hints) {
       channel.expires_at = MonotonicTime::InfiniteFuture();
       WakeFirst(&channel, hints);
     }
+    next = std::min(next, channel.expires_at);
     return false;
   });
-  if (connection_->KeepAlive(pending_, now)) ++pending_;
+  check_at_ = channels_.empty() ? MonotonicTime::InfiniteFuture()
+                                : std::max(next, now + pause);
 }
 
 }  // namespace internal

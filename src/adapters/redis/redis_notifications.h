@@ -104,6 +104,9 @@ class RedisNotifications final : public PollLoop::Client {
   std::unique_ptr<RedisConnection> connection_ ABSL_GUARDED_BY(mu_);
   size_t pending_ ABSL_GUARDED_BY(mu_) = 0;  // Commands awaiting a reply.
   Waiters<Channel> channels_ ABSL_GUARDED_BY(mu_);
+  // When HandleTimers must next look at all channels.
+  MonotonicTime check_at_ ABSL_GUARDED_BY(mu_) =
+      MonotonicTime::InfiniteFuture();
 };
 
 }  // namespace internal
