@@ -31,8 +31,10 @@ trivet_library(
           jobs/job_names.cc
           jobs/job_record.cc
           jobs/once_machine.cc
+          shared/convoy.cc
           shared/line_lookout.cc
           shared/shared_machine.cc
+          shared/shared_machine_convoy.cc
           shared/shared_names.cc
           shared/slot_reader.cc
           shared/slot_sweep.cc

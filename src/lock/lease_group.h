@@ -102,6 +102,7 @@ class LeaseGroup {
     std::vector<Request> requests;
     absl::Status why;  // Why the wait or the lease ended.
     std::optional<absl::Status> marked_done;  // Answers MarkDoneRequested.
+    std::vector<uint64_t> woken;  // Other sessions that must be stepped now.
   };
 
   // These methods work like those of LeaseMachine.
@@ -113,6 +114,10 @@ class LeaseGroup {
   bool Finished() const;
   void NoteProgress(uint64_t progress) { progress_ = progress; }
   void NoteRenewal(LeaseMachine::Answered latest) { latest_renewal_ = latest; }
+
+  // The group's session in its LeaseTable.
+  uint64_t session() const { return session_; }
+  void set_session(uint64_t session) { session_ = session; }
 
   PartId kept() const { return kept_; }
   int slot() const { return slot_; }
@@ -200,6 +205,7 @@ class LeaseGroup {
   LeaseKey key_;
   LeaseOptions options_;
   SplitMix64 random_;
+  uint64_t session_ = 0;
 
   LeaseState state_ = LeaseState::kAcquiring;
   std::map<PartId, Part> parts_;

@@ -149,6 +149,7 @@ void LeaseTable::StepEntry(MonotonicTime now, Entry* entry,
 
 void LeaseTable::StepGroup(MonotonicTime now, Entry* entry, GroupEvent&& event,
                            Effects* effects) {
+  LeaseGroup::Effects own;
   const auto step = [&](auto& group) {
     const auto* const plain = std::get_if<LeaseMachine::Event>(&event.event);
     if (plain != nullptr) {
@@ -158,7 +159,7 @@ void LeaseTable::StepGroup(MonotonicTime now, Entry* entry, GroupEvent&& event,
           entry->state == LeaseState::kHeld && event.part == group.kept(),
           now - event.sent_at, effects);
     }
-    LeaseGroup::Effects own;
+    group.set_session(entry->session);
     group.NoteProgress(progress_);
     group.NoteRenewal(latest_renewal_);
     group.Step(now, event.part, std::move(event.event), &own);
@@ -171,6 +172,12 @@ void LeaseTable::StepGroup(MonotonicTime now, Entry* entry, GroupEvent&& event,
     AfterStep(now, entry, group, group.slot(), std::move(own.why), effects);
   };
   std::visit(step, *entry->group);
+  for (const SessionId session : own.woken) {
+    const auto found = entries_.find(session);
+    if (found == entries_.end()) continue;
+    found->second->wakeup = now;
+    Sift(found->second.get());
+  }
 }
 
 void LeaseTable::NoteRenewal(const LeaseMachine::Event& event,

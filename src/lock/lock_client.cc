@@ -190,9 +190,9 @@ LockClient::Waiting LockClient::Impl::StartLock(std::string_view lock,
       [this](const LeaseKey& key,
              uint64_t seed) -> std::unique_ptr<LeaseTable::Group> {
     if (!internal::IsSharedName(key.lock, traits_)) return nullptr;
-    return std::make_unique<LeaseTable::Group>(
-        internal::SharedMachine(key, internal::SharedMachine::kExclusive,
-                                traits_, options_, seed, &passed_callers_));
+    return std::make_unique<LeaseTable::Group>(internal::SharedMachine(
+        key, internal::SharedMachine::kExclusive, traits_, options_, seed,
+        &passed_callers_, &convoys_));
   };
   return Start(absl::OkStatus(), lock, timeout, make_group, std::move(done),
                recipient);

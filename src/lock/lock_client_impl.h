@@ -39,6 +39,7 @@
 #include "src/lock/lock_queues.h"
 #include "src/lock/observation.h"
 #include "src/lock/recipient.h"
+#include "src/lock/shared/convoy.h"
 #include "src/lock/shared/line_lookout.h"
 #include "src/lock/shared/shared_names.h"
 #include "trivet/config.h"
@@ -242,8 +243,9 @@ class LockClient::Impl final : public internal::Pump<internal::LockQueues> {
   const uint64_t jitter_seed_;
   const std::shared_ptr<internal::LastReleases> last_releases_ =
       std::make_shared<internal::LastReleases>(traits_.fair);
-  // Needs no mutex, because only the pump's steps use it.
+  // These need no mutex, because only the pump's steps use them.
   internal::PassedCallers passed_callers_;
+  internal::Convoys convoys_;
   std::atomic<bool> cancels_waits_{false};
   std::atomic<bool> has_shut_down_{false};
 

@@ -134,7 +134,7 @@ LockClient::Waiting LockClient::Impl::StartShared(std::string_view lock,
   const auto make_group = [&](const LeaseKey& key, uint64_t seed) {
     return std::make_unique<internal::LeaseTable::Group>(
         internal::SharedMachine(key, limit, traits_, options_, seed,
-                                &passed_callers_));
+                                &passed_callers_, &convoys_));
   };
   return Start(internal::CheckShared(lock, limit, traits_), lock, timeout,
                make_group, std::move(done), recipient);

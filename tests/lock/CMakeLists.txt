@@ -13,7 +13,7 @@ trivet_test(
           client_log_test.cc dead_waiter_test.cc lock_queues_test.cc
           slow_backend_test.cc waiter_cost_test.cc busy_store_test.cc
           blocked_caller_test.cc grace_period_test.cc many_leases_test.cc
-          support/lease_script.cc
+          convoy_test.cc support/lease_script.cc
   DEPS trivet::lock trivet::memory trivet::thread absl::flat_hash_set
        absl::strings
   LABELS script

@@ -52,6 +52,7 @@ History RunLockHistory(const HistoryOptions& options);
 
 // The same with shared locks, and with a job that runs once per period.
 History RunSharedLockHistory(const HistoryOptions& options);
+History RunSharedReadersHistory(const HistoryOptions& options);
 History RunQueuedLockHistory(const HistoryOptions& options);
 History RunOnceLockHistory(const HistoryOptions& options);
 

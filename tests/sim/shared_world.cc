@@ -31,25 +31,51 @@ constexpr char kSharedLock[] = "a#shared";
 
 class SharedWorld final : public ModesWorld {
  public:
-  explicit SharedWorld(const HistoryOptions& options) : ModesWorld(options) {}
+  // With `has_crowds`, each reader is joined by others of its process.
+  SharedWorld(const HistoryOptions& options, bool has_crowds)
+      : ModesWorld(options), has_crowds_(has_crowds) {}
 
  private:
   void Contend(Process* process) override {
     constexpr int kLimits[] = {0, 0, 1, 2, 2, 6, 64};  // 0 is a writer.
-    const int limit = kLimits[Draw("limit", std::size(kLimits))];
+    int limit = kLimits[Draw("limit", std::size(kLimits))];
+    if (has_crowds_ && limit > 1) limit = 64;
     auto done = [this, process, limit,
                  before = latest_](absl::StatusOr<Lease> lease) {
       if (!GoesOn(*process, lease.status())) return;
       if (!lease.ok()) return Rest(process);
       process->lease = std::make_shared<Lease>(*std::move(lease));
-      OnGranted(process, limit, before);
+      OnGranted(process, process->lease, limit, before);
+      HadTurn(*process);
+      if (!is_calm() && Draw("break", 6) == 0)
+        Break(process, process->lease->slot());
+      process->After(UpTo(2 * plan().lease.ttl),
+                     [this, process] { Rest(process); });
     };
     if (limit == 0) {
       process->client->LockAsync(kSharedLock, DrawTimeout(), done);
     } else {
       process->client->LockSharedAsync(kSharedLock, DrawTimeout(), done, limit);
     }
+    for (int i = 0; has_crowds_ && limit == 64 && i < 3; ++i) {
+      process->After(UpTo(plan().faults.delay_max),
+                     [this, process] { ReadBeside(process); });
+    }
     MaybePauseAtTheGate(process);
+  }
+
+  void ReadBeside(Process* process) {
+    auto done = [this, process, before = latest_](absl::StatusOr<Lease> got) {
+      if (!GoesOn(*process, got.status()) || !got.ok()) return;
+      const auto lease = std::make_shared<Lease>(*std::move(got));
+      OnGranted(process, lease, 64, before);
+      process->After(UpTo(plan().lease.ttl), [lease] {});  // Then releases it.
+    };
+    LockClient::Waiting waiting =
+        process->client->LockSharedAsync(kSharedLock, DrawTimeout(), done);
+    if (Draw("cancels", 4) > 0) return;
+    process->After(UpTo(8 * plan().faults.delay_max),
+                   [waiting]() mutable { waiting.Cancel(); });
   }
 
   // A caller has the gate for a few round trips, which random faults rarely
@@ -61,9 +87,10 @@ class SharedWorld final : public ModesWorld {
       process->After(delay, [process, span] { process->host->Pause(span); });
   }
 
-  void OnGranted(Process* process, int limit, FencingToken before) {
-    const int slot = process->lease->slot();
-    const FencingToken token = process->lease->fencing_token();
+  void OnGranted(Process* process, const std::shared_ptr<Lease>& lease,
+                 int limit, FencingToken before) {
+    const int slot = lease->slot();
+    const FencingToken token = lease->fencing_token();
     const std::string who = absl::StrCat(std::string(process->host->name()),
                                          " in slot ", slot, " of ", limit);
     sim().Note(who + " has the token " + ToString(token));
@@ -71,11 +98,7 @@ class SharedWorld final : public ModesWorld {
       violations().Add("Limit", who);
     if (token.value <= before.value) violations().Add("Fence", who);
     if (token.value > latest_.value) latest_ = token;
-    holders_[who] = process->lease;
-    HadTurn(*process);
-    if (!is_calm() && Draw("break", 6) == 0) Break(process, slot);
-    process->After(UpTo(2 * plan().lease.ttl),
-                   [this, process] { Rest(process); });
+    holders_.emplace(who, lease);
   }
 
   static void Break(Process* process, int slot) {
@@ -111,14 +134,19 @@ class SharedWorld final : public ModesWorld {
     }
   }
 
-  std::map<std::string, std::weak_ptr<Lease>> holders_;
+  const bool has_crowds_;
+  std::multimap<std::string, std::weak_ptr<Lease>> holders_;
   FencingToken latest_;
 };
 
 }  // namespace
 
 History RunSharedLockHistory(const HistoryOptions& options) {
-  return SharedWorld(options).Run();
+  return SharedWorld(options, /*has_crowds=*/false).Run();
+}
+
+History RunSharedReadersHistory(const HistoryOptions& options) {
+  return SharedWorld(options, /*has_crowds=*/true).Run();
 }
 
 }  // namespace sim

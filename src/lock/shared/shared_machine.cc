@@ -19,6 +19,7 @@
 #include "src/lock/assumptions.h"
 #include "src/lock/grace_period.h"
 #include "src/lock/lease_group.h"
+#include "src/lock/shared/convoy.h"
 #include "src/lock/shared/line_lookout.h"
 #include "src/lock/shared/shared_names.h"
 #include "trivet/host/monotonic_time.h"
@@ -74,12 +75,13 @@ absl::Duration ShortTtl(const LeaseOptions& options,
 SharedMachine::SharedMachine(LeaseKey key, int limit,
                              const LockBackendTraits& store,
                              const LeaseOptions& options, uint64_t jitter_seed,
-                             PassedCallers* passed)
+                             PassedCallers* passed, Convoys* convoys)
     : LeaseGroup(std::move(key), options, jitter_seed),
       limit_(limit),
       is_store_fair_(store.fair),
       has_cheap_find_held_(store.has_cheap_find_held),
-      lookout_(this->key().lock, limit, passed) {
+      lookout_(this->key().lock, limit, passed),
+      convoys_(convoys) {
   if (has_line() && !has_cheap_find_held_)
     short_line_ttl_ = ShortTtl(options, store);
 }
@@ -99,6 +101,7 @@ void SharedMachine::Step(MonotonicTime now, PartId part, Event&& event,
     Deliver(part, std::move(event));
   }
   if (IsPending()) Advance();
+  UpdateConvoy();
   EndStep();
   if (is_store_fair_ || !HasTimeLeft() || passing_ != Passing::kNo) return;
   // The intent lets a store without a queue reserve the door for the caller
@@ -112,6 +115,7 @@ void SharedMachine::Step(MonotonicTime now, PartId part, Event&& event,
 
 absl::Status SharedMachine::wait_status() const {
   if (!IsPending()) return absl::OkStatus();
+  if (stage_ == Stage::kFollow) return convoy_->status;
   if (stage_ == Stage::kLine || stage_ == Stage::kGate) {
     const absl::Status status = Of(door()).machine.wait_status();
     return stage_ == Stage::kLine && has_line() &&
@@ -136,17 +140,24 @@ void SharedMachine::Advance() {
     watch_.until =
         std::min(now() + options().ttl,
                  std::max(now() + kBurstPatience, give_up_at() + kOvertime));
-    return Knock(has_line() ? Stage::kLine : Stage::kGate);
+    if (!JoinsConvoy()) return Knock(has_line() ? Stage::kLine : Stage::kGate);
   }
+  if (stage_ == Stage::kFollow) return Follow();
   if (passing_ == Passing::kWithPlace && !Of(line_).IsWaiting() &&
       !Of(line_).IsHeld())
     passing_ = Passing::kWithoutPlace;
   if (stage_ == Stage::kLine && PassesLine()) return;
   if (stage_ == Stage::kLine || stage_ == Stage::kGate) {
     AwaitDoor();
-    if (!HasGateForSlots()) return;
+    if (!HasGateForSlots() && stage_ != Stage::kCount) return;
   }
   if (gate_ != kWhole && !Of(gate_).IsHeld()) return OnGateEnded();  // G2
+  if (stage_ == Stage::kCount) return OpenConvoy();
+  if (stage_ == Stage::kRide) return EndRide();
+  AdvanceSlots();
+}
+
+void SharedMachine::AdvanceSlots() {
   const Stage stage = stage_;
   while (IsPending() && stage_ == stage) {
     const auto ended = std::find_if(
@@ -316,6 +327,7 @@ bool SharedMachine::IsDoorMoving() {
 // A writer begins by reading the slots. A shared caller first tries one slot
 // without a read, which saves a request if that slot is free.
 void SharedMachine::OnGateTaken() {
+  if (passing_ == Passing::kNo && CountsSlots()) return;
   stage_ = limit_ == kExclusive ? Stage::kDrain : Stage::kTry;
   if (passing_ != Passing::kNo) lookout_.OnPassed(now());
   reader_.Reset();
@@ -326,6 +338,8 @@ void SharedMachine::OnGateTaken() {
 }
 
 void SharedMachine::OnGateEnded() {
+  LeaveConvoy();
+  if (ride_ != kWhole) Drop(std::exchange(ride_, kWhole));
   if (!HasTimeLeft()) {
     return GiveUp(absl::UnavailableError(absl::StrCat(
         "lost its place while waiting for a slot: ", Of(gate_).why.message())));

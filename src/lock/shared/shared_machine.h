@@ -9,7 +9,8 @@
 //
 // If all its slots are held, a shared caller watches them. With a line it
 // leaves the gate meanwhile, so that writers and larger limits get past it.
-// A reader, whose limit is 64, lines up only if an unfair store refuses it.
+// A reader, whose limit is 64, lines up only if an unfair store refuses it. The
+// waiting readers of one client pass the gate together, as a Convoy.
 //
 // The locks' names (shared_names.h) and the number of slots are a part of the
 // format. Processes that disagreed on them would admit too many holders,
@@ -20,8 +21,9 @@
 //
 // Invariants. Test names carry these labels.
 //
-//   G1  Every caller passes the gate. A writer keeps it while it waits.
-//   G2  A slot counts only if it was asked for and granted under one valid
+//   G1  Every caller or its convoy passes the gate. A writer keeps it while it
+//   waits. G2  A slot counts only if it was asked for and granted under one
+//   valid
 //       gate. Otherwise the acquisition starts again.
 //   G3  An exclusive caller has seen each slot free under its gate, whatever
 //       the limits are.
@@ -48,6 +50,7 @@
 #include "absl/time/time.h"
 #include "src/lock/assumptions.h"
 #include "src/lock/lease_group.h"
+#include "src/lock/shared/convoy.h"
 #include "src/lock/shared/line_lookout.h"
 #include "src/lock/shared/shared_names.h"
 #include "src/lock/shared/slot_reader.h"
@@ -67,10 +70,10 @@ class SharedMachine : public LeaseGroup {
   static constexpr int kExclusive = 0;
 
   // `limit` is 1 to kSlots, or kExclusive. The machines of one client share
-  // `passed`, and use it only during their steps.
+  // `passed` and `convoys`, and use them only during their steps.
   SharedMachine(LeaseKey key, int limit, const LockBackendTraits& store,
                 const LeaseOptions& options, uint64_t jitter_seed,
-                PassedCallers* passed);
+                PassedCallers* passed, Convoys* convoys);
 
   // These methods work like those of LeaseMachine.
   void Step(MonotonicTime now, PartId part, Event&& event, Effects* effects);
@@ -79,16 +82,21 @@ class SharedMachine : public LeaseGroup {
  private:
   //   writer   kNew -> kGate -> kDrain
   //   shared   kNew -> kLine -> kGate -> kTry -> kWatch
+  //   leader   kNew -> kFollow -> kGate -> kCount -> kRide
+  //   member   kNew -> kFollow -> kRide
   //
   // A lost gate leads back to kGate, and so does a slot granted without a gate.
   // A caller that passes its line in vain returns to kLine.
   enum class Stage {
     kNew,
-    kLine,   // Waits for the line.
-    kGate,   // Waits for the gate.
-    kTry,    // A shared caller has the gate, and tries `untried_`.
-    kDrain,  // A writer has the gate, and waits for each slot of `untried_`.
-    kWatch,  // Waits for any of its slots.
+    kLine,    // Waits for the line.
+    kGate,    // Waits for the gate.
+    kTry,     // A shared caller has the gate, and tries `untried_`.
+    kDrain,   // A writer has the gate, and waits for each slot of `untried_`.
+    kWatch,   // Waits for any of its slots.
+    kFollow,  // Waits for a convoy's pass, or for its turn to lead.
+    kCount,   // A convoy's leader has the gate, and reads the slots.
+    kRide,    // Tries the slot of its pass.
   };
   // Whether the caller has gone past the first in line, which seems dead (G6).
   enum class Passing {
@@ -117,6 +125,7 @@ class SharedMachine : public LeaseGroup {
   };
 
   void Advance();
+  void AdvanceSlots();
   void Knock(Stage stage);
   void AwaitDoor();
   bool PassesLine();
@@ -134,6 +143,16 @@ class SharedMachine : public LeaseGroup {
                   absl::Duration poll = {});
   void OnSlotsTried();
   void DropSlots();
+
+  // These are in shared_machine_convoy.cc.
+  bool JoinsConvoy();
+  void LeaveConvoy();
+  void UpdateConvoy();
+  void Follow();
+  bool CountsSlots();
+  void OpenConvoy();
+  void Ride(const Convoy::Pass& pass);
+  void EndRide();
 
   bool ReadsOnHint(PartId part, const Event& event) const;
   void OnHint(PartId part);
@@ -196,6 +215,11 @@ class SharedMachine : public LeaseGroup {
   MonotonicTime try_at_;  // When a caller that polls next tries a held slot.
   SlotReader reader_{slots()};
   SlotSweep sweep_{slots()};
+
+  Convoys* convoys_;
+  Convoy* convoy_ = nullptr;  // Null unless the caller is a member.
+  PartId ride_ = kWhole;      // The part for the slot of its pass.
+  MonotonicTime ride_until_;  // The leader waits no longer for the others.
 };
 
 }  // namespace internal
