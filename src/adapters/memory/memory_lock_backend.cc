@@ -7,9 +7,9 @@
 #include <cstdint>
 #include <iterator>
 #include <list>
+#include <map>
 #include <memory>
 #include <optional>
-#include <set>
 #include <string>
 #include <unordered_map>
 #include <utility>
@@ -44,9 +44,8 @@ struct Claim {
 };
 
 struct Lock {
-  uint64_t ordinal = 0;  // Order of first use; breaks ties between expiries.
-  uint64_t last_token = 0;
-  uint64_t token = 0;  // The holder's.
+  uint64_t ordinal = 0;  // Order of creation; breaks ties between expiries.
+  uint64_t token = 0;    // That of the last grant, or a higher bound.
   std::optional<Claim> holder;
   std::list<Claim> queue;
   MonotonicTime expiry = MonotonicTime::InfiniteFuture();
@@ -78,7 +77,8 @@ struct Lock {
 }  // namespace
 
 // Every operation is one Update of one lock: it removes expired claims, applies
-// the operation, and notifies the head of the queue if the lock is free.
+// the operation, and notifies the head of the queue if the lock is free. A lock
+// without a holder or a waiter is erased.
 class MemoryLockBackend::Impl
     : public std::enable_shared_from_this<MemoryLockBackend::Impl> {
  public:
@@ -102,7 +102,9 @@ class MemoryLockBackend::Impl
   };
 
   void RemoveExpired(MonotonicTime now, Lock* lock, Deferred* deferred);
-  void ScheduleWakeups(Lock* lock, Deferred* deferred)
+  void ScheduleWakeups(const std::string& name, Lock* lock, Deferred* deferred)
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
+  void EraseIfUnused(const std::string& name, const Lock& lock)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   template <typename Act>
   void Update(const std::string& name, Act act);
@@ -114,9 +116,12 @@ class MemoryLockBackend::Impl
 
   internal::Mutex mu_;
   std::unordered_map<std::string, Lock> locks_ ABSL_GUARDED_BY(mu_);
-  std::vector<Lock*> by_ordinal_ ABSL_GUARDED_BY(mu_);
-  // The next expiry and the ordinal of each lock that has waiters.
-  std::set<std::pair<MonotonicTime, uint64_t>> expiries_ ABSL_GUARDED_BY(mu_);
+  uint64_t last_ordinal_ ABSL_GUARDED_BY(mu_) = 0;
+  // The highest token of any erased lock. A new lock's tokens start above it.
+  uint64_t erased_token_ ABSL_GUARDED_BY(mu_) = 0;
+  // The name of each lock that has waiters, by its next expiry and its ordinal.
+  std::map<std::pair<MonotonicTime, uint64_t>, std::string> expiries_
+      ABSL_GUARDED_BY(mu_);
   MonotonicTime armed_at_ ABSL_GUARDED_BY(mu_) =
       MonotonicTime::InfiniteFuture();
 };
@@ -137,7 +142,8 @@ void MemoryLockBackend::Impl::RemoveExpired(MonotonicTime now, Lock* lock,
 
 // Notifies only the head of the queue, as the rule "In line" in lock_backend.h
 // requires, and schedules the next expiry.
-void MemoryLockBackend::Impl::ScheduleWakeups(Lock* lock, Deferred* deferred) {
+void MemoryLockBackend::Impl::ScheduleWakeups(const std::string& name,
+                                              Lock* lock, Deferred* deferred) {
   if (!lock->holder.has_value() && !lock->queue.empty()) {
     Hint hint = std::exchange(lock->queue.front().hint, nullptr);
     if (hint != nullptr) deferred->hints.push_back(std::move(hint));
@@ -147,11 +153,18 @@ void MemoryLockBackend::Impl::ScheduleWakeups(Lock* lock, Deferred* deferred) {
     expiries_.erase({lock->expiry, lock->ordinal});
     lock->expiry = expiry;
     if (expiry != MonotonicTime::InfiniteFuture()) {
-      expiries_.insert({expiry, lock->ordinal});
+      expiries_.emplace(std::pair(expiry, lock->ordinal), name);
     }
   }
-  if (expiries_.empty() || expiries_.begin()->first >= armed_at_) return;
-  armed_at_ = deferred->arm = expiries_.begin()->first;
+  if (expiries_.empty() || expiries_.begin()->first.first >= armed_at_) return;
+  armed_at_ = deferred->arm = expiries_.begin()->first.first;
+}
+
+void MemoryLockBackend::Impl::EraseIfUnused(const std::string& name,
+                                            const Lock& lock) {
+  if (lock.holder.has_value() || !lock.queue.empty()) return;
+  erased_token_ = std::max(erased_token_, lock.token);
+  locks_.erase(name);
 }
 
 template <typename Act>
@@ -162,12 +175,13 @@ void MemoryLockBackend::Impl::Update(const std::string& name, Act act) {
     const internal::MutexLock guard(&mu_);
     Lock& lock = locks_[name];
     if (lock.ordinal == 0) {
-      by_ordinal_.push_back(&lock);
-      lock.ordinal = by_ordinal_.size();
+      lock.ordinal = ++last_ordinal_;
+      lock.token = erased_token_;
     }
     RemoveExpired(now, &lock, &deferred);
     act(now, lock, deferred);
-    ScheduleWakeups(&lock, &deferred);
+    ScheduleWakeups(name, &lock, &deferred);
+    EraseIfUnused(name, lock);
   }
   RunDeferred(std::move(deferred));
 }
@@ -192,14 +206,16 @@ void MemoryLockBackend::Impl::OnTimer(MonotonicTime when) {
   {
     const internal::MutexLock guard(&mu_);
     if (when == armed_at_) armed_at_ = MonotonicTime::InfiniteFuture();
-    while (!expiries_.empty() && expiries_.begin()->first <= now) {
-      Lock* const lock = by_ordinal_[expiries_.begin()->second - 1];
-      RemoveExpired(now, lock, &deferred);
-      ScheduleWakeups(lock, &deferred);
+    while (!expiries_.empty() && expiries_.begin()->first.first <= now) {
+      const std::string name = expiries_.begin()->second;
+      Lock& lock = locks_.at(name);
+      RemoveExpired(now, &lock, &deferred);
+      ScheduleWakeups(name, &lock, &deferred);
+      EraseIfUnused(name, lock);
     }
     // Rearms even if no lock was due.
-    if (!expiries_.empty() && expiries_.begin()->first < armed_at_) {
-      armed_at_ = deferred.arm = expiries_.begin()->first;
+    if (!expiries_.empty() && expiries_.begin()->first.first < armed_at_) {
+      armed_at_ = deferred.arm = expiries_.begin()->first.first;
     }
   }
   RunDeferred(std::move(deferred));
@@ -225,7 +241,7 @@ std::optional<LeaseGrant> MemoryLockBackend::Impl::Acquire(const LeaseKey& key,
         deferred.ended.splice(deferred.ended.end(), lock.queue, waiter);
       }
       lock.holder = Claim{key.lease_id, now + ttl, key.owner};
-      lock.token = ++lock.last_token;
+      ++lock.token;
       grant = LeaseGrant{{0, lock.token}, ttl};
     }
   });
@@ -303,9 +319,8 @@ void MemoryLockBackend::Impl::Close() {
   gate_.Close();
   Deferred deferred;
   const internal::MutexLock guard(&mu_);
-  for (Lock* const lock : by_ordinal_) {
-    deferred.ended.splice(deferred.ended.end(), lock->queue);
-  }
+  for (const auto& [expiry, name] : expiries_)
+    deferred.ended.splice(deferred.ended.end(), locks_.at(name).queue);
 }
 
 // --- MemoryLockBackend -------------------------------------------------------
