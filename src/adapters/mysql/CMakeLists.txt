@@ -16,7 +16,8 @@ trivet_library(
           mysql_tls.cc
           mysql_versioned_store.cc
   TXN_SOURCES mysql_branch.cc mysql_branch_statements.cc mysql_database.cc
-              mysql_own_connection.cc mysql_prepared.cc
+              mysql_name_sweep.cc
+          mysql_own_connection.cc mysql_prepared.cc
               mysql_statement_status.cc
   PRIVATE_LIBRARIES io
   HEADERS adapters/mysql

@@ -7,6 +7,7 @@
 #include <deque>
 #include <iterator>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -17,6 +18,7 @@
 #include "src/adapters/mysql/mysql_connection.h"
 #include "src/adapters/mysql/mysql_lease_batch.h"
 #include "src/adapters/mysql/mysql_lease_sql.h"
+#include "src/adapters/mysql/mysql_name_sweep.h"
 #include "src/adapters/mysql/mysql_query.h"
 #include "src/adapters/mysql/mysql_server_record.h"
 #include "src/adapters/mysql/mysql_target.h"
@@ -111,6 +113,12 @@ void MysqlLeaseQueue::Finish(Line* line, MysqlLeaseBatch* batch) {
                     return request.kind == MysqlLeaseRequest::Kind::kAcquire ||
                            request.kind == MysqlLeaseRequest::Kind::kRenew;
                   });
+  std::optional<std::string> sweep_after;
+  for (const MysqlLeaseRequest& request : batch->requests()) {
+    if (request.kind != MysqlLeaseRequest::Kind::kAcquire || !has_leased)
+      continue;
+    if (auto due = name_sweep_.OnGrant(request.lock)) sweep_after = due;
+  }
   std::vector<MysqlLeaseRequest> again = batch->Finish();
   {
     const MutexLock lock(&mu_);
@@ -120,6 +128,23 @@ void MysqlLeaseQueue::Finish(Line* line, MysqlLeaseBatch* batch) {
   }
   Schedule(line);
   if (has_leased) RefreshServerRecord();
+  SweepNames(sweep_after);
+}
+
+void MysqlLeaseQueue::SweepNames(const std::optional<std::string>& after) {
+  if (!after.has_value()) return;
+  const auto last = std::make_shared<absl::StatusOr<std::string>>();
+  lanes_.Add(
+      "",
+      [from = *after, last](MysqlConnection& mysql) -> absl::StatusOr<bool> {
+        const MysqlReply reply = SweepMysqlNames(mysql, from, &last->emplace());
+        if (!reply.status.ok()) *last = reply.status;
+        if (reply.is_lost) return reply.status;
+        return true;
+      },
+      [this, last](const absl::StatusOr<bool>&) {
+        SweepNames(name_sweep_.OnStep(*last));
+      });
 }
 
 // No statement of a grant can afford to read the settings of replication, which

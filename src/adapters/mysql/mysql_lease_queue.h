@@ -17,6 +17,7 @@
 #include <cstdint>
 #include <deque>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -28,6 +29,7 @@
 #include "src/adapters/mysql/mysql_target.h"
 #include "src/internal/fork_generation.h"
 #include "src/internal/mutex.h"
+#include "src/store/name_sweep.h"
 #include "trivet/config.h"
 #include "trivet/host/monotonic_time.h"
 #include "trivet/lock/lock_backend.h"
@@ -65,6 +67,7 @@ class MysqlLeaseQueue : public ForkGuard {
   void Finish(Line* line, MysqlLeaseBatch* batch);
   void NoteBlockedLocks(const MysqlLeaseBatch& batch);
   void RefreshServerRecord();
+  void SweepNames(const std::optional<std::string>& after);
   void FailAll(Line* line, const absl::Status& error);
 
   Mutex mu_;
@@ -73,6 +76,7 @@ class MysqlLeaseQueue : public ForkGuard {
   Line blocked_;
   std::set<std::string> blocked_locks_ ABSL_GUARDED_BY(mu_);
   MonotonicTime refresh_at_ ABSL_GUARDED_BY(mu_);
+  NameSweep name_sweep_;
   const std::shared_ptr<MysqlLanes> owner_;
   // Callbacks use this reference, because they may run while `owner_` is being
   // destroyed.

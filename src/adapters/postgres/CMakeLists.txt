@@ -8,6 +8,7 @@ trivet_library(
           locks/postgres_fence.cc
           locks/postgres_lock_backend.cc
           postgres_log_store.cc
+          locks/postgres_name_sweep.cc
           locks/postgres_notifications.cc
           postgres_primary.cc
           postgres_query.cc

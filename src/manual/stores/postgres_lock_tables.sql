@@ -15,8 +15,8 @@ CREATE TABLE public.trivet_register (    -- PostgresVersionedStore's
   version bigint NOT NULL,
   value bytea NOT NULL
 );
-GRANT SELECT, INSERT, UPDATE ON public.trivet_lease, public.trivet_register
-  TO locks;
+GRANT SELECT, INSERT, UPDATE, DELETE ON public.trivet_lease TO locks;
+GRANT SELECT, INSERT, UPDATE ON public.trivet_register TO locks;
 CREATE UNLOGGED TABLE public.trivet_reservation (  -- optional
   lock bytea PRIMARY KEY,
   lease_id bytea NOT NULL,             -- of the waiter

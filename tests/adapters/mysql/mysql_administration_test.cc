@@ -41,7 +41,6 @@ namespace {
 using ::testing::HasSubstr;
 using Code = absl::StatusCode;
 
-constexpr char kPage[] = "src/manual/stores/mysql.md";
 
 struct MysqlAdministrationTest : ::testing::TestWithParam<MysqlServer::Product>,
                                  MysqlAndPostgres {
@@ -358,7 +357,10 @@ TEST_P(MysqlAdministrationTest, OldFreeRowsGoAndNoListReadsThem) {
           "'Handler_read_rnd_next') AND value > 1000"),
       "");
 
-  MysqlSession(mysql).Must(SqlAfter(kPage, "### Remove old rows"));
+  Eventually([&] {
+    for (int i = 0; i < 100; ++i) EXPECT_GT(TokenOf(client.Take("new")), 0U);
+    return Root("SELECT COUNT(*) FROM trivet_lease") == "3";
+  });
   EXPECT_EQ(
       Root("SELECT name FROM trivet_lease WHERE name <> '' ORDER BY name"),
       "held,new");

@@ -147,8 +147,6 @@ TEST_P(MysqlServerRecordTest, AnAcquireOnAnOpenConnectionBeginsTheWaitOnce) {
   EXPECT_TRUE(AwaitsGrace(client.Take("leader")));
   const std::string begin = Root(kGraceBegin);
 
-  MysqlSession(server).Must(
-      SqlAfter("src/manual/stores/mysql.md", "### Remove old rows"));
   server.Kill();
   server.Start();
   EXPECT_TRUE(AwaitsGrace(StoreClient(server.Url()).Take("job")));

@@ -37,6 +37,7 @@
 #include "src/adapters/postgres/postgres_target.h"
 #include "src/internal/mutex.h"
 #include "src/io/poll_loop.h"
+#include "src/lock/backend_checks.h"
 #include "trivet/config.h"
 
 namespace trivet {
@@ -73,6 +74,12 @@ class PostgresClient final : public PollLoop::Client {
   // result, on the loop's thread or inside the call, with no mutex held.
   void Run(std::vector<PostgresStatement> statements, Durability durability,
            Done done, Fairness fairness = {});
+
+  // Returns a sort key above every lock's name. A statement that locks rows in
+  // any order must run last in its batch.
+  static std::string LastSortKey() {
+    return std::string(kLeaseFieldMax + 1, '\xff');
+  }
 
   // Like Run, but only if `valid` is OK. `done` gets `read(result)`.
   template <typename Read, typename DoneWithValue>

@@ -18,6 +18,7 @@
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "src/adapters/postgres/locks/postgres_client.h"
+#include "src/adapters/postgres/locks/postgres_name_sweep.h"
 #include "src/adapters/postgres/locks/postgres_notifications.h"
 #include "src/adapters/postgres/locks/postgres_reservations.h"
 #include "src/adapters/postgres/locks/postgres_sql.h"
@@ -174,6 +175,7 @@ class PostgresLockBackend::Impl : public internal::LeaseChecks {
   PostgresClient client_;
   PostgresNotifications notifications_;
   internal::PostgresReservations reservations_{&sql_, &client_};
+  internal::PostgresNameSweep name_sweep_{&sql_, &client_};
 };
 
 absl::StatusOr<std::unique_ptr<PostgresLockBackend>> PostgresLockBackend::Open(
@@ -263,7 +265,10 @@ void PostgresLockBackend::Impl::Acquire(const LeaseKey& key, absl::Duration ttl,
         if (grace_left > absl::ZeroDuration())
           return internal::GraceRefusal("PostgreSQL has had a failover",
                                         grace_left);
-        if (!result.IsNull(0)) reservations_.OnGranted(key);
+        if (!result.IsNull(0)) {
+          reservations_.OnGranted(key);
+          name_sweep_.OnGrant(key.lock);
+        }
         return ParseGrant(result, ttl);
       },
       std::move(done));

@@ -11,7 +11,6 @@
 #include "src/adapters/postgres/postgres_result.h"
 #include "src/internal/mutex.h"
 #include "src/io/poll_loop.h"
-#include "src/lock/backend_checks.h"
 #include "src/store/reservation.h"
 #include "trivet/host/monotonic_time.h"
 #include "trivet/lock/lock_backend.h"
@@ -40,12 +39,10 @@ std::optional<PostgresStatement> PostgresReservations::Reserve(
     if (sweeps) sweep_at_ = now + kReservationSweepInterval;
   }
   if (sweeps) {
-    // The sweep locks rows in any order, so it must run last in its batch. The
-    // first statement only supplies a sort key above every lock's name.
-    client_->Run(
-        {{sql_.clock.c_str(), {std::string(kLeaseFieldMax + 1, '\xff')}}},
-        PostgresClient::Durability::kAsync, [](const auto&) {},
-        {std::nullopt, PostgresStatement{sql_.sweep.c_str(), {}}});
+    // The first statement only supplies the sort key.
+    client_->Run({{sql_.clock.c_str(), {PostgresClient::LastSortKey()}}},
+                 PostgresClient::Durability::kAsync, [](const auto&) {},
+                 {std::nullopt, PostgresStatement{sql_.sweep.c_str(), {}}});
   }
   return PostgresStatement{
       sql_.reserve.c_str(),

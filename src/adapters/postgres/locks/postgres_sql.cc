@@ -11,6 +11,7 @@
 #include "src/adapters/postgres/postgres_primary.h"
 #include "src/internal/strings.h"
 #include "src/lock/jobs/job_names.h"
+#include "src/store/name_sweep.h"
 #include "src/store/reservation.h"
 
 namespace trivet {
@@ -211,6 +212,28 @@ SELECT until - {now} FROM {lease}
 WHERE lock = $1 AND lease_id <> '' AND clock = {clock}
   AND until > {now} AND until <= {now} + ttl)sql";
 
+// A row is old if its last grant and the end of that lease are. The record of a
+// cron job ends in a year, so it stays.
+constexpr char kReadPage[] = R"sql(
+WITH old AS MATERIALIZED (SELECT {now} - {kept_for} AS before),
+page AS (
+  SELECT lock, greatest(token, abs(until)) AS used FROM {lease}
+  WHERE lock > $1 ORDER BY lock LIMIT {page_size})
+SELECT (SELECT lock FROM page ORDER BY lock DESC LIMIT 1), count(*),
+  max(before) FILTER (WHERE used < before)
+FROM page, old)sql";
+
+constexpr char kRaiseBound[] = R"sql(
+UPDATE {lease} SET token = $2 WHERE lock = $1 AND token < $2)sql";
+
+// The bound is read again, because a failover may have lost its increase.
+constexpr char kDeleteOld[] = R"sql(
+DELETE FROM {lease} WHERE lock = ANY (ARRAY(
+  SELECT lock FROM {lease}
+  WHERE lock > $1 AND lock <= $2 AND greatest(token, abs(until)) < $3
+    AND $3 <= (SELECT token FROM {lease} WHERE lock = '')
+  FOR UPDATE SKIP LOCKED)))sql";
+
 // The table is optional, so no error here may fail the connection, and the
 // commit waits for no standby. The table is unlogged, so that a refused request
 // can write a reservation without waiting for the disk.
@@ -323,6 +346,9 @@ PostgresSql::PostgresSql(std::string_view schema) {
          {"{may_reserve}", kMayReserveColumn},
          {"{lasts}",
           absl::StrCat(absl::ToInt64Microseconds(kReservationLasts))},
+         {"{kept_for}",
+          absl::StrCat(absl::ToInt64Microseconds(NameSweep::kKeptFor))},
+         {"{page_size}", absl::StrCat(NameSweep::kRowsPerStep)},
          {"{register}", registers},
          {"{standbys}", kStandbysOfRecord},
          {"{timeline}", kPostgresTimeline},
@@ -358,6 +384,9 @@ PostgresSql::PostgresSql(std::string_view schema) {
   find_leases = sql(kFind);
   break_lease = sql(kBreak);
   poll = sql(kPollLease);
+  read_page = sql(kReadPage);
+  raise_bound = sql(kRaiseBound);
+  delete_old = sql(kDeleteOld);
   make_reservations = sql(kMakeReservations);
   find_reservations = sql(kFindReservations);
   acquire_in_turn =

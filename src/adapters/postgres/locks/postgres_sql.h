@@ -81,6 +81,15 @@ struct PostgresSql {
   // trying.
   std::string poll;
 
+  // These are the parts of a NameSweep's step. `read_page` reads the rows after
+  // the name $1. It returns their last name, their number, and the time before
+  // which a row is old, or NULL if none is.
+  std::string read_page;
+  // Raises the lower bound for new tokens to $2. $1 is empty.
+  std::string raise_bound;
+  // Deletes the rows after the name $1 and up to $2 that are older than $3.
+  std::string delete_old;
+
   // Creates the table of reservations, and ignores any error.
   std::string make_reservations;
   // Returns a row with kMayReserveColumn if the statements below can run.

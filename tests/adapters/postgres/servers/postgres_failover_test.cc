@@ -17,7 +17,6 @@
 #include "tests/servers/postgres_server.h"
 #include "tests/servers/store_at_url.h"
 #include "tests/support/lease_calls.h"
-#include "tests/support/manual_sql.h"
 #include "tests/support/real_time.h"
 #include "trivet/adapters/backends/locks.h"
 
@@ -152,9 +151,6 @@ TEST_F(PostgresFailoverTest, TheWaitBeginsOnceWithTheFirstConnection) {
   const std::string begin = Session(standby).Run(kGraceBegin);
   EXPECT_NE(begin, "0");
 
-  ASSERT_EQ(Session(standby).Run(SqlAfter("src/manual/stores/postgres.md",
-                                          "### Remove old rows")),
-            "");
   standby.Kill();
   standby.Start();
   StoreClient second(Url());

@@ -166,6 +166,24 @@ TEST(PostgresPrimaryTest, ACopyThatTakesOverTheAddressIsAnotherServer) {
   EXPECT_THAT(begin(on_old), HasSubstr("a copy or a former primary"));
 }
 
+TEST(PostgresPrimaryTest, AUserThatMayNotDeleteLosesOnlyTheSweep) {
+  const PostgresServer server;
+  Session admin(server);
+  ASSERT_EQ(admin.Run("CREATE ROLE locks LOGIN;" +
+                      TextOfSource("src/manual/stores/postgres_lock_tables.sql") +
+                      "REVOKE DELETE ON trivet_lease FROM locks;"
+                      "INSERT INTO trivet_lease VALUES ('old', 1, '', '', 0, 0, 0)"),
+            "");
+  PostgresOptions options = At(server);
+  options.connection += " user=locks";
+  const auto backend = Open(options);
+  for (int i = 0; i < 20; ++i) {
+    const LeaseKey key = {"job" + std::to_string(i), "1", "host"};
+    EXPECT_GT(TokenOf(Acquire(backend.get(), key, kTtl)), 0U);
+  }
+  EXPECT_EQ(admin.Run("SELECT token FROM trivet_lease WHERE lock = 'old'"), "1");
+}
+
 TEST(PostgresPrimaryTest, OldFreeRowsGoAndTokensStayAboveTheGoldenFloor) {
   const PostgresServer server;
   const auto backend = Open(At(server));
@@ -177,16 +195,21 @@ TEST(PostgresPrimaryTest, OldFreeRowsGoAndTokensStayAboveTheGoldenFloor) {
   for (const char* const name : {"new", "old"})
     ASSERT_TRUE(Release(backend.get(), {name, "1", "host"}).ok());
   Session admin(server);
-  EXPECT_EQ(
-      admin.Run(
-          "UPDATE trivet_lease SET token = 1 WHERE lock IN ('held', 'old');" +
-          SqlAfter("src/manual/stores/postgres.md", "### Remove old rows")),
-      "");
-  EXPECT_EQ(
-      admin.Run(
-          "SELECT count(*) FROM trivet_lease WHERE token > 1 OR lock = 'held'"),
-      "5");
-  EXPECT_EQ(admin.Run("SELECT token FROM trivet_lease WHERE lock = 'old'"), "");
+  EXPECT_EQ(admin.Run("UPDATE trivet_lease SET token = 1 WHERE lock = 'held';"
+                      "UPDATE trivet_lease SET token = 1, until = -2 "
+                      "WHERE lock = 'old';"
+                      "INSERT INTO trivet_lease SELECT ('order' || n)::bytea, 1, "
+                      "'crashed', '', 1, 2, 0 FROM generate_series(1, 1500) n"),
+            "");
+  // Each client takes one step of the sweep, behind its first lock.
+  Eventually([&] {
+    const auto other = Open(At(server));
+    EXPECT_GT(TokenOf(Acquire(other.get(), {"zero", "1", "host"}, kTtl)), 0U);
+    for (int i = 0; i < 4; ++i) EXPECT_TRUE(HolderOf(other.get(), "any").ok());
+    return admin.Run("SELECT count(*) FROM trivet_lease") == "6";
+  });
+  EXPECT_EQ(admin.Run("SELECT token > 1 FROM trivet_lease WHERE lock = ''"), "t");
+  EXPECT_EQ(admin.Run("SELECT token FROM trivet_lease WHERE lock = 'held'"), "1");
   // The golden floor is in 2100, as if the server's clock had been set back.
   EXPECT_EQ(admin.Run("DELETE FROM trivet_lease WHERE lock = '';" +
                       TextOfSource("tests/golden/postgres_lease_floor_v1.sql")),
