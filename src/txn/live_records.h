@@ -9,9 +9,9 @@
 //   trimmed     retained: L live, d dead                        | in flight
 //
 // Only a prefix can be trimmed, so one live record retains all later ones. When
-// the oldest falls far behind the end, the machine compacts: it rewrites all
-// live records in one forced append. The originals stay live until the last
-// copy is durable.
+// the oldest falls far behind the end, in records or in bytes, the machine
+// compacts: it rewrites all live records in one forced append. The originals
+// stay live until the last copy is durable.
 //
 // A `Tag` is attached to each write and returned when the write completes.
 //
@@ -43,6 +43,7 @@ class LiveRecords {
   struct Found {
     LogIndex index;
     uint64_t* ticket;
+    size_t payload = 0;
   };
 
   // Registers recovered records, in any order. `last` is the log's last index.
@@ -50,16 +51,19 @@ class LiveRecords {
     std::sort(found.begin(), found.end(),
               [](const Found& a, const Found& b) { return a.index < b.index; });
     for (const Found& record : found) {
-      *record.ticket = Issue(Tag{});
+      *record.ticket = Issue(Tag{}, record.payload);
       entries_.back().index = record.index;
     }
     unappended_ = next_;
     last_index_ = last;
   }
 
-  // Returns the ticket for a new write. Tickets count from 1.
-  uint64_t Issue(Tag tag) {
-    entries_.push_back(Entry{0, true, std::move(tag)});
+  // Returns the ticket for a new write. Tickets count from 1. `payload` is the
+  // number of the application's bytes in the record.
+  uint64_t Issue(Tag tag, size_t payload = 0) {
+    entries_.push_back(Entry{0, payload, true, true, std::move(tag)});
+    retained_bytes_ += payload;
+    copied_bytes_ += payload;
     ++live_;
     return next_++;
   }
@@ -69,6 +73,14 @@ class LiveRecords {
     const uint64_t retired = std::exchange(*ticket, 0);
     if (retired >= first_) MarkDead(retired);
     DropDead();
+  }
+
+  // Notes that a compaction would not copy the record's payload. Ignores
+  // ticket 0.
+  void MarkSpent(uint64_t ticket) {
+    if (ticket < first_) return;
+    Entry& entry = entries_[ticket - first_];
+    if (std::exchange(entry.is_copied, false)) copied_bytes_ -= entry.payload;
   }
 
   // Stores the index of a completed write and returns its tag. Returns nullopt
@@ -95,12 +107,16 @@ class LiveRecords {
   // Returns whether the oldest live record lags by more than both the minimum
   // in `lag_` and kFactor times the number of live records. `piggyback` means
   // that the machine's current step already forces a write. The copies then
-  // cost no extra sync, so a lower minimum applies.
+  // cost no extra sync, so a lower minimum applies. A compaction is also due if
+  // most of the retained bytes are payloads that it would drop.
   bool CompactionIsDue(bool piggyback) const {
-    return copies_last_ == 0 && first_ < unappended_ &&
-           last_index_ - entries_.front().index >
+    if (copies_last_ != 0 || first_ >= unappended_) return false;
+    const uint64_t needed_bytes = copied_bytes_ + kRecordBytes * live_;
+    return last_index_ - entries_.front().index >
                std::max(piggyback ? lag_.min_riding : lag_.min,
-                        LogLag::kFactor * live_);
+                        LogLag::kFactor * live_) ||
+           retained_bytes_ >
+               std::max(kRetainedBytesMin, LogLag::kFactor * needed_bytes);
   }
 
   // Between these calls the machine must issue a copy of every live record,
@@ -113,13 +129,19 @@ class LiveRecords {
   bool has_writes_in_flight() const { return unappended_ < next_; }
 
  private:
+  static constexpr uint64_t kRecordBytes = 64;  // Roughly, without a payload.
+  static constexpr uint64_t kRetainedBytesMin = uint64_t{32} << 20;
+
   struct Entry {
     LogIndex index;  // 0 while the write is in flight.
+    size_t payload;
+    bool is_copied;  // Whether a compaction would copy the payload.
     bool live;
     Tag tag;
   };
 
   void MarkDead(uint64_t ticket) {
+    MarkSpent(ticket);
     Entry& entry = entries_[ticket - first_];
     if (std::exchange(entry.live, false)) --live_;
   }
@@ -132,6 +154,7 @@ class LiveRecords {
 
   void DropDead() {
     while (first_ < unappended_ && !entries_.front().live) {
+      retained_bytes_ -= entries_.front().payload;
       entries_.pop_front();
       ++first_;
     }
@@ -143,6 +166,8 @@ class LiveRecords {
   uint64_t unappended_ = 1;  // The oldest ticket without an index.
   uint64_t next_ = 1;
   uint64_t live_ = 0;
+  uint64_t retained_bytes_ = 0;  // The payloads of all entries.
+  uint64_t copied_bytes_ = 0;    // Those that a compaction would copy.
   uint64_t copies_first_ = 0;
   // The ticket of the running compaction's last copy, or 0 if none is running.
   uint64_t copies_last_ = 0;

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 #include <cstddef>
+#include <cstdint>
 
 #include "absl/status/status.h"
 #include "src/internal/argument_checks.h"
@@ -40,7 +41,9 @@ absl::Status ParticipantOptions::Validate() const {
        CheckPositive("horizon_delay", horizon_delay),
        CheckPositive("orphan_scan", orphan_scan),
        CheckLimit("max_in_flight", max_in_flight, 1, kInFlightMax),
-       CheckLimit("max_work_bytes", max_work_bytes, 0, kWorkBytesMax)});
+       CheckLimit("max_work_bytes", max_work_bytes, 0, kWorkBytesMax),
+       CheckLimit("max_remembered_bytes", max_remembered_bytes, size_t{1} << 20,
+                  SIZE_MAX / 2)});
 }
 
 TRIVET_NAMESPACE_END

@@ -31,7 +31,7 @@ trivet_test(
           driver_events_test.cc driver_threads_test.cc mailer_test.cc
           admission_test.cc driver_own_host_test.cc request_machine_test.cc
           driver_append_order_test.cc driver_slow_call_test.cc request_line_test.cc
-          bad_message_test.cc transport_limit_test.cc
+          bad_message_test.cc transport_limit_test.cc driver_age_test.cc
   DEPS trivet::txn trivet::thread trivet::inprocess)
 if(TARGET trivet_file)
   target_sources(txn_driver_test PRIVATE driver_file_log_test.cc)

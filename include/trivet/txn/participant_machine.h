@@ -118,6 +118,12 @@ struct TRIVET_EXPORT ParticipantOptions {
   // the advice in the role's messages about lost data.
   const char* loss_remedy = nullptr;
 
+  // The limit on the memory for finished branches, at least 1 MiB. A branch
+  // takes about 512 bytes until all earlier transactions of its coordinator
+  // have finished, so one stuck commit makes this memory grow. Status() warns
+  // from an eighth of the limit on. At the limit, the participant votes no.
+  size_t max_remembered_bytes = size_t{1} << 30;
+
   // Returns kInvalidArgument if a field is invalid. The message names the
   // field, its value and the limit.
   absl::Status Validate() const;
@@ -284,6 +290,8 @@ class TRIVET_EXPORT ParticipantMachine {
   // It forgets a branch once the coordinator's horizon is above the branch's
   // transaction number.
   size_t remembered() const;
+  // Returns the value of remembered() at which the machine begins to vote no.
+  size_t remembered_max() const;
 
  private:
   class Impl;

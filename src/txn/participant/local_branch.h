@@ -16,6 +16,7 @@
 #ifndef TRIVET_SRC_TXN_PARTICIPANT_LOCAL_BRANCH_H_
 #define TRIVET_SRC_TXN_PARTICIPANT_LOCAL_BRANCH_H_
 
+#include <cstddef>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -30,6 +31,9 @@
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
+
+// About the memory that a participant needs to remember a finished branch.
+inline constexpr size_t kRememberedBranchBytes = 512;
 
 class LocalBranch {
  public:
@@ -85,8 +89,9 @@ class LocalBranch {
   void BecomeApplying() { Become(State::kApplying); }
   void BecomeDone() {
     Become(State::kDone);
-    work = std::string();
-    result = std::string();
+    // Assigning an empty string would keep the memory.
+    std::string().swap(work);
+    std::string().swap(result);
   }
 
   // Returns the decision to apply. An operator's decision is irrevocable, so it

@@ -106,6 +106,7 @@ class Participant::Impl final : public internal::TxnDriver<ParticipantMachine> {
   void Apply(Machine::Apply apply);
   void Audit(Machine::Audit audit);
   void WarnOfAudits(RoleReport* report) const;
+  void WarnOfMemory(RoleReport* report) const;
   std::vector<TxnKey> KeysOf(const std::vector<TxnId>& ids);
   void ObserveOwn(const TxnKey& txn, TxnStep::Kind kind, TxnStep step = {});
 
@@ -237,6 +238,7 @@ RoleReport Participant::Impl::Describe() const {
   internal::AddSafetyWarnings(resource_->SafetyWarnings(), &warnings);
   for (internal::Problem& warning : warnings) report.Warn(std::move(warning));
   WarnOfAudits(&report);
+  WarnOfMemory(&report);
   const absl::Status scan =
       Inspect([](const Machine& machine) { return machine.scan_error(); });
   if (!scan.ok()) {
@@ -275,6 +277,22 @@ void Participant::Impl::WarnOfAudits(RoleReport* report) const {
         report->status.obstacle.Update(internal::NotHeard());
     }
   }
+}
+
+void Participant::Impl::WarnOfMemory(RoleReport* report) const {
+  const auto [count, most] = Inspect([](const Machine& machine) {
+    return std::pair(machine.remembered(), machine.remembered_max());
+  });
+  if (count < most / 8) return;
+  report->Warn({"memory_filling",
+                internal::WithRunbook(
+                    internal::runbook::kRequestStuck,
+                    absl::StrCat(count,
+                                 " finished branches wait for an earlier "
+                                 "transaction to finish; at ",
+                                 most,
+                                 " (max_remembered_bytes), this participant "
+                                 "refuses all work"))});
 }
 
 void Participant::Impl::Drain(Callback done) {

@@ -8,6 +8,7 @@
 #include <memory>
 #include <optional>
 #include <utility>
+#include <variant>
 #include <vector>
 
 #include "src/internal/invariant.h"
@@ -64,6 +65,15 @@ std::vector<TxnKey> ParticipantState::SortedKeys() const {
   std::vector<TxnKey> keys;
   keys.reserve(branches_.size());
   for (const auto& [key, branch] : branches_) keys.push_back(key);
+  std::sort(keys.begin(), keys.end());
+  return keys;
+}
+
+std::vector<TxnKey> ParticipantState::SortedKeysOfInterest() const {
+  std::vector<TxnKey> keys;
+  for (const auto& [key, branch] : branches_) {
+    if (!branch->IsDone() || branch->verdict) keys.push_back(key);
+  }
   std::sort(keys.begin(), keys.end());
   return keys;
 }
@@ -171,7 +181,11 @@ MonotonicTime ParticipantState::NextHorizonWakeup() {
 
 void ParticipantState::Write(Durability durability, TxnRecord record,
                              ParticipantWriteTag tag, uint64_t* live_ticket) {
-  uint64_t ticket = log_.Issue(tag);
+  const auto* const prepared = std::get_if<Prepared>(&record);
+  uint64_t ticket =
+      log_.Issue(tag, prepared == nullptr
+                          ? 0
+                          : prepared->work.size() + prepared->result.size());
   effects_->writes.push_back({ticket, durability, std::move(record)});
   forced_ = forced_ || durability == Durability::kForced;
   if (live_ticket != nullptr) {

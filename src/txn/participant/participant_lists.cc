@@ -19,7 +19,7 @@ namespace internal {
 
 std::vector<ParticipantMachine::Doubt> ParticipantState::InDoubt() const {
   std::vector<ParticipantMachine::Doubt> doubts;
-  for (const TxnKey& key : SortedKeys()) {
+  for (const TxnKey& key : SortedKeysOfInterest()) {
     if (IsInDoubt(key))
       doubts.push_back({key, Find(key)->since, CanCommit(*Find(key))});
   }
@@ -33,7 +33,7 @@ bool ParticipantState::IsInDoubt(const TxnKey& txn) const {
 
 std::vector<ParticipantMachine::Verdict> ParticipantState::Verdicts() const {
   std::vector<ParticipantMachine::Verdict> verdicts;
-  for (const TxnKey& key : SortedKeys()) {
+  for (const TxnKey& key : SortedKeysOfInterest()) {
     const LocalBranch& branch = *Find(key);
     if (!branch.verdict || !branch.HasDurableVerdict() || branch.forgotten) {
       continue;
@@ -46,7 +46,7 @@ std::vector<ParticipantMachine::Verdict> ParticipantState::Verdicts() const {
 std::vector<PendingBranch> ParticipantState::Unfinished() const {
   using State = LocalBranch::State;
   std::vector<PendingBranch> pending;
-  for (const TxnKey& key : SortedKeys()) {
+  for (const TxnKey& key : SortedKeysOfInterest()) {
     const LocalBranch& branch = *Find(key);
     const auto add = [&](UnfinishedBranch::State state, absl::Status error) {
       pending.push_back(

@@ -91,6 +91,9 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
   std::vector<Audited> FailedAudits() const { return audits_.Failed(); }
   size_t in_flight() const { return in_flight_; }
   size_t remembered() const { return branches_.size() - in_flight_; }
+  size_t remembered_max() const {
+    return options_.max_remembered_bytes / internal::kRememberedBranchBytes;
+  }
 
  private:
   using State = LocalBranch::State;
@@ -135,9 +138,8 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
       return ArmHorizonWrite(*peer);
     }
     if (peer->voted_slowly.erase(txn.number) > 0) return;  // PA-57
-    if (in_flight_ >= options_.max_in_flight) {            // PA-2
-      Vote no(Vote::kNo,
-              absl::StrCat("max_in_flight is ", options_.max_in_flight));
+    if (std::string full = WhyFull(); !full.empty()) {     // PA-2
+      Vote no(Vote::kNo, std::move(full));
       no.obstacle = Vote::kOverload;
       return SendVote(txn, std::move(no));
     }
@@ -167,6 +169,16 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
         OnMessage(from, DecisionNotice{{from, number}, Decision::kCommit});
     }
     Queue(std::move(request));  // PA-37
+  }
+
+  // Returns why there is no room for another branch, or "".
+  std::string WhyFull() const {
+    if (in_flight_ >= options_.max_in_flight)
+      return absl::StrCat("max_in_flight is ", options_.max_in_flight);
+    if (remembered() < remembered_max()) return "";
+    return absl::StrCat(
+        "max_remembered_bytes is ", options_.max_remembered_bytes,
+        ", and is used up because an earlier transaction has not finished");
   }
 
   void OnDuplicatePrepare(const PrepareRequest& request,
@@ -422,6 +434,7 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
     }
     if (listing_) finished_during_scan_.insert(txn);
     branch->BecomeDone();
+    log_.MarkSpent(branch->prepared_ticket);
     --in_flight_;
     if (branch->verdict || branch->answer == Decision::kCommit) {
       if (branch->resolved_ticket == 0) WriteResolved(txn, branch);  // PA-9
@@ -792,6 +805,9 @@ std::vector<ParticipantMachine::Audited> ParticipantMachine::FailedAudits()
 bool ParticipantMachine::awaits_host() const { return impl_->awaits_host(); }
 size_t ParticipantMachine::in_flight() const { return impl_->in_flight(); }
 size_t ParticipantMachine::remembered() const { return impl_->remembered(); }
+size_t ParticipantMachine::remembered_max() const {
+  return impl_->remembered_max();
+}
 
 TRIVET_NAMESPACE_END
 }  // namespace trivet

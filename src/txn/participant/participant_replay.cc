@@ -2,6 +2,7 @@
 //
 // Rebuilds the participant's state from its log.
 
+#include <cstddef>
 #include <cstdint>
 #include <memory>
 #include <string>
@@ -61,8 +62,9 @@ ParticipantState::ParticipantState(const RoleIdentity& self,
 void ParticipantState::Replay(absl::Span<const LoggedRecord> recovered) {
   const LoggedBranches facts(recovered);
   std::vector<LiveRecords<ParticipantWriteTag>::Found> live;
-  const auto keep = [&live](const auto& last, uint64_t* ticket) {
-    if (last.record != nullptr) live.push_back({last.index, ticket});
+  const auto keep = [&live](const auto& last, uint64_t* ticket,
+                            size_t payload = 0) {
+    if (last.record != nullptr) live.push_back({last.index, ticket, payload});
   };
   // This ticket is discarded, so its records stay live until a compaction.
   uint64_t last_commit_ticket = 0;
@@ -97,7 +99,10 @@ void ParticipantState::Replay(absl::Span<const LoggedRecord> recovered) {
       peer.finished.insert(key.number);
     }
     if (!branch->IsDone()) ++in_flight_;
-    keep(fact.prepared, &branch->prepared_ticket);
+    if (const auto* const prepared = fact.prepared.record) {
+      keep(fact.prepared, &branch->prepared_ticket,
+           prepared->work.size() + prepared->result.size());
+    }
     keep(fact.heuristic, &branch->heuristic_ticket);
     keep(fact.resolved, &branch->resolved_ticket);
     keep(fact.forgotten, &branch->forgotten_ticket);
@@ -105,6 +110,9 @@ void ParticipantState::Replay(absl::Span<const LoggedRecord> recovered) {
     NoteEpochOf(key);
   }
   log_.Adopt(std::move(live), recovered.empty() ? 0 : recovered.back().index);
+  for (const auto& [key, branch] : branches_) {
+    if (branch->IsDone()) log_.MarkSpent(branch->prepared_ticket);
+  }
 }
 
 }  // namespace internal

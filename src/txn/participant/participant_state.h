@@ -118,6 +118,8 @@ class ParticipantState {
   // Returns the keys of all branches. They are sorted, because the hash table's
   // order would make runs irreproducible.
   std::vector<TxnKey> SortedKeys() const;
+  // Leaves out the branches that are only remembered, which can be millions.
+  std::vector<TxnKey> SortedKeysOfInterest() const;
 
   // Whether Apply can commit the branch. A resource without markers needs the
   // work for that, and only a branch that is recorded in the log has it.
