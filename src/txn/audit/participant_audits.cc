@@ -233,7 +233,8 @@ std::optional<AuditRequest> ParticipantAudits::OnStatement(
   request.horizon = notice.horizon;
   request.statement = std::move(notice.statement);
   request.last_commit = auditor.last_commit;
-  if (auditor.may_advance) request.advance_to = notice.horizon;
+  auditor.was_to_advance = std::exchange(auditor.may_advance, false);
+  if (auditor.was_to_advance) request.advance_to = notice.horizon;
   return request;
 }
 
@@ -285,9 +286,9 @@ std::vector<TxnKey> ParticipantAudits::OnAudited(
   auditor.is_outrun = false;
   if (has_passed) {
     auditor.has_passed = true;
-    auditor.may_advance = false;
     auditor.tries = 0;
   } else {
+    auditor.may_advance = auditor.may_advance || auditor.was_to_advance;
     auditor.due =
         now + BackoffDelay(options_.apply_retry_min, options_.apply_retry_max,
                            auditor.tries++, jitter_.Next());

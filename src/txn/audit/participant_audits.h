@@ -175,10 +175,12 @@ class ParticipantAudits {
     // Distrust was called during the running audit, so that audit does not
     // count.
     bool is_outrun = false;
-    // A scan has begun since the last audit passed, so the next audit may
-    // advance the tally's horizon.
+    // A scan has begun, so the next audit may advance the tally's horizon. An
+    // audit that is already running must not use that up, because under a
+    // steady load one always is.
     bool may_advance = false;
-    TxnNumber seen;  // See AuditResult.
+    bool was_to_advance = false;  // The same for the latest audit.
+    TxnNumber seen;               // See AuditResult.
     // The `next` of the statement that the latest audit was given.
     std::optional<TxnNumber> stated_next;
     absl::Status error;  // The result of the last call of Resource::Audit.
