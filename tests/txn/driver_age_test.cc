@@ -5,6 +5,7 @@
 #include <cstddef>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "absl/status/status.h"
 #include "absl/time/time.h"
@@ -12,6 +13,7 @@
 #include "gtest/gtest.h"
 #include "tests/txn/driver_fixture.h"
 #include "trivet/host/log_store.h"
+#include "trivet/host/transport.h"
 #include "trivet/txn/participant_machine.h"
 #include "trivet/txn/transaction.h"
 
@@ -22,14 +24,17 @@ using ::testing::Contains;
 using ::testing::HasSubstr;
 using ::testing::Not;
 
-// The commit of the first request cannot be applied, but later ones can.
+// The first commit is not applied until time passes, but later ones are.
 struct StuckCommitTest : ::testing::Test, DriverWorld {
-  StuckCommitTest() : DriverWorld({"west"}) {
+  using DriverWorld::Run;
+
+  StuckCommitTest() : DriverWorld({}) {
     ParticipantOptions options;
     options.max_remembered_bytes = 1 << 20;  // 2,048 branches.
     OpenShard("east", options);
-    shards["west"].resource.apply_status = absl::InternalError("broken");
-    EXPECT_EQ(Run({{"west", "stuck"}}).decision(), Decision::kCommit);
+    shards["east"].resource.apply_status = absl::InternalError("broken");
+    EXPECT_EQ(Run({{"east", "stuck"}}).decision(), Decision::kCommit);
+    shards["east"].resource.apply_status = absl::OkStatus();
   }
 
   void Commit(int count, const std::string& work) {
@@ -60,10 +65,21 @@ TEST_F(StuckCommitTest, WarnsEarlyRefusesAtTheLimitAndRecovers) {
   EXPECT_THAT(Run({{"east", "work"}}).reason(),
               HasSubstr("max_remembered_bytes is 1048576"));
 
-  shards["west"].resource.apply_status = absl::OkStatus();
   executor.AdvanceBy(absl::Minutes(2));
   Commit(1, "work");
   EXPECT_THAT(Warnings(), Not(Contains(HasSubstr("max_remembered_bytes"))));
+}
+
+TEST(GoneCoordinatorTest, IsNotAskedForAHorizonForEver) {
+  DriverWorld world({"east"});
+  ASSERT_EQ(world.Run({{"east", "work"}}).decision(), Decision::kCommit);
+  world.CrashBank();
+  int sent = 0;
+  world.net.on_send = [&](const Envelope& /*envelope*/) { ++sent; };
+  world.executor.AdvanceBy(absl::Minutes(12));
+  EXPECT_GT(std::exchange(sent, 0), 10);
+  world.executor.AdvanceBy(absl::Hours(1));
+  EXPECT_EQ(sent, 0);
 }
 
 }  // namespace

@@ -6,6 +6,7 @@
 
 #include <algorithm>
 #include <optional>
+#include <set>
 #include <utility>
 #include <vector>
 
@@ -97,10 +98,17 @@ void ParticipantAudits::AddCoordinator(PeerId coordinator) {
   if (has_markers_) auditors_.try_emplace(coordinator);
 }
 
-void ParticipantAudits::OnScanBegun(MonotonicTime now) {
+void ParticipantAudits::OnScanBegun(MonotonicTime now,
+                                    const std::set<PeerId>& gone) {
   for (auto& [coordinator, auditor] : auditors_) {
-    auditor.may_advance = true;
-    Want(coordinator, now);
+    if (gone.count(coordinator) == 0) {
+      auditor.may_advance = true;
+      Want(coordinator, now);
+    } else if (!auditor.IsInResource() && !auditor.waiver.has_value()) {
+      auditor.phase = Auditor::Phase::kIdle;
+      auditor.due = auditor.due_afterwards = MonotonicTime::InfiniteFuture();
+      auditor.asks = 0;
+    }
   }
 }
 

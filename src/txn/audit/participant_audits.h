@@ -31,6 +31,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <vector>
 
 #include "absl/container/btree_map.h"
@@ -85,10 +86,11 @@ class ParticipantAudits {
 
   // --- Scans ----------------------------------------------------------------
 
-  // Each scan starts an audit of every known coordinator. Other methods that
-  // take a coordinator also make it known.
+  // Each scan starts an audit of every known coordinator, but stops asking
+  // those that are `gone`. Other methods that take a coordinator also make it
+  // known.
   void AddCoordinator(PeerId coordinator);
-  void OnScanBegun(MonotonicTime now);
+  void OnScanBegun(MonotonicTime now, const std::set<PeerId>& gone);
   void OnScanPassed();
   bool awaits_scan() const { return has_markers_ && !has_scanned_; }
 

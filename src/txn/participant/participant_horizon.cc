@@ -7,10 +7,12 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <set>
 #include <utility>
 #include <variant>
 #include <vector>
 
+#include "absl/time/time.h"
 #include "src/internal/invariant.h"
 #include "src/txn/participant/local_branch.h"
 #include "src/txn/participant/participant_state.h"
@@ -148,7 +150,7 @@ void ParticipantState::DropBelowHorizon(PeerId coordinator,
 
 void ParticipantState::ArmHorizonRequest(PeerId coordinator, Peer* peer) {
   if (peer->request_at != MonotonicTime::InfiniteFuture()) return;
-  if (!peer->NeedsNewerHorizon()) return;
+  if (!peer->NeedsNewerHorizon() || peer->is_gone) return;
   peer->received_since_armed = false;
   peer->request_at = AfterBackoff(options_.inquire_min, options_.inquire_max,
                                   peer->requests++);
@@ -171,6 +173,32 @@ void ParticipantState::TickHorizons() {
 void ParticipantState::SendHorizonRequest(PeerId coordinator) {
   Send(coordinator,
        audits_.RequestTo(coordinator, peers_[coordinator].received));
+}
+
+// A gone coordinator's horizon and tally stay, because a late message needs
+// them.
+std::set<PeerId> ParticipantState::FindGoneCoordinators() {
+  constexpr absl::Duration kGoneAfter = absl::Minutes(10);
+  std::set<PeerId> gone;
+  for (auto& [coordinator, peer] : peers_) {
+    peer.silent_since = std::min(peer.silent_since, now_);
+    if (now_ >= peer.silent_since + kGoneAfter) gone.insert(coordinator);
+  }
+  if (gone.empty()) return gone;
+  for (const auto& [txn, branch] : branches_) {
+    if (!branch->Finished()) gone.erase(txn.coordinator);
+  }
+  for (auto& [coordinator, peer] : peers_)
+    peer.is_gone = gone.count(coordinator) > 0;
+  return gone;
+}
+
+void ParticipantState::OnHeardFrom(PeerId coordinator) {
+  const auto found = peers_.find(coordinator);
+  if (found == peers_.end()) return;
+  Peer& peer = found->second;
+  peer.silent_since = now_;
+  if (std::exchange(peer.is_gone, false)) ArmHorizonRequest(coordinator, &peer);
 }
 
 MonotonicTime ParticipantState::NextHorizonWakeup() {

@@ -119,6 +119,7 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
   // --- Requests and votes --------------------------------------------------
 
   void On(Received received) {
+    OnHeardFrom(received.from);
     std::visit([&](auto& m) { OnMessage(received.from, m); }, received.message);
   }
 
@@ -563,7 +564,7 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
     scan_at_ = MonotonicTime::InfiniteFuture();
     for (const auto& [coordinator, peer] : peers_)
       audits_.AddCoordinator(coordinator);
-    audits_.OnScanBegun(now_);
+    audits_.OnScanBegun(now_, FindGoneCoordinators());
   }
 
   void On(Listed listed) {

@@ -64,6 +64,10 @@ struct Peer {
   uint32_t requests = 0;
   bool received_since_armed = false;
 
+  // Since when the coordinator has sent nothing. A scan sets the first value.
+  MonotonicTime silent_since = MonotonicTime::InfiniteFuture();
+  bool is_gone = false;  // It is not asked for anything (PA-58).
+
   // The latest epoch among the branches that this term has seen.
   Epoch last_epoch = 0;
 
@@ -154,6 +158,10 @@ class ParticipantState {
   void TickHorizons();
   MonotonicTime NextHorizonWakeup();
   void SendHorizonRequest(PeerId coordinator);
+  // PA-58: returns the coordinators that have been silent for long, and have no
+  // unfinished branch. Call it at each scan.
+  std::set<PeerId> FindGoneCoordinators();
+  void OnHeardFrom(PeerId coordinator);
 
   // --- Order ----------------------------------------------------------------
   // Queues a request with a key behind the commits that it must see.
