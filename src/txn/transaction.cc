@@ -36,6 +36,11 @@ std::string TxnId::ToString() const {
 absl::StatusOr<TxnId> TxnId::Parse(std::string_view text) {
   TxnId id;
   const size_t slash = text.rfind('/');
+  if (slash != std::string_view::npos && slash > kCoordinatorBytesMax) {
+    return absl::InvalidArgumentError(
+        absl::StrCat("a transaction id's coordinator has ", slash,
+                     " bytes; the limit is ", kCoordinatorBytesMax));
+  }
   if (slash != std::string_view::npos && slash > 0) {
     const std::string_view number = text.substr(slash + 1);
     const size_t dot = number.find('.');

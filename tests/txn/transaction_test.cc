@@ -49,6 +49,12 @@ TEST(TxnIdTest, NothingElseIsAnId) {
               HasSubstr("\"a\\nb\""));
 }
 
+TEST(TxnIdTest, ACoordinatorPastTheLimitIsRefused) {
+  EXPECT_TRUE(TxnId::Parse(std::string(512, 'c') + "/1.1").ok());
+  EXPECT_THAT(TxnId::Parse(std::string(513, 'c') + "/1.1").status().ToString(),
+              HasSubstr("has 513 bytes; the limit is 512"));
+}
+
 TEST(TxnIdTest, OrdersByCoordinatorThenEpochThenSequence) {
   const TxnId ids[] = {{"a", {1, 9}}, {"a", {2, 1}}, {"a", {2, 2}}, {"b", {}}};
   for (size_t i = 0; i < 4; ++i) {

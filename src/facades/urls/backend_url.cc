@@ -140,6 +140,11 @@ std::string OptionForMessage(const StoreUrl& url, const std::string& name) {
 }
 
 absl::StatusOr<StoreUrl> ParseBackendUrl(std::string_view text) {
+  constexpr size_t kUrlBytesMax = 65536;
+  if (text.size() > kUrlBytesMax) {
+    return UrlError(absl::StrCat("has ", text.size(), " bytes; the limit is ",
+                                 kUrlBytesMax));
+  }
   if (absl::Status clean = CheckUrlBlanks("the backend's URL", text);
       !clean.ok())
     return clean;

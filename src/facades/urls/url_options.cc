@@ -148,9 +148,9 @@ class UrlReader {
 
   template <typename Options>
   absl::StatusOr<Options> Finish(Options options) {
-    for (const auto& [name, value] : unread_) {
-      FailIf(true, "has ", OptionForMessage(url_, name), ", which ",
-             url_.scheme, " does not support");
+    if (!unread_.empty()) {
+      FailIf(true, "has ", OptionForMessage(url_, unread_.begin()->first),
+             ", which ", url_.scheme, " does not support");
     }
     if (!status_.ok()) return status_;
     return options;

@@ -34,6 +34,12 @@ absl::Status RedisStatus(const char* url) {
       .status();
 }
 
+TEST(UrlLimitTest, ALongUrlIsRefusedAtOnce) {
+  const std::string url = "memory:?a=" + std::string(65536, '1');
+  EXPECT_THAT(Locks::Open(url).status().ToString(),
+              ::testing::HasSubstr("has 65546 bytes; the limit is 65536"));
+}
+
 TEST(UrlMessagesTest, ShowAnExampleAndNoPassword) {
   constexpr char kAzure[] = "rediss://:PASSWORD@HOST:PORT";
   constexpr char kPostgres[] = "postgres://USER:PASSWORD@HOST:PORT/DATABASE";
