@@ -173,12 +173,15 @@ std::vector<TxnNumber> SqlMarkers::ListBranches() {
 
 int64_t SqlMarkers::CountMarkers(TxnNumber first, TxnNumber end,
                                  const std::vector<TxnNumber>& except) {
-  const auto rows = Run(
-      "SELECT count(*) FROM {schema}trivet_marker WHERE {own} "
-      "AND (epoch, sequence) >= ($1, $2) AND (epoch, sequence) < ($3, $4)" +
-          (except.empty() ? ""
-                          : " AND (epoch, sequence) NOT IN " + RowsOf(except)),
-      {first.epoch, first.sequence, end.epoch, end.sequence});
+  const std::string count =
+      "(SELECT count(*) FROM {schema}trivet_marker WHERE {own} "
+      "AND (epoch, sequence) >= ($1, $2) AND (epoch, sequence) < ($3, $4)";
+  std::string sql = "SELECT " + count + ")";
+  // With NOT IN, SQLite would compare each marker with the whole list.
+  if (!except.empty())
+    sql += " - " + count + " AND (epoch, sequence) IN " + RowsOf(except) + ")";
+  const auto rows =
+      Run(sql, {first.epoch, first.sequence, end.epoch, end.sequence});
   return rows.empty() ? 0 : OwnNumber(rows[0][0]);
 }
 
