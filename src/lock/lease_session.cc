@@ -14,7 +14,7 @@
 #include "src/internal/mutex.h"
 #include "src/internal/quoted.h"
 #include "src/internal/status.h"
-#include "src/internal/wait.h"
+#include "src/lock/blocking_call.h"
 #include "src/lock/lease_group.h"
 #include "src/lock/lease_table.h"
 #include "src/lock/lock_client_impl.h"
@@ -197,9 +197,10 @@ void Lease::Session::KeepForTimeLeft() {
 absl::Status Lease::Session::BlockingRelease() {
   // Once the client is closed, its executor may have been destroyed too.
   if (!IsForked() && OpenClient() == nullptr) return ClosedError();
-  return internal::BlockOn<absl::Status>(executor_, [this](ReleaseDone done) {
-    Release(std::move(done), Recipient::kBlockedThread);
-  });
+  return internal::BlockingCall<absl::Status>(
+      executor_, [this](ReleaseDone done) {
+        Release(std::move(done), Recipient::kBlockedThread);
+      });
 }
 
 void Lease::Session::MarkDone(std::string failure, ReleaseDone done,
@@ -224,7 +225,7 @@ void Lease::Session::MarkDone(std::string failure, ReleaseDone done,
 
 absl::Status Lease::Session::BlockingMarkDone(const std::string& failure) {
   if (!IsForked() && OpenClient() == nullptr) return ClosedError();
-  return internal::BlockOn<absl::Status>(executor_, [&](ReleaseDone done) {
+  return internal::BlockingCall<absl::Status>(executor_, [&](ReleaseDone done) {
     MarkDone(failure, std::move(done), Recipient::kBlockedThread);
   });
 }

@@ -26,8 +26,8 @@
 #include "src/internal/pump.h"
 #include "src/internal/random.h"
 #include "src/internal/simulated_process.h"
-#include "src/internal/wait.h"
 #include "src/lock/backend_checks.h"
+#include "src/lock/blocking_call.h"
 #include "src/lock/client_log.h"
 #include "src/lock/lease_group.h"
 #include "src/lock/lease_table.h"
@@ -595,7 +595,7 @@ void LockClient::TryLockAsync(std::string_view lock, TryLockDone done) {
 
 absl::StatusOr<std::optional<Lease>> LockClient::TryLock(
     std::string_view lock) {
-  return internal::BlockOn<absl::StatusOr<std::optional<Lease>>>(
+  return internal::BlockingCall<absl::StatusOr<std::optional<Lease>>>(
       impl_->executor(), [&](TryLockDone done) {
         impl_->StartTry(lock, std::move(done), Recipient::kBlockedThread);
       });

@@ -20,7 +20,7 @@
 #include "absl/status/status.h"
 #include "absl/time/time.h"
 #include "src/internal/status.h"
-#include "src/internal/wait.h"
+#include "src/lock/blocking_call.h"
 #include "trivet/config.h"
 #include "trivet/host/executor.h"
 #include "trivet/host/monotonic_time.h"
@@ -76,12 +76,12 @@ class TRIVET_EXPORT RunningWork {
   // null.
   static std::shared_ptr<WorkStop> Innermost();
 
-  // Like BlockOn, but cancels the wait when the enclosing work must stop.
+  // Like BlockingCall, but cancels the wait when the enclosing work must stop.
   // `start` must return a handle with a method Cancel.
   template <typename T, typename Start>
   static T Await(const Executor* executor, Start start) {
     const std::shared_ptr<WorkStop> outer = Innermost();
-    if (outer == nullptr) return BlockOn<T>(executor, start);
+    if (outer == nullptr) return BlockingCall<T>(executor, start);
     if (absl::Status held = outer->CheckLeases(); !held.ok()) return held;
     const MonotonicTime end = outer->CleanUpEnd();
     if (end != MonotonicTime::InfiniteFuture() && outer->MustEnd(end)) {
@@ -89,7 +89,7 @@ class TRIVET_EXPORT RunningWork {
           "the work around this call must stop, and has had one ttl to clean "
           "up; return from it");
     }
-    T result = BlockOn<T>(executor, [&](auto done) {
+    T result = BlockingCall<T>(executor, [&](auto done) {
       outer->SetWait(
           [waiting = start(std::move(done))]() mutable { waiting.Cancel(); },
           end);

@@ -310,16 +310,16 @@ TEST_F(LockClientThreadTest, L8_AForkedChildMayDestroyAnObserver) {
   delete observer;
 }
 
-TEST_F(LockClientThreadTest, BlockingOnAnExecutorThreadCrashes) {
-  GTEST_FLAG_SET(death_test_style, "threadsafe");
-  EXPECT_DEATH(
-      {
-        const auto client = MakeClient();
-        Event never;
-        executor_->Post([&] { (void)client->TryLock("jobs"); });
-        never.Wait(absl::Seconds(10));
-      },
-      "must not block");
+TEST_F(LockClientThreadTest, ABlockingCallOnAnExecutorThreadFails) {
+  const auto client = MakeClient();
+  Awaiter<absl::Status> tried;
+  executor_->Post([&, done = tried.Done()]() mutable {
+    std::move(done)(client->TryLock("jobs").status());
+  });
+  const absl::Status error = tried.Wait();
+  EXPECT_TRUE(absl::IsInvalidArgument(error)) << error;
+  EXPECT_NE(error.ToString().find("Async form"), std::string::npos);
+  EXPECT_EQ(client->Counters().waits, 0U);
 }
 
 }  // namespace
