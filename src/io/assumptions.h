@@ -22,6 +22,11 @@ inline constexpr absl::Duration kPrimaryProbeTimeMax = absl::Seconds(1);
 inline constexpr absl::Duration kPrimaryRecheckEvery = absl::Seconds(10);
 static_assert(kPrimaryProbeTimeMax < kPrimaryRecheckEvery);
 
+// The same for a store of leases. One renewal starts the probes and the next
+// one gets their result, so a holder leaves the former primary within two
+// renewals. Beyond that, the new primary's grace period could end first.
+inline constexpr absl::Duration kLeasePrimaryRecheckEvery = absl::Seconds(4);
+
 // After a check that an address still leads to the connected server, the result
 // is trusted for this long. If the address moves within that time, recovery can
 // read a decision from the former server, which lacks the latest commits.

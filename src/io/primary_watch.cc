@@ -113,7 +113,7 @@ absl::Status PrimaryWatch::Admit(const ServerView& own, const Probes& others) {
       PollLoop::Block({look->fd(), POLLIN, MonotonicTime::InfiniteFuture()});
   }
   const MutexLock lock(&mu_);
-  recheck_at_ = PollLoop::Now() + kPrimaryRecheckEvery;
+  recheck_at_ = PollLoop::Now() + RecheckInterval();
   Collect(looks);
   See(own);
   absl::Status verdict = Judge(own);
@@ -154,7 +154,7 @@ absl::Status PrimaryWatch::Recheck(const ServerView& own, MonotonicTime now,
                                    absl::FunctionRef<Probes()> all) {
   const MutexLock lock(&mu_);
   if (rechecks_.empty() && now >= recheck_at_) {
-    recheck_at_ = now + kPrimaryRecheckEvery;
+    recheck_at_ = now + RecheckInterval();
     silent_.clear();
     rechecks_ = Start(all());
   }
@@ -173,6 +173,10 @@ absl::Status PrimaryWatch::RecheckAddress(const ServerView& own,
   const MutexLock lock(&mu_);
   if (view.ok()) See(*view);
   return Judge(own);
+}
+
+absl::Duration PrimaryWatch::RecheckInterval() const {
+  return guards_leases_ ? kLeasePrimaryRecheckEvery : kPrimaryRecheckEvery;
 }
 
 PrimaryWatch::Looks PrimaryWatch::Start(const Probes& probes) const {

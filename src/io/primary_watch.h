@@ -3,9 +3,9 @@
 //
 // A server that accepts writes is not necessarily the primary. A former primary
 // forgets its demotion when it restarts, and a copy may take over an address.
-// So each new connection also looks at the other listed servers, and every 10 s
-// all addresses are looked at again, in the background. A server that is silent
-// for 1 s is left out.
+// So each new connection also looks at the other listed servers, and every few
+// seconds all addresses are looked at again, in the background. A server that
+// is silent for 1 s is left out.
 //
 // Each failover begins a new *generation*, a number that the servers replicate.
 // A server is refused if it lacks the latest generation that this process has
@@ -80,6 +80,9 @@ class TRIVET_EXPORT PrimaryWatch {
   // caller must not begin new work there.
   void AdmitFrozen() { admits_frozen_ = true; }
 
+  // Makes the watch look at the addresses often enough to protect leases.
+  void GuardLeases() { guards_leases_ = true; }
+
   // Checks a new connection to the server `own`, and blocks while it probes the
   // others. Returns kUnavailable if the connection must not be used.
   absl::Status Admit(const ServerView& own, const Probes& others);
@@ -115,6 +118,7 @@ class TRIVET_EXPORT PrimaryWatch {
   using Look = BackgroundCall<ServerView>;
   using Looks = std::map<std::string, std::unique_ptr<Look>>;
 
+  absl::Duration RecheckInterval() const;
   Looks Start(const Probes& probes) const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void Collect(const Looks& looks) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
   void See(const ServerView& view) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_);
@@ -124,6 +128,7 @@ class TRIVET_EXPORT PrimaryWatch {
   const std::string way_back_;
   const std::shared_ptr<Generations> latest_;
   std::atomic<bool> admits_frozen_{false};
+  std::atomic<bool> guards_leases_{false};
   Mutex mu_;
   std::map<std::string, ServerView> seen_ ABSL_GUARDED_BY(mu_);  // By name.
   std::vector<std::string> warnings_ ABSL_GUARDED_BY(mu_);

@@ -84,7 +84,9 @@ std::vector<int> NumbersIn(const MysqlLeaseAnswer& answer,
 class MysqlLocks final : public MysqlLockBackend {
  public:
   explicit MysqlLocks(std::shared_ptr<const MysqlTarget> target)
-      : target_(std::move(target)) {}
+      : target_(std::move(target)) {
+    target_->watch->GuardLeases();
+  }
 
   ~MysqlLocks() override {
     ShutDownClients();

@@ -13,6 +13,7 @@
 #include "gtest/gtest.h"
 #include "tests/support/real_time.h"
 #include "trivet/host/monotonic_time.h"
+#include "trivet/lock/lease_options.h"
 
 namespace trivet {
 namespace primary_watch_test {
@@ -40,6 +41,22 @@ TEST(PrimaryWatchTest, AConnectionThatNeverBreaksLeavesItsFormerPrimary) {
   EXPECT_THAT(watch.Recheck(old, later, all).ToString(),
               ::testing::HasSubstr("a was left behind"));
   EXPECT_EQ(looks, 1);
+}
+
+TEST(PrimaryWatchTest, EachRenewalOfALeaseStartsAProbe) {
+  const ServerView own = {"a", "a1", true, "", 1, "a", "a"};
+  int rounds = 0;
+  const auto all = [&] {
+    ++rounds;
+    return PrimaryWatch::Probes();
+  };
+  PrimaryWatch watch(absl::Seconds(5), "");
+  watch.GuardLeases();
+  ASSERT_EQ(watch.Admit(own, {}), absl::OkStatus());
+  MonotonicTime now = MonotonicTime() + absl::Hours(1000000);
+  for (int i = 0; i < 3; ++i, now = now + LeaseOptions().renew_after)
+    EXPECT_EQ(watch.Recheck(own, now, all), absl::OkStatus());
+  EXPECT_EQ(rounds, 3);
 }
 
 TEST(PrimaryWatchTest, ASuccessorWaitsUntilTheFormerPrimaryHasStoppedOnce) {

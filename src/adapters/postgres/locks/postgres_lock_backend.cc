@@ -131,7 +131,9 @@ class PostgresLockBackend::Impl : public internal::LeaseChecks {
                     sql_.find_reservations,
                 &loop_),
         notifications_(&target_, &sql_, &loop_,
-                       options.listen ? nullptr : &client_) {}
+                       options.listen ? nullptr : &client_) {
+    watch().GuardLeases();
+  }
   ~Impl() {
     loop_.Stop();
     client_.Close();
