@@ -115,7 +115,8 @@ absl::Status CheckWasPromoted(MysqlQuery& query, const ServerView& view,
       unseen.empty() ? "the primary that trivet last used (server_id " +
                            view.primary + ") is not listed in the URL"
                      : unseen + " does not answer",
-      "; use the primary, or run STOP REPLICA on this server to promote it"));
+      "; use the primary, or promote this server with STOP REPLICA and RESET "
+      "REPLICA ALL"));
 }
 
 absl::Status BeginGeneration(MysqlQuery& query, uint64_t latest,

@@ -64,7 +64,7 @@ TEST_P(MysqlReplicaTest, AWritableReplicaIsRefusedIfTheUrlListsNoOtherServer) {
   EXPECT_THAT(client.Take("job").status().ToString(),
               HasSubstr("is not listed in the URL"));
   mysql.Kill();
-  Promote(replica);
+  MysqlSession(replica).Must("STOP REPLICA; RESET REPLICA ALL");  // Its advice.
   EXPECT_TRUE(AwaitsGrace(TakeWhenUp(client, "job")));
 }
 
