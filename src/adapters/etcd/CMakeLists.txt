@@ -4,6 +4,7 @@ trivet_library(
   NAME etcd
   SOURCES etcd_calls.cc
           etcd_client.cc
+          etcd_compactor.cc
           etcd_connector.cc
           etcd_errors.cc
           etcd_fence.cc

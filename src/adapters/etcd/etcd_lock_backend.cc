@@ -17,6 +17,7 @@
 #include "etcd_messages.pb.h"
 #include "src/adapters/etcd/etcd_call_order.h"
 #include "src/adapters/etcd/etcd_client.h"
+#include "src/adapters/etcd/etcd_compactor.h"
 #include "src/adapters/etcd/etcd_lease_pool.h"
 #include "src/adapters/etcd/etcd_notifications.h"
 #include "src/adapters/etcd/etcd_operator.h"
@@ -149,6 +150,7 @@ class EtcdLockBackend::Impl : public internal::LeaseChecks {
   const internal::EtcdKeySpace keys_;
   internal::EtcdRenewals renewals_;
   const std::unique_ptr<EtcdClient> client_;
+  internal::EtcdCompactor compactor_{client_.get()};
   internal::EtcdLeasePool lease_pool_;
   internal::EtcdNotifications notifications_;
   internal::EtcdCallOrder order_;
@@ -190,6 +192,7 @@ void EtcdLockBackend::Impl::SendTxn(const LeaseTime& lease,
                                      "expired or was revoked; retry"));
         }
         if (!response.ok()) return std::move(done)(response.status());
+        compactor_.OnWrite(response->header().revision());
         read(*response, lease, std::move(done));
       });
 }

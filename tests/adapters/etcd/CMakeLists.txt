@@ -18,7 +18,7 @@ trivet_test(
 trivet_test(NAME etcd_hostile_test
             SOURCES etcd_hostile_test.cc etcd_keys_only_test.cc
                     etcd_login_probe_test.cc etcd_watch_order_test.cc
-                    etcd_renewals_test.cc
+                    etcd_compactor_test.cc etcd_renewals_test.cc
             DEPS ${deps} gRPC::grpc++ protobuf::libprotobuf
             LABELS servers)
 # A shared library does not export the messages.

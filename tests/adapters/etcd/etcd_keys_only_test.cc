@@ -3,25 +3,15 @@
 // Listings on etcd 3.7, which omits the leases from a range with only keys. A
 // proxy in front of a real server imitates that.
 
-#include <grpcpp/client_context.h>
-#include <grpcpp/completion_queue.h>
-#include <grpcpp/create_channel.h>
-#include <grpcpp/generic/generic_stub.h>
-#include <grpcpp/security/credentials.h>
-#include <grpcpp/support/byte_buffer.h>
-#include <grpcpp/support/channel_arguments.h>
-#include <grpcpp/support/slice.h>
-
-#include <memory>
 #include <string>
 #include <vector>
 
 #include "absl/strings/match.h"
-#include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "etcd_messages.pb.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "tests/adapters/etcd/etcd_forwarder.h"
 #include "tests/adapters/etcd/etcd_test_support.h"
 #include "tests/adapters/etcd/fake_etcd.h"
 #include "tests/servers/etcd_server.h"
@@ -35,14 +25,6 @@ namespace {
 
 using ::testing::ElementsAre;
 
-std::shared_ptr<grpc::Channel> ChannelTo(int port) {
-  grpc::ChannelArguments arguments;
-  arguments.SetInt(GRPC_ARG_ENABLE_HTTP_PROXY, 0);
-  return grpc::CreateCustomChannel(absl::StrCat("ipv4:127.0.0.1:", port),
-                                   grpc::InsecureChannelCredentials(),
-                                   arguments);
-}
-
 std::string WithoutLeases(const std::string& bytes) {
   trivet_etcd::RangeResponse response;
   EXPECT_TRUE(response.ParseFromString(bytes));
@@ -53,20 +35,9 @@ std::string WithoutLeases(const std::string& bytes) {
 class EtcdKeysOnlyTest : public ::testing::Test {
  protected:
   FakeEtcd::Answer Forward(const std::string& method, const std::string& said) {
-    grpc::ClientContext context;
-    grpc::CompletionQueue queue;
-    grpc::Slice slice(said);
-    const auto call = stub_.PrepareUnaryCall(
-        &context, method, grpc::ByteBuffer(&slice, 1), &queue);
-    FakeEtcd::Answer answer;
-    grpc::ByteBuffer response;
-    call->StartCall();
-    call->Finish(&response, &answer.status, &answer);
-    void* tag = nullptr;
-    bool ok = false;
-    EXPECT_TRUE(queue.Next(&tag, &ok));
-    if (!response.DumpToSingleSlice(&slice).ok()) return answer;
-    const std::string bytes(slice.begin(), slice.end());
+    FakeEtcd::Answer answer = forwarder_.Forward(method, said);
+    if (answer.messages.empty()) return answer;
+    const std::string bytes = answer.messages[0];
     EXPECT_FALSE(absl::StrContains(bytes, "large value"));
     trivet_etcd::RangeRequest range;
     const bool has_only_keys = absl::EndsWith(method, "/Range") &&
@@ -76,7 +47,7 @@ class EtcdKeysOnlyTest : public ::testing::Test {
   }
 
   EtcdServer server_;
-  grpc::GenericStub stub_{ChannelTo(server_.ports()[0])};
+  EtcdForwarder forwarder_{server_.ports()[0]};
   const FakeEtcd proxy_{
       [this](const std::string& method, const std::string& said) {
         return Forward(method, said);
