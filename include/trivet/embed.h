@@ -18,6 +18,7 @@
 #include "trivet/embed/rows.h"
 #include "trivet/embed/stopped_host.h"
 #include "trivet/embed/storage.h"
+#include "trivet/host/completion.h"
 #include "trivet/host/event_log.h"
 #include "trivet/host/process_log.h"
 #include "trivet/lock/cas_lock_backend.h"

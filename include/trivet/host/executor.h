@@ -68,7 +68,7 @@ class TRIVET_EXPORT Executor {
 
   // Returns whether the calling thread may wait for tasks of this executor. The
   // result is false on the executor's own threads and in a simulation. If it is
-  // false, trivet's blocking methods abort the process rather than deadlock.
+  // false, trivet's blocking methods never wait, because that would deadlock.
   virtual bool MayBlock() const = 0;
 
   // Identifies the clock of Now() to other processes, in at most 256 bytes. Two

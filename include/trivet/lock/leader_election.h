@@ -108,7 +108,6 @@ class TRIVET_EXPORT LeaderElection {
   void ResignAsync(absl::AnyInvocable<void(absl::Status) &&> done);
 
   // The blocking form of ResignAsync.
-  // REQUIRES: executor->MayBlock().
   absl::Status Resign();
 
   // Takes a completion token, such as kFuture, in place of the callback, and

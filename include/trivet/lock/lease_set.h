@@ -69,7 +69,6 @@ class TRIVET_EXPORT LeaseSet {
   void ReleaseAsync(absl::AnyInvocable<void(absl::Status) &&> done);
 
   // The blocking form of ReleaseAsync.
-  // REQUIRES: executor->MayBlock().
   absl::Status Release();
 
   // Takes a completion token, such as kFuture, in place of the callback, and

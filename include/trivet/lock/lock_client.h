@@ -18,9 +18,9 @@
 // to.
 //
 // Callbacks run on the executor, one at a time, and never inside the call to
-// which you pass them, except as noted below. A blocking method aborts the
-// process if Executor::MayBlock is false, as it is on the executor's own
-// threads.
+// which you pass them, except as noted below. A blocking method fails with
+// kInvalidArgument if Executor::MayBlock is false, as it is on the executor's
+// own threads.
 //
 // Destroying a LockClient completes pending acquisitions and releases with
 // kCancelled, on the destroying thread. If one of their callbacks makes a new
@@ -140,7 +140,6 @@ class TRIVET_EXPORT Lease {
   void MarkDoneAsync(absl::AnyInvocable<void(absl::Status) &&> done);
 
   // The blocking form of MarkDoneAsync.
-  // REQUIRES: executor->MayBlock().
   absl::Status MarkDone();
 
   // Like MarkDoneAsync, but records that the job has failed. The failure is
@@ -160,7 +159,6 @@ class TRIVET_EXPORT Lease {
   void ReleaseAsync(absl::AnyInvocable<void(absl::Status) &&> done);
 
   // The blocking form of ReleaseAsync.
-  // REQUIRES: executor->MayBlock().
   absl::Status Release();
 
   // Like the overload with a callback, but takes a completion token, and

@@ -14,8 +14,8 @@
 // src/manual/reference/urls.md lists the URLs. In a forked child, the inherited
 // object fails every request with kFailedPrecondition.
 //
-// Thread safety: all classes here are thread-safe. Do not call a blocking
-// method on a thread of Locks::executor(): that call aborts the process.
+// Thread safety: all classes here are thread-safe. On a thread of
+// Locks::executor(), a blocking method fails with kInvalidArgument.
 //
 // The implementation is in src/facades/locks.
 
