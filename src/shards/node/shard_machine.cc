@@ -468,6 +468,8 @@ void ShardMachine::Join(const StepContext& context) {
   if (!table_.IsLive(me_)) return Plan(context);
   ShardTable next = table_;
   next.End(me_);  // S15
+  // The weight 0 tells the keeper that the coming restart is no fault.
+  if (stop_by_.has_value()) next.members[me_].weight = 0;
   exchange_.Propose(Context(), std::move(next));
 }
 

@@ -478,15 +478,17 @@ class RecoveryPlanner {
         writes.push_back({FloorKey(name, era, id), 0,
                           EncodeFloor({node.answer.record.table.clock})});
       }
-      const MemberIndex member = table.Find(id);
-      const bool has_left =
-          member != kNoMember && table.members[member].weight == 0;
+      const MemberIndex member = newest_->Find(id);
+      const bool has_no_weight =
+          member != kNoMember && newest_->members[member].weight == 0;
+      // A node that has stopped as planned has the weight 0 without a drain.
+      const bool has_left = has_no_weight && newest_->IsLive(member);
       // An operator's order to drain a node of its shards is stored in the
       // node's status. A restore of the store can lose that order, or bring
       // back an order that was withdrawn. So make the status agree with the
       // recovered table, in which a drained node has the weight 0.
       if (has_left ? node.status.drain == NodeStatus::Drain::kNone
-                   : has_answered && IsAheadOfStore(node) &&
+                   : !has_no_weight && has_answered && IsAheadOfStore(node) &&
                          node.status.drain == NodeStatus::Drain::kLasting) {
         NodeStatus status = node.status;
         status.drain =

@@ -33,6 +33,7 @@ inline constexpr size_t kMemberIdSizeMax = 255;
 
 struct ShardMember {
   std::string id;
+  // 0 while the node is drained, and after it has stopped as planned.
   uint32_t weight = 1;
   // A number that changes each time the node joins. 0 if the node is dead.
   uint64_t session = 0;

@@ -148,6 +148,18 @@ TEST_F(ShardGivingWayTest, StoppingAllNodesCostsEachShardOneCopyAtMost) {
   EXPECT_EQ(Write(2), kKeys);
 }
 
+TEST_F(ShardGivingWayTest, ANodeGetsItsCopiesAtOnceAfterEachPlannedStop) {
+  Found("abc", 3);
+  for (const char name : std::string_view("aaabbbccc")) {
+    Stop(name);
+    Kill({&name, 1});
+    Start({&name, 1});
+    Wait(options.steady - absl::Seconds(1));
+    EXPECT_EQ(Member(name).copies, options.shards) << name;
+    Wait(options.steady);
+  }
+}
+
 TEST_F(ShardGivingWayTest, APlannedStopKeepsOneOfTwoCopies) {
   Found("abc", 2);
   const auto copies = Member('a').copies;
