@@ -91,7 +91,15 @@ TEST_F(BusyShardTest, R6_AMoveThatKeepsRestartingIsReported) {
   EXPECT_TRUE(sim.RunUntil(is_reported, absl::Minutes(2)).ok());
   EXPECT_THAT(warnings, ::testing::HasSubstr("of shard 0 to \"c\" has failed"));
   EXPECT_GT(node('c').Status().full_copies, 1U);
+
+  const auto is_unhealthy = [this] {
+    return absl::StrContains(node('c').Health().message(), "never finished");
+  };
+  EXPECT_TRUE(sim.RunUntil(is_unhealthy, absl::Minutes(5)).ok());
+  EXPECT_EQ(node(leader_).Health(), absl::OkStatus());
   delay = nullptr;
+  const auto is_healthy = [this] { return node('c').Health().ok(); };
+  EXPECT_TRUE(sim.RunUntil(is_healthy, absl::Minutes(4)).ok());
 }
 
 }  // namespace

@@ -224,9 +224,10 @@ class TRIVET_EXPORT ReplicatedRows {
   // Returns OK if the node can serve. Fails in the same cases as
   // ShardNode::Health, and after StopAsync. Also fails while the store returns
   // errors, or one call of the store has been running for 5 s. An unreadable
-  // row is reported until it can be read, as in Storage::Health. Fails with
-  // kFailedPrecondition once messages have shown that this node's GroupRule
-  // differs from the cluster's.
+  // row is reported until it can be read, as in Storage::Health. So is the
+  // transfer of a shard to this node that has started five times without
+  // finishing. Fails with kFailedPrecondition once messages have shown that
+  // this node's GroupRule differs from the cluster's.
   //
   // The node stops for good once its store has been unable to write, or to read
   // the node's own state, for a minute. It also stops after an error of

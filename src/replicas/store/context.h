@@ -26,6 +26,7 @@
 #include "absl/time/time.h"
 #include "src/embed/journal/edit.h"
 #include "src/replicas/messages.h"
+#include "src/replicas/store/restarted_transfers.h"
 #include "trivet/cluster/groups.h"
 #include "trivet/config.h"
 #include "trivet/embed/rows.h"
@@ -151,6 +152,7 @@ struct Context {
   // that are still being rebuilt do not count.
   uint64_t log_bytes = 0;
   uint64_t full_copies = 0;
+  RestartedTransfers transfers = {};
 };
 
 }  // namespace embed::replicas

@@ -96,8 +96,15 @@ void CopySet::OnSync(std::string from, Sync sync) {
     // its data arrives before the ShardNode calls Open.
     Resign(shard);
     Copy& copy = copies_[shard];
+    const uint64_t full_copies = context_.full_copies;
     if (sync.piece.has_value()) copy.Take(*std::move(sync.piece));
     synced.progress = copy.progress();
+    if (synced.progress.draft.has_value()) {
+      context_.transfers.OnPiece(context_.now, shard,
+                                 context_.full_copies > full_copies);
+    } else if (sync.piece.has_value()) {
+      context_.transfers.OnFinished(shard);
+    }
     if (sync.wanted.has_value()) {
       absl::StatusOr<Piece> piece = copy.Cut(*sync.wanted);
       status = piece.status();

@@ -245,6 +245,7 @@ void StoreDriver::EndTurn() {
                context_.log_bytes};
     health_of_reads_ = reads.Health();
     problem_of_reads_ = reads.ToProblem();
+    transfers_ = context_.transfers;
     if (health_of_reads_.ok() &&
         context_.now < context_.read_failed_at + kLongProblem)
       status_.health.Update(context_.read_error);
@@ -325,8 +326,10 @@ absl::Status StoreDriver::CheckMedium() const {
 
 ReplicatedStatus StoreDriver::Status() const {
   ReplicatedStatus status = StatusWithoutFailedReads();
+  const MonotonicTime now = thread_->Now();
   const internal::MutexLock lock(&mu_);
   status.health.Update(health_of_reads_);
+  status.health.Update(transfers_.Health(now));
   return status;
 }
 

@@ -37,6 +37,7 @@
 #include "src/replicas/store/context.h"
 #include "src/replicas/store/copy_set.h"
 #include "src/replicas/store/local_registers.h"
+#include "src/replicas/store/restarted_transfers.h"
 #include "trivet/config.h"
 #include "trivet/embed/key_value_store.h"
 #include "trivet/host/executor.h"
@@ -161,6 +162,7 @@ class StoreDriver final : public ShardHost,
   ReplicatedStatus status_ ABSL_GUARDED_BY(mu_);
   absl::Status health_of_reads_ ABSL_GUARDED_BY(mu_);
   std::optional<internal::Problem> problem_of_reads_ ABSL_GUARDED_BY(mu_);
+  RestartedTransfers transfers_ ABSL_GUARDED_BY(mu_);
 };
 
 }  // namespace embed::replicas
