@@ -6,6 +6,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <memory>
 #include <set>
 #include <string>
 #include <string_view>
@@ -64,9 +65,19 @@ struct Instance {
   }
 };
 
+// Instances that all listen on `port`, or on their own ports if that is empty.
+// The ports of one listing share their instances, because a copy for each port
+// could take gigabytes.
+struct Listeners {
+  std::shared_ptr<const std::vector<Instance>> instances;
+  std::string port = {};
+};
+
 // A pool is one port of one service, with one kind of address.
+using Pool = std::vector<Listeners>;
+
 struct Service {
-  std::map<std::pair<std::string, std::string>, std::vector<Instance>> pools;
+  std::map<std::pair<std::string, std::string>, Pool> pools;
   std::set<std::string> ports;
   std::set<std::string> address_types;
 };
@@ -74,13 +85,15 @@ using Services = std::map<std::pair<std::string, std::string>,
                           Service>;  // By namespace and name.
 
 void AddAtEachPort(const Document& ports, const std::string& address_type,
-                   Instance instance, Service* service) {
+                   std::vector<Instance> instances, Service* service) {
+  const auto shared =
+      std::make_shared<const std::vector<Instance>>(std::move(instances));
   const auto add = [&](const Document& port) {
-    instance.port = TextOf(At(port, "port"));
     const std::string name = TextOf(At(port, "name"));
     service->ports.insert(name);
     service->address_types.insert(address_type);
-    service->pools[{name, address_type}].push_back(instance);
+    service->pools[{name, address_type}].push_back(
+        {shared, TextOf(At(port, "port"))});
   };
   if (ports.empty()) add(Document());
   for (const Document& port : ports) add(port);
@@ -93,22 +106,26 @@ void AddKubernetesObject(const Document& object, Services* services) {
              TextOf(At(metadata, "name")));
   const std::pair key(TextOf(At(metadata, "namespace")), name);
   for (const Document& subset : At(object, "subsets")) {
+    std::vector<Instance> instances;
     for (const bool is_ready : {true, false}) {
       for (const Document& one :
-           At(subset, is_ready ? "addresses" : "notReadyAddresses")) {
-        AddAtEachPort(At(subset, "ports"), "",
-                      {TextOf(At(one, "ip")), "", is_ready}, &(*services)[key]);
-      }
+           At(subset, is_ready ? "addresses" : "notReadyAddresses"))
+        instances.push_back({TextOf(At(one, "ip")), "", is_ready});
     }
+    if (instances.empty()) continue;
+    AddAtEachPort(At(subset, "ports"), "", std::move(instances),
+                  &(*services)[key]);
   }
+  std::vector<Instance> instances;
   for (const Document& endpoint : At(object, "endpoints")) {
     const Document& addresses = At(endpoint, "addresses");  // Of one instance.
     const bool is_ready = At(At(endpoint, "conditions"), "ready") != false;
-    AddAtEachPort(At(object, "ports"), TextOf(At(object, "addressType")),
-                  {addresses.empty() ? "" : TextOf(addresses.front()), "",
-                   is_ready, TextOf(At(endpoint, "zone"))},
-                  &(*services)[key]);
+    instances.push_back({addresses.empty() ? "" : TextOf(addresses.front()), "",
+                         is_ready, TextOf(At(endpoint, "zone"))});
   }
+  if (instances.empty()) return;
+  AddAtEachPort(At(object, "ports"), TextOf(At(object, "addressType")),
+                std::move(instances), &(*services)[key]);
 }
 
 // If Consul lists no address for a service, the service has its node's address.
@@ -132,35 +149,35 @@ void AddConsulEntry(const Document& entry, Services* services) {
   if (instance.weight == "0") instance.is_ready = false;
   (*services)[{"", TextOf(field("Service", "ServiceName"))}]
       .pools[{}]
-      .push_back(instance);
+      .push_back({std::make_shared<const std::vector<Instance>>(1, instance)});
 }
 
 // Returns the pools' names. A name has only the parts that are needed to tell
 // the pools of this listing apart.
-std::vector<std::string> PoolNames(
-    const Services& services,
-    std::vector<const std::vector<Instance>*>* pools) {
+std::vector<std::string> PoolNames(const Services& services,
+                                   std::vector<const Pool*>* pools) {
   std::vector<std::string> names;
   for (const auto& [key, service] : services) {
     const bool has_namespaces =
         services.begin()->first.first != services.rbegin()->first.first;
-    for (const auto& [part, instances] : service.pools) {
+    for (const auto& [part, pool] : service.pools) {
       names.push_back(absl::StrCat(
           has_namespaces ? key.first + "/" : "", key.second,
           service.ports.size() > 1 ? ":" + part.first : "",
           service.address_types.size() > 1 ? "/" + part.second : ""));
-      pools->push_back(&instances);
+      pools->push_back(&pool);
     }
   }
   return names;
 }
 
-absl::Status AddInstances(const std::vector<Instance>& instances,
-                          std::string_view text, MemberList* members) {
-  std::set<std::string>
-      added;  // Slices overlap while a pod moves between them.
-  size_t offset = 0;
-  for (const Instance& instance : instances) {
+// `added` has the ids so far, because slices overlap while a pod moves between
+// them. `offset` is the position in `text` of the latest instance.
+absl::Status AddInstances(const Listeners& listeners, std::string_view text,
+                          size_t& offset, std::set<std::string>& added,
+                          MemberList* members) {
+  for (Instance instance : *listeners.instances) {
+    if (!listeners.port.empty()) instance.port = listeners.port;
     if (instance.address.empty())
       return members->Reject(offset, "an entry of the listing has no address");
     if (const size_t at = text.find('"' + instance.address + '"', offset);
@@ -184,6 +201,17 @@ absl::Status AddInstances(const std::vector<Instance>& instances,
     if (const absl::Status read = SetWeight(instance.weight, &node); !read.ok())
       return members->Reject(offset, std::string(read.message()));
     absl::Status status = members->Add(std::move(node), offset);
+    if (!status.ok()) return status;
+  }
+  return absl::OkStatus();
+}
+
+absl::Status AddPool(const Pool& pool, std::string_view text,
+                     MemberList* members) {
+  std::set<std::string> added;
+  size_t offset = 0;
+  for (const Listeners& listeners : pool) {
+    absl::Status status = AddInstances(listeners, text, offset, added, members);
     if (!status.ok()) return status;
   }
   return added.empty()
@@ -223,10 +251,10 @@ absl::Status ParseServiceListing(std::string_view text, MemberList* members) {
         "endpointslices -o json`, "
         "or of Consul's /v1/health/service/NAME");
   }
-  std::vector<const std::vector<Instance>*> pools;
+  std::vector<const Pool*> pools;
   const absl::StatusOr<size_t> chosen =
       members->ChoosePool(PoolNames(services, &pools), "service or port");
-  return chosen.ok() ? AddInstances(*pools[*chosen], text, members)
+  return chosen.ok() ? AddPool(*pools[*chosen], text, members)
                      : chosen.status();
 }
 

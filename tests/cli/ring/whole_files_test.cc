@@ -336,6 +336,20 @@ TEST_F(WholeFiles, KubernetesEndpoints) {
               HasSubstr("no address"));
 }
 
+// A copy of each address for each port would need over 10 GB.
+TEST_F(WholeFiles, AListingMayHaveManyPortsAndAddresses) {
+  std::string addresses = R"({"ip": "first"})";
+  std::string ports = R"({"name": "data", "port": 80})";
+  for (int i = 1; i < 10000; ++i) {
+    absl::StrAppend(&addresses, R"(, {"ip": "a)", i, R"("})");
+    absl::StrAppend(&ports, R"(, {"name": "p)", i, R"(", "port": 81})");
+  }
+  EXPECT_THAT(Nodes(absl::StrCat(R"({"subsets": [{"addresses": [)", addresses,
+                                 R"(], "ports": [)", ports, "]}]}"),
+                    ":data"),
+              HasSubstr("first:80 1|"));
+}
+
 TEST_F(WholeFiles, TheSlicesOfOneServiceAreMerged) {
   const auto slice = [](const char* type, const char* endpoints) {
     return absl::StrCat(
