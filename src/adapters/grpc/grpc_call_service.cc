@@ -69,6 +69,9 @@ grpc::ServerUnaryReactor* GrpcCallService::RunOnce(
     if (closed_) status = ReceiverStopping();
   }
   if (status.ok()) status = Dispatch(*context, *request, open);
+  // gRPC would count the request against the server's quota of memory until the
+  // call ends. It declares the buffer const, but does not use it again.
+  const_cast<grpc::ByteBuffer*>(request)->Clear();
   if (!status.ok()) open->End(status);
   return open.get();
 }

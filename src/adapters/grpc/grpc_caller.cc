@@ -158,8 +158,11 @@ class GrpcCallerImpl final : public GrpcCaller {
           "it is a gRPC server without trivet's coordinator service; check "
           "the address");
     }
-    // Only gRPC itself sends this code, for a message that is too large.
+    // Only gRPC itself sends this code, for a message that is too large, or
+    // while the server's buffers are full.
     if (code == absl::StatusCode::kResourceExhausted) {
+      if (!absl::StrContains(status.error_message(), "larger than"))
+        return absl::UnavailableError(status.error_message());
       return absl::InvalidArgumentError(
           status.error_message() +
           "; send less, or raise the candidates' envelope_size_max");

@@ -3,7 +3,9 @@
 #include "src/adapters/grpc/grpc_settings.h"
 
 #include <grpcpp/grpcpp.h>
+#include <grpcpp/resource_quota.h>
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <initializer_list>
@@ -37,6 +39,21 @@ namespace internal {
 namespace {
 
 constexpr size_t kGrpcMessageSizeDefault = size_t{4} << 20;
+
+size_t MessageSizeMax(const GrpcTransportOptions& options) {
+  return std::max(options.envelope_size_max + 1024, kGrpcMessageSizeDefault);
+}
+
+// gRPC checks a message's size only once it has read and unpacked the whole
+// message. The quota slows senders down as it fills, and then ends a stream.
+void LimitMemory(const GrpcTransportOptions& options,
+                 grpc::ServerBuilder* builder) {
+  constexpr size_t kMessagesInTransit = 24;
+  builder->SetResourceQuota(grpc::ResourceQuota().Resize(
+      kMessagesInTransit * MessageSizeMax(options)));
+  builder->SetCompressionAlgorithmSupportStatus(GRPC_COMPRESS_DEFLATE, false);
+  builder->SetCompressionAlgorithmSupportStatus(GRPC_COMPRESS_GZIP, false);
+}
 
 // gRPC reads the address of a Unix socket as a URI.
 std::string EscapedForGrpc(const std::string& address) {
@@ -265,7 +282,7 @@ void GrpcSettings::Configure(grpc::ServerBuilder* builder) const {
   // Accepts the pings of a peer with the shortest dead_after.
   builder->AddChannelArgument(
       GRPC_ARG_HTTP2_MIN_RECV_PING_INTERVAL_WITHOUT_DATA_MS, 50);
-  const size_t largest = options_.envelope_size_max + 1024;
+  const size_t largest = MessageSizeMax(options_);
   if (largest > kGrpcMessageSizeDefault)
     builder->SetMaxReceiveMessageSize(static_cast<int>(largest));
 }
@@ -284,6 +301,7 @@ absl::StatusOr<std::unique_ptr<grpc::Server>> GrpcSettings::Listen(
   }
   grpc::ServerBuilder builder;
   Configure(&builder);
+  LimitMemory(options_, &builder);
   builder.AddChannelArgument(GRPC_ARG_ALLOW_REUSEPORT, 0);
   // If a NAT has forgotten a connection, its client's close never arrives.
   builder.AddChannelArgument(GRPC_ARG_MAX_CONNECTION_IDLE_MS,

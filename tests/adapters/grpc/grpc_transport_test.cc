@@ -12,6 +12,7 @@
 #include <fstream>
 #include <string>
 #include <thread>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "absl/time/time.h"
@@ -54,6 +55,47 @@ TEST(GrpcTransportTest, ReadsTheGoldenBatchAfterAMalformedOne) {
   b.Await("two");  // Its sender's name is not UTF-8.
   EXPECT_THAT(b.Inbox(), ElementsAre("one", "two"));
   EXPECT_EQ(b.net->Counters().malformed, 1U);
+}
+
+// Sends one message of zeros, and returns the status that ends its stream.
+grpc::Status SendZeros(const GrpcSide& to, size_t megabytes,
+                       grpc_compression_algorithm compression) {
+  grpc::ChannelArguments direct;
+  direct.SetInt(GRPC_ARG_ENABLE_HTTP_PROXY, 0);
+  grpc::GenericStub stub(grpc::CreateCustomChannel(
+      to.address(), grpc::InsecureChannelCredentials(), direct));
+  grpc::CompletionQueue queue;
+  grpc::ClientContext context;
+  context.set_compression_algorithm(compression);
+  const auto call =
+      stub.PrepareCall(&context, "/trivet_transport.v1.Transport/Send", &queue);
+  const std::vector<grpc::Slice> slices(
+      megabytes, grpc::Slice(std::string(size_t{1} << 20, '\0')));
+  grpc::Status status;
+  void* tag = nullptr;
+  bool ok = false;
+  call->StartCall(&status);
+  EXPECT_TRUE(queue.Next(&tag, &ok));
+  call->WriteLast(grpc::ByteBuffer(slices.data(), slices.size()), {}, &status);
+  EXPECT_TRUE(queue.Next(&tag, &ok));
+  call->Finish(&status, &status);
+  EXPECT_TRUE(queue.Next(&tag, &ok));
+  return status;
+}
+
+TEST(GrpcTransportTest, AHugeMessageIsRefusedBeforeItIsReadWhole) {
+  const GrpcSide a("a");
+  GrpcSide b("b");
+  // gRPC names a message's size only if it has read the whole message.
+  EXPECT_THAT(SendZeros(b, 5, GRPC_COMPRESS_NONE).error_message(),
+              HasSubstr("larger than max"));
+  const grpc::Status huge = SendZeros(b, 1000, GRPC_COMPRESS_NONE);
+  EXPECT_FALSE(huge.ok());
+  EXPECT_THAT(huge.error_message(), ::testing::Not(HasSubstr("larger than")));
+  EXPECT_EQ(SendZeros(b, 5, GRPC_COMPRESS_GZIP).error_code(),
+            grpc::StatusCode::UNIMPLEMENTED);
+  a.net->SetPeer("b", b.address());
+  EXPECT_TRUE(a.Reach(b, "small"));
 }
 
 TEST(GrpcTransportTest, EachAddressGetsACopyUntilItIsRemoved) {
