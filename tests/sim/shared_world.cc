@@ -65,7 +65,10 @@ class SharedWorld final : public ModesWorld {
   }
 
   void ReadBeside(Process* process) {
-    auto done = [this, process, before = latest_](absl::StatusOr<Lease> got) {
+    const bool cancels = Draw("cancels", 4) == 0;
+    auto done = [this, process, cancels,
+                 before = latest_](absl::StatusOr<Lease> got) {
+      if (cancels && absl::IsCancelled(got.status())) return;
       if (!GoesOn(*process, got.status()) || !got.ok()) return;
       const auto lease = std::make_shared<Lease>(*std::move(got));
       OnGranted(process, lease, 64, before);
@@ -73,7 +76,7 @@ class SharedWorld final : public ModesWorld {
     };
     LockClient::Waiting waiting =
         process->client->LockSharedAsync(kSharedLock, DrawTimeout(), done);
-    if (Draw("cancels", 4) > 0) return;
+    if (!cancels) return;
     process->After(UpTo(8 * plan().faults.delay_max),
                    [waiting]() mutable { waiting.Cancel(); });
   }

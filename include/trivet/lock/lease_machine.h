@@ -167,13 +167,15 @@ class TRIVET_EXPORT LeaseMachine {
   // attempt by another LeaseOptions::request_timeout, up to 14 times.
   void NoteProgress(uint64_t progress) { progress_ = progress; }
 
-  // Keeps the machine from repeating a renewal that is only waiting in a queue,
-  // because the repeats would make that queue longer. The driver may pass the
-  // times of the latest renewal of any lease that the backend has answered.
+  // When a renewal was sent, and when the backend answered it.
   struct Answered {
     MonotonicTime sent_at = MonotonicTime::InfinitePast();
     MonotonicTime at = MonotonicTime::InfinitePast();
   };
+
+  // Keeps the machine from repeating a renewal that is only waiting in a queue,
+  // because the repeats would make that queue longer. The driver may pass the
+  // latest renewal of any lease that the backend has answered.
   void NoteRenewal(Answered latest) { latest_renewal_ = latest; }
 
   // Returns when the next Ticked event is due, or InfiniteFuture if none is.
