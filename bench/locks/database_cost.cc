@@ -9,6 +9,7 @@
 #include <libpq-fe.h>
 
 #include <atomic>
+#include <chrono>
 #include <memory>
 #include <string>
 #include <tuple>
@@ -21,6 +22,7 @@
 #include "bench/locks/client_threads.h"
 #include "bench/locks/contest.h"
 #include "tests/servers/postgres_server.h"
+#include "tests/servers/tcp_proxy.h"
 #include "trivet/adapters/databases/databases.h"
 #include "trivet/adapters/databases/run_transaction.h"
 #include "trivet/adapters/postgres/postgres_database.h"
@@ -31,9 +33,9 @@ namespace {
 
 using Connection = std::unique_ptr<PGconn, void (*)(PGconn*)>;
 
-std::string UrlOf(const PostgresServer& server) {
+std::string UrlOf(int port) {
   return absl::StrCat("host=127.0.0.1 user=postgres sslmode=disable port=",
-                      server.port());
+                      port);
 }
 
 // Runs `sql` on all connections in parallel.
@@ -73,12 +75,16 @@ struct Client {
   Connection west;
 };
 
-void Compare() {
+void Compare(bool is_distant) {
   std::vector<std::string> settings = {"max_prepared_transactions=32",
                                        "max_connections=40", "fsync=on"};
-  const PostgresServer east(settings);
+  const PostgresServer east_server(settings);
   settings.emplace_back("trivet.name=west");  // Both copy one template.
-  const PostgresServer west(settings);
+  const PostgresServer west_server(settings);
+  const TcpProxy to_east(east_server.port(), std::chrono::milliseconds(5));
+  const TcpProxy to_west(west_server.port(), std::chrono::milliseconds(5));
+  const int east = is_distant ? to_east.port() : east_server.port();
+  const int west = is_distant ? to_west.port() : west_server.port();
   std::vector<Client> clients;
   while (clients.size() < 16) {
     clients.push_back({static_cast<int>(clients.size()),
@@ -137,6 +143,10 @@ void Compare() {
                        });
     if (!status.ok()) Fail(status);
   });
+  if (is_distant) {
+    return Hold({{"PostgreSQL at 10 ms, RunTransaction", "by hand", run,
+                  by_hand(/*at_once=*/true), 1, 3}});
+  }
   // Rounds must be long enough for 16 clients to get out of step, and for the
   // decision rows to be marked within them.
   std::vector<Contest> contests;
@@ -159,7 +169,10 @@ void Compare() {
 // NOLINTNEXTLINE(bugprone-exception-escape): an exception ends the run.
 int main(int argc, char** argv) {
   const std::string only = argc > 1 ? argv[1] : "";
-  if (only != "mysql") trivet::bench::Compare();
+  if (only != "mysql") {
+    trivet::bench::Compare(/*is_distant=*/false);
+    trivet::bench::Compare(/*is_distant=*/true);
+  }
 #ifdef TRIVET_BENCH_MYSQL
   if (only != "postgres") trivet::bench::CompareOnMysql();
 #endif

@@ -6,6 +6,7 @@
 #include <mysql.h>
 
 #include <atomic>
+#include <chrono>
 #include <cstdio>
 #include <memory>
 #include <string>
@@ -156,6 +157,12 @@ void CompareOn(MysqlServer::Product product, const char* name) {
     contests.push_back(
         {name, "by hand", near.ours, near.deciding, clients, times});
   }
+  const TcpProxy distant_east(east.port(), std::chrono::milliseconds(5));
+  const TcpProxy distant_west(west.port(), std::chrono::milliseconds(5));
+  const MysqlSides distant(east, distant_east.port(), west,
+                           distant_west.port());
+  contests.push_back({absl::StrCat(name, " at 10 ms, RunTransaction"),
+                      "by hand", distant.run, distant.deciding, 1, 3});
   Hold(contests);
 
   // The round trips in a row show in the time that a delay of each adds.

@@ -100,11 +100,17 @@ std::string Hiredis::Answer() {
 }
 
 struct Redis {
+  struct Connection {
+    std::string lock;
+    std::unique_ptr<Hiredis> raw;
+  };
+
   RedisServer server;
   std::unique_ptr<LockBackend> backend;
   std::unique_ptr<LockBackend> other;
   std::unique_ptr<Locks> locks;
   std::vector<std::string> lock_of_thread;
+  std::vector<Connection> connections;
   Hiredis raw{server.port()};
   Hiredis raw_waiter{server.port()};
   Hiredis raw_listener{server.port()};
@@ -120,6 +126,22 @@ Contest::Side WithSet(Hiredis* raw) {
            raw->Load(kCompareAndDelete)](const std::string& lock) -> Words {
         return {"EVALSHA", script, "1", lock, "me"};
       });
+}
+
+// The same, where each lock in flight has a thread and a connection of its own.
+Contest::Side WithSetOnThreads(Redis* redis) {
+  for (int i = 0; i < 32; ++i) {
+    redis->connections.push_back(
+        {LockName(i), std::make_unique<Hiredis>(redis->server.port())});
+  }
+  return Threads(&redis->connections,
+                 [script = redis->raw.Load(kCompareAndDelete)](
+                     const Redis::Connection& own) {
+                   own.raw->Ask({"SET", own.lock, "me", "NX", "PX", "60000"});
+                   own.raw->Answer();
+                   own.raw->Ask({"EVALSHA", script, "1", own.lock, "me"});
+                   own.raw->Answer();
+                 });
 }
 
 // Each call in flight has a thread and a lock of its own.
@@ -220,7 +242,10 @@ std::vector<Contest> RedisContests() {
   const Contest::Side set = kept(WithSet(&redis->raw));
   return {
       {"Redis, RunLocked", "hiredis, `SET NX`: no tokens", run, set, 1, 1000},
-      {"Redis, RunLocked", "hiredis, `SET NX`: no tokens", run, set, 32, 3200},
+      {"Redis, RunLocked", "hiredis, `SET NX` on 32 connections", run,
+       WithSetOnThreads(redis.get()), 32, 3200},
+      {"Redis, RunLocked", "hiredis, `SET NX` pipelined by one thread", run,
+       set, 32, 3200},
       {"Redis", "hiredis, the same scripts", ours, same, 1},
       {"Redis", "hiredis, the same scripts", ours, same, 32},
       {"Redis", "hiredis, `SET NX`: no tokens", ours, set, 1},
