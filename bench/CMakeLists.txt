@@ -7,6 +7,8 @@ endif()
 trivet_add_room(shards TARGETS lock_cost trivet_shards trivet_etcd)
 trivet_add_room(embed TARGETS lock_cost trivet_cluster)
 trivet_add_room(replicas TARGETS lock_cost trivet_server)
+trivet_add_room(parts TARGETS lock_cost trivet_elected trivet_etcd trivet_postgres
+                              trivet_prometheus trivet_redis trivet_ring trivet_sqlite trivet_cli)
 if(TRIVET_BUILD_BENCH STREQUAL "ON" OR TRIVET_ALL_TESTS)
   trivet_add_room(txn TARGETS trivet_txn)
 endif()

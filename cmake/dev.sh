@@ -228,10 +228,10 @@ bench_on_servers() {
   deps $ci_packages $servers_packages
   fetch_servers
   target="lock_cost database_cost service_cost shards_cost shards_pause host_cost cluster_move
-          replicas_cost trivet_cli"
+          parts_cost replicas_cost trivet_cli"
   build on-servers -DCMAKE_BUILD_TYPE=Release \
     -DTRIVET_SERVERS="$PWD/build/servers" $(network_stores ON)
-  for program in locks/lock_cost locks/database_cost locks/service_cost \
+  for program in locks/lock_cost locks/database_cost locks/service_cost parts/parts_cost \
     shards/shards_cost shards/shards_pause embed/host_cost embed/cluster_move; do
     say "measuring: ${program#*/}"
     "build/on-servers/bench/$program"
