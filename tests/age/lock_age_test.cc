@@ -21,7 +21,7 @@
 #include "trivet/testing/sim_host.h"
 #include "trivet/testing/simulation.h"
 
-namespace trivet::age {
+namespace trivet::age::lock_age_test {
 namespace {
 
 constexpr absl::Duration kRetention = absl::Minutes(1);
@@ -101,4 +101,4 @@ TEST_F(LockAgeTest, NamesAndClientsKeepChanging) {
 }
 
 }  // namespace
-}  // namespace trivet::age
+}  // namespace trivet::age::lock_age_test

@@ -31,7 +31,7 @@
 #include "trivet/testing/sim_host.h"
 #include "trivet/testing/simulation.h"
 
-namespace trivet::age {
+namespace trivet::age::node_age_test {
 namespace {
 
 constexpr absl::Duration kRetention = absl::Minutes(2);
@@ -250,4 +250,4 @@ TEST_F(ReplicasAgeTest, NodesKeepChanging) {
 }
 
 }  // namespace
-}  // namespace trivet::age
+}  // namespace trivet::age::node_age_test

@@ -29,7 +29,7 @@
 #include "trivet/txn/resource.h"
 #include "trivet/txn/transaction.h"
 
-namespace trivet::age {
+namespace trivet::age::txn_age_test {
 namespace {
 
 constexpr char kStuck[] = "stuck";
@@ -169,4 +169,4 @@ TEST_F(TxnAgeTest, CoordinatorsKeepChanging) {
 }
 
 }  // namespace
-}  // namespace trivet::age
+}  // namespace trivet::age::txn_age_test

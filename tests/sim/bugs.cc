@@ -170,7 +170,7 @@ constexpr Line kBugs[] = {
     {"shared_writer_does_not_wait", "shared_lock", 5000},
     {"shared_watcher_skips_gate", "shared_lock", 5000},
     {"shared_failed_read_is_empty", "shared_lock", 5000},
-    {"convoy_pass_outlives_gate", "shared_readers", 5000},
+    {"convoy_pass_outlives_gate", "readers_lock", 5000},
     {"break_frees_lock", "shared_lock", 5000},
     {"cas_break_shortens", "shared_lock", 5000},
     {"once_forgets_periods", "once_lock", 5000},
@@ -202,7 +202,7 @@ bool IsThere(std::string_view scenario) {
   if (scenario == "lock" || scenario == "shared_lock" ||
       scenario == "once_lock" || scenario == "queued_lock" ||
       scenario == "fenced_lock" || scenario == "leader_lock" ||
-      scenario == "shared_readers") {
+      scenario == "readers_lock") {
     return true;
   }
 #endif

@@ -37,7 +37,7 @@ std::vector<testing::Scenario> Scenarios() {
 #ifdef TRIVET_SIM_LOCK
       {"lock", RunLockHistory},
       {"shared_lock", RunSharedLockHistory},
-      {"shared_readers", RunSharedReadersHistory},
+      {"readers_lock", RunSharedReadersHistory},
       {"queued_lock", RunQueuedLockHistory},
       {"once_lock", RunOnceLockHistory},
       {"leader_lock", RunLeaderHistory},
