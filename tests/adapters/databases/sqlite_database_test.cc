@@ -180,10 +180,28 @@ TEST_F(SqliteDatabaseTest, AShortJobSaysWhatItLeavesPrepared) {
 
 TEST_F(SqliteDatabaseTest, AHelpersCommitIsNoticed) {
   EXPECT_THAT(Commit("w", "COMMIT; BEGIN; INSERT INTO t VALUES (1)").reason,
+              HasSubstr("tried to commit by itself"));
+  EXPECT_THAT(Commit("w", "ROLLBACK; BEGIN; INSERT INTO t VALUES (1)").reason,
               HasSubstr("ended before Commit"));
   EXPECT_EQ(Rows(), "0");
   EXPECT_THAT(resource.prepared(), IsEmpty());
   EXPECT_THAT(resource.committed(), IsEmpty());
+}
+
+TEST_F(SqliteDatabaseTest, NothingCommitsAloneAfterSqliteHasRolledBack) {
+  ASSERT_EQ(
+      db.Run("CREATE TRIGGER refuse BEFORE INSERT ON t WHEN new.rowid = 7 "
+             "BEGIN SELECT RAISE(ROLLBACK, 'no'); END"),
+      SQLITE_OK);
+  {
+    DatabaseTransaction txn(&all);
+    ASSERT_EQ(sqlite->Begin(db.get(), &txn), absl::OkStatus());
+    EXPECT_NE(db.Run("INSERT INTO t (rowid) VALUES (7)"), SQLITE_OK);
+    EXPECT_NE(db.Run("INSERT INTO t VALUES (1)"), SQLITE_OK);
+    EXPECT_FALSE(txn.CommitOrError().ok());
+  }
+  EXPECT_EQ(Rows(), "0");
+  EXPECT_EQ(db.Run("INSERT INTO t VALUES (1)"), SQLITE_OK);
 }
 
 TEST_F(SqliteDatabaseTest, AFailedStatementFailsTheCommit) {

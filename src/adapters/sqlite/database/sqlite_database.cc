@@ -158,22 +158,24 @@ class SqliteBranch final : public DatabaseBranch {
  public:
   SqliteBranch(sqlite3* connection, DeferredSql* deferred)
       : connection_(connection), deferred_(deferred) {}
-  ~SqliteBranch() override { RollbackIfOpen(connection_); }
-
-  absl::Status AwaitBegin() override {
-    data_version_ = DataVersion();
-    return absl::OkStatus();
+  ~SqliteBranch() override {
+    AllowCommits();
+    RollbackIfOpen(connection_);
   }
 
-  // While the transaction holds the write lock, the data version changes only
-  // through a commit or a disk error. After a disk error, SQLite has rolled
-  // back, so the function has not committed.
-  absl::Status InspectAfterFunction() override {
-    if (DataVersion() == data_version_) return absl::OkStatus();
-    const bool has_disk_failed =
-        absl::IsUnavailable(SqliteDatabase::StatusOfStatement(
-            connection_, sqlite3_errcode(connection_)));
-    return has_disk_failed ? absl::OkStatus() : CommittedByFunction();
+  // SQLite rolls back by itself after some errors, such as a full disk. Each
+  // later statement would then commit alone, so the hook refuses all commits.
+  absl::Status AwaitBegin() override {
+    const auto refuse = [](void* connection) {
+      StatementWatch::Note(
+          connection,
+          absl::FailedPreconditionError(
+              "a statement has tried to commit by itself, and is rolled back; "
+              "run no COMMIT, and stop at the first error"));
+      return 1;
+    };
+    sqlite3_commit_hook(connection_, refuse, connection_);
+    return absl::OkStatus();
   }
 
   // SQLite keeps only the result of the latest call, and has no hook for the
@@ -201,6 +203,7 @@ class SqliteBranch final : public DatabaseBranch {
                                   TextLiteral(id.ToString()), ", ",
                                   TextLiteral(parts), ", NULL)"));
     if (!row.ok()) return absl::AbortedError(row.status().message());
+    AllowCommits();
     const absl::Status status = Exec(connection_, "COMMIT").status();
     if (status.ok()) return absl::OkStatus();
     // After an I/O error, the commit may still have reached the disk.
@@ -214,17 +217,11 @@ class SqliteBranch final : public DatabaseBranch {
   }
 
  private:
-  unsigned DataVersion() const {
-    unsigned version = 0;
-    sqlite3_file_control(connection_, "main", SQLITE_FCNTL_DATA_VERSION,
-                         &version);
-    return version;
-  }
+  void AllowCommits() { sqlite3_commit_hook(connection_, nullptr, nullptr); }
 
   sqlite3* const connection_;
   DeferredSql* const deferred_;
   StatementWatch watch_{connection_};
-  unsigned data_version_ = 0;
 };
 
 class SqliteDatabaseImpl final : public SqliteDatabase, ForkGuard {
