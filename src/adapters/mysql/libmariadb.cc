@@ -133,12 +133,20 @@ void ForgetErrors(MYSQL* connection) {
   connection->net.last_errno = 0;
   connection->net.last_error[0] = '\0';
   connection->net.last_error[1] = '\0';
+  for (LIST* at = connection->stmts; at != nullptr; at = at->next)
+    static_cast<MYSQL_STMT*>(at->data)->last_errno = 0;
 }
 
 absl::Status FindClearedError(const MYSQL* connection) {
   const char* const rest = &connection->net.last_error[1];
-  if (*rest == '\0') return absl::OkStatus();
-  return absl::FailedPreconditionError(absl::StrCat("...", rest));
+  if (*rest != '\0')
+    return absl::FailedPreconditionError(absl::StrCat("...", rest));
+  for (const LIST* at = connection->stmts; at != nullptr; at = at->next) {
+    const auto* const statement = static_cast<const MYSQL_STMT*>(at->data);
+    if (statement->last_errno != 0)
+      return absl::FailedPreconditionError(statement->last_error);
+  }
+  return absl::OkStatus();
 }
 
 }  // namespace internal

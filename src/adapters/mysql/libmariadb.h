@@ -69,7 +69,9 @@ absl::Status CheckCallersConnection(MYSQL* connection);
 // FindClearedError returns kFailedPrecondition if any call on `connection` has
 // failed since ForgetErrors, even if later calls have succeeded. That works
 // because libmariadb clears an error's text by overwriting only its first byte;
-// see CLEAR_CLIENT_ERROR in mysql.h. The error's number is lost.
+// see CLEAR_CLIENT_ERROR in mysql.h. The error's number is lost. An error that
+// libmariadb raises for a prepared statement, such as a missing parameter, is
+// found only while that statement is open.
 void ForgetErrors(MYSQL* connection);
 absl::Status FindClearedError(const MYSQL* connection);
 
