@@ -148,6 +148,8 @@ TEST_F(RocksDbBackupTest, NewFoldersArePrivateAndAnExistingOneKeepsItsMode) {
   ASSERT_EQ(store_->BackUp(backup_), OkStatus());
   EXPECT_EQ(ModeOf(folder_), 0755);
   EXPECT_EQ(ModeOf(backup_), 0700);
+  for (const char* const kind : {".sst", ".log"})
+    EXPECT_EQ(ModeOf(NewestFile(folder_, kind)), 0640) << kind;
 }
 
 TEST_F(RocksDbBackupTest, ADamagedStoreLeavesNoBackupAndKeepsWriting) {

@@ -56,7 +56,6 @@ class RocksDbFolder {
     if (error) return SystemError("cannot resolve the path", error.value());
     name_ = absolute.string();  // The process may change its directory.
 
-    // RocksDB makes its files readable by all, so the folder protects them.
     if (create && mkdir(name_.c_str(), 0700) != 0 && errno != EEXIST) {
       if (errno == ENOENT) return NoParentError();
       return SystemError("cannot create the folder", errno);

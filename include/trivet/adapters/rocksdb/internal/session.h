@@ -19,6 +19,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "trivet/adapters/rocksdb/internal/folder.h"
+#include "trivet/adapters/rocksdb/internal/private_files.h"
 #include "trivet/adapters/rocksdb/rocksdb_options.h"
 #include "trivet/config.h"
 
@@ -99,6 +100,8 @@ class RocksDbSession {
   rocksdb::Status OpenDb(const std::string& path, const RocksDbOptions& options,
                          Mode mode) {
     rocksdb::DBOptions db_options(options.tuning);
+    if (db_options.env == rocksdb::Env::Default())
+      db_options.env = RocksDbPrivateFiles::Env();
     db_options.create_if_missing = mode == Mode::kCreate;
     db_options.create_missing_column_families = mode != Mode::kRead;
     // RocksDB refuses a manifest whose last record a power cut has garbled.
