@@ -8,11 +8,13 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <filesystem>
 #include <initializer_list>
 #include <map>
 #include <memory>
 #include <set>
 #include <string>
+#include <system_error>
 #include <utility>
 
 #include "absl/status/status.h"
@@ -59,6 +61,15 @@ void LimitMemory(const GrpcTransportOptions& options,
 std::string EscapedForGrpc(const std::string& address) {
   return absl::StrReplaceAll(address,
                              {{"%", "%25"}, {"?", "%3F"}, {"#", "%23"}});
+}
+
+// While a socket's process is down, any user could listen there in its place.
+bool IsInPublicFolder(const std::string& address) {
+  namespace fs = std::filesystem;
+  std::error_code error;
+  const fs::path socket = fs::absolute(address.substr(5), error);
+  const fs::perms mode = fs::status(socket.parent_path(), error).permissions();
+  return !error && (mode & fs::perms::others_write) != fs::perms::none;
 }
 
 bool IsDnsName(const std::string& name) {
@@ -154,8 +165,15 @@ absl::Status GrpcSettings::CheckAddress(const std::string& what,
                                       "; it must be HOST:PORT, or unix:PATH "
                                       "with a path of at most 107 bytes");
   }
-  if (IsUnix(address) || options_.tls.has_value() || options_.allow_plaintext)
+  if (options_.tls.has_value() || options_.allow_plaintext)
     return absl::OkStatus();
+  if (IsUnix(address)) {
+    if (!IsInPublicFolder(address)) return absl::OkStatus();
+    return absl::InvalidArgumentError(
+        is +
+        ", in a folder that every user can write; use a folder of your own, "
+        "or set allow_plaintext if you trust every user of this machine");
+  }
   return absl::InvalidArgumentError(
       is +
       ", which is TCP without TLS; use unix:PATH on one machine, or set tls, "
