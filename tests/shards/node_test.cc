@@ -70,13 +70,13 @@ struct ShardNodeTest : ::testing::Test, ShardHost {
   }
   std::unique_ptr<ShardNode> Leader() {
     auto node = Join("a").value();
-    Eventually([&] { return node->Read("", 0).ok(); });
+    Eventually([&] { return node->Read("", 0).status().ok(); });
     return node;
   }
   void ExpectError(ShardNode& node, const char* text) {
     Eventually([&] {
       return absl::StrContains(node.Health().ToString(), text) &&
-             !node.Write("", 0).ok();
+             !node.Write("", 0).status().ok();
     });
     EXPECT_EQ(drops, 0);
   }
@@ -126,7 +126,7 @@ TEST_F(ShardNodeTest, RefusesBadRequestsAndAPassMayOutliveIt) {
   auto node = Leader();
   EXPECT_TRUE(absl::IsUnavailable(node->Read("", 1000).status()));
   EXPECT_TRUE(absl::IsInvalidArgument(node->Admit({1, 1, 1}).status()));
-  EXPECT_TRUE(InChild([&] { return !node->Write("", 0).ok(); }));
+  EXPECT_TRUE(InChild([&] { return !node->Write("", 0).status().ok(); }));
   ShardNode::Pass pass = node->Write("", 0).value();
   pass = node->Write("", 0).value();
   const ShardNode::ReadPass read = node->Read("", 0).value();
@@ -162,11 +162,11 @@ TEST_F(ShardNodeTest, ItServesForOneTtlHoweverLongTheGrant) {
   const auto node = ShardNode::Join(executor.get(), &store, &generous, this,
                                     {"a", 1, ""}, options)
                         .value();
-  ASSERT_TRUE(Eventually([&] { return node->Read("", 0).ok(); }));
+  ASSERT_TRUE(Eventually([&] { return node->Read("", 0).status().ok(); }));
   LetTimePass(options.ttl);  // For a renewal.
   generous.CutOff();
   LetTimePass(options.ttl);
-  EXPECT_FALSE(node->Read("", 0).ok());
+  EXPECT_FALSE(node->Read("", 0).status().ok());
 }
 
 TEST_F(ShardNodeTest, ADamagedTableStopsIt) {
@@ -208,7 +208,7 @@ TEST_F(ShardNodeTest, RefusesAnotherLayoutAndAFullTable) {
   options.min_copies = 1;
   options.shards = 100;
   EXPECT_THAT(Join("b").status().ToString(), HasSubstr("use fewer shards"));
-  EXPECT_TRUE(node->Read("", 0).ok());
+  EXPECT_TRUE(node->Read("", 0).status().ok());
 }
 
 TEST_F(ShardNodeTest, RefusesDataOnDiskWithoutLocal) {

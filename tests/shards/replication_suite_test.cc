@@ -129,7 +129,7 @@ struct PieceHost final : ShardHost {
     const auto admitted = std::make_shared<bool>();
     return (*wire)(to,
                    [&peer = all->at(to), stamp, change, admitted] {
-                     *admitted = peer.node->Admit(stamp).ok();
+                     *admitted = peer.node->Admit(stamp).status().ok();
                      if (*admitted) change(peer);
                    }) &&
            *admitted;

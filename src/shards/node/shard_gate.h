@@ -128,7 +128,12 @@ class ShardGate {
   ShardStamp Stamp(bool advance) {
     const MutexLock lock(&mu_);
     if (advance) ++stamp_.order;
+    has_stamped_ = has_stamped_ || advance;
     return stamp_;
+  }
+  bool HasStamped() {
+    const MutexLock lock(&mu_);
+    return has_stamped_;
   }
 
   ShardId shard() const { return stamp_.shard; }
@@ -172,6 +177,7 @@ class ShardGate {
   std::string refusal_ ABSL_GUARDED_BY(mu_);
   OnDrained on_drained_ ABSL_GUARDED_BY(mu_);
   bool is_receiver_ ABSL_GUARDED_BY(mu_) = false;
+  bool has_stamped_ ABSL_GUARDED_BY(mu_) = false;
   ShardStamp stamp_;  // The latest stamp that was issued or admitted.
   std::vector<std::string> others_;
   std::vector<std::string> reversed_;

@@ -110,11 +110,15 @@ class TRIVET_EXPORT ShardMachine {
     ShardStamp stamp;
   };
   struct StopPlanned {};
+  // The application has had many passes for writes that need replication.
+  struct StampsChecked {
+    bool has_stamped;
+  };
   struct Ticked {};
   using Event =
       std::variant<Leases, LeaseEnded, ReadDone, WriteDone, RegisterDone,
                    CallDone, Drained, WeightSet, Written, DiskGone, Hinted,
-                   DataRefused, StopPlanned, Ticked>;
+                   DataRefused, StopPlanned, StampsChecked, Ticked>;
   using Effects = ShardEffects;
 
   // `random` is a random number, from which the process derives its sessions.
@@ -156,6 +160,7 @@ class TRIVET_EXPORT ShardMachine {
     if (has_table_) restore_.OnSender(Context(), event.stamp);
   }
   void On(const StopPlanned&);
+  void On(const StampsChecked& event) { never_stamps_ = !event.has_stamped; }
   void On(const Ticked&) {}
 
   void OnCheckDone(const RegisterDone& event);
@@ -209,6 +214,7 @@ class TRIVET_EXPORT ShardMachine {
   Leases leases_;
   absl::Status stopped_;
   std::optional<MonotonicTime> stop_by_;  // The deadline of a planned stop.
+  bool never_stamps_ = false;
   SplitMix64 random_;
   TableExchange exchange_;
   RestoreChecks restore_;

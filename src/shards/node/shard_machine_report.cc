@@ -171,6 +171,13 @@ std::vector<NodeStatus::Note> ShardMachine::UnsafeOptions() const {
   }
   if (false_deaths_.GoOn(now_, options_.ttl))
     notes.push_back({kOtherLocksNote, kOtherLocksText});
+  if (never_stamps_) {
+    notes.push_back(
+        {kOneCopyNote,
+         "sends no write to the other copies, so a failover loses writes; "
+         "ShardNode does not replicate, so send each write to Pass::others() "
+         "with Pass::NextStamp(), or use ReplicatedRows"});
+  }
   if (!options_.kept_data || options_.begin_anew) return notes;
   if (options_.min_copies == 1 &&
       (has_table_ ? table_.replicas : options_.replicas) > 1)

@@ -84,7 +84,7 @@ bool ShardHosts::IsReady() {
   std::copy(pass->others().begin(), pass->others().end(), ids_.begin() + 1);
   const ShardStamp stamp = pass->NextStamp();
   return std::all_of(ids_.begin() + 1, ids_.end(), [&](const std::string& id) {
-    return nodes_[id]->Admit(stamp).ok();
+    return nodes_[id]->Admit(stamp).status().ok();
   });
 }
 

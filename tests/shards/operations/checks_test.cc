@@ -282,7 +282,8 @@ TEST_F(ShardChecksTest, NodesStopServingWhileTheirMarksTimeOut) {
   Begin("ab", 2);
   stores["store"].write_error = absl::UnavailableError("lock timeout");
   const auto takes_writes = [&] {
-    return node('a').Write("k", 0).ok() || node('b').Write("k", 0).ok();
+    return node('a').Write("k", 0).status().ok() ||
+           node('b').Write("k", 0).status().ok();
   };
   Wait(options.poll + options.ttl);
   EXPECT_TRUE(takes_writes());

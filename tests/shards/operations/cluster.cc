@@ -202,8 +202,8 @@ class Process final : public ShardHost {
   }
   bool Has(const std::string& key, int value, uint64_t seen) {
     const Rows& rows = shards()[node_->ShardOf(key)];
-    return node_->Read(key, seen).ok() && rows.count(key) > 0 &&
-           rows.at(key) == value;
+    const auto pass = node_->Read(key, seen);
+    return pass.ok() && rows.count(key) > 0 && rows.at(key) == value;
   }
 
   ShardNode& node() const { return *node_; }

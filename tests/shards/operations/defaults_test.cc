@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <string>
 #include <string_view>
 
 #include "absl/time/time.h"
@@ -172,6 +173,23 @@ TEST_F(ShardDefaultsTest, MovesEndWhileNodesDisagreeAboutZones) {
     EXPECT_EQ(Readable(1), kKeys);
   }
   EXPECT_EQ(Stored('d', 1), kKeys);
+}
+
+TEST_F(ShardDefaultsTest, AProgramThatNeverReplicatesItsWritesIsWarned) {
+  options.replicas = 2;
+  Start("abc");
+  Settle("abc");
+  const auto write_all = [this](bool stamps) {
+    for (int key = 0; key < 1000; ++key) {
+      const auto pass = node('a').Write(std::to_string(key), 0);
+      if (pass.ok() && stamps) pass->NextStamp();
+    }
+    Wait(absl::Seconds(1));
+    return node('a').SafetyWarnings();
+  };
+  const auto warns = ::testing::Contains(HasSubstr("NextStamp"));
+  EXPECT_THAT(write_all(/*stamps=*/false), warns);
+  EXPECT_THAT(write_all(/*stamps=*/true), ::testing::Not(warns));
 }
 
 }  // namespace
