@@ -10,8 +10,10 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <cstddef>
+#include <cstring>
 #include <filesystem>
 #include <fstream>
 #include <map>
@@ -112,6 +114,10 @@ bool ReapAndReport(pid_t* command) {
   if (getppid() != parent) _exit(0);
   pid_t command = fork();
   if (command == 0) exec();
+  // `pidof trivet` and `pgrep -f` read the command line, and not that name.
+  const size_t name_size = std::strlen(program_invocation_name);
+  std::memset(program_invocation_name, ' ', name_size);
+  std::memcpy(program_invocation_name, "guard", std::min<size_t>(name_size, 5));
   const int started = command > 0 ? command : -errno;
   bool may_have_group = started > 0 && !IsProcUsable();
   // The guard needs a session of its own. With only a process group of its own,
