@@ -7,10 +7,12 @@
 #include <climits>
 #include <cstddef>
 #include <cstdint>
+#include <filesystem>
 #include <initializer_list>
 #include <memory>
 #include <string>
 #include <string_view>
+#include <system_error>
 #include <utility>
 #include <variant>
 
@@ -205,6 +207,9 @@ absl::StatusOr<std::unique_ptr<SqliteConnection>> SqliteConnection::Open(
       database.get());
   const absl::Status wal = database->UseWal();
   if (!wal.ok()) return database->Named(wal);
+  std::error_code unknown;  // Then only SQLite's own check applies.
+  database->absolute_path_ = std::filesystem::absolute(path, unknown);
+  database->identity_ = FileIdentity(path).value_or("");
   return database;
 }
 
@@ -316,9 +321,14 @@ absl::Status SqliteConnection::CheckNotMoved() {
     return Named(SqliteError("cannot check whether the file was moved", code,
                              sqlite3_errstr(code)));
   }
-  if (moved == 0) return absl::OkStatus();
+  // SQLite checks the path that it got after resolving symbolic links, so it
+  // does not notice that a link now leads to another file.
+  if (moved == 0 &&
+      FileIdentity(absolute_path_).value_or(identity_) == identity_)
+    return absl::OkStatus();
   return Named(absl::DataLossError(
-      "the file was moved or deleted while it was open; reopen it"));
+      "the file was moved or deleted while it was open, or a mount or a link "
+      "has replaced it; restart this process"));
 }
 
 }  // namespace internal

@@ -134,6 +134,8 @@ class TRIVET_EXPORT SqliteConnection {
   absl::Status CheckNotMoved();
 
   const std::string path_;
+  std::string absolute_path_;
+  std::string identity_;  // The FileIdentity of the file that is open.
   const BusyHandler busy_handler_;
   ConnectionCount guard_;
   std::unique_ptr<LockingVfs> vfs_;

@@ -262,6 +262,20 @@ TEST_F(SqliteLockBackendTest, AFileThatIsNotThereAnyMoreIsNotBelieved) {
               HasSubstr("was moved or deleted while it was open"));
 }
 
+TEST_F(SqliteLockBackendTest, AFileIsNotBelievedOnceItsLinkLeadsElsewhere) {
+  const std::string link = path_ + ".link";
+  const auto point_at = [&](const std::string& folder) {
+    std::filesystem::create_directory(folder);
+    std::filesystem::remove(link);
+    std::filesystem::create_directory_symlink(folder, link);
+    return OpenOn(machine_, link + "/locks.db");
+  };
+  const auto one = point_at(path_ + ".1");
+  EXPECT_EQ(TokenOf(Acquire(one.get(), a_, kTtl)), 1U);
+  const auto two = point_at(path_ + ".2");
+  EXPECT_TRUE(absl::IsDataLoss(Renew(one.get(), a_, kTtl).status()));
+}
+
 TEST_F(SqliteLockBackendTest, BadArgumentsAreRefusedByName) {
   const auto backend = OpenOn(machine_, path_);
   const auto error = [&](const LeaseKey& key, absl::Duration ttl) {
