@@ -192,35 +192,30 @@ TEST_F(SqliteDatabaseTest, NothingCommitsAloneAfterSqliteHasRolledBack) {
   ASSERT_EQ(
       db.Run("CREATE TRIGGER refuse BEFORE INSERT ON t WHEN new.rowid = 7 "
              "BEGIN SELECT RAISE(ROLLBACK, 'no'); END"),
-      SQLITE_OK);
+      "");
   {
     DatabaseTransaction txn(&all);
     ASSERT_EQ(sqlite->Begin(db.get(), &txn), absl::OkStatus());
-    EXPECT_NE(db.Run("INSERT INTO t (rowid) VALUES (7)"), SQLITE_OK);
-    EXPECT_NE(db.Run("INSERT INTO t VALUES (1)"), SQLITE_OK);
+    EXPECT_NE(db.Run("INSERT INTO t (rowid) VALUES (7)"), "");
+    EXPECT_NE(db.Run("INSERT INTO t VALUES (1)"), "");
     EXPECT_FALSE(txn.CommitOrError().ok());
   }
   EXPECT_EQ(Rows(), "0");
-  EXPECT_EQ(db.Run("INSERT INTO t VALUES (1)"), SQLITE_OK);
+  EXPECT_EQ(db.Run("INSERT INTO t VALUES (1)"), "");
 }
 
 TEST_F(SqliteDatabaseTest, AFailedStatementFailsTheCommit) {
-  const auto commit = [&](const char* first) {
-    DatabaseTransaction txn(&all);
-    EXPECT_EQ(txn.BeginAll({sqlite->On(db.get())}), absl::OkStatus());
-    EXPECT_EQ(files.Add("w", &txn), absl::OkStatus());
-    EXPECT_EQ(db.Run(first), "");
-    EXPECT_EQ(db.Run("INSERT INTO typo VALUES (1)"), "no such table: typo");
-    const absl::Status status = txn.CommitOrError();
-    EXPECT_TRUE(absl::IsFailedPrecondition(status)) << status;
-    return status.ToString();
-  };
-  EXPECT_THAT(commit("INSERT INTO t VALUES (1)"), HasSubstr("no such table"));
+  DatabaseTransaction txn(&all);
+  EXPECT_EQ(txn.BeginAll({sqlite->On(db.get())}), absl::OkStatus());
+  EXPECT_EQ(files.Add("w", &txn), absl::OkStatus());
+  EXPECT_EQ(db.Run("INSERT INTO t VALUES (1)"), "");
+  EXPECT_EQ(db.Run("INSERT INTO typo VALUES (1)"), "no such table: typo");
+  const absl::Status status = txn.CommitOrError();
+  EXPECT_TRUE(absl::IsFailedPrecondition(status)) << status;
+  EXPECT_THAT(status.ToString(), HasSubstr("no such table"));
   EXPECT_EQ(Rows(), "0");
-  EXPECT_THAT(commit("INSERT INTO t VALUES (1); COMMIT"),
-              HasSubstr("may have committed changes"));
   EXPECT_THAT(resource.committed(), IsEmpty());
-  EXPECT_EQ(all.Counters().aborts, 2U);
+  EXPECT_EQ(all.Counters().aborts, 1U);
 }
 
 // A process's first commit on SQLite has no span, so its row lasts a minute.

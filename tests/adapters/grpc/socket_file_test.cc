@@ -16,6 +16,7 @@
 #include <fstream>
 #include <map>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "absl/status/status.h"
@@ -87,6 +88,16 @@ TEST_F(SocketFileTest, IsPrivateWhateverTheUmask) {
     EXPECT_EQ(ModeOf(path), 0600U);
     EXPECT_TRUE(Reaches(b, path));
   }
+}
+
+TEST_F(SocketFileTest, MayNotBeInAFolderThatEveryUserCanWrite) {
+  ASSERT_EQ(chmod(folder.path().c_str(), 01777), 0);
+  GrpcTransportOptions options = OnSocket(path);
+  EXPECT_THAT(ErrorOf(options), HasSubstr("every user can write"));
+  options.peers["b"] = std::exchange(options.listen, "");
+  EXPECT_THAT(ErrorOf(options), HasSubstr("every user can write"));
+  options.allow_plaintext = true;
+  EXPECT_EQ(ErrorOf(options), "OK");
 }
 
 TEST_F(SocketFileTest, IsOutOfReachUntilItHasItsMode) {

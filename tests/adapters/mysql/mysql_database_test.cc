@@ -322,6 +322,19 @@ TEST_P(MysqlDatabaseTest, AFailedStatementFailsTheCommit) {
   ExpectMoved(1);
 }
 
+TEST_P(MysqlDatabaseTest, AStatementThatWasNeverSentFailsTheCommit) {
+  Bank bank(*this);
+  const std::string sql = "UPDATE account SET money = ?";
+  MYSQL_STMT* const update = mysql_stmt_init(bank.my.get());
+  ASSERT_EQ(mysql_stmt_prepare(update, sql.data(), sql.size()), 0);
+  const auto unbound = [&] { EXPECT_NE(mysql_stmt_execute(update), 0); };
+  EXPECT_THAT(bank.Move(kBranch, unbound).value().reason,
+              HasSubstr("No data supplied"));
+  ExpectMoved(0);
+  EXPECT_EQ(bank.Move().value().decision, Decision::kCommit);
+  mysql_stmt_close(update);
+}
+
 TEST_P(MysqlDatabaseTest, ABranchWithoutChangesSurvivesACrash) {
   Bank bank(*this);
   DatabaseTransaction txn(&bank.all);

@@ -55,6 +55,8 @@ TEST_F(ProcessListTest, NeitherTheToolNorItsGuardShowsAPassword) {
                       HasSubstr("... job sh -c"), HasSubstr(" a:b@host "),
                       Not(HasSubstr("s3cret"))));
   }
+  // Otherwise `kill -9 $(pidof trivet)` would leave the command's children.
+  EXPECT_THAT(CommandLineOf(guard), ::testing::StartsWith("guard "));
 }
 
 #ifdef TRIVET_CLI_ALL_ON_POSTGRES
