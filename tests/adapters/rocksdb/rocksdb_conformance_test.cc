@@ -7,6 +7,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <thread>
 #include <utility>
 
 #include "absl/status/status.h"
@@ -53,9 +54,16 @@ class RocksDbSubject final : public testing::KeyValueStoreSubject {
     return RocksDbStore::Open(folder_).status();
   }
 
+  // A compaction must not get the error, because that would fail a later write.
   bool FailNextWrite() override {
-    disk_.FailOnce(SimulatedDisk::Call::kSync,
-                   rocksdb::IOStatus::IOError("sync failed"));
+    disk_.SetFault([writer = std::this_thread::get_id(),
+                    has_failed = false](SimulatedDisk::Call call) mutable {
+      if (call != SimulatedDisk::Call::kSync ||
+          std::this_thread::get_id() != writer ||
+          std::exchange(has_failed, true))
+        return rocksdb::IOStatus::OK();
+      return rocksdb::IOStatus::IOError("sync failed");
+    });
     return true;
   }
 
