@@ -8,6 +8,7 @@ trivet_library(
           mysql_lease_queue.cc
           mysql_lease_sql.cc
           mysql_lock_backend.cc
+          mysql_name_sweep.cc
           mysql_primary.cc
           mysql_query.cc
           mysql_server_record.cc
@@ -16,8 +17,7 @@ trivet_library(
           mysql_tls.cc
           mysql_versioned_store.cc
   TXN_SOURCES mysql_branch.cc mysql_branch_statements.cc mysql_database.cc
-              mysql_name_sweep.cc
-          mysql_own_connection.cc mysql_prepared.cc
+              mysql_own_connection.cc mysql_prepared.cc
               mysql_statement_status.cc
   PRIVATE_LIBRARIES io
   HEADERS adapters/mysql
