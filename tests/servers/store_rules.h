@@ -95,6 +95,8 @@ void ExpectASilentConnectionIsReplaced(const Server& server) {
   StoreClient client(url + (absl::StrContains(url, '?') ? "&" : "?") +
                      "answer_timeout=1m");
   const uint64_t token = TokenOf(client.Take("job"));
+  // A first grant starts a sweep, which may keep its connection busy.
+  EXPECT_EQ(TokenOf(client.Keep("job")), token);
   proxy.Forget(/*idle_only=*/false);
   EXPECT_TRUE(
       absl::IsUnavailable(client.Keep("job", absl::Seconds(2)).status()));

@@ -115,9 +115,10 @@ bool ReapAndReport(pid_t* command) {
   pid_t command = fork();
   if (command == 0) exec();
   // `pidof trivet` and `pgrep -f` read the command line, and not that name.
-  const size_t name_size = std::strlen(program_invocation_name);
-  std::memset(program_invocation_name, ' ', name_size);
-  std::memcpy(program_invocation_name, "guard", std::min<size_t>(name_size, 5));
+  char* const name = program_invocation_name;  // NOLINT(misc-include-cleaner)
+  const size_t name_size = std::strlen(name);
+  std::fill_n(name, name_size, ' ');
+  std::copy_n("guard", std::min<size_t>(name_size, 5), name);
   const int started = command > 0 ? command : -errno;
   bool may_have_group = started > 0 && !IsProcUsable();
   // The guard needs a session of its own. With only a process group of its own,

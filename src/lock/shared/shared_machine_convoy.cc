@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "absl/time/time.h"
+#include "src/lock/assumptions.h"
 #include "src/lock/shared/convoy.h"
 #include "src/lock/shared/shared_machine.h"
 #include "src/lock/shared/shared_names.h"

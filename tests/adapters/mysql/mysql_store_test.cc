@@ -300,6 +300,8 @@ TEST_P(MysqlStoreTest, TlsVerifiesTheServerAndKeepsItsDeadline) {
   proxy.Hold(false, false);
   StoreClient client(at(kTestHost) + own);
   const uint64_t token = TokenOf(client.Take("job"));
+  // A first grant starts a sweep, which may keep its connection busy.
+  EXPECT_EQ(TokenOf(client.Keep("job")), token);
   proxy.Forget(/*idle_only=*/false);
   EXPECT_TRUE(
       Says(client.Keep("job").status(), Code::kUnavailable, {"no answer"}));

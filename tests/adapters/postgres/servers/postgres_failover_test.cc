@@ -151,6 +151,7 @@ TEST_F(PostgresFailoverTest, TheWaitBeginsOnceWithTheFirstConnection) {
   const std::string begin = Session(standby).Run(kGraceBegin);
   EXPECT_NE(begin, "0");
 
+  Session(standby).Run("CHECKPOINT");  // The record's commit was not synced.
   standby.Kill();
   standby.Start();
   StoreClient second(Url());

@@ -272,10 +272,10 @@ TEST_F(PostgresLockBackendTest, WhoVanishesIsMissedSoon) {
   EXPECT_NE(TokenOf(Acquire(backend.get(), a_, kTtl)), 0U);
   // As long as an answer is not acknowledged the kernel has another timer.
   const MonotonicTime end = internal::PollLoop::Now() + absl::Seconds(10);
-  while (KeepaliveOf(server_.port()) > absl::Minutes(1) &&
-         internal::PollLoop::Now() < end) {
-  }
-  EXPECT_LE(KeepaliveOf(server_.port()), absl::Minutes(1));
+  absl::Duration keepalive = absl::InfiniteDuration();
+  while (keepalive > absl::Minutes(1) && internal::PollLoop::Now() < end)
+    keepalive = KeepaliveOf(server_.port());
+  EXPECT_LE(keepalive, absl::Minutes(1));
 }
 
 TEST_F(PostgresLockBackendTest, L8_AForkedChildAsksForNothing) {
