@@ -4,6 +4,7 @@
 
 #include <array>
 #include <charconv>
+#include <cmath>
 #include <cstddef>
 #include <cstdint>
 #include <string>
@@ -34,11 +35,13 @@ absl::Status CannotReadAs(const char* kind, const SqlValue& value) {
 }  // namespace
 
 // Sets `text` to the shortest text that parses as `value`, regardless of the
-// locale.
+// locale. Only a huge or tiny number gets an exponent.
 SqlValue::SqlValue(double value) : type(kReal) {
   std::array<char, 32> digits{};
-  const auto end =
-      std::to_chars(digits.data(), digits.data() + digits.size(), value);
+  const bool is_ordinary = std::abs(value) >= 1e-6 && std::abs(value) < 1e15;
+  const auto end = std::to_chars(
+      digits.data(), digits.data() + digits.size(), value,
+      is_ordinary ? std::chars_format::fixed : std::chars_format::general);
   text.assign(digits.data(), end.ptr);
 }
 
@@ -50,8 +53,12 @@ SqlValue SqlValue::Blob(std::string bytes) {
 
 SqlValue SqlValue::Numeric(std::string digits) {
   SqlValue value(std::move(digits));
-  if (int64_t parsed = 0; absl::SimpleAtoi(value.text, &parsed))
+  if (int64_t parsed = 0; absl::SimpleAtoi(value.text, &parsed)) {
     value.type = kInteger;
+  } else if (value.text.find_first_of(".eE") != std::string::npos &&
+             value.real().ok()) {
+    value.type = kReal;  // SQLite would sort a text above every number.
+  }
   return value;
 }
 

@@ -243,6 +243,17 @@ TEST_F(SqliteResourceTest, OnlyANumberCanBeReadAsOne) {
   EXPECT_THAT(reals, ElementsAre(-7, 100.5, 12, kError, kError, kError, 1e19));
 }
 
+TEST_F(SqliteResourceTest, ADecimalIsANumber) {
+  std::vector<std::string> texts;
+  ASSERT_EQ(east->Transact([&](SqlSession& sql) {
+    const auto rows = sql.Run("SELECT min($1, 0), 100000.0, 0.0005",
+                              {SqlValue::Numeric("-60.50")});
+    for (const SqlValue& value : rows.at(0)) texts.push_back(value.text);
+  }),
+            absl::OkStatus());
+  EXPECT_THAT(texts, ElementsAre("-60.5", "100000", "0.0005"));
+}
+
 TEST_F(SqliteResourceTest, ValuesStayValues) {
   EXPECT_EQ(east->Transact(ExpectValuesStayValues), absl::OkStatus());
   const absl::Status cut = east->Transact([](SqlSession& sql) {

@@ -63,7 +63,8 @@ struct TRIVET_EXPORT SqlValue {
   static SqlValue Blob(std::string bytes);
 
   // Returns a value of type kInteger if `digits` is an integer that fits into
-  // int64_t, and a value of type kText otherwise.
+  // int64_t, of type kReal if it has decimals or an exponent, and of type kText
+  // otherwise. PostgreSQL gets the exact digits, and SQLite the nearest double.
   static SqlValue Numeric(std::string digits);
 
   // Returns whether the value is SQL's NULL.

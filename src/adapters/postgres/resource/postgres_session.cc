@@ -105,8 +105,10 @@ SqlValue CellOf(const PGresult* table, int row, int column) {
     case kInt2Type:
     case kInt4Type:
     case kInt8Type:
-    case kNumericType:
       return SqlValue::Numeric(text);
+    case kNumericType:
+      return absl::StrContains(text, '.') ? SqlValue(text)
+                                          : SqlValue::Numeric(text);
     case kFloat4Type:
     case kFloat8Type: {
       double real = 0;
