@@ -10,8 +10,10 @@
 
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
+#include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "src/internal/argument_checks.h"
+#include "src/internal/guarded.h"
 #include "src/internal/status.h"
 #include "trivet/config.h"
 #include "trivet/host/log_store.h"
@@ -32,6 +34,24 @@ inline constexpr int kKeysPerSweep = 1000;
 inline absl::Status CheckKeyRetention(absl::Duration retention) {
   return CheckDuration("key_retention", retention, absl::Seconds(1),
                        absl::InfiniteDuration());
+}
+
+// Like Guarded, for the user's function of a branch. The error that a
+// StatusOr's value() throws counts as returned, so that reading a NULL is not
+// retried.
+template <typename Work>
+absl::StatusOr<std::string> GuardedWork(Work work) {
+  return Guarded([&]() -> absl::StatusOr<std::string> {
+#if defined(__cpp_exceptions)
+    try {
+      return work();
+    } catch (const absl::BadStatusOrAccess& error) {
+      return error.status();
+    }
+#else
+    return work();
+#endif
+  });
 }
 
 inline Vote VoteWith(Vote::Kind kind, std::string result) {

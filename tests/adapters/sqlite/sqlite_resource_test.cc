@@ -254,6 +254,17 @@ TEST_F(SqliteResourceTest, ADecimalIsANumber) {
   EXPECT_THAT(texts, ElementsAre("-60.5", "100000", "0.0005"));
 }
 
+TEST_F(SqliteResourceTest, TheValueOfANullRefusesTheRequest) {
+  SqliteResourceOptions options = Options();
+  options.reserve = [](SqlSession& sql, const std::string& /*work*/) {
+    return absl::StrCat(sql.Run("SELECT NULL").at(0).at(0).number().value());
+  };
+  east = nullptr;
+  east = SqliteResource::Open(path, options).value();
+  ASSERT_TRUE(east->Fence("east", 2).ok());
+  EXPECT_THAT(Try("work"), StartsWith("refusal: NULL is not"));
+}
+
 TEST_F(SqliteResourceTest, ValuesStayValues) {
   EXPECT_EQ(east->Transact(ExpectValuesStayValues), absl::OkStatus());
   const absl::Status cut = east->Transact([](SqlSession& sql) {

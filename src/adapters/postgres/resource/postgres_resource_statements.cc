@@ -33,7 +33,6 @@
 #include "src/databases/expiry_clock.h"
 #include "src/databases/sql_markers.h"
 #include "src/databases/sql_votes.h"
-#include "src/internal/guarded.h"
 #include "src/internal/quoted.h"
 #include "src/internal/random.h"
 #include "src/internal/runbooks.h"
@@ -219,7 +218,7 @@ Vote PostgresResourceStatements::RunBranch(const PostgresTerm& term,
   const int pid = PQbackendPID(connection_.handle());
   watch_.Begin(pid, term, id, key);
   absl::StatusOr<std::string> result =
-      Guarded([&] { return work_(sql, work); });
+      GuardedWork([&] { return work_(sql, work); });
   has_stray_settings_ = sql.may_have_changed_settings();
   const PostgresRowWatch::Ending on_lock =
       may_wait ? PostgresRowWatch::kLockTimeout : PostgresRowWatch::kDidNotWait;

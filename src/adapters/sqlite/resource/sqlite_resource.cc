@@ -487,7 +487,7 @@ class SqliteResourceImpl final : public SqliteResource {
     const auto began = SlowRequests::Clock::now();
     absl::StatusOr<std::string> result =
         aborted_.RunUnlessAborted(handle_, id, [&] {
-          return Guarded([&] { return options_.reserve(sql, work.text); });
+          return GuardedWork([&] { return options_.reserve(sql, work.text); });
         });
     if (!key.is_null()) slow_.OnTried(key.text, began);
     if (!result.ok()) return result.status();
