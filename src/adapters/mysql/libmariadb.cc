@@ -10,6 +10,7 @@
 #include <type_traits>
 
 #include "absl/status/status.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 
 namespace trivet {
@@ -139,8 +140,13 @@ void ForgetErrors(MYSQL* connection) {
 
 absl::Status FindClearedError(const MYSQL* connection) {
   const char* const rest = &connection->net.last_error[1];
-  if (*rest != '\0')
-    return absl::FailedPreconditionError(absl::StrCat("...", rest));
+  if (*rest != '\0') {
+    // The messages of a deadlock and of a lock timeout end like this.
+    return {absl::EndsWith(rest, "try restarting transaction")
+                ? absl::StatusCode::kAborted
+                : absl::StatusCode::kFailedPrecondition,
+            absl::StrCat("...", rest)};
+  }
   for (const LIST* at = connection->stmts; at != nullptr; at = at->next) {
     const auto* const statement = static_cast<const MYSQL_STMT*>(at->data);
     if (statement->last_errno != 0)

@@ -66,7 +66,7 @@ inline MysqlHandle NewMysqlHandle() {
 // has never connected.
 absl::Status CheckCallersConnection(MYSQL* connection);
 
-// FindClearedError returns kFailedPrecondition if any call on `connection` has
+// FindClearedError returns an error if any call on `connection` has
 // failed since ForgetErrors, even if later calls have succeeded. That works
 // because libmariadb clears an error's text by overwriting only its first byte;
 // see CLEAR_CLIENT_ERROR in mysql.h. The error's number is lost. An error that

@@ -322,6 +322,19 @@ TEST_P(MysqlDatabaseTest, AFailedStatementFailsTheCommit) {
   ExpectMoved(1);
 }
 
+TEST_P(MysqlDatabaseTest, AnIgnoredLockTimeoutIsNoRefusal) {
+  Bank bank(*this);
+  const auto time_out_and_go_on = [&] {
+    bank.my.Run(
+        "SIGNAL SQLSTATE 'HY000' SET MYSQL_ERRNO = 1205, MESSAGE_TEXT = 'Lock "
+        "wait timeout exceeded; try restarting transaction'");
+    EXPECT_EQ(bank.my.Run("SELECT 1"), "1");
+  };
+  const Outcome outcome = bank.Move(kBranch, time_out_and_go_on).value();
+  EXPECT_EQ(outcome.decision, Decision::kAbort);
+  EXPECT_FALSE(outcome.is_refusal);
+}
+
 TEST_P(MysqlDatabaseTest, AStatementThatWasNeverSentFailsTheCommit) {
   Bank bank(*this);
   const std::string sql = "UPDATE account SET money = ?";
