@@ -11,6 +11,7 @@
 #include <climits>
 #include <cstddef>
 #include <cstdint>
+#include <filesystem>
 #include <optional>
 #include <string>
 #include <system_error>
@@ -184,6 +185,23 @@ std::optional<std::string> SideFilesWarning(const std::string& database) {
       "cannot check whether ", DatabaseName(database),
       " is mounted without its -wal (that needs Linux 5.8), in which case two "
       "containers could hold the same lock; always mount its whole folder");
+}
+
+std::optional<std::string> ReadableByAllWarning(const std::string& database) {
+  namespace fs = std::filesystem;
+  std::error_code error;
+  const auto has = [&](const fs::path& path, fs::perms right) {
+    return (fs::status(path, error).permissions() & right) == right && !error;
+  };
+  fs::path path = fs::canonical(database, error);
+  if (error || !has(path, fs::perms::others_read)) return std::nullopt;
+  while (path.has_relative_path()) {
+    path = path.parent_path();
+    if (!has(path, fs::perms::others_exec)) return std::nullopt;
+  }
+  return absl::StrCat(
+      "every user of this machine can read ", DatabaseName(database),
+      "; run `chmod o-rwx` on that file, its -wal and its -shm");
 }
 
 }  // namespace internal

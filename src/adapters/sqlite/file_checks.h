@@ -38,6 +38,10 @@ absl::Status CheckSharedSideFiles(const std::string& database);
 // safe.
 std::optional<std::string> SideFilesWarning(const std::string& database);
 
+// Returns a warning if the modes of `database` and of its folders let every
+// user read it.
+std::optional<std::string> ReadableByAllWarning(const std::string& database);
+
 }  // namespace internal
 TRIVET_NAMESPACE_END
 }  // namespace trivet

@@ -70,7 +70,11 @@ absl::StatusOr<std::shared_ptr<SqliteWorker>> SqliteWorker::Open(
     if (options.strict) return absl::InvalidArgumentError(*warning);
     worker->warnings_.push_back(*warning);
   }
-  if (audience == Audience::kOwner) CreatePrivateIfMissing(path);
+  if (audience == Audience::kOwner) {
+    CreatePrivateIfMissing(path);
+    if (const auto warning = ReadableByAllWarning(path))
+      worker->warnings_.push_back(*warning);
+  }
   auto database = SqliteConnection::Open(
       path,
       [self = worker.get()](int times) { return self->HandleBusy(times); });

@@ -4,6 +4,8 @@
 
 #include "trivet/adapters/sqlite/sqlite_resource.h"
 
+#include <sys/stat.h>
+
 #include <cstddef>
 #include <cstdint>
 #include <filesystem>
@@ -359,6 +361,17 @@ TEST_F(SqliteResourceTest, ScansDeleteExpiredKeysOnly) {
   Eventually(
       [&] { return Query("SELECT count(*) FROM trivet_request") == "1"; });
   EXPECT_EQ(Shown(VoteOf(*east, 2, Take(1), "young")), "repeat: 1");
+}
+
+TEST_F(SqliteResourceTest, WarnsOfAnExistingFileThatEveryUserCanRead) {
+  const auto warnings_with = [this](const std::string& file, mode_t mode) {
+    EXPECT_EQ(chmod(file.c_str(), mode), 0);
+    return SqliteResource::Open(path, Options()).value()->SafetyWarnings();
+  };
+  EXPECT_THAT(warnings_with(path, 0644), IsEmpty());
+  EXPECT_THAT(warnings_with(folder.path(), 0755),
+              ElementsAre(HasSubstr("every user of this machine can read")));
+  EXPECT_THAT(warnings_with(path, 0640), IsEmpty());
 }
 
 TEST_F(SqliteResourceTest, RefusesAWrongFileOrOption) {
