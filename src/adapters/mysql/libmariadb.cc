@@ -134,7 +134,7 @@ void ForgetErrors(MYSQL* connection) {
   connection->net.last_errno = 0;
   connection->net.last_error[0] = '\0';
   connection->net.last_error[1] = '\0';
-  for (LIST* at = connection->stmts; at != nullptr; at = at->next)
+  for (const auto* at = connection->stmts; at != nullptr; at = at->next)
     static_cast<MYSQL_STMT*>(at->data)->last_errno = 0;
 }
 
@@ -147,7 +147,7 @@ absl::Status FindClearedError(const MYSQL* connection) {
                 : absl::StatusCode::kFailedPrecondition,
             absl::StrCat("...", rest)};
   }
-  for (const LIST* at = connection->stmts; at != nullptr; at = at->next) {
+  for (const auto* at = connection->stmts; at != nullptr; at = at->next) {
     const auto* const statement = static_cast<const MYSQL_STMT*>(at->data);
     if (statement->last_errno != 0)
       return absl::FailedPreconditionError(statement->last_error);

@@ -127,7 +127,11 @@ TEST_F(PostgresLockBackendTest, AGrantWhoseAnswerWasLostIsGivenAgain) {
   PostgresOptions options;
   options.connection = ConnectionTo(proxy.port());
   const auto backend = Open(options);
-  EXPECT_NE(TokenOf(Acquire(backend.get(), {"other", "lease", ""}, kTtl)), 0U);
+  const LeaseKey first = {"other", "lease", ""};
+  EXPECT_NE(TokenOf(Acquire(backend.get(), first, kTtl)), 0U);
+  // The sweep that follows a first grant takes two round trips.
+  for (int i = 0; i < 2; ++i)
+    EXPECT_NE(TokenOf(Renew(backend.get(), first, kTtl)), 0U);
   proxy.Hold(/*to_server=*/false, /*to_client=*/true);
   Awaiter<Granted> lost;
   backend->Acquire(a_, kTtl, MonotonicTime::InfiniteFuture(), lost.Done());
