@@ -4,10 +4,9 @@
 // transaction. Run this program through the example's rig.py.
 
 #include <libpq-fe.h>
-#include <netinet/tcp.h>
-#include <sys/socket.h>
 
 #include <cstdlib>
+#include <map>
 #include <string>
 #include <tuple>
 
@@ -72,18 +71,19 @@ TEST_F(SplitPaymentTest, OnePaymentsUnderTwoNamesIsRefused) {
   EXPECT_EQ(States(), Rows());
 }
 
+// The test's server listens only on a Unix socket, which has no such timers. So
+// this test reads the settings that libpq would apply to TCP.
 TEST(PoolTest, AConnectionNoticesADeadServerWithinSeconds) {
   PGconn* const connection = Connect(Setting("SHOP_DATABASE"));
-  const auto option = [&](int name) {
-    int value = 0;
-    unsigned int size = sizeof value;
-    EXPECT_EQ(getsockopt(PQsocket(connection), SOL_TCP, name, &value, &size),
-              0);
-    return value;
-  };
-  EXPECT_EQ(option(TCP_KEEPIDLE), 5);
-  EXPECT_EQ(option(TCP_KEEPINTVL), 1);
-  EXPECT_EQ(option(TCP_USER_TIMEOUT), 5000);
+  PQconninfoOption* const options = PQconninfo(connection);
+  std::map<std::string, std::string> settings;
+  for (const PQconninfoOption* at = options; at->keyword != nullptr; ++at) {
+    if (at->val != nullptr) settings[at->keyword] = at->val;
+  }
+  EXPECT_EQ(settings["keepalives_idle"], "5");
+  EXPECT_EQ(settings["keepalives_interval"], "1");
+  EXPECT_EQ(settings["tcp_user_timeout"], "5000");
+  PQconninfoFree(options);
   PQfinish(connection);
 }
 
