@@ -81,10 +81,10 @@ void Compare(bool is_distant) {
   const PostgresServer east_server(settings);
   settings.emplace_back("trivet.name=west");  // Both copy one template.
   const PostgresServer west_server(settings);
-  const TcpProxy to_east(east_server.port(), std::chrono::milliseconds(5));
-  const TcpProxy to_west(west_server.port(), std::chrono::milliseconds(5));
-  const int east = is_distant ? to_east.port() : east_server.port();
-  const int west = is_distant ? to_west.port() : west_server.port();
+  const TcpProxy far_east(east_server.port(), std::chrono::milliseconds(5));
+  const TcpProxy far_west(west_server.port(), std::chrono::milliseconds(5));
+  const int east = is_distant ? far_east.port() : east_server.port();
+  const int west = is_distant ? far_west.port() : west_server.port();
   std::vector<Client> clients;
   while (clients.size() < 16) {
     clients.push_back({static_cast<int>(clients.size()),

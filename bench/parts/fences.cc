@@ -74,6 +74,9 @@ void ShowFences() {
        [&](FencingToken token) {
          return AdmitInSqlite(sqlite, "stock", token);
        }}};
+  databases[0].run(
+      "CREATE TABLE trivet_fence (resource bytea PRIMARY KEY, "
+      "generation bigint NOT NULL, token bigint NOT NULL)");
   databases[1].run("PRAGMA journal_mode = WAL");
   std::vector<Contest> contests;
   for (const Database& database : databases) {

@@ -25,8 +25,6 @@
 namespace trivet::bench {
 namespace {
 
-absl::Status Nothing(const HeldLock& held) { return held.CheckHeld(); }
-
 std::vector<std::string> Names(int count) {
   std::vector<std::string> names(static_cast<size_t>(count));
   int number = 0;

@@ -31,8 +31,6 @@
 namespace trivet::bench {
 namespace {
 
-absl::Status Nothing(const HeldLock& held) { return held.Finished(); }
-
 std::string NewName() {
   static std::atomic<int> names{0};
   return absl::StrCat("new/", ++names);

@@ -17,6 +17,7 @@
 #include "absl/time/time.h"
 #include "bench/locks/contest.h"
 #include "tests/servers/redis_server.h"
+#include "trivet/adapters/backends/locks.h"
 
 namespace trivet::bench {
 
@@ -39,6 +40,8 @@ T Must(absl::StatusOr<T> result) {
   Must(result.status());
   return *std::move(result);
 }
+
+inline absl::Status Nothing(const HeldLock& held) { return held.Finished(); }
 
 inline std::string UrlOf(const RedisServer& server) {
   return absl::StrCat("redis://127.0.0.1:", server.port());

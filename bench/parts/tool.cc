@@ -41,10 +41,11 @@ void ShowTool() {
   const RedisServer server;
   const std::string store = " --backend " + UrlOf(server);
   const auto locks = Must(Locks::Open(UrlOf(server)));
-  std::vector<Lease> held(5000);
-  int number = 0;
-  for (Lease& lease : held)
-    lease = Must(locks->Lock(LockName(number++), kWait));
+  constexpr int kHeld = 5000;
+  std::vector<Lease> held;
+  held.reserve(kHeld);
+  for (int i = 0; i < kHeld; ++i)
+    held.push_back(Must(locks->Lock(LockName(i), kWait)));
   WriteLines(folder.Sub("keys"), "user:", 1000000);
   WriteLines(folder.Sub("few"), "cache-", 100);
   WriteLines(folder.Sub("many"), "cache-", 10000);
