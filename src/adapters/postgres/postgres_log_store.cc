@@ -4,6 +4,8 @@
 
 #include <libpq-fe.h>
 
+#include <cstddef>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -13,7 +15,6 @@
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/substitute.h"
 #include "absl/time/time.h"
@@ -80,11 +81,40 @@ PREPARE trivet_write (numeric, bigint, bigint, bigint, bigint, bytea) AS $1)sql"
 constexpr char kReadLogHead[] = R"sql(
 SELECT epoch, first_index, next_index FROM $0.trivet_log WHERE name = $1)sql";
 
+// A binary cursor spares both sides the conversion of each batch to text.
 constexpr char kReadLogBatches[] = R"sql(
-SELECT encode(batch, 'base64') FROM $0.trivet_log_batch
-WHERE name = $1 AND first_index >= $2 ORDER BY first_index LIMIT $3)sql";
+DECLARE trivet_batches BINARY CURSOR FOR SELECT batch FROM $0.trivet_log_batch
+WHERE name = $1 AND first_index >= $2 ORDER BY first_index LIMIT $3;
+FETCH ALL trivet_batches)sql";
 
 constexpr char kUndefinedTable[] = "42P01";
+
+// Runs the statement that kPlanWrites has prepared. The batch travels as bytes,
+// so the server neither parses nor decodes it.
+QueryReply RunPlannedWrite(PostgresQuery* query, const LogHead& from,
+                           const LogHead& to, const std::string& batch) {
+  const std::string numbers[] = {
+      absl::StrCat(from.epoch), absl::StrCat(from.first),
+      absl::StrCat(from.next), absl::StrCat(to.first), absl::StrCat(to.next)};
+  std::vector<const char*> values;
+  for (const std::string& number : numbers) values.push_back(number.c_str());
+  values.push_back(batch.data());
+  const int sizes[] = {0, 0, 0, 0, 0, static_cast<int>(batch.size())};
+  constexpr int kIsBinary[] = {0, 0, 0, 0, 0, 1};
+
+  size_t written = 0;
+  QueryReply reply = query->RunWith(
+      [&](PGconn* connection) {
+        return PQsendQueryPrepared(connection, "trivet_write",
+                                   static_cast<int>(values.size()),
+                                   values.data(), sizes, kIsBinary, 0);
+      },
+      [&](const PGresult* rows) {
+        written = static_cast<size_t>(PQntuples(rows));
+      });
+  reply.rows.resize(written);
+  return reply;
+}
 
 class PostgresLogTable final : public LogTable {
  public:
@@ -116,13 +146,13 @@ class PostgresLogTable final : public LogTable {
   absl::StatusOr<bool> Write(const LogHead& from, const LogHead& to,
                              const std::string& batch) override {
     return Change(
-        [&](bool is_planned) {
-          return Sql(is_planned ? "EXECUTE trivet_write($2, $3, $4, $5, $6, $7)"
-                                : kWriteLog,
-                     from.epoch, from.first, from.next, to.first, to.next,
-                     Bytea(batch), MakeDurableSql());
+        [&] {
+          return Sql(kWriteLog, from.epoch, from.first, from.next, to.first,
+                     to.next, Bytea(batch), MakeDurableSql());
         },
-        /*may_plan=*/true);
+        [&](PostgresQuery* query) {
+          return RunPlannedWrite(query, from, to, batch);
+        });
   }
 
   absl::StatusOr<LogHead> ReadHead() override {
@@ -136,14 +166,11 @@ class PostgresLogTable final : public LogTable {
   }
 
   absl::StatusOr<std::vector<std::string>> ReadBatches(LogIndex from) override {
-    const QueryReply reply =
-        Query(Sql(kReadLogBatches, from, kLogBatchesPerRead));
+    QueryReply reply = Query(Sql(kReadLogBatches, from, kLogBatchesPerRead));
     if (!reply.status.ok()) return reply.status;
     std::vector<std::string> batches;
-    for (const auto& row : reply.rows) {
-      // A batch that cannot be decoded stays empty, which the caller reports as
-      // damage.
-      if (!row.empty()) absl::Base64Unescape(row[0], &batches.emplace_back());
+    for (std::vector<std::string>& row : reply.rows) {
+      if (!row.empty()) batches.push_back(std::move(row[0]));
     }
     return batches;
   }
@@ -162,7 +189,7 @@ class PostgresLogTable final : public LogTable {
   }
 
   absl::StatusOr<bool> Change(const std::string& sql) {
-    return Change([&](bool) { return sql; }, /*may_plan=*/false);
+    return Change([&] { return sql; }, nullptr);
   }
 
   // Prepares the write statement, except behind a pooler, which may run the
@@ -178,22 +205,24 @@ class PostgresLogTable final : public LogTable {
   }
 
   // The whole transaction is sent as one message, so that a paused client never
-  // holds the lock on the log's head.
+  // holds the lock on the log's head. If `run_planned` is set, it replaces
+  // `sql` on a connection that has prepared the write.
   absl::StatusOr<bool> Change(
-      absl::FunctionRef<std::string(bool is_planned)> sql, bool may_plan) {
+      absl::FunctionRef<std::string()> sql,
+      const std::function<QueryReply(PostgresQuery*)>& run_planned) {
     const absl::Duration timeout = target_.answer_timeout;
     const QueryReply reply = connection_.Run(
         /*is_durable=*/true, [&](PostgresQuery* query, bool check_standbys) {
-          if (may_plan && !check_standbys) {
+          if (run_planned && !check_standbys) {
             QueryReply planned =
                 is_planned_.has_value() ? QueryReply() : PlanWrites(query);
             if (!planned.status.ok()) return WithServer(std::move(planned));
-            if (is_planned_ == true) return WithServer(query->Run(sql(true)));
+            if (is_planned_ == true) return WithServer(run_planned(query));
           }
           return WithServer(query->Run(
               absl::StrCat(BeginDurableSql(timeout, IfFrozen::kReadOnly),
                            check_standbys ? CheckStandbysSql(timeout) : "", ";",
-                           sql(false), "; COMMIT")));
+                           sql(), "; COMMIT")));
         });
     if (!reply.status.ok()) return reply.status;
     return !reply.rows.empty();

@@ -58,7 +58,9 @@ void AddResult(PGresult* result, QueryReply* reply) {
   for (int row = 0; row < PQntuples(result); ++row) {
     std::vector<std::string>& values = reply->rows.emplace_back();
     for (int column = 0; column < PQnfields(result); ++column) {
-      values.emplace_back(PQgetvalue(result, row, column));
+      values.emplace_back(
+          PQgetvalue(result, row, column),
+          static_cast<size_t>(PQgetlength(result, row, column)));
     }
   }
 }
