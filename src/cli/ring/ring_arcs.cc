@@ -5,13 +5,14 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
-#include <map>
 #include <set>
 #include <string>
 #include <string_view>
+#include <tuple>
 #include <utility>
 #include <vector>
 
+#include "absl/container/flat_hash_map.h"
 #include "absl/status/statusor.h"
 #include "src/ring/shares.h"
 #include "trivet/ring/hash_ring.h"
@@ -38,7 +39,7 @@ std::string UnusedId(const HashRing& ring) {
   }
 }
 
-// Returns the last token of each arc.
+// Returns the last token of each arc, in ascending order.
 std::vector<Token> EndsOf(const HashRing& ring) {
   std::vector<Token> ends;
   for (const RangeTransfer& transfer :
@@ -47,27 +48,34 @@ std::vector<Token> EndsOf(const HashRing& ring) {
   return ends;
 }
 
-// Looks up a token's owners in both rings.
-class Owners {
+// Looks up a token's owner in one ring, as an index into the sorted `members`.
+class OwnerIndex {
  public:
-  Owners(const HashRing& before, const HashRing& after)
-      : before_(before), after_(after), members_(MembersOf(before, after)) {}
+  OwnerIndex(HashRing ring, const std::vector<std::string>& members)
+      : ring_(std::move(ring)) {
+    for (const RingNode& node : ring_.nodes()) {
+      const auto at = std::lower_bound(members.begin(), members.end(), node.id);
+      member_of_node_.push_back(static_cast<size_t>(at - members.begin()));
+    }
+  }
 
-  using Pair = std::pair<size_t, size_t>;
-  Pair Of(Token token) const {
-    return {IndexOf(before_.LookupToken(token)),
-            IndexOf(after_.LookupToken(token))};
+  size_t Of(Token token) const {
+    const auto node = &ring_.LookupToken(token) - ring_.nodes().data();
+    return member_of_node_[static_cast<size_t>(node)];
   }
 
  private:
-  size_t IndexOf(const RingNode& node) const {
-    const auto at = std::lower_bound(members_.begin(), members_.end(), node.id);
-    return static_cast<size_t>(at - members_.begin());
-  }
+  const HashRing ring_;
+  std::vector<size_t> member_of_node_;
+};
 
-  const HashRing before_;
-  const HashRing after_;
-  const std::vector<std::string> members_;
+// A token's owners in both rings.
+struct Owners {
+  using Pair = std::pair<size_t, size_t>;
+  Pair Of(Token token) const { return {before.Of(token), after.Of(token)}; }
+
+  OwnerIndex before;
+  OwnerIndex after;
 };
 
 double TurnOf(Token token) { return static_cast<double>(token) * 0x1p-64; }
@@ -87,17 +95,18 @@ void Append(double begin, double end, Owners::Pair owners,
 Owners::Pair LargestOwners(Token first, Token last, const Owners& owners,
                            std::vector<Token>::const_iterator ends,
                            std::vector<Token>::const_iterator ends_end) {
-  std::map<Owners::Pair, Token> lengths;
+  absl::flat_hash_map<Owners::Pair, Token> lengths;
   for (Token begin = first; begin <= last;) {
     const Token end = ends == ends_end ? last : std::min(*ends++, last);
     lengths[owners.Of(end)] += end - begin + 1;
     if (end == last) break;
     begin = end + 1;
   }
-  return std::max_element(
-             lengths.begin(), lengths.end(),
-             [](const auto& a, const auto& b) { return a.second < b.second; })
-      ->first;
+  // Of equal lengths, the first pair wins, whatever the order of the map.
+  const auto is_less = [](const auto& a, const auto& b) {
+    return std::tie(a.second, b.first) < std::tie(b.second, a.first);
+  };
+  return std::max_element(lengths.begin(), lengths.end(), is_less)->first;
 }
 
 // With equal arcs, the heaviest node is the largest owner of every sector. One
@@ -136,14 +145,17 @@ std::vector<RangeTransfer> StoredRanges(const HashRing& ring, size_t replicas,
 }
 
 Circle CircleOf(const HashRing& before, const HashRing& after) {
-  const Owners owners(before, after);
+  const std::vector<std::string> members = MembersOf(before, after);
+  const Owners owners = {{before, members}, {after, members}};
   if (internal::HasEqualArcs(before) && before.vnode_count() > kSectors)
     return SampledCircle(owners);
   std::vector<Token> ends = EndsOf(before);
-  const std::vector<Token> more = EndsOf(after);
-  ends.insert(ends.end(), more.begin(), more.end());
-  std::sort(ends.begin(), ends.end());
-  ends.erase(std::unique(ends.begin(), ends.end()), ends.end());
+  if (after.Fingerprint() != before.Fingerprint()) {
+    const std::vector<Token> more = EndsOf(after);
+    const auto middle = ends.insert(ends.end(), more.begin(), more.end());
+    std::inplace_merge(ends.begin(), middle, ends.end());
+    ends.erase(std::unique(ends.begin(), ends.end()), ends.end());
+  }
 
   Circle circle;
   if (ends.size() <= kSectors) {

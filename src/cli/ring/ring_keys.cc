@@ -9,6 +9,7 @@
 #include <string>
 #include <string_view>
 
+#include "absl/strings/str_cat.h"
 #include "absl/types/span.h"
 #include "src/cli/json_text.h"
 #include "src/cli/text.h"
@@ -19,35 +20,20 @@
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace cli {
-namespace {
-
-using Nodes = absl::Span<const RingNode* const>;
-
-void PrintIds(const char* sign, Nodes nodes, std::ostream& out) {
-  out << " " << sign;
-  for (const RingNode* node : nodes) out << " " << Shown(node->id);
-}
-
-Json JsonIds(Nodes nodes) {
-  Json ids = Json::array();
-  for (const RingNode* node : nodes) ids.push_back(JsonText(node->id));
-  return ids;
-}
-
-}  // namespace
 
 KeyPrinter::KeyPrinter(const HashRing& before,
                        const std::optional<HashRing>& after,
                        const KeyFormat& format, std::ostream& out)
-    : before_(before), after_(after), format_(format), out_(out) {
-  const size_t most = std::max(before_.nodes().size(),
-                               after_.has_value() ? after_->nodes().size() : 0);
+    : format_(format), before_(WithIds(before)), out_(out) {
+  if (after.has_value()) after_ = WithIds(*after);
+  const size_t most = std::max(before.nodes().size(),
+                               after.has_value() ? after->nodes().size() : 0);
   nodes_.resize(std::min(format_.replicas, most));
   if (format_.json) {
     Json fields;
-    fields["fingerprint"] = JsonHex(before_.Fingerprint());
-    if (after_.has_value())
-      fields["fingerprint_after"] = JsonHex(after_->Fingerprint());
+    fields["fingerprint"] = JsonHex(before.Fingerprint());
+    if (after.has_value())
+      fields["fingerprint_after"] = JsonHex(after->Fingerprint());
     std::string text = fields.dump();
     text.back() = ',';
     out_ << text << "\n\"keys\":[";
@@ -55,18 +41,19 @@ KeyPrinter::KeyPrinter(const HashRing& before,
 }
 
 void KeyPrinter::Print(std::string_view key) {
+  line_.clear();
   if (format_.json) {
-    Json fields = {{"key", JsonText(key)},
-                   {"nodes", JsonIds(NodesOf(before_, key))}};
-    if (after_.has_value())
-      fields["nodes_after"] = JsonIds(NodesOf(*after_, key));
-    out_ << (first_ ? "\n" : ",\n") << fields.dump();
+    absl::StrAppend(&line_, first_ ? "\n" : ",\n", R"({"key":)", Printed(key));
+    AppendNodes(R"(,"nodes":[)", before_, key);
+    if (after_.has_value()) AppendNodes(R"(],"nodes_after":[)", *after_, key);
+    line_ += "]}";
   } else {
-    out_ << Shown(key);
-    PrintIds("->", NodesOf(before_, key), out_);
-    if (after_.has_value()) PrintIds("=>", NodesOf(*after_, key), out_);
-    out_ << "\n";
+    line_ += Printed(key);
+    AppendNodes(" -> ", before_, key);
+    if (after_.has_value()) AppendNodes(" => ", *after_, key);
+    line_ += '\n';
   }
+  out_ << line_;
   first_ = false;
 }
 
@@ -74,12 +61,30 @@ void KeyPrinter::End() {
   if (format_.json) out_ << "\n]}\n";
 }
 
-Nodes KeyPrinter::NodesOf(const HashRing& ring, std::string_view key) {
+std::string KeyPrinter::Printed(std::string_view bytes) const {
+  return format_.json ? JsonText(bytes).dump() : Shown(bytes);
+}
+
+KeyPrinter::PrintedRing KeyPrinter::WithIds(const HashRing& ring) const {
+  PrintedRing printed = {ring, {}};
+  for (const RingNode& node : ring.nodes())
+    printed.ids.push_back(Printed(node.id));
+  return printed;
+}
+
+void KeyPrinter::AppendNodes(const char* prefix, const PrintedRing& printed,
+                             std::string_view key) {
   const std::string& tag = format_.hash_tag;
   if (!tag.empty()) key = HashTagOf(key, tag[0], tag[1]);
+  const HashRing& ring = printed.ring;
   const HashRing::NodeSpan into = absl::MakeSpan(nodes_);
-  return format_.zones ? ring.PreferZones(key, into)
-                       : ring.PreferenceList(key, into);
+  const auto nodes = format_.zones ? ring.PreferZones(key, into)
+                                   : ring.PreferenceList(key, into);
+  line_ += prefix;
+  for (const RingNode* node : nodes) {
+    if (node != nodes.front()) line_ += format_.json ? ',' : ' ';
+    line_ += printed.ids[static_cast<size_t>(node - ring.nodes().data())];
+  }
 }
 
 }  // namespace cli

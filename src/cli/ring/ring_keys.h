@@ -42,15 +42,25 @@ class KeyPrinter {
   void End();  // After the last key.
 
  private:
-  absl::Span<const RingNode* const> NodesOf(const HashRing& ring,
-                                            std::string_view key);
+  struct PrintedRing {
+    HashRing ring;
+    std::vector<std::string> ids;  // As printed, in the order of ring.nodes().
+  };
 
-  const HashRing before_;
-  const std::optional<HashRing> after_;
+  // Returns a key or an id as it stands in the output.
+  std::string Printed(std::string_view bytes) const;
+  PrintedRing WithIds(const HashRing& ring) const;
+  // Appends `prefix` and the key's nodes to line_.
+  void AppendNodes(const char* prefix, const PrintedRing& printed,
+                   std::string_view key);
+
   const KeyFormat format_;
+  const PrintedRing before_;
+  std::optional<PrintedRing> after_;
   std::ostream& out_;
   bool first_ = true;
   std::vector<const RingNode*> nodes_;
+  std::string line_;
 };
 
 }  // namespace cli
