@@ -16,6 +16,9 @@
 
 #include "trivet/config.h"
 
+// A RocksDB without RTTI lacks this symbol; see hooks.h.
+__asm__(".weak _ZTIN7rocksdb17FileSystemWrapperE\n");
+
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
