@@ -27,6 +27,7 @@
 #include "src/internal/sql_state.h"
 #include "src/internal/status.h"
 #include "trivet/adapters/databases/database.h"
+#include "trivet/adapters/postgres/postgres_database.h"
 #include "trivet/txn/transaction.h"
 
 namespace trivet {
@@ -65,6 +66,9 @@ absl::Status EndedEarly() {
       "ROLLBACK or RESET ALL in it, or roll back to a savepoint from before "
       "Adopt");
 }
+
+constexpr char kEndedByReset[] =
+    "the branch was rolled back, because PQreset has replaced its session";
 
 constexpr char kServerStart[] =
     "extract(epoch FROM pg_postmaster_start_time())::text";
@@ -113,7 +117,7 @@ class PostgresBranch final : public DatabaseBranch {
         has_begun_(adopted),
         limit_waits_(ShortenLockWaitsSql(timeout_)),
         query_(connection, timeout_),
-        watch_(connection) {}
+        watch_(connection, [this] { OnReset(); }) {}
   ~PostgresBranch() override { query_.Rollback(); }
 
   void StartBegin() {
@@ -137,8 +141,9 @@ class PostgresBranch final : public DatabaseBranch {
 
   absl::Status InspectAfterFunction() override {
     const bool has_committed = watch_.HasSeenCommit();
-    if (watch_.has_seen_stale_plan()) query_.HangUp();
+    if (was_reset_ || watch_.has_seen_stale_plan()) query_.HangUp();
     if (has_committed) return CommittedByFunction();
+    if (was_reset_) return absl::UnavailableError(kEndedByReset);
     if (!watch_.has_seen_stale_plan()) return absl::OkStatus();
     return absl::UnavailableError(
         "the connection was closed, because a migration has changed the "
@@ -149,9 +154,18 @@ class PostgresBranch final : public DatabaseBranch {
   // The server would reject the commit of a failed transaction too, but without
   // telling whether a retry may succeed.
   absl::Status CheckStatements() override {
+    if (was_reset_) {
+      return WithRetryCause(absl::AbortedError(kEndedByReset),
+                            RetryCause::kUnavailable);
+    }
+    const PGconn* const connection = query_.connection();
+    const PGTransactionStatusType state = PQtransactionStatus(connection);
+    // If libpq itself has rejected the caller's last call, the server knows of
+    // no error, and only this message remains.
+    if (state == PQTRANS_INTRANS && *PQerrorMessage(connection) != '\0')
+      PostgresDatabase::StatusOfStatement(connection, nullptr).IgnoreError();
+    if (state != PQTRANS_INERROR) return rejected_calls_.FirstError();
     const absl::Status& error = watch_.error();
-    if (PQtransactionStatus(query_.connection()) != PQTRANS_INERROR)
-      return rejected_calls_.FirstError();
     return absl::IsAborted(error)
                ? WithRetryCause(error, ConflictOfSqlState(watch_.sqlstate()))
                : error;
@@ -296,6 +310,13 @@ class PostgresBranch final : public DatabaseBranch {
   }
 
  private:
+  // The caller has reconnected with PQreset, so the branch is gone. Without a
+  // transaction, each of the caller's remaining statements would commit alone.
+  void OnReset() {
+    was_reset_ = true;
+    if (!query_.Run("BEGIN").status.ok()) query_.HangUp();
+  }
+
   // Sends the query `checks` inside a savepoint, and `rest` after the savepoint
   // is released. The writes in `rest` thus run outside the subtransaction,
   // which then needs no xid.
@@ -433,6 +454,7 @@ class PostgresBranch final : public DatabaseBranch {
   std::string unplanned_;  // The latest request of SendChecked, as text.
   TxnId id_;
   bool has_unread_result_ = false;
+  bool was_reset_ = false;
   bool ignores_standbys_ = false;
 };
 

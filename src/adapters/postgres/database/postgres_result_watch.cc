@@ -6,7 +6,9 @@
 #include <libpq-fe.h>
 #include <postgres_ext.h>
 
+#include <functional>
 #include <string_view>
+#include <utility>
 
 #include "absl/status/status.h"
 #include "src/adapters/postgres/postgres_result.h"
@@ -32,8 +34,9 @@ bool IsStalePlan(const PGresult* error) {
 
 }  // namespace
 
-PostgresResultWatch::PostgresResultWatch(PGconn* connection)
-    : connection_(connection) {
+PostgresResultWatch::PostgresResultWatch(PGconn* connection,
+                                         std::function<void()> on_reset)
+    : connection_(connection), on_reset_(std::move(on_reset)) {
   // This has no effect if an earlier branch has registered the procedure.
   PQregisterEventProc(connection_, OnEvent, "trivet", nullptr);
   PQsetInstanceData(connection_, OnEvent, this);
@@ -54,6 +57,10 @@ int PostgresResultWatch::OnEvent(PGEventId event, void* details,
     const auto* const created = static_cast<PGEventResultCreate*>(details);
     if (void* const watch = PQinstanceData(created->conn, OnEvent))
       static_cast<PostgresResultWatch*>(watch)->OnResult(created->result);
+  } else if (event == PGEVT_CONNRESET) {
+    const auto* const reset = static_cast<PGEventConnReset*>(details);
+    if (void* const watch = PQinstanceData(reset->conn, OnEvent))
+      static_cast<PostgresResultWatch*>(watch)->on_reset_();
   }
   // A result of 0 would make the caller's statement fail.
   return 1;

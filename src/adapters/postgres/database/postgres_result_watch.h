@@ -18,6 +18,7 @@
 #include <libpq-events.h>
 #include <libpq-fe.h>
 
+#include <functional>
 #include <string>
 
 #include "absl/status/status.h"
@@ -29,8 +30,9 @@ namespace internal {
 
 class PostgresResultWatch {
  public:
-  // `connection` must outlive this object.
-  explicit PostgresResultWatch(PGconn* connection);
+  // `connection` must outlive this object. `on_reset` runs when PQreset has
+  // opened a new session, before the caller can use that session.
+  PostgresResultWatch(PGconn* connection, std::function<void()> on_reset);
   ~PostgresResultWatch();
 
   PostgresResultWatch(const PostgresResultWatch&) = delete;
@@ -54,6 +56,7 @@ class PostgresResultWatch {
   void OnResult(PGresult* result);
 
   PGconn* const connection_;
+  const std::function<void()> on_reset_;
   absl::Status error_;
   std::string sqlstate_;
   bool has_seen_commit_tag_ = false;

@@ -142,6 +142,13 @@ TEST_F(DatabaseRetryTest, AnIgnoredErrorCommitsNothing) {
   EXPECT_TRUE(absl::IsFailedPrecondition(status)) << status;
   EXPECT_THAT(status.ToString(), HasSubstr("number of parameters"));
 
+  status = Move([](PGconn*, PGconn* in_west) {
+    PQclear(PQexecParams(in_west, "SELECT", /*nParams=*/-1, {}, {}, {}, {}, 0));
+    return absl::OkStatus();
+  });
+  EXPECT_TRUE(absl::IsFailedPrecondition(status)) << status;
+  EXPECT_THAT(status.ToString(), HasSubstr("number of parameters"));
+
   status = Move([](PGconn* in_east, PGconn*) {
     PQclear(PQexec(in_east, "SELECT 1 / 0"));
     PQclear(PQexec(in_east, "SELECT"));
@@ -150,6 +157,18 @@ TEST_F(DatabaseRetryTest, AnIgnoredErrorCommitsNothing) {
   EXPECT_TRUE(absl::IsFailedPrecondition(status)) << status;
   EXPECT_THAT(status.ToString(), HasSubstr("division by zero"));
   ExpectMoved(0);
+}
+
+TEST_F(DatabaseRetryTest, AStatementAfterAReconnectDoesNotCommitAlone) {
+  const absl::Status status = Move([this](PGconn*, PGconn* in_west) {
+    if (tries > 1) return absl::OkStatus();
+    PQclear(PQexec(in_west, "SELECT pg_terminate_backend(pg_backend_pid())"));
+    PQreset(in_west);
+    return RunStatement(in_west, "UPDATE account SET money = money + 100");
+  });
+  EXPECT_EQ(status, absl::OkStatus());
+  EXPECT_EQ(tries, 2);
+  ExpectMoved(1);
 }
 
 TEST_F(DatabaseRetryTest, AnIgnoredConflictIsRetriedUnlessASavepointUndoesIt) {
