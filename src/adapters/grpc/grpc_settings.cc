@@ -4,6 +4,8 @@
 
 #include <grpcpp/grpcpp.h>
 #include <grpcpp/resource_quota.h>
+#include <sys/stat.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <cstddef>
@@ -63,13 +65,30 @@ std::string EscapedForGrpc(const std::string& address) {
                              {{"%", "%25"}, {"?", "%3F"}, {"#", "%23"}});
 }
 
+bool CanEveryUserWrite(const std::filesystem::path& folder) {
+  struct stat about = {};
+  return stat(folder.c_str(), &about) == 0 && (about.st_mode & S_IWOTH) != 0;
+}
+
+bool BelongsToThisUserOrRoot(const std::filesystem::path& folder) {
+  struct stat about = {};
+  return stat(folder.c_str(), &about) == 0 &&
+         (about.st_uid == 0 || about.st_uid == geteuid());
+}
+
 // While a socket's process is down, any user could listen there in its place.
+// So could the user who is first to create a folder below one such as /tmp.
 bool IsInPublicFolder(const std::string& address) {
-  namespace fs = std::filesystem;
   std::error_code error;
-  const fs::path socket = fs::absolute(address.substr(5), error);
-  const fs::perms mode = fs::status(socket.parent_path(), error).permissions();
-  return !error && (mode & fs::perms::others_write) != fs::perms::none;
+  std::filesystem::path folder =
+      std::filesystem::absolute(address.substr(5), error).parent_path();
+  if (CanEveryUserWrite(folder)) return true;
+  for (; folder.has_relative_path(); folder = folder.parent_path()) {
+    if (CanEveryUserWrite(folder.parent_path()) &&
+        !BelongsToThisUserOrRoot(folder))
+      return true;
+  }
+  return false;
 }
 
 bool IsDnsName(const std::string& name) {
@@ -171,7 +190,8 @@ absl::Status GrpcSettings::CheckAddress(const std::string& what,
     if (!IsInPublicFolder(address)) return absl::OkStatus();
     return absl::InvalidArgumentError(
         is +
-        ", in a folder that every user can write; use a folder of your own, "
+        ", in a folder that every user can write, or that any user can have "
+        "made; create a folder of your own first, "
         "or set allow_plaintext if you trust every user of this machine");
   }
   return absl::InvalidArgumentError(

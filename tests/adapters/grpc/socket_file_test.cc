@@ -90,6 +90,15 @@ TEST_F(SocketFileTest, IsPrivateWhateverTheUmask) {
   }
 }
 
+TEST_F(SocketFileTest, OfAPeerMayNotBeInAFolderThatAnyUserCouldCreate) {
+  ASSERT_EQ(chmod(folder.path().c_str(), 01777), 0);
+  GrpcTransportOptions options;
+  options.peers["b"] = "unix:" + folder.Sub("bank/sockets/b");
+  EXPECT_THAT(ErrorOf(options), HasSubstr("any user can have made"));
+  ASSERT_EQ(mkdir(folder.Sub("bank").c_str(), 0755), 0);
+  EXPECT_EQ(ErrorOf(options), "OK");
+}
+
 TEST_F(SocketFileTest, MayNotBeInAFolderThatEveryUserCanWrite) {
   ASSERT_EQ(chmod(folder.path().c_str(), 01777), 0);
   GrpcTransportOptions options = OnSocket(path);
