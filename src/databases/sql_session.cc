@@ -74,8 +74,8 @@ absl::StatusOr<double> SqlValue::real() const {
   return CannotReadAs("a number", *this);
 }
 
-std::vector<SqlSession::Row> SqlSession::Run(const std::string& sql,
-                                             const Row& parameters) {
+SqlSession::Rows SqlSession::Run(const std::string& sql,
+                                 const Row& parameters) {
   // Reject text parameters with a NUL, because PostgreSQL and SQLite would both
   // truncate the text there.
   for (size_t i = 0; i < parameters.size(); ++i) {
@@ -90,12 +90,12 @@ std::vector<SqlSession::Row> SqlSession::Run(const std::string& sql,
   if (!status_.ok()) return {};
   absl::StatusOr<std::vector<Row>> rows = Execute(sql, parameters);
   status_ = rows.status();
-  return rows.ok() ? *std::move(rows) : std::vector<Row>();
+  return rows.ok() ? Rows(*std::move(rows)) : Rows();
 }
 
 absl::StatusOr<SqlSession::Row> SqlSession::RunForOneRow(
     const std::string& sql, const Row& parameters) {
-  std::vector<Row> rows = Run(sql, parameters);
+  Rows rows = Run(sql, parameters);
   if (!status_.ok()) return status_;
   if (rows.size() == 1) return std::move(rows.front());
   if (rows.empty()) return absl::NotFoundError("the statement found no row");

@@ -267,6 +267,17 @@ TEST_F(SqliteResourceTest, TheValueOfANullRefusesTheRequest) {
   EXPECT_THAT(Try("work"), StartsWith("refusal: NULL is not"));
 }
 
+TEST_F(SqliteResourceTest, ReadingARowAfterAnErrorReportsThatError) {
+  SqliteResourceOptions options = Options();
+  options.reserve = [](SqlSession& sql, const std::string& statement) {
+    return sql.Run(statement)[0][0].text;
+  };
+  east = nullptr;
+  east = SqliteResource::Open(path, options).value();
+  ASSERT_TRUE(east->Fence("east", 2).ok());
+  EXPECT_EQ(Try("SELECT * FROM typo"), "retry: no such table: typo");
+}
+
 TEST_F(SqliteResourceTest, ValuesStayValues) {
   EXPECT_EQ(east->Transact(ExpectValuesStayValues), absl::OkStatus());
   const absl::Status cut = east->Transact([](SqlSession& sql) {

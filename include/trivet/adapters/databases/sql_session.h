@@ -92,17 +92,32 @@ class TRIVET_EXPORT SqlSession {
  public:
   using Row = std::vector<SqlValue>;
 
+  // The rows of a statement. Reading a row that does not exist throws
+  // std::out_of_range, because even a statement that always has a row returns
+  // none after an error, such as a lock timeout.
+  class Rows : public std::vector<Row> {
+   public:
+    Rows() = default;
+    explicit Rows(std::vector<Row> rows) : std::vector<Row>(std::move(rows)) {}
+
+    Row& operator[](size_t index) { return at(index); }
+    const Row& operator[](size_t index) const { return at(index); }
+    Row& front() { return at(0); }
+    const Row& front() const { return at(0); }
+    Row& back() { return at(size() - 1); }
+    const Row& back() const { return at(size() - 1); }
+  };
+
   SqlSession(const SqlSession&) = delete;
   SqlSession& operator=(const SqlSession&) = delete;
 
   // Runs one statement with the parameters $1, $2 and so on, and returns all of
   // its rows. Statements that begin or end a transaction fail.
   //
-  // After an error, this and all later calls return no rows, so check that a
-  // row exists before you index it. Your function may treat an error like an
-  // empty result, because the resource reports the error in place of whatever
-  // your function returns.
-  std::vector<Row> Run(const std::string& sql, const Row& parameters = {});
+  // After an error, this and all later calls return no rows. Your function may
+  // treat an error like an empty result, because the resource reports the error
+  // in place of whatever your function returns or throws.
+  Rows Run(const std::string& sql, const Row& parameters = {});
 
   // Like Run, for a statement that returns exactly one row. Returns status()
   // after an error, kNotFound if there is no row, and kInternal if there are
