@@ -7,7 +7,7 @@ trivet_cli_library(
           ring_json.cc ring_keys.cc ring_labels.cc ring_notes.cc ring_options.cc
           ring_report.cc ring_svg.cc ring_table.cc yaml_settings.cc
   DEPS trivet_cli_text trivet::ring
-  PRIVATE_DEPS absl::flat_hash_map nlohmann_json::nlohmann_json)
+  PRIVATE_DEPS absl::flat_hash_map absl::flat_hash_set nlohmann_json::nlohmann_json)
 target_sources(trivet_cli PRIVATE ring_arguments.cc)
 target_compile_definitions(trivet_cli PRIVATE TRIVET_CLI_RING)
 target_link_libraries(trivet_cli PRIVATE trivet_cli_ring)

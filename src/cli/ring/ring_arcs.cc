@@ -12,8 +12,8 @@
 #include <utility>
 #include <vector>
 
-#include "absl/container/flat_hash_map.h"
 #include "absl/status/statusor.h"
+#include "src/internal/hash_tables.h"
 #include "src/ring/shares.h"
 #include "trivet/ring/hash_ring.h"
 #include "trivet/ring/placement.h"
@@ -95,7 +95,7 @@ void Append(double begin, double end, Owners::Pair owners,
 Owners::Pair LargestOwners(Token first, Token last, const Owners& owners,
                            std::vector<Token>::const_iterator ends,
                            std::vector<Token>::const_iterator ends_end) {
-  absl::flat_hash_map<Owners::Pair, Token> lengths;
+  internal::HashMap<Owners::Pair, Token> lengths;
   for (Token begin = first; begin <= last;) {
     const Token end = ends == ends_end ? last : std::min(*ends++, last);
     lengths[owners.Of(end)] += end - begin + 1;

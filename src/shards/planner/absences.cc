@@ -48,9 +48,10 @@ void Absences::Await(const ShardTable& table, MonotonicTime now,
       // only if the node may receive it now. That is the case if the node has
       // been up for long enough (`steady`), or has had no recent faults
       // (`trusted`). Otherwise the planner chooses another node.
-      if (now < absence.until || input->steady[node] ||
-          input->trusted.count(node) > 0)
-        input->awaited[shard] = node;
+      const bool is_overdue = now >= absence.until;
+      if (is_overdue && input->trusted.count(node) > 0)
+        input->steady[node] = true;
+      if (!is_overdue || input->steady[node]) input->awaited[shard] = node;
     }
   }
 }

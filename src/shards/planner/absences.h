@@ -32,7 +32,9 @@ class Absences {
   void Observe(const ShardTable& table, MonotonicTime until);
 
   // Fills in `input->awaited`. `input->steady` and `input->trusted` must
-  // already be set.
+  // already be set. If a shard's wait is over, and its awaited node is live
+  // again and trusted, also sets `input->steady` for that node. The node can
+  // then get its copy back at once.
   void Await(const ShardTable& table, MonotonicTime now,
              PlanInput* input) const;
 
