@@ -212,26 +212,18 @@ TEST_F(AbsenceTest, AnotherNodeGetsTheCopyInTheEnd) {
   EXPECT_EQ(After(1), "a>c");
 }
 
-TEST_F(AbsenceTest, ANodeThatReturnsGetsItAtOnce) {
+TEST_F(AbsenceTest, ANodeThatReturnsGetsItOnceItIsSteady) {
   EXPECT_EQ(After(5), "a");
   Return(1);
-  EXPECT_EQ(After(0), "a>b");
-}
-
-TEST_F(AbsenceTest, ANodeThatKeepsCrashingDoesNotGetIt) {
-  Return(1);
-  table.Enter({"b", 1, uint64_t{1} << 40}, true);
-  keeper.Observe(options, now, table);
-  table.Enter({"b", 1, uint64_t{1} << 50}, true);
-  keeper.Observe(options, now, table);
-  EXPECT_EQ(After(29), "a");
-  EXPECT_EQ(After(1), "a>c");
+  EXPECT_EQ(After(19), "a");
+  EXPECT_EQ(After(1), "a>b");
 }
 
 TEST_F(AbsenceTest, ANodeThatHasReturnedGetsAnOverdueCopyAtOnce) {
   EXPECT_EQ(After(28), "a");
   Return(1);
-  EXPECT_EQ(After(2), "a>b");
+  EXPECT_EQ(After(1), "a");
+  EXPECT_EQ(After(1), "a>b");
 }
 
 TEST_F(AbsenceTest, ADrainedNodeIsNotAwaited) {

@@ -44,15 +44,17 @@ void ShardKeeper::Observe(const ShardOptions& options, MonotonicTime now,
   for (const ShardMember& member : table.members) {
     if (member.session != 0) ++live_nodes_;
     History& node = nodes_[member.id];
-    // A node that is stateless or dead, and has the weight 0, was asked to give
-    // up its shards. So its next restart is no sign of a fault. Reset its count
-    // of starts, so that this restart does not double its time to become
-    // steady.
-    if (member.weight == 0 && (options.stateless || member.session == 0))
-      node.starts = 0;
+    // A stateless node with the weight 0 was asked to give up its shards, so
+    // its next restart is no sign of a fault. Reset its count of starts, so
+    // that this restart does not double its time to become steady.
+    if (options.stateless && member.weight == 0) node.starts = 0;
+    if (!options.stateless && member.session == 0 && member.weight == 0)
+      node.has_stopped_as_planned = true;
     if (member.session == 0 || member.session == node.session) continue;
-    if (std::exchange(node.may_enter_again, false) &&
-        now < node.started + options.poll + 2 * options.ttl) {
+    const bool enters_again =
+        std::exchange(node.may_enter_again, false) &&
+        now < node.started + options.poll + 2 * options.ttl;
+    if (enters_again || node.has_stopped_as_planned) {
       node = {member.session, 1, now, now};
       continue;
     }

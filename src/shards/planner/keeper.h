@@ -65,6 +65,8 @@ class TRIVET_EXPORT ShardKeeper {
     // Whether the node is expected to join again because of a recovery. If it
     // does so soon, it counts as steady at once.
     bool may_enter_again = false;
+    // A planned stop is no fault, so the node counts as steady once it is back.
+    bool has_stopped_as_planned = false;
     // How many of the node's recent sessions, which `starts` counts, began with
     // a new process. The other sessions began when a running process got a new
     // lease.

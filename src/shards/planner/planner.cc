@@ -249,8 +249,8 @@ class Planner {
     const auto awaited = input_.awaited.find(ShardOf(*row));
     if (awaited != input_.awaited.end()) {  // S31
       const MemberIndex node = awaited->second;
-      if (node != kNoMember && CanReceive(*row, node) &&
-          (input_.steady[node] || input_.trusted.count(node) > 0 || is_urgent))
+      if (node != kNoMember && (input_.steady[node] || is_urgent) &&
+          CanReceive(*row, node))
         return BeginMove(node, kNoMember, row);
       if (copies + 1 == table_.replicas && !is_urgent &&
           (node == kNoMember || !IsAvoided(*row, node)))

@@ -154,7 +154,8 @@ TEST_F(ShardGivingWayTest, ANodeGetsItsCopiesAtOnceAfterEachPlannedStop) {
     Stop(name);
     Kill({&name, 1});
     Start({&name, 1});
-    Wait(options.steady - absl::Seconds(1));
+    Await([&] { return Member(name).is_live; });
+    Wait(options.steady / 2);
     EXPECT_EQ(Member(name).copies, options.shards) << name;
     Wait(options.steady);
   }
