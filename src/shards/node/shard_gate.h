@@ -128,12 +128,15 @@ class ShardGate {
   ShardStamp Stamp(bool advance) {
     const MutexLock lock(&mu_);
     if (advance) ++stamp_.order;
-    has_stamped_ = has_stamped_ || advance;
     return stamp_;
   }
-  bool HasStamped() {
-    const MutexLock lock(&mu_);
-    return has_stamped_;
+
+  // Whether the application has taken a stamp for a write of its own.
+  void NoteStampedWrite() {
+    has_stamped_.store(true, std::memory_order_relaxed);
+  }
+  bool HasStamped() const {
+    return has_stamped_.load(std::memory_order_relaxed);
   }
 
   ShardId shard() const { return stamp_.shard; }
@@ -177,7 +180,7 @@ class ShardGate {
   std::string refusal_ ABSL_GUARDED_BY(mu_);
   OnDrained on_drained_ ABSL_GUARDED_BY(mu_);
   bool is_receiver_ ABSL_GUARDED_BY(mu_) = false;
-  bool has_stamped_ ABSL_GUARDED_BY(mu_) = false;
+  std::atomic<bool> has_stamped_{false};
   ShardStamp stamp_;  // The latest stamp that was issued or admitted.
   std::vector<std::string> others_;
   std::vector<std::string> reversed_;
