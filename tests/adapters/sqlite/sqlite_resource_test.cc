@@ -278,6 +278,30 @@ TEST_F(SqliteResourceTest, ReadingARowAfterAnErrorReportsThatError) {
   EXPECT_EQ(Try("SELECT * FROM typo"), "retry: no such table: typo");
 }
 
+TEST_F(SqliteResourceTest, AReturnedErrorUndoesTheFunctionsStatements) {
+  const auto count_and_fail = [](SqlSession& sql, auto&&... /*work*/) {
+    sql.Run("INSERT INTO counted VALUES (1)");
+    return sql.RunForOneRow("SELECT 1 WHERE 0");
+  };
+  SqliteResourceOptions options = Options();
+  options.schema += "; CREATE TABLE counted (n)";
+  options.confirm = options.cancel = count_and_fail;
+  east = nullptr;
+  east = SqliteResource::Open(path, options).value();
+  ASSERT_TRUE(east->Fence("east", 2).ok());
+
+  EXPECT_TRUE(absl::IsNotFound(east->Transact(count_and_fail)));
+  ASSERT_EQ(VoteOf(*east, 1, "SELECT 1").kind, Vote::kYes);
+  EXPECT_THAT(Finish(*east, 1, Decision::kCommit).ToString(),
+              HasSubstr("confirm has returned NOT_FOUND"));
+  EXPECT_THAT(Finish(*east, 1, Decision::kAbort).ToString(),
+              HasSubstr("cancel has returned NOT_FOUND"));
+  EXPECT_EQ(east->Transact([](SqlSession& sql) {
+    EXPECT_TRUE(sql.Run("SELECT * FROM counted").empty());
+  }),
+            absl::OkStatus());
+}
+
 TEST_F(SqliteResourceTest, ValuesStayValues) {
   EXPECT_EQ(east->Transact(ExpectValuesStayValues), absl::OkStatus());
   const absl::Status cut = east->Transact([](SqlSession& sql) {

@@ -74,14 +74,14 @@ std::unique_ptr<Resource> OpenDatabase(const std::string& database) {
     return OrExit(PostgresResource::Open({database}, InsertInto("ledger")));
   SqliteResourceOptions options;
   options.reserve = InsertInto("reserved");
-  options.cancel = [](SqlSession& sql, const std::string& key) {
+  const auto cancel = [](SqlSession& sql, const std::string& key) {
     sql.Run(
         "DELETE FROM reserved WHERE rowid = "
         "(SELECT min(rowid) FROM reserved WHERE key = $1)",
         {key});
   };
-  options.confirm = [cancel = options.cancel](SqlSession& sql,
-                                              const std::string& key) {
+  options.cancel = cancel;
+  options.confirm = [cancel](SqlSession& sql, const std::string& key) {
     cancel(sql, key);
     sql.Run("INSERT INTO ledger VALUES ($1)", {key});
   };

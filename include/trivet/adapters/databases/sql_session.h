@@ -76,7 +76,9 @@ struct TRIVET_EXPORT SqlValue {
 
   // Returns the double that is nearest to the value. Fails with
   // kFailedPrecondition for NULL, a blob, or a text that is not a number. A
-  // double rounds decimals, so calculate with money in SQL, or read `text`.
+  // double rounds decimals, and SQLite calculates with doubles too. So keep
+  // money in whole cents, or in a numeric column of PostgreSQL, and read its
+  // `text`.
   absl::StatusOr<double> real() const;
 
   // A PostgreSQL boolean is returned as the integer 0 or 1. A PostgreSQL

@@ -22,10 +22,13 @@
 #ifndef TRIVET_ADAPTERS_SQLITE_SQLITE_RESOURCE_H_
 #define TRIVET_ADAPTERS_SQLITE_SQLITE_RESOURCE_H_
 
+#include <cstddef>
 #include <functional>
 #include <memory>
 #include <optional>
 #include <string>
+#include <type_traits>
+#include <utility>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
@@ -38,9 +41,48 @@
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 
+// Holds a function of yours that runs SQL, and has no result. The function may
+// return nothing, or an absl::Status or absl::StatusOr. If it returns an error,
+// its statements are undone.
+template <typename... Arguments>
+class SqlAction : public std::function<absl::Status(Arguments...)> {
+ public:
+  SqlAction() = default;
+  SqlAction(std::nullptr_t) {}
+  template <typename Function,
+            typename Result = std::invoke_result_t<Function&, Arguments...>>
+  SqlAction(Function action)
+      : Base(Adapted(std::function<Result(Arguments...)>(std::move(action)))) {}
+
+ private:
+  using Base = std::function<absl::Status(Arguments...)>;
+
+  template <typename Result>
+  static Base Adapted(std::function<Result(Arguments...)> action) {
+    if (!action) return nullptr;
+    return [run = std::move(action)](Arguments... arguments) {
+      if constexpr (std::is_void_v<Result>) {
+        run(arguments...);
+        return absl::OkStatus();
+      } else {
+        return StatusOf(run(arguments...));
+      }
+    };
+  }
+
+  // Any other result, such as a bool, does not compile, because it could stand
+  // for an error that would be ignored.
+  static absl::Status StatusOf(absl::Status status) { return status; }
+  static absl::Status StatusOf(const SqlSession::Rows&) { return {}; }
+  template <typename T>
+  static absl::Status StatusOf(const absl::StatusOr<T>& result) {
+    return result.status();
+  }
+};
+
 // The schema, the three functions and the settings of a SqliteResource.
 struct SqliteResourceOptions {
-  using Finish = std::function<void(SqlSession& sql, const std::string& work)>;
+  using Finish = SqlAction<SqlSession&, const std::string& /*work*/>;
 
   // If true, Open creates a missing file, with mode 0600. If the file was lost,
   // the new file does not hide the loss: the participant notices that the file
@@ -57,8 +99,9 @@ struct SqliteResourceOptions {
 
   // `confirm` uses up the reservation after a commit, and `cancel` gives it
   // back after an abort. Neither function can reject the decision. If a
-  // statement fails, the function's changes are undone and the function is
-  // retried. Participant::Status shows the error.
+  // statement fails or the function returns an error, the function's changes
+  // are undone and the function is retried. Participant::Status shows the
+  // error.
   Finish confirm;
   Finish cancel;
 
@@ -96,10 +139,11 @@ class TRIVET_EXPORT SqliteResource : public Resource {
       const std::string& path, SqliteResourceOptions options);
 
   // Runs `function` in a local transaction, and waits until the commit is
-  // durable. If a statement fails, the transaction is rolled back and Transact
-  // returns SqlSession::status(). `function` may run more than once.
-  // REQUIRES: not called by one of the resource's functions or callbacks.
-  virtual absl::Status Transact(std::function<void(SqlSession&)> function) = 0;
+  // durable. If a statement fails or `function` returns an error, the
+  // transaction is rolled back and Transact returns that error. `function` may
+  // run more than once. REQUIRES: not called by one of the resource's functions
+  // or callbacks.
+  virtual absl::Status Transact(SqlAction<SqlSession&> function) = 0;
 };
 
 TRIVET_NAMESPACE_END

@@ -201,10 +201,10 @@ class SqliteResourceImpl final : public SqliteResource {
     return joined.status();
   }
 
-  absl::Status Transact(std::function<void(SqlSession&)> function) override {
+  absl::Status Transact(SqlAction<SqlSession&> function) override {
     return Await<bool>([&](SqlSession& sql) {
              return Guarded([&]() -> absl::StatusOr<bool> {
-               function(sql);
+               if (absl::Status ran = function(sql); !ran.ok()) return ran;
                absl::Status chosen = CheckForeignKeysAreChosen(sql);
                if (!chosen.ok()) return chosen;
                return true;
@@ -520,9 +520,13 @@ class SqliteResourceImpl final : public SqliteResource {
     const SqlSession::Row& branch = rows[0];
     sql.set_context({id, branch[0].text, TraceOf(id)});
     absl::Status finished = Guarded([&] {
-      (decision == Decision::kAbort ? options_.cancel : options_.confirm)(
-          sql, branch[1].text);
-      return absl::OkStatus();
+      const bool aborts = decision == Decision::kAbort;
+      const absl::Status ran =
+          (aborts ? options_.cancel : options_.confirm)(sql, branch[1].text);
+      if (ran.ok()) return absl::OkStatus();
+      // The function's own code could be kDataLoss, which stops a participant.
+      return absl::InternalError(absl::StrCat(
+          aborts ? "cancel" : "confirm", " has returned ", ran.ToString()));
     });
     if (!finished.ok() || decision == Decision::kAbort) return finished;
     if (markers) markers->Of(id.coordinator)->AddMarker(id.number);
