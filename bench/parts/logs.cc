@@ -105,10 +105,14 @@ void ShowLogs() {
   using Create = std::function<std::unique_ptr<LogStore>(const std::string&)>;
   const std::pair<std::string, Create> kinds[] = {
       {"file",
-       [&](auto name) { return Must(FileLogStore::Create(folder.Sub(name))); }},
-      {"etcd", [&](auto name) { return Must(CreateEtcdLog(on_etcd, name)); }},
-      {"PostgreSQL",
-       [&](auto name) { return Must(CreatePostgresLog(on_postgres, name)); }}};
+       [&](const auto& name) {
+         return Must(FileLogStore::Create(folder.Sub(name)));
+       }},
+      {"etcd",
+       [&](const auto& name) { return Must(CreateEtcdLog(on_etcd, name)); }},
+      {"PostgreSQL", [&](const auto& name) {
+         return Must(CreatePostgresLog(on_postgres, name));
+       }}};
 
   const int file = open(folder.Sub("bare").c_str(), O_CREAT | O_RDWR, 0600);
   std::string read(kReplayed * kLarge, 'x');

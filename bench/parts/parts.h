@@ -5,6 +5,7 @@
 #ifndef TRIVET_BENCH_PARTS_PARTS_H_
 #define TRIVET_BENCH_PARTS_PARTS_H_
 
+#include <cstddef>
 #include <functional>
 #include <string>
 #include <thread>

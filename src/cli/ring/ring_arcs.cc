@@ -51,8 +51,8 @@ std::vector<Token> EndsOf(const HashRing& ring) {
 // Looks up a token's owner in one ring, as an index into the sorted `members`.
 class OwnerIndex {
  public:
-  OwnerIndex(HashRing ring, const std::vector<std::string>& members)
-      : ring_(std::move(ring)) {
+  OwnerIndex(const HashRing& ring, const std::vector<std::string>& members)
+      : ring_(ring) {
     for (const RingNode& node : ring_.nodes()) {
       const auto at = std::lower_bound(members.begin(), members.end(), node.id);
       member_of_node_.push_back(static_cast<size_t>(at - members.begin()));

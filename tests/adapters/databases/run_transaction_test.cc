@@ -155,21 +155,20 @@ TEST_F(RunTransactionTest, TheWorkCanNeitherCommitNorClaimACommit) {
   EXPECT_EQ(Count(), "0");
 }
 
-TEST_F(RunTransactionTest, AFunctionThatHasCommittedIsNotRepeated) {
+TEST_F(RunTransactionTest, AFunctionCannotCommitByItself) {
   for (const char* const mode : {"DELETE", "WAL"}) {
     db.Run(std::string("PRAGMA journal_mode = ") + mode);
     for (const char* const sql :
          {"COMMIT", "COMMIT; BEGIN", "ROLLBACK; INSERT INTO t VALUES (2)"}) {
       reusable.clear();
       const absl::Status status = Insert([&](DatabaseTransaction*) {
-        EXPECT_EQ(db.Run(sql), "");
-        return absl::AbortedError("a conflict");
+        EXPECT_NE(db.Run(sql), "");
+        return absl::OkStatus();
       });
       EXPECT_TRUE(absl::IsFailedPrecondition(status)) << sql << ": " << status;
       EXPECT_THAT(status.ToString(), HasSubstr("by itself"));
       EXPECT_THAT(reusable, ElementsAre(true));
-      EXPECT_EQ(Count(), "1");
-      db.Run("DELETE FROM t");
+      EXPECT_EQ(Count(), "0");
     }
   }
 }

@@ -179,8 +179,14 @@ TEST_F(SqliteDatabaseTest, AShortJobSaysWhatItLeavesPrepared) {
 }
 
 TEST_F(SqliteDatabaseTest, AHelpersCommitIsNoticed) {
-  EXPECT_THAT(Commit("w", "COMMIT; BEGIN; INSERT INTO t VALUES (1)").reason,
-              HasSubstr("tried to commit by itself"));
+  {
+    DatabaseTransaction txn(&all);
+    ASSERT_EQ(sqlite->Begin(db.get(), &txn), absl::OkStatus());
+    EXPECT_NE(db.Run("INSERT INTO t VALUES (1); COMMIT"), "");
+    EXPECT_EQ(db.Run("BEGIN; INSERT INTO t VALUES (1)"), "");
+    EXPECT_THAT(txn.CommitOrError().ToString(),
+                HasSubstr("tried to commit by itself"));
+  }
   EXPECT_THAT(Commit("w", "ROLLBACK; BEGIN; INSERT INTO t VALUES (1)").reason,
               HasSubstr("ended before Commit"));
   EXPECT_EQ(Rows(), "0");

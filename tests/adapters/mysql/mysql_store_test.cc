@@ -299,14 +299,13 @@ TEST_P(MysqlStoreTest, TlsVerifiesTheServerAndKeepsItsDeadline) {
                    Code::kUnavailable, {"no answer"}));
   proxy.Hold(false, false);
   StoreClient client(at(kTestHost) + own);
-  const uint64_t token = TokenOf(client.Take("job"));
-  // A first grant starts a sweep, which may keep its connection busy.
-  EXPECT_EQ(TokenOf(client.Keep("job")), token);
+  // A lock would start a sweep, and so use a varying number of connections.
+  EXPECT_EQ(client.Get("key").status(), absl::OkStatus());
   proxy.Forget(/*idle_only=*/false);
   EXPECT_TRUE(
-      Says(client.Keep("job").status(), Code::kUnavailable, {"no answer"}));
-  Eventually([&] { return client.Keep("job").ok(); });
-  EXPECT_EQ(TokenOf(client.Keep("job")), token);
+      Says(client.Get("key").status(), Code::kUnavailable, {"no answer"}));
+  Eventually([&] { return client.Get("key").ok(); });
+  EXPECT_GT(TokenOf(client.Take("job")), 0U);
 }
 
 TEST_P(MysqlStoreTest, TheTimeoutFreesTheFenceOfAPausedHolder) {

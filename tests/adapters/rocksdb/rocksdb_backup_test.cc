@@ -8,6 +8,7 @@
 #include <rocksdb/file_system.h>
 #include <rocksdb/io_status.h>
 #include <rocksdb/options.h>
+#include <rocksdb/status.h>
 #include <rocksdb/table.h>
 
 #include <atomic>

@@ -17,6 +17,7 @@
 #include "tests/servers/postgres_server.h"
 #include "tests/servers/store_at_url.h"
 #include "tests/support/lease_calls.h"
+#include "tests/support/manual_sql.h"
 #include "tests/support/real_time.h"
 #include "trivet/adapters/backends/locks.h"
 

@@ -26,7 +26,6 @@
 #include "trivet/adapters/postgres/postgres_options.h"
 #include "trivet/host/monotonic_time.h"
 #include "trivet/lock/lock_backend.h"
-#include "trivet/txn/transaction.h"
 
 namespace trivet {
 namespace postgres_primary_test {
@@ -169,11 +168,12 @@ TEST(PostgresPrimaryTest, ACopyThatTakesOverTheAddressIsAnotherServer) {
 TEST(PostgresPrimaryTest, AUserThatMayNotDeleteLosesOnlyTheSweep) {
   const PostgresServer server;
   Session admin(server);
-  ASSERT_EQ(admin.Run("CREATE ROLE locks LOGIN;" +
-                      TextOfSource("src/manual/stores/postgres_lock_tables.sql") +
-                      "REVOKE DELETE ON trivet_lease FROM locks;"
-                      "INSERT INTO trivet_lease VALUES ('old', 1, '', '', 0, 0, 0)"),
-            "");
+  ASSERT_EQ(
+      admin.Run("CREATE ROLE locks LOGIN;" +
+                TextOfSource("src/manual/stores/postgres_lock_tables.sql") +
+                "REVOKE DELETE ON trivet_lease FROM locks;"
+                "INSERT INTO trivet_lease VALUES ('old', 1, '', '', 0, 0, 0)"),
+      "");
   PostgresOptions options = At(server);
   options.connection += " user=locks";
   const auto backend = Open(options);
@@ -181,7 +181,8 @@ TEST(PostgresPrimaryTest, AUserThatMayNotDeleteLosesOnlyTheSweep) {
     const LeaseKey key = {"job" + std::to_string(i), "1", "host"};
     EXPECT_GT(TokenOf(Acquire(backend.get(), key, kTtl)), 0U);
   }
-  EXPECT_EQ(admin.Run("SELECT token FROM trivet_lease WHERE lock = 'old'"), "1");
+  EXPECT_EQ(admin.Run("SELECT token FROM trivet_lease WHERE lock = 'old'"),
+            "1");
 }
 
 TEST(PostgresPrimaryTest, OldFreeRowsGoAndTokensStayAboveTheGoldenFloor) {
@@ -195,12 +196,13 @@ TEST(PostgresPrimaryTest, OldFreeRowsGoAndTokensStayAboveTheGoldenFloor) {
   for (const char* const name : {"new", "old"})
     ASSERT_TRUE(Release(backend.get(), {name, "1", "host"}).ok());
   Session admin(server);
-  EXPECT_EQ(admin.Run("UPDATE trivet_lease SET token = 1 WHERE lock = 'held';"
-                      "UPDATE trivet_lease SET token = 1, until = -2 "
-                      "WHERE lock = 'old';"
-                      "INSERT INTO trivet_lease SELECT ('order' || n)::bytea, 1, "
-                      "'crashed', '', 1, 2, 0 FROM generate_series(1, 1500) n"),
-            "");
+  EXPECT_EQ(
+      admin.Run("UPDATE trivet_lease SET token = 1 WHERE lock = 'held';"
+                "UPDATE trivet_lease SET token = 1, until = -2 "
+                "WHERE lock = 'old';"
+                "INSERT INTO trivet_lease SELECT ('order' || n)::bytea, 1, "
+                "'crashed', '', 1, 2, 0 FROM generate_series(1, 1500) n"),
+      "");
   // Each client takes one step of the sweep, behind its first lock.
   Eventually([&] {
     const auto other = Open(At(server));
@@ -208,8 +210,10 @@ TEST(PostgresPrimaryTest, OldFreeRowsGoAndTokensStayAboveTheGoldenFloor) {
     for (int i = 0; i < 4; ++i) EXPECT_TRUE(HolderOf(other.get(), "any").ok());
     return admin.Run("SELECT count(*) FROM trivet_lease") == "6";
   });
-  EXPECT_EQ(admin.Run("SELECT token > 1 FROM trivet_lease WHERE lock = ''"), "t");
-  EXPECT_EQ(admin.Run("SELECT token FROM trivet_lease WHERE lock = 'held'"), "1");
+  EXPECT_EQ(admin.Run("SELECT token > 1 FROM trivet_lease WHERE lock = ''"),
+            "t");
+  EXPECT_EQ(admin.Run("SELECT token FROM trivet_lease WHERE lock = 'held'"),
+            "1");
   // The golden floor is in 2100, as if the server's clock had been set back.
   EXPECT_EQ(admin.Run("DELETE FROM trivet_lease WHERE lock = '';" +
                       TextOfSource("tests/golden/postgres_lease_floor_v1.sql")),

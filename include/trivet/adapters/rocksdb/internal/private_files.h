@@ -9,6 +9,7 @@
 #include <fcntl.h>
 #include <rocksdb/env.h>
 #include <rocksdb/file_system.h>
+#include <rocksdb/io_status.h>
 #include <unistd.h>
 
 #include <memory>
