@@ -25,7 +25,9 @@
 #include "trivet/testing/simulation.h"
 #include "trivet/txn/audit.h"
 #include "trivet/txn/coordinator.h"
+#include "trivet/txn/coordinator_machine.h"
 #include "trivet/txn/participant.h"
+#include "trivet/txn/participant_machine.h"
 #include "trivet/txn/resource.h"
 #include "trivet/txn/transaction.h"
 

@@ -24,6 +24,7 @@
 #include "tests/embed/test_store.h"
 #include "tests/support/real_time.h"
 #include "tests/support/resource_calls.h"
+#include "trivet/embed/key_value_store.h"
 #include "trivet/embed/stopped_host.h"
 #include "trivet/embed/storage.h"
 #include "trivet/host/log_store.h"

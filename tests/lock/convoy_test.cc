@@ -116,7 +116,8 @@ TEST_P(ConvoyFairnessTest, AStreamOfReadersDoesNotStarveAWriter) {
   const auto other = MakeClient({}, "writer");
   const Locked writer = Start(*other, kLock, absl::Seconds(10));
   executor_.AdvanceBy(absl::Seconds(10));
-  EXPECT_TRUE(writer->has_value() && (*writer)->ok());
+  const auto& lease = *writer;
+  EXPECT_TRUE(lease.has_value() && lease->ok());
   client.reset();
 }
 

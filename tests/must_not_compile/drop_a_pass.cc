@@ -5,13 +5,12 @@
 
 #include "trivet/shards/shard_node.h"
 
-bool Store();
-
-bool Serve(trivet::ShardNode& node) {
-#ifdef TRIVET_CONTROL
-  const absl::StatusOr<trivet::ShardNode::Pass> pass = node.Write("key", 0);
-  return pass.ok() && Store();
+template <typename Store>
+bool Serve(trivet::ShardNode& node, Store store) {
+#if defined(TRIVET_CONTROL) || defined(__clang_analyzer__)
+  const auto pass = node.Write("key", 0);
+  return pass.ok() && store();
 #else
-  return node.Write("key", 0).ok() && Store();
+  return node.Write("key", 0).ok() && store();
 #endif
 }
