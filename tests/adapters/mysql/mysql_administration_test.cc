@@ -41,7 +41,6 @@ namespace {
 using ::testing::HasSubstr;
 using Code = absl::StatusCode;
 
-
 struct MysqlAdministrationTest : ::testing::TestWithParam<MysqlServer::Product>,
                                  MysqlAndPostgres {
   MysqlAdministrationTest() : MysqlAndPostgres(GetParam()) {}
