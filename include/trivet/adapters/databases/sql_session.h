@@ -104,9 +104,14 @@ class TRIVET_EXPORT SqlSession {
 
     Row& operator[](size_t index) { return at(index); }
     const Row& operator[](size_t index) const { return at(index); }
+
+    // Returns the first row.
     Row& front() { return at(0); }
+    // Returns the first row.
     const Row& front() const { return at(0); }
+    // Returns the last row.
     Row& back() { return at(size() - 1); }
+    // Returns the last row.
     const Row& back() const { return at(size() - 1); }
   };
 
