@@ -36,6 +36,10 @@ function(trivet_compile_options target)
       target_compile_options(${target} PRIVATE -pipe --param=ggc-min-heapsize=800000)
     endif()
   endif()
+  if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_CXX_COMPILER_VERSION VERSION_GREATER_EQUAL 15)
+    # Debian 12's abseil includes <ciso646>, which has a #warning in C++20.
+    target_compile_options(${target} PRIVATE -Wno-cpp)
+  endif()
   if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang" AND CMAKE_CXX_COMPILER_VERSION MATCHES "^19[.]")
     # It warns about the insides of libstdc++ 12's std::stable_sort.
     target_compile_options(${target} PRIVATE -Wno-deprecated-declarations)
