@@ -190,7 +190,8 @@ void AddModes(CLI::App* command, LockRun* run) {
       "Share the lock with other runs that pass this, up to 64");
   AddNumber(command, "--limit", "Share it among at most N holders", 1,
             kSharedHoldersMax, &run->limit);
-  command->add_flag("-x,--exclusive", "Do not share it; the default");
+  command->add_flag("-x,--exclusive")
+      ->description("Do not share it; the default");
   AddSchedule(command, "--at-most-every",
               "Skip if a run started less than this long ago",
               &run->at_most_every);
