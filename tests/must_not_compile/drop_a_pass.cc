@@ -7,7 +7,7 @@
 
 template <typename Store>
 bool Serve(trivet::ShardNode& node, Store store) {
-#if defined(TRIVET_CONTROL) || defined(__clang_analyzer__)
+#ifdef TRIVET_CONTROL
   const auto pass = node.Write("key", 0);
   return pass.ok() && store();
 #else
