@@ -75,14 +75,16 @@ class Log final : public InVirtualTime<testing::LogStoreSubject>,
   }
   void Append(Epoch epoch, std::vector<std::string> records,
               Durability durability, AppendDone done) override {
-    disk_.Run("Append",
-              [=, all = std::move(records), reply = std::move(done)]() mutable {
-                records_.Append(Stored(epoch), std::move(all), durability,
-                                std::move(reply));
-              });
+    disk_.Run("Append", [this, epoch, durability, all = std::move(records),
+                         reply = std::move(done)]() mutable {
+      records_.Append(Stored(epoch), std::move(all), durability,
+                      std::move(reply));
+    });
   }
   void Trim(Epoch epoch, LogIndex first_needed) override {
-    disk_.Run("Trim", [=] { records_.Trim(Stored(epoch), first_needed); });
+    disk_.Run("Trim", [this, epoch, first_needed] {
+      records_.Trim(Stored(epoch), first_needed);
+    });
   }
 
  private:
@@ -121,7 +123,7 @@ class Registers final : public InVirtualTime<testing::VersionedStoreSubject>,
   }
 
   void Get(std::string key, Done<VersionedValue> done) override {
-    server_.Run("Get", [=, reply = std::move(done)]() mutable {
+    server_.Run("Get", [this, key, reply = std::move(done)]() mutable {
       rows_.Get(Stored(key), std::move(reply));
     });
   }
@@ -129,7 +131,8 @@ class Registers final : public InVirtualTime<testing::VersionedStoreSubject>,
                      Done<uint64_t> done) override {
     if (Has("value of 8 KiB")) value = value.substr(0, size_t{8} << 10);
     if (Has("value of 64 KiB")) value = value.substr(0, size_t{64} << 10);
-    server_.Run("CompareAndSet", [=, reply = std::move(done)]() mutable {
+    server_.Run("CompareAndSet", [this, key, expected, value,
+                                  reply = std::move(done)]() mutable {
       rows_.CompareAndSet(Stored(key), expected, value, std::move(reply));
     });
   }

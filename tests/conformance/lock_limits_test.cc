@@ -51,10 +51,11 @@ class NarrowBackend final : public LockBackendWrapper {
         deadline == MonotonicTime::InfiniteFuture())
       return std::move(done)(absl::DeadlineExceededError("negative timeout"));
     if (Has("record of an hour")) ttl = std::min(ttl, absl::Hours(1));
-    server_.Run("Acquire", [=, reply = std::move(done)]() mutable {
-      target()->Acquire(Stored(key), Stored(ttl), deadline,
-                        Reporting(ttl, std::move(reply)));
-    });
+    server_.Run("Acquire",
+                [this, key, ttl, deadline, reply = std::move(done)]() mutable {
+                  target()->Acquire(Stored(key), Stored(ttl), deadline,
+                                    Reporting(ttl, std::move(reply)));
+                });
   }
   void AcquireWithIntent(const LeaseKey& key, absl::Duration ttl,
                          AcquireIntent intent, MonotonicTime deadline,
@@ -67,16 +68,18 @@ class NarrowBackend final : public LockBackendWrapper {
              Done<Grant> done) override {
     const absl::Duration stored =
         Has("renewal of an hour") ? std::min(ttl, absl::Hours(1)) : Stored(ttl);
-    server_.Run("Renew", [=, reply = std::move(done)]() mutable {
+    server_.Run("Renew", [this, key, ttl, stored, deadline,
+                          reply = std::move(done)]() mutable {
       target()->Renew(Stored(key), stored, deadline,
                       Reporting(ttl, std::move(reply)));
     });
   }
   void Release(const LeaseKey& key, MonotonicTime deadline,
                Done<bool> done) override {
-    server_.Run("Release", [=, reply = std::move(done)]() mutable {
-      target()->Release(Stored(key), deadline, std::move(reply));
-    });
+    server_.Run("Release",
+                [this, key, deadline, reply = std::move(done)]() mutable {
+                  target()->Release(Stored(key), deadline, std::move(reply));
+                });
   }
   void Inspect(const LeaseKey& key, MonotonicTime deadline,
                Done<std::optional<LeaseHolder>> done) override {

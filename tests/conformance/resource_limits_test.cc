@@ -59,7 +59,7 @@ class Rows final : public testing::ResourceSubject, public Resource {
   void Prepare(const TxnId& id, std::string, Done<Vote> done) override {
     if (Has("refuses long ids") && id.coordinator.size() > 200)
       return std::move(done)(Vote::kNo);
-    disk_.Run("Prepare", [=, reply = std::move(done)]() mutable {
+    disk_.Run("Prepare", [this, id, reply = std::move(done)]() mutable {
       branches_.emplace(KeyOf(id), id);
       std::move(reply)(Vote::kYes);
     });
@@ -75,7 +75,7 @@ class Rows final : public testing::ResourceSubject, public Resource {
   }
   void Apply(const TxnId& id, Decision decision, std::string,
              Done<absl::Status> done) override {
-    disk_.Run("Apply", [=, reply = std::move(done)]() mutable {
+    disk_.Run("Apply", [this, id, decision, reply = std::move(done)]() mutable {
       if (branches_.erase(KeyOf(id)) > 0 && decision == Decision::kCommit)
         markers_.push_back(MarkerOf(id.coordinator));
       std::move(reply)(absl::OkStatus());

@@ -44,7 +44,7 @@ class OneConnection final : public VersionedStore {
   }
   void CompareAndSet(std::string key, uint64_t expected, std::string value,
                      Done<uint64_t> done) override {
-    Queue([=, reply = std::move(done)]() mutable {
+    Queue([this, key, expected, value, reply = std::move(done)]() mutable {
       rows_.CompareAndSet(key, expected, value, std::move(reply));
     });
   }

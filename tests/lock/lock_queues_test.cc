@@ -247,13 +247,13 @@ class FarQueue : public MemoryLockBackend {
 
   void Acquire(const LeaseKey& key, absl::Duration ttl, MonotonicTime deadline,
                Done<std::optional<LeaseGrant>> done) override {
-    Later([=, done = std::move(done)]() mutable {
+    Later([this, key, ttl, deadline, done = std::move(done)]() mutable {
       MemoryLockBackend::Acquire(key, ttl, deadline, std::move(done));
     });
   }
   void Release(const LeaseKey& key, MonotonicTime deadline,
                Done<bool> done) override {
-    Later([=, done = std::move(done)]() mutable {
+    Later([this, key, deadline, done = std::move(done)]() mutable {
       MemoryLockBackend::Release(key, deadline, std::move(done));
     });
   }

@@ -50,12 +50,12 @@ struct MapHost final : ShardHost {
   void Send(const ShardStamp& stamp, std::string to, Done done) override {
     if (flaw == Flaw::kIdOf254Bytes) to = to.substr(0, 254);
     if (all->count(to) == 0) return std::move(done)(absl::NotFoundError(to));
-    disks->Run("Send", [=, reply = std::move(done)]() mutable {
+    disks->Run("Send", [this, stamp, to, reply = std::move(done)]() mutable {
       std::move(reply)(all->at(to).Receive(OnTheWire(stamp), rows));
     });
   }
   void Drop(ShardId shard, Done done) override {
-    disks->Run("Drop", [=, reply = std::move(done)]() mutable {
+    disks->Run("Drop", [this, shard, reply = std::move(done)]() mutable {
       if (flaw != Flaw::kNeverDrops && shard == 0) rows.clear();
       std::move(reply)(absl::OkStatus());
     });

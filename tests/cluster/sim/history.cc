@@ -224,7 +224,8 @@ class ClusterHistory {
     for (int i = 0; i < kLargeRows; ++i) {
       const std::string row = absl::StrCat("large", i);
       const char via = AnyOf(members_);
-      if (world_.Runs(via) && world_.Request(via, row, {{row, "#" + row}}).ok())
+      if (!world_.Runs(via)) continue;
+      if (world_.Request(via, row, {{row, "#" + row}}).ok())
         checks_of_large_rows_.push_back({row, "=" + row});
     }
   }
