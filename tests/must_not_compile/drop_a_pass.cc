@@ -5,12 +5,13 @@
 
 #include "trivet/shards/shard_node.h"
 
-template <typename Store>
-bool Serve(trivet::ShardNode& node, Store store) {
+bool Store();
+
+bool Serve(trivet::ShardNode& node) {
 #ifdef TRIVET_CONTROL
   const auto pass = node.Write("key", 0);
-  return pass.ok() && store();
+  return pass.ok() && Store();
 #else
-  return node.Write("key", 0).ok() && store();
+  return node.Write("key", 0).ok() && Store();
 #endif
 }

@@ -28,3 +28,6 @@ foreach(component IN LISTS COMPONENTS)
   target_compile_features(use_${component} PRIVATE cxx_std_17)
   target_link_libraries(use_${component} PRIVATE trivet::${component})
 endforeach()
+if(TARGET use_trivet AND CMAKE_SYSTEM_NAME STREQUAL "Linux")
+  target_link_options(use_trivet PRIVATE LINKER:--as-needed)  # As install.md says.
+endif()
