@@ -57,8 +57,10 @@ run_tidy() {
 # except $slow. Leaving out the header's function bodies halves the time.
 tidy_with_header() {
   flags="-std=c++17 -O0 -fPIC -pthread -fvisibility-inlines-hidden"
-  clang++-22 $flags -DNDEBUG -Xclang -skip-function-bodies -x c++-header \
-    "cmake/ci/$1.h" -o "build/tidy/$1.pch" &&
+  # A configuration file of clang 22 may select another standard library than the
+  # one that clang-tidy finds through the compile commands.
+  clang++-22 --no-default-config $flags -DNDEBUG -Xclang -skip-function-bodies \
+    -x c++-header "cmake/ci/$1.h" -o "build/tidy/$1.pch" &&
     run_tidy "clang-tidy-22 --load=$plugin" "$slow" "$2" $flags \
       -include-pch "$PWD/build/tidy/$1.pch"
 }
