@@ -74,7 +74,9 @@ std::shared_ptr<ModesWorld::Process> ModesWorld::Boot(testing::SimHost& host) {
     process->backend = std::make_unique<testing::SimLockBackend>(
         &host, "locks", service_.get());
   }
-  process->client = LockClient::Create(host.executor(), process->backend.get(),
+  WrapBackend(process.get());
+  const auto& backend = process->wrapper ? process->wrapper : process->backend;
+  process->client = LockClient::Create(host.executor(), backend.get(),
                                        std::string(host.name()), {plan_.lease})
                         .value();
   Rest(process.get());

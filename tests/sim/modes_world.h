@@ -47,6 +47,7 @@ class ModesWorld {
     testing::SimHost* host = nullptr;
     bool is_ending = false;
     std::unique_ptr<LockBackend> backend;
+    std::unique_ptr<LockBackend> wrapper;  // Around `backend`, or null.
     std::unique_ptr<LockClient> client;
     std::shared_ptr<Lease> lease;
     std::shared_ptr<void> state;  // Whatever else the scenario needs.
@@ -63,6 +64,8 @@ class ModesWorld {
   // Makes one call, and ends with Rest.
   virtual void Contend(Process* process) = 0;
   virtual void CheckAfterEvent() {}
+  // May set the wrapper of a process that is starting.
+  virtual void WrapBackend(Process* /*process*/) {}
 
   // Releases the lease, and contends again later.
   void Rest(Process* process);

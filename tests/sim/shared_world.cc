@@ -22,6 +22,7 @@
 #include "trivet/host/monotonic_time.h"
 #include "trivet/lock/fencing_token.h"
 #include "trivet/lock/lock_backend.h"
+#include "trivet/lock/lock_backend_wrapper.h"
 #include "trivet/lock/lock_client.h"
 
 namespace trivet {
@@ -30,6 +31,37 @@ namespace {
 
 constexpr char kSharedLock[] = "a#shared";
 
+// Sometimes holds up all of a process's requests for slots. They then reach the
+// store after their gate may have gone, but are still answered in time. Random
+// faults rarely do that to a whole convoy.
+class LateSlots final : public LockBackendWrapper {
+ public:
+  LateSlots(const ModesWorld::Process* process, absl::Duration delay)
+      : LockBackendWrapper(process->backend.get()),
+        process_(*process),
+        delay_(delay) {}
+
+  void Acquire(const LeaseKey& key, absl::Duration ttl, MonotonicTime deadline,
+               Done<std::optional<LeaseGrant>> done) override {
+    const MonotonicTime now = process_.host->executor()->Now();
+    const bool is_slot = key.lock != kSharedLock;
+    if (is_slot && now >= late_until_ &&
+        process_.host->Strikes("late_slots", 0.1))
+      late_until_ = now + delay_;
+    if (!is_slot || now >= late_until_)
+      return LockBackendWrapper::Acquire(key, ttl, deadline, std::move(done));
+    process_.After(late_until_ - now, [this, key, ttl, deadline,
+                                       reply = std::move(done)]() mutable {
+      target()->Acquire(key, ttl, deadline, std::move(reply));
+    });
+  }
+
+ private:
+  const ModesWorld::Process& process_;
+  const absl::Duration delay_;
+  MonotonicTime late_until_ = MonotonicTime::InfinitePast();
+};
+
 class SharedWorld final : public ModesWorld {
  public:
   // With `has_crowds`, each reader is joined by others of its process.
@@ -37,6 +69,12 @@ class SharedWorld final : public ModesWorld {
       : ModesWorld(options), has_crowds_(has_crowds) {}
 
  private:
+  void WrapBackend(Process* process) override {
+    if (!has_crowds_) return;
+    process->wrapper = std::make_unique<LateSlots>(
+        process, plan().lease.request_timeout * 0.8);
+  }
+
   void Contend(Process* process) override {
     constexpr int kLimits[] = {0, 0, 1, 2, 2, 6, 64};  // 0 is a writer.
     int limit = kLimits[Draw("limit", std::size(kLimits))];
@@ -53,12 +91,14 @@ class SharedWorld final : public ModesWorld {
       process->After(UpTo(2 * plan().lease.ttl),
                      [this, process] { Rest(process); });
     };
+    // This reader leads the convoy, and may be cancelled under the gate.
+    if (has_crowds_ && limit == 64) ReadBeside(process);
     if (limit == 0) {
       process->client->LockAsync(kSharedLock, DrawTimeout(), done);
     } else {
       process->client->LockSharedAsync(kSharedLock, DrawTimeout(), done, limit);
     }
-    for (int i = 0; has_crowds_ && limit == 64 && i < 3; ++i) {
+    for (int i = 0; has_crowds_ && limit == 64 && i < 2; ++i) {
       process->After(UpTo(plan().faults.delay_max),
                      [this, process] { ReadBeside(process); });
     }
