@@ -31,6 +31,8 @@ class Libpq {
       : connection_(PQconnectdb(to.c_str()), PQfinish) {
     const PostgresSql sql("raw");
     Must(PQexec(connection_.get(), sql.make_leases.c_str()));
+    // Without the server record, the statement would grant nothing.
+    Must(PQexec(connection_.get(), sql.record_server.c_str()));
     for (const auto& [name, text] :
          {std::pair("anchor", &sql.anchor), std::pair("acquire", &sql.acquire),
           std::pair("release", &sql.release)}) {
@@ -44,7 +46,7 @@ class Libpq {
     Send(
         [&](const std::string& lock) {
           Ask("anchor", {lock});
-          Ask("acquire", {lock, "me", "bench", "60000000"});
+          Ask("acquire", {lock, "me", "bench", "60000000", "60000000"});
         },
         locks);
     Hear();
