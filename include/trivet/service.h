@@ -2,7 +2,7 @@
 //
 // The header to include for transactions across services. A request changes the
 // data of all its services or of none, and takes effect only once even if it is
-// retried. Start with ElectedCoordinator::RunOnceOrError. Link trivet::trivet.
+// retried. Start with ElectedCoordinator::Commit. Link trivet::trivet.
 // The guide is src/manual/transactions/across-services.md.
 
 #ifndef TRIVET_SERVICE_H_

@@ -28,6 +28,7 @@
 #include "src/internal/argument_checks.h"
 #include "src/internal/quoted.h"
 #include "src/internal/status.h"
+#include "src/txn/outcome.h"
 #include "src/txn/requests/requests.h"
 #include "src/txn/requests/results.h"
 #include "trivet/cluster/groups.h"
@@ -186,36 +187,22 @@ void Cluster::StopAsync(absl::Duration timeout, Done<absl::Status> done) {
   impl_->node.Stop(timeout, impl_->node.OnLoop(std::move(done)));
 }
 
-void Cluster::RunOnceAsync(std::string key, std::vector<Part> parts,
-                           absl::Duration timeout, Done<Results> done) {
-  RunOptions options;
-  options.key = std::move(key);
-  RunOnceWithOrErrorAsync(std::move(options), std::move(parts), timeout,
-                          std::move(done));
-}
-
-void Cluster::RunOnceWithOrErrorAsync(RunOptions options,
-                                      std::vector<Part> parts,
-                                      absl::Duration timeout,
-                                      Done<Results> done) {
+void Cluster::CommitAsync(std::string key, std::vector<Part> parts,
+                          absl::Duration timeout, CommitDone done,
+                          CommitOptions options) {
   impl_->calls.Run(
-      Verb::kRun, std::move(options), std::move(parts), timeout,
+      Verb::kRun,
+      internal::RunOptions::ForCommit(std::move(key), std::move(options)),
+      std::move(parts), timeout,
       internal::PassResultsTo(impl_->node.OnLoop(std::move(done))));
 }
 
-void Cluster::RunOnceWithAsync(RunOptions options, std::vector<Part> parts,
-                               absl::Duration timeout,
-                               Done<absl::StatusOr<Outcome>> done) {
-  impl_->calls.Run(Verb::kRun, std::move(options), std::move(parts), timeout,
-                   impl_->node.OnLoop(std::move(done)));
-}
-
 void Cluster::ReadAsync(Part part, absl::Duration timeout, Done<Result> done) {
-  RunOptions options;
+  internal::RunOptions options;
   options.key = internal::Requests::kKeyOfRead;
   impl_->calls.Run(Verb::kRead, std::move(options), {std::move(part)}, timeout,
                    [reply = impl_->node.OnLoop(std::move(done))](
-                       absl::StatusOr<Outcome> outcome) mutable {
+                       absl::StatusOr<internal::Outcome> outcome) mutable {
                      Results results = internal::ResultsOf(std::move(outcome));
                      std::move(reply)(results.ok()
                                           ? Result(std::move(results->front()))

@@ -19,6 +19,7 @@
 #include "src/embed/journal/fields.h"
 #include "src/embed/rows/row_rules.h"
 #include "src/internal/mutex.h"
+#include "src/txn/outcome.h"
 #include "trivet/cluster/groups.h"
 #include "trivet/embed/host.h"
 #include "trivet/embed/rows.h"
@@ -39,8 +40,8 @@ constexpr absl::Duration kPostponedPause = absl::Milliseconds(10);
 
 // `outcome` has one result for each branch. Returns the same outcome with one
 // result for each element of `parts`.
-absl::StatusOr<Outcome> WithResultsOf(const std::vector<Part>& parts,
-                                      absl::StatusOr<Outcome> outcome) {
+absl::StatusOr<internal::Outcome> WithResultsOf(
+    const std::vector<Part>& parts, absl::StatusOr<internal::Outcome> outcome) {
   if (!outcome.ok() || outcome->decision != Decision::kCommit) return outcome;
   ByGroup results;
   for (const std::string& bytes : std::exchange(outcome->results, {}))
@@ -67,11 +68,7 @@ GroupCalls::GroupCalls(HostNode* node, Keeper* keeper,
       bytes_max_(std::min(options.coordinator.max_work_bytes,
                           options.participant.max_work_bytes)) {}
 
-absl::Status GroupCalls::Check(const RunOptions& options,
-                               const ByGroup& work) const {
-  if (options.is_look_up)
-    return absl::InvalidArgumentError(
-        "is_look_up is set; a Cluster has no look-up, so repeat the request");
+absl::Status GroupCalls::Check(const ByGroup& work) const {
   if (work.empty())
     return absl::InvalidArgumentError("parts is empty; at least 1 is required");
   if (work.count("") > 0)
@@ -109,16 +106,17 @@ absl::StatusOr<std::vector<Branch>> GroupCalls::Route(
   return branches;
 }
 
-void GroupCalls::Run(Verb verb, RunOptions options, std::vector<Part> parts,
-                     absl::Duration timeout, Coordinator::RunDone done) {
+void GroupCalls::Run(Verb verb, internal::RunOptions options,
+                     std::vector<Part> parts, absl::Duration timeout,
+                     internal::RunDone done) {
   ByGroup work;
   for (Part& part : parts) work[part.group].push_back(std::move(part.work));
-  if (const absl::Status valid = Check(options, work); !valid.ok())
+  if (const absl::Status valid = Check(work); !valid.ok())
     return std::move(done)(valid);
   node_->Run(
       std::move(options), {}, timeout,
-      [order = std::move(parts),
-       reply = std::move(done)](absl::StatusOr<Outcome> outcome) mutable {
+      [order = std::move(parts), reply = std::move(done)](
+          absl::StatusOr<internal::Outcome> outcome) mutable {
         std::move(reply)(WithResultsOf(order, std::move(outcome)));
       },
       [this, verb, all = std::move(work)] { return Route(verb, all); });

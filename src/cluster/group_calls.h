@@ -21,6 +21,7 @@
 #include "src/cluster/store/keeper.h"
 #include "src/embed/host_node.h"
 #include "src/internal/mutex.h"
+#include "src/txn/outcome.h"
 #include "trivet/cluster/groups.h"
 #include "trivet/config.h"
 #include "trivet/embed/host.h"
@@ -40,14 +41,14 @@ class GroupCalls {
   GroupCalls(HostNode* node, Keeper* keeper, const HostOptions& options);
 
   // The Outcome has one result for each element of `parts`.
-  void Run(Verb verb, RunOptions options, std::vector<Part> parts,
-           absl::Duration timeout, Coordinator::RunDone done);
+  void Run(Verb verb, internal::RunOptions options, std::vector<Part> parts,
+           absl::Duration timeout, internal::RunDone done);
   void Transact(const std::string& group, const LocalWork& work,
                 MonotonicTime deadline, LocalDone done);
   void Close();
 
  private:
-  absl::Status Check(const RunOptions& options, const ByGroup& work) const;
+  absl::Status Check(const ByGroup& work) const;
   absl::StatusOr<std::vector<Branch>> Route(Verb verb,
                                             const ByGroup& work) const;
   void RetrySoon(Executor::Task retry);

@@ -8,6 +8,7 @@
 #include "absl/time/time.h"
 #include "src/databases/retry_cause.h"
 #include "src/internal/mutex.h"
+#include "src/txn/outcome.h"
 #include "trivet/adapters/databases/database.h"
 #include "trivet/txn/transaction.h"
 

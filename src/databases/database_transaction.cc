@@ -28,6 +28,7 @@
 #include "src/internal/fork_generation.h"
 #include "src/internal/invariant.h"
 #include "src/internal/status.h"
+#include "src/txn/outcome.h"
 #include "trivet/adapters/databases/database.h"
 #include "trivet/adapters/databases/databases.h"
 #include "trivet/adapters/databases/run_transaction.h"
@@ -73,7 +74,7 @@ class DatabaseTransaction::Impl : public internal::ForkGuard {
     return error_;
   }
 
-  absl::StatusOr<Outcome> Commit() {
+  absl::StatusOr<internal::Outcome> Commit() {
     if (IsForked()) return CheckNotForked();
     if (is_in_work_) {
       error_ = absl::FailedPreconditionError(
@@ -84,7 +85,7 @@ class DatabaseTransaction::Impl : public internal::ForkGuard {
     const absl::Cleanup end = [this] {
       members_.clear();
       error_ = absl::FailedPreconditionError(
-          "Commit was already called; start a new DatabaseTransaction");
+          "CommitOrError was already called; start a new DatabaseTransaction");
     };
     if (!error_.ok()) return error_;
     if (AbortIfAStatementHasFailed()) return outcome_;
@@ -144,7 +145,7 @@ class DatabaseTransaction::Impl : public internal::ForkGuard {
     return outcome_.is_refusal ? outcome_.ToStatus() : status;
   }
 
-  const Outcome& outcome() const { return outcome_; }
+  const internal::Outcome& outcome() const { return outcome_; }
 
   // The error for a branch that should have committed, but that its database
   // has lost. OK if there is no such branch.
@@ -366,7 +367,7 @@ class DatabaseTransaction::Impl : public internal::ForkGuard {
   // that were not undone. `remains` describes those changes.
   void ForbidRetry(const absl::Status& remains) {
     absl::StrAppend(&outcome_.reason, "; ", remains.message());
-    outcome_.retry_cause = RetryCause::kNone;
+    outcome_.retry_cause = internal::RetryCause::kNone;
     outcome_.is_refusal = true;
   }
 
@@ -388,7 +389,7 @@ class DatabaseTransaction::Impl : public internal::ForkGuard {
   bool is_in_work_ = false;
   absl::Status error_;
   absl::Status loss_;
-  Outcome outcome_;
+  internal::Outcome outcome_;
   internal::CommitEnding ending_;
   // Whether a member that returned no receipt may be prepared anyway.
   bool may_be_prepared_ = false;
@@ -407,12 +408,8 @@ absl::Status DatabaseTransaction::BeginAll(
 
 const TxnId& DatabaseTransaction::id() const { return impl_->outcome().id; }
 
-absl::StatusOr<Outcome> DatabaseTransaction::Commit() {
-  return impl_->Commit();
-}
-
 absl::Status DatabaseTransaction::CommitOrError() {
-  const absl::StatusOr<Outcome> outcome = Commit();
+  const absl::StatusOr<internal::Outcome> outcome = impl_->Commit();
   if (outcome.ok() && outcome->decision == Decision::kCommit &&
       !impl_->loss().ok()) {
     return absl::DataLossError(absl::StrCat(
@@ -440,11 +437,11 @@ absl::Status internal::TransactionRunner::Finish(
     txn->impl_->MoveToEnd(source->database);
   absl::Status status = txn->impl_->RunWork(work);
   if (status.ok()) status = txn->CommitOrError();
-  const Outcome& outcome = txn->impl_->outcome();
+  const internal::Outcome& outcome = txn->impl_->outcome();
   if (absl::IsAborted(status) && outcome.obstacle == Vote::kOverload)
     status.SetPayload(kOverloadPayload, {});
   if (absl::IsAborted(status) &&
-      outcome.retry_cause == RetryCause::kUnavailable)
+      outcome.retry_cause == internal::RetryCause::kUnavailable)
     status = absl::UnavailableError(outcome.reason);
   // The reason begins with the database's name; see Blame.
   const std::string blamed =

@@ -36,6 +36,7 @@
 #include "src/internal/mutex.h"
 #include "src/internal/problem_log.h"
 #include "src/internal/quoted.h"
+#include "src/txn/outcome.h"
 #include "trivet/adapters/databases/database.h"
 #include "trivet/host/event_log.h"
 #include "trivet/host/monotonic_time.h"
@@ -128,7 +129,8 @@ TxnId Databases::Impl::StartCommit(Database& commit_point) {
   return spans_.Enter(&commit_point, Now());
 }
 
-void Databases::Impl::EndCommit(Database* commit_point, const Outcome& outcome,
+void Databases::Impl::EndCommit(Database* commit_point,
+                                const internal::Outcome& outcome,
                                 internal::CommitEnding ending) {
   std::vector<const Database*> unfinished;
   if (ending.kind == internal::CommitEnding::kOpen)

@@ -27,6 +27,7 @@
 #include "src/internal/mutex.h"
 #include "src/internal/problem_log.h"
 #include "src/io/background_thread.h"
+#include "src/txn/outcome.h"
 #include "trivet/adapters/databases/database.h"
 #include "trivet/adapters/databases/databases.h"
 #include "trivet/config.h"
@@ -57,7 +58,7 @@ class Databases::Impl : public internal::ForkGuard {
   // between the two calls. A transaction that stores no decision calls only
   // EndCommit, with a null `commit_point`.
   TxnId StartCommit(Database& commit_point);
-  void EndCommit(Database* commit_point, const Outcome& outcome,
+  void EndCommit(Database* commit_point, const internal::Outcome& outcome,
                  internal::CommitEnding ending);
   bool HasReported(const TxnId& id);
   // Whether this object has reported the outcome of `id` as unknown, and so

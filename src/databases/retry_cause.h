@@ -11,6 +11,7 @@
 
 #include "absl/status/status.h"
 #include "absl/strings/cord.h"
+#include "src/txn/outcome.h"
 #include "trivet/config.h"
 #include "trivet/txn/transaction.h"
 

@@ -21,6 +21,7 @@
 #include "src/internal/notification.h"
 #include "src/internal/random.h"
 #include "src/internal/status.h"
+#include "src/txn/outcome.h"
 #include "trivet/adapters/databases/database.h"
 #include "trivet/adapters/databases/databases.h"
 #include "trivet/txn/transaction.h"

@@ -13,8 +13,8 @@
 // deleted.
 //
 // trivet_term shows whether markers were written. A term writes markers only if
-// it begins with Resource::FenceWithMarkers, rather than Resource::Fence.
-// trivet_term has the epoch of the last term that began with FenceWithMarkers.
+// Markers::ExpectFence precedes its Resource::Fence.
+// trivet_term has the epoch of the last term that kept markers.
 //
 // Thread safety: thread-compatible.
 

@@ -17,7 +17,6 @@
 #include "src/internal/status.h"
 #include "trivet/config.h"
 #include "trivet/host/log_store.h"
-#include "trivet/txn/resource.h"
 #include "trivet/txn/transaction.h"
 
 namespace trivet {
@@ -54,12 +53,6 @@ absl::StatusOr<std::string> GuardedWork(Work work) {
   });
 }
 
-inline Vote VoteWith(Vote::Kind kind, std::string result) {
-  Vote vote(kind);
-  vote.result = std::move(result);
-  return vote;
-}
-
 // The vote after one of trivet's own statements has failed. The vote allows a
 // retry. It must not be a refusal: a refusal tells the caller that the request
 // has failed for good, but an earlier try with the same request key may have
@@ -77,24 +70,17 @@ inline Vote VoteNo(const absl::Status& why) {
   return vote;
 }
 
-inline Vote VoteAgainst(Vote::Obstacle obstacle, std::string reason) {
-  Vote vote(Vote::kNo, std::move(reason));
-  vote.obstacle = obstacle;
-  return vote;
-}
-
 // The vote for a branch that has waited in the resource's queue for longer than
 // `patience`. If the branch began now, its transaction would probably time out,
 // and the branch would hold row locks until the timeout.
 inline Vote VoteOverloaded(absl::Duration patience) {
-  return VoteAgainst(
-      Vote::kOverload,
+  return Vote::Overload(
       "the database is overloaded: the branch had not begun after " +
-          absl::FormatDuration(patience));
+      absl::FormatDuration(patience));
 }
 
 inline absl::Status KeyInProgress() {
-  return absl::UnavailableError(Resource::kKeyInProgress);
+  return absl::UnavailableError(Vote::KeyInProgress().reason);
 }
 
 // The vote for a branch that must not run, because it may already have
@@ -114,15 +100,14 @@ inline std::string SweepWarning(const absl::Status& why) {
 // The vote for a branch whose transaction has aborted before the branch was
 // prepared. This vote is never sent to the coordinator.
 inline Vote VoteAborted() {
-  return VoteAgainst(Vote::kConflict, "the transaction has aborted");
+  return Vote::Conflict("the transaction has aborted");
 }
 
 // The vote for a request whose request key has already committed. If the
 // request asks for the same changes as the committed request (`is_same_work`),
 // the vote repeats that request's `result`. Otherwise the vote is a refusal.
 inline Vote VoteRepeated(bool is_same_work, std::string result) {
-  if (is_same_work) return VoteWith(Vote::kReadOnly, std::move(result));
-  return VoteNo(absl::AlreadyExistsError(Resource::kOtherWork));
+  return is_same_work ? Vote::ReadOnly(std::move(result)) : Vote::OtherWork();
 }
 
 inline absl::Status Deposed() {
@@ -138,7 +123,7 @@ inline absl::Status NotFenced() {
 }
 
 inline absl::Status NotMarking() {
-  return absl::FailedPreconditionError("Audit needs FenceWithMarkers first");
+  return absl::FailedPreconditionError("an audit needs a term with markers");
 }
 
 // A resource stores the name of the Participant that uses it. In a

@@ -21,6 +21,7 @@
 #include "src/databases/retry_cause.h"
 #include "src/internal/quoted.h"
 #include "src/internal/runbooks.h"
+#include "src/txn/outcome.h"
 #include "trivet/adapters/databases/database.h"
 #include "trivet/txn/transaction.h"
 

@@ -26,7 +26,7 @@ inline constexpr size_t kOwnKeySizeMax = 300;
 // trivet's longest key consists of the reserved prefix, a letter for the kind
 // of entry, a 4-byte id, an 8-byte time and an idempotency key.
 static_assert(KeyValueStore::kReservedPrefix.size() + 1 + 4 + 8 +
-                  RunOptions::kKeyBytesMax <=
+                  CommitOptions::kKeyBytesMax <=
               kOwnKeySizeMax);
 
 // Returns how long a call may keep retrying (E7, and R7 of ReplicatedRows). A

@@ -12,6 +12,7 @@
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "src/embed/host_node.h"
+#include "src/txn/outcome.h"
 #include "src/txn/requests/results.h"
 #include "trivet/embed/key_value_store.h"
 #include "trivet/embed/rows.h"
@@ -47,36 +48,21 @@ bool Host::Deliver(std::string_view bytes) {
   return impl_->router().Deliver(bytes);
 }
 
-void Host::RunOnceAsync(std::string key, std::vector<Branch> branches,
-                        absl::Duration timeout, Done<Results> done) {
-  RunOptions options;
-  options.key = std::move(key);
-  RunOnceWithOrErrorAsync(std::move(options), std::move(branches), timeout,
-                          std::move(done));
-}
-
-void Host::RunOnceWithOrErrorAsync(RunOptions options,
-                                   std::vector<Branch> branches,
-                                   absl::Duration timeout, Done<Results> done) {
-  impl_->Run(std::move(options), std::move(branches), timeout,
-             internal::PassResultsTo(impl_->OnLoop(std::move(done))));
-}
-
-void Host::RunOnceWithAsync(RunOptions options, std::vector<Branch> branches,
-                            absl::Duration timeout,
-                            Done<absl::StatusOr<Outcome>> done) {
-  impl_->Run(std::move(options), std::move(branches), timeout,
-             impl_->OnLoop(std::move(done)));
+void Host::CommitAsync(std::string key, std::vector<Branch> branches,
+                       absl::Duration timeout, CommitDone done,
+                       CommitOptions options) {
+  impl_->Run(
+      internal::RunOptions::ForCommit(std::move(key), std::move(options)),
+      std::move(branches), timeout,
+      internal::PassResultsTo(impl_->OnLoop(std::move(done))));
 }
 
 void Host::LookUpAsync(std::string key, std::string node,
                        absl::Duration timeout, Done<Found> done) {
-  RunOptions options;
-  options.key = std::move(key);
-  options.is_look_up = true;
-  impl_->Run(std::move(options), {{std::move(node), ""}}, timeout,
+  impl_->Run(internal::RunOptions::ForLookUp(std::move(key)),
+             {{std::move(node), ""}}, timeout,
              [reply = impl_->OnLoop(std::move(done))](
-                 absl::StatusOr<Outcome> outcome) mutable {
+                 absl::StatusOr<internal::Outcome> outcome) mutable {
                std::move(reply)(internal::LookUpResultOf(std::move(outcome)));
              });
 }

@@ -34,6 +34,7 @@
 #include "src/internal/mutex.h"
 #include "src/internal/problem_log.h"
 #include "src/internal/simulated_process.h"
+#include "src/txn/outcome.h"
 #include "src/txn/requests/requests.h"
 #include "src/txn/status/role_problems.h"
 #include "trivet/embed/host.h"
@@ -105,10 +106,6 @@ absl::Status HostNode::Open(KeyValueStore* store, HostOptions options,
         &options.locks.event_log, &options.storage.event_log}) {
     if (*own == nullptr) *own = log;
   }
-  const char* const loss_remedy =
-      extension_.rules != nullptr ? kClusterLossRemedy : kLossRemedy;
-  options.coordinator.loss_remedy = loss_remedy;
-  options.participant.loss_remedy = loss_remedy;
   problems_ =
       std::make_unique<HostProblems>(&options, [this] { return Observe(); });
   coordinator_observer_.Replace(&options.coordinator.observer);
@@ -171,23 +168,20 @@ absl::Status HostNode::OpenExecutor(const KeyValueStore* store,
 }
 
 absl::Status HostNode::OpenRoles(const HostOptions& options) {
-  auto participant = Participant::Open(
+  const char* const remedy =
+      extension_.rules != nullptr ? kClusterLossRemedy : kLossRemedy;
+  auto participant = internal::RoleAccess::Open(
       executor_.get(), router_.get(), stores_->participant_log.get(),
-      stores_->resource.get(), options.name, options.participant);
+      stores_->resource.get(), options.name, options.participant, remedy);
   if (!participant.ok()) return participant.status();
   participant_ = *std::move(participant);
 
   const std::string name = CoordinatorOf(options.name);
-  auto coordinator = Coordinator::Open(executor_.get(), router_.get(),
-                                       stores_->coordinator_log.get(), name,
-                                       options.coordinator);
+  auto coordinator = internal::RoleAccess::Open(
+      executor_.get(), router_.get(), stores_->coordinator_log.get(), name,
+      options.coordinator, remedy);
   if (!coordinator.ok()) return coordinator.status();
   coordinator_ = *std::move(coordinator);
-  // Untold() lists the transactions that committed before the restart, but
-  // whose callers never got the outcome. The coordinator can forget these
-  // transactions, because a caller learns the outcome by retrying its request
-  // with the same idempotency key.
-  for (const TxnId& id : coordinator_->Untold()) coordinator_->Forget(id);
 
   internal::Requests::Ports ports = {
       executor_.get(),
@@ -199,8 +193,8 @@ absl::Status HostNode::OpenRoles(const HostOptions& options) {
   one_write_ = std::make_unique<OneWrite>(stores_->core, executor_.get(),
                                           coordinator_.get(),
                                           participant_.get(), options);
-  ports.run_try = [this](std::vector<Branch> branches, RunOptions run,
-                         Coordinator::RunDone done) {
+  ports.run_try = [this](std::vector<Branch> branches, internal::RunOptions run,
+                         internal::RunDone done) {
     if (!run.is_look_up) run.trace = WithStamp(router_->NewStamp(), run.trace);
     if (extension_.tries == nullptr)
       return RunTryHere(std::move(branches), std::move(run), std::move(done));
@@ -322,27 +316,28 @@ bool HostNode::Receive(Frame frame) {
   }
 }
 
-void HostNode::Run(RunOptions options, std::vector<Branch> branches,
-                   absl::Duration timeout, Coordinator::RunDone done,
+void HostNode::Run(internal::RunOptions options, std::vector<Branch> branches,
+                   absl::Duration timeout, internal::RunDone done,
                    internal::Requests::Route route) {
   const absl::Status valid = internal::CheckSize(
-      "trace", options.trace, 0, RunOptions::kTraceBytesMax - kStampDigits);
+      "trace", options.trace, 0, CommitOptions::kTraceBytesMax - kStampDigits);
   if (!valid.ok()) return std::move(done)(valid);
   timeout = std::min(timeout, CallTimeMax(stores_->core->key_retention()));
   requests_->RunDirectly(std::move(options), std::move(branches), timeout,
                          std::move(done), std::move(route));
 }
 
-void HostNode::RunTryHere(std::vector<Branch> branches, RunOptions options,
-                          Coordinator::RunDone done) {
+void HostNode::RunTryHere(std::vector<Branch> branches,
+                          internal::RunOptions options,
+                          internal::RunDone done) {
   one_write_->RunTry(std::move(branches), std::move(options), std::move(done));
 }
 
-void HostNode::TryOnce(std::vector<Branch> branches, RunOptions options,
-                       Coordinator::RunDone done) {
+void HostNode::TryOnce(std::vector<Branch> branches,
+                       internal::RunOptions options, internal::RunDone done) {
   options.trace = WithStamp(router_->NewStamp(), "");
-  coordinator_->RunAsync(std::move(branches), std::move(options),
-                         std::move(done));
+  internal::RoleAccess::Try(*coordinator_, std::move(branches),
+                            std::move(options), std::move(done));
 }
 
 void HostNode::Transact(LocalWork work, absl::Duration timeout,

@@ -34,6 +34,7 @@
 #include "src/embed/rows/one_write.h"
 #include "src/embed/rows/row_rules.h"
 #include "src/internal/mutex.h"
+#include "src/txn/outcome.h"
 #include "src/txn/requests/requests.h"
 #include "trivet/config.h"
 #include "trivet/embed/host.h"
@@ -62,8 +63,9 @@ class TRIVET_EXPORT HostNode {
     virtual ~TryRunner() = default;
 
     // Sends the try to another node, or passes it to RunTryHere.
-    virtual void RunTry(std::vector<Branch> branches, RunOptions options,
-                        Coordinator::RunDone done) = 0;
+    virtual void RunTry(std::vector<Branch> branches,
+                        internal::RunOptions options,
+                        internal::RunDone done) = 0;
 
     // Stops sending tries to other nodes. Runs `done` once no try that was
     // already sent can still commit.
@@ -93,15 +95,15 @@ class TRIVET_EXPORT HostNode {
   // before this object is destroyed.
   void Close();
 
-  void Run(RunOptions options, std::vector<Branch> branches,
-           absl::Duration timeout, Coordinator::RunDone done,
+  void Run(internal::RunOptions options, std::vector<Branch> branches,
+           absl::Duration timeout, internal::RunDone done,
            internal::Requests::Route route = nullptr);
   void Reroute() { requests_->Reroute(); }
 
   // Runs one attempt of a request on this node.
   // REQUIRES: `options.trace` starts with a logical timestamp; see WithStamp.
-  void RunTryHere(std::vector<Branch> branches, RunOptions options,
-                  Coordinator::RunDone done);
+  void RunTryHere(std::vector<Branch> branches, internal::RunOptions options,
+                  internal::RunDone done);
 
   // Returns whether a TxnObserver or a debug log is set. Every attempt must
   // then use two-phase commit, because observers and debug logs report votes,
@@ -109,8 +111,8 @@ class TRIVET_EXPORT HostNode {
   bool is_traced() const { return one_write_->is_traced(); }
 
   // Runs one transaction, without a retry.
-  void TryOnce(std::vector<Branch> branches, RunOptions options,
-               Coordinator::RunDone done);
+  void TryOnce(std::vector<Branch> branches, internal::RunOptions options,
+               internal::RunDone done);
 
   void Transact(LocalWork work, absl::Duration timeout, LocalDone done);
   void Stop(absl::Duration timeout, Done<absl::Status> done);

@@ -87,8 +87,9 @@ inline absl::Status WithRunbook(const char* name, const absl::Status& status) {
   return WithMessage(status, WithRunbook(name, std::string(status.message())));
 }
 
-// Formats a message about lost data. `own_remedy` is the role's option
-// loss_remedy. If it is not null, it replaces both `remedy` and the runbook.
+// Formats a message about lost data. An embed::Host has its own advice, which
+// it passes as `own_remedy`. If that is not null, it replaces both `remedy` and
+// the runbook.
 inline std::string DescribeLoss(const char* runbook, const std::string& cause,
                                 const char* remedy, const char* own_remedy) {
   return own_remedy != nullptr ? cause + own_remedy

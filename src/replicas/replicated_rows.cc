@@ -146,10 +146,10 @@ bool ReplicatedRows::Deliver(std::string_view bytes) {
   return impl_->Deliver(bytes);
 }
 
-void ReplicatedRows::RunOnceAsync(std::string key, Part part,
-                                  absl::Duration timeout, Done<Result> done) {
+void ReplicatedRows::CommitAsync(std::string key, Part part,
+                                 absl::Duration timeout, Done<Result> done) {
   absl::Status valid = CheckPart(part);
-  valid.Update(internal::CheckSize("key", key, 1, RunOptions::kKeyBytesMax));
+  valid.Update(internal::CheckSize("key", key, 1, CommitOptions::kKeyBytesMax));
   impl_->Call(valid,
               {Request::Verb::kRun, std::move(key), std::move(part.group),
                std::move(part.work)},

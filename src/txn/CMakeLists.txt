@@ -10,13 +10,17 @@ trivet_library(
           log_lag.cc
           log_writer.cc
           mailer.cc
+          outcome.cc
           route_limits.cc
           request_checks.cc
+          resource.cc
           step_hook.cc
           transaction.cc
           txn_options.cc
+          vote.cc
           vote_cause.cc
           audit/commit_counts.cc
+          audit/markers.cc
           audit/participant_audits.cc
           audit/tally.cc
           calls/call_desk.cc
@@ -35,6 +39,7 @@ trivet_library(
           participant/participant_opening.cc
           participant/participant_order.cc
           participant/participant_replay.cc
+          participant/participant_votes.cc
           participant/resource_claim.cc
           repair/data_audit.cc
           repair/host_data.cc
@@ -55,7 +60,7 @@ trivet_library(
           status/role_problems.cc
           status/symptoms.cc
           status/txn_tracker.cc
-  PUBLIC_DEPS trivet::host absl::any_invocable absl::btree absl::flat_hash_map
-              absl::flat_hash_set absl::function_ref absl::hash absl::inlined_vector
-              absl::span absl::status
+  PUBLIC_DEPS trivet::host absl::any_invocable absl::btree absl::cord
+              absl::flat_hash_map absl::flat_hash_set absl::function_ref
+              absl::hash absl::inlined_vector absl::span absl::status
               absl::statusor absl::strings absl::time)

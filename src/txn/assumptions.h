@@ -46,6 +46,11 @@ inline constexpr size_t kCountedParticipantsMax = 4096;
 inline constexpr absl::Duration kSilentAuditWait = absl::Milliseconds(750);
 inline constexpr absl::Duration kAuditWaitMax = absl::Seconds(5);
 
+// The longest wait of a caller for the acks of its commit (CO-38). The commit
+// is reported afterwards in any case, but a participant that has failed
+// meanwhile may not show it yet.
+inline constexpr absl::Duration kAckWaitMax = absl::Milliseconds(2500);
+
 }  // namespace internal
 TRIVET_NAMESPACE_END
 }  // namespace trivet

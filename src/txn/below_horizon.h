@@ -7,6 +7,7 @@
 #define TRIVET_SRC_TXN_BELOW_HORIZON_H_
 
 #include <optional>
+#include <string>
 #include <variant>
 
 #include "absl/status/status.h"
@@ -22,19 +23,18 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
-// The reason of the no vote for a request below the horizon (PA-18). It is part
-// of the protocol, because the coordinator recognizes it (CO-27).
-inline constexpr char kBelowHorizon[] = "finished long ago";
+inline std::string DescribeOutdatedLog(TxnNumber missing) {
+  return absl::StrCat(
+      "the coordinator's log has gone back in time, so it ends before the "
+      "transaction number ",
+      missing.epoch, ".", missing.sequence,
+      "; it was restored, copied or failed over, and may lack commits");
+}
 
 inline absl::Status OutdatedLogError(TxnNumber missing,
                                      const char* own_remedy = nullptr) {
   return absl::DataLossError(DescribeLoss(
-      runbook::kCoordinatorLogRestored,
-      absl::StrCat(
-          "the coordinator's log has gone back in time, so it ends before the "
-          "transaction number ",
-          missing.epoch, ".", missing.sequence,
-          "; it was restored, copied or failed over, and may lack commits"),
+      runbook::kCoordinatorLogRestored, DescribeOutdatedLog(missing),
       ". Put the current log back, or run `trivet txn accept` with the log and "
       "the participants' databases, or call AcceptLoss",
       own_remedy));

@@ -24,6 +24,7 @@
 #include "src/internal/crc32c.h"
 #include "src/txn/audit/commit_counts.h"
 #include "src/txn/peer_table.h"
+#include "src/txn/vote_cause.h"
 #include "src/txn/vote_reason.h"
 #include "trivet/txn/audit.h"
 #include "trivet/txn/transaction.h"
@@ -478,9 +479,7 @@ bool ReadRecord(uint8_t type, FieldReader* reader, TxnRecord* record) {
   return ReadBody(type, reader, record);
 }
 
-}  // namespace
-
-void AppendFrame(const TxnMessage& message, const PeerTable& peers,
+void WriteFrames(const TxnMessage& message, const PeerTable& peers,
                  std::string* payload) {
   if (const auto* request = std::get_if<PrepareRequest>(&message)) {
     // The trace goes first, because a reader that skips a frame also drops the
@@ -516,6 +515,39 @@ void AppendFrame(const TxnMessage& message, const PeerTable& peers,
         WriteFrame(TypeOf(message), FieldsOf(m), peers, payload);
       },
       message);
+}
+
+// Restores what AppendFrame has folded into the frames of the last message.
+void UnfoldLast(std::vector<TxnMessage>* messages) {
+  if (auto* const reply = std::get_if<VoteReply>(&messages->back())) {
+    Vote& vote = reply->vote;
+    if (vote.kind == Vote::kNo) vote.cause = TakeCause(&vote.reason);
+  }
+  const auto* const last = std::get_if<DecisionNotice>(&messages->back());
+  if (last == nullptr || messages->size() < 2) return;
+  auto* const first = std::get_if<DecisionNotice>(&messages->end()[-2]);
+  if (first == nullptr || first->is_awaited || first->txn != last->txn ||
+      first->decision != Decision::kCommit ||
+      last->decision != Decision::kCommit)
+    return;
+  first->is_awaited = true;
+  messages->pop_back();
+}
+
+}  // namespace
+
+void AppendFrame(const TxnMessage& message, const PeerTable& peers,
+                 std::string* payload) {
+  const auto* const reply = std::get_if<VoteReply>(&message);
+  if (reply != nullptr && reply->vote.cause != Vote::kNoCause) {
+    VoteReply sent = *reply;
+    sent.vote.reason = ReasonWithCause(sent.vote.cause, sent.vote.reason);
+    return WriteFrames(std::move(sent), peers, payload);
+  }
+  WriteFrames(message, peers, payload);
+  const auto* const notice = std::get_if<DecisionNotice>(&message);
+  if (notice != nullptr && notice->is_awaited)
+    WriteFrames(message, peers, payload);
 }
 
 size_t PrepareFrameSizeMax(size_t name_size, size_t work_size, size_t key_size,
@@ -563,6 +595,7 @@ DecodedPayload DecodePayload(std::string_view payload,
     if (ok && !IsDetail(type)) {
       if (has_detail && AddDetail(&detail, &message)) --decoded.dropped;
       has_detail = false;
+      UnfoldLast(&decoded.messages);
       continue;
     }
     if (!ok && !reader.has_rejected_name())

@@ -29,6 +29,10 @@
 // absl::StatusCode. A list of numbers is preceded by its length. A statement
 // has the fields origin, next, undecided, unacknowledged and acknowledged.
 //
+// The reason of a no vote carries its cause; see vote_cause.h. An awaited
+// commit is its DecisionNotice twice in a row, which a reader that does not
+// know this rule takes for a harmless duplicate.
+//
 // A reader skips a frame whose type or kind of no it does not know, and
 // reads the frames that follow. So a detail that may be ignored has a frame of
 // its own before its message (8, 10, 11, 13, 14 and 15). A request that must

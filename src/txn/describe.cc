@@ -10,6 +10,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "src/txn/peer_table.h"
+#include "src/txn/vote_cause.h"
 #include "trivet/txn/audit.h"
 #include "trivet/txn/transaction.h"
 #include "trivet/txn/txn_message.h"
@@ -36,7 +37,8 @@ class Describer {
     return absl::StrCat("VoteReply", Id(m.txn), " ", Describe(m.vote));
   }
   std::string operator()(const DecisionNotice& m) const {
-    return absl::StrCat("DecisionNotice", Id(m.txn), " ", Describe(m.decision));
+    return absl::StrCat("DecisionNotice", Id(m.txn), " ", Describe(m.decision),
+                        m.is_awaited ? " awaited" : "");
   }
   std::string operator()(const DecisionAck& m) const {
     return absl::StrCat("DecisionAck", Id(m.txn));
@@ -151,7 +153,9 @@ std::string Describe(const Vote& vote) {
   }
   if (vote.obstacle == Vote::kFailingCommit)
     return "no failing-commit" + Optional("reason", vote.reason);
-  const char* const no = vote.is_refusal                    ? "no refusal"
+  const char* const no = vote.cause == Vote::kStoredRefusal
+                             ? "no stored-refusal"
+                         : vote.is_refusal                  ? "no refusal"
                          : vote.obstacle == Vote::kOverload ? "no overload"
                          : vote.obstacle == Vote::kHeldRow  ? "no held-row"
                                                             : "no";
@@ -159,7 +163,7 @@ std::string Describe(const Vote& vote) {
   return no +
          (has_code ? absl::StrCat(" code=", static_cast<int>(vote.refusal_code))
                    : "") +
-         Optional("reason", vote.reason);
+         Optional("reason", ReasonWithCause(vote.cause, vote.reason));
 }
 
 std::string Describe(const TxnKey& txn, const PeerTable& peers) {

@@ -31,7 +31,7 @@ namespace internal {
 namespace {
 
 // Whether the record can wait for the sync of a later append. Delaying these
-// records delays only an ack or garbage collection, and never a caller.
+// records delays only an ack or garbage collection.
 bool CanWait(const TxnRecord& record) {
   return std::holds_alternative<Resolved>(record) ||
          std::holds_alternative<HorizonPassed>(record);
@@ -119,7 +119,7 @@ void LogWriter::Write(const std::vector<LogWrite>& writes,
       tickets.push_back(write.ticket);
       if (write.durability == Durability::kForced) {
         durability = Durability::kForced;
-        is_awaited = is_awaited || !CanWait(write.record);
+        is_awaited = is_awaited || write.is_awaited || !CanWait(write.record);
       }
     }
   });

@@ -12,6 +12,7 @@
 #include "src/internal/argument_checks.h"
 #include "src/internal/hash_tables.h"
 #include "src/internal/quoted.h"
+#include "src/txn/outcome.h"
 #include "src/txn/peer_table.h"
 #include "trivet/txn/transaction.h"
 
@@ -40,17 +41,17 @@ absl::Status CheckRequest(const std::string& coordinator,
 
 absl::Status CheckRequestOptions(const RunOptions& options) {
   absl::Status valid =
-      CheckSize("key", options.key, 1, RunOptions::kKeyBytesMax);
+      CheckSize("key", options.key, 1, CommitOptions::kKeyBytesMax);
   valid.Update(CheckTransactionOptions(options));
-  valid.Update(CheckSize("line", options.line, 0, RunOptions::kKeyBytesMax));
+  valid.Update(CheckSize("line", options.line, 0, CommitOptions::kKeyBytesMax));
   return valid;
 }
 
 absl::Status CheckTransactionOptions(const RunOptions& options) {
   absl::Status valid = CheckSize("key", options.key, options.is_look_up ? 1 : 0,
-                                 RunOptions::kKeyBytesMax);
+                                 CommitOptions::kKeyBytesMax);
   valid.Update(
-      CheckSize("trace", options.trace, 0, RunOptions::kTraceBytesMax));
+      CheckSize("trace", options.trace, 0, CommitOptions::kTraceBytesMax));
   if (options.prepare_timeout.has_value())
     valid.Update(CheckPositive("prepare_timeout", *options.prepare_timeout));
   return valid;

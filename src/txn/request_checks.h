@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "absl/status/status.h"
+#include "src/txn/outcome.h"
 #include "trivet/config.h"
 #include "trivet/txn/transaction.h"
 

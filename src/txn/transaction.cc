@@ -13,7 +13,6 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
-#include "src/internal/quoted.h"
 #include "src/internal/strings.h"
 
 namespace trivet {
@@ -55,29 +54,6 @@ absl::StatusOr<TxnId> TxnId::Parse(std::string_view text) {
   return absl::InvalidArgumentError(absl::StrCat(
       "transaction id \"", absl::CEscape(internal::Sv(text.substr(0, 600))),
       "\" is not of the form coordinator/epoch.sequence"));
-}
-
-absl::Status Outcome::RefusalStatus() const {
-  if (!is_refusal) return absl::OkStatus();
-  return refusal_code == absl::StatusCode::kOk
-             ? absl::FailedPreconditionError(reason)
-             : absl::Status(refusal_code, reason);
-}
-
-absl::Status Outcome::ToStatus() const {
-  if (decision == Decision::kCommit) return absl::OkStatus();
-  const std::string why =
-      no_voter.empty() ? reason
-                       : absl::StrCat("participant ",
-                                      internal::Quoted(no_voter), ": ", reason);
-  if (!decision.has_value()) {
-    return absl::UnknownError(absl::StrCat("transaction ", id.ToString(),
-                                           " may have committed: ", why));
-  }
-  if (key_has_committed)
-    return absl::AlreadyExistsError("an earlier request has committed: " + why);
-  if (is_refusal) return absl::FailedPreconditionError("refused: " + why);
-  return absl::AbortedError("rolled back, and may be run again: " + why);
 }
 
 TRIVET_NAMESPACE_END

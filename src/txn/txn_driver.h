@@ -65,10 +65,10 @@ struct TxnPorts {
   Transport* transport;
   LogStore* log;
   std::string address;
-  // `event_log`, `observer` and `loss_remedy` may be null.
+  // These three may be null. DescribeLoss explains `own_remedy`.
   const EventLog* event_log;
   TxnObserver* observer;
-  const char* loss_remedy;
+  const char* own_remedy;
 };
 
 // Returns a seed that differs between roles and between restarts, but is
@@ -155,7 +155,8 @@ class TxnDriver : public Pump<Machine> {
         transport_(ports.transport),
         address_(ports.address),
         peers_(std::move(table)),
-        symptoms_(ports.loss_remedy),
+        own_remedy_(ports.own_remedy),
+        symptoms_(ports.own_remedy),
         log_writer_(ports.log, epoch, this->call_watch()),
         mailer_(ports.transport, ports.address, peers, this->call_watch()),
         problem_log_(ports.event_log, "txn", "role " + Quoted(ports.address)),
@@ -207,6 +208,13 @@ class TxnDriver : public Pump<Machine> {
   // REQUIRES: the pump is closed.
   void EndObservations() {
     if (is_observed()) tracker_.EndAll(this->executor()->Now());
+  }
+
+  // Returns why the machine has stopped, with the owner's advice after a loss.
+  absl::Status ErrorOfStop(const absl::Status& why,
+                           const std::string& loss) const {
+    if (own_remedy_ == nullptr || loss.empty()) return why;
+    return absl::DataLossError(loss + own_remedy_);
   }
 
   void Stop(const absl::Status& why) {
@@ -382,6 +390,7 @@ class TxnDriver : public Pump<Machine> {
   const Transport* const transport_;
   const std::string address_;
   SharedPeers peers_;
+  const char* const own_remedy_;
   Symptoms symptoms_;
   AppendWatch appends_;
   BadFrames bad_frames_;

@@ -1,33 +1,39 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// VoteCause: the reasons of a no vote that are part of the protocol.
-//
-// Participants, a host's Resource, and hosts that carry a machine's messages
-// themselves can pass these causes only as text in Vote::reason. So those texts
-// must never change, and only VoteCauseOf parses them.
+// How a Vote::Cause travels. No message has a field for the cause, so the
+// reason of a no vote carries it: a fixed text either is the whole reason, or
+// precedes the resource's own words. These texts must never change, and only
+// the decoders of messages parse them.
 
 #ifndef TRIVET_SRC_TXN_VOTE_CAUSE_H_
 #define TRIVET_SRC_TXN_VOTE_CAUSE_H_
 
+#include <string>
 #include <string_view>
 
 #include "trivet/config.h"
+#include "trivet/txn/transaction.h"
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
-enum class VoteCause {
-  kOther,          // The reason is only for people.
-  kPastThisId,     // The id is below the horizon, or reused (PA-18, PA-47).
-  kOtherWork,      // The key has committed with other work.
-  kKeyIsBusy,      // Another transaction has the key.
-  kKeyNotFound,    // A look-up has not found the key.
-  kNoPrepareOnce,  // The resource does not support keys.
-};
+// Returns the no vote for `cause`. If the cause's text is a whole reason, that
+// text replaces `detail`.
+TRIVET_EXPORT Vote VoteBecause(Vote::Cause cause, std::string detail = {});
 
-// `reason` is a Vote::reason, or the Outcome::reason that was copied from it.
-TRIVET_EXPORT VoteCause VoteCauseOf(std::string_view reason);
+// Returns `reason` as a message carries it, and as a caller reads it.
+TRIVET_EXPORT std::string ReasonWithCause(Vote::Cause cause,
+                                          std::string_view reason);
+
+// The inverse of ReasonWithCause.
+TRIVET_EXPORT Vote::Cause TakeCause(std::string* reason);
+
+// Whether `cause` means that the call or the set-up is wrong.
+inline bool IsCauseOfMistake(Vote::Cause cause) {
+  return cause == Vote::kNoPrepareOnce || cause == Vote::kUnstoredRefusal ||
+         cause == Vote::kTooLarge;
+}
 
 }  // namespace internal
 TRIVET_NAMESPACE_END

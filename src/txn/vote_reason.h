@@ -10,6 +10,7 @@
 #include <string>
 
 #include "absl/strings/str_cat.h"
+#include "src/txn/vote_cause.h"
 #include "trivet/config.h"
 #include "trivet/txn/transaction.h"
 
@@ -37,8 +38,9 @@ inline void LimitReason(Vote* vote) {
   std::string& reason = vote->reason;
   if (reason.size() <= Vote::kReasonBytesMax) return;
   if (!KeepsWholeReason(*vote)) return reason.resize(Vote::kReasonBytesMax);
-  if (reason.size() > Vote::kRefusalBytesMax)
-    CutReason(Vote::kRefusalBytesMax, &reason);
+  const size_t room =
+      Vote::kRefusalBytesMax - ReasonWithCause(vote->cause, "").size();
+  if (reason.size() > room) CutReason(room, &reason);
 }
 
 }  // namespace internal

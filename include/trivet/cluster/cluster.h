@@ -159,39 +159,24 @@ class TRIVET_EXPORT Cluster {
   // also after the groups have moved. Two requests with the same key but no
   // group in common both take effect. So derive a new group's name from the
   // key, and not from a random number or a clock.
-  //   kFailedPrecondition  Your handler has refused the request, or has used a
-  //                        row of another group. This call has changed nothing.
+  //
+  // `done` gets OK only if the request has committed. CommitResult lists the
+  // errors and what to do after each. `options` is as for Host::CommitAsync.
+  // These errors have further causes here:
+  //   kFailedPrecondition  Your handler has used a row of another group, or its
+  //                        results are too large.
   //   kAlreadyExists       An earlier request with this key has committed with
-  //                        other parts, with too large results, or on a Host.
+  //                        too large results, or on a Host.
   //   kInvalidArgument     `key`, `parts` or a group is empty, or the request
   //                        is too large.
-  // After any other error the request may have committed. Repeat it with the
-  // same key. But this object would return these errors again at once, so
-  // repeat the request on another node, and never from the callback on this
-  // one:
   //   kCancelled           This node is being destroyed.
   //   kUnavailable         This node is stopping, or was removed.
   //   kDataLoss            This node has stopped until the cluster is repaired.
-  //
-  // After a refusal, keep the key to try again. An earlier call with this key
-  // may still be running and commit, so a new key could apply the request
-  // twice. Only with ClusterOptions::store_refusals is a refusal final, and a
-  // new attempt then needs a new key.
-  void RunOnceAsync(std::string key, std::vector<Part> parts,
-                    absl::Duration timeout, Done<Results> done);
+  void CommitAsync(std::string key, std::vector<Part> parts,
+                   absl::Duration timeout, CommitDone done,
+                   CommitOptions options = {});
 
-  // Advanced: takes a trace, and keeps the code of a refusal; see
-  // Host::RunOnceWithAsync. `options.is_look_up` must be false.
-  void RunOnceWithAsync(RunOptions options, std::vector<Part> parts,
-                        absl::Duration timeout,
-                        Done<absl::StatusOr<Outcome>> done);
-
-  // Like RunOnceWithAsync, but reports the results and errors of RunOnceAsync.
-  // So a refusal is an error.
-  void RunOnceWithOrErrorAsync(RunOptions options, std::vector<Part> parts,
-                               absl::Duration timeout, Done<Results> done);
-
-  // Like RunOnceAsync, for work that only reads. It stores nothing, and sees
+  // Like CommitAsync, for work that only reads. It stores nothing, and sees
   // every commit that has been reported. Work that writes is refused.
   void ReadAsync(Part part, absl::Duration timeout, Done<Result> done);
 
@@ -249,44 +234,22 @@ class TRIVET_EXPORT Cluster {
   // returns a future or an awaitable. See trivet/host/completion.h.
   template <typename Completion,
             typename = typename Completion::IsCompletionToken>
-  auto RunOnceAsync(const std::string& key, const std::vector<Part>& parts,
-                    absl::Duration timeout, const Completion& token) {
-    return token.template Start<Results>(
-        [this, key, parts, timeout](Done<Results> done) {
-          RunOnceAsync(key, parts, timeout, std::move(done));
+  [[nodiscard]] auto CommitAsync(const std::string& key,
+                                 const std::vector<Part>& parts,
+                                 absl::Duration timeout,
+                                 const Completion& token,
+                                 const CommitOptions& options = {}) {
+    return token.template Start<CommitResult>(
+        [this, key, parts, timeout, options](CommitDone done) {
+          CommitAsync(key, parts, timeout, std::move(done), options);
         });
   }
 
   // Like the overload with a callback, but takes a completion token.
   template <typename Completion,
             typename = typename Completion::IsCompletionToken>
-  auto RunOnceWithAsync(const RunOptions& options,
-                        const std::vector<Part>& parts, absl::Duration timeout,
-                        const Completion& token) {
-    return token.template Start<absl::StatusOr<Outcome>>(
-        [this, options, parts, timeout](Done<absl::StatusOr<Outcome>> done) {
-          RunOnceWithAsync(options, parts, timeout, std::move(done));
-        });
-  }
-
-  // Like the overload with a callback, but takes a completion token.
-  template <typename Completion,
-            typename = typename Completion::IsCompletionToken>
-  auto RunOnceWithOrErrorAsync(const RunOptions& options,
-                               const std::vector<Part>& parts,
-                               absl::Duration timeout,
+  [[nodiscard]] auto ReadAsync(const Part& part, absl::Duration timeout,
                                const Completion& token) {
-    return token.template Start<Results>(
-        [this, options, parts, timeout](Done<Results> done) {
-          RunOnceWithOrErrorAsync(options, parts, timeout, std::move(done));
-        });
-  }
-
-  // Like the overload with a callback, but takes a completion token.
-  template <typename Completion,
-            typename = typename Completion::IsCompletionToken>
-  auto ReadAsync(const Part& part, absl::Duration timeout,
-                 const Completion& token) {
     return token.template Start<Result>(
         [this, part, timeout](Done<Result> done) {
           ReadAsync(part, timeout, std::move(done));
@@ -296,8 +259,10 @@ class TRIVET_EXPORT Cluster {
   // Like the overload with a callback, but takes a completion token.
   template <typename Completion,
             typename = typename Completion::IsCompletionToken>
-  auto TransactAsync(const std::string& group, const LocalWork& work,
-                     absl::Duration timeout, const Completion& token) {
+  [[nodiscard]] auto TransactAsync(const std::string& group,
+                                   const LocalWork& work,
+                                   absl::Duration timeout,
+                                   const Completion& token) {
     return token.template Start<Result>(
         [this, group, work, timeout](Done<Result> done) {
           TransactAsync(group, work, timeout, std::move(done));
@@ -307,8 +272,8 @@ class TRIVET_EXPORT Cluster {
   // Like the overload with a callback, but takes a completion token.
   template <typename Completion,
             typename = typename Completion::IsCompletionToken>
-  auto SetNodesAsync(const NodeList& list, absl::Duration timeout,
-                     const Completion& token) {
+  [[nodiscard]] auto SetNodesAsync(const NodeList& list, absl::Duration timeout,
+                                   const Completion& token) {
     return token.template Start<absl::Status>(
         [this, list, timeout](Done<absl::Status> done) {
           SetNodesAsync(list, timeout, std::move(done));
@@ -318,8 +283,9 @@ class TRIVET_EXPORT Cluster {
   // Like the overload with a callback, but takes a completion token.
   template <typename Completion,
             typename = typename Completion::IsCompletionToken>
-  auto ReadmitAsync(const std::set<std::string>& nodes, absl::Duration timeout,
-                    const Completion& token) {
+  [[nodiscard]] auto ReadmitAsync(const std::set<std::string>& nodes,
+                                  absl::Duration timeout,
+                                  const Completion& token) {
     return token.template Start<absl::Status>(
         [this, nodes, timeout](Done<absl::Status> done) {
           ReadmitAsync(nodes, timeout, std::move(done));
@@ -329,7 +295,8 @@ class TRIVET_EXPORT Cluster {
   // Like the overload with a callback, but takes a completion token.
   template <typename Completion,
             typename = typename Completion::IsCompletionToken>
-  auto StopAsync(absl::Duration timeout, const Completion& token) {
+  [[nodiscard]] auto StopAsync(absl::Duration timeout,
+                               const Completion& token) {
     return token.template Start<absl::Status>(
         [this, timeout](Done<absl::Status> done) {
           StopAsync(timeout, std::move(done));

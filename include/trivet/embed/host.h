@@ -28,6 +28,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "absl/functional/any_invocable.h"
@@ -174,45 +175,35 @@ class TRIVET_EXPORT Host {
 
   // Commits all `branches` or none, and retries until `timeout`. Each branch
   // must name a different node, and the results are in the order of `branches`.
-  // Unlike a coordinator's RunOnceAsync, this call reports a refusal as an
-  // error.
+  // `options.trace` may have up to 1,008 bytes.
   //
   // A `key` takes effect at most once on each node that a branch names. If you
   // repeat the request with the same branches, through any Host, it changes
   // nothing and returns the first request's results. However, if two requests
   // have the same key but no node in common, both take effect.
-  //   kFailedPrecondition  A node's HostOptions::work has refused the request,
-  //                        and this call has changed nothing.
-  //   kAlreadyExists       An earlier request with this key has committed with
-  //                        a different Branch::work, or on only some of the
-  //                        nodes that `branches` names.
-  //   kInvalidArgument     As from Coordinator::RunAsync, or `key` is empty.
-  // After any other error the request may have committed. Repeat it with the
-  // same key. But this object would return these errors again at once, so
-  // repeat the request on another node, and never from the callback on this
-  // one:
-  //   kCancelled           This node is being destroyed.
-  //   kUnavailable         This node is stopping.
-  //   kDataLoss            This node has stopped until its store is repaired.
   //
-  // After a refusal, keep the key to try again. An earlier call with this key
-  // may still be running and commit, so a new key could apply the request
-  // twice.
-  void RunOnceAsync(std::string key, std::vector<Branch> branches,
-                    absl::Duration timeout, Done<Results> done);
+  // `done` gets OK only if the request has committed. CommitResult lists the
+  // errors and what to do after each. The call fails as Coordinator::Commit
+  // does, and these errors have further causes here:
+  //   kCancelled    This node is being destroyed.
+  //   kUnavailable  This node is stopping.
+  //   kDataLoss     This node has stopped until its store is repaired.
+  void CommitAsync(std::string key, std::vector<Branch> branches,
+                   absl::Duration timeout, CommitDone done,
+                   CommitOptions options = {});
 
-  // Advanced: like the usual RunOnceAsync, but takes the key as part of
-  // `options`. `options.trace` may have up to 1,008 bytes. If a node refuses
-  // the request, `done` gets an Outcome that describes the refusal, and not an
-  // error.
-  void RunOnceWithAsync(RunOptions options, std::vector<Branch> branches,
-                        absl::Duration timeout,
-                        Done<absl::StatusOr<Outcome>> done);
-
-  // Like RunOnceWithAsync, but reports the results and errors of RunOnceAsync.
-  // So a refusal is an error.
-  void RunOnceWithOrErrorAsync(RunOptions options, std::vector<Branch> branches,
-                               absl::Duration timeout, Done<Results> done);
+  // Like the overload with a callback, but takes a completion token, and
+  // returns a future or an awaitable; see trivet/host/completion.h.
+  template <typename Token, typename = typename Token::IsCompletionToken>
+  [[nodiscard]] auto CommitAsync(const std::string& key,
+                                 const std::vector<Branch>& branches,
+                                 absl::Duration timeout, const Token& token,
+                                 const CommitOptions& options = {}) {
+    return token.template Start<CommitResult>(
+        [this, key, branches, timeout, options](CommitDone done) {
+          CommitAsync(key, branches, timeout, std::move(done), options);
+        });
+  }
 
   // Asks `node` for the result that it stored for the request `key`. The call
   // changes no rows. `done` gets nullopt if no request with this key has

@@ -48,7 +48,7 @@ class TRIVET_EXPORT Rows {
   // Deletes the row, if the transaction commits. The row need not exist.
   virtual void Delete(const std::string& key) = 0;
 
-  // Returns the transaction's id, and the RunOptions::key and RunOptions::trace
+  // Returns the transaction's id, and the idempotency key and the trace
   // of its request. In a local transaction, all three are empty.
   virtual const TxnContext& context() const = 0;
 

@@ -45,7 +45,7 @@ class LocalTransactions;
 
 // How long a store keeps idempotency keys, and where it reports its problems.
 struct StorageOptions {
-  // The minimum time for which the store remembers the key (RunOptions::key) of
+  // The minimum time for which the store remembers the idempotency key of
   // a request after its commit. While the key is remembered, repeating the
   // request has no effect. Only the time for which the store is open counts, so
   // a wrong system clock cannot make a key expire early. The value must be at
@@ -90,10 +90,10 @@ class TRIVET_EXPORT Storage {
   std::unique_ptr<LogStore> NewLog(std::string name);
 
   // Returns a resource that runs each branch by calling `work`. The resource
-  // implements the optional methods Fence, Identify, PrepareOnce and
-  // FenceWithMarkers. All resources of a store share its rows and their locks.
-  // If `work` is null, the resource refuses every new branch, but you can still
-  // pass it to the functions of trivet/txn/repair.h.
+  // implements the optional methods Fence, Identify, PrepareOnce and FindKey.
+  // All resources of a store share its rows and their locks. If `work` is null,
+  // the resource refuses every new branch, but you can still pass it to the
+  // functions of trivet/txn/repair.h.
   std::unique_ptr<Resource> NewResource(std::string name, RowWork work);
 
   // Returns a VersionedStore. All objects that this method returns access the

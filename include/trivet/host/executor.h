@@ -29,6 +29,8 @@
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 
+class LockClient;
+
 namespace internal {
 class Ending;
 }  // namespace internal
@@ -91,9 +93,11 @@ class TRIVET_EXPORT Executor {
   // destroyed.
   virtual std::shared_ptr<void> KeepRunning() { return nullptr; }
 
-  // For trivet's internal use. Returns a list of callbacks that run when this
-  // executor is destroyed, or null. Each LockClient adds a callback that shuts
-  // the client down.
+ private:
+  friend class LockClient;
+
+  // Returns a list of callbacks that run when this executor is destroyed, or
+  // null. Each LockClient adds a callback that shuts the client down.
   virtual internal::Ending* ending() { return nullptr; }
 };
 

@@ -113,7 +113,7 @@ class TRIVET_EXPORT LeaderElection {
   // Takes a completion token, such as kFuture, in place of the callback, and
   // returns a future or an awaitable. See trivet/host/completion.h.
   template <typename Token, typename = typename Token::IsCompletionToken>
-  auto ResignAsync(const Token& token) {
+  [[nodiscard]] auto ResignAsync(const Token& token) {
     return token.template Start<absl::Status>(
         [this](auto done) { this->ResignAsync(std::move(done)); });
   }

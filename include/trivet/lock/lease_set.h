@@ -74,7 +74,7 @@ class TRIVET_EXPORT LeaseSet {
   // Takes a completion token, such as kFuture, in place of the callback, and
   // returns a future or an awaitable. See trivet/host/completion.h.
   template <typename Token, typename = typename Token::IsCompletionToken>
-  auto ReleaseAsync(const Token& token) {
+  [[nodiscard]] auto ReleaseAsync(const Token& token) {
     return token.template Start<absl::Status>(
         [this](auto done) { this->ReleaseAsync(std::move(done)); });
   }
@@ -121,8 +121,9 @@ TRIVET_EXPORT absl::StatusOr<LeaseSet> LockAll(LockClient* client,
 // Takes a completion token, such as kFuture, in place of the callback, and
 // returns a future or an awaitable. See trivet/host/completion.h.
 template <typename Token, typename = typename Token::IsCompletionToken>
-auto LockAllAsync(LockClient* client, std::vector<std::string> locks,
-                  absl::Duration timeout, const Token& token) {
+[[nodiscard]] auto LockAllAsync(LockClient* client,
+                                std::vector<std::string> locks,
+                                absl::Duration timeout, const Token& token) {
   return token.template Start<absl::StatusOr<LeaseSet>>(
       [client, names = std::move(locks), timeout](LockAllDone done) {
         return LockAllAsync(client, names, timeout, std::move(done));

@@ -164,7 +164,7 @@ class TRIVET_EXPORT Lease {
   // Like the overload with a callback, but takes a completion token, and
   // returns a future or an awaitable; see trivet/host/completion.h.
   template <typename Token, typename = typename Token::IsCompletionToken>
-  auto MarkDoneAsync(const Token& token) {
+  [[nodiscard]] auto MarkDoneAsync(const Token& token) {
     return token.template Start<absl::Status>(
         [this](auto done) { this->MarkDoneAsync(std::move(done)); });
   }
@@ -172,7 +172,8 @@ class TRIVET_EXPORT Lease {
   // Like the overload with a callback, but takes a completion token, and
   // returns a future or an awaitable; see trivet/host/completion.h.
   template <typename Token, typename = typename Token::IsCompletionToken>
-  auto MarkFailedAsync(std::string_view cause, const Token& token) {
+  [[nodiscard]] auto MarkFailedAsync(std::string_view cause,
+                                     const Token& token) {
     return token.template Start<absl::Status>(
         [this, text = std::string(cause)](auto done) {
           this->MarkFailedAsync(text, std::move(done));
@@ -182,7 +183,7 @@ class TRIVET_EXPORT Lease {
   // Like the overload with a callback, but takes a completion token, and
   // returns a future or an awaitable; see trivet/host/completion.h.
   template <typename Token, typename = typename Token::IsCompletionToken>
-  auto ReleaseAsync(const Token& token) {
+  [[nodiscard]] auto ReleaseAsync(const Token& token) {
     return token.template Start<absl::Status>(
         [this](auto done) { this->ReleaseAsync(std::move(done)); });
   }
@@ -369,9 +370,11 @@ class TRIVET_EXPORT LockClient {
   // Like the overload with a callback, but takes a completion token, and
   // returns a future or an awaitable; see trivet/host/completion.h.
   template <typename Token, typename = typename Token::IsCompletionToken>
-  auto LockAtMostEveryAsync(std::string_view lock, absl::Duration interval,
-                            absl::Duration timeout, const Token& token,
-                            const OnceOptions& options = {}) {
+  [[nodiscard]] auto LockAtMostEveryAsync(std::string_view lock,
+                                          absl::Duration interval,
+                                          absl::Duration timeout,
+                                          const Token& token,
+                                          const OnceOptions& options = {}) {
     return token.template Start<absl::StatusOr<std::optional<Lease>>>(
         [this, name = std::string(lock), interval, timeout,
          options](TryLockDone done) {
@@ -383,8 +386,8 @@ class TRIVET_EXPORT LockClient {
   // Like the overload with a callback, but takes a completion token, and
   // returns a future or an awaitable; see trivet/host/completion.h.
   template <typename Token, typename = typename Token::IsCompletionToken>
-  auto LockAsync(std::string_view lock, absl::Duration timeout,
-                 const Token& token) {
+  [[nodiscard]] auto LockAsync(std::string_view lock, absl::Duration timeout,
+                               const Token& token) {
     return token.template Start<absl::StatusOr<Lease>>(
         [this, name = std::string(lock), timeout](LockDone done) {
           return LockAsync(name, timeout, std::move(done));
@@ -394,7 +397,7 @@ class TRIVET_EXPORT LockClient {
   // Like the overload with a callback, but takes a completion token, and
   // returns a future or an awaitable; see trivet/host/completion.h.
   template <typename Token, typename = typename Token::IsCompletionToken>
-  auto TryLockAsync(std::string_view lock, const Token& token) {
+  [[nodiscard]] auto TryLockAsync(std::string_view lock, const Token& token) {
     return token.template Start<absl::StatusOr<std::optional<Lease>>>(
         [this, name = std::string(lock)](TryLockDone done) {
           TryLockAsync(name, std::move(done));
@@ -404,8 +407,9 @@ class TRIVET_EXPORT LockClient {
   // Like the overload with a callback, but takes a completion token, and
   // returns a future or an awaitable; see trivet/host/completion.h.
   template <typename Token, typename = typename Token::IsCompletionToken>
-  auto LockSharedAsync(std::string_view lock, absl::Duration timeout,
-                       const Token& token, int limit = kSharedHoldersMax) {
+  [[nodiscard]] auto LockSharedAsync(std::string_view lock,
+                                     absl::Duration timeout, const Token& token,
+                                     int limit = kSharedHoldersMax) {
     return token.template Start<absl::StatusOr<Lease>>(
         [this, name = std::string(lock), timeout, limit](LockDone done) {
           return LockSharedAsync(name, timeout, std::move(done), limit);
@@ -415,9 +419,11 @@ class TRIVET_EXPORT LockClient {
   // Like the overload with a callback, but takes a completion token, and
   // returns a future or an awaitable; see trivet/host/completion.h.
   template <typename Token, typename = typename Token::IsCompletionToken>
-  auto LockOncePerAsync(std::string_view lock, absl::Duration period,
-                        absl::Duration timeout, const Token& token,
-                        const OnceOptions& options = {}) {
+  [[nodiscard]] auto LockOncePerAsync(std::string_view lock,
+                                      absl::Duration period,
+                                      absl::Duration timeout,
+                                      const Token& token,
+                                      const OnceOptions& options = {}) {
     return token.template Start<absl::StatusOr<std::optional<Lease>>>(
         [this, name = std::string(lock), period, timeout,
          options](TryLockDone done) {

@@ -197,19 +197,19 @@ class TRIVET_EXPORT ReplicatedRows {
   //   kCancelled           This object is being destroyed.
   // Never retry kUnavailable or kCancelled on the same object, because every
   // later call fails at once too. Use another node.
-  void RunOnceAsync(std::string key, Part part, absl::Duration timeout,
-                    Done<Result> done);
+  void CommitAsync(std::string key, Part part, absl::Duration timeout,
+                   Done<Result> done);
 
   // Runs your handler for a request that only reads. The read is linearizable:
   // it sees every write that was acknowledged before the call. It stores
-  // nothing, so it needs no idempotency key. Fails like RunOnceAsync, and with
+  // nothing, so it needs no idempotency key. Fails like CommitAsync, and with
   // kFailedPrecondition if the handler writes a row.
   void ReadAsync(Part part, absl::Duration timeout, Done<Result> done);
 
   // Reads one page of all rows in the cluster. Pass "" as the first `cursor`,
   // and then each page's RowPage::next. A row that exists during the whole
   // listing appears exactly once. The pages are not a snapshot, and do not come
-  // in the order of their keys. Fails like RunOnceAsync, and with
+  // in the order of their keys. Fails like CommitAsync, and with
   // kInvalidArgument for a malformed cursor.
   void ListAsync(const std::string& cursor, absl::Duration timeout,
                  Done<absl::StatusOr<RowPage>> done);
@@ -241,23 +241,24 @@ class TRIVET_EXPORT ReplicatedRows {
   // HasStopped, SetWeight, HasLeft and the metrics.
   ShardNode* node();
 
-  // Like RunOnceAsync, but takes a completion token, such as kFuture, in place
+  // Like CommitAsync, but takes a completion token, such as kFuture, in place
   // of the callback. See trivet/host/completion.h.
   template <typename Completion,
             typename = typename Completion::IsCompletionToken>
-  auto RunOnceAsync(const std::string& key, const Part& part,
-                    absl::Duration timeout, const Completion& token) {
+  [[nodiscard]] auto CommitAsync(const std::string& key, const Part& part,
+                                 absl::Duration timeout,
+                                 const Completion& token) {
     return token.template Start<Result>(
         [this, key, part, timeout](Done<Result> done) {
-          RunOnceAsync(key, part, timeout, std::move(done));
+          CommitAsync(key, part, timeout, std::move(done));
         });
   }
 
   // Like ReadAsync, but takes a completion token in place of the callback.
   template <typename Completion,
             typename = typename Completion::IsCompletionToken>
-  auto ReadAsync(const Part& part, absl::Duration timeout,
-                 const Completion& token) {
+  [[nodiscard]] auto ReadAsync(const Part& part, absl::Duration timeout,
+                               const Completion& token) {
     return token.template Start<Result>(
         [this, part, timeout](Done<Result> done) {
           ReadAsync(part, timeout, std::move(done));
@@ -267,8 +268,9 @@ class TRIVET_EXPORT ReplicatedRows {
   // Like ListAsync, but takes a completion token in place of the callback.
   template <typename Completion,
             typename = typename Completion::IsCompletionToken>
-  auto ListAsync(const std::string& cursor, absl::Duration timeout,
-                 const Completion& token) {
+  [[nodiscard]] auto ListAsync(const std::string& cursor,
+                               absl::Duration timeout,
+                               const Completion& token) {
     return token.template Start<absl::StatusOr<RowPage>>(
         [this, cursor, timeout](Done<absl::StatusOr<RowPage>> done) {
           ListAsync(cursor, timeout, std::move(done));
@@ -278,7 +280,8 @@ class TRIVET_EXPORT ReplicatedRows {
   // Like StopAsync, but takes a completion token in place of the callback.
   template <typename Completion,
             typename = typename Completion::IsCompletionToken>
-  auto StopAsync(absl::Duration timeout, const Completion& token) {
+  [[nodiscard]] auto StopAsync(absl::Duration timeout,
+                               const Completion& token) {
     return token.template Start<absl::Status>(
         [this, timeout](Done<absl::Status> done) {
           StopAsync(timeout, std::move(done));

@@ -12,9 +12,9 @@
 // failing Prepare votes no, and a failing ListPrepared or Apply reports
 // kUnavailable. A failed Apply may or may not have taken effect. The Resource
 // contract allows all these failures, so a participant must tolerate them.
-// PrepareOnce fails like Prepare, and Audit like ListPrepared. The methods that
-// take no `done` callback are forwarded without faults. Identify is forwarded
-// only after a call of ExposeIdentity.
+// PrepareOnce fails like Prepare. The methods that take no `done` callback are
+// forwarded without faults. Identify is forwarded only after a call of
+// ExposeIdentity.
 //
 // The process may crash before and after your resource handles a call that
 // takes a `done` callback. Each call of `done` is delayed by up to
@@ -25,6 +25,7 @@
 #ifndef TRIVET_TESTING_FAULTY_RESOURCE_H_
 #define TRIVET_TESTING_FAULTY_RESOURCE_H_
 
+#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
@@ -34,9 +35,7 @@
 #include "absl/status/statusor.h"
 #include "trivet/config.h"
 #include "trivet/host/executor.h"
-#include "trivet/host/log_store.h"
 #include "trivet/testing/sim_host.h"
-#include "trivet/txn/audit.h"
 #include "trivet/txn/resource.h"
 #include "trivet/txn/resource_wrapper.h"
 #include "trivet/txn/transaction.h"
@@ -53,6 +52,7 @@ class TRIVET_EXPORT FaultyResource : public ResourceWrapper {
   // REQUIRES: `error` is in 0..1.
   FaultyResource(SimHost* host, std::string name, Resource* resource,
                  double error);
+  ~FaultyResource() override;
 
   // Makes the wrapper forward Identify, which otherwise returns kUnimplemented.
   // After this call, open the participant with Participant::OpenAsync. If the
@@ -66,29 +66,19 @@ class TRIVET_EXPORT FaultyResource : public ResourceWrapper {
       override;
   void Prepare(const TxnId& id, std::string work,
                absl::AnyInvocable<void(Vote) &&> done) override;
-  void PrepareOnce(const TxnId& id, std::string key, std::string work,
+  void PrepareOnce(const TxnId& id, KeyedWork request,
                    absl::AnyInvocable<void(Vote) &&> done) override;
   void Apply(const TxnId& id, Decision decision, std::string work,
              absl::AnyInvocable<void(absl::Status) &&> done) override;
-  absl::Status Fence(const std::string& participant, Epoch epoch) override {
-    return target()->Fence(participant, epoch);
-  }
-  absl::Status JoinDatabases(const std::string& database) override {
-    return target()->JoinDatabases(database);
-  }
-  absl::Status FenceWithMarkers(const std::string& participant, Epoch epoch,
-                                const std::vector<TxnId>& waivers) override {
-    return target()->FenceWithMarkers(participant, epoch, waivers);
-  }
-  void Audit(
-      const std::string& coordinator, AuditRequest request,
-      absl::AnyInvocable<void(absl::StatusOr<AuditResult>) &&> done) override;
   void FindKey(
       std::string key,
       absl::AnyInvocable<void(absl::StatusOr<std::optional<std::string>>) &&>
           done) override;
 
  private:
+  class FaultyMarkers;
+
+  trivet::internal::Markers* markers() override;
   template <typename T>
   absl::AnyInvocable<void(T) &&> Delayed(absl::AnyInvocable<void(T) &&> done);
 
@@ -97,6 +87,8 @@ class TRIVET_EXPORT FaultyResource : public ResourceWrapper {
   const std::string name_;
   const double error_;
   bool exposes_identity_ = false;
+  // Null if the wrapped resource has no markers.
+  std::unique_ptr<FaultyMarkers> markers_;
 };
 
 }  // namespace testing

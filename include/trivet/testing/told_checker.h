@@ -39,8 +39,8 @@ class TRIVET_EXPORT ToldChecker {
  public:
   explicit ToldChecker(Violations* violations);
 
-  // Records that a caller learned `decision` from an Outcome, from
-  // Coordinator::OutcomeOf or from Coordinator::Untold.
+  // Records that a caller learned `decision` from the result of its call, or
+  // from CoordinatorOptions::on_untold.
   void Told(const TxnId& id, Decision decision);
 
   // Registers a transaction's participants, as in AtomicityChecker.

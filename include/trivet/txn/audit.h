@@ -7,7 +7,8 @@
 // was restored to an earlier state, or that an operator has committed or rolled
 // back a branch directly in the database.
 //
-// src/txn/DESIGN.md has the rules, under "Markers and audits".
+// Only trivet's own resources keep markers. src/txn/DESIGN.md has the rules,
+// under "Markers and audits".
 //
 // Thread safety: all types are plain values, and so thread-compatible.
 
@@ -40,7 +41,7 @@ struct CommitStatement {
   uint64_t acknowledged = 0;
 };
 
-// What Resource::Audit compares with its markers.
+// What an audit compares with the resource's markers.
 //
 // All transaction numbers in one request belong to the same coordinator.
 struct AuditRequest {
@@ -57,7 +58,7 @@ struct AuditRequest {
   // To save space, the resource may delete old markers and keep only their
   // count. This audit allows it to do so for transactions below `advance_to`.
   TxnNumber advance_to;
-  // If this field is set, Resource::Audit compares nothing. It only exempts the
+  // If this field is set, the audit compares nothing. It only exempts the
   // transactions below this number from all later audits.
   std::optional<TxnNumber> waive_below;
   // The last commit that the participant has applied. The resource must have a
@@ -65,7 +66,7 @@ struct AuditRequest {
   std::optional<TxnNumber> last_commit;
 };
 
-// What Resource::Audit has found.
+// What an audit has found.
 struct AuditResult {
   // Whether the audit could compare the statement with the markers. It is false
   // if the statement is too old, that is, if the resource no longer keeps track

@@ -8,8 +8,8 @@
 //
 //   auto coordinator =
 //       Coordinator::Open(&executor, &net, &log, "bank-1", {});
-//   const absl::StatusOr<std::vector<std::string>> results =
-//       (*coordinator)->RunOrError({{"shard-a", debit}, {"shard-b", credit}});
+//   const CommitResult results = (*coordinator)->Commit(
+//       key, {{"shard-a", debit}, {"shard-b", credit}}, timeout);
 //
 // Callbacks run on the executor, one at a time, and never inside the call that
 // registered them.
@@ -18,8 +18,7 @@
 //
 // Destruction: the destructor itself runs all pending callbacks. The callback
 // of an unfinished transaction gets kCancelled, but the transaction may still
-// commit. If it does, the next coordinator to open the log finishes the commit
-// and lists it in Untold().
+// commit. If it does, the next coordinator to open the log finishes the commit.
 //
 // After the destructor returns, no callback runs, no host interface is called,
 // and the results of earlier calls to host interfaces are ignored. The
@@ -28,16 +27,14 @@
 // a host interface.
 //
 // After fork(), the child process's copy of the coordinator sends and writes
-// nothing. Its calls fail with kFailedPrecondition or do nothing, and run their
-// callbacks inside the call. The child must open a new coordinator with a
-// separate log.
+// nothing. Its calls fail or do nothing, and run their callbacks inside the
+// call. The child must open a new coordinator with a separate log.
 
 #ifndef TRIVET_TXN_COORDINATOR_H_
 #define TRIVET_TXN_COORDINATOR_H_
 
 #include <cstddef>
 #include <memory>
-#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -64,10 +61,6 @@ struct RoleAccess;
 
 class TRIVET_EXPORT Coordinator {
  public:
-  using RunDone = absl::AnyInvocable<void(absl::StatusOr<Outcome>) &&>;
-  using ResultsDone =
-      absl::AnyInvocable<void(absl::StatusOr<std::vector<std::string>>) &&>;
-
   // Claims `log`, replays it and resumes unfinished commits. Open blocks while
   // it waits for the log. Does not own the pointer arguments, which must
   // outlive the coordinator.
@@ -107,162 +100,86 @@ class TRIVET_EXPORT Coordinator {
   Coordinator(const Coordinator&) = delete;
   Coordinator& operator=(const Coordinator&) = delete;
 
-  // Runs one transaction and calls `done` on the executor. An abort or an
-  // unknown decision is reported as an Outcome, not as an error. A commit is
-  // reported once the decision is durable in the log, possibly before the
-  // participants have applied it. This call does not retry; RunOnceAsync does.
+  // Commits all `branches` or none, at most once for the idempotency key `key`,
+  // and retries after conflicts, timeouts and overload until `timeout`. Every
+  // resource must implement Resource::PrepareOnce.
   //
-  // Every error except kCancelled means that the transaction never began. The
-  // limits named max_... are fields of CoordinatorOptions.
-  //   kInvalidArgument     There are no branches or more than max_branches; a
-  //                        participant's name is empty, repeated or longer than
-  //                        512 bytes; work exceeds max_work_bytes; the key or
-  //                        the trace is too long; or the timeout is not
-  //                        positive and finite.
+  // Returns OK only if the request has committed. CommitResult lists the errors
+  // and what to do after each. These errors have further causes here, where the
+  // limits named max_... are fields of CoordinatorOptions:
+  //   kInvalidArgument   There are no branches or more than max_branches; a
+  //                      participant's name is empty, repeated or longer than
+  //                      512 bytes; work exceeds max_work_bytes or the
+  //                      transport's limit; the key is empty; the key, the line
+  //                      or the trace is too long; or the calling thread must
+  //                      not block.
+  //   kNotFound          Transport::CheckRoute has returned this code for a
+  //                      participant.
+  //   kDeadlineExceeded  `timeout` has passed. The message says why the last
+  //                      try failed.
+  //   kAborted           A participant keeps failing to apply an earlier
+  //                      commit, without which it would refuse the request.
+  //   kCancelled         Drain was called, or the coordinator was destroyed.
+  //   kUnavailable       The coordinator has stopped; see Health().
+  // After the last two errors, repeat the request on a new Coordinator.
+  CommitResult Commit(std::string key, std::vector<Branch> branches,
+                      absl::Duration timeout, CommitOptions options = {});
+
+  // Like Commit, but returns immediately, and calls `done` on the executor.
+  void CommitAsync(std::string key, std::vector<Branch> branches,
+                   absl::Duration timeout, CommitDone done,
+                   CommitOptions options = {});
+
+  // Like the overload with a callback, but takes a completion token, and
+  // returns a future or an awaitable; see trivet/host/completion.h. With
+  // g++ 12, pass `branches` as a variable inside a co_await expression, not as
+  // a list in braces.
+  template <typename Token, typename = typename Token::IsCompletionToken>
+  [[nodiscard]] auto CommitAsync(std::string key, std::vector<Branch> branches,
+                                 absl::Duration timeout, const Token& token,
+                                 CommitOptions options = {}) {
+    return token.template Start<CommitResult>(
+        [this, name = std::move(key), all = std::move(branches), timeout,
+         how = std::move(options)](CommitDone done) mutable {
+          CommitAsync(std::move(name), std::move(all), timeout, std::move(done),
+                      std::move(how));
+        });
+  }
+
+  // Runs `branches` as one transaction without an idempotency key, and neither
+  // queues nor retries it. Returns OK only if the transaction has committed.
+  //   kFailedPrecondition  A participant has refused the work; see RefusalOf.
+  //   kAborted             The transaction was rolled back. Run it again.
+  //   kUnknown             The log has failed while it wrote the decision. The
+  //                        transaction has committed if the next Open passes
+  //                        TxnIdOf(error) to CoordinatorOptions::on_untold.
+  //   kCancelled           The coordinator was destroyed, and the transaction
+  //                        may still commit.
+  // Nothing has committed after any other error:
+  //   kInvalidArgument     As from Commit.
   //   kResourceExhausted   max_in_flight transactions are in flight.
-  //   kFailedPrecondition  The coordinator has stopped, or Drain was called.
-  //                        Note that Outcome::ToStatus returns the same code
-  //                        if a participant has refused the work.
-  //   kCancelled           The coordinator was destroyed; see Destruction.
-  //   Any error of Transport::CheckRoute, for an undeliverable branch. If a
-  //   branch with a key is too large, the code is kInvalidArgument.
-  void RunAsync(std::vector<Branch> branches, RunDone done);
-
-  // Like the overload above, with options such as an idempotency key.
-  void RunAsync(std::vector<Branch> branches, RunOptions options, RunDone done);
-
-  // These overloads take a completion token in place of `done`, and return a
-  // future or an awaitable; see trivet/host/completion.h. With g++ 12, pass
-  // `branches` as a variable inside a co_await expression, not as a list in
-  // braces.
-  template <typename Token, typename = typename Token::IsCompletionToken>
-  auto RunAsync(std::vector<Branch> branches, RunOptions options,
-                const Token& token) {
-    return token.template Start<absl::StatusOr<Outcome>>(
-        [this, all = std::move(branches),
-         how = std::move(options)](RunDone done) mutable {
-          RunAsync(std::move(all), std::move(how), std::move(done));
-        });
-  }
-
-  // Like the overload above, with default options.
-  template <typename Token, typename = typename Token::IsCompletionToken>
-  auto RunAsync(std::vector<Branch> branches, const Token& token) {
-    return RunAsync(std::move(branches), RunOptions(), token);
-  }
-
-  // Advanced: prefer RunOnceOrErrorAsync, which succeeds only if the request
-  // has committed. This call also reports a refusal with an OK status.
-  //
-  // Runs `branches` as a transaction, and retries after conflicts, timeouts
-  // and overload. All tries carry the request key options.key, which ensures
-  // that at most one of them takes effect. options.prepare_timeout limits each
-  // try.
-  //
-  // The Outcome is either a commit or a refusal, so check it. Errors:
-  //   kInvalidArgument    As for RunAsync, or the key is empty.
-  //   kNotFound           Transport::CheckRoute has returned this code for a
-  //                       participant.
-  // After any other error the request may have committed, so repeat it with the
-  // same key:
-  //   kDeadlineExceeded   `timeout` has passed. The message says why the last
-  //                       try failed.
-  //   kResourceExhausted  The participants are overloaded. Wait before you
-  //                       repeat the request.
-  //   kCancelled          Drain was called, or the coordinator was destroyed.
-  //   kUnavailable        The coordinator has stopped; see Health().
-  // After the last two errors, repeat the request on a new Coordinator. This
-  // object would fail it again at once, possibly inside the call, so a callback
-  // that repeats it would recurse without end.
-  //
-  // After a refusal, keep the key to try again. An earlier call with this key
-  // may still be running and commit, so a new key could apply the request
-  // twice.
-  void RunOnceAsync(RunOptions options, std::vector<Branch> branches,
-                    absl::Duration timeout, RunDone done);
-
-  // Like the overload with a callback, but takes a completion token, and
-  // returns a future or an awaitable; see trivet/host/completion.h.
-  template <typename Token, typename = typename Token::IsCompletionToken>
-  auto RunOnceAsync(RunOptions options, std::vector<Branch> branches,
-                    absl::Duration timeout, const Token& token) {
-    return token.template Start<absl::StatusOr<Outcome>>(
-        [this, how = std::move(options), all = std::move(branches),
-         timeout](RunDone done) mutable {
-          RunOnceAsync(std::move(how), std::move(all), timeout,
-                       std::move(done));
-        });
-  }
-
-  // Like RunOnceAsync, but succeeds only if the request has committed. `done`
-  // then gets the results in the order of `branches`. A refusal is reported as
-  // kFailedPrecondition, or as kAlreadyExists if the key has committed with
-  // other branches.
-  void RunOnceOrErrorAsync(RunOptions options, std::vector<Branch> branches,
-                           absl::Duration timeout, ResultsDone done);
-
-  // Like the overload with a callback, but takes a completion token, and
-  // returns a future or an awaitable; see trivet/host/completion.h.
-  template <typename Token, typename = typename Token::IsCompletionToken>
-  auto RunOnceOrErrorAsync(RunOptions options, std::vector<Branch> branches,
-                           absl::Duration timeout, const Token& token) {
-    return token.template Start<absl::StatusOr<std::vector<std::string>>>(
-        [this, how = std::move(options), all = std::move(branches),
-         timeout](ResultsDone done) mutable {
-          RunOnceOrErrorAsync(std::move(how), std::move(all), timeout,
-                              std::move(done));
-        });
-  }
-
-  // Like RunAsync, but blocks until the outcome is available.
+  //   kUnavailable         The coordinator has stopped, or Drain was called.
+  //   Any error of Transport::CheckRoute, for an undeliverable branch.
   // REQUIRES: executor->MayBlock().
-  absl::StatusOr<Outcome> Run(std::vector<Branch> branches);
+  CommitResult TryCommit(std::vector<Branch> branches,
+                         CommitOptions options = {});
 
-  // Like Run, but returns the Outcome::results of a commit. For any other
-  // outcome, returns the error of Outcome::ToStatus. Unlike Run, it returns
-  // kUnavailable if the coordinator has stopped or Drain was called.
-  // kFailedPrecondition therefore always means that a participant has refused
-  // the work. This call has no request key and does not retry.
-  absl::StatusOr<std::vector<std::string>> RunOrError(
-      std::vector<Branch> branches);
-
-  // Like RunAsync, but `done` gets what RunOrError would return. This call does
-  // not retry.
-  void RunOrErrorAsync(std::vector<Branch> branches, RunOptions options,
-                       ResultsDone done);
+  // Like TryCommit, but returns immediately, and calls `done` on the executor.
+  void TryCommitAsync(std::vector<Branch> branches, CommitDone done,
+                      CommitOptions options = {});
 
   // Like the overload with a callback, but takes a completion token, and
   // returns a future or an awaitable; see trivet/host/completion.h.
   template <typename Token, typename = typename Token::IsCompletionToken>
-  auto RunOrErrorAsync(std::vector<Branch> branches, RunOptions options,
-                       const Token& token) {
-    return token.template Start<absl::StatusOr<std::vector<std::string>>>(
+  [[nodiscard]] auto TryCommitAsync(std::vector<Branch> branches,
+                                    const Token& token,
+                                    CommitOptions options = {}) {
+    return token.template Start<CommitResult>(
         [this, all = std::move(branches),
-         how = std::move(options)](ResultsDone done) mutable {
-          RunOrErrorAsync(std::move(all), std::move(how), std::move(done));
+         how = std::move(options)](CommitDone done) mutable {
+          TryCommitAsync(std::move(all), std::move(done), std::move(how));
         });
   }
-
-  // Returns kCommit if the coordinator still remembers the commit of `id`,
-  // nullopt if the transaction is undecided, and kNotFound otherwise. Returns
-  // kInvalidArgument if `id` belongs to another coordinator or log.
-  //
-  // In general, kNotFound does not prove an abort, because the coordinator also
-  // forgets finished commits. To make retries safe, set RunOptions::key.
-  //
-  // kNotFound proves an abort in one case only. Suppose that a transaction with
-  // two or more branches was reported with an unknown decision, and that the
-  // log has been reopened since. kNotFound then means that the transaction has
-  // aborted, unless Forget was called for it.
-  absl::StatusOr<std::optional<Decision>> OutcomeOf(const TxnId& id) const;
-
-  // Returns the commits that Open recovered from the log, and that this
-  // coordinator has not reported to any caller. The coordinator remembers each
-  // of them until you pass its id to Forget.
-  std::vector<TxnId> Untold() const;
-
-  // Removes a commit from Untold(). Ignores undecided and unknown ids.
-  void Forget(const TxnId& id);
 
   // Handles an envelope that the transport has received for this coordinator.
   // The host must call Receive for every such envelope. Undecodable bytes are

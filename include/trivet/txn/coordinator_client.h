@@ -61,50 +61,22 @@ class TRIVET_EXPORT CoordinatorClient {
   CoordinatorClient(const CoordinatorClient&) = delete;
   CoordinatorClient& operator=(const CoordinatorClient&) = delete;
 
-  // The usual call is RunOnceOrError, or RunOnceWithOrError to pass a line or a
-  // trace. RunOnce and RunOnceWith are advanced: they return a refusal as an OK
-  // Outcome.
+  // Commits all `branches` or none, as ElectedCoordinator::Commit does, and
+  // blocks until then. It finds the candidate that is currently serving, and
+  // keeps looking for one during a failover. A timeout above 24 h counts as
+  // 24 h. The client itself never stops, so you may repeat any request on it.
   //
-  // These methods block, and return the same results as the ElectedCoordinator
-  // methods with the same names. They find the candidate that is currently
-  // serving, and keep looking for one during a failover. A timeout above 24 h
-  // counts as 24 h.
-  //
-  // After a refusal, keep the key to try again. An earlier call with this key
-  // may still be running and commit, so a new key could apply the request
-  // twice. Only a call of this client that had returned before the refused call
-  // began can no longer commit, even if the network has delayed it.
-  //
-  // The client itself never stops, so you may repeat any request on it.
-  //
-  // Besides the errors of ElectedCoordinator, the methods can return:
+  // Returns OK only if the request has committed. CommitResult lists the errors
+  // and what to do after each. These errors have further causes here:
   //   kPermissionDenied  ElectedOptions::callers does not list this caller.
   //   kUnauthenticated   The caller's certificate lacks the caller's name. A
   //                      failed TLS handshake is retried like an outage.
-  //   kUnimplemented     All candidates run a release without front ends.
-  absl::StatusOr<Outcome> RunOnce(const std::string& key,
-                                  const std::vector<Branch>& branches,
-                                  absl::Duration timeout);
-
-  // The usual call: like RunOnce, but succeeds only if the request has
-  // committed. Returns the results in the order of `branches`.
-  absl::StatusOr<std::vector<std::string>> RunOnceOrError(
-      const std::string& key, const std::vector<Branch>& branches,
-      absl::Duration timeout);
-
-  // Like RunOnce, but takes the idempotency key, the line and the trace from
-  // `options`.
-  absl::StatusOr<Outcome> RunOnceWith(const RunOptions& options,
-                                      const std::vector<Branch>& branches,
-                                      absl::Duration timeout);
-
-  // Like RunOnceOrError, but takes `options` as RunOnceWith does.
-  absl::StatusOr<std::vector<std::string>> RunOnceWithOrError(
-      const RunOptions& options, const std::vector<Branch>& branches,
-      absl::Duration timeout);
+  //   kUnimplemented     No candidate serves front ends.
+  CommitResult Commit(std::string key, const std::vector<Branch>& branches,
+                      absl::Duration timeout, CommitOptions options = {});
 
   // Asks `participant` whether `key` has committed, as
-  // ElectedCoordinator::LookUp does. Blocks, and can fail like RunOnce.
+  // ElectedCoordinator::LookUp does. Blocks, and can fail like Commit.
   absl::StatusOr<std::optional<std::string>> LookUp(
       const std::string& key, const std::string& participant,
       absl::Duration timeout);

@@ -19,10 +19,10 @@
 // A transaction commits if and only if every participant votes yes or read-only
 // in time. A read-only vote means that the branch has nothing to commit.
 //
-// A transaction with an idempotency key (RunOptions::key) has one more
-// condition: the votes must be all yes, or all read-only. With a key, a
-// read-only vote means that the request has committed before. A second commit
-// could then repeat the work at the participants that voted yes.
+// A transaction with an idempotency key has one more condition: the votes must
+// be all yes, or all read-only. With a key, a read-only vote means that the
+// request has committed before. A second commit could then repeat the work at
+// the participants that voted yes.
 //
 // Invariants (C4 holds by construction; assertions check the others):
 //   C1  After a transaction's CommitDecided record is durable, and until its
@@ -52,6 +52,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -112,9 +113,13 @@ struct TRIVET_EXPORT CoordinatorOptions {
   const EventLog* event_log = nullptr;
   TxnObserver* observer = nullptr;
 
-  // Leave this null. An embed::Host sets it to a static text, which replaces
-  // the advice in the role's messages about lost data.
-  const char* loss_remedy = nullptr;
+  // Optional. Coordinator::Open calls this function for each unfinished commit
+  // that it finds in the log, and an ElectedCoordinator does so at the start of
+  // each term. The earlier process may not have told its caller of such a
+  // commit. Only a caller of TryCommit needs this function, because a caller of
+  // Commit repeats its request instead. After a crash, the same id can be
+  // passed again.
+  std::function<void(const TxnId&)> on_untold = nullptr;
 
   // Returns kInvalidArgument if a field is invalid. The message names the
   // field, its value and the limit.
@@ -138,12 +143,15 @@ class TRIVET_EXPORT CoordinatorMachine {
     uint64_t call = 0;
     MonotonicTime deadline;
     std::vector<Share> shares;
-    // `key`, `is_look_up` and `trace` are as in RunOptions.
+    // `key`, `is_look_up` and `trace` are as in PrepareRequest.
     std::string key = {};
     bool is_look_up = false;
     std::string trace = {};
     // Whether to report the transaction's progress in Effects::observed.
     bool is_observed = false;
+    // Until when the caller would wait for the acks of a commit. The machine
+    // also limits that wait to 2.5 s; see Finished::is_awaited.
+    MonotonicTime await_until = MonotonicTime::InfinitePast();
   };
   // A caller asks to abort its transaction.
   //
@@ -154,8 +162,9 @@ class TRIVET_EXPORT CoordinatorMachine {
   };
   // Lets the machine forget a commit that it has recovered from the log. The
   // machine keeps such a commit until this event, because the transaction's
-  // caller may not have learned the outcome.
-  struct ForgetRequested {  // See Coordinator::Forget.
+  // caller may not have learned the outcome. Send it for each entry of
+  // Untold().
+  struct ForgetRequested {
     TxnNumber number;
   };
   using Ticked = ::trivet::Ticked;
@@ -163,26 +172,35 @@ class TRIVET_EXPORT CoordinatorMachine {
                              Appended, Ticked>;
 
   // --- Effects --------------------------------------------------------------
-  // The outcome to report to a caller. `call` is the id from Begun. The fields
-  // from `decision` on have the same meaning as in Outcome.
+  // The outcome to report to a caller. `call` is the id from Begun.
   struct Finished {
     uint64_t call = 0;
     TxnNumber number;
     std::optional<Decision> decision;  // nullopt if the decision is unknown.
-    std::string reason;
+    std::string reason;                // Why the transaction did not commit.
     // After a timeout: the participants whose votes were missing.
     std::vector<PeerId> silent = {};
+    // After a commit: each Vote::result, in the order of Begun::shares.
     std::vector<std::string> results = {};
     bool is_refusal = false;
+    // The participant whose no vote gave `reason`, if there is one.
     std::optional<PeerId> no_voter = std::nullopt;
+    // Whether an earlier transaction has used the key, so that this transaction
+    // changed nothing. After a commit, the earlier transaction has committed
+    // the same branches. After a refusal, it had other branches.
     bool key_has_committed = false;
+    // These three fields are copied from the vote of `no_voter`.
     Vote::Obstacle obstacle = Vote::kNoObstacle;
     absl::StatusCode refusal_code = absl::StatusCode::kFailedPrecondition;
+    Vote::Cause cause = Vote::kNoCause;
+    // If true, the caller waits for the acks of this commit. This step or a
+    // later one lists `call` in Effects::released.
+    bool is_awaited = false;
   };
   // The machine has rejected a Begun event, so the transaction never began.
   struct Refused {
     uint64_t call = 0;
-    absl::Status status;  // Why it never began; see Coordinator::RunAsync.
+    absl::Status status;  // Why it never began; see Coordinator::TryCommit.
   };
   // A transaction's progress, which the driver reports to a TxnObserver. `kind`
   // says which method of the observer to call.
@@ -203,6 +221,8 @@ class TRIVET_EXPORT CoordinatorMachine {
     std::vector<Finished> finished;
     std::vector<Refused> refused;
     std::vector<Observed> observed = {};
+    // The awaited calls whose wait has ended; see Finished::is_awaited.
+    std::vector<uint64_t> released = {};
 
     void Clear();  // Keeps the vectors' capacity.
   };
@@ -221,7 +241,7 @@ class TRIVET_EXPORT CoordinatorMachine {
   CoordinatorMachine& operator=(CoordinatorMachine&&) noexcept;
 
   // Handles one event and appends the resulting effects to `effects`. Once the
-  // machine has set Effects::stopped, it emits only Finished and Refused.
+  // machine has set Effects::stopped, it emits only answers to callers.
   // REQUIRES: `now` does not decrease from step to step.
   void Step(MonotonicTime now, Event&& event, Effects* effects);
 
@@ -233,12 +253,13 @@ class TRIVET_EXPORT CoordinatorMachine {
   // yet acknowledged by every participant that voted yes.
   size_t in_flight() const;
 
-  // Returns what the machine remembers of a transaction's decision; see
-  // Coordinator::OutcomeOf.
+  // Returns kCommit if the machine still remembers the commit of `number`,
+  // nullopt if the transaction is undecided, and kNotFound otherwise. kNotFound
+  // does not prove an abort, because the machine forgets finished commits too.
   absl::StatusOr<std::optional<Decision>> OutcomeOf(TxnNumber number) const;
 
   // Returns the commits that the machine has recovered from the log and has
-  // reported to no caller; see Coordinator::Untold.
+  // reported to no caller; see CoordinatorOptions::on_untold.
   std::vector<TxnNumber> Untold() const;
 
   // Returns the branches of committed transactions whose participants have not

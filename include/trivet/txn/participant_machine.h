@@ -114,10 +114,6 @@ struct TRIVET_EXPORT ParticipantOptions {
   const EventLog* event_log = nullptr;
   TxnObserver* observer = nullptr;
 
-  // Leave this null. An embed::Host sets it to a static text, which replaces
-  // the advice in the role's messages about lost data.
-  const char* loss_remedy = nullptr;
-
   // The limit on the memory for finished branches, at least 1 MiB. A branch
   // takes about 512 bytes until all earlier transactions of its coordinator
   // have finished, so one stuck commit makes this memory grow. Status() warns
@@ -182,13 +178,14 @@ class TRIVET_EXPORT ParticipantMachine {
   struct Prepare {
     TxnKey txn;
     std::string work;
-    // The transaction's RunOptions::key. If it is not empty, call
+    // The transaction's idempotency key. If it is not empty, call
     // Resource::PrepareOnce in place of Prepare.
     std::string key = {};
     // If true, prepare nothing, and only look up `key` with Resource::FindKey;
-    // see RunOptions::is_look_up.
+    // see PrepareRequest::is_look_up.
     bool is_look_up = false;
-    std::string trace = {};  // See RunOptions.
+    std::string trace = {};       // See CommitOptions.
+    bool stores_refusal = false;  // See Resource::KeyedWork.
   };
   // A call of Resource::Apply to make.
   struct Apply {
@@ -198,7 +195,7 @@ class TRIVET_EXPORT ParticipantMachine {
     // which the machine has no record.
     std::string work;
   };
-  // A call of Resource::Audit to make; see audit.h. The machine emits this
+  // An audit of the resource to make; see audit.h. The machine emits this
   // effect only if RoleIdentity::has_markers is true.
   struct Audit {
     PeerId coordinator{};
@@ -206,10 +203,10 @@ class TRIVET_EXPORT ParticipantMachine {
   };
   // What the driver must do after a step.
   struct TRIVET_EXPORT Effects : TxnEffects {
-    std::vector<Prepare> prepares;   // See Resource::Prepare.
-    std::vector<Apply> applies;      // See Resource::Apply.
-    bool list_prepared = false;      // See Resource::ListPrepared.
-    std::vector<Audit> audits = {};  // See Resource::Audit.
+    std::vector<Prepare> prepares;  // See Resource::Prepare.
+    std::vector<Apply> applies;     // See Resource::Apply.
+    bool list_prepared = false;     // See Resource::ListPrepared.
+    std::vector<Audit> audits = {};
     // The branches that were aborted while the resource was still preparing
     // them. Call Resource::InterruptAbortedBranch for each. These calls are
     // only hints, so a driver may skip them.
@@ -280,7 +277,7 @@ class TRIVET_EXPORT ParticipantMachine {
   // The error is kDeadlineExceeded if the coordinator does not answer.
   std::vector<Audited> FailedAudits() const;
   // Returns whether the machine is waiting for the result of a log write, of
-  // Resource::ListPrepared or of Resource::Audit.
+  // Resource::ListPrepared or of an audit.
   bool awaits_host() const;
 
   // Returns the number of unfinished branches: those that have not reached the

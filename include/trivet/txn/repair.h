@@ -60,14 +60,6 @@ struct StoppedRole {
   // one. If the role normally uses a lease's fencing token as its epoch, pass a
   // new token for each call.
   Epoch epoch = 0;
-
-  // Set this function only if you have implemented Resource::Audit yourself.
-  // When an audit finds a difference, the resource stores it as a *finding*.
-  // The function returns a description of the stored findings, or "" if there
-  // are none. If `accept` is true, the function must also delete the findings,
-  // and adjust the resource's markers and counts of commits so that later
-  // audits pass.
-  std::function<absl::StatusOr<std::string>(bool accept)> review_findings = {};
 };
 
 // How a repair waits for the callbacks of a log or resource.

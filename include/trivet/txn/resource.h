@@ -6,9 +6,9 @@
 // examples/03_transfer_money.
 //
 // You must implement ListPrepared, Prepare and Apply. Also implement
-// PrepareOnce, or every request with a key is refused, which includes all
-// requests of an ElectedCoordinator. Implement Fence if the participant has
-// standbys. The other methods are optional.
+// PrepareOnce, or every Commit fails with kUnimplemented, and only TryCommit
+// works. Implement Fence if the participant has standbys. The other methods are
+// optional.
 //
 //   participant                     resource
 //        | -- Prepare(id, work) ------> |   reserve, persist, sync
@@ -20,7 +20,6 @@
 #ifndef TRIVET_TXN_RESOURCE_H_
 #define TRIVET_TXN_RESOURCE_H_
 
-#include <memory>
 #include <optional>
 #include <string>
 #include <utility>
@@ -31,14 +30,14 @@
 #include "absl/status/statusor.h"
 #include "trivet/config.h"
 #include "trivet/host/log_store.h"
-#include "trivet/txn/audit.h"
 #include "trivet/txn/transaction.h"
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 
 namespace internal {
-class ResourceData;
+class Markers;
+struct ResourceAccess;
 }  // namespace internal
 
 // The Participant calls these methods from any thread, with none of its mutexes
@@ -56,24 +55,23 @@ class ResourceData;
 // destroyed. Every `done` must be called or destroyed by the time that both the
 // resource and its executor are destroyed.
 //
-// Identify, Fence and FenceWithMarkers may block, but must not wait for the
-// host's event loop, because Participant::Open calls them and may itself run on
-// the loop's thread.
+// Identify and Fence may block, but must not wait for the host's event loop,
+// because Participant::Open calls them and may itself run on the loop's thread.
 //
 // The arguments have these limits:
 //   id           552 bytes as text; see TxnId
 //   coordinator  TxnId::kCoordinatorBytesMax (512)
 //   participant  Envelope::kNameBytesMax (512)
 //   epoch        kLogEpochMax (2^63 - 1)
-//   key          RunOptions::kKeyBytesMax (256), of any byte values
+//   key          CommitOptions::kKeyBytesMax (256), of any byte values
 //   work         ParticipantOptions::max_work_bytes, 1 MiB by default
 // Store each argument whole, because two ids or keys may differ only in their
 // last byte. If your store cannot hold a value, never truncate it. Instead,
 // vote no on such an id, and fail the Fence of such a name or epoch.
 //
 // To wrap a Resource, derive from ResourceWrapper, which forwards every method.
-// A wrapper that derives directly from Resource must forward every method
-// itself, because a default would replace the wrapped resource's version.
+// A wrapper that derives directly from Resource hides the records with which
+// trivet's own resources detect a lost commit.
 class TRIVET_EXPORT Resource {
  public:
   virtual ~Resource() = default;
@@ -94,16 +92,16 @@ class TRIVET_EXPORT Resource {
   // Prepare may be called again for the same id, and must then reuse or replace
   // the prepared state.
   //
-  // To reject the work, as for insufficient funds, vote kNo and set
-  // Vote::is_refusal. After any other kNo, the work may be tried again under a
-  // new id, until the caller's timeout. After a refusal, a kNo with a
-  // Vote::obstacle, or kReadOnly, nothing may be prepared, then or later.
+  // To reject the work, as for insufficient funds, vote Vote::Refusal. After
+  // any other no vote, the work may be tried again under a new id, until the
+  // caller's timeout. After any vote but Vote::Yes and Vote::Failure, nothing
+  // may be prepared for `id`, then or later.
   //
   // If you do not know whether the branch is prepared, as after a request that
-  // has timed out, vote kNo and set neither of those two fields. If the branch
-  // is prepared, or becomes prepared later, ListPrepared must list it, also
-  // after a restart. trivet then calls Apply with kAbort and an empty `work`.
-  // After a no vote, Apply is called only for an id that ListPrepared lists.
+  // has timed out, vote Vote::Failure. If the branch is prepared, or becomes
+  // prepared later, ListPrepared must list it, also after a restart. trivet
+  // then calls Apply with kAbort and an empty `work`. After a no vote, Apply is
+  // called only for an id that ListPrepared lists.
   //
   // trivet does not isolate branches from each other. Lock each row before
   // reading it, or reserve what the work needs, and keep these locks and
@@ -113,10 +111,10 @@ class TRIVET_EXPORT Resource {
   // some stores, such as RocksDB, recover prepared transactions without their
   // locks.
   //
-  // If another branch has locked a row, vote kNo with the obstacle
-  // Vote::kConflict, or wait for the row. A wait must not delay the Apply of
-  // the branch that has the lock. Limit the wait, because two transactions can
-  // wait for each other at different participants.
+  // If another branch has locked a row, vote Vote::Conflict, or wait for the
+  // row. A wait must not delay the Apply of the branch that has the lock. Limit
+  // the wait, because two transactions can wait for each other at different
+  // participants.
   virtual void Prepare(const TxnId& id, std::string work,
                        absl::AnyInvocable<void(Vote) &&> done) = 0;
 
@@ -129,39 +127,40 @@ class TRIVET_EXPORT Resource {
 
   // --- For requests with an idempotency key ----------------------------------
 
-  // Replaces Prepare for a transaction with an idempotency key
-  // (RunOptions::key). Store the key, the work and Vote::result atomically with
-  // the commit. Vote as follows, where "as a refusal" means with
-  // Vote::is_refusal set, and kOtherWork and kKeyInProgress are values for
-  // Vote::reason:
-  //   The key has committed with this work   kReadOnly, with the stored result
-  //   The key has committed with other work  kNo, as a refusal, with kOtherWork
-  //   Another id is prepared with the key    kNo, with kKeyInProgress
-  //   The key cannot be looked up            kNo, not as a refusal
-  //   Otherwise                              as Prepare, but never kReadOnly
-  // NOLINTBEGIN(performance-unnecessary-value-param): overrides keep them.
-  virtual void PrepareOnce(const TxnId& /*id*/, std::string /*key*/,
-                           std::string /*work*/,
-                           absl::AnyInvocable<void(Vote) &&> done) {
-    Vote vote(Vote::kNo, kNoPrepareOnce);
-    vote.is_refusal = true;
-    std::move(done)(std::move(vote));
-  }
-  // NOLINTEND(performance-unnecessary-value-param)
-  static constexpr char kNoPrepareOnce[] =
-      "the resource does not implement PrepareOnce, which a request key needs";
-  // If a vote has this text as its Vote::reason, the coordinator sets
-  // Outcome::key_has_committed.
-  static constexpr char kOtherWork[] = "the key was used for other work";
-  // The Vote::reason for a key that another prepared transaction is using. Such
-  // a no vote is not a refusal. The participant also does not take it as a sign
-  // that the resource is failing.
-  static constexpr char kKeyInProgress[] =
-      "another transaction with this key is in progress";
+  // The work of a request, with its idempotency key.
+  struct KeyedWork {
+    std::string key;
+    std::string work;
+    // Whether a refusal of this work must be stored. It is false while the data
+    // may still lack an earlier commit, which could make the work acceptable.
+    bool stores_refusal = true;
+  };
+
+  // Replaces Prepare for a transaction with an idempotency key. Store the key,
+  // the work and Vote::result atomically with the commit. Look the key up
+  // before you run the work, and vote as follows:
+  //   It has committed with this work    ReadOnly, with the stored result
+  //   It was refused with this work      RepeatedRefusal, as it was stored
+  //   It was used with other work        OtherWork
+  //   Another id is prepared with it     KeyInProgress
+  //   It cannot be looked up             Failure
+  //   Otherwise                          as Prepare, but never ReadOnly
+  //
+  // A refusal must be final, because a delayed copy of the request could
+  // otherwise commit after the caller has tried again with a new key. So if you
+  // refuse the work and `stores_refusal` is true, store the key, the work and
+  // the refusal durably, and then vote Vote::StoredRefusal. That write must be
+  // atomic with the look-up, and must respect Fence. If the write fails, vote
+  // Vote::Failure. A plain Vote::Refusal fails the request with kUnimplemented.
+  // If `stores_refusal` is false, store nothing, and vote Vote::Refusal.
+  //
+  // Keep a refusal for as long as the key of a commit.
+  virtual void PrepareOnce(const TxnId& id, KeyedWork request,
+                           absl::AnyInvocable<void(Vote) &&> done);
 
   // Returns the Vote::result that PrepareOnce has stored with the idempotency
-  // key `key`, or nullopt if the key has not committed. Fails with kUnavailable
-  // while a branch with the key is prepared.
+  // key `key`, or nullopt if the key has not committed, as after a refusal.
+  // Fails with kUnavailable while a branch with the key is prepared.
   // NOLINTBEGIN(performance-unnecessary-value-param): overrides keep them.
   virtual void FindKey(
       std::string /*key*/,
@@ -207,7 +206,12 @@ class TRIVET_EXPORT Resource {
   // --- Optional: to detect lost data -----------------------------------------
 
   // The result of Identify.
-  struct Identity {
+  class Identity {
+   public:
+    Identity() = default;
+    Identity(std::string own_id, Epoch last_epoch = 0, std::string where = {})
+        : id(std::move(own_id)), epoch(last_epoch), place(std::move(where)) {}
+
     // 1 to 256 random bytes, which the resource has stored when it created the
     // data.
     std::string id;
@@ -218,12 +222,11 @@ class TRIVET_EXPORT Resource {
     // the data has the same `id`, so ElectedParticipant uses the location to
     // recognize a copy, and refuses to run on it. The value must be the same in
     // the participant and all its standbys, and must differ for a copy.
-    std::string place = {};
+    std::string place;
 
-    // Whether the resource implements FenceWithMarkers. If this is true but
-    // FenceWithMarkers returns kUnimplemented, the participant warns that a
-    // wrapper does not forward that method.
-    bool has_markers = false;
+   private:
+    friend struct internal::ResourceAccess;
+    bool has_markers_ = false;
   };
 
   // Identify returns the identity of the data, so that Participant::Open can
@@ -242,44 +245,6 @@ class TRIVET_EXPORT Resource {
       const std::string& /*participant*/) {
     return absl::UnimplementedError("the resource does not implement Identify");
   }
-
-  // FenceWithMarkers and Audit let a participant notice a lost commit.
-  // PostgresResource and SqliteResource implement them, by the rules under
-  // "Markers and audits" in src/txn/DESIGN.md.
-  //
-  // FenceWithMarkers does all that Fence does, and turns markers on. If it
-  // returns kUnimplemented, Participant::Open calls Fence instead.
-  //
-  // From this call on, each branch must commit a marker with its id together
-  // with its changes. Apply must then be able to commit a prepared branch even
-  // if `work` is empty. Apply must fail with kDataLoss if it is asked to commit
-  // an id that has neither a prepared branch nor a marker.
-  //
-  // If the participant's previous process wrote no markers, Audit must skip the
-  // earlier branches, because their commits would seem lost. `waivers`
-  // identifies the earlier branches: for each id in `waivers`, skip all
-  // branches that have the same coordinator and a lower transaction number.
-  //
-  // FenceWithMarkers fails with kDataLoss if Audit has found a lost commit, and
-  // no operator has accepted that loss yet (see AcceptLoss in repair.h).
-  virtual absl::Status FenceWithMarkers(const std::string& /*participant*/,
-                                        Epoch /*epoch*/,
-                                        const std::vector<TxnId>& /*waivers*/) {
-    return absl::UnimplementedError("the resource has no markers");
-  }
-
-  // Compares the markers with the coordinator's count of commits (see audit.h),
-  // and durably stores any difference that it finds. Calls for one coordinator
-  // never overlap. Like ListPrepared, this method fails with kAborted after
-  // another process has called Fence with a larger epoch.
-  // NOLINTBEGIN(performance-unnecessary-value-param): overrides keep them.
-  virtual void Audit(
-      const std::string& /*coordinator*/, AuditRequest /*request*/,
-      absl::AnyInvocable<void(absl::StatusOr<AuditResult>) &&> done) {
-    std::move(done)(absl::UnimplementedError(
-        "a wrapper that forwards FenceWithMarkers must forward Audit too"));
-  }
-  // NOLINTEND(performance-unnecessary-value-param)
 
   // --- Optional: warnings and hints ------------------------------------------
 
@@ -315,22 +280,14 @@ class TRIVET_EXPORT Resource {
     return absl::OkStatus();
   }
 
-  // --- Only for trivet's own resources ---------------------------------------
-
-  using RepairAccess = std::shared_ptr<internal::ResourceData>;
-
-  // Gives the functions of repair.h access to the markers of a resource that
-  // trivet supplies. Do not implement this method in your own resource. The
-  // method may block.
-  virtual absl::StatusOr<RepairAccess> OpenForRepair(
-      const std::string& /*participant*/) {
-    return absl::UnimplementedError(
-        "the resource does not implement OpenForRepair");
-  }
+ private:
+  friend class ResourceWrapper;
+  friend struct internal::ResourceAccess;
+  virtual internal::Markers* markers() { return nullptr; }
 };
 
-// Returns the RunOptions::trace of `id`, while this thread is inside the call
-// of Resource::Prepare or PrepareOnce for that id. Otherwise returns "".
+// Returns the CommitOptions::trace of `id`, while this thread is inside the
+// call of Resource::Prepare or PrepareOnce for that id. Otherwise returns "".
 TRIVET_EXPORT std::string TraceOfBranch(const TxnId& id);
 
 TRIVET_NAMESPACE_END

@@ -6,10 +6,7 @@
 // release adds.
 //
 // A participant calls PrepareOnce instead of Prepare for a transaction that has
-// a RunOptions::key. To see every transaction, override both of these methods.
-// Likewise, a participant calls FenceWithMarkers instead of Fence if the target
-// implements FenceWithMarkers. So if you override Fence, override
-// FenceWithMarkers too.
+// an idempotency key. To see every transaction, override both of these methods.
 //
 // Thread safety: the same as the target's.
 
@@ -26,7 +23,6 @@
 #include "absl/status/statusor.h"
 #include "trivet/config.h"
 #include "trivet/host/log_store.h"
-#include "trivet/txn/audit.h"
 #include "trivet/txn/resource.h"
 #include "trivet/txn/transaction.h"
 
@@ -54,9 +50,9 @@ class TRIVET_EXPORT ResourceWrapper : public Resource {
   absl::Status Fence(const std::string& participant, Epoch epoch) override {
     return target_->Fence(participant, epoch);
   }
-  void PrepareOnce(const TxnId& id, std::string key, std::string work,
+  void PrepareOnce(const TxnId& id, KeyedWork request,
                    absl::AnyInvocable<void(Vote) &&> done) override {
-    target_->PrepareOnce(id, std::move(key), std::move(work), std::move(done));
+    target_->PrepareOnce(id, std::move(request), std::move(done));
   }
   absl::StatusOr<Identity> Identify(const std::string& participant) override {
     return target_->Identify(participant);
@@ -73,19 +69,6 @@ class TRIVET_EXPORT ResourceWrapper : public Resource {
           done) override {
     target_->FindKey(std::move(key), std::move(done));
   }
-  absl::Status FenceWithMarkers(const std::string& participant, Epoch epoch,
-                                const std::vector<TxnId>& waivers) override {
-    return target_->FenceWithMarkers(participant, epoch, waivers);
-  }
-  void Audit(
-      const std::string& coordinator, AuditRequest request,
-      absl::AnyInvocable<void(absl::StatusOr<AuditResult>) &&> done) override {
-    target_->Audit(coordinator, std::move(request), std::move(done));
-  }
-  absl::StatusOr<RepairAccess> OpenForRepair(
-      const std::string& participant) override {
-    return target_->OpenForRepair(participant);
-  }
   void InterruptAbortedBranch(const TxnId& id) override {
     target_->InterruptAbortedBranch(id);
   }
@@ -94,6 +77,8 @@ class TRIVET_EXPORT ResourceWrapper : public Resource {
   Resource* target() const { return target_; }
 
  private:
+  internal::Markers* markers() override { return target_->markers(); }
+
   Resource* target_;
 };
 

@@ -3,8 +3,8 @@
 // The value types that the coordinators and participants of two-phase commits
 // share. src/manual/concepts/two-phase-commit.md explains the terms.
 //
-//   TxnId id = outcome.id;                 // "bank-1#9f3c/3.17"
-//   if (outcome.decision == Decision::kCommit) Ship(id.ToString());
+//   const CommitResult result = bank.Commit(key, branches, timeout);
+//   if (result.ok()) Ship(key);
 //
 // Thread safety: all types are plain values, and so thread-compatible.
 
@@ -20,6 +20,7 @@
 #include <utility>
 #include <vector>
 
+#include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
@@ -86,8 +87,8 @@ struct TRIVET_EXPORT TxnId {
 // transactions, one for each try.
 struct TxnContext {
   TxnId id;           // Each try of a request has a new id.
-  std::string key;    // RunOptions::key, or empty.
-  std::string trace;  // RunOptions::trace, or empty.
+  std::string key;    // The idempotency key, or empty.
+  std::string trace;  // CommitOptions::trace, or empty.
 };
 
 // One participant's part of a transaction. `work` is its payload, which trivet
@@ -99,34 +100,55 @@ struct Branch {
   std::string work;
 };
 
-// The timeout, the idempotency key, the trace and the line of one transaction.
-struct RunOptions {
-  // Overrides CoordinatorOptions::prepare_timeout for this transaction.
-  std::optional<absl::Duration> prepare_timeout = std::nullopt;
+// The result of Commit and CommitAsync, on every class that has them. It holds
+// each branch's Vote::result, in the order of the branches.
+//
+// These calls take an *idempotency key*, which makes a request safe to repeat.
+// A request takes effect at most once for its key, and a repeat gets the first
+// results. Repeat a key only with the same branches, and only while the
+// resources remember the key.
+//
+//   OK                   The request has committed.
+//   kFailedPrecondition  The request was refused; see RefusalOf. No call with
+//                        this key and these branches can commit until the key
+//                        expires, so a new attempt needs a new key.
+//   kAlreadyExists       The key was used for other branches, and may have
+//                        committed. Find out before you take a new key.
+//   kInvalidArgument, kNotFound, kPermissionDenied, kUnauthenticated,
+//   kUnimplemented       The call or the set-up is wrong. Correct it, and keep
+//                        the key.
+//   Any other error      The request may have committed. Repeat it with the
+//                        same key. Pause first after kResourceExhausted. After
+//                        kCancelled, kUnavailable or kDataLoss, repeat it on
+//                        another node, because this object may fail it again
+//                        inside the call.
+using CommitResult = absl::StatusOr<std::vector<std::string>>;
+using CommitDone = absl::AnyInvocable<void(CommitResult) &&>;
 
-  // The size limit of `key` and of `line`.
+// If `error` reports a refusal, returns the code and the message with which the
+// resource or your handler has refused the work. Otherwise returns OK.
+TRIVET_EXPORT absl::Status RefusalOf(const absl::Status& error);
+
+// Returns the id of the transaction whose refusal, rollback or unknown outcome
+// `error` reports. Returns nullopt for any other error.
+TRIVET_EXPORT std::optional<TxnId> TxnIdOf(const absl::Status& error);
+
+// The options of one call of Commit or CommitAsync.
+struct CommitOptions {
+  // The size limit of an idempotency key and of `line`.
   static constexpr size_t kKeyBytesMax = 256;
-
-  // The idempotency key, which makes a retry safe after any crash. Of all
-  // transactions with one key, at most one takes effect. Every other
-  // transaction with that key changes nothing. It either aborts, or reports a
-  // commit with the results of the transaction that took effect.
-  //
-  // Repeat a key only with the same branches, and only while the resources
-  // remember the key. Every resource must implement Resource::PrepareOnce.
-  // Empty means no key.
-  std::string key = {};
-
-  // If true, the transaction runs no work. It only looks up `key` with each
-  // participant's Resource::FindKey. If all participants have the key, the
-  // Outcome is a commit with the stored results. If any participant lacks the
-  // key, the Outcome is an abort with `is_refusal` set and the reason
-  // kKeyNotFound.
-  bool is_look_up = false;
-  static constexpr char kKeyNotFound[] = "the key has not committed";
-
   // The size limit of `trace`.
   static constexpr size_t kTraceBytesMax = 1024;
+
+  // Names a queue for requests that compete for a hot row, such as "item 42".
+  // One coordinator runs two requests of a line at a time, in order of arrival.
+  // Later requests may overtake a slow or failing one. A waiting request holds
+  // no connection or lock, and fails with kResourceExhausted if too little of
+  // its timeout is left.
+  //
+  // Empty means no line. It is neither stored nor compared. TryCommit ignores
+  // it.
+  std::string line = {};
 
   // Any text that helps to follow the request, such as a W3C traceparent. The
   // trace is passed on to TxnObserver, SqlSession::context and TraceOfBranch.
@@ -134,150 +156,122 @@ struct RunOptions {
   // same key and a different trace.
   std::string trace = {};
 
-  // Names a queue for requests that compete for a hot row, such as "item 42".
-  // The RunOnce methods of one coordinator run two requests of a line at a
-  // time, in order of arrival. Later requests may overtake a slow or failing
-  // one. A waiting request holds no connection or lock, and fails with
-  // kResourceExhausted if too little of its timeout is left.
+  // Overrides CoordinatorOptions::prepare_timeout for each try of this request.
+  std::optional<absl::Duration> prepare_timeout = std::nullopt;
+
+  // If true, a commit is reported once every participant has applied it, so
+  // that a read of a participant's database sees the change. If a participant
+  // fails meanwhile, the wait ends after 2.5 s, at the call's timeout, or when
+  // the coordinator stops. The result is then OK too.
   //
-  // Up to kKeyBytesMax bytes; empty means no line. It is neither stored nor
-  // compared. A single Run ignores it.
-  std::string line = {};
+  // If false, a commit is reported as soon as it is decided, which saves a
+  // round trip and a sync. A Cluster and a Host ignore this option, because
+  // their reads always see every reported commit.
+  bool await_apply = true;
 };
 
-// A resource's answer to Resource::Prepare.
-struct Vote {
-  enum Kind {
-    kYes,       // Prepared: will commit or abort on demand, even after a crash.
-    kNo,        // Will not commit. The transaction aborts.
-    kReadOnly,  // Changed nothing and does not need the decision.
+// A resource's answer to Resource::Prepare or PrepareOnce. Make one with the
+// static functions below.
+struct TRIVET_EXPORT Vote {
+  // The work is prepared: the resource will commit or abort it on demand, even
+  // after a crash. `result` becomes this branch's entry of the CommitResult. If
+  // the work and the result together exceed ParticipantOptions::max_work_bytes,
+  // the transaction aborts.
+  static Vote Yes(std::string result = {});
+
+  // The work has changed nothing, so the resource does not need the decision.
+  static Vote ReadOnly(std::string result = {});
+
+  // A *refusal*: the work itself is rejected, as for insufficient funds, so a
+  // retry would not help. The caller gets `reason` and `code` from RefusalOf.
+  // kOk counts as kFailedPrecondition.
+  static Vote Refusal(
+      std::string reason,
+      absl::StatusCode code = absl::StatusCode::kFailedPrecondition);
+
+  // Another branch has locked a row. The request is retried soon.
+  static Vote Conflict(std::string reason);
+
+  // A program outside of the service has locked a row. The request is retried
+  // after a pause.
+  static Vote HeldRow(std::string reason);
+
+  // Too many branches are waiting for the resource. The request is retried, and
+  // the coordinator sends fewer requests at a time.
+  static Vote Overload(std::string reason);
+
+  // The resource has failed, and the branch may or may not be prepared. The
+  // request is retried.
+  static Vote Failure(std::string reason);
+
+  // For PrepareOnce: a refusal that the resource has just stored with the key.
+  static Vote StoredRefusal(
+      std::string reason,
+      absl::StatusCode code = absl::StatusCode::kFailedPrecondition);
+
+  // For PrepareOnce: a refusal that was already stored with the key.
+  static Vote RepeatedRefusal(
+      std::string reason,
+      absl::StatusCode code = absl::StatusCode::kFailedPrecondition);
+
+  // For PrepareOnce: the key has committed or was refused with other work.
+  static Vote OtherWork();
+
+  // For PrepareOnce: another transaction is prepared with the key.
+  static Vote KeyInProgress();
+
+  enum Kind { kYes, kNo, kReadOnly };
+
+  // What stands in the way of a kNo vote that is not a refusal. The coordinator
+  // uses it to decide when to retry the request.
+  enum Obstacle {
+    kNoObstacle,
+    kOverload,
+    kHeldRow,
+    // The coordinator receives kNoObstacle in place of this value.
+    kConflict,
+    // The participant's own vote. The resource has refused the work, but it
+    // still lacks the changes of an earlier commit, for which Resource::Apply
+    // keeps failing. Those changes might make the work acceptable.
+    kFailingCommit,
   };
+
+  // The causes of a kNo vote that the protocol tells apart.
+  enum Cause {
+    kNoCause,
+    // The coordinator receives kNoCause in place of this value.
+    kStoredRefusal,
+    kRepeatedRefusal,
+    kOtherWork,
+    kKeyInProgress,
+    // The remaining values are causes of the participant's own votes.
+    kKeyNotFound,      // A look-up has not found the key.
+    kNoPrepareOnce,    // The resource does not support keys.
+    kUnstoredRefusal,  // The resource has not stored a refusal.
+    kTooLarge,         // The work or its result exceeds a limit.
+    kPastThisId,       // The transaction's id has been used before.
+  };
+
   // The size limits of `reason`, which is truncated if it is longer. The limit
-  // is kRefusalBytesMax for a refusal (see `is_refusal`), and kReasonBytesMax
-  // for any other vote. If a refusal's reason was truncated, it ends with a
-  // note that says so.
+  // is kRefusalBytesMax for a refusal, and kReasonBytesMax for any other vote.
+  // If a refusal's reason was truncated, it ends with a note that says so.
   static constexpr size_t kReasonBytesMax = 256;
   static constexpr size_t kRefusalBytesMax = 16384;
 
   Kind kind = kNo;
-  std::string reason;  // Explains a kNo; becomes Outcome::reason.
-
-  // The result of the work, for a kYes or kReadOnly vote. It becomes an entry
-  // of Outcome::results. If the work and the result together exceed
-  // ParticipantOptions::max_work_bytes, the transaction aborts.
-  std::string result;
-
-  // Set this on a kNo vote to make it a *refusal*: the work itself was
-  // rejected, so a retry would not help.
+  std::string reason;  // Explains a kNo vote.
+  std::string result;  // Of a kYes or kReadOnly vote.
+  // Whether a kNo vote ends the request, which is otherwise retried.
   bool is_refusal = false;
-
-  // The cause of a kNo vote that is not a refusal. A coordinator's RunOnce
-  // methods retry a request automatically, and use the cause to decide when to
-  // retry.
-  enum Obstacle {
-    kNoObstacle,
-    // Too many branches are waiting for the resource. The coordinator should
-    // send fewer at a time.
-    kOverload,
-    // A program outside of the service has locked a row. The coordinator should
-    // pause before it retries.
-    kHeldRow,
-    // Another branch has locked a row or the idempotency key. The participant
-    // does not take such a vote as a sign that the resource is failing. It
-    // sends the vote to the coordinator with kNoObstacle, so RunOnce retries
-    // soon.
-    kConflict,
-    // Only the participant sets this value, never the resource. The resource
-    // has refused the work, but it still lacks the changes of an earlier
-    // commit, for which Resource::Apply keeps failing. Those changes might make
-    // the work acceptable, so the participant sends a no vote that is not a
-    // refusal.
-    kFailingCommit,
-  };
   Obstacle obstacle = kNoObstacle;
-
-  // For a refusal, the code that Outcome::RefusalStatus returns. kOk is treated
-  // as kFailedPrecondition.
   absl::StatusCode refusal_code = absl::StatusCode::kFailedPrecondition;
+  Cause cause = kNoCause;
 
   Vote() = default;
   Vote(Kind k, std::string why = {}) : kind(k), reason(std::move(why)) {}
 };
 
 enum class Decision { kCommit, kAbort };
-
-// The temporary problem that has aborted a transaction. After such a problem,
-// the transaction may succeed if it is run again from its start.
-enum class RetryCause {
-  // The transaction did not abort, or none of the causes below is known to
-  // apply.
-  kNone,
-  kSerializationFailure,
-  kDeadlock,
-  kLockTimeout,
-  // A database was unreachable or too slow. Wait before you retry.
-  kUnavailable,
-};
-
-// The result of a transaction. It commits only if every participant voted yes
-// or read-only. If you get an Outcome, check it: the call's OK status does not
-// mean a commit.
-struct TRIVET_EXPORT Outcome {
-  // Returns OK only for a commit. Otherwise the error's message has the reason,
-  // and its code says what to do:
-  //   kFailedPrecondition  The work was refused, and a retry would not help.
-  //   kAlreadyExists       An earlier transaction with other branches has
-  //                        committed under the same idempotency key.
-  //   kAborted             The transaction was rolled back. Run it again from
-  //                        its start.
-  //   kUnknown             The transaction may have committed. Call
-  //                        Coordinator::OutcomeOf(id), or repeat the
-  //                        transaction with the same idempotency key.
-  absl::Status ToStatus() const;
-
-  // After a refusal, returns the error with which the resource rejected the
-  // work: `refusal_code`, with `reason` as the message. Unlike ToStatus, this
-  // method changes neither the code nor the message. After any other outcome,
-  // returns OK.
-  absl::Status RefusalStatus() const;
-
-  TxnId id;
-  // The decision. It is nullopt if the log failed while writing the decision.
-  // In that case, reopen the coordinator and call OutcomeOf(id).
-  std::optional<Decision> decision;
-  // Why the transaction did not commit. The text comes from a participant's no
-  // vote, or from the coordinator.
-  std::string reason;
-  // Whether a retry may help after an abort. Only DatabaseTransaction, which
-  // commits across databases without a Coordinator, sets this field. A
-  // Coordinator leaves it at kNone.
-  RetryCause retry_cause = RetryCause::kNone;
-
-  // After a Coordinator's commit: each branch's Vote::result, in the order of
-  // the branches. The coordinator does not log the results. To get them again
-  // after a crash, set RunOptions::key, and repeat the transaction with the
-  // same key.
-  std::vector<std::string> results = {};
-  // True if the transaction has aborted because of a refusal; see
-  // Vote::is_refusal. In a DatabaseTransaction, a violated constraint is a
-  // refusal.
-  bool is_refusal = false;
-  // The participant whose no vote gave `reason`, if there is one.
-  std::string no_voter = {};
-  // Whether an earlier transaction with the same idempotency key has committed,
-  // so that this transaction changed nothing. If this Outcome is a commit, the
-  // earlier transaction had the same branches. If this Outcome is a refusal,
-  // the earlier transaction had other work or other participants. The earlier
-  // transaction can be a try of the same call, whose result was lost in a
-  // failover.
-  bool key_has_committed = false;
-  // The Vote::obstacle of the no vote from `no_voter`.
-  Vote::Obstacle obstacle = Vote::kNoObstacle;
-  // The Vote::refusal_code of the no vote from `no_voter`.
-  absl::StatusCode refusal_code = absl::StatusCode::kFailedPrecondition;
-  // After a timeout: the participants whose votes were missing.
-  std::vector<std::string> silent = {};
-};
 
 TRIVET_NAMESPACE_END
 }  // namespace trivet

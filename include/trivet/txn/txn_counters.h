@@ -56,7 +56,7 @@ struct TxnCounters {
   uint64_t aborts = 0;
   uint64_t unknown_outcomes = 0;
 
-  // The calls of RunOnce, by their ending.
+  // The calls of Commit and CommitAsync, by their ending.
   uint64_t requests_committed = 0;
   uint64_t requests_refused = 0;     // By a participant, or as invalid.
   uint64_t requests_overloaded = 0;  // Rejected with kResourceExhausted.

@@ -55,7 +55,7 @@ struct RoleIdentity {
   Epoch epoch = 0;
   // For a participant: whether Resource::Fence returned OK.
   bool has_fence = false;
-  // For a participant: whether Resource::FenceWithMarkers returned OK.
+  // For a participant: whether the resource keeps markers; see audit.h.
   bool has_markers = false;
 };
 
@@ -112,6 +112,9 @@ struct LogWrite {
   uint64_t ticket = 0;
   Durability durability = Durability::kForced;
   TxnRecord record;
+  // Whether a caller waits for this write, although records of its type can
+  // otherwise wait for a later sync (see LogStore::AppendWithNextSync).
+  bool is_awaited = false;
 };
 
 // A message to send.
@@ -135,6 +138,10 @@ struct TRIVET_EXPORT TxnEffects {
   // effects. The machine writes and sends nothing more. To recover, claim the
   // log again and build a new machine.
   std::optional<absl::Status> stopped;
+
+  // If the machine has stopped because it found lost data: the part of the
+  // message of `stopped` that describes the loss, without the advice.
+  std::string loss;
 
   void Clear();  // Keeps the vectors' capacity.
 };

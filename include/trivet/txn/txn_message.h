@@ -85,14 +85,16 @@ struct PrepareRequest {
   TxnKey txn;
   TxnNumber horizon;
   std::string work;
-  // `key` and `is_look_up` are as in RunOptions.
-  std::string key = {};
+  std::string key = {};  // The idempotency key, or empty.
+  // If true, the participant runs no work, and only looks up `key` with
+  // Resource::FindKey. It votes read-only with the stored result, or no with
+  // the cause Vote::kKeyNotFound.
   bool is_look_up = false;
   // The commits that this participant has not acknowledged, oldest first. The
   // list is filled only if `key` is set. The participant applies those commits
   // before it runs `work`, so that `work` sees their changes.
   std::vector<TxnNumber> after = {};
-  std::string trace = {};  // See RunOptions.
+  std::string trace = {};  // See CommitOptions.
 };
 
 // Answers a PrepareRequest. Only a participant's first vote counts.
@@ -106,6 +108,8 @@ struct VoteReply {
 struct DecisionNotice {
   TxnKey txn;
   Decision decision = Decision::kAbort;
+  // Whether a caller waits for the ack of this commit.
+  bool is_awaited = false;
 };
 
 // Confirms that the participant has applied a commit, and has recorded that

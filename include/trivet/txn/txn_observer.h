@@ -20,8 +20,8 @@
 //
 // Each OnBegin is followed by an OnEnd, at the latest when the coordinator or
 // participant is destroyed. Any of the calls between these two may be missing.
-// Two kinds of transaction are not reported: those with RunOptions::is_look_up,
-// and those that a role has recovered from its log.
+// Two kinds of transaction are not reported: look-ups of a key, and those that
+// a role has recovered from its log.
 
 #ifndef TRIVET_TXN_TXN_OBSERVER_H_
 #define TRIVET_TXN_TXN_OBSERVER_H_
@@ -58,9 +58,10 @@ class TRIVET_EXPORT TxnObserver {
   virtual void OnVote(const ObservedTxn& /*txn*/,
                       std::string_view /*participant*/, const Vote& /*vote*/) {}
 
-  // The role has made or learned the decision. `decision` and `reason` are as
-  // in Outcome. A participant calls this method only if it has voted yes, and
-  // it never learns the reason for an abort.
+  // The role has made or learned the decision. `decision` is nullopt if the log
+  // failed while writing it, and `reason` says why the transaction did not
+  // commit. A participant calls this method only if it has voted yes, and it
+  // never learns the reason for an abort.
   virtual void OnDecision(const ObservedTxn& /*txn*/,
                           std::optional<Decision> /*decision*/,
                           std::string_view /*reason*/) {}

@@ -31,6 +31,7 @@
 #include "src/internal/random.h"
 #include "src/internal/status.h"
 #include "src/io/poll_loop.h"
+#include "src/txn/outcome.h"
 #include "trivet/adapters/databases/database.h"
 #include "trivet/adapters/mysql/mysql_database.h"
 #include "trivet/host/monotonic_time.h"

@@ -27,6 +27,7 @@
 #include "src/adapters/mysql/mysql_tables.h"
 #include "src/adapters/mysql/mysql_target.h"
 #include "src/databases/retry_cause.h"
+#include "src/txn/outcome.h"
 #include "trivet/adapters/databases/database.h"
 #include "trivet/txn/transaction.h"
 

@@ -14,6 +14,7 @@
 #include "src/adapters/mysql/mysql_query.h"
 #include "src/databases/retry_cause.h"
 #include "src/databases/statement_watch.h"
+#include "src/txn/outcome.h"
 #include "trivet/adapters/mysql/mysql_database.h"
 #include "trivet/txn/transaction.h"
 
@@ -25,9 +26,10 @@ absl::Status MysqlDatabase::StatusOfStatement(MYSQL* connection) {
   absl::Status status =
       StatusOfErrorNumber(number, internal::Mariadb().error(connection));
   if (status.ok()) return status;
-  const RetryCause conflict = internal::MysqlConflictOf(number, status);
+  const internal::RetryCause conflict =
+      internal::MysqlConflictOf(number, status);
   internal::StatementWatch::Note(
-      connection, conflict == RetryCause::kNone
+      connection, conflict == internal::RetryCause::kNone
                       ? status
                       : internal::WithRetryCause(status, conflict));
   return status;

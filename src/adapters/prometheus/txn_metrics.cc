@@ -118,8 +118,7 @@ class TxnScrape : public internal::Scrape {
           {"overloaded", counters.requests_overloaded},
           {"unanswered", counters.requests_unanswered},
           {"not_served", counters.requests_not_served}})
-      Sample("requests_total", "Calls of RunOnce.", count,
-             {{"ending", ending}});
+      Sample("requests_total", "Calls of Commit.", count, {{"ending", ending}});
     AddTraffic(counters);
   }
 

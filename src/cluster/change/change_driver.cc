@@ -32,6 +32,7 @@
 #include "src/internal/pump.h"
 #include "src/internal/quoted.h"
 #include "src/internal/random.h"
+#include "src/txn/outcome.h"
 #include "src/txn/requests/results.h"
 #include "trivet/cluster/cluster.h"
 #include "trivet/cluster/node_list.h"
@@ -106,7 +107,7 @@ void ChangeDriver::OnTable() {
   // then need not wait for the audit. Second, this audit stores the baseline
   // for later audits, and no audit can detect a restore from a backup that is
   // older than the baseline.
-  RunOptions look_up;
+  internal::RunOptions look_up;
   look_up.key = "audit";
   look_up.is_look_up = true;
   for (const auto& [node, weight] : view->members)
@@ -244,7 +245,7 @@ void ChangeDriver::Perform(Effects& effects) {
   if (effects.proposal.empty()) return;
   node_->TryOnce(
       std::move(effects.proposal), {},
-      [this](const absl::StatusOr<Outcome>& outcome) {
+      [this](const absl::StatusOr<internal::Outcome>& outcome) {
         const bool has_committed = outcome.ok() && outcome->ToStatus().ok();
         Enqueue(ChangeMachine::Decided{
             has_committed ? absl::OkStatus()

@@ -19,6 +19,8 @@
 #include "src/internal/mutex.h"
 #include "src/internal/quoted.h"
 #include "src/internal/random.h"
+#include "src/txn/outcome.h"
+#include "src/txn/vote_cause.h"
 #include "trivet/embed/host.h"
 #include "trivet/host/executor.h"
 #include "trivet/host/monotonic_time.h"
@@ -39,7 +41,8 @@ constexpr absl::Duration kWakeIntervalMin = absl::Milliseconds(10);
 // How long an attempt usually waits at most for another to fetch a ticket.
 constexpr absl::Duration kTicketWait = absl::Seconds(1);
 
-std::optional<Ticket> TicketIn(const absl::StatusOr<Outcome>& outcome) {
+std::optional<Ticket> TicketIn(
+    const absl::StatusOr<internal::Outcome>& outcome) {
   if (!outcome.ok() || outcome->decision != Decision::kCommit)
     return std::nullopt;
   ByGroup results =
@@ -50,9 +53,9 @@ std::optional<Ticket> TicketIn(const absl::StatusOr<Outcome>& outcome) {
 
 // Returns the attempt's outcome if the attempt has committed, or if the user's
 // handler has rejected it. Otherwise returns nullopt.
-std::optional<Outcome> FinalOutcomeIn(TryAnswer answer,
-                                      const std::string& owner) {
-  Outcome outcome;
+std::optional<internal::Outcome> FinalOutcomeIn(TryAnswer answer,
+                                                const std::string& owner) {
+  internal::Outcome outcome;
   if (answer.kind == TryAnswer::Kind::kCommitted) {
     outcome.decision = Decision::kCommit;
     outcome.results.push_back(std::move(answer.text));
@@ -60,6 +63,7 @@ std::optional<Outcome> FinalOutcomeIn(TryAnswer answer,
     outcome.decision = Decision::kAbort;
     outcome.is_refusal = true;
     outcome.reason = std::move(answer.text);
+    outcome.cause = internal::TakeCause(&outcome.reason);
     outcome.refusal_code = answer.refusal_code;
     outcome.no_voter = owner;
   } else {
@@ -89,8 +93,8 @@ Forwarder::Forwarder(HostNode* node, const HostOptions& options)
 
 // --- New attempts -----------------------------------------------------------
 
-void Forwarder::RunTry(std::vector<Branch> branches, RunOptions options,
-                       Coordinator::RunDone done) {
+void Forwarder::RunTry(std::vector<Branch> branches,
+                       internal::RunOptions options, internal::RunDone done) {
   if (node_->is_traced() || !IsForOneOtherNode(branches, options)) {
     return node_->RunTryHere(std::move(branches), std::move(options),
                              std::move(done));
@@ -154,7 +158,7 @@ void Forwarder::RouteWaiting() {
 // F1: only writes are forwarded. A read would gain nothing, because it already
 // takes only one round trip and no disk sync.
 bool Forwarder::IsForOneOtherNode(const std::vector<Branch>& branches,
-                                  const RunOptions& options) const {
+                                  const internal::RunOptions& options) const {
   return !options.is_look_up && branches.size() == 1 &&
          branches[0].participant != self_ &&
          static_cast<Verb>(branches[0].work[0]) == Verb::kRun;
@@ -183,7 +187,7 @@ void Forwarder::RunInTwoPhases(Try attempt, MonotonicTime now) {
   attempt.options.prepare_timeout = attempt.deadline - now;
   auto take_ticket = [this, began = now, owner = attempt.owner(),
                       done = std::move(attempt.done)](
-                         absl::StatusOr<Outcome> outcome) mutable {
+                         absl::StatusOr<internal::Outcome> outcome) mutable {
     const MonotonicTime end = node_->Now();
     const std::optional<Ticket> ticket = TicketIn(outcome);
     {
@@ -214,7 +218,7 @@ bool Forwarder::Receive(const Frame& frame) {
 
 void Forwarder::OnAnswer(TryAnswer answer, MonotonicTime now) {
   Tries::node_type taken;
-  std::optional<Outcome> outcome;
+  std::optional<internal::Outcome> outcome;
   {
     const internal::MutexLock lock(&mu_);
     const auto found = unanswered_.find(answer.serial);
@@ -240,7 +244,7 @@ void Forwarder::OnAnswer(TryAnswer answer, MonotonicTime now) {
 // Reports the attempt's outcome as unknown, because the owner may have
 // committed the attempt although no answer says so.
 void Forwarder::TimeOut(Try attempt) {
-  Outcome unknown;
+  internal::Outcome unknown;
   unknown.reason = NoAnswerFrom(attempt.owner());
   std::move(attempt.done)(std::move(unknown));
 }

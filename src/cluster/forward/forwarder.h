@@ -25,6 +25,7 @@
 #include "src/embed/host_node.h"
 #include "src/embed/network/frame.h"
 #include "src/internal/mutex.h"
+#include "src/txn/outcome.h"
 #include "trivet/config.h"
 #include "trivet/embed/host.h"
 #include "trivet/host/executor.h"
@@ -40,8 +41,8 @@ class Forwarder final : public HostNode::TryRunner {
  public:
   Forwarder(HostNode* node, const HostOptions& options);
 
-  void RunTry(std::vector<Branch> branches, RunOptions options,
-              Coordinator::RunDone done) override;
+  void RunTry(std::vector<Branch> branches, internal::RunOptions options,
+              internal::RunDone done) override;
   void Drain(Executor::Task done) override;
   std::string DescribeUnanswered() const override;
 
@@ -54,8 +55,8 @@ class Forwarder final : public HostNode::TryRunner {
     const std::string& owner() const { return branches.front().participant; }
 
     std::vector<Branch> branches;
-    RunOptions options;
-    Coordinator::RunDone done;
+    internal::RunOptions options;
+    internal::RunDone done;
     MonotonicTime began;
     MonotonicTime deadline;
     MonotonicTime resend_at = {};
@@ -66,7 +67,7 @@ class Forwarder final : public HostNode::TryRunner {
   using Tries = std::map<uint64_t, Try>;
 
   bool IsForOneOtherNode(const std::vector<Branch>& branches,
-                         const RunOptions& options) const;
+                         const internal::RunOptions& options) const;
   // Forwards `attempt`, or lets it wait for a ticket. If it must run in two
   // phases instead, returns it, and the caller must call RunInTwoPhases.
   std::optional<Try> Route(Try attempt, MonotonicTime now)

@@ -14,6 +14,8 @@
 #include "src/embed/journal/fields.h"
 #include "src/embed/network/frame.h"
 #include "src/internal/mutex.h"
+#include "src/txn/outcome.h"
+#include "src/txn/vote_cause.h"
 #include "trivet/txn/transaction.h"
 
 namespace trivet {
@@ -22,7 +24,7 @@ namespace embed::cluster {
 
 namespace {
 
-TryAnswer AnswerFor(absl::StatusOr<Outcome> outcome) {
+TryAnswer AnswerFor(absl::StatusOr<internal::Outcome> outcome) {
   TryAnswer answer;
   if (!outcome.ok()) return answer;
   if (outcome->decision == Decision::kCommit) {
@@ -30,7 +32,7 @@ TryAnswer AnswerFor(absl::StatusOr<Outcome> outcome) {
     answer.text = std::move(outcome->results.front());
   } else if (outcome->is_refusal) {
     answer.kind = TryAnswer::Kind::kRefused;
-    answer.text = std::move(outcome->reason);
+    answer.text = internal::ReasonWithCause(outcome->cause, outcome->reason);
   }
   answer.id = std::move(outcome->id);
   answer.key_has_committed = outcome->key_has_committed;
@@ -61,10 +63,10 @@ bool TryServer::Serve(const Frame& frame, std::string message) {
   }
   const absl::Duration time_left = keeper_->tickets().TimeLeft(*attempt);
   if (time_left <= absl::ZeroDuration()) {
-    Answer(id, attempt->key, Outcome());
+    Answer(id, attempt->key, internal::Outcome());
     return true;
   }
-  RunOptions options;
+  internal::RunOptions options;
   options.prepare_timeout = time_left;
   options.key = attempt->key;
   options.trace = std::move(attempt->trace);
@@ -72,15 +74,15 @@ bool TryServer::Serve(const Frame& frame, std::string message) {
   branches.push_back({frame.to, std::move(message)});
   node_->RunTryHere(
       std::move(branches), std::move(options),
-      [this, served = std::move(id),
-       key = std::move(attempt->key)](absl::StatusOr<Outcome> outcome) {
+      [this, served = std::move(id), key = std::move(attempt->key)](
+          absl::StatusOr<internal::Outcome> outcome) {
         Answer(served, key, std::move(outcome));
       });
   return true;
 }
 
 void TryServer::Answer(const TryId& id, const std::string& key,
-                       absl::StatusOr<Outcome> outcome) {
+                       absl::StatusOr<internal::Outcome> outcome) {
   TryAnswer answer = AnswerFor(std::move(outcome));
   Tickets& tickets = keeper_->tickets();
   // F3: no duplicate of the attempt may commit after this answer. A duplicate

@@ -21,6 +21,7 @@
 #include "src/embed/host_node.h"
 #include "src/embed/network/frame.h"
 #include "src/internal/mutex.h"
+#include "src/txn/outcome.h"
 #include "trivet/config.h"
 #include "trivet/txn/transaction.h"
 
@@ -44,7 +45,7 @@ class TryServer {
 
   bool Serve(const Frame& frame, std::string message);
   void Answer(const TryId& id, const std::string& key,
-              absl::StatusOr<Outcome> outcome);
+              absl::StatusOr<internal::Outcome> outcome);
 
   HostNode* const node_;
   Keeper* const keeper_;

@@ -22,11 +22,11 @@
 #include "src/embed/journal/fields.h"
 #include "src/embed/journal/layout.h"
 #include "src/embed/rows/request_keys.h"
+#include "src/embed/rows/row_rules.h"
 #include "src/embed/rows/row_session.h"
 #include "src/internal/quoted.h"
 #include "trivet/cluster/groups.h"
 #include "trivet/embed/rows.h"
-#include "trivet/txn/resource.h"
 #include "trivet/txn/transaction.h"
 
 namespace trivet {
@@ -100,7 +100,7 @@ absl::StatusOr<ByGroup> FindReceipts(RowSession& session, const TableView& view,
     }
   }
   if (is_same && results.size() == work.size()) return results;
-  return absl::AlreadyExistsError(Resource::kOtherWork);
+  return OtherWork();
 }
 
 }  // namespace
@@ -140,7 +140,7 @@ absl::StatusOr<ByGroup> RunParts(RowSession& session, const TableView& view,
       session.touched()[key] = Seal(Receipt{parts, results[group]}, key);
     } else if (HasWrite(session.touched())) {
       return absl::InvalidArgumentError(
-          "the work of ReadAsync writes a row; use RunOnceAsync");
+          "the work of ReadAsync writes a row; use CommitAsync");
     }
   }
   return results;

@@ -43,7 +43,6 @@
 #include "trivet/cluster/cluster.h"
 #include "trivet/embed/rows.h"
 #include "trivet/ring/placement.h"
-#include "trivet/txn/resource.h"
 #include "trivet/txn/transaction.h"
 
 namespace trivet {
@@ -298,8 +297,7 @@ Keeper::Result Keeper::VoteOn(const GroupOrder& order, size_t size,
                           : Seal(*results);
   size += bytes.size();
   if (size <= bytes_max_) return bytes;
-  if (order.verb == Verb::kRun && !HasWrite(rows))
-    return absl::AlreadyExistsError(Resource::kOtherWork);
+  if (order.verb == Verb::kRun && !HasWrite(rows)) return OtherWork();
   return absl::InvalidArgumentError(
       absl::StrCat("the work and its results have ", size,
                    " bytes; max_work_bytes is ", bytes_max_));

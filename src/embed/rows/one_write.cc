@@ -23,6 +23,7 @@
 #include "src/embed/rows/row_session.h"
 #include "src/internal/mutex.h"
 #include "src/internal/random.h"
+#include "src/txn/outcome.h"
 #include "src/txn/requests/request_endings.h"
 #include "src/txn/status/role_problems.h"
 #include "trivet/embed/host.h"
@@ -147,13 +148,13 @@ OneWrite::OneWrite(std::shared_ptr<Core> core, Executor* executor,
       running_max_(std::min(options.coordinator.max_in_flight,
                             options.participant.max_in_flight)) {}
 
-void OneWrite::RunTry(std::vector<Branch> branches, RunOptions options,
-                      Coordinator::RunDone done) {
+void OneWrite::RunTry(std::vector<Branch> branches,
+                      internal::RunOptions options, internal::RunDone done) {
   Call call = {std::move(branches), std::move(options), std::move(done)};
   if (!Admit(&call)) {
-    return coordinator_->RunAsync(std::move(call.branches),
-                                  std::move(call.options),
-                                  std::move(call.done));
+    return internal::RoleAccess::Try(*coordinator_, std::move(call.branches),
+                                     std::move(call.options),
+                                     std::move(call.done));
   }
   core_->journal().Post([this, request = std::make_unique<Request>(
                                    this, std::move(call))]() mutable {
@@ -180,13 +181,13 @@ void OneWrite::Finish(Call call, absl::StatusOr<std::string> result) {
   const MonotonicTime now = core_->Now();
   if (!result.ok() && now < call.end) {
     call.options.prepare_timeout = call.end - now;
-    return coordinator_->RunAsync(std::move(call.branches),
-                                  std::move(call.options),
-                                  std::move(call.done));
+    return internal::RoleAccess::Try(*coordinator_, std::move(call.branches),
+                                     std::move(call.options),
+                                     std::move(call.done));
   }
   internal::RoleAccess::EndingsOf(*coordinator_)
       ->Count(result.ok() ? &TxnCounters::commits : &TxnCounters::aborts, now);
-  Outcome outcome;
+  internal::Outcome outcome;
   outcome.id = std::move(call.id);
   outcome.decision = result.ok() ? Decision::kCommit : Decision::kAbort;
   if (result.ok()) {

@@ -23,6 +23,7 @@
 #include "absl/status/statusor.h"
 #include "src/embed/core.h"
 #include "src/internal/mutex.h"
+#include "src/txn/outcome.h"
 #include "trivet/config.h"
 #include "trivet/embed/host.h"
 #include "trivet/embed/rows.h"
@@ -45,10 +46,10 @@ class OneWrite : private CoreUser {
            const HostOptions& options);
   ~OneWrite() { Close(); }
 
-  // Like Coordinator::RunAsync, but commits in one write where possible.
+  // Like RoleAccess::Try, but commits in one write where possible.
   // REQUIRES: `options` has a valid key and a prepare_timeout.
-  void RunTry(std::vector<Branch> branches, RunOptions options,
-              Coordinator::RunDone done);
+  void RunTry(std::vector<Branch> branches, internal::RunOptions options,
+              internal::RunDone done);
 
   // Passes all new attempts to the coordinator. Runs `done` once each earlier
   // attempt has completed or has fallen back to the coordinator.
@@ -65,8 +66,8 @@ class OneWrite : private CoreUser {
   class Request;
   struct Call {
     std::vector<Branch> branches;
-    RunOptions options;
-    Coordinator::RunDone done;
+    internal::RunOptions options;
+    internal::RunDone done;
     MonotonicTime end = {};
     TxnId id = {};
     // True if an earlier attempt of the same request has already committed, so

@@ -18,6 +18,7 @@
 #include "src/embed/network/frame.h"
 #include "src/embed/rows/stored_markers.h"
 #include "src/internal/quoted.h"
+#include "src/txn/audit/markers.h"
 #include "src/txn/peer_table.h"
 #include "src/txn/repair/resource_data.h"
 #include "trivet/txn/resource.h"
@@ -42,13 +43,13 @@ class KeyValueData final : public internal::ResourceData {
   }
 
   absl::StatusOr<Resource::Identity> Identify() override {
-    return core_->journal().Call([&](Edit& edit)
-                                     -> absl::StatusOr<Resource::Identity> {
-      const TermEntry term =
-          edit.Read<TermEntry>(KeyOf(Table::kTerm, edit.IdOf(resource_)))
-              .value_or(TermEntry());
-      return Resource::Identity{term.id, term.epoch, "", /*has_markers=*/true};
-    });
+    return core_->journal().Call(
+        [&](Edit& edit) -> absl::StatusOr<Resource::Identity> {
+          const TermEntry term =
+              edit.Read<TermEntry>(KeyOf(Table::kTerm, edit.IdOf(resource_)))
+                  .value_or(TermEntry());
+          return Resource::Identity{term.id, term.epoch};
+        });
   }
 
   absl::StatusOr<std::vector<Branch>> ListPrepared() override {
@@ -104,7 +105,7 @@ class KeyValueData final : public internal::ResourceData {
 
 }  // namespace
 
-Resource::RepairAccess MakeRepairAccess(std::shared_ptr<Core> core,
+internal::RepairAccess MakeRepairAccess(std::shared_ptr<Core> core,
                                         std::string resource,
                                         std::string participant) {
   return std::make_shared<KeyValueData>(std::move(core), std::move(resource),

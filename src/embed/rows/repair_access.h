@@ -10,6 +10,7 @@
 #include <string>
 
 #include "src/embed/core.h"
+#include "src/txn/audit/markers.h"
 #include "trivet/config.h"
 #include "trivet/txn/resource.h"
 
@@ -17,7 +18,7 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace embed {
 
-Resource::RepairAccess MakeRepairAccess(std::shared_ptr<Core> core,
+internal::RepairAccess MakeRepairAccess(std::shared_ptr<Core> core,
                                         std::string resource,
                                         std::string participant);
 

@@ -34,6 +34,7 @@
 #include "src/internal/mutex.h"
 #include "src/internal/quoted.h"
 #include "src/internal/random.h"
+#include "src/txn/audit/markers.h"
 #include "src/txn/audit/tally.h"
 #include "src/txn/peer_table.h"
 #include "trivet/embed/rows.h"
@@ -63,10 +64,12 @@ constexpr int kSweepBatch = 256;
 
 absl::Status CheckRequestKey(const std::string& key) {
   return internal::CheckSize("the request key", key, 0,
-                             RunOptions::kKeyBytesMax);
+                             CommitOptions::kKeyBytesMax);
 }
 
-class RowResource final : public Resource, private CoreUser {
+class RowResource final : public Resource,
+                          private internal::Markers,
+                          private CoreUser {
  public:
   RowResource(std::shared_ptr<Core> core, std::string name, RowWork work,
               bool is_hosted)
@@ -80,7 +83,8 @@ class RowResource final : public Resource, private CoreUser {
       const std::string& /*participant*/) override {
     Identity identity;
     absl::Status status = ChangeTerm([&](Edit&, Term& term) {
-      identity = {term.stored.id, term.stored.epoch, "", /*has_markers=*/true};
+      identity = {term.stored.id, term.stored.epoch};
+      internal::ResourceAccess::AnnounceMarkers(&identity);
       return CheckNoDatabase(term);
     });
     if (!status.ok()) return status;
@@ -88,12 +92,8 @@ class RowResource final : public Resource, private CoreUser {
   }
 
   absl::Status Fence(const std::string& /*participant*/, Epoch epoch) override {
-    return BeginTerm(epoch, nullptr);
-  }
-
-  absl::Status FenceWithMarkers(const std::string& /*participant*/, Epoch epoch,
-                                const std::vector<TxnId>& waivers) override {
-    return BeginTerm(epoch, &waivers);
+    const std::optional<std::vector<TxnId>> waivers = TakeWaivers(epoch);
+    return BeginTerm(epoch, waivers ? &*waivers : nullptr);
   }
 
   // The adapter ResourceDatabase calls this method instead of Fence, so that
@@ -116,9 +116,10 @@ class RowResource final : public Resource, private CoreUser {
 
   void Prepare(const TxnId& id, std::string work,
                ResourceDone<Vote> done) override {
-    PrepareOnce(id, "", std::move(work), std::move(done));
+    PrepareOnce(id, {"", std::move(work), /*stores_refusal=*/false},
+                std::move(done));
   }
-  void PrepareOnce(const TxnId& id, std::string key, std::string work,
+  void PrepareOnce(const TxnId& id, KeyedWork request,
                    ResourceDone<Vote> done) override;
 
   // Under overload, the queues would otherwise fill with branches that cannot
@@ -196,7 +197,7 @@ class RowResource final : public Resource, private CoreUser {
         std::move(done));
   }
 
-  absl::StatusOr<RepairAccess> OpenForRepair(
+  absl::StatusOr<internal::RepairAccess> OpenForRepair(
       const std::string& participant) override {
     return MakeRepairAccess(core_, name_, participant);
   }
@@ -213,6 +214,8 @@ class RowResource final : public Resource, private CoreUser {
     NameId resource;
     TermEntry stored;
   };
+
+  internal::Markers* markers() override { return this; }
 
   bool HasAborted(const TxnId& id) const {
     const internal::MutexLock lock(&mu_);
@@ -305,7 +308,7 @@ class RowResource final : public Resource, private CoreUser {
   }
 
   // Fences the resource at `epoch`. For `waivers`, see
-  // Resource::FenceWithMarkers. If `waivers` is null, the resource keeps no
+  // Markers::ExpectFence. If `waivers` is null, the resource keeps no
   // commit markers.
   absl::Status BeginTerm(Epoch epoch, const std::vector<TxnId>* waivers) {
     absl::Status fenced = ChangeTerm([&](Edit& edit, Term& term) {
@@ -412,8 +415,7 @@ class RowResource::Preparation final : public RowRequest {
 
   void GiveUp(absl::Status why) override {
     Edit edit = core_.journal().Begin();
-    Answer(edit,
-           internal::VoteAgainst(Vote::kConflict, std::string(why.message())));
+    Answer(edit, Vote::Conflict(std::string(why.message())));
   }
 
  private:
@@ -427,12 +429,11 @@ class RowResource::Preparation final : public RowRequest {
     status.Update(CheckRequestKey(context_.key));
     if (!status.ok()) return internal::VoteNo(status);
     if (const BranchEntry* same = core_.branches().Find(term.resource, id))
-      return internal::VoteWith(Vote::kYes, same->result);
-    if (resource_.HasAborted(id))
-      return internal::VoteAgainst(Vote::kConflict, kAbortedMeanwhile);
+      return Vote::Yes(same->result);
+    if (resource_.HasAborted(id)) return Vote::Conflict(kAbortedMeanwhile);
     if (KeepsKey()) {
       if (core_.branches().HasKey(term.resource, context_.key))
-        return internal::VoteAgainst(Vote::kConflict, kKeyInProgress);
+        return Vote::KeyInProgress();
       if (auto first = RequestKeys(&edit, term.resource).Find(context_.key))
         return internal::VoteRepeated(first->work == work_,
                                       std::move(first->result));
@@ -467,23 +468,23 @@ class RowResource::Preparation final : public RowRequest {
     }
     session.LogException();
     if (IsPostponed(result.status())) {
-      return internal::VoteAgainst(Vote::kConflict,
-                                   std::string(result.status().message()));
+      return Vote::Conflict(std::string(result.status().message()));
     }
     if (!result.ok()) {
-      Vote no = internal::VoteNo(result.status());
+      Vote no = IsOtherWork(result.status())
+                    ? Vote::OtherWork()
+                    : internal::VoteNo(result.status());
       if (no.is_refusal && edit.ok() && core_.rules() != nullptr)
         core_.rules()->OnRefusal(context_.key, result.status(), &edit);
       return no;
     }
-    if (rows.empty() && !KeepsKey())
-      return internal::VoteWith(Vote::kReadOnly, *std::move(result));
+    if (rows.empty() && !KeepsKey()) return Vote::ReadOnly(*std::move(result));
     core_.branches().Add(term.resource,
                          {context_.id, KeepsKey() ? context_.key : "",
                           std::move(work_), *result, std::move(rows)},
                          rank, &edit);
     if (edit.ok()) added_to_ = term.resource;
-    return internal::VoteWith(Vote::kYes, *std::move(result));
+    return Vote::Yes(*std::move(result));
   }
 
   void Answer(Edit& edit, Vote vote) {
@@ -518,13 +519,13 @@ class RowResource::Preparation final : public RowRequest {
   std::optional<NameId> added_to_;
 };
 
-void RowResource::PrepareOnce(const TxnId& id, std::string key,
-                              std::string work, ResourceDone<Vote> done) {
+void RowResource::PrepareOnce(const TxnId& id, KeyedWork keyed,
+                              ResourceDone<Vote> done) {
   if (is_closing_) return std::move(done)(internal::VoteRetry(Closing()));
   core_->journal().Post(
       [this, request = std::make_unique<Preparation>(
-                 this, TxnContext{id, std::move(key), TraceOfBranch(id)},
-                 std::move(work), std::move(done))]() mutable {
+                 this, TxnContext{id, std::move(keyed.key), TraceOfBranch(id)},
+                 std::move(keyed.work), std::move(done))]() mutable {
         core_->locks().Submit(std::move(request));
       });
 }

@@ -16,6 +16,7 @@
 #include "src/embed/journal/edit.h"
 #include "src/embed/journal/layout.h"
 #include "trivet/config.h"
+#include "trivet/txn/transaction.h"
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
@@ -59,6 +60,19 @@ inline absl::Status Postponed(const std::string& why) {
 }
 inline bool IsPostponed(const absl::Status& error) {
   return error.GetPayload(kPostponedPayload).has_value();
+}
+
+inline constexpr char kOtherWorkPayload[] = "trivet/other_work";
+
+// Returns the error for a request whose key was used for other work. The
+// resource then votes Vote::OtherWork.
+inline absl::Status OtherWork() {
+  absl::Status error = absl::AlreadyExistsError(Vote::OtherWork().reason);
+  error.SetPayload(kOtherWorkPayload, absl::Cord());
+  return error;
+}
+inline bool IsOtherWork(const absl::Status& error) {
+  return error.GetPayload(kOtherWorkPayload).has_value();
 }
 
 }  // namespace embed

@@ -165,9 +165,9 @@ absl::StatusOr<RoleStore> FindRoleStore(const ElectedOptions& options) {
 
 absl::StatusOr<std::unique_ptr<ElectedCoordinator>> ElectedCoordinator::Start(
     RoleNetwork network, std::string name, ElectedOptions elected,
-    CoordinatorOptions options, std::function<void(const TxnId&)> on_untold) {
+    CoordinatorOptions options) {
   return StartWith(internal::FindRoleStore, std::move(network), std::move(name),
-                   std::move(elected), options, std::move(on_untold));
+                   std::move(elected), std::move(options));
 }
 
 absl::StatusOr<std::unique_ptr<ElectedParticipant>> ElectedParticipant::Start(

@@ -6,7 +6,6 @@
 
 #include "trivet/adapters/elected/elected.h"
 
-#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -40,6 +39,7 @@
 #include "src/internal/wait.h"
 #include "src/txn/calls/call_desk.h"
 #include "src/txn/calls/call_format.h"
+#include "src/txn/outcome.h"
 #include "src/txn/participant/participant_opening.h"
 #include "src/txn/requests/request_endings.h"
 #include "src/txn/requests/requests.h"
@@ -195,7 +195,7 @@ class ElectedRole::Impl : public internal::ForkGuard {
     });
   }
 
-  // Creates `requests_`, which runs a coordinator's RunOnce and LookUp calls.
+  // Creates `requests_`, which runs a coordinator's Commit and LookUp calls.
   // Call this method only for a coordinator, and before Start.
   void TakeRequests(const CoordinatorOptions& options);
   internal::Requests& requests() { return *requests_; }
@@ -210,11 +210,12 @@ class ElectedRole::Impl : public internal::ForkGuard {
   void ServeCall(const std::string& caller, std::string_view call,
                  RoleNetwork::CallDone done);
 
-  absl::StatusOr<Outcome> Request(const RunOptions& options,
-                                  const std::vector<Branch>& branches,
-                                  absl::Duration timeout) {
-    return Guarded(
-        [&] { return requests_->Await(options, branches, timeout); });
+  absl::StatusOr<internal::Outcome> Request(const internal::RunOptions& options,
+                                            std::vector<Branch> branches,
+                                            absl::Duration timeout) {
+    return Guarded([&] {
+      return requests_->Await(options, std::move(branches), timeout);
+    });
   }
 
   // Stops the role. On a thread of the executor, this method gives up after
@@ -397,17 +398,15 @@ RoleStatus ElectedRole::Status() const {
 absl::StatusOr<std::unique_ptr<ElectedCoordinator>>
 ElectedCoordinator::StartOnOwnLog(RoleNetwork network, std::string name,
                                   ElectedOptions elected,
-                                  CoordinatorOptions options,
-                                  std::function<void(const TxnId&)> on_untold) {
+                                  CoordinatorOptions options) {
   return StartWith(FindNoStore, std::move(network), std::move(name),
-                   std::move(elected), options, std::move(on_untold));
+                   std::move(elected), std::move(options));
 }
 
 absl::StatusOr<std::unique_ptr<ElectedCoordinator>>
 ElectedCoordinator::StartWith(StoreFinder find, RoleNetwork network,
                               std::string name, ElectedOptions elected,
-                              CoordinatorOptions options,
-                              std::function<void(const TxnId&)> on_untold) {
+                              CoordinatorOptions options) {
   absl::Status status = options.Validate();
   if (options.epoch.has_value()) {
     status.Update(absl::InvalidArgumentError(
@@ -422,78 +421,51 @@ ElectedCoordinator::StartWith(StoreFinder find, RoleNetwork network,
   Impl* const impl = created->get();
   options.event_log = impl->election().events().log_for_terms();
   impl->TakeRequests(options);
-  status = impl->Start<Coordinator>(
-      nullptr, [impl, options, tell = std::move(on_untold)](LogStore* log) {
-        const RoleNetwork& net = impl->network();
-        auto role = Coordinator::Open(net.executor, net.transport, log,
-                                      impl->name(), options);
-        for (const TxnId& id :
-             role.ok() ? (*role)->Untold() : std::vector<TxnId>()) {
-          if (tell != nullptr) tell(id);
-          (*role)->Forget(id);
-        }
-        if (role.ok()) impl->OpenDesk(**role);
-        return role;
-      });
+  status = impl->Start<Coordinator>(nullptr, [impl, options](LogStore* log) {
+    const RoleNetwork& net = impl->network();
+    auto role = Coordinator::Open(net.executor, net.transport, log,
+                                  impl->name(), options);
+    if (role.ok()) impl->OpenDesk(**role);
+    return role;
+  });
   if (!status.ok()) return status;
   impl->RouteCalls();
   return std::unique_ptr<ElectedCoordinator>(
       new ElectedCoordinator(*std::move(created)));
 }
 
-absl::StatusOr<Outcome> ElectedCoordinator::RunOnce(
-    const std::string& key, const std::vector<Branch>& branches,
-    absl::Duration timeout) {
-  return impl_->Request({std::nullopt, key}, branches, timeout);
+CommitResult ElectedCoordinator::Commit(std::string key,
+                                        std::vector<Branch> branches,
+                                        absl::Duration timeout,
+                                        CommitOptions options) {
+  return internal::ResultsOf(impl_->Request(
+      internal::RunOptions::ForCommit(std::move(key), std::move(options)),
+      std::move(branches), timeout));
+}
+
+void ElectedCoordinator::CommitAsync(std::string key,
+                                     std::vector<Branch> branches,
+                                     absl::Duration timeout, CommitDone done,
+                                     CommitOptions options) {
+  impl_->requests().Run(
+      internal::RunOptions::ForCommit(std::move(key), std::move(options)),
+      std::move(branches), timeout, internal::PassResultsTo(std::move(done)));
 }
 
 absl::StatusOr<std::optional<std::string>> ElectedCoordinator::LookUp(
     const std::string& key, const std::string& participant,
     absl::Duration timeout) {
   return internal::LookUpResultOf(impl_->Request(
-      {std::nullopt, key, /*is_look_up=*/true}, {{participant, ""}}, timeout));
-}
-
-absl::StatusOr<std::vector<std::string>> ElectedCoordinator::RunOnceOrError(
-    const std::string& key, const std::vector<Branch>& branches,
-    absl::Duration timeout) {
-  return internal::ResultsOf(RunOnce(key, branches, timeout));
-}
-
-absl::StatusOr<Outcome> ElectedCoordinator::RunOnceWith(
-    const RunOptions& options, const std::vector<Branch>& branches,
-    absl::Duration timeout) {
-  return impl_->Request(options, branches, timeout);
-}
-
-absl::StatusOr<std::vector<std::string>> ElectedCoordinator::RunOnceWithOrError(
-    const RunOptions& options, const std::vector<Branch>& branches,
-    absl::Duration timeout) {
-  return internal::ResultsOf(RunOnceWith(options, branches, timeout));
-}
-
-void ElectedCoordinator::RunOnceAsync(RunOptions options,
-                                      std::vector<Branch> branches,
-                                      absl::Duration timeout,
-                                      Coordinator::RunDone done) {
-  impl_->requests().Run(std::move(options), std::move(branches), timeout,
-                        std::move(done));
-}
-
-void ElectedCoordinator::RunOnceOrErrorAsync(RunOptions options,
-                                             std::vector<Branch> branches,
-                                             absl::Duration timeout,
-                                             Coordinator::ResultsDone done) {
-  RunOnceAsync(std::move(options), std::move(branches), timeout,
-               internal::PassResultsTo(std::move(done)));
+      internal::RunOptions::ForLookUp(key), {{participant, ""}}, timeout));
 }
 
 void ElectedCoordinator::LookUpAsync(const std::string& key,
                                      const std::string& participant,
                                      absl::Duration timeout, LookUpDone done) {
-  RunOnceAsync(
-      {std::nullopt, key, /*is_look_up=*/true}, {{participant, ""}}, timeout,
-      [reply = std::move(done)](absl::StatusOr<Outcome> outcome) mutable {
+  impl_->requests().Run(
+      internal::RunOptions::ForLookUp(key), {{participant, ""}}, timeout,
+      [reply =
+           std::move(done)](absl::StatusOr<internal::Outcome> outcome) mutable {
         std::move(reply)(internal::LookUpResultOf(std::move(outcome)));
       });
 }

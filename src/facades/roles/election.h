@@ -64,7 +64,7 @@ class Election {
         event_log_(event_log),
         events_(std::make_shared<RoleEvents>(event_log, executor, name_)) {}
 
-  // `requests` runs a coordinator's RunOnce and LookUp calls. This method makes
+  // `requests` runs a coordinator's Commit and LookUp calls. This method makes
   // the election tell `requests` when a term begins or ends, and when the
   // election is over. Call Inform before Start.
   void Inform(Requests* requests);

@@ -167,7 +167,7 @@ Reply BatchBuilder::RunWork(const Request& request, Edit& edit) {
   }
   if (request.verb == Request::Verb::kRead && !rows.writes.empty())
     return {0, Code::kFailedPrecondition,
-            "the work of ReadAsync writes a row; use RunOnceAsync"};
+            "the work of ReadAsync writes a row; use CommitAsync"};
   size_t bytes = 0;
   for (const auto& write : rows.writes) {
     const KeyValueStore::Value& value = write.second;

@@ -69,7 +69,7 @@ absl::Status CheckHasNoRows(const GroupRule& rule, Edit& edit) {
     status = absl::FailedPreconditionError(
         absl::StrCat("the store has the row ", internal::Quoted(key),
                      "; give ReplicatedRows an empty store, and copy your rows "
-                     "with RunOnceAsync"));
+                     "with CommitAsync"));
     return false;
   };
   const std::string own(KeyValueStore::kReservedPrefix);

@@ -20,6 +20,7 @@
 #include "absl/status/statusor.h"
 #include "src/internal/random.h"
 #include "src/testing/conformance/trial.h"
+#include "src/txn/audit/markers.h"
 #include "trivet/config.h"
 #include "trivet/host/log_store.h"
 #include "trivet/testing/conformance/resource_suite.h"
@@ -34,8 +35,9 @@ namespace internal {
 using Ids = std::vector<TxnId>;
 
 inline constexpr char kNoFence[] = "the resource does not implement Fence";
-inline constexpr char kNoMarkers[] =
-    "the resource does not implement FenceWithMarkers";
+inline constexpr char kNoPrepareOnce[] =
+    "the resource does not implement PrepareOnce, which a request key needs";
+inline constexpr char kNoMarkers[] = "the resource keeps no markers";
 
 template <typename T>
 using Pending = std::shared_ptr<TrialCall<T>>;
@@ -51,10 +53,10 @@ struct Part {
 // After the trial has failed, no method calls or restarts the resource.
 class ResourceClient {
  public:
-  enum Markers { kWithoutMarkers, kWithMarkers };
+  enum Mode { kWithoutMarkers, kWithMarkers };
 
   explicit ResourceClient(testing::ResourceSubject* subject,
-                          Markers markers = kWithoutMarkers)
+                          Mode markers = kWithoutMarkers)
       : subject_(subject), markers_(markers), trial_(subject->pace()) {
     FenceNextEpoch();
   }
@@ -84,10 +86,10 @@ class ResourceClient {
 
   absl::Status TryFence(Epoch epoch) {
     if (!trial_.ok()) return absl::CancelledError("the promise is broken");
-    absl::Status status =
-        markers_ == kWithMarkers
-            ? resource()->FenceWithMarkers(participant_, epoch, {})
-            : resource()->Fence(participant_, epoch);
+    absl::Status status = markers_ == kWithMarkers
+                              ? ResourceAccess::FenceWithMarkers(
+                                    resource(), participant_, epoch, {})
+                              : resource()->Fence(participant_, epoch);
     if (!absl::IsUnimplemented(status)) trial_.record()->Note("Fence", status);
     return status;
   }
@@ -148,7 +150,7 @@ class ResourceClient {
     if (part.key.empty()) {
       resource()->Prepare(part.id, part.work, done);
     } else {
-      resource()->PrepareOnce(part.id, part.key, part.work, done);
+      resource()->PrepareOnce(part.id, {part.key, part.work}, done);
     }
     return call;
   }
@@ -259,7 +261,8 @@ class ResourceClient {
     Retry([&] {
       const auto call =
           std::make_shared<TrialCall<absl::StatusOr<AuditResult>>>();
-      resource()->Audit(coordinator, request, trial_.CallbackOf(call, "Audit"));
+      ResourceAccess::MarkersOf(resource())
+          ->Audit(coordinator, request, trial_.CallbackOf(call, "Audit"));
       result = Wait(call);
       return result.ok() || absl::IsUnimplemented(result.status());
     });
@@ -335,7 +338,7 @@ class ResourceClient {
   TxnId NewId() { return {coordinator_, {1, ++last_}}; }
 
   testing::ResourceSubject* const subject_;
-  const Markers markers_;
+  const Mode markers_;
   // Unique, because earlier or concurrent test runs may use the same server.
   const std::string coordinator_ = "coordinator#" + UniqueId();
   const std::string participant_ = "participant-" + UniqueId();

@@ -15,7 +15,6 @@
 #include "src/internal/random.h"
 #include "src/testing/conformance/resource_client.h"
 #include "src/testing/conformance/trial.h"
-#include "src/txn/vote_cause.h"
 #include "trivet/testing/conformance/promise.h"
 #include "trivet/testing/conformance/resource_suite.h"
 #include "trivet/txn/resource.h"
@@ -40,8 +39,8 @@ class FailedWriteTrial {
     // Prepare reaches the store.
     Part part = NewPart(has_key);
     const Vote vote = client_.Request(&part);
-    if (VoteCauseOf(vote.reason) == VoteCause::kNoPrepareOnce)
-      return Finding::NotChecked(Resource::kNoPrepareOnce);
+    if (vote.cause == Vote::kNoPrepareOnce)
+      return Finding::NotChecked(kNoPrepareOnce);
     trial().Expect(vote.kind == Vote::kYes, "new work got no yes vote");
     client_.Apply(part, Decision::kAbort);
 

@@ -10,7 +10,6 @@
 #include "src/internal/random.h"
 #include "src/testing/conformance/resource_client.h"
 #include "src/testing/conformance/trial.h"
-#include "src/txn/vote_cause.h"
 #include "trivet/testing/conformance/promise.h"
 #include "trivet/testing/conformance/resource_suite.h"
 #include "trivet/txn/resource.h"
@@ -34,10 +33,9 @@ struct Request {
 std::optional<Request> PrepareNewKey(ResourceClient& client) {
   Part part = client.NewPart();
   part.key = std::string("\0\xff'", 3) + UniqueId();
-  part.key.resize(RunOptions::kKeyBytesMax, 'k');
+  part.key.resize(CommitOptions::kKeyBytesMax, 'k');
   Vote vote = client.Request(&part);
-  if (internal::VoteCauseOf(vote.reason) == internal::VoteCause::kNoPrepareOnce)
-    return std::nullopt;
+  if (vote.cause == Vote::kNoPrepareOnce) return std::nullopt;
   client.trial().Expect(vote.kind == Vote::kYes,
                         "PrepareOnce did not vote yes on a new key");
   return Request{std::move(part), std::move(vote.result)};
@@ -60,9 +58,8 @@ void ExpectWait(ResourceClient& client, const Part& prepared) {
       !vote.is_refusal,
       "a key that is prepared got a refusal, although it may commit");
   client.trial().Advise(
-      VoteCauseOf(vote.reason) == VoteCause::kKeyIsBusy ||
-          vote.obstacle != Vote::kNoObstacle,
-      "give Resource::kKeyInProgress as the reason if the key is prepared; "
+      vote.cause == Vote::kKeyInProgress || vote.obstacle != Vote::kNoObstacle,
+      "vote Vote::KeyInProgress if the key is prepared; "
       "otherwise the participant counts the vote as a failure of the resource");
 }
 
@@ -71,7 +68,7 @@ void ExpectWait(ResourceClient& client, const Part& prepared) {
 Finding ARepeatedKeyGetsItsResult(ResourceSubject& subject) {
   ResourceClient client(&subject);
   const std::optional<Request> request = PrepareNewKey(client);
-  if (!request) return Finding::NotChecked(Resource::kNoPrepareOnce);
+  if (!request) return Finding::NotChecked(kNoPrepareOnce);
   client.Apply(request->part, Decision::kCommit);
   Part other = client.NewPart();
   other.key = request->part.key;
@@ -87,7 +84,7 @@ Finding ARepeatedKeyGetsItsResult(ResourceSubject& subject) {
 Finding APreparedKeyMustWait(ResourceSubject& subject) {
   ResourceClient client(&subject);
   std::optional<Request> request = PrepareNewKey(client);
-  if (!request) return Finding::NotChecked(Resource::kNoPrepareOnce);
+  if (!request) return Finding::NotChecked(kNoPrepareOnce);
   ExpectWait(client, request->part);
   const Part aborted = request->part;
   client.Apply({aborted.id, ""}, Decision::kAbort);
@@ -102,7 +99,7 @@ Finding APreparedKeyMustWait(ResourceSubject& subject) {
 Finding AKeyIsForOneWork(ResourceSubject& subject) {
   ResourceClient client(&subject);
   const std::optional<Request> request = PrepareNewKey(client);
-  if (!request) return Finding::NotChecked(Resource::kNoPrepareOnce);
+  if (!request) return Finding::NotChecked(kNoPrepareOnce);
   client.Apply(request->part, Decision::kCommit);
   Part other = client.NewPart();
   if (other.work == request->part.work) {
@@ -114,9 +111,8 @@ Finding AKeyIsForOneWork(ResourceSubject& subject) {
   client.trial().Expect(vote.kind == Vote::kNo && vote.is_refusal,
                         "a committed key with other work was not refused");
   client.trial().Advise(
-      VoteCauseOf(vote.reason) == VoteCauseOf(Resource::kOtherWork),
-      "give Resource::kOtherWork as the reason, which sets "
-      "Outcome::key_has_committed");
+      vote.cause == Vote::kOtherWork,
+      "vote Vote::OtherWork, which the caller gets as kAlreadyExists");
   client.ExpectDone(1, "a key was used for other work");
   return client.trial().Result();
 }
@@ -124,7 +120,7 @@ Finding AKeyIsForOneWork(ResourceSubject& subject) {
 Finding AKeyOutlivesARestart(ResourceSubject& subject) {
   ResourceClient client(&subject);
   const std::optional<Request> request = PrepareNewKey(client);
-  if (!request) return Finding::NotChecked(Resource::kNoPrepareOnce);
+  if (!request) return Finding::NotChecked(kNoPrepareOnce);
   if (!client.Restart()) return NeedsHook("Restart()");
   client.ExpectPrepared({request->part});
   ExpectWait(client, request->part);
@@ -143,7 +139,7 @@ Finding AKeyOutlivesARestart(ResourceSubject& subject) {
 Finding AKeyOutlivesAPowerCut(ResourceSubject& subject) {
   ResourceClient client(&subject);
   const std::optional<Request> request = PrepareNewKey(client);
-  if (!request) return Finding::NotChecked(Resource::kNoPrepareOnce);
+  if (!request) return Finding::NotChecked(kNoPrepareOnce);
   if (!client.CutPower()) return NeedsPowerCut();
   client.Commit({request->part});
   client.CutPower();
@@ -161,7 +157,7 @@ Finding FindKeyShowsOnlyCommits(ResourceSubject& subject) {
                "FindKey did not report nullopt for an unused key");
   for (const Decision decision : {Decision::kAbort, Decision::kCommit}) {
     const std::optional<Request> request = PrepareNewKey(client);
-    if (!request) return Finding::NotChecked(Resource::kNoPrepareOnce);
+    if (!request) return Finding::NotChecked(kNoPrepareOnce);
     trial.Expect(
         !client.TryFindKey(request->part.key).ok(),
         "FindKey must fail with kUnavailable while the key is prepared");
@@ -184,7 +180,7 @@ Finding AFenceCoversKeys(ResourceSubject& subject) {
   Resource* const standby = subject.standby_resource();
   if (standby == nullptr) return NeedsHook("standby_resource()");
   const std::optional<Request> request = PrepareNewKey(client);
-  if (!request) return Finding::NotChecked(Resource::kNoPrepareOnce);
+  if (!request) return Finding::NotChecked(kNoPrepareOnce);
   client.Use(standby);
   client.FenceNextEpoch();
   client.Apply(request->part, Decision::kCommit);

@@ -179,7 +179,7 @@ Finding TheLargestWorkIsKept(ResourceSubject& subject) {
   if (part.work.empty()) return NeedsHook("NewWorkOfTheLargestSize()");
   part.key = UniqueId();
   Vote vote = client.Request(&part);
-  const bool has_keys = vote.reason != Resource::kNoPrepareOnce;
+  const bool has_keys = vote.cause != Vote::kNoPrepareOnce;
   if (!has_keys) {
     part.key.clear();
     vote = client.Request(&part);
@@ -210,7 +210,7 @@ Finding ResourceCallsDoNotWait(ResourceSubject& subject) {
       hold.Call("Prepare",
                 [&] { resource.Prepare(plain.id, plain.work, hold.Done()); });
       hold.Call("PrepareOnce", [&] {
-        resource.PrepareOnce(keyed.id, UniqueId(), keyed.work, hold.Done());
+        resource.PrepareOnce(keyed.id, {UniqueId(), keyed.work}, hold.Done());
       });
       hold.Call("ListPrepared", [&] { resource.ListPrepared(hold.Done()); });
       hold.Call("FindKey", [&] { resource.FindKey(UniqueId(), hold.Done()); });

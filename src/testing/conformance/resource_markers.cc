@@ -6,6 +6,7 @@
 
 #include "absl/status/status.h"
 #include "src/testing/conformance/resource_client.h"
+#include "src/txn/audit/markers.h"
 #include "trivet/testing/conformance/promise.h"
 #include "trivet/testing/conformance/resource_suite.h"
 #include "trivet/txn/audit.h"
@@ -27,12 +28,9 @@ Finding AnIdentityAnnouncesMarkers(ResourceSubject& subject) {
   if (!client.trial().ok()) return client.trial().Result();
   if (!identity.ok())
     return Finding::NotChecked(std::string(identity.status().message()));
-  client.trial().Expect(client.has_fence() || !identity->has_markers,
-                        "Identity::has_markers is set, but FenceWithMarkers is "
-                        "unimplemented; derive a wrapper from ResourceWrapper");
-  client.trial().Advise(!client.has_fence() || identity->has_markers,
-                        "set Identity::has_markers, so that a participant "
-                        "notices a wrapper that hides the markers");
+  client.trial().Expect(
+      client.has_fence() || !ResourceAccess::AnnouncesMarkers(*identity),
+      "a wrapper hides the resource's markers; derive it from ResourceWrapper");
   return client.trial().Result();
 }
 

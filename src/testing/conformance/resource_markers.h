@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// ResourceSuite's promises about FenceWithMarkers and Audit.
+// ResourceSuite's promises about the markers of trivet's own resources.
 
 #ifndef TRIVET_SRC_TESTING_CONFORMANCE_RESOURCE_MARKERS_H_
 #define TRIVET_SRC_TESTING_CONFORMANCE_RESOURCE_MARKERS_H_

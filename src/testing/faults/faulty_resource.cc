@@ -2,6 +2,7 @@
 
 #include "trivet/testing/faulty_resource.h"
 
+#include <memory>
 #include <optional>
 #include <string>
 #include <utility>
@@ -13,8 +14,10 @@
 #include "absl/time/time.h"
 #include "src/internal/invariant.h"
 #include "src/testing/faults/own_faults.h"
+#include "src/txn/audit/markers.h"
 #include "src/txn/participant/branch_trace.h"
 #include "trivet/host/executor.h"
+#include "trivet/host/log_store.h"
 #include "trivet/testing/fault_options.h"
 #include "trivet/testing/sim_host.h"
 #include "trivet/txn/audit.h"
@@ -31,24 +34,14 @@ absl::Status Failed() {
   return absl::UnavailableError("the resource has failed");
 }
 
-void PrepareIn(Resource* resource, const TxnId& id, std::string key,
-               std::string work, absl::AnyInvocable<void(Vote) &&> done) {
-  if (key.empty())
-    return resource->Prepare(id, std::move(work), std::move(done));
-  resource->PrepareOnce(id, std::move(key), std::move(work), std::move(done));
+void PrepareIn(Resource* resource, const TxnId& id, Resource::KeyedWork request,
+               absl::AnyInvocable<void(Vote) &&> done) {
+  if (request.key.empty())
+    return resource->Prepare(id, std::move(request.work), std::move(done));
+  resource->PrepareOnce(id, std::move(request), std::move(done));
 }
 
 }  // namespace
-
-FaultyResource::FaultyResource(SimHost* host, std::string name,
-                               Resource* resource, double error)
-    : ResourceWrapper(resource),
-      host_(host),
-      executor_(host->executor()),
-      name_(std::move(name)),
-      error_(error) {
-  TRIVET_INVARIANT(error >= 0 && error <= 1, "FaultyResource: error in 0..1");
-}
 
 // Wraps `done` to run later in a separate task. The process may crash before
 // that task, when the resource has acted but the caller has no result yet.
@@ -66,6 +59,52 @@ absl::AnyInvocable<void(T) &&> FaultyResource::Delayed(
             });
       };
 }
+
+// Lets an audit fail like ListPrepared.
+class FaultyResource::FaultyMarkers final : public trivet::internal::Markers {
+ public:
+  FaultyMarkers(FaultyResource* owner, Markers* target)
+      : owner_(*owner), target_(*target) {}
+
+  void ExpectFence(Epoch epoch, std::vector<TxnId> waivers) override {
+    target_.ExpectFence(epoch, std::move(waivers));
+  }
+
+  void Audit(const std::string& coordinator, AuditRequest request,
+             AuditDone done) override {
+    if (!owner_.host_->PassCrashPoint()) return;
+    auto reply = owner_.Delayed(std::move(done));
+    if (owner_.host_->Strikes("resource audit error", owner_.error_,
+                              owner_.name_))
+      return std::move(reply)(Failed());
+    target_.Audit(coordinator, std::move(request), std::move(reply));
+  }
+
+  absl::StatusOr<trivet::internal::RepairAccess> OpenForRepair(
+      const std::string& participant) override {
+    return target_.OpenForRepair(participant);
+  }
+
+ private:
+  FaultyResource& owner_;
+  Markers& target_;
+};
+
+FaultyResource::FaultyResource(SimHost* host, std::string name,
+                               Resource* resource, double error)
+    : ResourceWrapper(resource),
+      host_(host),
+      executor_(host->executor()),
+      name_(std::move(name)),
+      error_(error) {
+  TRIVET_INVARIANT(error >= 0 && error <= 1, "FaultyResource: error in 0..1");
+  if (auto* const own = trivet::internal::ResourceAccess::MarkersOf(resource))
+    markers_ = std::make_unique<FaultyMarkers>(this, own);
+}
+
+FaultyResource::~FaultyResource() = default;
+
+trivet::internal::Markers* FaultyResource::markers() { return markers_.get(); }
 
 absl::StatusOr<Resource::Identity> FaultyResource::Identify(
     const std::string& participant) {
@@ -85,18 +124,6 @@ void FaultyResource::ListPrepared(
   target()->ListPrepared(std::move(reply));
 }
 
-void FaultyResource::Audit(
-    const std::string& coordinator, AuditRequest request,
-    absl::AnyInvocable<void(absl::StatusOr<AuditResult>) &&> done) {
-  if (!host_->PassCrashPoint()) return;
-  auto reply = Delayed(std::move(done));
-  if (host_->Strikes("resource audit error", error_, name_)) {
-    std::move(reply)(Failed());
-    return;
-  }
-  target()->Audit(coordinator, std::move(request), std::move(reply));
-}
-
 void FaultyResource::FindKey(
     std::string key,
     absl::AnyInvocable<void(absl::StatusOr<std::optional<std::string>>) &&>
@@ -107,16 +134,16 @@ void FaultyResource::FindKey(
 
 void FaultyResource::Prepare(const TxnId& id, std::string work,
                              absl::AnyInvocable<void(Vote) &&> done) {
-  FaultyResource::PrepareOnce(id, "", std::move(work), std::move(done));
+  FaultyResource::PrepareOnce(
+      id, {"", std::move(work), /*stores_refusal=*/false}, std::move(done));
 }
 
-void FaultyResource::PrepareOnce(const TxnId& id, std::string key,
-                                 std::string work,
+void FaultyResource::PrepareOnce(const TxnId& id, KeyedWork request,
                                  absl::AnyInvocable<void(Vote) &&> done) {
   if (!host_->PassCrashPoint()) return;
   auto reply = Delayed(std::move(done));
   if (!host_->Strikes("resource refusal", error_, name_)) {
-    PrepareIn(target(), id, std::move(key), std::move(work), std::move(reply));
+    PrepareIn(target(), id, std::move(request), std::move(reply));
     return;
   }
   // A no vote means that nothing stays prepared, even from before a crash, so
@@ -125,7 +152,7 @@ void FaultyResource::PrepareOnce(const TxnId& id, std::string key,
   target()->Apply(
       id, Decision::kAbort, /*work=*/"",
       [resource = target(), executor = executor_, id = id,
-       trace = TraceOfBranch(id), key = std::move(key), work = std::move(work),
+       trace = TraceOfBranch(id), request = std::move(request),
        reply = std::move(reply)](const absl::Status& aborted) mutable {
         if (aborted.ok()) {
           std::move(reply)(Vote{Vote::kNo, "the resource has failed"});
@@ -134,11 +161,9 @@ void FaultyResource::PrepareOnce(const TxnId& id, std::string key,
         executor->PostAt(
             executor->Now(),
             [resource, id = std::move(id), trace = std::move(trace),
-             key = std::move(key), work = std::move(work),
-             reply = std::move(reply)]() mutable {
+             request = std::move(request), reply = std::move(reply)]() mutable {
               const trivet::internal::BranchTrace traced(&id, &trace);
-              PrepareIn(resource, id, std::move(key), std::move(work),
-                        std::move(reply));
+              PrepareIn(resource, id, std::move(request), std::move(reply));
             });
       });
 }

@@ -19,6 +19,7 @@
 #include "src/txn/describe.h"
 #include "src/txn/log_lag.h"
 #include "src/txn/peer_table.h"
+#include "src/txn/vote_cause.h"
 #include "trivet/host/log_store.h"
 #include "trivet/host/monotonic_time.h"
 #include "trivet/txn/audit.h"
@@ -61,6 +62,9 @@ class CommandFormatter {
     std::string command = absl::StrCat(
         "begin ", e.call, " timeout=", absl::FormatDuration(e.deadline - now_),
         Optional("key", e.key), e.is_look_up ? " look-up" : "");
+    if (e.await_until > now_)
+      absl::StrAppend(&command,
+                      " await=", absl::FormatDuration(e.await_until - now_));
     for (const CoordinatorMachine::Share& share : e.shares) {
       absl::StrAppend(&command, " ", peers_.Name(share.participant), "=",
                       Literal(share.work));
@@ -128,7 +132,8 @@ std::string FormatCommonEffects(const TxnEffects& effects,
     absl::StrAppend(
         &text, "write #", write.ticket,
         write.durability == Durability::kForced ? " forced [" : " lazy [",
-        Describe(write.record, peers), "]\n");
+        Describe(write.record, peers),
+        write.is_awaited ? "] awaited\n" : "]\n");
   }
   for (const Outgoing& message : effects.messages) {
     absl::StrAppend(&text, "send ", peers.Name(message.to), " ",
@@ -205,13 +210,16 @@ std::string ScriptOf(const CoordinatorMachine::Effects& effects,
                      const PeerTable& peers) {
   std::string text = FormatCommonEffects(effects, peers);
   for (const CoordinatorMachine::Finished& finished : effects.finished) {
+    const std::string reason = ReasonWithCause(finished.cause, finished.reason);
     absl::StrAppend(
         &text, "finished ", finished.call, " ", Describe(finished.number), " ",
         finished.decision ? Describe(*finished.decision) : "unknown",
-        finished.reason.empty() ? "" : " " + Literal(finished.reason),
-        Details(finished),
-        finished.key_has_committed ? " key-has-committed" : "", "\n");
+        reason.empty() ? "" : " " + Literal(reason), Details(finished),
+        finished.key_has_committed ? " key-has-committed" : "",
+        finished.is_awaited ? " awaited" : "", "\n");
   }
+  for (const uint64_t call : effects.released)
+    absl::StrAppend(&text, "released ", call, "\n");
   for (const CoordinatorMachine::Refused& refused : effects.refused) {
     absl::StrAppend(&text, "refused ", refused.call, " ",
                     refused.status.ToString(), "\n");
@@ -223,10 +231,13 @@ std::string ScriptOf(const ParticipantMachine::Effects& effects,
                      const PeerTable& peers) {
   std::string text = effects.list_prepared ? "list-prepared\n" : "";
   for (const ParticipantMachine::Prepare& prepare : effects.prepares) {
+    const bool is_doubted =
+        !prepare.key.empty() && !prepare.is_look_up && !prepare.stores_refusal;
     absl::StrAppend(&text, "prepare id=", Describe(prepare.txn, peers),
                     " work=", Literal(prepare.work),
                     Optional("key", prepare.key),
-                    prepare.is_look_up ? " look-up" : "", "\n");
+                    prepare.is_look_up ? " look-up" : "",
+                    is_doubted ? " stores-no-refusal" : "", "\n");
   }
   for (const TxnKey& txn : effects.interrupts)
     absl::StrAppend(&text, "interrupt id=", Describe(txn, peers), "\n");

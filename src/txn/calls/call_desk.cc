@@ -15,9 +15,9 @@
 #include "absl/time/time.h"
 #include "src/internal/mutex.h"
 #include "src/txn/calls/call_format.h"
+#include "src/txn/outcome.h"
 #include "src/txn/request_checks.h"
 #include "src/txn/status/role_problems.h"
-#include "src/txn/vote_cause.h"
 #include "trivet/host/executor.h"
 #include "trivet/txn/coordinator.h"
 #include "trivet/txn/transaction.h"
@@ -87,8 +87,8 @@ bool CallDesk::Start(Copy* copy) {
     const RunOptions options = call.options;
     auto branches = std::move(call.branches);
     const absl::Duration left = copy->deadline - clock_->Now();
-    role.RunOnceAsync(
-        options, std::move(branches),
+    RoleAccess::Request(
+        role, options, std::move(branches),
         absl::Ceil(std::max(left, absl::ZeroDuration()), absl::Milliseconds(1)),
         [self = shared_from_this(),
          ran = std::move(*copy)](absl::StatusOr<Outcome> result) mutable {
@@ -113,8 +113,7 @@ bool CallDesk::Start(Copy* copy) {
 
 void CallDesk::Answer(Copy* copy, absl::StatusOr<Outcome> result) {
   const RunOptions& options = copy->call.options;
-  if (result.ok() && options.is_look_up &&
-      VoteCauseOf(result->reason) == VoteCause::kKeyNotFound)
+  if (result.ok() && options.is_look_up && result->cause == Vote::kKeyNotFound)
     result->refusal_code = absl::StatusCode::kNotFound;
   const RemoteReply::Kind kind = KindOfResult(result);
   RemoteReply reply = {kind, std::move(result)};

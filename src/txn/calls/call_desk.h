@@ -28,6 +28,7 @@
 #include "absl/status/statusor.h"
 #include "src/internal/mutex.h"
 #include "src/txn/calls/call_format.h"
+#include "src/txn/outcome.h"
 #include "src/txn/request_checks.h"
 #include "trivet/config.h"
 #include "trivet/host/executor.h"

@@ -15,6 +15,8 @@
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "src/internal/bytes.h"
+#include "src/txn/outcome.h"
+#include "src/txn/vote_cause.h"
 #include "trivet/txn/transaction.h"
 
 namespace trivet {
@@ -39,7 +41,8 @@ enum : uint64_t {
   kIsLookUp,
   kTrace,
   kPrepareTimeout,
-  kLine
+  kLine,
+  kReturnsAtDecision
 };
 }
 namespace reply_field {
@@ -131,6 +134,15 @@ absl::StatusCode ErrorCodeOf(uint64_t number) {
                                        : static_cast<absl::StatusCode>(number);
 }
 
+// Returns the error or the refusal in `result`, or OK after a commit.
+absl::Status ErrorInReply(const absl::StatusOr<Outcome>& result) {
+  if (!result.ok() || !result->is_refusal) return result.status();
+  return {result->refusal_code == absl::StatusCode::kOk
+              ? absl::StatusCode::kFailedPrecondition
+              : result->refusal_code,
+          ReasonWithCause(result->cause, result->reason)};
+}
+
 }  // namespace
 
 std::string EncodeCall(const RemoteCall& call) {
@@ -151,6 +163,9 @@ std::string EncodeCall(const RemoteCall& call) {
   out.Millis(call_field::kPrepareTimeout,
              call.options.prepare_timeout.value_or(absl::ZeroDuration()));
   out.Text(call_field::kLine, call.options.line);
+  const bool returns_early =
+      !call.options.await_apply && !call.options.is_look_up;
+  out.Number(call_field::kReturnsAtDecision, returns_early ? 1 : 0);
   return out.bytes();
 }
 
@@ -173,13 +188,14 @@ std::optional<RemoteCall> DecodeCall(std::string_view bytes) {
   if (in.Number(call_field::kPrepareTimeout) != 0)
     call.options.prepare_timeout = in.Millis(call_field::kPrepareTimeout);
   call.options.line = in.Text(call_field::kLine);
+  call.options.await_apply = in.Number(call_field::kReturnsAtDecision) == 0 &&
+                             !call.options.is_look_up;
   return call;
 }
 
 std::string EncodeReply(const RemoteReply& reply) {
   const absl::StatusOr<Outcome>& result = reply.result;
-  const absl::Status error =
-      result.ok() ? result->RefusalStatus() : result.status();
+  const absl::Status error = ErrorInReply(result);
   ProtoWriter out;
   out.Number(reply_field::kKind, reply.kind);
   out.Number(reply_field::kTerm, reply.stamp.first);
@@ -216,7 +232,10 @@ std::optional<RemoteReply> DecodeReply(std::string_view bytes) {
   outcome.is_refusal = is_refusal;
   outcome.no_voter = in.Text(reply_field::kParticipant);
   outcome.key_has_committed = in.Number(reply_field::kKeyHasCommitted) != 0;
-  if (is_refusal) outcome.refusal_code = code;
+  if (is_refusal) {
+    outcome.refusal_code = code;
+    outcome.cause = TakeCause(&outcome.reason);
+  }
   reply.result = std::move(outcome);
   return reply;
 }

@@ -20,6 +20,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
+#include "src/txn/outcome.h"
 #include "trivet/config.h"
 #include "trivet/txn/transaction.h"
 

@@ -21,6 +21,7 @@
 #include "absl/time/time.h"
 #include "src/internal/backoff.h"
 #include "src/txn/calls/call_format.h"
+#include "src/txn/outcome.h"
 #include "trivet/config.h"
 #include "trivet/host/monotonic_time.h"
 #include "trivet/txn/transaction.h"

@@ -20,6 +20,7 @@
 #include "src/internal/random.h"
 #include "src/txn/calls/call_format.h"
 #include "src/txn/calls/call_machine.h"
+#include "src/txn/outcome.h"
 #include "src/txn/request_checks.h"
 #include "src/txn/requests/results.h"
 #include "trivet/host/monotonic_time.h"
@@ -39,9 +40,9 @@ class CoordinatorClient::Impl : public internal::ForkGuard {
       known_.all.push_back({address});
   }
 
-  absl::StatusOr<Outcome> Run(const RunOptions& options,
-                              const std::vector<Branch>& branches,
-                              absl::Duration timeout) {
+  absl::StatusOr<internal::Outcome> Run(const internal::RunOptions& options,
+                                        const std::vector<Branch>& branches,
+                                        absl::Duration timeout) {
     absl::Status valid = CheckNotForked();
     valid.Update(internal::CheckRequest(coordinator_, options, branches,
                                         /*limits=*/{}));  // RQ-9
@@ -133,35 +134,20 @@ CoordinatorClient::CoordinatorClient(std::shared_ptr<Impl> impl)
     : impl_(std::move(impl)) {}
 CoordinatorClient::~CoordinatorClient() = default;
 
-absl::StatusOr<Outcome> CoordinatorClient::RunOnce(
-    const std::string& key, const std::vector<Branch>& branches,
-    absl::Duration timeout) {
-  return impl_->Run({std::nullopt, key}, branches, timeout);
-}
-
-absl::StatusOr<std::vector<std::string>> CoordinatorClient::RunOnceOrError(
-    const std::string& key, const std::vector<Branch>& branches,
-    absl::Duration timeout) {
-  return internal::ResultsOf(RunOnce(key, branches, timeout));
-}
-
-absl::StatusOr<Outcome> CoordinatorClient::RunOnceWith(
-    const RunOptions& options, const std::vector<Branch>& branches,
-    absl::Duration timeout) {
-  return impl_->Run(options, branches, timeout);
-}
-
-absl::StatusOr<std::vector<std::string>> CoordinatorClient::RunOnceWithOrError(
-    const RunOptions& options, const std::vector<Branch>& branches,
-    absl::Duration timeout) {
-  return internal::ResultsOf(RunOnceWith(options, branches, timeout));
+CommitResult CoordinatorClient::Commit(std::string key,
+                                       const std::vector<Branch>& branches,
+                                       absl::Duration timeout,
+                                       CommitOptions options) {
+  return internal::ResultsOf(impl_->Run(
+      internal::RunOptions::ForCommit(std::move(key), std::move(options)),
+      branches, timeout));
 }
 
 absl::StatusOr<std::optional<std::string>> CoordinatorClient::LookUp(
     const std::string& key, const std::string& participant,
     absl::Duration timeout) {
   return internal::LookUpResultOf(impl_->Run(
-      {std::nullopt, key, /*is_look_up=*/true}, {{participant, ""}}, timeout));
+      internal::RunOptions::ForLookUp(key), {{participant, ""}}, timeout));
 }
 
 TRIVET_NAMESPACE_END

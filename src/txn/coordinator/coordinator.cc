@@ -33,6 +33,7 @@
 #include "src/txn/coordinator/log_id.h"
 #include "src/txn/log_writer.h"
 #include "src/txn/mailer.h"
+#include "src/txn/outcome.h"
 #include "src/txn/peer_table.h"
 #include "src/txn/request_checks.h"
 #include "src/txn/requests/request_endings.h"
@@ -58,7 +59,10 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace {
 
+using ::trivet::internal::Outcome;
 using ::trivet::internal::PeerTable;
+using ::trivet::internal::RunDone;
+using ::trivet::internal::RunOptions;
 
 // The full name adds '#' and the 32 digits of the log's id.
 constexpr size_t kNameBytesMax = PeerTable::kNameBytesMax - 33;
@@ -156,20 +160,19 @@ class Coordinator::Impl final : public internal::TxnDriver<CoordinatorMachine> {
   }
 
   Impl(const internal::TxnPorts& ports, RoleIdentity self, PeerTable table,
-       const CoordinatorOptions& options, CoordinatorMachine machine,
+       CoordinatorOptions options, CoordinatorMachine machine,
        internal::StepHook<CoordinatorMachine> hook)
       : TxnDriver(ports, self.epoch, internal::Mailer::Peers::kParticipants,
                   std::move(table), std::move(machine), std::move(hook)),
         self_(std::move(self)),
-        options_(options) {}
+        options_(std::move(options)) {}
 
-  void RunAsync(std::vector<Branch> branches, RunOptions options, RunDone done);
-  void RunOnceAsync(Coordinator* owner, RunOptions options,
-                    std::vector<Branch> branches, absl::Duration timeout,
-                    RunDone done);
-  absl::StatusOr<std::optional<Decision>> OutcomeOf(const TxnId& id) const;
-  std::vector<TxnId> Untold() const;
-  void Forget(const TxnId& id);
+  void Try(std::vector<Branch> branches, RunOptions options, RunDone done,
+           Callback released = nullptr);
+  void Request(Coordinator* owner, RunOptions options,
+               std::vector<Branch> branches, absl::Duration timeout,
+               RunDone done);
+  void ForgetUntold();
   void Receive(Envelope&& envelope);
   void Drain(Callback done);
   void Shutdown();
@@ -183,6 +186,7 @@ class Coordinator::Impl final : public internal::TxnDriver<CoordinatorMachine> {
  private:
   struct Call {
     RunDone done;
+    Callback released;  // See RoleAccess::Try.
     bool is_look_up;
     // Identifies the request for Symptoms. A look-up has no work that could
     // make it fail, so each look-up counts as a different request.
@@ -192,6 +196,8 @@ class Coordinator::Impl final : public internal::TxnDriver<CoordinatorMachine> {
 
   void Perform(Effects& effects) override;
   void Report(Effects& effects);
+  void Answer(uint64_t number, Call call, Outcome outcome, bool is_awaited);
+  void Release(uint64_t call);
   void OnMessageForOtherLog(const Envelope& envelope);
   void AddSilent(PeerId participant, size_t request, Outcome* outcome);
   void CheckDrained();
@@ -207,9 +213,11 @@ class Coordinator::Impl final : public internal::TxnDriver<CoordinatorMachine> {
   internal::Mutex calls_mu_;
   // The calls that await their outcome.
   Calls calls_ ABSL_GUARDED_BY(calls_mu_);
+  // What remains to be called for each commit that awaits its acks.
+  absl::btree_map<uint64_t, Callback> awaited_ ABSL_GUARDED_BY(calls_mu_);
   uint64_t next_call_ ABSL_GUARDED_BY(calls_mu_) = 1;
   bool draining_ ABSL_GUARDED_BY(calls_mu_) = false;
-  // Made by the first RunOnceAsync.
+  // Made by the first Request.
   std::unique_ptr<internal::Requests> requests_ ABSL_GUARDED_BY(calls_mu_);
   absl::Status end_of_requests_ ABSL_GUARDED_BY(calls_mu_);
 };
@@ -250,8 +258,8 @@ void Coordinator::Impl::Complete(RunDone done,
   });
 }
 
-void Coordinator::Impl::RunAsync(std::vector<Branch> branches,
-                                 RunOptions options, RunDone done) {
+void Coordinator::Impl::Try(std::vector<Branch> branches, RunOptions options,
+                            RunDone done, Callback released) {
   if (IsForked()) return std::move(done)(Health());
   // The machine checks the limits of `options_` (CO-25).
   absl::Status valid = internal::CheckParticipants(branches);
@@ -268,6 +276,7 @@ void Coordinator::Impl::RunAsync(std::vector<Branch> branches,
   begun.is_look_up = options.is_look_up;
   begun.trace = std::move(options.trace);
   begun.is_observed = is_observed() && !options.is_look_up;
+  if (options.await_apply) begun.await_until = options.answer_by;
   begun.shares.reserve(branches.size());
   for (Branch& branch : branches) {
     begun.shares.push_back(
@@ -284,7 +293,8 @@ void Coordinator::Impl::RunAsync(std::vector<Branch> branches,
       begun.call = next_call_++;
       calls_.emplace(
           begun.call,
-          Call{std::exchange(done, nullptr), begun.is_look_up,
+          Call{std::exchange(done, nullptr), std::move(released),
+               begun.is_look_up,
                begun.is_look_up ? static_cast<size_t>(begun.call) : request});
     }
   }
@@ -292,9 +302,9 @@ void Coordinator::Impl::RunAsync(std::vector<Branch> branches,
   Enqueue(std::move(begun));
 }
 
-void Coordinator::Impl::RunOnceAsync(Coordinator* owner, RunOptions options,
-                                     std::vector<Branch> branches,
-                                     absl::Duration timeout, RunDone done) {
+void Coordinator::Impl::Request(Coordinator* owner, RunOptions options,
+                                std::vector<Branch> branches,
+                                absl::Duration timeout, RunDone done) {
   if (IsForked()) return std::move(done)(Health());
   internal::Requests* requests = nullptr;
   absl::Status end;
@@ -320,8 +330,8 @@ void Coordinator::Impl::RunOnceAsync(Coordinator* owner, RunOptions options,
       });
 }
 
-// Ends the pending RunOnce requests with `why`, and makes later ones fail.
-// Returns `requests_`, which is null if RunOnceAsync was never called.
+// Ends the pending requests with `why`, and makes later ones fail. Returns
+// `requests_`, which is null if Request was never called.
 internal::Requests* Coordinator::Impl::EndRequests(const absl::Status& why) {
   internal::Requests* requests = nullptr;
   {
@@ -333,33 +343,15 @@ internal::Requests* Coordinator::Impl::EndRequests(const absl::Status& why) {
   return requests;
 }
 
-absl::StatusOr<std::optional<Decision>> Coordinator::Impl::OutcomeOf(
-    const TxnId& id) const {
-  if (IsForked()) return Health();
-  if (id.coordinator != self_.name) {
-    return absl::InvalidArgumentError(
-        absl::StrCat("the transaction belongs to coordinator ",
-                     internal::Quoted(id.coordinator), ", not to ",
-                     internal::Quoted(self_.name)));
+// Passes each recovered commit to `on_untold`. Only afterwards may the log
+// forget that commit.
+void Coordinator::Impl::ForgetUntold() {
+  for (const TxnNumber number : Inspect([](const CoordinatorMachine& machine) {
+         return machine.Untold();
+       })) {
+    if (options_.on_untold != nullptr) options_.on_untold({self_.name, number});
+    Enqueue(CoordinatorMachine::ForgetRequested{number});
   }
-  return Inspect([&](const CoordinatorMachine& machine) {
-    return machine.OutcomeOf(id.number);
-  });
-}
-
-std::vector<TxnId> Coordinator::Impl::Untold() const {
-  if (IsForked()) return {};
-  const std::vector<TxnNumber> numbers = Inspect(
-      [](const CoordinatorMachine& machine) { return machine.Untold(); });
-  std::vector<TxnId> ids;
-  ids.reserve(numbers.size());
-  for (const TxnNumber number : numbers) ids.push_back({self_.name, number});
-  return ids;
-}
-
-void Coordinator::Impl::Forget(const TxnId& id) {
-  if (id.coordinator != self_.name) return;
-  Enqueue(CoordinatorMachine::ForgetRequested{id.number});
 }
 
 void Coordinator::Impl::Receive(Envelope&& envelope) {
@@ -427,13 +419,17 @@ void Coordinator::Impl::Perform(Effects& effects) {
   // coordinator. The batch's writes go to the log even after a stop, because
   // their callers are answered only when those appends complete.
   if (effects.stopped.has_value()) {
-    Stop(*effects.stopped);
+    const absl::Status why = ErrorOfStop(*effects.stopped, effects.loss);
+    Stop(why);
     EndRequests(absl::UnavailableError("the coordinator has stopped: " +
-                                       effects.stopped->ToString()));
+                                       why.ToString()));
   }
   Report(effects);
   WriteAndSend(effects);
-  CheckDrained();
+  if (effects.released.empty()) return CheckDrained();
+  // A released request queues its caller's callback only in its own callback,
+  // and Drain must come after that.
+  CallBack([this] { CheckDrained(); });
 }
 
 void Coordinator::Impl::Report(Effects& effects) {
@@ -450,25 +446,58 @@ void Coordinator::Impl::Report(Effects& effects) {
     Observe(std::move(id), std::move(participant), std::move(step));
   }
   for (CoordinatorMachine::Refused& refused : effects.refused) {
+    // The machine's error would quote the default advice after a loss.
+    if (absl::IsFailedPrecondition(refused.status)) {
+      refused.status = absl::FailedPreconditionError(
+          "the coordinator has stopped: " + Health().ToString());
+    }
     Complete(take(refused.call).done, std::move(refused.status));
   }
   for (CoordinatorMachine::Finished& finished : effects.finished) {
     Call call = take(finished.call);
     if (!call.is_look_up) Count(CounterOf(finished.decision));
-    Outcome outcome = {{self_.name, finished.number}, finished.decision,
-                       std::move(finished.reason),    RetryCause::kNone,
-                       std::move(finished.results),   finished.is_refusal};
+    Outcome outcome = {
+        {self_.name, finished.number}, finished.decision,
+        std::move(finished.reason),    internal::RetryCause::kNone,
+        std::move(finished.results),   finished.is_refusal};
     outcome.key_has_committed = finished.key_has_committed;
     outcome.obstacle = finished.obstacle;
     outcome.refusal_code = finished.refusal_code;
+    outcome.cause = finished.cause;
     for (const PeerId silent : finished.silent)
       AddSilent(silent, call.request, &outcome);
     if (const std::optional<PeerId> voter = finished.no_voter) {
       outcome.no_voter = peers().Read(
           [&voter](const PeerTable& table) { return table.Name(*voter); });
     }
-    Complete(std::move(call.done), std::move(outcome));
+    Answer(finished.call, std::move(call), std::move(outcome),
+           finished.is_awaited);
   }
+  for (const uint64_t call : effects.released) Release(call);
+}
+
+void Coordinator::Impl::Answer(uint64_t number, Call call, Outcome outcome,
+                               bool is_awaited) {
+  Callback last = [done = std::move(call.done),
+                   result = std::move(outcome)]() mutable {
+    std::move(done)(std::move(result));
+  };
+  if (call.released != nullptr)
+    CallBack(std::exchange(last, std::move(call.released)));
+  if (!is_awaited) return CallBack(std::move(last));
+  const internal::MutexLock lock(&calls_mu_);
+  awaited_.emplace(number, std::move(last));
+}
+
+void Coordinator::Impl::Release(uint64_t call) {
+  Callback last;
+  {
+    const internal::MutexLock lock(&calls_mu_);
+    auto taken = awaited_.extract(call);
+    TRIVET_INVARIANT(!taken.empty(), "a call is released once");
+    last = std::move(taken.mapped());
+  }
+  CallBack(std::move(last));
 }
 
 // Adds a participant that has not voted in time to `outcome`. The reason then
@@ -504,10 +533,13 @@ void Coordinator::Impl::Shutdown() {
     requests->Close();
   EndObservations();
   Calls calls;
+  absl::btree_map<uint64_t, Callback> awaited;
   {
     const internal::MutexLock lock(&calls_mu_);
     calls.swap(calls_);
+    awaited.swap(awaited_);
   }
+  for (auto& [number, last] : awaited) CallBack(std::move(last));
   for (auto& [number, call] : calls) {
     Complete(std::move(call.done),
              absl::CancelledError("the coordinator was destroyed; the "
@@ -522,30 +554,36 @@ void Coordinator::Impl::Shutdown() {
 absl::StatusOr<std::unique_ptr<Coordinator>> Coordinator::Open(
     Executor* executor, Transport* transport, LogStore* log, std::string name,
     CoordinatorOptions options) {
+  return internal::RoleAccess::Open(executor, transport, log, std::move(name),
+                                    std::move(options), /*own_remedy=*/nullptr);
+}
+
+absl::StatusOr<std::unique_ptr<Coordinator>> internal::RoleAccess::Open(
+    Executor* executor, Transport* transport, LogStore* log, std::string name,
+    CoordinatorOptions options, const char* own_remedy) {
   if (absl::Status status = options.Validate(); !status.ok()) return status;
   if (options.epoch == Epoch{0}) {
     return absl::InvalidArgumentError(
         "CoordinatorOptions.epoch is 0; pass a fencing token, or leave it "
         "unset to claim the next epoch");
   }
-  if (absl::Status status = internal::CheckSize("name", name, 1, kNameBytesMax);
+  if (absl::Status status = CheckSize("name", name, 1, kNameBytesMax);
       !status.ok()) {
     return status;
   }
-  if (absl::Status status = internal::CheckRecordSize(
+  if (absl::Status status = CheckRecordSize(
           *log, "CoordinatorOptions.max_branches", options.max_branches,
           options.max_branches * 514 + 1024);
       !status.ok()) {
     return status;
   }
-  const std::string owner =
-      absl::StrCat("coordinator ", internal::Quoted(name));
+  const std::string owner = absl::StrCat("coordinator ", Quoted(name));
   PeerTable table;
-  absl::StatusOr<internal::ClaimedLog> claimed = internal::ClaimLog(
+  absl::StatusOr<ClaimedLog> claimed = ClaimLog(
       log, options.epoch.value_or(0), owner, BelongsToCoordinator, &table);
   if (!claimed.ok()) return claimed.status();
   absl::StatusOr<std::string> id = IdentityOf(claimed->records, name);
-  if (!id.ok()) return internal::LogReplayError(owner, id.status());
+  if (!id.ok()) return LogReplayError(owner, id.status());
 
   RoleIdentity self;
   self.name = absl::StrCat(name, "#", *id);
@@ -553,33 +591,34 @@ absl::StatusOr<std::unique_ptr<Coordinator>> Coordinator::Open(
   self.epoch = claimed->epoch;
   if (const absl::Status own = CheckLogOwner(claimed->records, self, table);
       !own.ok()) {
-    return internal::LogReplayError(owner, own);
+    return LogReplayError(owner, own);
   }
   if (const absl::Status current =
-          CheckNotOutdated(claimed->records, options.loss_remedy);
+          CheckNotOutdated(claimed->records, own_remedy);
       !current.ok()) {
-    return internal::LogReplayError(owner, current);
+    return LogReplayError(owner, current);
   }
-  if (internal::NamesAnotherOwner(*id, name)) {
-    return internal::LogReplayError(
+  if (NamesAnotherOwner(*id, name)) {
+    return LogReplayError(
         owner, absl::DataLossError(absl::StrCat(
                    "it belongs to a coordinator with another name; open it "
                    "under that name, which precedes \"#",
                    *id, "\" in its transaction ids")));
   }
-  const uint64_t seed = internal::JitterSeed(name, self.epoch);
+  const uint64_t seed = JitterSeed(name, self.epoch);
   CoordinatorMachine machine(self, options, seed, claimed->records);
-  internal::StepHook<CoordinatorMachine> hook;
-  if (const auto make = internal::StepHooksOfThisThread().coordinator) {
+  StepHook<CoordinatorMachine> hook;
+  if (const auto make = StepHooksOfThisThread().coordinator) {
     hook = make(self, options, seed, claimed->records, table);
   }
-  auto impl = internal::MakeForkSafe<Impl>(
-      internal::TxnPorts{executor, transport, log, std::move(name),
-                         options.event_log, options.observer,
-                         options.loss_remedy},
-      std::move(self), std::move(table), options, std::move(machine),
-      std::move(hook));
+  const TxnPorts ports = {executor,        transport,         log,
+                          std::move(name), options.event_log, options.observer,
+                          own_remedy};
+  auto impl = MakeForkSafe<Coordinator::Impl>(
+      ports, std::move(self), std::move(table), std::move(options),
+      std::move(machine), std::move(hook));
   impl->Start();
+  impl->ForgetUntold();
   return std::unique_ptr<Coordinator>(new Coordinator(std::move(impl)));
 }
 
@@ -589,55 +628,38 @@ Coordinator::~Coordinator() {
   if (!impl_->IsForked()) impl_->Shutdown();
 }
 
-void Coordinator::RunAsync(std::vector<Branch> branches, RunDone done) {
-  impl_->RunAsync(std::move(branches), {}, std::move(done));
+CommitResult Coordinator::Commit(std::string key, std::vector<Branch> branches,
+                                 absl::Duration timeout,
+                                 CommitOptions options) {
+  if (!impl_->executor()->MayBlock()) return internal::WouldBlock();
+  return internal::Block<CommitResult>([&](CommitDone done) {
+    CommitAsync(std::move(key), std::move(branches), timeout, std::move(done),
+                std::move(options));
+  });
 }
 
-void Coordinator::RunAsync(std::vector<Branch> branches, RunOptions options,
-                           RunDone done) {
-  impl_->RunAsync(std::move(branches), std::move(options), std::move(done));
+void Coordinator::CommitAsync(std::string key, std::vector<Branch> branches,
+                              absl::Duration timeout, CommitDone done,
+                              CommitOptions options) {
+  impl_->Request(
+      this, RunOptions::ForCommit(std::move(key), std::move(options)),
+      std::move(branches), timeout, internal::PassResultsTo(std::move(done)));
 }
 
-void Coordinator::RunOnceAsync(RunOptions options, std::vector<Branch> branches,
-                               absl::Duration timeout, RunDone done) {
-  impl_->RunOnceAsync(this, std::move(options), std::move(branches), timeout,
-                      std::move(done));
-}
-
-void Coordinator::RunOrErrorAsync(std::vector<Branch> branches,
-                                  RunOptions options, ResultsDone done) {
-  RunAsync(std::move(branches), std::move(options),
-           internal::PassResultsTo(std::move(done)));
-}
-
-void Coordinator::RunOnceOrErrorAsync(RunOptions options,
-                                      std::vector<Branch> branches,
-                                      absl::Duration timeout,
-                                      ResultsDone done) {
-  RunOnceAsync(std::move(options), std::move(branches), timeout,
-               internal::PassResultsTo(std::move(done)));
-}
-
-absl::StatusOr<Outcome> Coordinator::Run(std::vector<Branch> branches) {
-  return internal::BlockOn<absl::StatusOr<Outcome>>(
-      impl_->executor(), [&](RunDone done) {
-        impl_->RunAsync(std::move(branches), {}, std::move(done));
+CommitResult Coordinator::TryCommit(std::vector<Branch> branches,
+                                    CommitOptions options) {
+  return internal::BlockOn<CommitResult>(
+      impl_->executor(), [&](CommitDone done) {
+        TryCommitAsync(std::move(branches), std::move(done),
+                       std::move(options));
       });
 }
 
-absl::StatusOr<std::vector<std::string>> Coordinator::RunOrError(
-    std::vector<Branch> branches) {
-  return internal::ResultsOf(Run(std::move(branches)));
+void Coordinator::TryCommitAsync(std::vector<Branch> branches, CommitDone done,
+                                 CommitOptions options) {
+  impl_->Try(std::move(branches), RunOptions::ForCommit("", std::move(options)),
+             internal::PassResultsTo(std::move(done)));
 }
-
-absl::StatusOr<std::optional<Decision>> Coordinator::OutcomeOf(
-    const TxnId& id) const {
-  return impl_->OutcomeOf(id);
-}
-
-std::vector<TxnId> Coordinator::Untold() const { return impl_->Untold(); }
-
-void Coordinator::Forget(const TxnId& id) { impl_->Forget(id); }
 
 void Coordinator::Receive(Envelope envelope) {
   impl_->Receive(std::move(envelope));
@@ -654,6 +676,20 @@ void Coordinator::OnStop(absl::AnyInvocable<void() &&> callback) {
 }
 
 RoleStatus Coordinator::Status() const { return impl_->Describe().status; }
+
+void internal::RoleAccess::Try(Coordinator& role, std::vector<Branch> branches,
+                               RunOptions options, RunDone done,
+                               absl::AnyInvocable<void() &&> released) {
+  role.impl_->Try(std::move(branches), std::move(options), std::move(done),
+                  std::move(released));
+}
+
+void internal::RoleAccess::Request(Coordinator& role, RunOptions options,
+                                   std::vector<Branch> branches,
+                                   absl::Duration timeout, RunDone done) {
+  role.impl_->Request(&role, std::move(options), std::move(branches), timeout,
+                      std::move(done));
+}
 
 internal::RoleReport internal::RoleAccess::Of(const Coordinator& role) {
   return role.impl_->Describe();

@@ -22,11 +22,11 @@
 #include "absl/types/span.h"
 #include "src/internal/backoff.h"
 #include "src/internal/invariant.h"
+#include "src/txn/assumptions.h"
 #include "src/txn/audit/audit_round.h"
 #include "src/txn/below_horizon.h"
 #include "src/txn/coordinator/coordinator_state.h"
 #include "src/txn/request_checks.h"
-#include "src/txn/vote_cause.h"
 #include "trivet/host/log_store.h"
 #include "trivet/host/monotonic_time.h"
 #include "trivet/txn/role_status.h"
@@ -48,10 +48,10 @@ class CoordinatorMachine::Impl : private internal::CoordinatorState {
   Impl(RoleIdentity self, CoordinatorOptions options, uint64_t jitter_seed,
        absl::Span<const LoggedRecord> recovered)
       : CoordinatorState(std::move(self), options.max_in_flight, recovered),
-        options_(options),
+        options_(std::move(options)),
         random_(jitter_seed),
         audit_round_(counts_.participants()) {
-    TRIVET_INVARIANT(options.Validate().ok(), "REQUIRES of the constructor");
+    TRIVET_INVARIANT(options_.Validate().ok(), "REQUIRES of the constructor");
   }
 
   void Step(MonotonicTime now, Event&& event, Effects* effects) {
@@ -145,6 +145,7 @@ class CoordinatorMachine::Impl : private internal::CoordinatorState {
       step->trace = txn->trace;
     }
     txn->deadline = begun.deadline;
+    txn->await_until = begun.await_until;
     txn->missing_votes = begun.shares.size();
     txn->members.reserve(begun.shares.size());
     for (Share& share : begun.shares) {
@@ -237,21 +238,20 @@ class CoordinatorMachine::Impl : private internal::CoordinatorState {
       step->participant = member->participant;
       step->vote = vote;
     }
-    if (vote.kind == Vote::kNo && internal::VoteCauseOf(vote.reason) ==
-                                      internal::VoteCause::kPastThisId) {
+    if (vote.kind == Vote::kNo && vote.cause == Vote::kPastThisId) {
       return OnBelowHorizon(number, txn);
     }
     const bool is_no = vote.kind == Vote::kNo;
     // CO-33: a refusal does not abort the transaction yet, because another
     // participant's vote may show that the key has already committed.
     const bool may_hide_commit =
-        vote.is_refusal && !txn->key.empty() &&
-        internal::VoteCauseOf(vote.reason) != internal::VoteCause::kOtherWork;
+        vote.is_refusal && !txn->key.empty() && vote.cause != Vote::kOtherWork;
     if (is_no && !may_hide_commit) {
       return AbortForVote(number, txn, member->participant, vote);  // CO-4
     }
     member->bytes = is_no ? vote.reason : vote.result;
     member->refusal_code = vote.refusal_code;
+    member->cause = vote.cause;
     --txn->missing_votes;  // CO-2
     if (txn->missing_votes == 0) Decide(number, txn);
   }
@@ -260,16 +260,18 @@ class CoordinatorMachine::Impl : private internal::CoordinatorState {
                     const Vote& no) {
     const bool key_has_committed =
         no.is_refusal && !txn->key.empty() &&
-        (internal::VoteCauseOf(no.reason) == internal::VoteCause::kOtherWork ||
+        (no.cause == Vote::kOtherWork ||
          std::any_of(
              txn->members.begin(), txn->members.end(),
              [](const Member& m) { return m.vote == Vote::kReadOnly; }));
-    Abort(number, txn,
-          no.reason.empty() ? "a participant voted no" : no.reason);
+    // A refusal keeps the handler's own message, even an empty one.
+    const bool is_unexplained = no.reason.empty() && !no.is_refusal;
+    Abort(number, txn, is_unexplained ? "a participant voted no" : no.reason);
     out_->finished.back().is_refusal = no.is_refusal;  // CO-32
     out_->finished.back().no_voter = voter;
     out_->finished.back().obstacle = no.obstacle;
     out_->finished.back().refusal_code = no.refusal_code;
+    out_->finished.back().cause = no.cause;
     out_->finished.back().key_has_committed = key_has_committed;
   }
 
@@ -306,12 +308,10 @@ class CoordinatorMachine::Impl : private internal::CoordinatorState {
 
   // REQUIRES: every member has voted.
   void Decide(TxnNumber number, CoordinatorTxn* txn) {
-    for (const Member& member : txn->members) {
-      if (member.vote != Vote::kNo) continue;
-      Vote refusal(Vote::kNo, member.bytes);  // CO-33
-      refusal.is_refusal = true;
-      refusal.refusal_code = member.refusal_code;
-      return AbortForVote(number, txn, member.participant, refusal);
+    if (const Member* const member = txn->FindRefuser()) {  // CO-33
+      Vote refusal = Vote::Refusal(member->bytes, member->refusal_code);
+      refusal.cause = member->cause;
+      return AbortForVote(number, txn, member->participant, refusal);
     }
     CommitDecided record = CommitOf(Key(number), *txn);
     txn->unacked = record.yes_voters.size();
@@ -384,7 +384,8 @@ class CoordinatorMachine::Impl : private internal::CoordinatorState {
     }
     if (tag->kind == CoordinatorWriteTag::kLogIdentity) OnIdentityDurable();
     if (tag->kind == CoordinatorWriteTag::kOutdated) {  // CO-28
-      Stop(internal::OutdatedLogError(tag->number, options_.loss_remedy));
+      out_->loss = internal::DescribeOutdatedLog(tag->number);
+      Stop(internal::OutdatedLogError(tag->number));
     }
     if (deciding != nullptr) OnDecisionDurable(tag->number, deciding);
   }
@@ -401,6 +402,9 @@ class CoordinatorMachine::Impl : private internal::CoordinatorState {
     txn->state = State::kCommitting;
     txn->decided_durable = true;
     ReportOutcome(number, txn, Decision::kCommit, "");
+    txn->await_until = std::min(txn->await_until, now_ + internal::kAckWaitMax);
+    txn->is_awaited = now_ < txn->await_until;  // CO-38
+    out_->finished.back().is_awaited = txn->is_awaited;
     for (const Member& member : txn->members) {
       if (member.vote == Vote::kReadOnly) Unpin(member.participant, number);
     }
@@ -428,8 +432,9 @@ class CoordinatorMachine::Impl : private internal::CoordinatorState {
     stopped_ = why;
     out_->stopped = why;
     std::vector<TxnNumber> preparing;
-    table_.ForEach([&](TxnNumber number, const CoordinatorTxn& txn) {
+    table_.ForEach([&](TxnNumber number, CoordinatorTxn& txn) {
       if (txn.state == State::kPreparing) preparing.push_back(number);
+      ReleaseCaller(&txn);
     });
     for (const TxnNumber number : preparing) {
       CoordinatorTxn* const txn = table_.Find(number);
@@ -456,7 +461,14 @@ class CoordinatorMachine::Impl : private internal::CoordinatorState {
         SendCommit(member.participant, number, *txn);
       }
     }
-    Arm(number, txn, NextResend(txn));
+    const MonotonicTime due = NextResend(txn);
+    Arm(number, txn, txn->is_awaited ? std::min(due, txn->await_until) : due);
+  }
+
+  // CO-38: ends the caller's wait for the acks, if the caller is waiting.
+  void ReleaseCaller(CoordinatorTxn* txn) {
+    if (std::exchange(txn->is_awaited, false))
+      out_->released.push_back(txn->call);
   }
 
   void OnMessage(PeerId from, const DecisionAck& ack) {
@@ -476,6 +488,7 @@ class CoordinatorMachine::Impl : private internal::CoordinatorState {
     if (--txn->unacked == 0) {
       --in_flight_;
       Disarm(txn);
+      ReleaseCaller(txn);
       EndIfDone(number, txn);
     }
   }
@@ -569,6 +582,7 @@ class CoordinatorMachine::Impl : private internal::CoordinatorState {
     while (timers_.PopDue(now_, IsCurrent(), &number)) {
       CoordinatorTxn* const txn = table_.Find(number);
       if (txn->state == State::kCommitting) {
+        if (now_ >= txn->await_until) ReleaseCaller(txn);
         ResendCommit(number, txn);  // CO-15
       } else if (now_ < txn->deadline) {
         RequestVotes(number, txn);  // CO-7
@@ -613,7 +627,7 @@ class CoordinatorMachine::Impl : private internal::CoordinatorState {
   void SendCommit(PeerId to, TxnNumber number, const CoordinatorTxn& txn) {
     // C2: no commit notice before CommitDecided is durable.
     TRIVET_INVARIANT(txn.decided_durable, "C2");
-    Send(to, DecisionNotice{Key(number), Decision::kCommit});
+    Send(to, DecisionNotice{Key(number), Decision::kCommit, txn.is_awaited});
   }
 
   // `txn` and `member` may be null.
@@ -723,14 +737,15 @@ void CoordinatorMachine::Effects::Clear() {
   finished.clear();
   refused.clear();
   observed.clear();
+  released.clear();
 }
 
 CoordinatorMachine::CoordinatorMachine(RoleIdentity self,
                                        CoordinatorOptions options,
                                        uint64_t jitter_seed,
                                        absl::Span<const LoggedRecord> recovered)
-    : impl_(std::make_unique<Impl>(std::move(self), options, jitter_seed,
-                                   recovered)) {}
+    : impl_(std::make_unique<Impl>(std::move(self), std::move(options),
+                                   jitter_seed, recovered)) {}
 CoordinatorMachine::~CoordinatorMachine() = default;
 CoordinatorMachine::CoordinatorMachine(CoordinatorMachine&&) noexcept = default;
 CoordinatorMachine& CoordinatorMachine::operator=(

@@ -32,6 +32,7 @@
 #include "src/txn/coordinator/txn_table.h"
 #include "src/txn/live_records.h"
 #include "src/txn/timer_queue.h"
+#include "src/txn/vote_cause.h"
 #include "trivet/config.h"
 #include "trivet/host/monotonic_time.h"
 #include "trivet/txn/audit.h"
@@ -52,6 +53,7 @@ struct Member {
   std::optional<Vote::Kind> vote;  // Only the first vote counts (C5).
   bool acked = false;
   absl::StatusCode refusal_code = absl::StatusCode::kFailedPrecondition;
+  Vote::Cause cause = Vote::kNoCause;
 };
 
 struct CoordinatorTxn {
@@ -60,7 +62,7 @@ struct CoordinatorTxn {
   State state = State::kPreparing;
   bool decided_durable = false;
   bool reported = false;   // This machine has reported the outcome.
-  bool forgotten = false;  // The host has called Forget.
+  bool forgotten = false;  // A ForgetRequested has arrived.
   uint32_t attempt = 0;    // Sends so far, for the backoff.
   uint64_t call = 0;
   std::string key;
@@ -68,6 +70,9 @@ struct CoordinatorTxn {
   bool is_look_up = false;
   bool is_observed = false;
   MonotonicTime deadline;
+  // Until when the caller waits for the acks of a commit (CO-38).
+  MonotonicTime await_until = MonotonicTime::InfinitePast();
+  bool is_awaited = false;  // The caller is waiting now.
   MonotonicTime committing_since;
   MonotonicTime due = MonotonicTime::InfiniteFuture();
   absl::InlinedVector<Member, 2> members;
@@ -79,6 +84,22 @@ struct CoordinatorTxn {
   uint64_t forgotten_ticket = 0;
 
   bool ReportedOrForgotten() const { return reported || forgotten; }
+
+  // CO-33: returns the member whose refusal the caller gets, or nullptr if none
+  // has refused. An earlier refusal comes first, so that a repeat of a request
+  // gets the same answer. A mistake comes last, because it is not final.
+  const Member* FindRefuser() const {
+    const auto rank = [](const Member& member) {
+      if (member.vote != Vote::kNo) return 3;
+      if (member.cause == Vote::kRepeatedRefusal) return 0;
+      return IsCauseOfMistake(member.cause) ? 2 : 1;
+    };
+    const Member* best = &members.front();
+    for (const Member& member : members) {
+      if (rank(member) < rank(*best)) best = &member;
+    }
+    return best->vote == Vote::kNo ? best : nullptr;
+  }
 
   // Returns nullptr for a non-member. Members are few, so a scan is fastest.
   Member* Find(PeerId participant) {

@@ -52,7 +52,8 @@ class LocalBranch {
   struct Order {
     // The branch may run before an earlier commit has been applied (PA-51).
     bool may_miss_commit = false;
-    TxnNumber missed_commit;  // That commit, if its Apply has failed.
+    TxnNumber missed_commit;      // That commit, if its Apply has failed.
+    bool stores_refusal = false;  // As the resource was told (PA-59).
   };
   // The fields that are valid in kInDoubt.
   struct Doubt {
@@ -135,6 +136,7 @@ class LocalBranch {
   std::optional<Decision> answer;  // The coordinator's decision.
   // Whether the Resolved record of a commit is durable. Never set for an abort.
   bool answer_durable = false;
+  bool is_awaited = false;          // A caller waits for the ack (PA-60).
   std::optional<Decision> verdict;  // An operator's decision.
   bool forgotten = false;  // The operator has removed the verdict (PA-28).
 

@@ -24,6 +24,7 @@
 #include "src/internal/quoted.h"
 #include "src/internal/runbooks.h"
 #include "src/internal/status.h"
+#include "src/txn/audit/markers.h"
 #include "src/txn/codec.h"
 #include "src/txn/log_writer.h"
 #include "src/txn/mailer.h"
@@ -37,6 +38,7 @@
 #include "src/txn/status/txn_tracker.h"
 #include "src/txn/step_hook.h"
 #include "src/txn/txn_driver.h"
+#include "src/txn/vote_cause.h"
 #include "trivet/host/executor.h"
 #include "trivet/host/log_store.h"
 #include "trivet/host/monotonic_time.h"
@@ -61,17 +63,14 @@ using ::trivet::internal::TxnStep;
 using Machine = ParticipantMachine;
 
 Vote VoteOnLookUp(absl::StatusOr<std::optional<std::string>> found) {
-  Vote vote(Vote::kNo, std::string(found.status().message()));
-  vote.is_refusal = absl::IsUnimplemented(found.status());
-  if (!found.ok()) return vote;
-  if (std::optional<std::string>& result = *found) {
-    vote.kind = Vote::kReadOnly;
-    vote.result = *std::move(result);
-  } else {
-    vote.reason = RunOptions::kKeyNotFound;
-    vote.is_refusal = true;
+  if (!found.ok()) {
+    Vote no = Vote::Failure(std::string(found.status().message()));
+    no.is_refusal = absl::IsUnimplemented(found.status());
+    return no;
   }
-  return vote;
+  std::optional<std::string>& result = *found;
+  return result.has_value() ? Vote::ReadOnly(*std::move(result))
+                            : internal::VoteBecause(Vote::kKeyNotFound);
 }
 
 }  // namespace
@@ -229,8 +228,7 @@ RoleReport Participant::Impl::Describe() const {
   if (hides_markers_) {
     report.Warn({"safety_warning",
                  "a wrapper hides the resource's markers, so commits that a "
-                 "restore loses go unnoticed; derive it from ResourceWrapper, "
-                 "or forward FenceWithMarkers and Audit",
+                 "restore loses go unnoticed; derive it from ResourceWrapper",
                  "markers"});
   }
   if (!report.status.health.ok()) return report;
@@ -257,11 +255,10 @@ void Participant::Impl::WarnOfAudits(RoleReport* report) const {
     const std::string peer(internal::AddressOf(name));
     const absl::Status& error = audit.result.status();
     if (!absl::IsDeadlineExceeded(error)) {
-      report->Warn(
-          {internal::event_name::kAuditFailing,
-           absl::StrCat("lost commits go unnoticed until Resource::Audit "
-                        "succeeds; it failed with ",
-                        error.message())});
+      report->Warn({internal::event_name::kAuditFailing,
+                    absl::StrCat("lost commits go unnoticed until an audit of "
+                                 "the resource succeeds; it failed with ",
+                                 error.message())});
     } else if (internal::IsConnected(transport().Diagnose(), peer) &&
                !symptoms().DescribeReplacement(name).has_value()) {
       report->Warn(
@@ -313,6 +310,7 @@ void Participant::Impl::Shutdown() {
 void Participant::Impl::Perform(Effects& effects) {
   if (effects.stopped.has_value()) {
     if (absl::IsDataLoss(*effects.stopped)) SendOnly(effects);  // PA-45
+    effects.stopped = ErrorOfStop(*effects.stopped, effects.loss);
     // The operator needs the full id for RestoreCommit. The driver adds it to
     // the error, because the machine does not know the coordinator's name.
     if (const std::optional<TxnKey>& lost = effects.unlogged_commit) {
@@ -409,8 +407,10 @@ void Participant::Impl::Prepare(Machine::Prepare prepare) {
                        std::move(done));
   } else {
     const auto timed = TimeCall("Resource::PrepareOnce");
-    resource_->PrepareOnce(IdOf(prepare.txn), std::move(prepare.key),
-                           std::move(prepare.work), std::move(done));
+    resource_->PrepareOnce(IdOf(prepare.txn),
+                           {std::move(prepare.key), std::move(prepare.work),
+                            prepare.stores_refusal},
+                           std::move(done));
   }
 }
 
@@ -467,8 +467,8 @@ void Participant::Impl::Apply(Machine::Apply apply) {
 }
 
 void Participant::Impl::Audit(Machine::Audit audit) {
-  const auto timed = TimeCall("Resource::Audit");
-  resource_->Audit(
+  const auto timed = TimeCall("the resource's audit");
+  internal::ResourceAccess::MarkersOf(resource_)->Audit(
       IdOf({audit.coordinator, {}}).coordinator, std::move(audit.request),
       MakeCompletion([coordinator = audit.coordinator](
                          Impl&, absl::StatusOr<AuditResult> result) {
@@ -497,12 +497,21 @@ std::vector<TxnKey> Participant::Impl::KeysOf(const std::vector<TxnId>& ids) {
 absl::StatusOr<std::unique_ptr<Participant>> Participant::Open(
     Executor* executor, Transport* transport, LogStore* log, Resource* resource,
     std::string name, ParticipantOptions options) {
-  internal::AppendWait wait;
+  return internal::RoleAccess::Open(executor, transport, log, resource,
+                                    std::move(name), options,
+                                    /*own_remedy=*/nullptr);
+}
+
+absl::StatusOr<std::unique_ptr<Participant>> internal::RoleAccess::Open(
+    Executor* executor, Transport* transport, LogStore* log, Resource* resource,
+    std::string name, const ParticipantOptions& options,
+    const char* own_remedy) {
+  AppendWait wait;
   // If this thread must not block, the log may need it to complete the append.
   // The wait would then never succeed, so it gets a short timeout.
   if (!executor->MayBlock()) wait.timeout = absl::Seconds(10);
-  return internal::ParticipantOpening(executor, transport, log, resource,
-                                      std::move(name), options)
+  return ParticipantOpening(executor, transport, log, resource, std::move(name),
+                            options, own_remedy)
       .Await(wait);
 }
 
@@ -524,8 +533,9 @@ std::unique_ptr<Participant> internal::ParticipantOpening::Start() {
   }
   auto impl = MakeForkSafe<Participant::Impl>(
       TxnPorts{executor_, transport_, log_, name_, options_.event_log,
-               options_.observer, options_.loss_remedy},
-      resource_, self_, resource_claim_->identity().has_markers,
+               options_.observer, own_remedy_},
+      resource_, self_,
+      ResourceAccess::AnnouncesMarkers(resource_claim_->identity()),
       std::move(peers_), std::move(machine), std::move(hook));
   impl->Start();
   return std::unique_ptr<Participant>(new Participant(std::move(impl)));

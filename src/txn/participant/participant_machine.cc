@@ -15,7 +15,6 @@
 #include <variant>
 #include <vector>
 
-#include "absl/container/btree_set.h"
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
@@ -23,11 +22,9 @@
 #include "src/internal/invariant.h"
 #include "src/internal/runbooks.h"
 #include "src/txn/audit/tally.h"
-#include "src/txn/below_horizon.h"
 #include "src/txn/participant/local_branch.h"
 #include "src/txn/participant/participant_state.h"
 #include "src/txn/vote_cause.h"
-#include "src/txn/vote_reason.h"
 #include "trivet/host/log_store.h"
 #include "trivet/host/monotonic_time.h"
 #include "trivet/txn/audit.h"
@@ -90,10 +87,8 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
 
   std::vector<Audited> FailedAudits() const { return audits_.Failed(); }
   size_t in_flight() const { return in_flight_; }
-  size_t remembered() const { return branches_.size() - in_flight_; }
-  size_t remembered_max() const {
-    return options_.max_remembered_bytes / internal::kRememberedBranchBytes;
-  }
+  using ParticipantState::remembered;
+  using ParticipantState::remembered_max;
 
  private:
   using State = LocalBranch::State;
@@ -132,24 +127,15 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
       return OnDuplicatePrepare(request, *branch);
     }
     if (txn.number < peer->durable) {  // PA-18
-      return SendVote(txn, {Vote::kNo, internal::kBelowHorizon});
+      return SendVote(txn, internal::VoteBecause(Vote::kPastThisId));
     }
     if (txn.number < peer->received) {  // PA-19
       peer->refused = true;
       return ArmHorizonWrite(*peer);
     }
     if (peer->voted_slowly.erase(txn.number) > 0) return;  // PA-57
-    if (std::string full = WhyFull(); !full.empty()) {     // PA-2
-      Vote no(Vote::kNo, std::move(full));
-      no.obstacle = Vote::kOverload;
-      return SendVote(txn, std::move(no));
-    }
-    if (request.work.size() > options_.max_work_bytes) {
-      return SendVote(txn,
-                      {Vote::kNo, absl::StrCat("work has ", request.work.size(),
-                                               " bytes; max_work_bytes is ",
-                                               options_.max_work_bytes)});
-    }
+    if (std::optional<Vote> no = VoteOnLimits(request))    // PA-2
+      return SendVote(txn, *std::move(no));
     if (!audits_.IsOpenTo(from)) return Hold(std::move(request), *peer);
     // P4: no Prepare reaches the host below the horizon or for a resolved id.
     TRIVET_INVARIANT(txn.number >= peer->received, "P4");
@@ -172,45 +158,13 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
     Queue(std::move(request));  // PA-37
   }
 
-  // Returns why there is no room for another branch, or "".
-  std::string WhyFull() const {
-    if (in_flight_ >= options_.max_in_flight)
-      return absl::StrCat("max_in_flight is ", options_.max_in_flight);
-    if (remembered() < remembered_max()) return "";
-    return absl::StrCat(
-        "max_remembered_bytes is ", options_.max_remembered_bytes,
-        ", and is used up because an earlier transaction has not finished");
-  }
-
-  void OnDuplicatePrepare(const PrepareRequest& request,
-                          const LocalBranch& branch) {
-    const TxnKey& txn = request.txn;
-    if (branch.state() == State::kInDoubt) {
-      if (branch.is_recorded && request.work != branch.work) {
-        return SendVote(txn, {Vote::kNo, internal::kBelowHorizon});  // PA-47
-      }
-      if (branch.doubt.may_vote_yes) return SendYes(txn, branch);  // PA-8
-      // The coordinator sends no abort to a participant that has voted no, so
-      // an inquiry must follow the vote.
-      SendVote(txn, {Vote::kNo, "the participant has restarted"});  // PA-48
-      Send(txn.coordinator, DecisionInquiry{txn});
-    } else if (branch.Aborting()) {
-      SendVote(txn, {Vote::kNo, "aborting"});  // PA-7
-    }  // No reply if already decided (PA-16) or about to vote (PA-31).
-  }
-
   void On(Voted voted) {
     const TxnKey& txn = voted.txn;
     LocalBranch* const branch = Find(txn);
     if (branch == nullptr || branch->state() != State::kVoting) return;
-    DoubtRefusal(txn, *branch, &voted.vote);
-    const size_t size = branch->work.size() + voted.vote.result.size();
-    if (size > options_.max_work_bytes && !branch->answer)
-      RejectResult(txn, branch, voted.vote.kind, size);
-    if (!voted.undeliverable.empty() && !branch->answer)  // PA-56
-      RejectVote(txn, branch, voted.vote.kind, std::move(voted.undeliverable));
+    ScreenVote(branch, &voted);
     if (voted.vote.kind != Vote::kYes) {  // PA-5
-      if (voted.vote.kind == Vote::kNo) OnHostRefused(&voted.vote);
+      if (voted.vote.kind == Vote::kNo) ScanSoon();
       if (!branch->answer) SendVote(txn, std::move(voted.vote));
       if (branch->was_requested_again) NoteSlowVote(txn);
       return Drop(txn, branch);
@@ -221,48 +175,10 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
           {ParticipantWriteTag::kPrepared, txn}, &branch->prepared_ticket);
   }
 
-  // PA-57: remembers to ignore the branch's next PrepareRequest. Under
-  // overload, the coordinator often repeats a request while the vote is on its
-  // way. The repeat would run the work again, and even lock its rows, for a
-  // transaction that is already over.
-  void NoteSlowVote(const TxnKey& txn) {
-    Peer& peer = peers_[txn.coordinator];
-    absl::btree_set<TxnNumber>& slow = peer.voted_slowly;
-    slow.insert(txn.number);
-    slow.erase(slow.begin(), slow.lower_bound(peer.received));
-    if (slow.size() > options_.max_in_flight) slow.erase(slow.begin());
-  }
-
-  // PA-39: votes no because the work and the result are too large together. The
-  // log could reject their Prepared record, and a failed append stops the
-  // participant.
-  void RejectResult(const TxnKey& txn, LocalBranch* branch, Vote::Kind vote,
-                    size_t size) {
-    RejectVote(
-        txn, branch, vote,
-        absl::StrCat("work and result have ", size,
-                     " bytes; max_work_bytes is ", options_.max_work_bytes));
-  }
-
-  // Sends a no in place of the resource's `vote`. The no counts as a refusal
-  // only if the resource voted yes. A read-only vote may mean that the request
-  // has committed earlier, and the caller must not be told that it was refused.
-  void RejectVote(const TxnKey& txn, LocalBranch* branch, Vote::Kind vote,
-                  std::string reason) {
-    Vote no(Vote::kNo, std::move(reason));
-    no.is_refusal = vote == Vote::kYes;
-    SendVote(txn, std::move(no));
-    SetAnswer(branch, Decision::kAbort);
-  }
-
-  void OnHostRefused(Vote* vote) {
-    if (internal::VoteCauseOf(vote->reason) ==
-        internal::VoteCause::kPastThisId) {
-      vote->reason.insert(0, "the resource says: ");
-    }
-    // PA-36: scan soon, to find out whether this process is deposed. A fenced
-    // resource answers Prepare with an ordinary no vote. Such votes would keep
-    // aborting the successor's transactions until a scan notices the fence.
+  // PA-36: scans soon, to find out whether this process is deposed. A fenced
+  // resource answers Prepare with an ordinary no vote. Such votes would keep
+  // aborting the successor's transactions until a scan notices the fence.
+  void ScanSoon() {
     if (has_fence_ && !listing_) {
       scan_at_ = std::min(scan_at_, now_ + options_.inquire_min);
     }
@@ -275,6 +191,7 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
     LocalBranch* const branch = Find(notice.txn);
     if (branch == nullptr)
       return OnUnknownDecision(notice.txn, notice.decision);
+    branch->is_awaited = branch->is_awaited || notice.is_awaited;
     if (branch->answer) return OnRepeatedDecision(notice, branch);
     switch (branch->state()) {
       case State::kQueued:
@@ -327,12 +244,6 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
     Apply(txn, branch);
   }
 
-  void SetAnswer(LocalBranch* branch, Decision decision) {
-    branch->answer = decision;
-    branch->since = now_;
-    branch->inquire_at = MonotonicTime::InfiniteFuture();
-  }
-
   // Logs the coordinator's decision, if it is known. An abort is written
   // lazily, because a new inquiry yields abort again if the record is lost.
   void WriteResolved(const TxnKey& txn, LocalBranch* branch) {
@@ -343,6 +254,7 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
           {commit ? ParticipantWriteTag::kResolved : ParticipantWriteTag::kNone,
            txn},
           &branch->resolved_ticket);
+    out_->writes.back().is_awaited = branch->is_awaited;  // PA-60
   }
 
   void OnRepeatedDecision(const DecisionNotice& notice, LocalBranch* branch) {
@@ -375,13 +287,10 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
     // PA-21: the log has no yes vote for this commit. Either the log was lost,
     // or a successor cast the vote. A successor would have fenced the log, so
     // writing the LogOwner record again tells which.
-    data_loss_ = absl::DataLossError(internal::DescribeLoss(
-        internal::runbook::kParticipantDataLost,
-        absl::StrCat("transaction ", txn.number.epoch, ".", txn.number.sequence,
-                     " was committed with this participant's vote, but its log "
-                     "has no record of it; the log was lost or replaced"),
-        ". Put the current log back, or call RestoreCommit",
-        options_.loss_remedy));
+    data_loss_ = absl::DataLossError(absl::StrCat(
+        "transaction ", txn.number.epoch, ".", txn.number.sequence,
+        " was committed with this participant's vote, but its log has no "
+        "record of it; the log was lost or replaced"));
     Write(Durability::kForced, owner_, {ParticipantWriteTag::kProbe, txn},
           nullptr);
   }
@@ -395,7 +304,10 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
     if (tag && !status.ok()) return Stop(status);
     if (!tag || tag->kind != ParticipantWriteTag::kProbe) return;
     out_->unlogged_commit = tag->txn;
-    Stop(data_loss_);
+    out_->loss = std::string(data_loss_.message());
+    Stop(absl::DataLossError(internal::WithRunbook(
+        internal::runbook::kParticipantDataLost,
+        out_->loss + ". Put the current log back, or call RestoreCommit")));
   }
 
   // --- Applying ------------------------------------------------------------
@@ -653,8 +565,8 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
       const TxnNumber seen = audited.result->seen;
       if (audits_.IsAheadOfStatement(coordinator, seen))
         Send(coordinator, HorizonRequest{coordinator, seen});
-      return Stop(internal::ErrorOfFinding(audited.result->finding,
-                                           options_.loss_remedy));
+      out_->loss = audited.result->finding;
+      return Stop(internal::ErrorOfFinding(out_->loss, /*own_remedy=*/nullptr));
     }
     const bool was_open = audits_.IsOpenTo(coordinator);
     for (const TxnKey& waived :
@@ -713,20 +625,6 @@ class ParticipantMachine::Impl : private internal::ParticipantState {
 
   // --- Effects -------------------------------------------------------------
 
-  void SendVote(const TxnKey& txn, Vote&& vote) {
-    internal::LimitReason(&vote);
-    Send(txn.coordinator, VoteReply{txn, std::move(vote)});
-  }
-
-  void SendYes(const TxnKey& txn, const LocalBranch& branch) {
-    const bool durable = branch.state() == State::kInDoubt;
-    // P1: a yes vote is sent only after Prepared is durable.
-    TRIVET_INVARIANT(durable, "P1");
-    Vote yes(Vote::kYes);
-    if (!branch.result.empty()) yes.result = branch.result;
-    SendVote(txn, std::move(yes));
-  }
-
   void AcknowledgeIfDone(const TxnKey& txn, const LocalBranch& branch) {
     if (branch.answer_durable && branch.IsDone())
       Acknowledge(txn, branch.answer_durable && branch.IsDone());
@@ -755,6 +653,7 @@ void TxnEffects::Clear() {
   messages.clear();
   trim_before = 0;
   stopped.reset();
+  loss.clear();
 }
 
 void ParticipantMachine::Effects::Clear() {

@@ -89,7 +89,7 @@ ResourceClaim::Step ParticipantOpening::Claim() {
   }
   if (!valid.ok()) return valid;
   absl::StatusOr<ResourceClaim> begun =
-      ResourceClaim::Begin(resource_, name_, options_.loss_remedy);
+      ResourceClaim::Begin(resource_, name_, own_remedy_);
   if (!begun.ok()) return begun.status();
   resource_claim_ = std::make_unique<ResourceClaim>(*std::move(begun));
   // This check precedes the claim, which would depose a running process. A

@@ -39,15 +39,18 @@ TRIVET_EXPORT absl::Status CheckHasFence(Resource* resource,
 
 class TRIVET_EXPORT ParticipantOpening {
  public:
+  // DescribeLoss explains `own_remedy`.
   ParticipantOpening(Executor* executor, Transport* transport, LogStore* log,
                      Resource* resource, std::string name,
-                     const ParticipantOptions& options)
+                     const ParticipantOptions& options,
+                     const char* own_remedy = nullptr)
       : executor_(executor),
         transport_(transport),
         log_(log),
         resource_(resource),
         name_(std::move(name)),
-        options_(options) {}
+        options_(options),
+        own_remedy_(own_remedy) {}
 
   // Call either Await or Run, and only once.
   absl::StatusOr<std::unique_ptr<Participant>> Await(const AppendWait& wait);
@@ -71,6 +74,7 @@ class TRIVET_EXPORT ParticipantOpening {
   Resource* const resource_;
   const std::string name_;
   const ParticipantOptions options_;
+  const char* const own_remedy_;
 
   std::unique_ptr<ResourceClaim> resource_claim_;  // Null before Claim.
   bool has_fenced_ = false;

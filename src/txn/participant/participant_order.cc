@@ -13,7 +13,6 @@
 #include "absl/time/time.h"
 #include "src/txn/participant/local_branch.h"
 #include "src/txn/participant/participant_state.h"
-#include "src/txn/vote_cause.h"
 #include "trivet/host/log_store.h"
 #include "trivet/host/monotonic_time.h"
 #include "trivet/txn/participant_machine.h"
@@ -68,9 +67,11 @@ void ParticipantState::RunQueue(
         branch->order.missed_commit = request.after.back();
     }
     branch->BecomeVoting();
+    branch->order.stores_refusal = !branch->order.may_miss_commit;
     prepares->push_back({request.txn, std::move(request.work),
                          std::move(request.key), /*is_look_up=*/false,
-                         std::move(request.trace)});
+                         std::move(request.trace),
+                         branch->order.stores_refusal});
   }
   queue_at_ = MonotonicTime::InfiniteFuture();
 }
@@ -107,7 +108,7 @@ void ParticipantState::DoubtRefusal(const TxnKey& txn,
                                     const LocalBranch& branch,
                                     Vote* vote) const {  // PA-51
   if (!branch.order.may_miss_commit || !vote->is_refusal ||
-      VoteCauseOf(vote->reason) == VoteCause::kOtherWork)
+      vote->cause != Vote::kNoCause)
     return;
   vote->is_refusal = false;
   vote->reason.insert(

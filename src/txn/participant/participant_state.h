@@ -18,7 +18,9 @@
 #include <deque>
 #include <map>
 #include <memory>
+#include <optional>
 #include <set>
+#include <string>
 #include <utility>
 #include <vector>
 
@@ -125,6 +127,17 @@ class ParticipantState {
   // Leaves out the branches that are only remembered, which can be millions.
   std::vector<TxnKey> SortedKeysOfInterest() const;
 
+  size_t remembered() const { return branches_.size() - in_flight_; }
+  size_t remembered_max() const {
+    return options_.max_remembered_bytes / kRememberedBranchBytes;
+  }
+
+  void SetAnswer(LocalBranch* branch, Decision decision) {
+    branch->answer = decision;
+    branch->since = now_;
+    branch->inquire_at = MonotonicTime::InfiniteFuture();
+  }
+
   // Whether Apply can commit the branch. A resource without markers needs the
   // work for that, and only a branch that is recorded in the log has it.
   bool CanCommit(const LocalBranch& branch) const {
@@ -174,6 +187,18 @@ class ParticipantState {
   void DoubtRefusal(const TxnKey& txn, const LocalBranch& branch,
                     Vote* vote) const;
 
+  // --- Votes ----------------------------------------------------------------
+  // Returns the no vote for a request that exceeds a limit, if it does (PA-2).
+  std::optional<Vote> VoteOnLimits(const PrepareRequest& request) const;
+  void OnDuplicatePrepare(const PrepareRequest& request,
+                          const LocalBranch& branch);
+  // Turns the resource's vote into the vote that the coordinator may get. If
+  // the result is too large, votes no at once, and aborts the branch.
+  void ScreenVote(LocalBranch* branch, ParticipantMachine::Voted* voted);
+  void NoteSlowVote(const TxnKey& txn);
+  void SendVote(const TxnKey& txn, Vote&& vote);
+  void SendYes(const TxnKey& txn, const LocalBranch& branch);
+
   // --- Effects -------------------------------------------------------------
   template <typename Message>
   void Send(PeerId to, Message&& message) {
@@ -217,6 +242,8 @@ class ParticipantState {
  private:
   void Replay(absl::Span<const LoggedRecord> recovered);
   void NoteEpochOf(const TxnKey& txn);
+  void RejectResult(const TxnKey& txn, LocalBranch* branch, Vote::Kind vote,
+                    std::string reason);
   void WriteHorizons();
   void DropBelowHorizon(PeerId coordinator, Peer* peer);
   void Compact();

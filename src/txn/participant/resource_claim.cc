@@ -17,6 +17,7 @@
 #include "src/internal/quoted.h"
 #include "src/internal/runbooks.h"
 #include "src/internal/status.h"
+#include "src/txn/audit/markers.h"
 #include "src/txn/audit/tally.h"
 #include "src/txn/log_writer.h"
 #include "src/txn/participant/logged_branches.h"
@@ -104,8 +105,8 @@ ResourceClaim::Step ResourceClaim::Check(const ClaimedLog& claimed) {
 ResourceClaim::Step ResourceClaim::Fence(const ClaimedLog& claimed,
                                          const PeerTable& peers,
                                          RoleIdentity* self) {
-  absl::Status status = resource_->FenceWithMarkers(participant_, claimed.epoch,
-                                                    WaiversFor(claimed, peers));
+  absl::Status status = ResourceAccess::FenceWithMarkers(
+      resource_, participant_, claimed.epoch, WaiversFor(claimed, peers));
   self->has_markers = !absl::IsUnimplemented(status);
   if (!self->has_markers)
     status = resource_->Fence(participant_, claimed.epoch);  // P7

@@ -60,7 +60,7 @@ class ResourceClaim {
   Resource* resource_;
   std::string participant_;
   // If not null, this text replaces the default advice in messages about lost
-  // data. It is the participant's option `loss_remedy`.
+  // data.
   const char* own_remedy_ = nullptr;
   // Its id is empty if the resource does not implement Identify.
   Resource::Identity identity_;

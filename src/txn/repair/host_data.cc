@@ -10,9 +10,9 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
-#include "src/internal/runbooks.h"
 #include "src/internal/shown.h"
 #include "src/internal/status.h"
+#include "src/txn/audit/markers.h"
 #include "src/txn/participant/logged_branches.h"
 #include "src/txn/participant/resource_claim.h"
 #include "src/txn/repair/host_log.h"
@@ -26,14 +26,6 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal::repair {
 
-namespace {
-
-constexpr char kHowToReachMarkers[] =
-    "; a wrapper must forward Resource::OpenForRepair, and your own markers "
-    "need StoppedRole.review_findings";
-
-}  // namespace
-
 absl::Status HostData::Open() {
   const auto identity = role_.resource->Identify(role_.name);
   if (identity.ok()) {
@@ -45,8 +37,8 @@ absl::Status HostData::Open() {
                        identity.status());
   }
   fenced_ = log_.FenceResource(&self_);
-  // These two errors indicate a loss, which ReviewOtherLoss reports. If the
-  // resource has no identity, a rejected fence is the only sign of a lost log.
+  // These two errors indicate a loss. If the resource has no identity, a
+  // rejected fence is the only sign of a lost log.
   if ((absl::IsDataLoss(fenced_) && self_.has_markers) ||
       (absl::IsAborted(fenced_) && !identity.ok()))
     return absl::OkStatus();
@@ -66,9 +58,9 @@ std::string HostData::unread() const {
     return "the prepared branches of " + Brief(role_.name) +
            "; put its current log and data back, or call AcceptLoss first";
   }
-  if (role_.review_findings || !(self_.has_markers || identity_.has_markers))
-    return "";
-  return "the markers of " + Brief(role_.name) + kHowToReachMarkers;
+  if (!ResourceAccess::AnnouncesMarkers(identity_)) return "";
+  return "the markers of " + Brief(role_.name) +
+         "; derive its wrapper from ResourceWrapper";
 }
 
 absl::StatusOr<std::vector<ResourceData::Branch>> HostData::ListPrepared() {
@@ -80,18 +72,13 @@ absl::StatusOr<std::vector<ResourceData::Branch>> HostData::ListPrepared() {
 }
 
 absl::StatusOr<std::string> HostData::ReviewOtherLoss(bool accept) {
-  if (absl::IsAborted(fenced_)) {
-    std::string loss =
-        absl::StrCat("its fence refuses the log's epoch ", log_.epoch(),
-                     ", so the log is new or a backup");
-    absl::Status status = accept ? PassLostEpochs() : absl::OkStatus();
-    if (!status.ok()) return status;
-    return loss;
-  }
-  if (role_.review_findings) return role_.review_findings(accept);
-  if (!accept) return WithoutRunbook(std::string(fenced_.message()));
-  return absl::UnimplementedError("cannot accept the loss in the markers of " +
-                                  Brief(role_.name) + kHowToReachMarkers);
+  if (!absl::IsAborted(fenced_)) return std::string();
+  std::string loss =
+      absl::StrCat("its fence refuses the log's epoch ", log_.epoch(),
+                   ", so the log is new or a backup");
+  absl::Status status = accept ? PassLostEpochs() : absl::OkStatus();
+  if (!status.ok()) return status;
+  return loss;
 }
 
 // Raises the log's epoch above the resource's. The resource does not reveal its
@@ -110,7 +97,7 @@ absl::Status HostData::PassLostEpochs() {
 bool HostData::NeedsRestoreCommit(const TxnId& id) {
   const LoggedBranch logged =
       LoggedBranches(log_.records()).branches[KeyOf(id)];
-  return !self_.has_markers && prepared_.count(id) > 0 &&
+  return prepared_.count(id) > 0 &&
          (logged.prepared.record == nullptr || logged.IsApplied());
 }
 

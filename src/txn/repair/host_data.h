@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// HostData: the data of a Resource without OpenForRepair, as a repair sees it.
+// HostData: a Resource as a repair sees it through its public methods alone.
 //
 // Such a resource lists its branches only after Fence. Fencing it with the
 // wrong log's epoch would make the right log look like an old backup. So a

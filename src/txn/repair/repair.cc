@@ -15,6 +15,7 @@
 #include "src/internal/argument_checks.h"
 #include "src/internal/shown.h"
 #include "src/internal/status.h"
+#include "src/txn/audit/markers.h"
 #include "src/txn/peer_table.h"
 #include "src/txn/repair/host_data.h"
 #include "src/txn/repair/host_log.h"
@@ -94,11 +95,13 @@ struct HostRoles {
   // A participant's data must precede its log among the sources.
   absl::Status AddData(const StoppedRole& role, const RepairOptions& options,
                        HostLog* log) {
-    const auto access = role.resource->OpenForRepair(role.name);
-    if (access.ok()) sources.push_back(NewResourceSource(*access));
-    if (!absl::IsUnimplemented(access.status()))
+    if (auto* const markers =
+            internal::ResourceAccess::MarkersOf(role.resource)) {
+      const auto access = markers->OpenForRepair(role.name);
+      if (access.ok()) sources.push_back(NewResourceSource(*access));
       return WithContext("the resource of " + Brief(role.name),
                          access.status());
+    }
     plain.push_back(std::make_shared<HostData>(&role, &options, log));
     sources.push_back(NewResourceSource(plain.back()));
     return plain.back()->Open();

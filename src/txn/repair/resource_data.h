@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // ResourceData: the data of one participant, as a repair sees it. trivet's own
-// resources return it from Resource::OpenForRepair. Each call blocks, and needs
+// resources return it from Markers::OpenForRepair. Each call blocks, and needs
 // neither a fence nor a running executor. No call deposes the participant.
 //
 // Thread safety: thread-compatible.
@@ -52,7 +52,7 @@ class ParticipantMarkers {
     return Marker();
   }
 
-  // Resource::FenceWithMarkers calls this before it stores the new epoch. If
+  // A Fence with markers calls this before it stores the new epoch. If
   // the term `previous` ran without markers, the counts of commits are reset. A
   // reset would erase the evidence of a loss that an audit has stored, so this
   // method first checks for such a loss, and returns it as an error.

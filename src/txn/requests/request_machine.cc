@@ -21,6 +21,7 @@
 #include "absl/time/time.h"
 #include "src/internal/backoff.h"
 #include "src/internal/quoted.h"
+#include "src/txn/outcome.h"
 #include "src/txn/requests/admission.h"
 #include "src/txn/requests/request_line.h"
 #include "src/txn/requests/results.h"

@@ -35,6 +35,7 @@
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "src/internal/backoff.h"
+#include "src/txn/outcome.h"
 #include "src/txn/requests/admission.h"
 #include "src/txn/requests/request_line.h"
 #include "trivet/config.h"

@@ -22,10 +22,13 @@
 #include "src/internal/quoted.h"
 #include "src/internal/status.h"
 #include "src/internal/wait.h"
+#include "src/txn/outcome.h"
 #include "src/txn/request_checks.h"
 #include "src/txn/requests/request_endings.h"
 #include "src/txn/requests/request_machine.h"
+#include "src/txn/requests/results.h"
 #include "src/txn/status/describe_pending.h"
+#include "src/txn/status/role_problems.h"
 #include "trivet/host/transport.h"
 #include "trivet/txn/coordinator.h"
 #include "trivet/txn/transaction.h"
@@ -44,6 +47,7 @@ RequestEndings::Ending CounterFor(const absl::StatusOr<Outcome>& result) {
                                 : &TxnCounters::requests_committed;
     case absl::StatusCode::kInvalidArgument:
     case absl::StatusCode::kNotFound:
+    case absl::StatusCode::kUnimplemented:
       return &TxnCounters::requests_refused;
     case absl::StatusCode::kResourceExhausted:
       return &TxnCounters::requests_overloaded;
@@ -65,10 +69,15 @@ class Requests::Impl final : public Pump<RequestMachine> {
     RunOptions options;
     std::vector<Branch> branches;
     absl::Duration timeout;
-    Coordinator::RunDone done;
+    RunDone done;
     bool is_direct = false;
     Route route = nullptr;
     std::shared_ptr<void> keeps_running = nullptr;
+    // RQ-10: a commit is answered once the machine has reported it, and the
+    // wait for its acks has ended. Either can happen first.
+    std::optional<Outcome> commit = std::nullopt;
+    uint64_t last_try = 0;
+    bool awaits_acks = false;
   };
 
   // A role keeps this object after it has stopped, so the pump must not keep
@@ -92,6 +101,7 @@ class Requests::Impl final : public Pump<RequestMachine> {
   absl::Status Validate(const Call& call) const;
   void Perform(Effects& effects) override;
   void Report(RequestMachine::Finished finished);
+  void EndWait(uint64_t number, uint64_t serial);
   void Complete(Call call, absl::StatusOr<Outcome> result);
   void Start(const RequestMachine::Try& attempt);
   void CheckLinks();
@@ -128,6 +138,7 @@ void Requests::Impl::Submit(Call call) {
       return Complete(std::move(call), std::move(valid));
     RequestMachine::Submitted event;
     event.deadline = executor()->Now() + call.timeout;
+    call.options.answer_by = event.deadline;
     event.line = call.options.line;
     event.per_try =
         call.options.prepare_timeout.value_or(ports_.options.prepare_timeout);
@@ -181,7 +192,13 @@ void Requests::Impl::Shutdown() {
     const MutexLock lock(&calls_mu_);
     calls.swap(calls_);
   }
-  for (auto& [number, call] : calls) std::move(call.done)(Stopped());
+  for (auto& [number, call] : calls) {
+    if (std::optional<Outcome>& commit = call.commit) {
+      std::move(call.done)(*std::move(commit));
+    } else {
+      std::move(call.done)(Stopped());
+    }
+  }
 }
 
 absl::Status Requests::Impl::NoOutcome(const std::string& key,
@@ -209,18 +226,25 @@ void Requests::Impl::Perform(Effects& effects) {
 }
 
 void Requests::Impl::Report(RequestMachine::Finished finished) {
+  absl::StatusOr<Outcome>& result = finished.result;
   Calls::node_type taken;
   {
     const MutexLock lock(&calls_mu_);
-    taken = calls_.extract(finished.call);
+    const auto found = calls_.find(finished.call);
+    // The call is gone if a callback on this thread has run Shutdown.
+    if (found == calls_.end()) return;
+    if (found->second.awaits_acks && result.ok() &&
+        result->decision == Decision::kCommit) {
+      found->second.commit = *std::move(result);
+      return;
+    }
+    taken = calls_.extract(found);
   }
-  // The call is gone if a callback on this thread has run Shutdown.
-  if (taken.empty()) return;
   Call& call = taken.mapped();
-  absl::StatusOr<Outcome>& result = finished.result;
   const std::string cause(result.status().message());
   switch (finished.kind) {
     case RequestMachine::Finished::kAnswer:
+      if (result.ok() && result->IsMistake()) result = result->ToStatus();
       break;
     case RequestMachine::Finished::kNotServed:
       result = Named(result.status());
@@ -248,6 +272,23 @@ void Requests::Impl::Report(RequestMachine::Finished finished) {
   Complete(std::move(call), std::move(result));
 }
 
+void Requests::Impl::EndWait(uint64_t number, uint64_t serial) {
+  WhileOpen([&] {
+    Calls::node_type taken;
+    std::optional<Outcome> commit;
+    {
+      const MutexLock lock(&calls_mu_);
+      const auto found = calls_.find(number);
+      if (found == calls_.end() || found->second.last_try != serial) return;
+      found->second.awaits_acks = false;
+      commit.swap(found->second.commit);
+      if (!commit.has_value()) return;
+      taken = calls_.extract(found);
+    }
+    Complete(std::move(taken.mapped()), *std::move(commit));
+  });
+}
+
 void Requests::Impl::Complete(Call call, absl::StatusOr<Outcome> result) {
   if (!call.options.is_look_up)
     ports_.endings->Count(CounterFor(result), executor()->Now());
@@ -261,8 +302,7 @@ void Requests::Impl::Start(const RequestMachine::Try& attempt) {
   RunOptions options;
   std::vector<Branch> branches;
   if (attempt.probe.has_value()) {
-    options.key = "trivet probe";
-    options.is_look_up = true;
+    options = RunOptions::ForLookUp("trivet probe");
     branches.push_back({*attempt.probe, ""});
   } else {
     const MutexLock lock(&calls_mu_);
@@ -271,6 +311,9 @@ void Requests::Impl::Start(const RequestMachine::Try& attempt) {
     if (found == calls_.end()) return;
     options = found->second.options;
     branches = found->second.branches;
+    if (ports_.run_try != nullptr) options.await_apply = false;
+    found->second.awaits_acks = options.await_apply;
+    found->second.last_try = attempt.serial;
   }
   options.prepare_timeout = attempt.timeout;
   const auto answer = [weak = weak_from_this(), call = attempt.call,
@@ -281,8 +324,17 @@ void Requests::Impl::Start(const RequestMachine::Try& attempt) {
   };
   if (ports_.run_try != nullptr)
     return ports_.run_try(std::move(branches), std::move(options), answer);
+  Callback released;
+  if (options.await_apply) {
+    released = [weak = weak_from_this(), call = attempt.call,
+                serial = attempt.serial] {
+      if (const auto self = weak.lock())
+        static_cast<Impl&>(*self).EndWait(call, serial);
+    };
+  }
   const bool has_begun = ports_.with([&](Coordinator& role) {
-    role.RunAsync(std::move(branches), std::move(options), answer);
+    RoleAccess::Try(role, std::move(branches), std::move(options), answer,
+                    std::move(released));
   });
   if (!has_begun) answer(absl::UnavailableError("the coordinator is not open"));
 }
@@ -302,15 +354,14 @@ void Requests::Impl::CheckLinks() {
 Requests::Requests(Ports ports) : impl_(MakeForkSafe<Impl>(std::move(ports))) {}
 
 void Requests::Run(RunOptions options, std::vector<Branch> branches,
-                   absl::Duration timeout, Coordinator::RunDone done) {
+                   absl::Duration timeout, RunDone done) {
   const std::shared_ptr<Impl> alive = impl_;  // `done` may destroy this object.
   alive->Submit(
       {std::move(options), std::move(branches), timeout, std::move(done)});
 }
 
 void Requests::RunDirectly(RunOptions options, std::vector<Branch> branches,
-                           absl::Duration timeout, Coordinator::RunDone done,
-                           Route route) {
+                           absl::Duration timeout, RunDone done, Route route) {
   const std::shared_ptr<Impl> alive = impl_;
   alive->Submit({std::move(options), std::move(branches), timeout,
                  std::move(done), /*is_direct=*/true, std::move(route)});
@@ -322,11 +373,7 @@ absl::StatusOr<Outcome> Requests::Await(const RunOptions& options,
                                         std::vector<Branch> branches,
                                         absl::Duration timeout) {
   constexpr absl::Duration kLateExecutor = absl::Seconds(2);
-  if (!impl_->executor()->MayBlock()) {
-    return absl::InvalidArgumentError(
-        "RunOnce and LookUp would block the executor's thread, which must run "
-        "the request; call RunOnceAsync or LookUpAsync there");
-  }
+  if (!impl_->executor()->MayBlock()) return WouldBlock();
   std::optional<absl::StatusOr<Outcome>> result =
       BlockUpTo<absl::StatusOr<Outcome>>(
           timeout + kLateExecutor, [&](auto done) {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Requests: the driver of RequestMachine. Every form of RunOnce and LookUp uses
+// Requests: the driver of RequestMachine. Every form of Commit and LookUp uses
 // it. It may outlast several coordinators, one for each term.
 //
 // Thread safety: thread-safe.
@@ -18,6 +18,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
+#include "src/txn/outcome.h"
 #include "src/txn/requests/request_endings.h"
 #include "trivet/config.h"
 #include "trivet/host/executor.h"
@@ -57,9 +58,10 @@ class TRIVET_EXPORT Requests {
         check_standby = nullptr;
     absl::Duration standby_poll = absl::InfiniteDuration();
 
-    // Optional: runs each try, in place of Coordinator::RunAsync.
-    std::function<void(std::vector<Branch>, RunOptions, Coordinator::RunDone)>
-        run_try = nullptr;
+    // Optional: runs each try, in place of RoleAccess::Try. No request then
+    // waits for its acks.
+    std::function<void(std::vector<Branch>, RunOptions, RunDone)> run_try =
+        nullptr;
   };
 
   // Returns a request's current branches, or an error that ends the request. It
@@ -75,17 +77,16 @@ class TRIVET_EXPORT Requests {
   Requests(const Requests&) = delete;
   Requests& operator=(const Requests&) = delete;
 
-  // Runs a request as ElectedCoordinator::RunOnce does, and calls `done` on the
+  // Runs a request as ElectedCoordinator::Commit does, and calls `done` on the
   // executor with the result.
   void Run(RunOptions options, std::vector<Branch> branches,
-           absl::Duration timeout, Coordinator::RunDone done);
+           absl::Duration timeout, RunDone done);
 
   // Like Run, but `done` may run on any thread, or inside this call, so it must
   // do no more than pass the result on. If `route` is set, its result replaces
   // `branches`.
   void RunDirectly(RunOptions options, std::vector<Branch> branches,
-                   absl::Duration timeout, Coordinator::RunDone done,
-                   Route route = nullptr);
+                   absl::Duration timeout, RunDone done, Route route = nullptr);
 
   // Calls each request's `route` again. A request without a running try then
   // starts over at once, with the new branches.
@@ -104,8 +105,8 @@ class TRIVET_EXPORT Requests {
   // running can still end its request with a commit or a refusal.
   void End(absl::Status why);
 
-  // Runs all pending callbacks, with kCancelled if their requests are
-  // unfinished. Later requests fail inside their call. Idempotent.
+  // Runs all pending callbacks, with kCancelled unless their requests have
+  // committed. Later requests fail inside their call. Idempotent.
   void Close();
 
  private:

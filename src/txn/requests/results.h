@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Converts the Outcome of a run into the simpler results that LookUp and the
-// OrError methods return.
+// Converts the Outcome of a run into the results that Commit and LookUp return.
 
 #ifndef TRIVET_SRC_TXN_REQUESTS_RESULTS_H_
 #define TRIVET_SRC_TXN_REQUESTS_RESULTS_H_
@@ -9,15 +8,11 @@
 #include <optional>
 #include <string>
 #include <utility>
-#include <vector>
 
-#include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "absl/strings/str_cat.h"
-#include "src/internal/quoted.h"
 #include "src/internal/runbooks.h"
-#include "src/txn/vote_cause.h"
+#include "src/txn/outcome.h"
 #include "trivet/config.h"
 #include "trivet/txn/transaction.h"
 
@@ -28,9 +23,7 @@ namespace internal {
 // Says why a run has not committed.
 inline std::string CauseOf(const absl::StatusOr<Outcome>& outcome) {
   if (!outcome.ok()) return std::string(outcome.status().message());
-  if (outcome->no_voter.empty()) return outcome->reason;
-  return absl::StrCat("participant ", Quoted(outcome->no_voter), ": ",
-                      outcome->reason);
+  return outcome->Explanation();
 }
 
 // Joins the latest cause of a failure with an earlier one. Either may be empty.
@@ -47,15 +40,13 @@ inline absl::StatusOr<std::optional<std::string>> LookUpResultOf(
     absl::StatusOr<Outcome> outcome) {
   if (!outcome.ok()) return outcome.status();
   if (!outcome->is_refusal) return std::move(outcome->results.front());
-  if (VoteCauseOf(outcome->reason) == VoteCause::kKeyNotFound)
-    return std::nullopt;
+  if (outcome->cause == Vote::kKeyNotFound) return std::nullopt;
   return absl::UnimplementedError(CauseOf(outcome));
 }
 
 // Returns the branches' results after a commit, and an error in all other
 // cases.
-inline absl::StatusOr<std::vector<std::string>> ResultsOf(
-    absl::StatusOr<Outcome> outcome) {
+inline CommitResult ResultsOf(absl::StatusOr<Outcome> outcome) {
   // Callers take kFailedPrecondition to mean a refusal, so an error with that
   // code, as from a stopped coordinator, becomes kUnavailable.
   if (absl::IsFailedPrecondition(outcome.status()))
@@ -66,12 +57,17 @@ inline absl::StatusOr<std::vector<std::string>> ResultsOf(
 }
 
 // Returns a callback that passes the ResultsOf its outcome to `done`.
-inline absl::AnyInvocable<void(absl::StatusOr<Outcome>) &&> PassResultsTo(
-    absl::AnyInvocable<void(absl::StatusOr<std::vector<std::string>>) &&>
-        done) {
+inline RunDone PassResultsTo(CommitDone done) {
   return [reply = std::move(done)](absl::StatusOr<Outcome> outcome) mutable {
     std::move(reply)(ResultsOf(std::move(outcome)));
   };
+}
+
+// The error of a blocking call on a thread of the executor.
+inline absl::Status WouldBlock() {
+  return absl::InvalidArgumentError(
+      "Commit and LookUp would block the executor's thread, which must run "
+      "the request; call CommitAsync or LookUpAsync there");
 }
 
 }  // namespace internal

@@ -19,7 +19,6 @@
 #include "src/internal/runbooks.h"
 #include "src/txn/peer_table.h"
 #include "src/txn/status/role_problems.h"
-#include "src/txn/vote_cause.h"
 #include "trivet/host/monotonic_time.h"
 #include "trivet/txn/transaction.h"
 
@@ -109,8 +108,7 @@ void Symptoms::NoteOwnVote(Vote* vote, size_t request, MonotonicTime now) {
   }
   // A conflict with another transaction, over a row or a key, is not a failure
   // of the resource.
-  if (vote->obstacle == Vote::kHeldRow || vote->obstacle == Vote::kConflict ||
-      VoteCauseOf(vote->reason) == VoteCause::kKeyIsBusy)
+  if (vote->obstacle == Vote::kHeldRow || vote->obstacle == Vote::kConflict)
     return;
   if (vote->obstacle == Vote::kOverload) {
     if (failures_.IsRecent(now))

@@ -69,11 +69,12 @@ class AsioExecutor final : public Executor {
   std::shared_ptr<void> KeepRunning() override {
     return keeps_running_ ? NewWork() : nullptr;
   }
-  internal::Ending* ending() override { return ending_.get(); }
 
  private:
   friend struct internal::AsioLocks;
   using IoExecutor = boost::asio::io_context::executor_type;
+
+  internal::Ending* ending() override { return ending_.get(); }
 
   class CurrentTask {
    public:

@@ -73,8 +73,8 @@ class TRIVET_EXPORT DatabaseBranch {
 
   // Called after an abort, before the destructor. The method may roll back a
   // branch that is not prepared. If some changes cannot be undone, return an
-  // error that describes them. The error's message is added to Outcome::reason.
-  // The default does nothing, and leaves the rollback to the destructor.
+  // error that describes them. The error's message is added to the commit's
+  // error. The default does nothing, and leaves the rollback to the destructor.
   virtual absl::Status RollBack() { return absl::OkStatus(); }
 
   // Called once, before the other methods. A branch may send its BEGIN when it

@@ -194,7 +194,7 @@ class TRIVET_EXPORT DatabaseTransaction {
   // Creates a transaction without branches. `databases` must outlive it.
   explicit DatabaseTransaction(Databases* databases);
 
-  // Rolls back every branch, unless Commit was called.
+  // Rolls back every branch, unless CommitOrError was called.
   ~DatabaseTransaction();
 
   DatabaseTransaction(const DatabaseTransaction&) = delete;
@@ -224,31 +224,18 @@ class TRIVET_EXPORT DatabaseTransaction {
   // one of the last two codes. On SQLite, that needs the help of
   // SqliteDatabase::StatusOfStatement.
   //
-  // CommitOrError also returns the errors that are listed for Commit. Each of
-  // those errors means that the transaction has been rolled back.
-  absl::Status CommitOrError();
-
-  // Advanced: the usual call is CommitOrError. Commit returns the whole
-  // Outcome. The status is OK even after a rollback, so check Outcome::decision
-  // or Outcome::ToStatus. The decision is one of:
-  //   kCommit  The changes are visible in every database, unless
-  //            Outcome::reason names a database that recovery must finish.
-  //   kAbort   Outcome::retry_cause tells whether to run the transaction again.
-  //   unset    The commit point became unreachable, so the outcome is unknown.
-  //            See Databases::OutcomeOf.
-  //
-  // An error means that every branch was rolled back. Commit returns the error
-  // of an earlier Begin that failed, or:
+  // After the remaining errors, every branch has been rolled back. They are the
+  // error of an earlier Begin that failed, and:
   //   kFailedPrecondition  No branch's database can store the decision. Or
   //                        there are several branches, and the decision table
-  //                        is missing or unusable. Or Commit was already
+  //                        is missing or unusable. Or CommitOrError was already
   //                        called.
   //   kUnavailable         The decision table could not be checked. Run the
   //                        transaction again.
-  absl::StatusOr<Outcome> Commit();
+  absl::Status CommitOrError();
 
   // Returns the transaction's id. Pass it to Databases::OutcomeOf after a
-  // commit with an unknown outcome. It is empty before Commit.
+  // commit with an unknown outcome. It is empty before CommitOrError.
   //
   // A transaction on one database needs no decision table. If the table is
   // missing, the transaction ends with a plain commit and leaves no record.

@@ -141,7 +141,7 @@ class TRIVET_EXPORT SqlSession {
   //   kUnavailable         Any other failure.
   const absl::Status& status() const { return status_; }
 
-  // Returns the transaction id, RunOptions::key and RunOptions::trace of the
+  // Returns the transaction id, the idempotency key and the trace of the
   // branch that your function runs for. All three are empty in
   // SqliteResource::Transact, which runs outside any branch. The trace is kept
   // only in memory. So if the participant has restarted or been elected again
@@ -167,7 +167,7 @@ class TRIVET_EXPORT SqlSession {
 // the function returns an error, its statements are undone and the participant
 // votes no. kUnavailable, kAborted, kDeadlineExceeded, kResourceExhausted and
 // kInternal mean that a retry may succeed. Any other error is a refusal, which
-// the caller gets from Outcome::RefusalStatus. An exception counts as
+// the caller gets from RefusalOf. An exception counts as
 // kInternal.
 //
 // The function may block. It may run again for the same work, so it must change

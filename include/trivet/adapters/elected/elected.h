@@ -19,7 +19,7 @@
 // own. In a forked child, every call fails or does nothing.
 //
 // On a thread of RoleNetwork::executor, use the methods whose names end in
-// Async. On such a thread, RunOnce and LookUp fail, and Stop does not wait for
+// Async. On such a thread, Commit and LookUp fail, and Stop does not wait for
 // unfinished transactions. Stop and AwaitServing block that thread for at most
 // 10 s, but Start and the destructor can block it for longer.
 //
@@ -284,11 +284,6 @@ class TRIVET_EXPORT ElectedCoordinator final : public ElectedRole {
   // election. `name` has 1 to 200 bytes, and does not end in ".home". Leave
   // options.epoch unset.
   //
-  // At the start of a term, the coordinator may find commits in the log that it
-  // has not reported to any caller; see Coordinator::Untold. The coordinator
-  // passes each such commit to `on_untold`, if that function is set, and then
-  // forgets the commit.
-  //
   // Fails like Locks::Open, or with:
   //   kInvalidArgument  An argument is invalid, or the store cannot keep a log.
   //   kNotFound         There is no log, and `create` is not set.
@@ -297,8 +292,7 @@ class TRIVET_EXPORT ElectedCoordinator final : public ElectedRole {
   // If the store is unreachable, Start fails only if `elected.create` is set.
   static absl::StatusOr<std::unique_ptr<ElectedCoordinator>> Start(
       RoleNetwork network, std::string name, ElectedOptions elected,
-      CoordinatorOptions options = {},
-      std::function<void(const TxnId&)> on_untold = nullptr);
+      CoordinatorOptions options = {});
 
   // Like Start, but `elected.open_log` must be set and `elected.store` must be
   // empty. Use StartOnOwnLog to avoid loading the stores' client libraries:
@@ -306,120 +300,54 @@ class TRIVET_EXPORT ElectedCoordinator final : public ElectedRole {
   // needs only trivet::roles.
   static absl::StatusOr<std::unique_ptr<ElectedCoordinator>> StartOnOwnLog(
       RoleNetwork network, std::string name, ElectedOptions elected,
-      CoordinatorOptions options = {},
-      std::function<void(const TxnId&)> on_untold = nullptr);
+      CoordinatorOptions options = {});
 
-  // Advanced: the usual call is RunOnceOrError.
+  // Commits all `branches` or none, at most once for the idempotency key `key`.
+  // Commit retries after conflicts and timeouts, and across terms. On a
+  // standby, it waits until this candidate is elected.
   //
-  // Runs `branches` as one transaction, until the transaction commits or a
-  // participant refuses it. `key` is the request key; see RunOptions::key.
-  //
-  // RunOnce retries after timeouts and across terms. On a standby, it waits
-  // until this candidate is elected. The Outcome is either a commit with its
-  // results or a refusal, so an OK status does not mean that the request has
-  // committed.
-  //
-  // After these errors the request may have committed. Repeat it with the same
-  // key, on any candidate:
-  //   kDeadlineExceeded, kCancelled, kDataLoss
-  //       The message says why the last attempt failed.
-  //   kUnavailable
-  //       This is a standby, and ElectedOptions::standby_refuses is set.
-  //   kResourceExhausted
-  //       The service is overloaded: the call has been queued for half of
-  //       `timeout`. Pause before you repeat the request.
-  //   kAborted
-  //       A participant has refused the request several times, but it also
-  //       keeps failing to apply an earlier commit. The participant might
-  //       accept the request once that commit is applied. The message gives
-  //       both causes.
-  // kCancelled and kDataLoss mean that this object has stopped for good, so
-  // repeat the request on another candidate. This object would fail it again at
-  // once, and a callback that repeats it could recurse without end.
-  //
-  // After a refusal, keep the key to try again. An earlier call with this key
-  // may still be running and commit, so a new key could apply the request
-  // twice.
-  //
-  // RunOnce fails with kInvalidArgument or kNotFound in the same cases as
-  // Coordinator::RunAsync. It also fails if `key` is empty, or if it is called
-  // on a thread of the executor.
-  absl::StatusOr<Outcome> RunOnce(const std::string& key,
-                                  const std::vector<Branch>& branches,
-                                  absl::Duration timeout);
+  // Returns OK only if the request has committed. CommitResult lists the errors
+  // and what to do after each. The call fails as Coordinator::Commit does, and
+  // these errors have further causes here:
+  //   kUnavailable         This is a standby, and
+  //                        ElectedOptions::standby_refuses is set.
+  //   kResourceExhausted   The service is overloaded: the call has been queued
+  //                        for half of `timeout`.
+  //   kCancelled, kDataLoss
+  //                        This object has stopped for good.
+  CommitResult Commit(std::string key, std::vector<Branch> branches,
+                      absl::Duration timeout, CommitOptions options = {});
 
-  // The usual way to run a request. It is like RunOnce, but succeeds only if
-  // the request has committed. Returns the results in the order of `branches`.
-  // A refusal is reported as kFailedPrecondition, or as kAlreadyExists if the
-  // key has committed with other branches.
-  absl::StatusOr<std::vector<std::string>> RunOnceOrError(
-      const std::string& key, const std::vector<Branch>& branches,
-      absl::Duration timeout);
+  // Like Commit, but returns immediately, and calls `done` on the executor.
+  void CommitAsync(std::string key, std::vector<Branch> branches,
+                   absl::Duration timeout, CommitDone done,
+                   CommitOptions options = {});
 
-  // Advanced: like RunOnce and the usual RunOnceOrError, but these methods take
-  // the request key and the tracing context from `options`.
-  // `options.prepare_timeout` limits each attempt.
-  absl::StatusOr<Outcome> RunOnceWith(const RunOptions& options,
-                                      const std::vector<Branch>& branches,
-                                      absl::Duration timeout);
-
-  // Like RunOnceOrError, but takes `options` as RunOnceWith does.
-  absl::StatusOr<std::vector<std::string>> RunOnceWithOrError(
-      const RunOptions& options, const std::vector<Branch>& branches,
-      absl::Duration timeout);
+  // Like the overload with a callback, but takes a completion token, and
+  // returns a future or an awaitable; see trivet/host/completion.h.
+  template <typename Token, typename = typename Token::IsCompletionToken>
+  [[nodiscard]] auto CommitAsync(std::string key, std::vector<Branch> branches,
+                                 absl::Duration timeout, const Token& token,
+                                 CommitOptions options = {}) {
+    return token.template Start<CommitResult>(
+        [this, name = std::move(key), all = std::move(branches), timeout,
+         how = std::move(options)](CommitDone done) mutable {
+          CommitAsync(std::move(name), std::move(all), timeout, std::move(done),
+                      std::move(how));
+        });
+  }
 
   // Asks `participant` whether `key` has committed, and runs no work. Returns
   // the result that the participant has stored for the key, or nullopt if the
   // key has not committed. If the participant has prepared a branch with the
   // key, LookUp waits for that branch's outcome. LookUp does not cancel a
-  // RunOnce whose branch has not reached the participant yet, so the key can
-  // still commit later. Fails like RunOnce, or with kUnimplemented if the
+  // Commit whose branch has not reached the participant yet, so the key can
+  // still commit later. Fails like Commit, or with kUnimplemented if the
   // participant's resource does not implement FindKey.
   absl::StatusOr<std::optional<std::string>> LookUp(
       const std::string& key, const std::string& participant,
       absl::Duration timeout);
 
-  // The usual call on an event loop. It is like RunOnceWithOrError, but returns
-  // immediately, and calls `done` on the executor. To get a future or an
-  // awaitable, pass a completion token in place of `done`; see
-  // trivet/host/completion.h.
-  void RunOnceOrErrorAsync(RunOptions options, std::vector<Branch> branches,
-                           absl::Duration timeout,
-                           Coordinator::ResultsDone done);
-
-  // Like the overload with a callback, but takes a completion token, and
-  // returns a future or an awaitable; see trivet/host/completion.h.
-  template <typename Token, typename = typename Token::IsCompletionToken>
-  auto RunOnceOrErrorAsync(RunOptions options, std::vector<Branch> branches,
-                           absl::Duration timeout, const Token& token) {
-    return token.template Start<absl::StatusOr<std::vector<std::string>>>(
-        [this, how = std::move(options), all = std::move(branches),
-         timeout](Coordinator::ResultsDone done) mutable {
-          RunOnceOrErrorAsync(std::move(how), std::move(all), timeout,
-                              std::move(done));
-        });
-  }
-
-  // Advanced: the usual calls are RunOnceOrError and RunOnceOrErrorAsync.
-  //
-  // Like RunOnceWith and LookUp, but they return immediately, and call `done`
-  // on the executor. A refusal is an OK Outcome, so check it. RunOnceAsync
-  // also takes a completion token.
-  void RunOnceAsync(RunOptions options, std::vector<Branch> branches,
-                    absl::Duration timeout, Coordinator::RunDone done);
-
-  // Like the overload with a callback, but takes a completion token, and
-  // returns a future or an awaitable; see trivet/host/completion.h.
-  template <typename Token, typename = typename Token::IsCompletionToken>
-  auto RunOnceAsync(RunOptions options, std::vector<Branch> branches,
-                    absl::Duration timeout, const Token& token) {
-    return token.template Start<absl::StatusOr<Outcome>>(
-        [this, how = std::move(options), all = std::move(branches),
-         timeout](Coordinator::RunDone done) mutable {
-          RunOnceAsync(std::move(how), std::move(all), timeout,
-                       std::move(done));
-        });
-  }
   using LookUpDone =
       absl::AnyInvocable<void(absl::StatusOr<std::optional<std::string>>) &&>;
 
@@ -447,8 +375,7 @@ class TRIVET_EXPORT ElectedCoordinator final : public ElectedRole {
  private:
   static absl::StatusOr<std::unique_ptr<ElectedCoordinator>> StartWith(
       StoreFinder find, RoleNetwork network, std::string name,
-      ElectedOptions elected, CoordinatorOptions options,
-      std::function<void(const TxnId&)> on_untold);
+      ElectedOptions elected, CoordinatorOptions options);
   explicit ElectedCoordinator(std::shared_ptr<Impl> impl)
       : ElectedRole(std::move(impl)) {}
 };

@@ -12,7 +12,7 @@
 //   RoleNetwork network(process->executor(), process->transport());
 //   ElectedOptions where = {"file:///var/lib/bank", /*create=*/true};
 //   auto bank = ElectedCoordinator::Start(network, "bank", where).value();
-//   auto results = bank->RunOnceOrError(
+//   auto results = bank->Commit(
 //       "order-17", {{"shard-a", debit}, {"shard-b", credit}},
 //       absl::Seconds(30));
 //

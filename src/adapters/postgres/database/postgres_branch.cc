@@ -26,6 +26,7 @@
 #include "src/internal/random.h"
 #include "src/internal/sql_state.h"
 #include "src/internal/status.h"
+#include "src/txn/outcome.h"
 #include "trivet/adapters/databases/database.h"
 #include "trivet/adapters/postgres/postgres_database.h"
 #include "trivet/txn/transaction.h"

@@ -27,6 +27,7 @@
 #include "src/internal/random.h"
 #include "src/internal/status.h"
 #include "src/io/poll_loop.h"
+#include "src/txn/audit/markers.h"
 #include "trivet/adapters/databases/sql_session.h"
 #include "trivet/host/log_store.h"
 #include "trivet/host/monotonic_time.h"
@@ -175,7 +176,7 @@ absl::StatusOr<Resource::Identity> PostgresFencedConnection::Identify(
   // A role without privileges on the marker tables reports that it has no
   // markers. Otherwise the participant would blame a wrapper of this resource
   // for their absence.
-  identity.has_markers = reply.Value(3) == "t";
+  if (reply.Value(3) == "t") ResourceAccess::AnnounceMarkers(&identity);
   if (reply.status.ok() && absl::SimpleAtoi(reply.Value(1), &identity.epoch))
     return identity;
   // The error becomes kUnavailable, because the code for a missing table would

@@ -24,6 +24,7 @@
 #include "src/adapters/postgres/resource/postgres_session.h"
 #include "src/databases/sql_markers.h"
 #include "src/internal/status.h"
+#include "src/txn/audit/markers.h"
 #include "src/txn/repair/resource_data.h"
 #include "trivet/adapters/databases/sql_session.h"
 #include "trivet/adapters/postgres/postgres_options.h"
@@ -267,7 +268,7 @@ absl::StatusOr<ResourceDataList> OpenPostgresResourceData(
   return list;
 }
 
-absl::StatusOr<Resource::RepairAccess> OpenPostgresForRepair(
+absl::StatusOr<RepairAccess> OpenPostgresForRepair(
     const PostgresTarget& target, const std::string& participant) {
   auto handle = target.ConnectAndWait();
   if (!handle.ok()) return Unmarked(handle.status());

@@ -11,6 +11,7 @@
 
 #include "absl/status/statusor.h"
 #include "src/databases/sql_markers.h"
+#include "src/txn/audit/markers.h"
 #include "src/txn/repair/resource_data.h"
 #include "trivet/adapters/postgres/postgres_options.h"
 #include "trivet/config.h"
@@ -45,8 +46,8 @@ TRIVET_EXPORT absl::StatusOr<ResourceDataList> OpenPostgresResourceData(
 
 struct PostgresTarget;  // This is only declared, since its header needs libpq.
 
-// Implements Resource::OpenForRepair.
-absl::StatusOr<Resource::RepairAccess> OpenPostgresForRepair(
+// Implements Markers::OpenForRepair.
+absl::StatusOr<RepairAccess> OpenPostgresForRepair(
     const PostgresTarget& target, const std::string& participant);
 
 }  // namespace internal

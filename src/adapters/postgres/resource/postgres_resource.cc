@@ -20,6 +20,7 @@
 #include "src/internal/argument_checks.h"
 #include "src/internal/fork_generation.h"
 #include "src/internal/mutex.h"
+#include "src/txn/audit/markers.h"
 #include "trivet/adapters/databases/sql_session.h"
 #include "trivet/adapters/postgres/postgres_options.h"
 #include "trivet/host/log_store.h"
@@ -32,7 +33,7 @@ TRIVET_NAMESPACE_BEGIN
 namespace internal {
 namespace {
 
-class PostgresResourceImpl final : public PostgresResource, ForkGuard {
+class PostgresResourceImpl final : public PostgresResource, Markers, ForkGuard {
  public:
   explicit PostgresResourceImpl(std::shared_ptr<PostgresBranchThreads> threads)
       : threads_(threads.get()), owned_(std::move(threads)) {}
@@ -50,15 +51,10 @@ class PostgresResourceImpl final : public PostgresResource, ForkGuard {
 
   absl::Status Fence(const std::string& participant, Epoch epoch) override {
     if (IsForked()) return CheckNotForked();
-    return threads_->SetTerm(PostgresFencedConnection(threads_->server())
-                                 .Fence(participant, epoch, nullptr));
-  }
-
-  absl::Status FenceWithMarkers(const std::string& participant, Epoch epoch,
-                                const std::vector<TxnId>& waivers) override {
-    if (IsForked()) return CheckNotForked();
-    return threads_->SetTerm(PostgresFencedConnection(threads_->server())
-                                 .Fence(participant, epoch, &waivers));
+    const std::optional<std::vector<TxnId>> waivers = TakeWaivers(epoch);
+    return threads_->SetTerm(
+        PostgresFencedConnection(threads_->server())
+            .Fence(participant, epoch, waivers ? &*waivers : nullptr));
   }
 
   absl::Status JoinDatabases(const std::string& database) override {
@@ -69,14 +65,15 @@ class PostgresResourceImpl final : public PostgresResource, ForkGuard {
 
   void Prepare(const TxnId& id, std::string work,
                ResourceDone<Vote> done) override {
-    PrepareOnce(id, "", std::move(work), std::move(done));
+    PrepareOnce(id, {"", std::move(work), /*stores_refusal=*/false},
+                std::move(done));
   }
 
-  void PrepareOnce(const TxnId& id, std::string key, std::string work,
+  void PrepareOnce(const TxnId& id, KeyedWork request,
                    ResourceDone<Vote> done) override {
     if (IsForked()) return std::move(done)(VoteRetry(CheckNotForked()));
-    threads_->Prepare({id, std::move(key), TraceOfBranch(id)}, std::move(work),
-                      std::move(done));
+    threads_->Prepare({id, std::move(request.key), TraceOfBranch(id)},
+                      std::move(request.work), std::move(done));
   }
 
   void InterruptAbortedBranch(const TxnId& id) override {
@@ -136,6 +133,8 @@ class PostgresResourceImpl final : public PostgresResource, ForkGuard {
   }
 
  private:
+  Markers* markers() override { return this; }
+
   // Deletes some expired rows now, and the rest between other calls.
   static void Sweep(PostgresBranchThreads* threads,
                     PostgresResourceStatements& branches,

@@ -65,7 +65,7 @@ constexpr char kOutOfSharedMemory[] = "53200";
 Vote VoteAfterError(const absl::Status& error, const std::string& sqlstate) {
   if (sqlstate == kLockNotAvailable || sqlstate == kDeadlockDetected ||
       sqlstate == kSerializationFailure)
-    return VoteAgainst(Vote::kConflict, std::string(error.message()));
+    return Vote::Conflict(std::string(error.message()));
   return VoteNo(error);
 }
 
@@ -207,7 +207,7 @@ Vote PostgresResourceStatements::RunBranch(const PostgresTerm& term,
     return VoteRepeated(*done == work, *std::move(result));
   }
   if (reply.Value(kIsPast) == "t") return VoteTooLate();
-  if (reply.Value(kHasKey) == "f") return VoteRetry(KeyInProgress());
+  if (reply.Value(kHasKey) == "f") return Vote::KeyInProgress();
   if (const absl::Status raised = RaiseIsolation(term, branch, may_wait);
       !raised.ok())
     return VoteRetry(raised);
@@ -241,15 +241,15 @@ Vote PostgresResourceStatements::RunBranch(const PostgresTerm& term,
           id.number.sequence, Bytea(key), Bytea(key.empty() ? "" : work),
           Bytea(key.empty() ? "" : *result)),
       "; ", "PREPARE TRANSACTION ", SqlLiteral(gid)));
-  if (reply.status.ok()) return VoteWith(Vote::kYes, *std::move(result));
+  if (reply.status.ok()) return Vote::Yes(*std::move(result));
   // The branch may have been prepared after all. If this rollback fails too,
   // the next ListPrepared finds the branch.
   if (reply.lost || reply.unreplicated)
     Finish(term, id, Decision::kAbort).IgnoreError();
   if (reply.sqlstate == kLockNotAvailable && !may_wait)
-    return VoteAgainst(Vote::kHeldRow, std::string(reply.status.message()));
+    return Vote::HeldRow(std::string(reply.status.message()));
   if (reply.sqlstate == kOutOfSharedMemory)
-    return VoteAgainst(Vote::kOverload, std::string(reply.status.message()));
+    return Vote::Overload(std::string(reply.status.message()));
   // A violation of a deferred constraint shows only now, and counts as a
   // refusal.
   return VoteAfterError(SessionErrorOf(reply), reply.sqlstate);

@@ -43,7 +43,7 @@ constexpr absl::Duration kLookInterval = absl::Milliseconds(25);
 constexpr absl::Duration kSlowRepeat = absl::Milliseconds(200);
 constexpr absl::Duration kPauseAfterError = absl::Seconds(1);
 
-// A waiting request is remembered for longer than RunOnce pauses between tries.
+// A waiting request is remembered for longer than Commit pauses between tries.
 constexpr absl::Duration kWaiterLifetime = absl::Seconds(5);
 constexpr absl::Duration kWaitForWarning = absl::Seconds(1);
 
@@ -121,11 +121,11 @@ std::optional<Vote> PostgresRowWatch::End(int pid, Ending ending) {
   running_.erase(found);
   if (branch.key.empty()) return std::move(branch.vote);
   if (ending == kDidNotWait && !branch.vote)
-    return VoteAgainst(Vote::kHeldRow, "another transaction holds a row");
+    return Vote::HeldRow("another transaction holds a row");
   if (ending == kLockTimeout && !branch.vote &&
       (branch.holder.kind == Holder::kOutsider ||
        branch.holder.kind == Holder::kOlder))
-    branch.vote = VoteAgainst(Vote::kHeldRow, branch.holder.text);
+    branch.vote = Vote::HeldRow(branch.holder.text);
   if (!branch.vote && ending == kCancelled) {
     branch.holder = {Holder::kItself, "itself",
                      "a statement has run into statement_timeout"};
@@ -302,9 +302,8 @@ bool PostgresRowWatch::Judge(int pid, const TxnId& id, Holder holder,
     if (!has_queue || (kind == Holder::kOlder && term_.is_database))
       return false;
   }
-  branch.vote =
-      VoteAgainst(kind == Holder::kYounger ? Vote::kConflict : Vote::kHeldRow,
-                  branch.holder.text);
+  branch.vote = kind == Holder::kYounger ? Vote::Conflict(branch.holder.text)
+                                         : Vote::HeldRow(branch.holder.text);
   branch.is_cancelling = true;
   return true;
 }

@@ -32,6 +32,7 @@
 #include "src/internal/fork_generation.h"
 #include "src/internal/mutex.h"
 #include "src/internal/quoted.h"
+#include "src/txn/outcome.h"
 #include "trivet/adapters/databases/database.h"
 #include "trivet/adapters/databases/databases.h"
 #include "trivet/txn/transaction.h"

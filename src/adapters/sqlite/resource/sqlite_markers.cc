@@ -24,6 +24,7 @@
 #include "src/internal/quoted.h"
 #include "src/internal/status.h"
 #include "src/internal/strings.h"
+#include "src/txn/audit/markers.h"
 #include "src/txn/repair/resource_data.h"
 #include "trivet/adapters/databases/sql_session.h"
 #include "trivet/host/log_store.h"
@@ -201,7 +202,7 @@ absl::StatusOr<ResourceDataList> OpenSqliteResourceData(
   return list;
 }
 
-absl::StatusOr<Resource::RepairAccess> OpenSqliteForRepair(
+absl::StatusOr<RepairAccess> OpenSqliteForRepair(
     const std::string& path, const std::string& participant) {
   auto data = std::make_shared<SqliteResourceData>(path, participant);
   if (absl::Status status = data->Open(); !status.ok()) return status;

@@ -9,6 +9,7 @@
 
 #include "absl/status/statusor.h"
 #include "src/databases/sql_markers.h"
+#include "src/txn/audit/markers.h"
 #include "src/txn/repair/resource_data.h"
 #include "trivet/config.h"
 #include "trivet/txn/resource.h"
@@ -24,8 +25,8 @@ const SqlDialect& SqliteDialect();
 TRIVET_EXPORT absl::StatusOr<ResourceDataList> OpenSqliteResourceData(
     const std::string& path);
 
-// Implements Resource::OpenForRepair.
-absl::StatusOr<Resource::RepairAccess> OpenSqliteForRepair(
+// Implements Markers::OpenForRepair.
+absl::StatusOr<RepairAccess> OpenSqliteForRepair(
     const std::string& path, const std::string& participant);
 
 }  // namespace internal

@@ -44,6 +44,7 @@
 #include "src/internal/random.h"
 #include "src/internal/status.h"
 #include "src/internal/wait.h"
+#include "src/txn/audit/markers.h"
 #include "src/txn/audit/tally.h"
 #include "trivet/adapters/databases/sql_session.h"
 #include "trivet/host/log_store.h"
@@ -132,7 +133,7 @@ bool HasDeferredViolation(SqliteConnection* database) {
   return violations != 0;
 }
 
-class SqliteResourceImpl final : public SqliteResource {
+class SqliteResourceImpl final : public SqliteResource, Markers {
  public:
   explicit SqliteResourceImpl(SqliteResourceOptions options)
       : options_(std::move(options)), expiry_(options_.key_retention) {}
@@ -169,7 +170,7 @@ class SqliteResourceImpl final : public SqliteResource {
         [&](SqlSession& sql) { return IdentityIn(sql, participant); });
     if (!identity.ok()) return identity;
     identity->place = path_;
-    identity->has_markers = true;
+    ResourceAccess::AnnounceMarkers(&*identity);
     return identity;
   }
 
@@ -179,12 +180,8 @@ class SqliteResourceImpl final : public SqliteResource {
   }
 
   absl::Status Fence(const std::string& participant, Epoch epoch) override {
-    return BeginTerm(participant, epoch, nullptr);
-  }
-
-  absl::Status FenceWithMarkers(const std::string& participant, Epoch epoch,
-                                const std::vector<TxnId>& waivers) override {
-    return BeginTerm(participant, epoch, &waivers);
+    const std::optional<std::vector<TxnId>> waivers = TakeWaivers(epoch);
+    return BeginTerm(participant, epoch, waivers ? &*waivers : nullptr);
   }
 
   absl::Status JoinDatabases(const std::string& database) override {
@@ -215,17 +212,19 @@ class SqliteResourceImpl final : public SqliteResource {
 
   void Prepare(const TxnId& id, std::string work,
                ResourceDone<Vote> done) override {
-    PrepareOnce(id, "", std::move(work), std::move(done));
+    PrepareOnce(id, {"", std::move(work), /*stores_refusal=*/false},
+                std::move(done));
   }
 
-  void PrepareOnce(const TxnId& id, std::string key, std::string work,
+  void PrepareOnce(const TxnId& id, KeyedWork request,
                    ResourceDone<Vote> done) override {
     if (!worker_->IsForked()) aborted_.Add(id);
     Add<Vote>(
         epoch_,
-        [this, branch = TxnContext{id, std::move(key), TraceOfBranch(id)},
+        [this,
+         branch = TxnContext{id, std::move(request.key), TraceOfBranch(id)},
          since = std::chrono::steady_clock::now(),
-         bytes = SqlValue::Blob(std::move(work))](SqliteSession& sql) {
+         bytes = SqlValue::Blob(std::move(request.work))](SqliteSession& sql) {
           sql.set_context(branch);
           return Reserve(
               sql, bytes,
@@ -333,6 +332,8 @@ class SqliteResourceImpl final : public SqliteResource {
   }
 
  private:
+  Markers* markers() override { return this; }
+
   // `waivers` is null if the participant keeps no markers (the rows that record
   // its commits, for audits).
   absl::Status BeginTerm(const std::string& participant, Epoch epoch,
@@ -469,8 +470,8 @@ class SqliteResourceImpl final : public SqliteResource {
         "SELECT txn, result FROM trivet_branch WHERE txn = $1 OR key = $2",
         {txn, key});
     if (!rows.empty()) {
-      return rows[0][0].text == txn.text ? VoteWith(Vote::kYes, rows[0][1].text)
-                                         : VoteRetry(KeyInProgress());
+      return rows[0][0].text == txn.text ? Vote::Yes(rows[0][1].text)
+                                         : Vote::KeyInProgress();
     }
     rows = sql.Run("SELECT work, result FROM trivet_request WHERE key = $1",
                    {key});
@@ -483,7 +484,7 @@ class SqliteResourceImpl final : public SqliteResource {
     if (aborted_.IsAborted(id)) return VoteAborted();
     if (!key.is_null() && queued > kPatience) return VoteOverloaded(kPatience);
     if (std::string why = slow_.WhyWait(key.text); !why.empty())
-      return VoteAgainst(Vote::kOverload, std::move(why));
+      return Vote::Overload(std::move(why));
     const auto began = SlowRequests::Clock::now();
     absl::StatusOr<std::string> result =
         aborted_.RunUnlessAborted(handle_, id, [&] {
@@ -496,7 +497,7 @@ class SqliteResourceImpl final : public SqliteResource {
     sql.Run(
         "REPLACE INTO trivet_branch_time VALUES ($1, strftime('%s', 'now'))",
         {txn});
-    return VoteWith(Vote::kYes, *std::move(result));
+    return Vote::Yes(*std::move(result));
   }
 
   std::string TraceOf(const TxnId& id) const {
