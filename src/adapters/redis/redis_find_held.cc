@@ -44,12 +44,7 @@ absl::StatusOr<std::vector<int>> ParseNumbers(const redisReply& reply) {
 void FindHeldInSlot(RedisRouter* router, const RedisKeys& keys,
                     const std::vector<std::string>& locks, absl::Duration grace,
                     LockBackend::Done<std::vector<int>> done) {
-  std::vector<std::string> all;
-  for (const std::string& lock : locks) {
-    for (std::string& key : keys.Of(lock, 2)) all.push_back(std::move(key));
-  }
-  all.push_back(keys.Of(locks[0], 4).back());
-  router->Run(FindHeldScript(), std::move(all),
+  router->Run(FindHeldScript(), keys.OfAll(locks),
               {/*lease_id=*/"", absl::StrCat(absl::ToInt64Milliseconds(grace))},
               absl::InfiniteDuration(),
               [done = std::move(done)](

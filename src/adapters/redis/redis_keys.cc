@@ -7,6 +7,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
@@ -65,6 +66,21 @@ std::vector<std::string> RedisKeys::Of(const std::string& lock,
   keys[1] = absl::StrCat(prefix, plain ? "plain-fence:" : "fence:", lock);
   if (count > 2) keys[2] = absl::StrCat(prefix, "generation");
   if (count > 3) keys[3] = absl::StrCat(prefix, "high-water");
+  return keys;
+}
+
+// The name of a lock is the end of its lease's key and of its fence's key.
+std::vector<std::string> RedisKeys::OfAll(
+    const std::vector<std::string>& locks) const {
+  std::vector<std::string> first = Of(locks[0], 4);
+  std::vector<std::string> keys;
+  keys.reserve(2 * locks.size() + 1);
+  for (std::string* const start : {&first[0], &first[1]}) {
+    start->resize(start->size() - locks[0].size());
+    for (const std::string& lock : locks)
+      keys.push_back(absl::StrCat(*start, lock));
+  }
+  keys.push_back(std::move(first[3]));
   return keys;
 }
 

@@ -33,6 +33,10 @@ struct TRIVET_EXPORT RedisKeys {
   // REQUIRES: `count` is 2 to 4.
   std::vector<std::string> Of(const std::string& lock, size_t count) const;
 
+  // Returns the leases of `locks`, then their fences, and then the high-water
+  // mark. REQUIRES: `locks` is not empty, and all of them are in one slot.
+  std::vector<std::string> OfAll(const std::vector<std::string>& locks) const;
+
   // Returns the field of the high-water mark that lists the lock's fence while
   // it has no expiry. In a cluster, each slot has one such list.
   std::string HeldListOf(std::string_view lock) const;

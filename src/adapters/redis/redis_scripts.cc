@@ -180,18 +180,31 @@ constexpr RedisScript kScanScript = {"3b1a2d4a6d6809c97bc5bf0c3628723dcc97eaa5",
                                      kScanText.view(),
                                      /*keys=*/1};
 
+// A writer runs this for 64 slots, so the loop avoids global variables and
+// calls of Lua functions, such as `has_lease`.
+//
+// One EXISTS usually shows that no lease's key exists. Each key is read by
+// itself if the user may not run EXISTS, which the documented ACL omits, or if
+// there are too many keys for `unpack`. Asking for the permission first keeps
+// denials out of the server's ACL LOG.
 constexpr LuaText kFindHeldText("#!lua flags=no-writes", kLuaNow, kLuaTakeover,
-                                kLuaHasLease, R"lua(
-local found, is_in_grace = {1}, grace_left(ARGV[2]) > 0
-for i = 1, #KEYS - 1, 2 do
-  if is_in_grace or redis.call('PTTL', KEYS[i]) ~= -2 or has_lease(KEYS[i + 1]) then
-    found[#found + 1] = (i - 1) / 2
+                                R"lua(
+local call, keys, found = redis.call, KEYS, {1}
+local count, is_in_grace = (#keys - 1) / 2, grace_left(ARGV[2]) > 0
+local _, has_no_lease_key = pcall(function()
+  return redis.acl_check_cmd('EXISTS', keys[1]) and call('EXISTS', unpack(keys, 1, count)) == 0
+end)
+for i = 1, count do
+  local fence = keys[count + i]
+  if is_in_grace or (has_no_lease_key ~= true and call('PTTL', keys[i]) ~= -2) or
+     (call('PTTL', fence) == -1 and (tonumber(call('HMGET', fence, 'ends')[1]) or 0) > ms) then
+    found[#found + 1] = i - 1
   end
 end
 return found
 )lua");
 constexpr RedisScript kFindHeldScript = {
-    "22151750663d9e044cf91a3de7324ebc71152cf9", kFindHeldText.view(),
+    "f8403a9b501f809eb575f8fed2e3c2061231fa6a", kFindHeldText.view(),
     /*keys=*/0, /*has_parts=*/false, /*takes_takeover=*/true};
 
 // A server without any data of the earlier one may have run beside it for some

@@ -87,9 +87,9 @@ TRIVET_EXPORT const RedisScript& BreakScript();
 // cursor, keys...}.
 TRIVET_EXPORT const RedisScript& ScanScript();
 
-// Read-only. Its keys are the lease and the fence of any number of locks, and
-// then the high-water mark. Argument: the grace period in ms. Returns {1, the
-// indexes of the locks that may be held...}.
+// Read-only. Its keys are the leases of any number of locks, then their fences,
+// and then the high-water mark. Argument: the grace period in ms. Returns {1,
+// the indexes of the locks that may be held...}.
 TRIVET_EXPORT const RedisScript& FindHeldScript();
 
 // Tells the other clients that the server has replaced an earlier one. Its only

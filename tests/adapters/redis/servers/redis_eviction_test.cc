@@ -34,9 +34,11 @@ namespace trivet {
 namespace redis_eviction_test {
 namespace {
 
+using ::testing::ContainsRegex;
 using ::testing::ElementsAre;
 using ::testing::HasSubstr;
 using ::testing::IsEmpty;
+using ::testing::Not;
 
 constexpr absl::Duration kTtl = absl::Minutes(10);
 
@@ -92,6 +94,12 @@ class RedisEvictionTest : public ::testing::Test {
     }
   }
 
+  std::vector<int> HeldSlots(int count) {
+    return ValueOf<std::vector<int>>([&](MonotonicTime until, auto done) {
+      backend_->FindHeld("job.", count, until, std::move(done));
+    });
+  }
+
   std::string FenceLife() { return admin_.Run({"PTTL", "trivet:fence:job.0"}); }
 
   RedisServer server_{
@@ -110,13 +118,32 @@ TEST_F(RedisEvictionTest, AHeldLockSurvivesAndIsStillSeen) {
   const auto holder = HolderOf(backend_.get(), a_.lock).value();
   EXPECT_EQ(holder.value_or(LeaseHolder()).owner, "host a");
   EXPECT_THAT(Listed(backend_.get()), ElementsAre("job.0"));
-  EXPECT_THAT(ValueOf<std::vector<int>>([&](MonotonicTime until, auto done) {
-                backend_->FindHeld("job.", 4, until, std::move(done));
-              }),
-              ElementsAre(0));
+  EXPECT_THAT(HeldSlots(4), ElementsAre(0));
   EXPECT_EQ(TokenOf(Renew(backend_.get(), a_, kTtl)), token);
   EXPECT_EQ(admin_.Run({"GET", "trivet:lease:job.0"}), a_.lease_id);
   EXPECT_THAT(backend_->SafetyWarnings(), IsEmpty());
+}
+
+TEST_F(RedisEvictionTest, FindHeldReadsAllLeasesAtOnceAndSeesAnEvictedOne) {
+  admin_.Run({"ACL", "SETUSER", "app", "+exists"});
+  ASSERT_NE(TokenOf(Acquire(backend_.get(), a_, kTtl)), 0U);
+  FillMemory();
+  admin_.Run({"CONFIG", "RESETSTAT"});
+  EXPECT_THAT(HeldSlots(64), ElementsAre(0));
+  EXPECT_THAT(admin_.Run({"INFO", "commandstats"}),
+              HasSubstr("cmdstat_pttl:calls=64,"));
+}
+
+// Lua's `unpack` fails for 10,000 keys.
+TEST_F(RedisEvictionTest, FindHeldSeesALeaseWithoutAFenceWithAnyRights) {
+  admin_.Run({"SET", "trivet:lease:job.63", "lease"});
+  for (const char* const right : {"-exists", "+exists"}) {
+    admin_.Run({"ACL", "SETUSER", "app", right});
+    EXPECT_THAT(HeldSlots(64), ElementsAre(63)) << right;
+    EXPECT_THAT(HeldSlots(10'000), ElementsAre(63)) << right;
+  }
+  EXPECT_THAT(admin_.Run({"INFO", "commandstats"}),
+              Not(ContainsRegex("cmdstat_exists:[^\n]*rejected_calls=[1-9]")));
 }
 
 TEST_F(RedisEvictionTest, ARenewalProlongsWhatSurvives) {
