@@ -74,6 +74,12 @@ void MysqlLeaseBatch::Add(MysqlLeaseRequest request) {
   requests_.push_back(std::move(request));
 }
 
+bool MysqlLeaseBatch::CanSkipRead() const {
+  return has_grace_ && requests_.size() == 1 &&
+         requests_[0].kind == MysqlLeaseRequest::Kind::kAcquire &&
+         !requests_[0].adds_row;
+}
+
 std::string MysqlLeaseBatch::Sql() const {
   if (!has_grace_) return LeasesSql();
   return absl::StrCat(MysqlReadGraceSql(), "; ", LeasesSql());
@@ -83,7 +89,8 @@ std::string MysqlLeaseBatch::LeasesSql() const {
   if (writes_.empty()) return MysqlReadSql(reads_, "''");
   if (writes_.size() == 1) {
     const std::string write = WriteOf(requests_[writes_.begin()->second]);
-    const bool reads = requests_.size() > 1 || !reads_.empty();
+    const bool reads =
+        !skips_read_ && (requests_.size() > 1 || !reads_.empty());
     return reads ? absl::StrCat(write, "; ", MysqlReadSql(reads_, "''"))
                  : write;
   }
@@ -96,11 +103,12 @@ std::string MysqlLeaseBatch::LeasesSql() const {
 absl::Status MysqlLeaseBatch::Run(MysqlConnection& mysql) {
   for (const MysqlLeaseRequest& request : requests_)
     mysql.ShortenTimeout(request.timeout);
+  skips_read_ = CanSkipRead();
   const MysqlReply reply = mysql.Run(Sql());
   status_ = reply.status.ok() ? Parse(reply) : reply.status;
   if (reply.error == ER_LOCK_WAIT_TIMEOUT || reply.error == ER_LOCK_DEADLOCK)
     FindBlockedLock(mysql);
-  if (status_.ok() && has_grace_ && !grace_begin_.has_value()) {
+  if (status_.ok() && has_grace_ && !skips_read_ && !grace_begin_.has_value()) {
     recorded_ = RecordMysqlServer([&](const std::string& sql) {
                   return mysql.Run(sql);
                 }).status;
@@ -115,6 +123,7 @@ absl::Status MysqlLeaseBatch::Parse(const MysqlReply& reply) {
   const MysqlReadHead head = MysqlHeadIn(reply);
   now_ = head.now;
   grace_begin_ = head.grace_begin;
+  is_held_by_other_ = reply.insert_id == kMysqlHeldByOther;
   std::vector<std::string> words = WordsOfWrites(head.note);
   if (writes_.size() == 1)
     words = {reply.changed > 0 ? absl::StrCat(reply.insert_id) : "-"};
@@ -167,6 +176,10 @@ bool MysqlLeaseBatch::MustRepeat(
   if (is_acquire &&
       ((*answer)->written.has_value() || !(*answer)->held.empty()))
     return false;
+  if (skips_read_) {
+    request->adds_row = !is_held_by_other_;
+    return request->adds_row;
+  }
   if (request->grace == absl::ZeroDuration() || grace_begin_.has_value()) {
     return is_acquire && (*answer)->grace_left == absl::ZeroDuration() &&
            !std::exchange(request->adds_row, true);

@@ -4,6 +4,11 @@
 // commit. The writes run in the order of their locks, so that two batches do
 // not deadlock. One SELECT after the commit serves all reads.
 //
+// An Acquire that is alone in its batch is first sent without that SELECT,
+// because its UPDATE reports the two usual results: a grant, or a held lock. A
+// missing row, a grace period or an outdated server record takes another round
+// trip.
+//
 // Thread safety: thread-compatible.
 
 #ifndef TRIVET_SRC_ADAPTERS_MYSQL_MYSQL_LEASE_BATCH_H_
@@ -52,9 +57,9 @@ struct MysqlLeaseRequest {
   absl::Duration timeout = absl::InfiniteDuration();  // See AnswerTimeout.
   absl::Duration grace = absl::ZeroDuration();        // See GracePeriod.
 
-  // These are set when the request is repeated: because its lock has no row
-  // yet, because the server record was outdated, or because another request's
-  // locked row has rolled the batch back.
+  // These are set when the request is repeated: because its lock may have no
+  // row yet, because the server record was outdated, or because another
+  // request's locked row has rolled the batch back.
   bool adds_row = false;
   bool has_met_old_record = false;
   bool was_rolled_back = false;
@@ -82,6 +87,8 @@ class MysqlLeaseBatch {
   std::vector<MysqlLeaseRequest> Finish();
 
  private:
+  // Whether the batch is the first attempt of a single Acquire.
+  bool CanSkipRead() const;
   std::string Sql() const;
   std::string LeasesSql() const;
   absl::Status Parse(const MysqlReply& reply);
@@ -98,6 +105,8 @@ class MysqlLeaseBatch {
   size_t size_ = 0;         // The approximate size of the statements, in bytes.
   bool has_grace_ = false;  // Whether a request has a grace period.
 
+  bool skips_read_ = false;
+  bool is_held_by_other_ = false;  // Valid only if `skips_read_`.
   absl::Status status_;
   std::string blocked_lock_;
   std::map<size_t, uint64_t> written_;

@@ -41,11 +41,19 @@ UPDATE trivet_lease SET
   token = LAST_INSERT_ID(
     IF(lease_id = $2 AND expires > $0, token, GREATEST(token + 1, $0))),
   expires = GREATEST(expires + 1, $0 + $4), lease_id = $2, owner = $3
-WHERE name = $1 AND (lease_id = $2 OR expires <= $0))sql";
+WHERE name = $1 AND )sql";
 
-// $1 is the time at which the grace period began, and $2 its length. A lease
-// that has not expired is the caller's own, because kAcquireLease has matched.
-constexpr char kAfterGrace[] = " AND (expires > $0 OR $1 + $2 <= $0)";
+// One of these two conditions completes kAcquireLease.
+constexpr char kIfFree[] = "(lease_id = $2 OR expires <= $0)";
+
+// $1 is the lease id, $2 the time at which the grace period began, and $3 its
+// length. The last case is never true, and only reports kMysqlHeldByOther. Its
+// argument depends on the row, so that the server cannot evaluate it early.
+static_assert(kMysqlHeldByOther == 1, "see SIGN");
+constexpr char kIfFreeAfterGrace[] = R"sql(CASE
+  WHEN expires <= $0 THEN $2 + $3 <= $0
+  WHEN lease_id = $1 THEN TRUE
+  WHEN $2 IS NOT NULL THEN LAST_INSERT_ID(SIGN(expires)) > 1 END)sql";
 
 constexpr char kRenewLease[] = R"sql(
 UPDATE trivet_lease
@@ -93,11 +101,12 @@ std::string LeaseSql(const std::string& text, const LeaseKey& key,
 
 std::string MysqlAcquireSql(const LeaseKey& key, absl::Duration ttl,
                             absl::Duration grace) {
+  if (grace <= absl::ZeroDuration())
+    return LeaseSql(absl::StrCat(kAcquireLease, kIfFree), key, ttl);
   std::string sql = LeaseSql(kAcquireLease, key, ttl);
-  if (grace > absl::ZeroDuration()) {
-    absl::SubstituteAndAppend(&sql, kAfterGrace, kMysqlNow, kMysqlGraceBegin,
-                              absl::ToInt64Microseconds(grace));
-  }
+  absl::SubstituteAndAppend(&sql, kIfFreeAfterGrace, kMysqlNow,
+                            MysqlBytes(key.lease_id), kMysqlGraceBegin,
+                            absl::ToInt64Microseconds(grace));
   return sql;
 }
 std::string MysqlRenewSql(const LeaseKey& key, absl::Duration ttl) {

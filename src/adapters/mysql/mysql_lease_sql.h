@@ -6,6 +6,7 @@
 #ifndef TRIVET_SRC_ADAPTERS_MYSQL_MYSQL_LEASE_SQL_H_
 #define TRIVET_SRC_ADAPTERS_MYSQL_MYSQL_LEASE_SQL_H_
 
+#include <cstdint>
 #include <optional>
 #include <set>
 #include <string>
@@ -21,6 +22,10 @@
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
+
+// The LAST_INSERT_ID of a MysqlAcquireSql with a grace period, if another lease
+// holds the lock and the server record is up to date.
+inline constexpr uint64_t kMysqlHeldByOther = 1;
 
 // Each of these statements changes the lock's row if the request succeeds, and
 // otherwise changes no row. Unless `grace` is zero, MysqlReadGraceSql must

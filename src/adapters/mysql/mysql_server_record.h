@@ -32,7 +32,7 @@ inline constexpr char kMysqlGraceBegin[] = "@trivet_grace_begin";
 // which the last grace period began. The value is NULL if RecordMysqlServer
 // must run first. A grant cannot read the record itself, because MySQL forbids
 // an UPDATE to select from its own table.
-std::string MysqlReadGraceSql();
+TRIVET_EXPORT std::string MysqlReadGraceSql();
 
 // Brings the record up to date. After a promotion that may have lost leases,
 // that begins a grace period. Returns the last reply of `run`.

@@ -103,6 +103,33 @@ TEST_P(MysqlLeaseBatchTest, ManyLeasesTakeFewRoundTrips) {
   }
 }
 
+TEST_P(MysqlLeaseBatchTest, ALoneAcquireTakesOneRoundTripAndSelectsNoLease) {
+  ASSERT_GT(TokenOf(StartAcquire("job").Wait()), 0U);
+  ASSERT_TRUE(Release(locks(), Key("job", "own")).ok());
+  root_.Must("SET GLOBAL log_output = 'TABLE', GLOBAL general_log = 1");
+  const uint64_t token = TokenOf(StartAcquire("job").Wait());
+  EXPECT_GT(token, 0U);
+  EXPECT_FALSE(StartAcquire("job", "other").Wait().value().has_value());
+  EXPECT_EQ(TokenOf(StartAcquire("job").Wait()), token);
+  root_.Must("SET GLOBAL general_log = 0");
+  const auto count = [&](const char* text) {
+    return root_.Run(absl::StrCat(
+        "SELECT COUNT(*) FROM mysql.general_log WHERE argument LIKE '%", text,
+        "%'"));
+  };
+  EXPECT_EQ(count("UPDATE trivet_lease"), "3");
+  EXPECT_EQ(count("SELECT owner"), "0");
+}
+
+TEST_P(MysqlLeaseBatchTest, ARefusedAcquireUpdatesAnOutdatedServerRecord) {
+  ASSERT_GT(TokenOf(StartAcquire("job").Wait()), 0U);
+  root_.Must("UPDATE trivet_lease SET lease_id = '1' WHERE name = ''");
+  EXPECT_FALSE(StartAcquire("job", "other").Wait().value().has_value());
+  EXPECT_EQ(root_.Run("SELECT COUNT(*) FROM trivet_lease WHERE name = '' AND "
+                      "expires < 0"),
+            "1");
+}
+
 TEST_P(MysqlLeaseBatchTest, EachRequestGetsItsOwnAnswer) {
   const uint64_t token = TokenOf(StartAcquire("slot.2").Wait());
   Hold();
