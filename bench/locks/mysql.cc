@@ -15,6 +15,7 @@
 #include "bench/locks/stores.h"
 #include "src/adapters/mysql/mysql_connection.h"
 #include "src/adapters/mysql/mysql_lease_sql.h"
+#include "src/adapters/mysql/mysql_server_record.h"
 #include "tests/servers/mysql_server.h"
 #include "trivet/adapters/mysql/mysql_lock_backend.h"
 #include "trivet/adapters/mysql/mysql_options.h"
@@ -39,9 +40,10 @@ struct MysqlSides {
   }
 
   void Run(const std::string& sql) const {
-    if (mysql_real_query(bare.get(), sql.data(), sql.size()) != 0 ||
-        mysql_next_result(bare.get()) != 0 ||
-        mysql_affected_rows(bare.get()) != 1)
+    int error = mysql_real_query(bare.get(), sql.data(), sql.size());
+    while (error == 0 && mysql_more_results(bare.get()) != 0)
+      error = mysql_next_result(bare.get());
+    if (error != 0 || mysql_affected_rows(bare.get()) != 1)
       Fail(absl::UnknownError(mysql_error(bare.get())));
   }
 
@@ -54,8 +56,10 @@ struct MysqlSides {
 Contest MysqlContest(const char* name, MysqlServer::Product product) {
   const auto sides = std::make_shared<MysqlSides>(product);
   const LeaseKey key = {LockName(0), "me", "bench"};
-  const std::string acquire = internal::IfWritable(internal::MysqlAcquireSql(
-      key, absl::Minutes(1), /*grace=*/absl::ZeroDuration()));
+  const std::string acquire = internal::IfWritable(
+      absl::StrCat(internal::MysqlReadGraceSql(), "; ",
+                   internal::MysqlAcquireSql(key, absl::Minutes(1),
+                                             /*grace=*/absl::Minutes(1))));
   const std::string release =
       internal::IfWritable(internal::MysqlReleaseSql(key));
   const Contest::Side theirs = [=](int, int times) {
