@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// One request for each rule that a call of RunOnce can break. The tests of each
+// One request for each rule that a call of Commit can break. The tests of each
 // entry point send them all, at moments when a valid request would wait.
 
 #ifndef TRIVET_TESTS_SUPPORT_INVALID_REQUESTS_H_
@@ -21,8 +21,8 @@ namespace trivet {
 struct InvalidRequest {
   enum Kind {
     kMalformed,
-    kTooLarge,      // For this coordinator's options.
-    kOnlyAsRunOnce  // It is a valid argument of Coordinator::RunAsync.
+    kTooLarge,    // For this coordinator's options.
+    kOnlyWithKey  // Coordinator::TryCommit accepts its branches and options.
   };
 
   bool IsRejectedBy(const absl::Status& answer) const {
@@ -32,8 +32,9 @@ struct InvalidRequest {
 
   Kind kind;
   std::string error;  // A part of the message.
-  RunOptions options;
+  std::string key;
   std::vector<Branch> branches;
+  CommitOptions options = {};
 };
 
 // Each request is a valid one with `key` and the participants `one` and
@@ -44,14 +45,12 @@ inline std::vector<InvalidRequest> InvalidRequests(
   std::vector<InvalidRequest> all;
   const auto add = [&](InvalidRequest::Kind kind,
                        const char* error) -> InvalidRequest& {
-    RunOptions options;
-    options.key = key;
-    all.push_back({kind, error, options, {{one, key}, {other, key}}});
+    all.push_back({kind, error, key, {{one, key}, {other, key}}});
     return all.back();
   };
   constexpr auto kMalformed = InvalidRequest::kMalformed;
   constexpr auto kTooLarge = InvalidRequest::kTooLarge;
-  constexpr auto kOnlyAsRunOnce = InvalidRequest::kOnlyAsRunOnce;
+  constexpr auto kOnlyWithKey = InvalidRequest::kOnlyWithKey;
 
   add(kMalformed, "branches is empty").branches.clear();
   add(kMalformed, "duplicate participant").branches[0].participant = other;
@@ -60,15 +59,15 @@ inline std::vector<InvalidRequest> InvalidRequests(
   add(kMalformed, "participant has 513 bytes")
       .branches[0]
       .participant.resize(513, 'p');
-  add(kMalformed, "key has 257 bytes").options.key.resize(257, 'k');
+  add(kMalformed, "key has 257 bytes").key.resize(257, 'k');
   add(kMalformed, "trace has 1025 bytes").options.trace.resize(1025, 't');
   for (const absl::Duration timeout :
        {absl::ZeroDuration(), -absl::Seconds(1), absl::InfiniteDuration()})
     add(kMalformed, "prepare_timeout is").options.prepare_timeout = timeout;
 
-  add(kOnlyAsRunOnce, "key has 0 bytes").options.key.clear();
-  add(kOnlyAsRunOnce, "line has 257 bytes").options.line.resize(257, 'l');
-  add(kOnlyAsRunOnce, "which is the coordinator").branches[0].participant =
+  add(kOnlyWithKey, "key has 0 bytes").key.clear();
+  add(kOnlyWithKey, "line has 257 bytes").options.line.resize(257, 'l');
+  add(kOnlyWithKey, "which is the coordinator").branches[0].participant =
       coordinator;
 
   add(kTooLarge, "max_work_bytes is")

@@ -7,6 +7,7 @@
 
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -15,6 +16,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "src/internal/mutex.h"
+#include "src/txn/audit/markers.h"
 #include "tests/support/memory_log_store.h"
 #include "trivet/host/executor.h"
 #include "trivet/host/log_store.h"
@@ -53,9 +55,9 @@ class OneRow : public Resource {
 
   absl::StatusOr<Identity> Identify(
       const std::string& /*participant*/) override {
-    return Locked([&] {
-      return Identity{"one row", epoch_, place, has_markers};
-    });
+    Identity identity = {"one row", Locked([&] { return epoch_; }), place};
+    if (has_markers) internal::ResourceAccess::AnnounceMarkers(&identity);
+    return identity;
   }
   absl::Status Fence(const std::string& /*participant*/, Epoch epoch) override {
     const internal::MutexLock lock(&mu_);
@@ -68,11 +70,12 @@ class OneRow : public Resource {
         [&] { return std::vector<TxnId>(is_held_ ? 1 : 0, holder_.id); }));
   }
   void Prepare(const TxnId& id, std::string work, Done<Vote> done) override {
-    PrepareOnce(id, id.ToString(), std::move(work), std::move(done));
+    PrepareOnce(id, {id.ToString(), std::move(work), /*stores_refusal=*/false},
+                std::move(done));
   }
-  void PrepareOnce(const TxnId& id, std::string key, std::string work,
+  void PrepareOnce(const TxnId& id, KeyedWork request,
                    Done<Vote> done) override {
-    std::move(done)(Locked([&] { return VoteOn(id, key, work); }));
+    std::move(done)(Locked([&] { return VoteOn(id, request); }));
   }
   void Apply(const TxnId& id, Decision decision, std::string work,
              Done<absl::Status> done) override {
@@ -86,7 +89,8 @@ class OneRow : public Resource {
   void FindKey(std::string key,
                Done<absl::StatusOr<std::optional<std::string>>> done) override {
     if (Locked([&] { return is_held_ && holder_.key == key; }))
-      return std::move(done)(absl::UnavailableError(kKeyInProgress));
+      return std::move(done)(
+          absl::UnavailableError(Vote::KeyInProgress().reason));
     std::move(done)(ResultOf(key));
   }
 
@@ -106,32 +110,35 @@ class OneRow : public Resource {
     return call();
   }
 
-  Vote VoteOn(const TxnId& id, const std::string& key,
-              const std::string& work) {
-    Vote vote(Vote::kYes);
-    if (results_.count(key) != 0) {
-      vote.kind = Vote::kReadOnly;
-      vote.result = results_.at(key);
-    } else if (is_held_ && holder_.id != id) {
-      if (holder_.key == key) return {Vote::kNo, kKeyInProgress};
-      vote = {Vote::kNo, "the row is locked"};
-      vote.obstacle = Vote::kConflict;
-    } else if (work == "no funds") {
-      vote = {Vote::kNo, work};
-      vote.is_refusal = true;
-    } else {
-      is_held_ = true;
-      holder_ = {id, key, ""};
-      vote.result = work;
+  Vote VoteOn(const TxnId& id, const KeyedWork& request) {
+    const std::string& key = request.key;
+    if (results_.count(key) != 0) return Vote::ReadOnly(results_.at(key));
+    if (refused_.count(key) != 0) {
+      return request.work == kNoFunds ? Vote::RepeatedRefusal(kNoFunds)
+                                      : Vote::OtherWork();
     }
-    return vote;
+    if (is_held_ && holder_.id != id) {
+      return holder_.key == key ? Vote::KeyInProgress()
+                                : Vote::Conflict("the row is locked");
+    }
+    if (request.work == kNoFunds) {
+      if (!request.stores_refusal) return Vote::Refusal(kNoFunds);
+      refused_.insert(key);
+      return Vote::StoredRefusal(kNoFunds);
+    }
+    is_held_ = true;
+    holder_ = {id, key, ""};
+    return Vote::Yes(request.work);
   }
+
+  static constexpr char kNoFunds[] = "no funds";
 
   internal::Mutex mu_;
   Epoch epoch_ = 0;
   bool is_held_ = false;
   TxnContext holder_;
   std::map<std::string, std::string> results_;
+  std::set<std::string> refused_;
 };
 
 }  // namespace trivet

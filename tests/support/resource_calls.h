@@ -32,7 +32,7 @@ inline Vote VoteOf(Resource& resource, uint64_t txn, const std::string& work,
   if (key.empty()) {
     resource.Prepare(Txn(txn), work, vote.Done());
   } else {
-    resource.PrepareOnce(Txn(txn), key, work, vote.Done());
+    resource.PrepareOnce(Txn(txn), {key, work}, vote.Done());
   }
   return vote.Wait();
 }
