@@ -14,6 +14,7 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_split.h"
 #include "src/txn/peer_table.h"
+#include "src/txn/vote_cause.h"
 #include "trivet/txn/transaction.h"
 #include "trivet/txn/txn_message.h"
 #include "trivet/txn/txn_record.h"
@@ -120,7 +121,9 @@ Vote ParseVote(const ScriptLine& line) {
   if (line.Has("yes")) vote = Vote::kYes;
   if (line.Has("read-only")) vote = Vote::kReadOnly;
   vote.result = line.Field("result").value_or("");
-  vote.is_refusal = line.Has("refusal");
+  vote.cause = line.Has("stored-refusal") ? Vote::kStoredRefusal
+                                          : internal::TakeCause(&vote.reason);
+  vote.is_refusal = line.Has("refusal") || line.Has("stored-refusal");
   if (const auto code = line.Field("code"))
     vote.refusal_code = static_cast<absl::StatusCode>(std::stoi(*code));
   if (line.Has("overload")) vote.obstacle = Vote::kOverload;
@@ -147,7 +150,8 @@ std::optional<TxnMessage> ParseMessage(const ScriptLine& line, size_t at,
   }
   if (name == "VoteReply") return VoteReply{Id(line, peers), ParseVote(line)};
   if (name == "DecisionNotice") {
-    return DecisionNotice{Id(line, peers), ParseDecision(line)};
+    return DecisionNotice{Id(line, peers), ParseDecision(line),
+                          line.Has("awaited")};
   }
   if (name == "DecisionAck") return DecisionAck{Id(line, peers)};
   if (name == "DecisionInquiry") return DecisionInquiry{Id(line, peers)};

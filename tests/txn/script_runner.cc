@@ -196,8 +196,10 @@ class Script {
       begun.deadline = now_ + ToDuration(line.Field("timeout").value_or("5s"));
       begun.key = line.Field("key").value_or("");
       begun.is_look_up = line.Has("look-up");
+      if (const auto wait = line.Field("await"))
+        begun.await_until = now_ + ToDuration(*wait);
       for (const auto& [name, work] : line.fields) {
-        if (name == "timeout" || name == "key") continue;
+        if (name == "timeout" || name == "key" || name == "await") continue;
         begun.shares.push_back({peers_.Intern(name), work});
       }
       event = std::move(begun);
