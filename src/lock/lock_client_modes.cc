@@ -57,10 +57,6 @@ absl::Status CheckJob(std::string_view lock, const OnceMachine::Job& job,
   const char* const name = job.is_interval ? "interval" : "period";
   const absl::Duration period = job.length;
   const absl::Time at = job.at;
-  if (traits.why_no_jobs != nullptr) {
-    return absl::UnimplementedError(absl::StrCat(
-        "this store cannot run a job once per period: ", traits.why_no_jobs));
-  }
   if (JobRecordTtl(traits) <= kRecordRetention) {
     return absl::UnimplementedError(absl::StrCat(
         "this store cannot run a job once per period: its leases last at most ",

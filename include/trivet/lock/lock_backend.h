@@ -147,9 +147,6 @@ struct LockBackendTraits {
   // session_timeout". Error messages quote this text. It must be a string
   // literal, or null.
   const char* ttl_max_origin = nullptr;
-  // If it is not null, LockClient refuses each cron job with kUnimplemented and
-  // this text, which must be a string literal.
-  const char* why_no_jobs = nullptr;
   // Lets a backend with a short `ttl_max` run cron jobs. A job keeps the record
   // of its runs in leases whose locks are named "JOB#once.SECONDSs.N", where N
   // is 0, 1 or 2. If this field is true, the backend grants those leases for a

@@ -23,6 +23,7 @@
 #include "src/embed/network/frame.h"
 #include "src/embed/network/router.h"
 #include "src/internal/quoted.h"
+#include "src/lock/jobs/job_names.h"
 #include "trivet/adapters/quorum/quorum_lock_backend.h"
 #include "trivet/embed/host.h"
 #include "trivet/host/executor.h"
@@ -38,7 +39,8 @@ namespace embed {
 namespace {
 
 // This backend refuses to grant or renew a lease while another node is known to
-// have a different HostOptions::lock_nodes than this node.
+// have a different HostOptions::lock_nodes than this node. With several lock
+// nodes, it also rejects the records of cron jobs.
 class CheckedBackend final : public LockBackendWrapper {
  public:
   using Grant = std::optional<LeaseGrant>;
@@ -46,20 +48,10 @@ class CheckedBackend final : public LockBackendWrapper {
   CheckedBackend(LockBackend* backend, const LockLists* lists, bool is_quorum)
       : LockBackendWrapper(backend), lists_(lists), is_quorum_(is_quorum) {}
 
-  LockBackendTraits Traits() const override {
-    LockBackendTraits traits = target()->Traits();
-    if (is_quorum_) {
-      traits.why_no_jobs =
-          "several lock_nodes cannot agree on the record of a run; use "
-          "LockAsync and a request key that names the period, or one lock "
-          "node, or a store such as etcd";
-    }
-    return traits;
-  }
-
   void Acquire(const LeaseKey& key, absl::Duration ttl, MonotonicTime deadline,
                Done<Grant> done) override {
-    const absl::Status status = lists_->Check();
+    absl::Status status = CheckIsSupported(key);
+    status.Update(lists_->Check());
     if (!status.ok()) return std::move(done)(status);
     // Check again when the reply arrives. If this node has just started, it
     // learns the other nodes' lock_nodes only during its first request, so the
@@ -80,7 +72,22 @@ class CheckedBackend final : public LockBackendWrapper {
     target()->Renew(key, ttl, deadline, std::move(done));
   }
 
+  void Inspect(const LeaseKey& key, MonotonicTime deadline,
+               Done<std::optional<LeaseHolder>> done) override {
+    const absl::Status status = CheckIsSupported(key);
+    if (!status.ok()) return std::move(done)(status);
+    target()->Inspect(key, deadline, std::move(done));
+  }
+
  private:
+  absl::Status CheckIsSupported(const LeaseKey& key) const {
+    if (!is_quorum_ || !internal::IsJobPlace(key.lock)) return absl::OkStatus();
+    return absl::UnimplementedError(
+        "this store cannot run a job once per period: several lock_nodes "
+        "cannot agree on the record of a run; use LockAsync and a request key "
+        "that names the period, or one lock node, or a store such as etcd");
+  }
+
   const LockLists* const lists_;
   const bool is_quorum_;
 };
