@@ -5,10 +5,9 @@
 //
 //   $ ./transfer_money
 //   alice -> bob 30: commit
-//   alice -> bob 500: abort (alice has 70)
+//   alice -> bob 500: refused (alice has 70)
 //   alice 70 + bob 80 = 150
 
-#include <condition_variable>
 #include <cstdlib>
 #include <filesystem>
 #include <iostream>
@@ -29,6 +28,7 @@
 #include "trivet/txn/coordinator.h"
 #include "trivet/txn/participant.h"
 #include "trivet/txn/resource.h"
+#include "trivet/txn/transaction.h"
 
 namespace {
 
@@ -57,7 +57,7 @@ class Account final : public trivet::Resource {
   // it, whatever is decided about them and when.
   void Prepare(const trivet::TxnId& id, std::string work,
                absl::AnyInvocable<void(trivet::Vote) &&> done) override {
-    trivet::Vote vote(trivet::Vote::kYes);
+    trivet::Vote vote = trivet::Vote::Yes();
     const int change = std::stoi(work);
     {
       std::lock_guard lock(mu_);
@@ -65,8 +65,7 @@ class Account final : public trivet::Resource {
       if (prepared_.count(id.ToString()) > 0) {
         // Asked again: what was promised stays promised.
       } else if (free + change < 0) {
-        vote = trivet::Vote(trivet::Vote::kNo,
-                            owner_ + " has " + std::to_string(free));
+        vote = trivet::Vote::Refusal(owner_ + " has " + std::to_string(free));
       } else {
         prepared_[id.ToString()] = {id, change};
         if (change < 0) set_aside_ -= change;
@@ -87,16 +86,13 @@ class Account final : public trivet::Resource {
         if (change < 0) set_aside_ += change;
         if (decision == trivet::Decision::kCommit) balance_ += change;
         prepared_.erase(prepared);
-        applied_.notify_all();
       }
     }
     std::move(done)(absl::OkStatus());
   }
 
-  // The balance once nothing is prepared: no half of a transfer is in it.
-  int SettledBalance() {
-    std::unique_lock lock(mu_);
-    applied_.wait(lock, [this] { return prepared_.empty(); });
+  int balance() {
+    std::lock_guard lock(mu_);
     return balance_;
   }
 
@@ -108,7 +104,6 @@ class Account final : public trivet::Resource {
 
   const std::string owner_;
   std::mutex mu_;
-  std::condition_variable applied_;
   int balance_;
   int set_aside_ = 0;
   std::map<std::string, Prepared> prepared_;
@@ -145,16 +140,17 @@ class ScratchDirectory {
 void Transfer(trivet::Coordinator& bank, int amount) {
   std::cout << "alice -> bob " << amount << ": ";
   // Each account is a participant with a log of its own. Both change, or none.
-  const absl::StatusOr<trivet::Outcome> outcome = bank.Run(
+  // TryCommit makes one attempt. A real service calls Commit, which retries and
+  // takes an idempotency key; see examples/17_own_adapters.
+  const trivet::CommitResult result = bank.TryCommit(
       {{"alice", std::to_string(-amount)}, {"bob", std::to_string(amount)}});
-  if (!outcome.ok()) {
-    std::cout << "never begun: " << outcome.status() << "\n";
-  } else if (outcome->decision == trivet::Decision::kCommit) {
+  const absl::Status refusal = trivet::RefusalOf(result.status());
+  if (result.ok()) {
     std::cout << "commit\n";
-  } else if (outcome->decision == trivet::Decision::kAbort) {
-    std::cout << "abort (" << outcome->reason << ")\n";
+  } else if (!refusal.ok()) {
+    std::cout << "refused (" << refusal.message() << ")\n";
   } else {
-    std::cout << "unknown until the log is back: ask OutcomeOf then\n";
+    std::cout << result.status() << "\n";
   }
 }
 
@@ -194,10 +190,8 @@ int main() {
   Transfer(*bank, 30);
   Transfer(*bank, 500);
 
-  // The outcome is final when it is reported; who took part learns it a moment
-  // later.
-  const int a = alice_account.SettledBalance();
-  const int b = bob_account.SettledBalance();
+  const int a = alice_account.balance();
+  const int b = bob_account.balance();
   std::cout << "alice " << a << " + bob " << b << " = " << a + b << "\n";
 
   for (const char* role : {"alice", "bob", "bank"}) net.Unregister(role);

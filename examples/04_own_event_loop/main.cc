@@ -142,8 +142,8 @@ class Account {
     const int then = balance_ + std::stoi(work);
     std::cout << name_ << " would have " << then << ", and votes "
               << (then < 0 ? "no\n" : "yes\n");
-    if (then < 0) return {trivet::Vote::kNo, "insufficient funds"};
-    return trivet::Vote::kYes;
+    if (then < 0) return trivet::Vote::Refusal("insufficient funds");
+    return trivet::Vote::Yes();
   }
 
   void Apply(Decision decision, const std::string& work) {

@@ -6,7 +6,7 @@
 //
 //   $ ./own_transport
 //   order 1: commit
-//   order 2: abort (the warehouse has 1 left)
+//   order 2: refused (the warehouse has 1 left)
 //   order 3: commit
 
 #include <sys/socket.h>
@@ -66,15 +66,14 @@ class Stock final : public trivet::Resource {
 
   void Prepare(const trivet::TxnId& id, std::string work,
                absl::AnyInvocable<void(trivet::Vote) &&> done) override {
-    trivet::Vote vote(trivet::Vote::kYes);
+    trivet::Vote vote = trivet::Vote::Yes();
     const int wanted = std::stoi(work);
     {
       std::lock_guard lock(mu_);
       if (promised_.count(id) == 0) {
         if (wanted > left_) {
-          vote = trivet::Vote(
-              trivet::Vote::kNo,
-              "the " + name_ + " has " + std::to_string(left_) + " left");
+          vote = trivet::Vote::Refusal("the " + name_ + " has " +
+                                       std::to_string(left_) + " left");
         } else {
           promised_[id] = wanted;
           left_ -= wanted;
@@ -145,13 +144,18 @@ int RunShop(int socket, const std::filesystem::path& directory) {
   int committed = 0;
   int order = 0;
   for (const char* pieces : {"2", "2", "1"}) {
-    const trivet::Outcome outcome =
-        OrDie(shop->Run({{"warehouse", pieces}, {"till", "1"}}));
-    const bool is_commit = outcome.decision == trivet::Decision::kCommit;
-    std::cout << "order " << ++order << ": "
-              << (is_commit ? "commit" : "abort (" + outcome.reason + ")")
-              << std::endl;
-    committed += is_commit ? 1 : 0;
+    const absl::Status status =
+        shop->TryCommit({{"warehouse", pieces}, {"till", "1"}}).status();
+    const absl::Status refusal = trivet::RefusalOf(status);
+    std::cout << "order " << ++order << ": ";
+    if (status.ok()) {
+      std::cout << "commit" << std::endl;
+      ++committed;
+    } else if (!refusal.ok()) {
+      std::cout << "refused (" << refusal.message() << ")" << std::endl;
+    } else {
+      std::cout << status << std::endl;
+    }
   }
 
   std::promise<void> drained;  // The stocks have heard of it all.

@@ -112,12 +112,17 @@ bool CheckOrder(const Order& order, Books& books) {
   const int64_t sales = books.sales[order.id + "\t" + order.account];
   expect(sales == books.sales[order.id + "\t" + order.stock], " is half done");
   expect(sales <= 1, " was sold twice");
-  expect(!order.outcome || order.outcome->is_refusal == (sales == 0),
+  expect(!order.answer || order.answer->ok() == (sales > 0),
          " is not stored as the customer was told");
   expect(sales > 0 || order.cents > books.amount[order.account] ||
              order.units > books.amount[order.stock],
          " could be filled, but was not");
   return sales > 0;
+}
+
+std::string WhyNotSold(const Order& order) {
+  if (!order.answer || order.answer->ok()) return "not sold";
+  return std::string(trivet::RefusalOf(order.answer->status()).message());
 }
 
 }  // namespace
@@ -160,12 +165,12 @@ bool Audit(const Shop& shop) {
   Amounts tally;
   for (const Order& order : shop.orders) {
     if (!CheckOrder(order, books)) {
-      ++tally[order.outcome ? order.outcome->reason : "not sold"];
+      ++tally[WhyNotSold(order)];
       continue;
     }
     const bool is_first = ++tally["sold"] == 1;
-    if (is_first && order.outcome)
-      Say(order.id, " left", absl::StrJoin(order.outcome->results, ""));
+    if (is_first && order.answer && order.answer->ok())
+      Say(order.id, " left", absl::StrJoin(**order.answer, ""));
     left[order.account] -= order.cents;
     left[order.stock] -= order.units;
     earned[order.stock] += order.cents;

@@ -14,6 +14,7 @@
 #include <utility>
 #include <vector>
 
+#include "absl/status/status.h"
 #include "absl/strings/str_replace.h"
 #include "absl/time/clock.h"
 #include "absl/time/time.h"
@@ -30,15 +31,27 @@ using trivet::ElectedParticipant;
 
 constexpr absl::Duration kPatience = absl::Seconds(30);
 
-// The order's id is its request key, so repeating it on either one is safe.
-trivet::Outcome Place(const Order& order, const Shop& shop,
-                      ElectedCoordinator& first, ElectedCoordinator& second) {
+// Whether the same call may succeed later, or on the other coordinator.
+bool IsWorthRepeating(const absl::Status& error) {
+  return absl::IsDeadlineExceeded(error) || absl::IsCancelled(error) ||
+         absl::IsResourceExhausted(error) || absl::IsUnavailable(error) ||
+         absl::IsAborted(error);
+}
+
+// Returns the results of a commit, or a refusal. The order's id is its
+// idempotency key, so the order can be repeated on either coordinator.
+trivet::CommitResult Place(const Order& order, const Shop& shop,
+                           ElectedCoordinator& first,
+                           ElectedCoordinator& second) {
   const absl::Time end = absl::Now() + kPatience;
   while (true) {
-    auto outcome =
-        (first.Health().ok() ? first : second)
-            .RunOnce(order.id, BranchesOf(order, shop), absl::Seconds(5));
-    if (outcome.ok() || absl::Now() > end) return OrQuit(std::move(outcome));
+    ElectedCoordinator& coordinator = first.Health().ok() ? first : second;
+    trivet::CommitResult result =
+        coordinator.Commit(order.id, BranchesOf(order, shop), absl::Seconds(5));
+    if (result.ok() || absl::IsFailedPrecondition(result.status()))
+      return result;
+    if (!IsWorthRepeating(result.status()) || absl::Now() > end)
+      Quit(kGaveUp, result.status().message());
   }
 }
 
@@ -98,7 +111,7 @@ void Sell(Shop& shop, const std::function<void()>& on_created) {
         start_node(victim);
         Say(victim, " stopped, and recovered from its log");
       }
-      shop.orders[i].outcome = Place(shop.orders[i], shop, *first, *standby);
+      shop.orders[i].answer = Place(shop.orders[i], shop, *first, *standby);
       if (const size_t n = ++decided; n % step == 0)
         Say(n, " of ", count, " orders decided");
     }

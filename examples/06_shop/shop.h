@@ -68,7 +68,8 @@ struct Order {
   std::string stock;    // Such as "stock:tea".
   int64_t units = 0;
   int64_t cents = 0;
-  std::optional<trivet::Outcome> outcome = {};  // What the customer was told.
+  // What the customer was told: the results of a commit, or a refusal.
+  std::optional<trivet::CommitResult> answer = {};
 };
 
 using Amounts = std::map<std::string, int64_t>;  // By item.

@@ -3,7 +3,7 @@ cmake_minimum_required(VERSION 3.22)
 project(three_processes LANGUAGES CXX)
 
 # It needs a trivet with these components: elected node sqlite
-find_package(trivet 0.11 CONFIG REQUIRED)
+find_package(trivet 0.14 CONFIG REQUIRED)
 
 add_executable(bank main.cc)
 target_link_libraries(bank PRIVATE trivet::trivet)

@@ -7,7 +7,6 @@
 #include <string>
 
 #include "absl/status/status.h"
-#include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "cluster.h"
 #include "trivet/service.h"
@@ -19,35 +18,34 @@ enum Exit { kPaid = 0, kFailed = 1, kUsage = 2, kRefused = 3, kUnknown = 4 };
 // A web server would call this from any of its threads, on one client.
 Exit Pay(trivet::CoordinatorClient& bank, const std::string& id,
          const std::string& amount) {
-  trivet::RunOptions options;
-  options.key = id;  // A repeat moves nothing, and gets the same answer.
+  trivet::CommitOptions options;
   options.line = "east's account";  // All payments need this one row.
-  const absl::StatusOr<trivet::Outcome> outcome = bank.RunOnceWith(
-      options, {{"east", "-" + amount}, {"west", amount}}, absl::Seconds(30));
+  // A repeat with the same id moves nothing, and gets the same answer.
+  const trivet::CommitResult result =
+      bank.Commit(id, {{"east", "-" + amount}, {"west", amount}},
+                  absl::Seconds(30), options);
   std::cout << id << ": ";
-  if (outcome.ok() && outcome->ToStatus().ok()) {
-    std::cout << "east has " << outcome->results[0] << ", west has "
-              << outcome->results[1] << "\n";
-    return kPaid;
-  }
-  if (outcome.ok()) {
-    std::cout << (outcome->key_has_committed
-                      ? "this id has paid another amount"
-                      : outcome->RefusalStatus().message())
-              << "\n";
-    return kRefused;
-  }
-  switch (outcome.status().code()) {
+  switch (result.status().code()) {
+    case absl::StatusCode::kOk:
+      std::cout << "east has " << result->at(0) << ", west has "
+                << result->at(1) << "\n";
+      return kPaid;
+    case absl::StatusCode::kFailedPrecondition:  // A new attempt needs a new
+                                                 // id.
+      std::cout << trivet::RefusalOf(result.status()).message() << "\n";
+      return kRefused;
+    case absl::StatusCode::kAlreadyExists:
+      std::cout << "this id was used for another amount\n";
+      return kFailed;
     case absl::StatusCode::kInvalidArgument:
     case absl::StatusCode::kNotFound:
     case absl::StatusCode::kPermissionDenied:
     case absl::StatusCode::kUnauthenticated:
     case absl::StatusCode::kUnimplemented:
-      std::cout << "correct this: " << outcome.status().message() << "\n";
+      std::cout << "correct this: " << result.status().message() << "\n";
       return kFailed;
     default:  // It may have been paid.
-      std::cout << "send it again later: " << outcome.status().message()
-                << "\n";
+      std::cout << "send it again later: " << result.status().message() << "\n";
       return kUnknown;
   }
 }

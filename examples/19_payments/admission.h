@@ -71,27 +71,23 @@ class AttemptLimit {
         "ORDER BY created DESC",
         {order, request, txn});
     if (!earlier.ok())
-      return trivet::Vote(trivet::Vote::kNo, earlier.status().ToString());
+      return trivet::Vote::Failure(earlier.status().ToString());
     if (earlier->empty()) return std::nullopt;
 
-    trivet::Vote no(trivet::Vote::kNo);
     if (earlier->size() >= kMaxAttempts) {
-      no.reason = absl::StrCat("order ", order, " has reached the limit of ",
-                               kMaxAttempts,
-                               " attempts on this card; try again in a minute, "
-                               "or use another card",
-                               LastError(order));
-      no.is_refusal = true;
-      return no;
+      return trivet::Vote::Refusal(absl::StrCat(
+          "order ", order, " has reached the limit of ", kMaxAttempts,
+          " attempts on this card; try again in a minute, "
+          "or use another card",
+          LastError(order)));
     }
 
     // Each attempt adds a second to the pause, so that a short outage can end.
     const int64_t seconds_since_last = std::stoll(earlier->front().at(0));
     if (seconds_since_last >= static_cast<int64_t>(earlier->size()))
       return std::nullopt;
-    no.reason = "it is too soon to retry order " + order + LastError(order);
-    no.obstacle = trivet::Vote::kConflict;
-    return no;
+    return trivet::Vote::Conflict("it is too soon to retry order " + order +
+                                  LastError(order));
   }
 
   // Remembers why an attempt has failed, so that Check can name the cause.

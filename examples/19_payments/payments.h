@@ -103,13 +103,11 @@ class Payments : public trivet::Resource {
     return name_;
   }
 
-  // The obstacle tells trivet that nothing was prepared. trivet tries again.
+  // This vote tells trivet that nothing was prepared. trivet tries again.
   static Vote Overloaded() {
-    Vote no(Vote::kNo, "no thread of Payments was free within " +
-                           absl::FormatDuration(WaitingCheckouts::kMaxWait) +
-                           "; give it more threads, or admit fewer checkouts");
-    no.obstacle = Vote::kOverload;
-    return no;
+    return Vote::Overload("no thread of Payments was free within " +
+                          absl::FormatDuration(WaitingCheckouts::kMaxWait) +
+                          "; give it more threads, or admit fewer checkouts");
   }
 
   Vote Attempt(const std::string& txn, const std::string& work) {
@@ -146,14 +144,13 @@ class Payments : public trivet::Resource {
   // [vote]
   static Vote VoteOn(const absl::StatusOr<Payment>& payment) {
     // The card may have a hold, which recovery will void. trivet tries again.
-    if (!payment.ok()) return {Vote::kNo, payment.status().ToString()};
-    if (payment->state == "authorized") return Vote::kYes;
+    if (!payment.ok()) return Vote::Failure(payment.status().ToString());
+    if (payment->state == "authorized") return Vote::Yes();
 
-    Vote declined(Vote::kNo, "the payment is " + payment->state);
+    std::string reason = "the payment is " + payment->state;
     if (payment->state == "captured")
-      declined.reason += " too early; refund it, and turn on manual capture";
-    declined.is_refusal = true;  // trivet does not try again.
-    return declined;
+      reason += " too early; refund it, and turn on manual capture";
+    return Vote::Refusal(reason);  // trivet does not try again.
   }
   // [/vote]
 
