@@ -2,7 +2,7 @@
 cmake_minimum_required(VERSION 3.22)
 project(own_adapters LANGUAGES CXX)
 
-find_package(trivet 0.12 CONFIG REQUIRED COMPONENTS ring lock txn thread)
+find_package(trivet 0.14 CONFIG REQUIRED COMPONENTS ring lock txn thread)
 find_package(SQLite3 3.37 REQUIRED)  # Debian: libsqlite3-dev
 
 add_executable(own_adapters main.cc)
@@ -11,7 +11,7 @@ target_link_libraries(own_adapters PRIVATE trivet::ring trivet::lock trivet::txn
 
 option(WITH_TESTS "Build the tests, which need GoogleTest and Python" OFF)
 if(WITH_TESTS)
-  find_package(trivet 0.13 CONFIG REQUIRED COMPONENTS testkit)
+  find_package(trivet 0.14 CONFIG REQUIRED COMPONENTS testkit)
   find_package(GTest REQUIRED)
   add_executable(adapters_test adapters_test.cc system_test.cc)
   target_link_libraries(adapters_test PRIVATE trivet::ring trivet::testkit trivet::thread

@@ -23,7 +23,6 @@
 #include "trivet/txn/coordinator_machine.h"
 #include "trivet/txn/participant.h"
 #include "trivet/txn/participant_machine.h"
-#include "trivet/txn/transaction.h"
 
 // What all roles of a server share.
 struct RoleContext {
@@ -54,16 +53,9 @@ class Desk {
   Role::Opened Open(const RoleContext& context) {
     absl::Status held = context.lease->CheckHeld();
     if (!held.ok()) return held;
-    Role::Opened desk = trivet::Coordinator::Open(
-        context.executor, context.network, &log_, kName,
-        WithLogging<trivet::CoordinatorOptions>());
-    if (!desk.ok()) return desk;
-    // The log keeps each commit whose client may have missed the answer, until
-    // Forget is called. Our clients are told when they repeat their keys, which
-    // the nodes remember. Without keys, record each commit before forgetting
-    // it.
-    for (const trivet::TxnId& id : (*desk)->Untold()) (*desk)->Forget(id);
-    return desk;
+    return trivet::Coordinator::Open(context.executor, context.network, &log_,
+                                     kName,
+                                     WithLogging<trivet::CoordinatorOptions>());
   }
 
   Log log_;

@@ -33,7 +33,7 @@ class SeatTables {
 
   // A seat without a row is free. It is reserved while `txn` names a prepared
   // transaction, and sold once `txn` is NULL. A key is in the same way either
-  // in use by `txn`, or committed.
+  // in use by `txn`, or committed. A key that was refused is in `refusals`.
   //
   // A transaction's id has up to 552 bytes. If your store's keys are shorter,
   // as in LMDB, look the id up by a hash, and never by a prefix.
@@ -47,15 +47,15 @@ class SeatTables {
                         txn BLOB, committed_at INTEGER) STRICT;
       CREATE INDEX keys_by_txn ON keys(txn);
       CREATE INDEX keys_by_age ON keys(committed_at);
+      CREATE TABLE refusals(key BLOB PRIMARY KEY, content BLOB, reason BLOB,
+                            refused_at INTEGER) STRICT;
+      CREATE INDEX refusals_by_age ON refusals(refused_at);
   )";
 
   // A client may repeat a request for this long, by the time of day. A later
-  // repeat counts as a new request, or is refused if some of its nodes still
+  // repeat counts as a new request, or fails if some of its nodes still
   // have the key.
   static constexpr absl::Duration kKeyRetention = absl::Hours(7 * 24);
-
-  // The code of the refusal that a server gets after it has lost its lock.
-  static constexpr auto kStaleToken = absl::StatusCode::kPermissionDenied;
 
   explicit SeatTables(Store store) : store_(std::move(store)) {}
 
@@ -75,18 +75,28 @@ class SeatTables {
   }
 
   // After a yes, the commit must succeed. So the seats and the key are reserved
-  // until then. `key` is empty if the transaction has none.
+  // until then. The key is empty if the transaction has none.
   absl::StatusOr<Vote> Reserve(trivet::Epoch epoch, const std::string& txn,
-                               const std::string& key,
-                               const std::string& work) {
-    const absl::StatusOr<Order> order = Order::Decode(work);
-    if (!order.ok()) return Refusal(std::string(order.status().message()));
+                               const Resource::KeyedWork& request) {
+    const std::string& key = request.key;
+    const absl::StatusOr<Order> order = Order::Decode(request.work);
+    const std::string content = order.ok() ? order->Content() : request.work;
     return store_.Transact([&]() -> absl::StatusOr<Vote> {
       if (StoredEpoch() != epoch) return Replaced();
       if (auto vote = VoteIfPrepared(txn)) return *vote;
-      if (auto vote = VoteIfTokenIsStale(order->token)) return *vote;
-      if (auto vote = VoteIfKeyIsKnown(key, *order)) return *vote;
-      if (auto vote = VoteIfSeatIsTaken(*order)) return *vote;
+      if (order.ok()) {
+        if (auto vote = VoteIfTokenIsStale(order->token)) return *vote;
+      }
+      if (auto vote = VoteIfKeyIsKnown(key, content)) return *vote;
+      if (auto vote = VoteIfKeyWasRefused(key, content)) return *vote;
+      if (!order.ok())
+        return Refuse(request, content, std::string(order.status().message()));
+      if (const auto sold = FindSeat(*order, SeatState::kSold))
+        return Refuse(request, content, *sold + " is taken");
+      // The other transaction may still abort, so trivet retries the request.
+      // Waiting here would block the thread that settles that transaction.
+      if (const auto reserved = FindSeat(*order, SeatState::kReserved))
+        return Vote::Conflict(*reserved + " is reserved");
       return Insert(txn, key, *order);
     });
   }
@@ -124,30 +134,11 @@ class SeatTables {
   }
 
  private:
+  enum class SeatState { kReserved, kSold };
+
   // Return kAborted for no other reason, because it stops the participant.
   static absl::Status Replaced() {
     return absl::AbortedError("a later participant has taken over the seats");
-  }
-
-  // trivet does not retry a request after a refusal.
-  static Vote Refusal(std::string reason) {
-    Vote no(Vote::kNo, std::move(reason));
-    no.is_refusal = true;
-    return no;
-  }
-
-  // trivet retries after a conflict, because the other transaction may abort.
-  // Waiting for that transaction here would block the thread that settles it.
-  static Vote Conflict(std::string reason) {
-    Vote no(Vote::kNo, std::move(reason));
-    no.obstacle = Vote::kConflict;
-    return no;
-  }
-
-  static Vote WithResult(Vote::Kind kind, std::string result) {
-    Vote vote(kind);
-    vote.result = std::move(result);
-    return vote;
   }
 
   trivet::Epoch StoredEpoch() {
@@ -160,47 +151,66 @@ class SeatTables {
     const std::vector<Row> rows =
         store_.Run("SELECT result FROM prepared WHERE txn = ?", {Bytes{txn}});
     if (rows.empty()) return std::nullopt;
-    return WithResult(Vote::kYes, rows[0][0].string);
+    return Vote::Yes(rows[0][0].string);
   }
 
   // The token is checked and stored in the transaction that it protects. The
   // tokens of different locks need one stored token each.
+  //
+  // A stale token is not a refusal. It says nothing about the request, which
+  // the lock's new holder must still be able to book with the same key.
   std::optional<Vote> VoteIfTokenIsStale(trivet::FencingToken token) {
     const auto stored =
         trivet::ParseFencingToken(store_.Get("SELECT token FROM head").string);
     std::optional<trivet::FencingToken> highest;
     if (stored.ok()) highest = *stored;
     const absl::Status admitted = trivet::CheckFence(highest, token);
-    if (!admitted.ok()) {
-      Vote no = Refusal(std::string(admitted.message()));
-      no.refusal_code = kStaleToken;
-      return no;
-    }
+    if (!admitted.ok()) return Vote::Failure(std::string(admitted.message()));
     store_.Run("UPDATE head SET token = ?", {Text{trivet::ToString(token)}});
     return std::nullopt;
   }
 
   std::optional<Vote> VoteIfKeyIsKnown(const std::string& key,
-                                       const Order& order) {
+                                       const std::string& content) {
     const std::vector<Row> rows = store_.Run(
         "SELECT txn IS NULL, content, result FROM keys WHERE key = ?",
         {Bytes{key}});
     if (rows.empty()) return std::nullopt;
     const bool has_committed = rows[0][0].number != 0;
-    const std::string& content = rows[0][1].string;
-    if (!has_committed) return Conflict(Resource::kKeyInProgress);
-    if (content != order.Content()) return Refusal(Resource::kOtherWork);
-    return WithResult(Vote::kReadOnly, rows[0][2].string);
+    if (!has_committed) return Vote::KeyInProgress();
+    if (rows[0][1].string != content) return Vote::OtherWork();
+    return Vote::ReadOnly(rows[0][2].string);
   }
 
-  std::optional<Vote> VoteIfSeatIsTaken(const Order& order) {
+  // [refusal]
+  std::optional<Vote> VoteIfKeyWasRefused(const std::string& key,
+                                          const std::string& content) {
+    const std::vector<Row> rows = store_.Run(
+        "SELECT content, reason FROM refusals WHERE key = ?", {Bytes{key}});
+    if (rows.empty()) return std::nullopt;
+    if (rows[0][0].string != content) return Vote::OtherWork();
+    return Vote::RepeatedRefusal(rows[0][1].string);
+  }
+
+  Vote Refuse(const Resource::KeyedWork& request, const std::string& content,
+              const std::string& reason) {
+    if (!request.stores_refusal) return Vote::Refusal(reason);
+    store_.Run("INSERT INTO refusals VALUES (?, ?, ?, ?)",
+               {Bytes{request.key}, Bytes{content}, Bytes{reason},
+                absl::ToUnixSeconds(absl::Now())});
+    RemoveSomeOldKeys();
+    return Vote::StoredRefusal(reason);
+  }
+  // [/refusal]
+
+  // Returns one of the order's seats that is in `state`.
+  std::optional<std::string> FindSeat(const Order& order, SeatState state) {
     for (const std::string& seat : order.seats) {
       const std::vector<Row> rows = store_.Run(
           "SELECT txn IS NULL FROM seats WHERE seat = ?", {Text{seat}});
       if (rows.empty()) continue;
       const bool is_sold = rows[0][0].number != 0;
-      return is_sold ? Refusal(seat + " is taken")
-                     : Conflict(seat + " is reserved");
+      if (is_sold == (state == SeatState::kSold)) return seat;
     }
     return std::nullopt;
   }
@@ -220,16 +230,21 @@ class SeatTables {
           "INSERT INTO keys VALUES (?, ?, ?, ?, NULL)",
           {Bytes{key}, Bytes{order.Content()}, Bytes{result}, Bytes{txn}});
     }
-    return WithResult(Vote::kYes, result);
+    return Vote::Yes(result);
   }
 
-  // Each commit adds one key and removes up to ten, so the removal keeps up
-  // without a long transaction.
+  // Each commit or refusal adds one key and removes up to ten of each kind, so
+  // the removal keeps up without a long transaction.
   void RemoveSomeOldKeys() {
+    const int64_t oldest = absl::ToUnixSeconds(absl::Now() - kKeyRetention);
     store_.Run(
         "DELETE FROM keys WHERE key IN "
         "(SELECT key FROM keys WHERE committed_at < ? LIMIT 10)",
-        {absl::ToUnixSeconds(absl::Now() - kKeyRetention)});
+        {oldest});
+    store_.Run(
+        "DELETE FROM refusals WHERE key IN "
+        "(SELECT key FROM refusals WHERE refused_at < ? LIMIT 10)",
+        {oldest});
   }
 
   Store store_;

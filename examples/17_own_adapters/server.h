@@ -23,7 +23,6 @@
 #include "report.h"
 #include "request.h"
 #include "roles.h"
-#include "seat_tables.h"
 #include "trivet/host/executor.h"
 #include "trivet/lock/lock_client.h"
 #include "trivet/ring/hash_ring.h"
@@ -76,13 +75,11 @@ class Server {
             const Reply& reply) {
     const auto desk = desk_->role().Get();
     if (desk == nullptr) return reply("unknown: the desk is reopening");
-    trivet::RunOptions options;
-    options.key = request.key;
-    desk->RunOnceAsync(options, Divide(request, ring_, lease_->fencing_token()),
-                       timeout,
-                       [reply](const absl::StatusOr<trivet::Outcome>& outcome) {
-                         reply(Describe(outcome));
-                       });
+    desk->CommitAsync(request.key,
+                      Divide(request, ring_, lease_->fencing_token()), timeout,
+                      [reply](const trivet::CommitResult& result) {
+                        reply(Describe(result));
+                      });
   }
 
   // Lets the running transactions finish, so that no seats stay reserved. If
@@ -109,20 +106,19 @@ class Server {
     return builder.Build().value();
   }
 
-  // An error does not mean that the booking has failed, because the commit may
-  // be stored all the same. Only a repeat with the same key can tell.
-  static std::string Describe(const absl::StatusOr<trivet::Outcome>& outcome) {
+  static std::string Describe(const trivet::CommitResult& result) {
+    if (result.ok()) return "booked: " + result->front();
+    const absl::Status& error = result.status();
+    const absl::Status refusal = trivet::RefusalOf(error);
+    if (!refusal.ok()) return absl::StrCat("refused: ", refusal.message());
+    if (absl::IsAlreadyExists(error))
+      return "invalid: the key was used for another request";
     // A repeat would fail in the same way, as when the order is too large.
-    if (absl::IsInvalidArgument(outcome.status()))
-      return absl::StrCat("invalid: ", outcome.status().message());
-    if (!outcome.ok())
-      return absl::StrCat("unknown: ", outcome.status().message());
-    if (outcome->ToStatus().ok()) return "booked: " + outcome->results[0];
-    // A stale token says nothing about the request, which the lock's new holder
-    // may have booked.
-    if (outcome->refusal_code == SeatTables::kStaleToken)
-      return "unknown: " + outcome->reason;
-    return "refused: " + outcome->reason;
+    if (absl::IsInvalidArgument(error))
+      return absl::StrCat("invalid: ", error.message());
+    // The commit may be stored all the same. Only a repeat with the same key
+    // can tell.
+    return absl::StrCat("unknown: ", error.message());
   }
 
   template <typename Role>

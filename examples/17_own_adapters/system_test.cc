@@ -11,7 +11,6 @@
 #include <utility>
 #include <vector>
 
-#include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/match.h"
@@ -21,10 +20,8 @@
 #include "gtest/gtest.h"
 #include "leases.h"
 #include "log.h"
-#include "network.h"
 #include "order.h"
 #include "request.h"
-#include "roles.h"
 #include "seats.h"
 #include "server.h"
 #include "store.h"
@@ -36,9 +33,6 @@
 #include "trivet/lock/lock_backend.h"
 #include "trivet/lock/lock_client.h"
 #include "trivet/testing/conformance/pace.h"
-#include "trivet/txn/coordinator.h"
-#include "trivet/txn/participant.h"
-#include "trivet/txn/resource_wrapper.h"
 #include "trivet/txn/transaction.h"
 
 namespace {
@@ -228,14 +222,20 @@ TEST_F(LeasesTest, ARenewalOvertakesTheRequestsForNewLocks) {
 
 struct SeatsTest : StoresTest {
   static trivet::TxnId Id(uint64_t number) { return {"desk", {1, number}}; }
-  static std::string WorkFor(const std::string& seat) {
-    return Order{{0, 1}, "ann", {seat}, {seat}}.Encode();
+  static std::string WorkFor(const std::string& seat, uint64_t token = 1) {
+    return Order{{0, token}, "ann", {seat}, {seat}}.Encode();
   }
 
-  Vote Prepare(uint64_t txn, const std::string& key, const std::string& seat) {
+  Vote Prepare(uint64_t txn, const std::string& key, const std::string& seat,
+               uint64_t token = 1) {
     return Await<Vote>([&](const auto& done) {
-      seats.PrepareOnce(Id(txn), key, WorkFor(seat), done);
+      seats.PrepareOnce(Id(txn), {key, WorkFor(seat, token)}, done);
     });
+  }
+
+  void Sell(uint64_t txn, const std::string& seat) {
+    ASSERT_EQ(Prepare(txn, "first " + seat, seat).kind, Vote::kYes);
+    ASSERT_EQ(Commit(txn), absl::OkStatus());
   }
 
   absl::Status Commit(uint64_t txn) {
@@ -266,7 +266,7 @@ TEST_F(SeatsTest, APrepareThatHasWaitedTooLongReportsAnOverload) {
   seats.ListPrepared([](const auto& /*ids*/) {});
   disk.AwaitHanging(path);
   const Vote vote = Await<Vote>([&](const auto& done) {
-    seats.PrepareOnce(Id(1), "key", WorkFor("1A"), done);
+    seats.PrepareOnce(Id(1), {"key", WorkFor("1A")}, done);
     clock.Advance(absl::Seconds(3));
     disk.HoldUp(path, false);
   });
@@ -284,6 +284,39 @@ TEST_F(SeatsTest, KeysAreRemovedAfterSevenDays) {
   }
   EXPECT_EQ(Prepare(4, "1", "1").reason, "1 is taken");
   EXPECT_EQ(Prepare(5, "2", "2").kind, Vote::kReadOnly);
+}
+
+TEST_F(SeatsTest, ARefusalIsRepeatedUnderALaterToken) {
+  Sell(1, "1A");
+  EXPECT_EQ(Prepare(2, "key", "1A").cause, Vote::kStoredRefusal);
+  Query("east-seats", "DELETE FROM seats");
+
+  const Vote repeat = Prepare(3, "key", "1A", /*token=*/2);
+  EXPECT_EQ(repeat.cause, Vote::kRepeatedRefusal);
+  EXPECT_EQ(repeat.reason, "1A is taken");
+  EXPECT_EQ(Prepare(4, "key", "1B", /*token=*/2).cause, Vote::kOtherWork);
+  EXPECT_EQ(Prepare(5, "new key", "1A", /*token=*/2).kind, Vote::kYes);
+}
+
+TEST_F(SeatsTest, ARefusalThatIsNotStoredIsNotReported) {
+  Sell(1, "1A");
+  disk.FailNextCommit(path);
+  const Vote vote = Prepare(2, "key", "1A");
+  EXPECT_EQ(vote.kind, Vote::kNo);
+  EXPECT_FALSE(vote.is_refusal);
+}
+
+TEST_F(SeatsTest, RefusalsAreRemovedAfterSevenDays) {
+  const char* const pass_four_days =
+      "UPDATE refusals SET refused_at = refused_at - 4 * 24 * 3600";
+  Sell(9, "1A");
+  for (const uint64_t txn : {1U, 2U, 3U}) {
+    Query("east-seats", pass_four_days);
+    ASSERT_EQ(Prepare(txn, absl::StrCat(txn), "1A").cause,
+              Vote::kStoredRefusal);
+  }
+  EXPECT_EQ(Prepare(4, "2", "1A").cause, Vote::kRepeatedRefusal);
+  EXPECT_EQ(Prepare(5, "1", "1A").cause, Vote::kStoredRefusal);
 }
 
 // --- The server --------------------------------------------------------------
@@ -398,17 +431,25 @@ TEST_F(ServerTest, AServerWithAnOlderTokenBooksNothing) {
   Start(later);
   EXPECT_EQ(BookUntilKnown(kTrip), "booked: token 2");
   Start(lease);
-  const std::string answer = Book("other bob 2A");
-  EXPECT_TRUE(absl::StartsWith(answer, "unknown")) << answer;
+  // On a busy machine, a short timeout can pass before the first vote.
+  EXPECT_TRUE(Poll([&] {
+    const std::string answer = Book("other bob 2A", absl::Milliseconds(300));
+    EXPECT_TRUE(absl::StartsWith(answer, "unknown")) << answer;
+    return absl::StrContains(answer, "token") || HasFailure();
+  }));
   EXPECT_EQ(CountSold(), 6);
+
+  Start(later);
+  EXPECT_EQ(BookUntilKnown("other bob 2A"), "booked: token 2");
+  server = nullptr;  // The server must not outlive `later`.
 }
 
-TEST_F(ServerTest, AKeyIsRefusedForSeatsOnAnyOtherNode) {
+TEST_F(ServerTest, AKeyIsInvalidForSeatsOnAnyOtherNode) {
   Start(lease);
   ASSERT_EQ(BookUntilKnown("key ann 0A"), "booked: token 1");
   for (const std::string seat : {"1A", "1B", "1C", "1D", "1E", "1F"}) {
     EXPECT_EQ(BookUntilKnown("key ann " + seat),
-              "refused: the key was used for other work");
+              "invalid: the key was used for another request");
   }
 }
 
@@ -429,48 +470,6 @@ TEST_F(ServerTest, ACrowdIsServedAfterTheSeatsHaveReportedAnOverload) {
   EXPECT_TRUE(pace.Await([&] { return booked == kClients; }));
   EXPECT_EQ(CountSold(), 2 * kClients);
   server = nullptr;
-}
-
-// With these seats, no commit is ever acknowledged.
-struct StuckSeats : trivet::ResourceWrapper {
-  using ResourceWrapper::ResourceWrapper;
-  void Apply(const trivet::TxnId& /*id*/, trivet::Decision /*decision*/,
-             std::string /*work*/,
-             absl::AnyInvocable<void(absl::Status) &&> done) override {
-    std::move(done)(absl::UnavailableError("stuck"));
-  }
-};
-
-TEST_F(ServerTest, TheDeskForgetsTheCommitsThatItRecovers) {
-  Network network(executor.get());
-  Log east_log(executor.get(), Open("east-log"));
-  Seats seats(executor.get(), Open("east-seats"));
-  StuckSeats stuck(&seats);
-  const Node::Role east(
-      &network, "east",
-      [&] {
-        return trivet::Participant::Open(executor.get(), &network, &east_log,
-                                         &stuck, "east", {});
-      },
-      [] {});
-  const RoleContext context{executor.get(), &network, &lease, [] {}};
-  {
-    const Desk first(context, Open("desk-log"));
-    ASSERT_TRUE(Poll([&] { return first.role().Get() != nullptr; }));
-    const std::string work = Order{{0, 1}, "ann", {"1A"}, {"1A"}}.Encode();
-    ASSERT_TRUE(Poll([&] {
-      return first.role().Get()->RunOrError({{"east", work}}).ok();
-    }));
-  }
-  {
-    Log log(executor.get(), Open("desk-log"));
-    const auto plain =
-        trivet::Coordinator::Open(executor.get(), &network, &log, "desk", {});
-    ASSERT_EQ(plain.value()->Untold().size(), 1U);
-  }
-  const Desk second(context, Open("desk-log"));
-  ASSERT_TRUE(Poll([&] { return second.role().Get() != nullptr; }));
-  EXPECT_TRUE(Poll([&] { return second.role().Get()->Untold().empty(); }));
 }
 
 }  // namespace

@@ -124,10 +124,10 @@ TEST_F(OneLoopTest, TheGuidesStopFinishesCommitsAndFreesTheLock) {
   network.Register("desk", [&](Envelope mail) {
     if (coordinator != nullptr) coordinator->Receive(std::move(mail));
   });
-  RunOptions options;
-  options.key = "key";
+  CommitOptions options;
   options.prepare_timeout = kPatience;
-  coordinator->RunAsync({{"row", "work"}}, options, [](const auto&) {});
+  coordinator->CommitAsync(
+      "key", {{"row", "work"}}, kPatience, [](const auto&) {}, options);
 
   // [stop]
   bool is_drained = false;
