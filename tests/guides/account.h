@@ -58,26 +58,20 @@ class Account : public Resource {
   }
 
  private:
-  // Without `is_refusal`, the work would be retried until its timeout.
-  static Vote Refusal(std::string reason) {
-    Vote vote(Vote::kNo, std::move(reason));
-    vote.is_refusal = true;
-    return vote;
-  }
-
   Vote Reserve(const TxnId& id, const std::string& work) {
     int32_t amount = 0;
-    if (!absl::SimpleAtoi(work, &amount)) return Refusal("invalid amount");
-    if (amount == 0) return Vote::kReadOnly;
+    if (!absl::SimpleAtoi(work, &amount))
+      return Vote::Refusal("invalid amount");
+    if (amount == 0) return Vote::ReadOnly();
     const std::scoped_lock lock(mu_);
-    if (prepared_.count(id) > 0) return Vote::kYes;  // A repeated call.
+    if (prepared_.count(id) > 0) return Vote::Yes();  // A repeated call.
     int64_t available = balance_;
     for (const auto& [other, pending] : prepared_) {
       if (pending < 0) available += pending;
     }
-    if (available + amount < 0) return Refusal("insufficient funds");
+    if (available + amount < 0) return Vote::Refusal("insufficient funds");
     prepared_[id] = amount;
-    return Vote::kYes;
+    return Vote::Yes();
   }
 
   mutable std::mutex mu_;
@@ -86,7 +80,7 @@ class Account : public Resource {
 };
 // [/resource]
 
-// Lets a test wait for Apply, which may run after the outcome is reported.
+// Lets a test wait for Apply, which Commit does not always await.
 class WatchedAccount : public Account {
  public:
   void Apply(const TxnId& id, Decision decision, std::string work,

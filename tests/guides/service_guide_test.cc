@@ -4,7 +4,6 @@
 
 #include <memory>
 #include <string>
-#include <vector>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
@@ -51,16 +50,16 @@ std::unique_ptr<SqliteResource> OpenAccount(const std::string& path) {
 // [request]
 std::string Pay(ElectedCoordinator& bank, const std::string& request_id,
                 const std::string& cents) {
-  const absl::StatusOr<std::vector<std::string>> results = bank.RunOnceOrError(
+  const CommitResult results = bank.Commit(
       request_id, {{"east", "-" + cents}, {"west", cents}}, absl::Seconds(30));
   if (results.ok()) return "paid; east has " + results->front();
-  std::string why(results.status().message());
-  // To try again after a refusal, the client must send the same request_id.
-  if (absl::IsFailedPrecondition(results.status())) return why;
-  const bool is_final = absl::IsAlreadyExists(results.status()) ||
-                        absl::IsInvalidArgument(results.status()) ||
-                        absl::IsNotFound(results.status());
-  return is_final ? why : "send it again: " + why;
+  const absl::Status& error = results.status();
+  const absl::Status refusal = RefusalOf(error);  // Your callback's own error.
+  if (!refusal.ok()) return "refused: " + std::string(refusal.message());
+  const bool is_mistake =
+      absl::IsAlreadyExists(error) || absl::IsInvalidArgument(error) ||
+      absl::IsNotFound(error) || absl::IsUnimplemented(error);
+  return (is_mistake ? "mistake: " : "send it again: ") + error.ToString();
 }
 // [/request]
 
@@ -81,12 +80,11 @@ TEST(ServiceGuideTest, PaysOnceOverRestarts) {
         ElectedParticipant::Start(net, "west", west_data.get(), where).value();
     const auto bank = ElectedCoordinator::Start(net, "bank", where).value();
     EXPECT_EQ(Pay(*bank, "request-1", "60"), "paid; east has 40");
-    EXPECT_EQ(Pay(*bank, "request-2", "60"),
-              "refused: participant \"east\": no funds");
+    EXPECT_EQ(Pay(*bank, "request-2", "60"), "refused: no funds");
     EXPECT_THAT(Pay(*bank, "request-1", "70"),
-                ::testing::StartsWith("an earlier request has committed"));
+                ::testing::StartsWith("mistake: ALREADY_EXISTS"));
     EXPECT_THAT(Pay(*bank, "request-3", "x"),
-                ::testing::MatchesRegex("refused: .*: not an amount.*"));
+                ::testing::StartsWith("refused: not an amount"));
   }
 }
 

@@ -99,7 +99,9 @@ struct ServiceRunbookTest : ::testing::Test {
   void Send(const std::string& key, const std::vector<Branch>& branches) const {
     ASSERT_EQ(east->AwaitServing(kPatience), absl::OkStatus());
     ASSERT_EQ(west->AwaitServing(kPatience), absl::OkStatus());
-    ASSERT_EQ(bank->RunOnceOrError(key, branches, kPatience).status(),
+    CommitOptions options;
+    options.await_apply = false;  // West may be cut off.
+    ASSERT_EQ(bank->Commit(key, branches, kPatience, options).status(),
               absl::OkStatus());
     Eventually([&] {
       return east->Status().unfinished.empty() &&

@@ -23,11 +23,10 @@ using ::testing::ContainsRegex;
 // [send]
 absl::Status Ship(ElectedCoordinator& shop, const std::string& order,
                   const std::string& traceparent) {
-  RunOptions request;
-  request.key = order;
-  request.trace = traceparent;  // From the header of the HTTP request.
+  CommitOptions options;
+  options.trace = traceparent;  // From the header of the HTTP request.
   return shop
-      .RunOnceWithOrError(request, {{"depot", "3 kettles"}}, absl::Seconds(30))
+      .Commit(order, {{"depot", "3 kettles"}}, absl::Seconds(30), options)
       .status();
 }
 // [/send]

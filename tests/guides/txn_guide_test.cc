@@ -62,10 +62,11 @@ struct TxnGuideTest : ::testing::Test {
     Route("bob", bob.get());
   }
 
-  void ReopenBank() {
+  void ReopenBank(const CoordinatorOptions& options = {}) {
     bank_log = FileLogStore::Open(dir + "/bank").value();
-    bank = Coordinator::Open(executor.get(), &net, bank_log.get(), "bank", {})
-               .value();
+    bank =
+        Coordinator::Open(executor.get(), &net, bank_log.get(), "bank", options)
+            .value();
     Route("bank", bank.get());
   }
 
@@ -76,9 +77,11 @@ struct TxnGuideTest : ::testing::Test {
       net.Unregister("bob");
       bob->Receive(std::move(envelope));
     });
-    const Outcome outcome =
-        bank->Run({{"alice", "-40"}, {"bob", "40"}}).value();
-    EXPECT_EQ(outcome.decision, Decision::kCommit);
+    CommitOptions options;
+    options.await_apply = false;
+    EXPECT_EQ(
+        bank->TryCommit({{"alice", "-40"}, {"bob", "40"}}, options).status(),
+        absl::OkStatus());
     EXPECT_EQ(alice_account.BalanceAfterApplies(1), 60);
     net.Unregister("bank");
     bank.reset();
@@ -87,7 +90,7 @@ struct TxnGuideTest : ::testing::Test {
         flushed;  // Queued envelopes must not reach bob later.
     executor->Post([&] { flushed.Notify(); });
     flushed.WaitForNotification();
-    return outcome.id;
+    return bob->InDoubt().at(0).id;
   }
 
   const TempDir temp;
@@ -103,14 +106,12 @@ struct TxnGuideTest : ::testing::Test {
 };
 
 TEST_F(TxnGuideTest, CommitsOrAbortsAllBranches) {
-  const Outcome paid = bank->Run({{"alice", "-40"}, {"bob", "40"}}).value();
-  // paid.decision is Decision::kCommit.
-
-  const Outcome denied = bank->Run({{"alice", "-70"}, {"bob", "70"}}).value();
-  // denied.decision is Decision::kAbort; denied.reason is "insufficient funds".
-  EXPECT_EQ(paid.decision, Decision::kCommit);
-  EXPECT_EQ(denied.decision, Decision::kAbort);
-  EXPECT_EQ(denied.reason, "insufficient funds");
+  const CommitResult paid = bank->TryCommit({{"alice", "-40"}, {"bob", "40"}});
+  EXPECT_EQ(paid.status(), absl::OkStatus());
+  const CommitResult denied =
+      bank->TryCommit({{"alice", "-70"}, {"bob", "70"}});
+  EXPECT_EQ(RefusalOf(denied.status()),
+            absl::FailedPreconditionError("insufficient funds"));
   EXPECT_EQ(alice_account.BalanceAfterApplies(1), 60);
   EXPECT_EQ(bob_account.BalanceAfterApplies(2), 140);
 }
@@ -120,13 +121,10 @@ TEST_F(TxnGuideTest, ReopenedRolesFinishACommit) {
   bob.reset();
   OpenBob();
   EXPECT_EQ(bob->InDoubt().size(), 1U);
-  ReopenBank();
-  EXPECT_EQ(bank->OutcomeOf(id).value(), Decision::kCommit);
   std::vector<TxnId> committed;
-  for (const TxnId& untold : bank->Untold()) {
-    committed.push_back(untold);  // Record the result before you forget it.
-    bank->Forget(untold);
-  }
+  CoordinatorOptions options;
+  options.on_untold = [&](const TxnId& untold) { committed.push_back(untold); };
+  ReopenBank(options);
   EXPECT_EQ(committed, std::vector<TxnId>{id});
   EXPECT_EQ(bob_account.BalanceAfterApplies(1), 140);
   EXPECT_EQ(alice_account.balance(), 60);
@@ -134,7 +132,7 @@ TEST_F(TxnGuideTest, ReopenedRolesFinishACommit) {
 
 TEST_F(TxnGuideTest, StandbyFencesThePreviousCoordinator) {
   // After a read-only transaction, the coordinator has no append in flight.
-  ASSERT_EQ(bank->Run({{"alice", "0"}}).value().decision, Decision::kCommit);
+  ASSERT_EQ(bank->TryCommit({{"alice", "0"}}).status(), absl::OkStatus());
   const uint64_t token = 7;
   CoordinatorOptions options;
   options.epoch = token;  // lease.fencing_token().value
@@ -145,13 +143,14 @@ TEST_F(TxnGuideTest, StandbyFencesThePreviousCoordinator) {
 
   // The previous coordinator is still running, but cannot log a commit.
   Route("bank", bank.get());
-  const Outcome stale = bank->Run({{"alice", "-10"}, {"bob", "10"}}).value();
-  EXPECT_EQ(stale.decision, Decision::kAbort);
+  const CommitResult stale = bank->TryCommit({{"alice", "-10"}, {"bob", "10"}});
+  EXPECT_EQ(stale.status().code(), absl::StatusCode::kAborted);
   EXPECT_TRUE(absl::IsAborted(bank->Health()));
 
   Route("bank", standby.get());
-  const Outcome paid = standby->Run({{"alice", "-40"}, {"bob", "40"}}).value();
-  EXPECT_EQ(paid.decision, Decision::kCommit);
+  const CommitResult paid =
+      standby->TryCommit({{"alice", "-40"}, {"bob", "40"}});
+  EXPECT_EQ(paid.status(), absl::OkStatus());
   EXPECT_EQ(alice_account.BalanceAfterApplies(2), 60);
   EXPECT_EQ(bob_account.BalanceAfterApplies(2), 140);
   net.Unregister("bank");
@@ -180,7 +179,7 @@ TEST_F(TxnGuideTest, ALostLogIsReplaced) {
   const StoppedRole role = {"bob", bob_log.get(), &bob_account};
   // kNotFound means that there is nothing to accept.
   const absl::StatusOr<RepairReport> accepted = AcceptLoss({role});
-  // Without markers: for each commit that Bob has not acknowledged.
+  // For each commit that Bob has not acknowledged.
   const absl::Status restored = RestoreCommit(role, id, /*work=*/"40");
   // [/accept]
   EXPECT_TRUE(absl::IsNotFound(accepted.status()));  // It has no fence.
@@ -218,11 +217,10 @@ TEST_F(TxnGuideTest, OperatorResolvesAnInDoubtTransaction) {
 }
 
 TEST_F(TxnGuideTest, DrainFinishesRunningTransactions) {
-  std::optional<Decision> decision;
-  bank->RunAsync({{"alice", "-40"}, {"bob", "40"}},
-                 [&](const absl::StatusOr<Outcome>& outcome) {
-                   if (outcome.ok()) decision = outcome->decision;
-                 });
+  absl::Status status = absl::UnknownError("no answer");
+  bank->TryCommitAsync(
+      {{"alice", "-40"}, {"bob", "40"}},
+      [&](const CommitResult& result) { status = result.status(); });
   internal::Notification drained;  // Must outlive the coordinator.
   bank->Drain([&] { drained.Notify(); });
   const bool clean = drained.WaitForNotificationWithTimeout(absl::Seconds(30));
@@ -230,7 +228,7 @@ TEST_F(TxnGuideTest, DrainFinishesRunningTransactions) {
   bank.reset();
   bank_log.reset();
   ASSERT_TRUE(clean);
-  ASSERT_EQ(decision, Decision::kCommit);
+  ASSERT_EQ(status, absl::OkStatus());
   EXPECT_EQ(alice_account.BalanceAfterApplies(1), 60);
   EXPECT_EQ(bob_account.BalanceAfterApplies(1), 140);
 }
