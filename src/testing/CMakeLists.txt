@@ -69,6 +69,7 @@ if(TARGET trivet_txn)
        conformance/resource_keys.cc
        conformance/resource_limits.cc
        conformance/resource_markers.cc
+       conformance/resource_refusals.cc
        conformance/resource_suite.cc
        faults/faulty_resource.cc
        recorder/script.cc

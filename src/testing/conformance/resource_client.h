@@ -23,6 +23,7 @@
 #include "src/txn/audit/markers.h"
 #include "trivet/config.h"
 #include "trivet/host/log_store.h"
+#include "trivet/testing/conformance/promise.h"
 #include "trivet/testing/conformance/resource_suite.h"
 #include "trivet/txn/audit.h"
 #include "trivet/txn/resource.h"
@@ -37,7 +38,21 @@ using Ids = std::vector<TxnId>;
 inline constexpr char kNoFence[] = "the resource does not implement Fence";
 inline constexpr char kNoPrepareOnce[] =
     "the resource does not implement PrepareOnce, which a request key needs";
+inline constexpr char kNoFindKey[] = "the resource does not implement FindKey";
 inline constexpr char kNoMarkers[] = "the resource keeps no markers";
+
+inline testing::Finding NeedsFailedWrite() {
+  return testing::Finding::NotChecked(
+      "success after a failed write would go unnoticed; to make a write "
+      "fail, implement FailNextCommitOfStore() in the subject");
+}
+
+// Returns a new key, which has the largest size and is no valid text.
+inline std::string NewAwkwardKey() {
+  std::string key = std::string("\0\xff'", 3) + UniqueId();
+  key.resize(CommitOptions::kKeyBytesMax, 'k');
+  return key;
+}
 
 template <typename T>
 using Pending = std::shared_ptr<TrialCall<T>>;
@@ -47,6 +62,7 @@ struct Part {
   TxnId id;
   std::string work;
   std::string key = {};
+  bool stores_refusal = true;
 };
 
 // Calls the resource as a participant would. The Start methods return at once.
@@ -150,7 +166,8 @@ class ResourceClient {
     if (part.key.empty()) {
       resource()->Prepare(part.id, part.work, done);
     } else {
-      resource()->PrepareOnce(part.id, {part.key, part.work}, done);
+      resource()->PrepareOnce(part.id,
+                              {part.key, part.work, part.stores_refusal}, done);
     }
     return call;
   }
@@ -219,6 +236,19 @@ class ResourceClient {
       return vote.kind != Vote::kNo || vote.is_refusal;
     });
     return vote;
+  }
+
+  // Prepares and aborts new work under a new key. This also waits until the
+  // resource is connected, so that the next call reaches the store.
+  bool HasPrepareOnce() {
+    Part part = NewPart();
+    part.key = UniqueId();
+    const Vote vote = Request(&part);
+    if (vote.cause == Vote::kNoPrepareOnce) return false;
+    trial_.Expect(vote.kind == Vote::kYes,
+                  "PrepareOnce did not vote yes on a new key");
+    Apply(part, Decision::kAbort);
+    return true;
   }
 
   absl::StatusOr<Resource::Identity> Identify() {

@@ -35,16 +35,15 @@ class FailedWriteTrial {
       : subject_(subject), client_(subject) {}
 
   Finding RunPrepare(bool has_key) {
-    // This also waits until the resource is connected, so that the next
+    // The first step waits until the resource is connected, so that the next
     // Prepare reaches the store.
-    Part part = NewPart(has_key);
-    const Vote vote = client_.Request(&part);
-    if (vote.cause == Vote::kNoPrepareOnce)
+    if (!has_key) {
+      client_.Apply(client_.Prepare(), Decision::kAbort);
+    } else if (!client_.HasPrepareOnce()) {
       return Finding::NotChecked(kNoPrepareOnce);
-    trial().Expect(vote.kind == Vote::kYes, "new work got no yes vote");
-    client_.Apply(part, Decision::kAbort);
+    }
 
-    part = NewPart(has_key);
+    Part part = NewPart(has_key);
     if (!FailNextWrite()) return NeedsFailedWrite();
     if (!RetryUntilRestart([&] { return TryPrepare(&part); }))
       return trial().BrokenOr(NeedsHook("Restart()"));
@@ -85,12 +84,6 @@ class FailedWriteTrial {
   }
 
  private:
-  static Finding NeedsFailedWrite() {
-    return Finding::NotChecked(
-        "success after a failed write would go unnoticed; to make a write "
-        "fail, implement FailNextCommitOfStore() in the subject");
-  }
-
   static std::string FalseSuccess(const char* answer) {
     return absl::StrCat(answer,
                         " after a failed write, and the change is not stored; "

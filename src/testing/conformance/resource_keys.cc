@@ -28,12 +28,11 @@ struct Request {
   std::string result;
 };
 
-// Prepares new work under a new key, which has the largest size and is no valid
-// text. Returns nullopt if the resource has no keys.
+// Prepares new work under a new key. Returns nullopt if the resource has no
+// keys.
 std::optional<Request> PrepareNewKey(ResourceClient& client) {
   Part part = client.NewPart();
-  part.key = std::string("\0\xff'", 3) + UniqueId();
-  part.key.resize(CommitOptions::kKeyBytesMax, 'k');
+  part.key = NewAwkwardKey();
   Vote vote = client.Request(&part);
   if (vote.cause == Vote::kNoPrepareOnce) return std::nullopt;
   client.trial().Expect(vote.kind == Vote::kYes,
@@ -151,7 +150,7 @@ Finding FindKeyShowsOnlyCommits(ResourceSubject& subject) {
   ResourceClient client(&subject);
   const ResourceClient::Found unused = client.FindKey(UniqueId());
   if (absl::IsUnimplemented(unused.status()))
-    return Finding::NotChecked("the resource does not implement FindKey");
+    return Finding::NotChecked(kNoFindKey);
   Trial& trial = client.trial();
   trial.Expect(unused.ok() && !unused->has_value(),
                "FindKey did not report nullopt for an unused key");

@@ -17,6 +17,7 @@
 #include "src/testing/conformance/resource_keys.h"
 #include "src/testing/conformance/resource_limits.h"
 #include "src/testing/conformance/resource_markers.h"
+#include "src/testing/conformance/resource_refusals.h"
 #include "src/testing/conformance/trial.h"
 #include "trivet/host/log_store.h"
 #include "trivet/testing/conformance/pace.h"
@@ -357,6 +358,15 @@ const std::vector<Promise<ResourceSubject>>& ResourceSuite::Promises() {
       {"AFailedCommitIsReported", internal::AFailedCommitIsReported},
       {"AFailedAbortIsReported", internal::AFailedAbortIsReported},
       {"AFailedFenceIsReported", internal::AFailedFenceIsReported},
+      {"ARefusalIsStored", internal::ARefusalIsStored},
+      {"ARefusalIsStoredOnlyOnRequest",
+       internal::ARefusalIsStoredOnlyOnRequest},
+      {"ARefusalOutlivesARestart", internal::ARefusalOutlivesARestart},
+      {"ARefusalOutlivesAPowerCut", internal::ARefusalOutlivesAPowerCut},
+      {"ARefusalBindsAStandby", internal::ARefusalBindsAStandby},
+      {"AFenceCoversRefusals", internal::AFenceCoversRefusals},
+      {"FindKeyShowsNoRefusal", internal::FindKeyShowsNoRefusal},
+      {"AFailedRefusalIsReported", internal::AFailedRefusalIsReported},
   };
   return *promises;
 }

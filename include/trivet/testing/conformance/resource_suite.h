@@ -19,43 +19,54 @@
 //   PrepareOnce   ARepeatedKeyGetsItsResult, APreparedKeyMustWait,
 //                 AKeyIsForOneWork, AKeyOutlivesARestart*,
 //                 AFenceCoversKeys (standby_resource)
-//   Identify      AnIdentityStays, AnIdentityAnnouncesMarkers
-//   FindKey       FindKeyShowsOnlyCommits
-//   Markers       OnlyACommitLeavesAMarker, AnAuditCountsTheCommits
+//   Refusals      ARefusalIsStored, ARefusalIsStoredOnlyOnRequest,
+//                 ARefusalOutlivesARestart*, ARefusalBindsAStandby and
+//                 AFenceCoversRefusals (standby_resource); all need
+//                 refused_work
+//   Identify      AnIdentityStays
+//   FindKey       FindKeyShowsOnlyCommits, FindKeyShowsNoRefusal (refused_work)
 //   Row locks     RowsAreLockedUntilTheCommit, AnAbortUnlocksItsRows,
 //                 RowLocksOutliveARestart*, RowLocksBindAStandby
 //                 (standby_resource); all need NewConflictingWorkPair
 //   Syncs         EachStepOutlivesAPowerCut, AFenceOutlivesAPowerCut,
-//                 AKeyOutlivesAPowerCut; all need RestartWithoutUnsyncedWrites
+//                 AKeyOutlivesAPowerCut, ARefusalOutlivesAPowerCut
+//                 (refused_work); all need RestartWithoutUnsyncedWrites
 //   Failed writes AFailedPrepareIsReported*, AFailedPrepareOnceIsReported*,
 //                 AFailedCommitIsReported*, AFailedAbortIsReported*,
-//                 AFailedFenceIsReported*; all need FailNextCommitOfStore
+//                 AFailedFenceIsReported*, AFailedRefusalIsReported*
+//                 (refused_work); all need FailNextCommitOfStore
 //   Limits        TheLongestIdsStayApart, TheLargestNumbersStayApart,
 //                 TheLargestEpochsStayApart, TheLongestNameIsKept,
-//                 AnAuditKeepsTheLongestNamesApart,
 //                 TheLargestWorkIsKept (NewWorkOfTheLargestSize)
 //   No blocking   CallsDoNotWaitForTheStore (HoldUpStore)
 //
 // Parentheses name the hook or condition that a promise needs, and * means that
 // it needs Restart. If your class lacks that support, the promise is not
-// checked. The suite also skips the promises for methods that the resource does
-// not implement. The suite calls Resource::Fence before any other method, and
-// again after each Restart, as a Participant does when it opens.
+// checked. The exception is ARefusalIsStored, which is broken if the resource
+// implements PrepareOnce and your class lacks refused_work. The suite skips the
+// promises for methods that the resource does not implement. The suite calls
+// Resource::Fence before any other method, and again after each Restart, as a
+// Participant does when it opens.
+//
+// Four more promises test the private records with which trivet's own resources
+// detect a lost commit: AnIdentityAnnouncesMarkers, OnlyACommitLeavesAMarker,
+// AnAuditCountsTheCommits and AnAuditKeepsTheLongestNamesApart. They concern
+// you only if you wrap such a resource.
 //
 // A resource may vote no at any time, and Apply may fail temporarily, so the
 // suite repeats such calls for up to Pace::patience().
 //
 // The suite cannot check:
-//   * That Audit does not block, and that a wait for a row has a limit.
-//   * A crash or a Fence in the middle of a call. So it misses a key, a marker
+//   * That a wait for a row has a limit.
+//   * A crash or a Fence in the middle of a call. So it misses a key, a refusal
 //     or a check of the epoch that is not atomic with the change.
 //   * Failures of your store other than one failed commit, and how long keys
-//     are kept.
+//     and refusals are kept.
 //   * Work other than that of your hooks, such as read-only work, rows that
 //     are only read, and whether results and refusals are right.
 //   * That a repeated abort frees its unit of capacity only once.
-//   * A second PrepareOnce for one id, `waivers`, a stored finding of Audit,
-//     Identity::place, JoinDatabases and what InterruptAbortedBranch does.
+//   * A second PrepareOnce for one id, Identity::place, JoinDatabases and what
+//     InterruptAbortedBranch does.
 
 #ifndef TRIVET_TESTING_CONFORMANCE_RESOURCE_SUITE_H_
 #define TRIVET_TESTING_CONFORMANCE_RESOURCE_SUITE_H_
@@ -102,8 +113,11 @@ class TRIVET_EXPORT ResourceSubject {
   // NewWork have taken effect. Called only while no transaction is prepared.
   virtual int CountDone() = 0;
 
-  // Optional hook: returns work on which the resource votes no, or "" if there
-  // is no such work.
+  // Returns work that the resource always refuses, such as a booking of more
+  // seats than exist, or "" if there is no such work. This hook is optional
+  // only if the resource does not implement PrepareOnce. If the resource
+  // implements PrepareOnce and never refuses, name ARefusalIsStored in an
+  // ExpectedFailure.
   virtual std::string refused_work() { return ""; }
 
   // Optional hook: simulates the worst crash that the resource must survive,
