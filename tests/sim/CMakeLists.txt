@@ -6,7 +6,7 @@ set(modules "")
 if(TARGET trivet_txn)
   list(APPEND worlds audit_world.cc file_disk.cc marked_resource.cc order_world.cc
        call_world.cc database_world.cc deploy_world.cc request_world.cc
-       sim_database.cc sim_requests.cc txn_plan.cc
+       sim_accounts.cc sim_database.cc sim_requests.cc txn_plan.cc
        txn_process.cc txn_reasons.cc txn_world.cc
        ${PROJECT_SOURCE_DIR}/tests/adapters/file/memory_disk.cc)
   list(APPEND definitions TRIVET_SIM_TXN)

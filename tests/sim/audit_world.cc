@@ -28,7 +28,9 @@
 #include "src/txn/audit/commit_counts.h"
 #include "src/txn/codec.h"
 #include "src/txn/log_lag.h"
+#include "src/txn/outcome.h"
 #include "src/txn/peer_table.h"
+#include "src/txn/status/role_problems.h"
 #include "tests/sim/history.h"
 #include "tests/sim/marked_resource.h"
 #include "tests/sim/restorable_log.h"
@@ -154,7 +156,6 @@ class World {
     if (!role.ok()) return nullptr;
     auto process = std::make_shared<CoordinatorProcess>(
         CoordinatorProcess{*std::move(role)});
-    for (const TxnId& id : process->role->Untold()) process->role->Forget(id);
     host->OnReceive("bank", [to = process->role.get()](Envelope e) {
       to->Receive(std::move(e));
     });
@@ -188,9 +189,9 @@ class World {
     const auto bank = bank_.lock();
     if (bank == nullptr) return;
     const std::string work = absl::StrCat("work-", ++begun_);
-    bank->role->RunAsync(
-        {{"east", work}, {"west", work}},
-        [this, work](const absl::StatusOr<Outcome>& outcome) {
+    internal::RoleAccess::Try(
+        *bank->role, {{"east", work}, {"west", work}}, {},
+        [this, work](const absl::StatusOr<internal::Outcome>& outcome) {
           if (outcome.ok() && outcome->decision == Decision::kCommit)
             told_[work] = outcome->id.number;
         });

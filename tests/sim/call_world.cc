@@ -2,10 +2,10 @@
 //
 // Histories of a front end. Its calls and their replies are lost, repeated and
 // late, while the coordinator's terms move between two candidates.
+// Some requests also run late through a second front end, whose stamps are new.
+// sim_accounts.h describes how refusals are kept.
 //
-//   Charged  A request commits, although its caller has heard a refusal.
-//   Lost     A reported commit is missing, or a request is split.
-//   Stuck    Once faults have stopped, a request does not commit.
+//   RF, Lost, Stuck  See sim_accounts.h.
 //   Invalid  See invalid_calls.h.
 
 #include <cstddef>
@@ -17,6 +17,7 @@
 #include <set>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
@@ -26,6 +27,8 @@
 #include "src/txn/calls/call_desk.h"
 #include "src/txn/calls/call_format.h"
 #include "src/txn/calls/call_machine.h"
+#include "src/txn/outcome.h"
+#include "src/txn/requests/results.h"
 #include "tests/sim/history.h"
 #include "tests/sim/invalid_calls.h"
 #include "tests/sim/sim_accounts.h"
@@ -39,7 +42,6 @@
 #include "trivet/testing/violations.h"
 #include "trivet/txn/coordinator.h"
 #include "trivet/txn/coordinator_machine.h"
-#include "trivet/txn/transaction.h"
 
 namespace trivet {
 namespace sim {
@@ -74,7 +76,6 @@ class Candidates {
                                     host_->log("bank"), "bank", options);
     if (!opened.ok()) return;
     role_ = *std::move(opened);
-    for (const TxnId& id : role_->Untold()) role_->Forget(id);
     leader_ = candidate;
     desk_ = std::make_shared<internal::CallDesk>(
         *role_, host_->executor(),
@@ -134,21 +135,26 @@ class World {
     sim_.Calm();
     is_calm_ = true;
     accounts_.Set(/*is_empty=*/false, /*is_overloaded=*/false);
-    while (step_ < 10 * kSteps && (!calls_.empty() || !in_flight_.empty())) {
+    while (step_ < 10 * kSteps &&
+           (!calls_.empty() || !copies_.empty() || !in_flight_.empty())) {
       if (const auto bank = bank_.lock()) bank->Elect(0);
       TakeStep();
     }
     sim_.RunFor(absl::Minutes(2));
     invalid_.Audit();
-    accounts_.Audit(keys_, told_, keys_);
-    History history = sim_.Report(violations_, "a front end");
+    accounts_.Audit(keys_, keys_);
+    History history =
+        sim_.Report(violations_, "a front end, " + accounts_.Describe());
     history.counters = {{"begun", keys_.size()},
-                        {"ended well", told_.size()},
+                        {"ended well", accounts_.answered()},
+                        {"refused", accounts_.refused()},
                         {"invalid", invalid_.sent()}};
     return history;
   }
 
  private:
+  using Calls = std::map<std::string, std::shared_ptr<CallMachine>>;  // By key.
+
   uint64_t Pick(uint64_t count) {
     return sim_.Draw("choice", draws_++) % count;
   }
@@ -161,8 +167,17 @@ class World {
       if (Happens(3)) bank->Elect(Pick(2));
       if (Happens(60)) bank->EndTerm();
     }
-    if (Happens(20)) Call(*keys_.insert(absl::StrCat("request-", step_)).first);
+    if (Happens(20)) Begin(absl::StrCat("request-", step_));
     if (sim_.Draw("invalid request", step_) % 10 == 0) CallInvalidly();
+  }
+
+  void Begin(const std::string& key) {
+    keys_.insert(key);
+    calls_[key] = NewCall(key, &known_);
+    if (!accounts_.AllowsCopies() || !Happens(2)) return;
+    in_flight_.emplace(step_ + 1 + Pick(100), [this, key] {
+      copies_[key] = NewCall(key, &known_to_second_);
+    });
   }
 
   // A front end in another language checks nothing. This one reaches the leader
@@ -177,8 +192,9 @@ class World {
                            sim_.Draw("flaw", step_));
     // The call's format has no value for an invalid prepare_timeout.
     if (request.options.prepare_timeout.has_value()) return;
-    internal::RemoteCall call = {"bank", request.options, request.branches,
-                                 InvalidCalls::kTimeout};
+    internal::RemoteCall call = {
+        "bank", internal::RunOptions::ForCommit(request.key, request.options),
+        request.branches, InvalidCalls::kTimeout};
     call.options.is_look_up = sim_.Draw("look-up", step_) % 4 == 0;
     const auto done = invalid_.Expect(request, bank->executor());
     SendWithStamp(bank.get(), *leader, std::move(call), done);
@@ -187,7 +203,8 @@ class World {
   // Follows steps 1 and 2 of coordinator.proto.
   static void SendWithStamp(
       Candidates* bank, size_t leader, internal::RemoteCall call,
-      const std::function<void(const absl::StatusOr<Outcome>&)>& done) {
+      const std::function<void(const absl::StatusOr<internal::Outcome>&)>&
+          done) {
     const auto tell = [done](const RemoteReply& reply) { done(reply.result); };
     const std::string first = EncodeCall(call);
     bank->Serve(leader, first,
@@ -202,31 +219,42 @@ class World {
   void TakeStep() {
     while (!in_flight_.empty() && in_flight_.begin()->first <= step_)
       in_flight_.extract(in_flight_.begin()).mapped()();
-    for (const auto& [key, call] : std::exchange(calls_, {})) {
-      while (auto copy = call->Advance(Now())) Send(*copy, call);
-      const auto& result = call->result();
-      if (!result.has_value()) {
-        calls_[key] = call;
-      } else if (!result->ok()) {
-        Call(key);  // The caller never repeats its key after an outcome.
-      } else {
-        sim_.Note(key + ": " + (*result)->ToStatus().ToString());
-        told_[key] = (*result)->ToStatus().ok();
-      }
-    }
+    // The caller never repeats its key after an outcome.
+    for (const std::string& key : Advance(&calls_))
+      calls_[key] = NewCall(key, &known_);
+    Advance(&copies_);
     sim_.RunFor(kStep);
     ++step_;
   }
 
-  void Call(const std::string& key) {
+  // Removes the calls that have ended, and returns the keys of those that have
+  // ended without an outcome.
+  std::vector<std::string> Advance(Calls* calls) {
+    std::vector<std::string> failed;
+    for (const auto& [key, call] : std::exchange(*calls, {})) {
+      while (auto copy = call->Advance(Now())) Send(*copy, call);
+      const auto& result = call->result();
+      if (!result.has_value()) {
+        (*calls)[key] = call;
+        continue;
+      }
+      const absl::Status status = internal::ResultsOf(*result).status();
+      sim_.Note(key + ": " + status.ToString());
+      if (!accounts_.Told(key, status)) failed.push_back(key);
+    }
+    return failed;
+  }
+
+  std::shared_ptr<CallMachine> NewCall(const std::string& key,
+                                       internal::KnownCandidates* known) {
     // Compilers evaluate two arguments in different orders.
     const uint64_t seed = Pick(1000);
-    calls_[key] = std::make_shared<CallMachine>(
+    return std::make_shared<CallMachine>(
         internal::RemoteCall{"bank",
                              {std::nullopt, key},
                              {{"east", key}, {"west", key}},
                              absl::Milliseconds(300 << Pick(5))},
-        &known_, Now(), seed);
+        known, Now(), seed);
   }
 
   // --- The front end's network -----------------------------------------------
@@ -265,9 +293,10 @@ class World {
   uint64_t draws_ = 0;
   bool is_calm_ = false;
   internal::KnownCandidates known_ = {{{"first"}, {"second"}}};
+  internal::KnownCandidates known_to_second_ = known_;
   std::set<std::string> keys_;
-  std::map<std::string, std::shared_ptr<CallMachine>> calls_;  // By key.
-  std::map<std::string, bool> told_;  // Whether it was a commit.
+  Calls calls_;
+  Calls copies_;  // Those of the second front end, which nobody repeats.
   std::multimap<uint64_t, std::function<void()>> in_flight_;  // By step.
   std::weak_ptr<Candidates> bank_;
   testing::Simulation sim_;  // Last: its processes use all of the above.

@@ -83,7 +83,8 @@ class World {
     std::unique_ptr<Databases> all = nullptr;
   };
   struct Told {
-    Outcome outcome;
+    TxnId id;
+    std::optional<Decision> decision;
     std::vector<size_t> servers;  // The commit point is the first.
   };
 
@@ -203,12 +204,20 @@ class World {
       SqlDatabase& database = service->databases[i % count];
       told.servers.push_back(service->servers[i % count]);
       txn.Join(&database, [&] { return database.Begin(Pick(5) == 0); })
-          .IgnoreError();  // Commit has it.
+          .IgnoreError();  // CommitOrError has it.
     }
     service->is_first_request = true;
-    told.outcome = txn.Commit().value();
-    sim_.Note(told.outcome.id.ToString() + ": " +
-              told.outcome.ToStatus().ToString());
+    const absl::Status status = txn.CommitOrError();
+    told.id = txn.id();
+    sim_.Note(told.id.ToString() + ": " +
+              internal::WithoutRunbook(status.ToString()));
+    if (status.ok() || absl::IsDataLoss(status)) {
+      told.decision = Decision::kCommit;
+    } else if (absl::IsAborted(status) || absl::IsFailedPrecondition(status)) {
+      told.decision = Decision::kAbort;
+    } else if (!absl::IsUnknown(status)) {
+      violations_.Add("Doubt", status.ToString());
+    }
     told_.push_back(std::move(told));
     --service->calls;
   }
@@ -257,8 +266,8 @@ class World {
     Databases& job = RunShortJob();
     if (!job.Health().ok()) violations_.Add("Doubt", job.Health().ToString());
     for (Told& told : told_) {
-      const TxnId& id = told.outcome.id;
-      std::optional<Decision>& decision = told.outcome.decision;
+      const TxnId& id = told.id;
+      std::optional<Decision>& decision = told.decision;
       const SqlServer& commit_point = servers_[told.servers[0]];
       // A paused recovery can replace an expired commit row by an abort row;
       // see the gaps in src/databases/DESIGN.md.
@@ -293,7 +302,7 @@ class World {
   bool Disaster() {
     if (told_.empty()) return false;
     const Told& told = told_[Pick(told_.size())];
-    const TxnId& id = told.outcome.id;
+    const TxnId& id = told.id;
     SqlServer& commit_point = servers_[told.servers[0]];
     SqlServer& server = servers_[told.servers[1]];
     const bool has_row = commit_point.rows.count(id) > 0;

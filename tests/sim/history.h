@@ -34,7 +34,7 @@ History RunAuditHistory(const HistoryOptions& options);
 // Requests that must see earlier commits, across fail-overs.
 History RunOrderHistory(const HistoryOptions& options);
 
-// RunOnce, through conflicts, overload and new terms.
+// CommitAsync, through conflicts, overload and new terms.
 History RunRequestHistory(const HistoryOptions& options);
 
 // Front ends whose calls are lost, repeated and late, across terms.

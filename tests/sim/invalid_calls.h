@@ -18,12 +18,12 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
+#include "src/txn/outcome.h"
 #include "tests/support/invalid_requests.h"
 #include "trivet/host/executor.h"
 #include "trivet/host/monotonic_time.h"
 #include "trivet/testing/violations.h"
 #include "trivet/txn/coordinator_machine.h"
-#include "trivet/txn/transaction.h"
 
 namespace trivet::sim {
 
@@ -53,11 +53,11 @@ class InvalidCalls {
 
   // Returns the callback for a call that begins now. `clock` is that of the
   // coordinator's process.
-  std::function<void(const absl::StatusOr<Outcome>&)> Expect(
+  std::function<void(const absl::StatusOr<internal::Outcome>&)> Expect(
       const InvalidRequest& request, const Executor* clock) {
     ++sent_;
-    return [this, request, clock,
-            began = clock->Now()](const absl::StatusOr<Outcome>& outcome) {
+    return [this, request, clock, began = clock->Now()](
+               const absl::StatusOr<internal::Outcome>& outcome) {
       ++answered_;
       const absl::Duration took = clock->Now() - began;
       if (request.IsRejectedBy(outcome.status()) && took <= kAtOnce) return;

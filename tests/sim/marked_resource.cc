@@ -47,20 +47,15 @@ absl::Status MarkedResource::CheckEpoch() const {
 
 absl::Status MarkedResource::Fence(const std::string& /*participant*/,
                                    Epoch epoch) {
+  const std::optional<std::vector<TxnId>> waivers = TakeWaivers(epoch);
+  if (waivers.has_value() && !offers_markers)
+    return absl::UnimplementedError("no markers");
   if (epoch <= data.epoch) return absl::AbortedError("fenced");
-  data.epoch = epoch_ = epoch;
-  return absl::OkStatus();
-}
-
-absl::Status MarkedResource::FenceWithMarkers(
-    const std::string& participant, Epoch epoch,
-    const std::vector<TxnId>& waivers) {
-  if (!offers_markers) return absl::UnimplementedError("no markers");
   const bool had_markers = data.epoch == data.marked_epoch;
-  if (absl::Status status = Fence(participant, epoch); !status.ok())
-    return status;
+  data.epoch = epoch_ = epoch;
+  if (!waivers.has_value()) return absl::OkStatus();
   data.marked_epoch = epoch;
-  for (const TxnId& end : waivers) {
+  for (const TxnId& end : *waivers) {
     if (!had_markers) Waive(end.number, this);
   }
   return absl::OkStatus();

@@ -17,6 +17,7 @@
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "src/txn/audit/markers.h"
 #include "src/txn/audit/tally.h"
 #include "trivet/host/log_store.h"
 #include "trivet/testing/violations.h"
@@ -44,7 +45,9 @@ struct MarkedData {
   Epoch marked_epoch = 0;
 };
 
-class MarkedResource final : public Resource, public internal::MarkerTables {
+class MarkedResource final : public Resource,
+                             public internal::Markers,
+                             public internal::MarkerTables {
  public:
   explicit MarkedResource(testing::Violations* violations)
       : violations_(violations) {}
@@ -54,8 +57,6 @@ class MarkedResource final : public Resource, public internal::MarkerTables {
   int64_t Accept();
 
   absl::Status Fence(const std::string& participant, Epoch epoch) override;
-  absl::Status FenceWithMarkers(const std::string& participant, Epoch epoch,
-                                const std::vector<TxnId>& waivers) override;
   void ListPrepared(
       absl::AnyInvocable<void(absl::StatusOr<std::vector<TxnId>>) &&> done)
       override;
@@ -66,6 +67,10 @@ class MarkedResource final : public Resource, public internal::MarkerTables {
   void Audit(
       const std::string& coordinator, AuditRequest request,
       absl::AnyInvocable<void(absl::StatusOr<AuditResult>) &&> done) override;
+  absl::StatusOr<internal::RepairAccess> OpenForRepair(
+      const std::string& /*participant*/) override {
+    return absl::UnimplementedError("call Accept instead");
+  }
 
   absl::Status status() const override { return absl::OkStatus(); }
   std::optional<internal::Tally> ReadTally() override { return data.tally; }
@@ -84,6 +89,7 @@ class MarkedResource final : public Resource, public internal::MarkerTables {
   bool must_not_prepare = false;
 
  private:
+  internal::Markers* markers() override { return this; }
   bool is_marking() const { return data.marked_epoch == epoch_; }
   absl::Status CheckEpoch() const;
 

@@ -6,6 +6,7 @@
 // lack of funds.
 //
 //   Refused  A caller gets such a refusal.
+//   Stored   Such a refusal is stored, so that each repeat would get it.
 //   Missed   Such a request commits, although no Apply was slow.
 //   Stuck    Once faults have stopped, nothing commits.
 
@@ -23,20 +24,20 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
+#include "src/txn/outcome.h"
+#include "src/txn/status/role_problems.h"
 #include "tests/sim/history.h"
 #include "tests/sim/marked_resource.h"
 #include "trivet/host/executor.h"
-#include "trivet/host/log_store.h"
 #include "trivet/host/transport.h"
 #include "trivet/testing/fault_options.h"
 #include "trivet/testing/sim_host.h"
 #include "trivet/testing/simulation.h"
 #include "trivet/testing/violations.h"
-#include "trivet/txn/audit.h"
 #include "trivet/txn/coordinator.h"
 #include "trivet/txn/coordinator_machine.h"
 #include "trivet/txn/participant.h"
-#include "trivet/txn/resource.h"
+#include "trivet/txn/resource_wrapper.h"
 #include "trivet/txn/transaction.h"
 
 namespace trivet {
@@ -68,40 +69,27 @@ struct Books {
 };
 
 // A decision takes effect only after a while, and branches overtake it.
-class LateResource final : public Resource {
+class LateResource final : public ResourceWrapper {
  public:
   LateResource(SimHost* host, Books* books)
-      : host_(host), books_(*books), data_(books->east) {}
+      : ResourceWrapper(&books->east),
+        host_(host),
+        books_(*books),
+        data_(books->east) {}
 
-  absl::Status Fence(const std::string& participant, Epoch epoch) override {
-    return data_.Fence(participant, epoch);
-  }
-  absl::Status FenceWithMarkers(const std::string& participant, Epoch epoch,
-                                const std::vector<TxnId>& waivers) override {
-    return data_.FenceWithMarkers(participant, epoch, waivers);
-  }
-  void ListPrepared(Done<absl::StatusOr<std::vector<TxnId>>> done) override {
-    data_.ListPrepared(std::move(done));
-  }
-  void Audit(const std::string& coordinator, AuditRequest request,
-             Done<absl::StatusOr<AuditResult>> done) override {
-    data_.Audit(coordinator, std::move(request), std::move(done));
-  }
-  void Prepare(const TxnId& id, std::string work, Done<Vote> done) override {
-    data_.Prepare(id, std::move(work), std::move(done));
-  }
-
-  void PrepareOnce(const TxnId& id, std::string key, std::string work,
-                   Done<Vote> done) override {
-    Request& request = books_.requests.at(key);
+  void PrepareOnce(const TxnId& id, KeyedWork keyed, Done<Vote> done) override {
+    Request& request = books_.requests.at(keyed.key);
     request.has_missed = false;
     for (size_t i = 0; i < request.reported_before; ++i)
       request.has_missed |= data_.data.effects.count(books_.reported[i]) == 0;
     if (!request.has_missed || !request.needs_funds)
-      return Prepare(id, std::move(work), std::move(done));
-    Vote no(Vote::kNo, "no funds");
-    no.is_refusal = true;
-    std::move(done)(std::move(no));
+      return Prepare(id, std::move(keyed.work), std::move(done));
+    if (!keyed.stores_refusal)
+      return std::move(done)(Vote::Refusal("no funds"));
+    books_.violations.Add("Stored", keyed.key +
+                                        " is refused for good, for lack of "
+                                        "funds that were reported before");
+    std::move(done)(Vote::StoredRefusal("no funds"));
   }
 
   void Apply(const TxnId& id, Decision decision, std::string /*work*/,
@@ -197,7 +185,6 @@ class World {
                                     host->shared_log("bank"), "bank", options);
     if (!opened.ok()) return nullptr;
     std::shared_ptr<Coordinator> role = *std::move(opened);
-    for (const TxnId& id : role->Untold()) role->Forget(id);
     host->OnReceive(
         "bank", [to = role.get()](Envelope e) { to->Receive(std::move(e)); });
     candidates_[std::string(host->name())] = role;
@@ -224,13 +211,14 @@ class World {
     const size_t number = books_.requests.size();
     const std::string key = absl::StrCat("request-", number);
     books_.requests[key] = {books_.reported.size(), number % 2 == 0};
-    bank->RunAsync({{"east", key}}, {absl::Milliseconds(800), key},
-                   [this, key](const absl::StatusOr<Outcome>& outcome) {
-                     if (outcome.ok()) Judge(key, *outcome);
-                   });
+    internal::RoleAccess::Try(
+        *bank, {{"east", key}}, {absl::Milliseconds(800), key},
+        [this, key](const absl::StatusOr<internal::Outcome>& outcome) {
+          if (outcome.ok()) Judge(key, *outcome);
+        });
   }
 
-  void Judge(const std::string& key, const Outcome& outcome) {
+  void Judge(const std::string& key, const internal::Outcome& outcome) {
     if (outcome.is_refusal)
       books_.violations.Add("Refused",
                             key + " lacks funds that were reported before");

@@ -1,17 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Histories of RunOnce: callers whose requests outlast the terms of their
-// coordinator, and conflict at two participants.
+// Histories of CommitAsync: callers whose requests outlast the terms of their
+// coordinator, and conflict at two participants. The standby holds delayed
+// copies of requests, and runs them once it leads. Half of the histories await
+// the acks of each commit. sim_accounts.h describes how refusals are kept.
 //
 //   Answer   A caller gets an outcome that is not final, or gives up too early.
 //   Late     A call has no answer soon after its time-out.
-//   Charged  A request commits, although its caller has heard a refusal.
-//   Lost     A reported commit is missing, or a request is split.
-//   Stuck    Once faults have stopped, a request does not commit.
+//   Unseen   An awaited commit is reported early, although it is not applied.
 //   Invalid  See invalid_calls.h.
+//   RF, Lost, Stuck  See sim_accounts.h.
 
+#include <algorithm>
+#include <array>
+#include <cstddef>
 #include <cstdint>
-#include <map>
 #include <memory>
 #include <set>
 #include <string>
@@ -22,8 +25,12 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
+#include "src/txn/assumptions.h"
+#include "src/txn/outcome.h"
 #include "src/txn/requests/request_endings.h"
 #include "src/txn/requests/requests.h"
+#include "src/txn/requests/results.h"
+#include "src/txn/status/role_problems.h"
 #include "tests/sim/history.h"
 #include "tests/sim/invalid_calls.h"
 #include "tests/sim/sim_accounts.h"
@@ -59,47 +66,61 @@ CoordinatorOptions BankOptions() {
   return options;
 }
 
-// The coordinator's process, which runs one term after another.
+// Both candidates of an elected coordinator. They share a log, so one process
+// can stand for them.
 class Bank {
  public:
   explicit Bank(SimHost* host)
-      : host_(host),
-        requests_({host->executor(), host->transport(), "bank", BankOptions(),
-                   &endings_,
-                   [this](absl::FunctionRef<void(Coordinator&)> use) {
-                     if (role_ != nullptr) use(*role_);
-                     return role_ != nullptr;
-                   }}) {
+      : host_(host), candidates_{NewCandidate(0), NewCandidate(1)} {
     host->OnReceive("bank", [this](Envelope envelope) {
       if (role_ != nullptr) role_->Receive(std::move(envelope));
     });
+    standby().SetHealth(absl::UnavailableError("it stands by"));
     EndTerm();
   }
 
   void EndTerm() {
-    requests_.SetHealth(absl::UnavailableError("between terms"));
+    ++ended_terms_;
+    leader().SetHealth(absl::UnavailableError("between terms"));
     role_ = nullptr;
   }
 
-  void Serve() {
+  void Elect(size_t candidate) {
     if (role_ != nullptr) return;
     auto opened = Coordinator::Open(host_->executor(), host_->transport(),
                                     host_->log("bank"), "bank", BankOptions());
     if (!opened.ok()) return;
     role_ = *std::move(opened);
-    for (const TxnId& id : role_->Untold()) role_->Forget(id);
-    requests_.SetHealth(absl::OkStatus());
+    leader_ = candidate;
+    leader().SetHealth(absl::OkStatus());
   }
 
-  internal::Requests& requests() { return requests_; }
+  // Between terms, the leader is the candidate that has led last.
+  internal::Requests& leader() { return *candidates_[leader_]; }
+  internal::Requests& standby() { return *candidates_[1 - leader_]; }
   Coordinator* role() { return role_.get(); }  // Null between terms.
   Executor* executor() const { return host_->executor(); }
+  uint64_t ended_terms() const { return ended_terms_; }
 
  private:
+  std::unique_ptr<internal::Requests> NewCandidate(size_t candidate) {
+    const auto with = [this,
+                       candidate](absl::FunctionRef<void(Coordinator&)> use) {
+      const bool leads = role_ != nullptr && leader_ == candidate;
+      if (leads) use(*role_);
+      return leads;
+    };
+    return std::make_unique<internal::Requests>(
+        internal::Requests::Ports{host_->executor(), host_->transport(), "bank",
+                                  BankOptions(), &endings_, with});
+  }
+
   SimHost* const host_;
+  size_t leader_ = 0;
+  uint64_t ended_terms_ = 0;
   std::unique_ptr<Coordinator> role_;
   internal::RequestEndings endings_;
-  internal::Requests requests_;
+  const std::array<std::unique_ptr<internal::Requests>, 2> candidates_;
 };
 
 testing::FaultOptions FaultsOf(uint64_t seed) {
@@ -126,36 +147,57 @@ class World {
       return bank;
     });
     accounts_.AddHosts(&sim_);
+    awaits_apply_ = sim_.Draw("await apply", 0) % 2 == 0;
+    if (awaits_apply_) accounts_.DelayApplies(absl::Milliseconds(20));
     for (uint64_t step = 0; step < kSteps; ++step) TakeStep(step);
     sim_.Calm();
     accounts_.Set(/*is_empty=*/false, /*is_overloaded=*/false);
     sim_.RunFor(absl::Seconds(1));
-    bank_.lock()->Serve();
+    bank_.lock()->Elect(0);
     const std::set<std::string> last = std::exchange(to_repeat_, {});
     for (const std::string& key : last) Call(key, absl::Minutes(2));
     sim_.RunFor(absl::Minutes(3));
     if (unanswered_ != 0) violations_.Add("Late", "a call has no answer");
     invalid_.Audit();
-    accounts_.Audit(keys_, told_, last);
-    History history = sim_.Report(violations_, "requests");
+    accounts_.Audit(keys_, last);
+    History history = sim_.Report(
+        violations_, absl::StrCat("requests, ", accounts_.Describe(),
+                                  awaits_apply_ ? ", awaited" : ""));
     history.counters = {{"begun", keys_.size()},
-                        {"ended well", told_.size()},
+                        {"ended well", accounts_.answered()},
+                        {"refused", accounts_.refused()},
+                        {"seen applied", seen_applied_},
                         {"invalid", invalid_.sent()}};
     return history;
   }
 
  private:
+  struct Sent {
+    std::string key;
+    MonotonicTime began;
+    absl::Duration timeout;
+    std::weak_ptr<Bank> bank;
+    uint64_t ended_terms;
+    bool is_copy;  // Its caller has given up, and repeats it elsewhere.
+  };
+
   void TakeStep(uint64_t step) {
     const auto happens = [&](const char* what, uint64_t one_in) {
       return sim_.Draw(what, step) % one_in == 0;
     };
     accounts_.Set(happens("empty", 4), happens("overload", 8));
     if (const auto bank = bank_.lock()) {
-      if (happens("new term", 3)) bank->Serve();
+      const bool changes_leader = accounts_.AllowsCopies();
+      if (happens("new term", 3))
+        bank->Elect(changes_leader && happens("candidate", 2) ? 1 : 0);
       if (happens("end of term", 40)) bank->EndTerm();
     }
-    if (happens("new key", 10))
-      to_repeat_.insert(*keys_.insert(absl::StrCat("request-", step)).first);
+    if (happens("new key", 10)) {
+      const std::string key = absl::StrCat("request-", step);
+      keys_.insert(key);
+      to_repeat_.insert(key);
+      if (accounts_.AllowsCopies() && happens("copy", 2)) CallStandby(key);
+    }
     for (const std::string& key : std::exchange(to_repeat_, {}))
       Call(key, absl::Milliseconds(10 << (sim_.Draw(key, step) % 9)));
     if (happens("invalid request", 5)) CallInvalidly(step);
@@ -166,21 +208,23 @@ class World {
   void CallInvalidly(uint64_t step) {
     const std::shared_ptr<Bank> bank = bank_.lock();
     if (bank == nullptr) return;
-    InvalidRequest request = InvalidCalls::Draw(
+    const InvalidRequest request = InvalidCalls::Draw(
         keys_.empty() ? "request" : *keys_.rbegin(), sim_.Draw("flaw", step));
-    request.options.is_look_up = sim_.Draw("look-up", step) % 4 == 0;
+    auto options =
+        internal::RunOptions::ForCommit(request.key, request.options);
+    options.is_look_up = sim_.Draw("look-up", step) % 4 == 0;
     const auto done = invalid_.Expect(request, bank->executor());
     const uint64_t entry = sim_.Draw("entry point", step) % 3;
     Coordinator* const role = bank->role();
     if (entry == 0 || role == nullptr || !role->Health().ok()) {
       // This is the path of an ElectedCoordinator and of an embed::Host.
-      bank->requests().Run(request.options, request.branches,
-                           InvalidCalls::kTimeout, done);
-    } else if (entry == 1 || request.kind == InvalidRequest::kOnlyAsRunOnce) {
-      role->RunOnceAsync(request.options, request.branches,
-                         InvalidCalls::kTimeout, done);
+      bank->leader().Run(options, request.branches, InvalidCalls::kTimeout,
+                         done);
+    } else if (entry == 1 || request.kind == InvalidRequest::kOnlyWithKey) {
+      internal::RoleAccess::Request(*role, options, request.branches,
+                                    InvalidCalls::kTimeout, done);
     } else {
-      role->RunAsync(request.branches, request.options, done);
+      internal::RoleAccess::Try(*role, request.branches, options, done);
     }
   }
 
@@ -191,35 +235,57 @@ class World {
       to_repeat_.insert(key);
       return;
     }
-    ++unanswered_;
-    const Executor* const clock = bank->executor();
-    RunOptions options;
-    options.key = key;
-    if (sim_.Draw("in a line", 0) % 2 == 0) options.line = "the row";
-    bank->requests().Run(options, {{"east", key}, {"west", key}}, timeout,
-                         [this, key, clock, end = clock->Now() + timeout](
-                             const absl::StatusOr<Outcome>& outcome) {
-                           --unanswered_;
-                           if (!outcome.ok()) to_repeat_.insert(key);
-                           if (!absl::IsCancelled(outcome.status()))
-                             Judge(key, outcome, clock->Now() - end);
-                         });
+    Send(bank, key, timeout, /*is_copy=*/false);
   }
 
-  void Judge(const std::string& key, const absl::StatusOr<Outcome>& outcome,
-             absl::Duration overdue) {
-    const absl::Status status =
-        outcome.ok() ? outcome->ToStatus() : outcome.status();
-    const std::string text = key + ": " + status.ToString();
+  void CallStandby(const std::string& key) {
+    if (const std::shared_ptr<Bank> bank = bank_.lock())
+      Send(bank, key, absl::Seconds(10), /*is_copy=*/true);
+  }
+
+  void Send(const std::shared_ptr<Bank>& bank, const std::string& key,
+            absl::Duration timeout, bool is_copy) {
+    ++unanswered_;
+    const Executor* const clock = bank->executor();
+    const Sent sent = {key,  clock->Now(),        timeout,
+                       bank, bank->ended_terms(), is_copy};
+    CommitOptions options;
+    options.await_apply = awaits_apply_;
+    if (sim_.Draw("in a line", 0) % 2 == 0) options.line = "the row";
+    (is_copy ? bank->standby() : bank->leader())
+        .Run(internal::RunOptions::ForCommit(key, std::move(options)),
+             {{"east", key}, {"west", key}}, timeout,
+             internal::PassResultsTo(
+                 [this, sent, clock](const CommitResult& result) {
+                   --unanswered_;
+                   Judge(sent, result.status(), clock->Now() - sent.began);
+                 }));
+  }
+
+  void Judge(const Sent& sent, const absl::Status& status,
+             absl::Duration took) {
+    const bool is_outcome = accounts_.Told(sent.key, status);
+    if (!is_outcome && !sent.is_copy) to_repeat_.insert(sent.key);
+    const std::shared_ptr<Bank> bank = sent.bank.lock();
+    if (bank == nullptr) return;  // The process has crashed.
+    const std::string text = sent.key + ": " + status.ToString();
     sim_.Note(text);
-    if (overdue > absl::Milliseconds(200)) violations_.Add("Late", text);
-    if (outcome.ok() && (status.ok() || outcome->is_refusal)) {
-      told_[key] = status.ok();
-    } else if (!absl::IsResourceExhausted(status) &&
-               (!absl::IsDeadlineExceeded(status) ||
-                overdue < absl::ZeroDuration())) {
+    if (took > sent.timeout + absl::Milliseconds(200))
+      violations_.Add("Late", text);
+    const bool has_expired =
+        absl::IsDeadlineExceeded(status) && took >= sent.timeout;
+    if (!is_outcome && !has_expired && !absl::IsResourceExhausted(status) &&
+        !accounts_.Explains(status))
       violations_.Add("Answer", text);
-    }
+
+    // The bound, the time-out and the end of a term all end the wait for acks.
+    const bool has_all_acks =
+        status.ok() && awaits_apply_ &&
+        bank->ended_terms() == sent.ended_terms &&
+        took < std::min(sent.timeout, internal::kAckWaitMax);
+    if (!has_all_acks) return;
+    ++seen_applied_;
+    if (!accounts_.HaveApplied(sent.key)) violations_.Add("Unseen", text);
   }
 
   testing::Violations violations_;
@@ -227,7 +293,8 @@ class World {
   InvalidCalls invalid_{&violations_};
   std::set<std::string> keys_;
   std::set<std::string> to_repeat_;
-  std::map<std::string, bool> told_;  // Whether it was a commit.
+  bool awaits_apply_ = false;
+  uint64_t seen_applied_ = 0;
   int unanswered_ = 0;
   std::weak_ptr<Bank> bank_;
   testing::Simulation sim_;  // Last: its processes use all of the above.

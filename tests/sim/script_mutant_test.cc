@@ -85,6 +85,13 @@ Difference DifferenceMadeBy(const std::string& name) {
   return FirstDifference(scripts);
 }
 
+std::string ReadScript(const std::string& name) {
+  const std::ifstream file("tests/txn/scripts/" + name + ".txt");
+  std::ostringstream script;
+  script << file.rdbuf();
+  return script.str();
+}
+
 // A yes leaves with the record that it has to wait for.
 TEST(SimScripts, AVoteBeforeTheForceShows) {
   const Difference difference = DifferenceMadeBy("vote_before_force");
@@ -113,16 +120,23 @@ TEST(SimScripts, AWrongRecoveryShows) {
 
 // No history replaces a participant's log by another: a script does.
 TEST(SimScripts, AnAckForALostLogShows) {
-  std::ifstream file(
-      "tests/txn/scripts/participant_knows_a_repeat_from_a_lost_log.txt");
-  std::ostringstream script;
-  script << file.rdbuf();
-  ASSERT_THAT(script.str(), HasSubstr("stopped DATA_LOSS"));
-  EXPECT_THAT(RunScript(script.str()), HasSubstr("stopped DATA_LOSS"));
+  const std::string script =
+      ReadScript("participant_knows_a_repeat_from_a_lost_log");
+  ASSERT_THAT(script, HasSubstr("stopped DATA_LOSS"));
+  EXPECT_THAT(RunScript(script), HasSubstr("stopped DATA_LOSS"));
   const Bug bug("unknown_commit_acked");
-  EXPECT_THAT(RunScript(script.str()),
+  EXPECT_THAT(RunScript(script),
               AllOf(Not(HasSubstr("stopped")),
                     HasSubstr("send bank#1 DecisionAck id=bank#1/1.8")));
+}
+
+// No driver calls CoordinatorMachine::OutcomeOf: a script does.
+TEST(SimScripts, AFinishedCommitThatSeemsUndecidedShows) {
+  const std::string script =
+      ReadScript("coordinator_commits_when_all_vote_yes");
+  EXPECT_THAT(RunScript(script), HasSubstr("is not retained"));
+  const Bug bug("let_go_is_undecided");
+  EXPECT_THAT(RunScript(script), Not(HasSubstr("is not retained")));
 }
 
 TEST(SimScripts, WithoutABugThereIsNoDifference) {

@@ -1,25 +1,32 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // SimAccounts: the participants "east" and "west", for histories of requests
-// with a key. They open asynchronously, and have an identity.
+// with a key. They open asynchronously, and have an identity. "east" refuses
+// requests while it is empty, so a refused request could succeed later.
+//
+//   RF     A request commits, although a caller has heard a refusal.
+//   Lost   A reported commit is missing, or a request is split.
+//   Stuck  Once faults have stopped, a request has no outcome.
+//
+// The seed chooses how "east" keeps its refusals; see Refusals.
 
 #ifndef TRIVET_TESTS_SIM_SIM_ACCOUNTS_H_
 #define TRIVET_TESTS_SIM_SIM_ACCOUNTS_H_
 
+#include <cstddef>
 #include <map>
 #include <memory>
 #include <set>
 #include <string>
-#include <utility>
 
 #include "absl/status/status.h"
-#include "absl/status/statusor.h"
+#include "absl/time/time.h"
 #include "tests/support/own_adapters.h"
-#include "trivet/host/transport.h"
+#include "tests/support/refusal_checker.h"
+#include "trivet/host/executor.h"
 #include "trivet/testing/sim_host.h"
 #include "trivet/testing/simulation.h"
 #include "trivet/testing/violations.h"
-#include "trivet/txn/participant.h"
 #include "trivet/txn/transaction.h"
 
 namespace trivet {
@@ -28,74 +35,69 @@ namespace sim {
 class SimAccounts {
  public:
   explicit SimAccounts(testing::Violations* violations)
-      : violations_(*violations) {}
+      : violations_(*violations), checker_(violations) {}
 
-  void AddHosts(testing::Simulation* sim) {
-    for (const char* const name : {"east", "west"})
-      sim->AddHost(name,
-                   [this](testing::SimHost& host) { return Start(&host); });
+  void AddHosts(testing::Simulation* sim);
+  void Set(bool is_empty, bool is_overloaded);
+  void DelayApplies(absl::Duration delay);
+  std::string Describe() const;
+
+  // Whether a refusal must hold even against a concurrent call with its key.
+  bool AllowsCopies() const { return refusals_ != Refusals::kOnlyReported; }
+
+  // Whether `error` blames a mistake that the resource really makes.
+  bool Explains(const absl::Status& error) const {
+    return refusals_ == Refusals::kPlain && absl::IsUnimplemented(error);
   }
 
-  void Set(bool is_empty, bool is_overloaded) {
-    accounts_["east"].is_empty = is_empty;
-    accounts_["west"].is_overloaded = is_overloaded;
-  }
+  // Records the result of a call. Returns whether it is a commit or a refusal.
+  bool Told(const std::string& key, const absl::Status& result);
 
-  // `told` has whether each outcome was a commit. The keys in `last` were
-  // repeated after the faults had stopped.
+  // Whether the data of both participants shows the request.
+  bool HaveApplied(const std::string& key);
+
+  // The keys in `last` were repeated after the faults had stopped.
   void Audit(const std::set<std::string>& keys,
-             const std::map<std::string, bool>& told,
-             const std::set<std::string>& last) {
-    for (const std::string& key : keys) {
-      const bool is_paid = accounts_["east"].ResultOf(key).has_value();
-      if (is_paid != accounts_["west"].ResultOf(key).has_value())
-        violations_.Add("Lost", key + " is split");
-      const auto outcome = told.find(key);
-      if (outcome == told.end()) {
-        if (last.count(key) != 0) violations_.Add("Stuck", key);
-      } else if (outcome->second != is_paid) {
-        violations_.Add(is_paid ? "Charged" : "Lost", key);
-      }
-    }
-  }
+             const std::set<std::string>& last);
+
+  size_t answered() const { return told_.size(); }
+  size_t refused() const { return checker_.refusals(); }
 
  private:
-  struct Account : OneRow {
-    void PrepareOnce(const TxnId& id, std::string key, std::string work,
-                     Done<Vote> done) override {
-      if (!is_overloaded)
-        return OneRow::PrepareOnce(
-            id, std::move(key), is_empty ? "no funds" : work, std::move(done));
-      Vote no(Vote::kNo, "overloaded");
-      no.obstacle = Vote::kOverload;
-      std::move(done)(std::move(no));
-    }
-
-    bool is_empty = false;
-    bool is_overloaded = false;
+  enum class Refusals {
+    // The resource keeps its contract.
+    kStored,
+    // The resource stores nothing, and votes Vote::Refusal. The participant
+    // must not report that as a refusal.
+    kPlain,
+    // The coordinator gets a refusal that is not stored, as from a participant
+    // that has not been upgraded. Only the front ends' stamps and the time-outs
+    // of tries then keep a delayed copy from committing. Stored refusals would
+    // hide a bug in those.
+    kOnlyReported,
   };
 
-  std::shared_ptr<void> Start(testing::SimHost* host) {
-    const std::string name(host->name());
-    auto role = std::make_shared<std::unique_ptr<Participant>>();
-    Participant::OpenAsync(
-        host->executor(), host->transport(), host->log(name), &accounts_[name],
-        name, {},
-        [this, host, name, slot = role.get()](
-            absl::StatusOr<std::unique_ptr<Participant>> opened) {
-          if (absl::IsDataLoss(opened.status()))
-            violations_.Add("Lost", opened.status().ToString());
-          if (!opened.ok()) return;
-          *slot = *std::move(opened);
-          host->OnReceive(name, [slot](Envelope envelope) {
-            (*slot)->Receive(std::move(envelope));
-          });
-        });
-    return role;
-  }
+  struct Account : OneRow {
+    void PrepareOnce(const TxnId& id, KeyedWork request,
+                     Done<Vote> done) override;
+    void Apply(const TxnId& id, Decision decision, std::string work,
+               Done<absl::Status> done) override;
+
+    Refusals refusals = Refusals::kStored;
+    bool is_empty = false;
+    bool is_overloaded = false;
+    absl::Duration apply_delay;
+    Executor* executor = nullptr;  // That of the latest process.
+    std::set<std::string> refused;
+  };
+
+  std::shared_ptr<void> Start(testing::SimHost* host);
 
   testing::Violations& violations_;
+  RefusalChecker checker_;
+  Refusals refusals_ = Refusals::kStored;
   std::map<std::string, Account> accounts_;
+  std::map<std::string, bool> told_;  // Whether it was a commit.
 };
 
 }  // namespace sim

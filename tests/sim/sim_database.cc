@@ -18,6 +18,7 @@
 #include "absl/strings/str_cat.h"
 #include "tests/mutants/mutant.h"
 #include "trivet/testing/sim_host.h"
+#include "trivet/txn/resource.h"
 #include "trivet/txn/transaction.h"
 
 namespace trivet {
@@ -101,8 +102,9 @@ Vote::Kind SimDatabase::Choose(const std::string& work, uint64_t asked) const {
   return drawn % 100 < no_ + read_only_ ? Vote::kReadOnly : Vote::kYes;
 }
 
-Vote SimDatabase::VoteOn(const TxnId& id, const std::string& work,
-                         const std::string& key, uint64_t asked) {
+Vote SimDatabase::VoteOn(const TxnId& id, const Resource::KeyedWork& request,
+                         uint64_t asked) {
+  const std::string& work = request.work;
   if (SimRequests::KeyOf(work).empty()) {
     const Vote::Kind vote = Choose(work, asked);
     return {vote, vote == Vote::kNo ? "no" : ""};
@@ -111,13 +113,16 @@ Vote SimDatabase::VoteOn(const TxnId& id, const std::string& work,
   const uint64_t drawn =
       sim_->Draw(participant_ + " looks up " + attempt, asked);
   SimRequests& requests = checkers_->requests;
-  if (auto known = requests.Known(participant_, key, drawn)) return *known;
-  return requests.Voted(participant_, id, key, Choose(attempt, asked), drawn);
+  if (auto known = requests.Known(participant_, request.key, drawn))
+    return *known;
+  return requests.Voted(participant_, id, request, Choose(attempt, asked),
+                        drawn);
 }
 
 std::optional<Vote> SimDatabase::Prepare(const TxnId& id,
-                                         const std::string& work, Order order,
-                                         const std::string& key) {
+                                         const Resource::KeyedWork& request,
+                                         Order order) {
+  const std::string& work = request.work;
   Entry& entry = entries_[id];
   if (order < entry.order || entry.state == State::kCommitted) {
     return std::nullopt;
@@ -131,7 +136,7 @@ std::optional<Vote> SimDatabase::Prepare(const TxnId& id,
   }
   const std::vector<std::string> participants = ParticipantsIn(work);
   checkers_->Knows(id, participants);
-  Vote vote = VoteOn(id, work, key, entry.asked++);
+  Vote vote = VoteOn(id, request, entry.asked++);
   if (vote.kind == Vote::kYes) {
     entry.state = State::kPrepared;
     entry.work = work;
@@ -219,17 +224,17 @@ class SimResource::Session : public std::enable_shared_from_this<Session> {
   }
 
   // Asks until there is an answer: without one it cannot know what it holds.
-  void Prepare(const TxnId& id, const std::string& key, const std::string& work,
+  void Prepare(const TxnId& id, const KeyedWork& request,
                absl::AnyInvocable<void(Vote) &&> done) {
     const auto vote = std::make_shared<std::optional<Vote>>();
-    Ask([database = database_, id, key, work, order = NextOrder(),
-         vote] { *vote = database->Prepare(id, work, order, key); },
-        [this, id, key, work, vote,
+    Ask([database = database_, id, request, order = NextOrder(),
+         vote] { *vote = database->Prepare(id, request, order); },
+        [this, id, request, vote,
          done = std::move(done)](absl::Status status) mutable {
           if (status.ok()) {
             std::move(done)(vote->value_or(Vote(Vote::kNo, "refused")));
           } else {
-            Prepare(id, key, work, std::move(done));
+            Prepare(id, request, std::move(done));
           }
         });
   }
@@ -275,17 +280,16 @@ void SimResource::ListPrepared(
 void SimResource::Prepare(const TxnId& id, std::string work,
                           absl::AnyInvocable<void(Vote) &&> done) {
   session_->database()->Asked(id);
-  session_->Prepare(id, "", work, std::move(done));
+  session_->Prepare(id, {"", std::move(work)}, std::move(done));
 }
 
-void SimResource::PrepareOnce(const TxnId& id, std::string key,
-                              std::string work,
+void SimResource::PrepareOnce(const TxnId& id, KeyedWork request,
                               absl::AnyInvocable<void(Vote) &&> done) {
   // Only the work of a request has a key here.
-  if (SimRequests::KeyOf(work).empty())
-    return Resource::PrepareOnce(id, key, work, std::move(done));
+  if (SimRequests::KeyOf(request.work).empty())
+    return Resource::PrepareOnce(id, std::move(request), std::move(done));
   session_->database()->Asked(id);
-  session_->Prepare(id, key, work, std::move(done));
+  session_->Prepare(id, request, std::move(done));
 }
 
 void SimResource::Apply(const TxnId& id, Decision decision, std::string work,

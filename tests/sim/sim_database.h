@@ -91,8 +91,9 @@ class SimDatabase {
                 uint64_t read_only);
 
   uint64_t NewSession() { return ++sessions_; }
-  std::optional<Vote> Prepare(const TxnId& id, const std::string& work,
-                              Order order, const std::string& key = "");
+  // The key is empty for work that is no request.
+  std::optional<Vote> Prepare(const TxnId& id,
+                              const Resource::KeyedWork& request, Order order);
   void Apply(const TxnId& id, Decision decision, const std::string& work,
              Order order);
   std::vector<TxnId> Prepared() const;
@@ -113,7 +114,7 @@ class SimDatabase {
     std::string result;
   };
   void Compare(const TxnId& id, const Entry& entry, const std::string& work);
-  Vote VoteOn(const TxnId& id, const std::string& work, const std::string& key,
+  Vote VoteOn(const TxnId& id, const Resource::KeyedWork& request,
               uint64_t asked);
   Vote::Kind Choose(const std::string& work, uint64_t asked) const;
 
@@ -137,7 +138,7 @@ class SimResource : public Resource {
       override;
   void Prepare(const TxnId& id, std::string work,
                absl::AnyInvocable<void(Vote) &&> done) override;
-  void PrepareOnce(const TxnId& id, std::string key, std::string work,
+  void PrepareOnce(const TxnId& id, KeyedWork request,
                    absl::AnyInvocable<void(Vote) &&> done) override;
   void Apply(const TxnId& id, Decision decision, std::string work,
              absl::AnyInvocable<void(absl::Status) &&> done) override;

@@ -10,9 +10,16 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "src/txn/outcome.h"
+#include "trivet/txn/resource.h"
 #include "trivet/txn/transaction.h"
 
 namespace trivet::sim {
+namespace {
+
+constexpr char kNoFunds[] = "no funds";
+
+}  // namespace
 
 std::string SimRequests::KeyOf(const std::string& work) {
   return absl::StartsWith(work, "request-") ? work.substr(0, work.find(' '))
@@ -24,6 +31,7 @@ std::optional<Vote> SimRequests::Known(const std::string& participant,
   if (key.empty()) return std::nullopt;
   Request& request = requests_[{participant, key}];
   if (request.is_prepared) return Vote(Vote::kNo, "in progress");
+  if (request.is_refused) return Vote::RepeatedRefusal(kNoFunds);
   if (participant == "shard-0" && drawn % 8 == 0) request.is_remembered = false;
   if (!request.is_remembered) return std::nullopt;
   Vote vote(Vote::kReadOnly);
@@ -32,15 +40,17 @@ std::optional<Vote> SimRequests::Known(const std::string& participant,
 }
 
 Vote SimRequests::Voted(const std::string& participant, const TxnId& id,
-                        const std::string& key, Vote::Kind kind,
+                        const Resource::KeyedWork& request, Vote::Kind kind,
                         uint64_t drawn) {
-  Vote vote(kind);
+  Request& stored = requests_[{participant, request.key}];
   if (kind == Vote::kNo) {
-    vote.is_refusal = drawn / 8 % 2 == 0;
-    vote.reason = vote.is_refusal ? "no funds" : "busy";
-    return vote;
+    if (drawn / 8 % 2 != 0) return Vote::Failure("busy");
+    if (!request.stores_refusal) return Vote::Refusal(kNoFunds);
+    stored.is_refused = true;
+    return Vote::StoredRefusal(kNoFunds);
   }
-  requests_[{participant, key}].is_prepared = true;
+  stored.is_prepared = true;
+  Vote vote(kind);
   vote.result = absl::StrCat(participant, " did ", id.number.epoch, ".",
                              id.number.sequence);
   if (drawn / 8 % 32 == 0) vote.result.resize(kWorkBytesMax, '!');
@@ -56,6 +66,7 @@ void SimRequests::Finished(const std::string& participant,
   request.is_prepared = false;
   if (decision == Decision::kAbort) return;
   request.is_remembered = true;
+  refusals_.Committed(place.second);
   if (++request.commits > 1) {
     violations_->Add("Once", absl::StrCat(participant, " has committed ",
                                           place.second, " twice"));
@@ -64,10 +75,11 @@ void SimRequests::Finished(const std::string& participant,
 }
 
 void SimRequests::Told(const std::vector<Branch>& branches,
-                       const Outcome& outcome) {
+                       const internal::Outcome& outcome) {
   const std::string key = KeyOf(branches.front().work);
   if (key.empty()) return;
-  const bool is_final = outcome.reason == "no funds" ||
+  refusals_.Told(key, outcome.ToStatus());
+  const bool is_final = outcome.reason == kNoFunds ||
                         absl::StartsWith(outcome.reason, "only some") ||
                         absl::StartsWith(outcome.reason, "work and result");
   if (outcome.is_refusal != is_final) {

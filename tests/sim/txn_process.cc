@@ -16,7 +16,9 @@
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "src/txn/codec.h"
+#include "src/txn/outcome.h"
 #include "src/txn/peer_table.h"
+#include "src/txn/status/role_problems.h"
 #include "tests/sim/sim_database.h"
 #include "tests/sim/txn_world.h"
 #include "trivet/host/executor.h"
@@ -89,6 +91,9 @@ CoordinatorRole::~CoordinatorRole() { coordinator_.reset(); }
 
 absl::Status CoordinatorRole::Open() {
   CoordinatorOptions options = QuickCoordinator();
+  options.on_untold = [this](const TxnId& id) {
+    world_->ToldLater(id, Decision::kCommit);
+  };
   if (plan_.shared_log) {
     if (!world_->Leads(plan_.name, plan_.coordinator)) return absl::OkStatus();
     token_ = world_->NextLeaseToken();
@@ -156,7 +161,7 @@ void CoordinatorRole::Tick(uint64_t tick) {
     Close();
     return;
   }
-  Ask();
+  PresumeAborts();
   if (!draining_ && world_->Drains(plan_.coordinator)) Drain();
   if (!draining_) Begin();
 }
@@ -177,46 +182,28 @@ void CoordinatorRole::Begin() {
     const std::vector<Branch> branches =
         world_->NextTransaction(plan_.coordinator);
     if (branches.empty()) return;
-    coordinator_->RunAsync(branches,
-                           {std::nullopt, SimRequests::KeyOf(branches[0].work)},
-                           world_->Answer(this, branches));
+    internal::RunOptions options;
+    options.key = SimRequests::KeyOf(branches[0].work);
+    internal::RoleAccess::Try(*coordinator_, branches, std::move(options),
+                              world_->Answer(this, branches));
     if (!host_->IsUp()) return;
   }
 }
 
-// Whether a later epoch answers with what it must: commit, or nothing known,
-// which means abort for two branches or more that nobody let go.
-void CoordinatorRole::Ask() {
-  const Epoch epoch = world_->log_checker(plan_.coordinator)->epoch();
+// A transaction of an earlier epoch has aborted, if no Open has passed it to
+// on_untold. That holds only for two branches or more.
+void CoordinatorRole::PresumeAborts() {
+  const Epoch epoch = internal::RoleAccess::EpochOf(*coordinator_);
   for (const auto& [id, branches] : world_->unknown()) {
-    const absl::StatusOr<std::optional<Decision>> outcome =
-        coordinator_->OutcomeOf(id);
-    if (outcome.ok() && outcome->has_value()) {
-      world_->ToldLater(id, **outcome);
-    } else if (absl::IsNotFound(outcome.status()) && branches > 1 &&
-               id.number.epoch < epoch) {
+    if (internal::AddressOf(id.coordinator) == plan_.coordinator &&
+        branches > 1 && id.number.epoch < epoch)
       world_->ToldLater(id, Decision::kAbort);
-    }
-  }
-  if (const TxnId* const told = world_->SomeTold()) {
-    const auto outcome = coordinator_->OutcomeOf(*told);
-    const bool knows = outcome.ok() && outcome->has_value();
-    // Whoever was deposed may not know what has become of it since.
-    if (knows || epoch_ == epoch) {
-      world_->ToldAgain(plan_.coordinator, *told, outcome);
-    }
-  }
-  for (const TxnId& id : coordinator_->Untold()) {
-    world_->ToldLater(id, Decision::kCommit);
-    coordinator_->Forget(id);
-    if (!host_->IsUp()) return;
   }
 }
 
 bool CoordinatorRole::IsQuiet() const {
   if (coordinator_ == nullptr) return plan_.shared_log;
-  return coordinator_->Health().ok() && coordinator_->Untold().empty() &&
-         !draining_;
+  return coordinator_->Health().ok() && !draining_;
 }
 
 // --- Participant ------------------------------------------------------------

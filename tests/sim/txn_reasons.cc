@@ -6,7 +6,6 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
-#include <iterator>
 #include <memory>
 #include <optional>
 #include <string>
@@ -20,8 +19,8 @@
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "src/internal/runbooks.h"
-#include "src/txn/codec.h"
 #include "src/txn/describe.h"
+#include "src/txn/outcome.h"
 #include "tests/sim/sim_database.h"
 #include "tests/sim/txn_world.h"
 #include "trivet/host/log_store.h"
@@ -29,6 +28,7 @@
 #include "trivet/testing/sim_host.h"
 #include "trivet/txn/coordinator.h"
 #include "trivet/txn/participant.h"
+#include "trivet/txn/role_status.h"
 #include "trivet/txn/transaction.h"
 
 namespace trivet {
@@ -79,22 +79,22 @@ class TxnWorld::Owed {
   int times_ = 0;
 };
 
-Coordinator::RunDone TxnWorld::Answer(CoordinatorRole* role,
-                                      std::vector<Branch> branches) {
-  return
-      [this, role, owed = std::make_unique<Owed>(this, role),
-       branches = std::move(branches)](const absl::StatusOr<Outcome>& outcome) {
-        owed->Comes();
-        // The destructor says what is still owed, and can be asked nothing.
-        Coordinator* const open = role->coordinator();
-        if (absl::IsCancelled(outcome.status()) && open == nullptr) return;
-        Told(outcome, branches, open == nullptr || !open->Health().ok());
-      };
+internal::RunDone TxnWorld::Answer(CoordinatorRole* role,
+                                   std::vector<Branch> branches) {
+  return [this, role, owed = std::make_unique<Owed>(this, role),
+          branches = std::move(branches)](
+             const absl::StatusOr<internal::Outcome>& outcome) {
+    owed->Comes();
+    // The destructor says what is still owed, and can be asked nothing.
+    Coordinator* const open = role->coordinator();
+    if (absl::IsCancelled(outcome.status()) && open == nullptr) return;
+    Told(outcome, branches, open == nullptr || !open->Health().ok());
+  };
 }
 
 // Nothing is refused, and nothing is left unknown, but by a coordinator that
 // has stopped.
-void TxnWorld::Told(const absl::StatusOr<Outcome>& outcome,
+void TxnWorld::Told(const absl::StatusOr<internal::Outcome>& outcome,
                     const std::vector<Branch>& branches, bool has_stopped) {
   if (!outcome.ok()) {
     if (has_stopped && absl::IsFailedPrecondition(outcome.status())) return;
@@ -126,33 +126,6 @@ void TxnWorld::ToldLater(const TxnId& id, Decision decision) {
   known_[id] = decision;
   unknown_.erase(id);
   checkers_.told.Told(id, decision);
-}
-
-const TxnId* TxnWorld::SomeTold() {
-  if (known_.empty()) return nullptr;
-  const uint64_t drawn = sim_.Draw("ask again", asked_again_++);
-  return &std::next(known_.begin(), static_cast<int64_t>(drawn % known_.size()))
-              ->first;
-}
-
-void TxnWorld::ToldAgain(
-    const std::string& coordinator, const TxnId& id,
-    const absl::StatusOr<std::optional<Decision>>& outcome) {
-  if (outcome.ok() && outcome->has_value()) {
-    return checkers_.told.Told(id, **outcome);
-  }
-  if (absl::IsNotFound(outcome.status())) return;
-  // Another's id, or of a name that no log has kept, and nothing can have been
-  // committed under.
-  const bool is_its_own = internal::AddressOf(id.coordinator) == coordinator;
-  if (absl::IsInvalidArgument(outcome.status()) &&
-      (!is_its_own || known_[id] == Decision::kAbort)) {
-    return;
-  }
-  violations_.Add(
-      "Answer",
-      absl::StrCat(id.ToString(), " was told, and is asked after: ",
-                   outcome.ok() ? "undecided" : outcome.status().ToString()));
 }
 
 // --- What operators do ------------------------------------------------------
@@ -194,11 +167,10 @@ void TxnWorld::Drained(CoordinatorRole* role) {
     if (!owed->IsOwedBy(role)) continue;
     violations_.Add("Drain", role->name() + " has drained and owes an answer");
   }
-  for (const auto& [id, decision] : known_) {
-    const auto outcome = role->coordinator()->OutcomeOf(id);
-    if (!outcome.ok()) continue;
+  const RoleStatus status = role->coordinator()->Status();
+  for (const auto& branch : status.unfinished) {
     violations_.Add("Drain", absl::StrCat(role->name(), " has drained and has ",
-                                          id.ToString(), " in flight"));
+                                          branch.id.ToString(), " in flight"));
   }
 }
 

@@ -26,7 +26,9 @@
 #include "src/txn/audit/commit_counts.h"
 #include "src/txn/codec.h"
 #include "src/txn/describe.h"
+#include "src/txn/outcome.h"
 #include "src/txn/peer_table.h"
+#include "src/txn/status/role_problems.h"
 #include "tests/sim/history.h"
 #include "tests/sim/sim_database.h"
 #include "trivet/testing/fault_options.h"
@@ -212,7 +214,7 @@ void TxnWorld::Settle(std::string_view phase) {
     progress.Expect(what + ", " + std::string(phase), std::move(holds));
   };
   for (const TxnPlan::Host& plan : plan_.hosts) {
-    expect(plan.name + " is up with nobody in doubt or untold", [&] {
+    expect(plan.name + " is up with nobody in doubt", [&] {
       if (sim_.FindHost(plan.name)->IsLost()) return true;
       const TxnProcess* const process = processes_[plan.name];
       return process != nullptr && process->IsQuiet();
@@ -266,13 +268,15 @@ void TxnWorld::Probe(const std::string& name) {
     branches.push_back({participant, WorkFor("probe", left)});
   }
   const auto result = std::make_shared<std::string>("no answer");
-  leader->RunAsync(branches, [this, branches,
-                              result](const absl::StatusOr<Outcome>& outcome) {
-    *result = !outcome.ok() ? outcome.status().ToString()
-              : outcome->decision == Decision::kCommit ? "commit"
-                                                       : outcome->reason;
-    Told(outcome, branches, /*has_stopped=*/false);
-  });
+  internal::RoleAccess::Try(
+      *leader, branches, {},
+      [this, branches,
+       result](const absl::StatusOr<internal::Outcome>& outcome) {
+        *result = !outcome.ok() ? outcome.status().ToString()
+                  : outcome->decision == Decision::kCommit ? "commit"
+                                                           : outcome->reason;
+        Told(outcome, branches, /*has_stopped=*/false);
+      });
   const auto drained = std::make_shared<bool>(false);
   leader->Drain([drained] { *drained = true; });
   // Who is gone acknowledges nothing, and is waited for.

@@ -5,7 +5,7 @@
 //
 //   TxnWorld --- plan: which host plays which roles
 //     |-- Simulation -- TxnProcess (at every start of a host)
-//     |                   |-- CoordinatorRole   begins, asks, forgets
+//     |                   |-- CoordinatorRole   begins, learns outcomes
 //     |                   |-- ParticipantRole   votes through a SimResource
 //     |-- SimDatabase, LogChecker ...            outlive all processes
 
@@ -27,6 +27,7 @@
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "src/txn/log_lag.h"
+#include "src/txn/outcome.h"
 #include "tests/sim/file_disk.h"
 #include "tests/sim/history.h"
 #include "tests/sim/sim_database.h"
@@ -76,18 +77,10 @@ class TxnWorld {
   // The branches of the next transaction; none: begin no more.
   std::vector<Branch> NextTransaction(const std::string& coordinator);
 
-  // What RunAsync is to call: exactly once, unless its process dies, and with
-  // an answer that there was a reason for.
-  Coordinator::RunDone Answer(CoordinatorRole* role,
-                              std::vector<Branch> branches);
+  // The callback of a transaction. It must run exactly once, unless its process
+  // dies, and with an answer that there was a reason for.
+  internal::RunDone Answer(CoordinatorRole* role, std::vector<Branch> branches);
   void ToldLater(const TxnId& id, Decision decision);
-
-  // Some transaction whose outcome was told, to ask `coordinator` after once
-  // more; nullptr: there is none. And the answer, which must be the same, or
-  // that it is not retained.
-  const TxnId* SomeTold();
-  void ToldAgain(const std::string& coordinator, const TxnId& id,
-                 const absl::StatusOr<std::optional<Decision>>& outcome);
 
   // Whether an operator decides a branch that has long been in doubt, and how.
   std::optional<Decision> Rules(const TxnId& id,
@@ -135,7 +128,7 @@ class TxnWorld {
   class Owed;
 
   void AddHosts();
-  void Told(const absl::StatusOr<Outcome>& outcome,
+  void Told(const absl::StatusOr<internal::Outcome>& outcome,
             const std::vector<Branch>& branches, bool has_stopped);
   bool ItsLogFailed(std::string_view role);
   bool IsDisturbed(const testing::SimHost& host, std::string_view log);
@@ -167,7 +160,6 @@ class TxnWorld {
   uint64_t lease_token_ = 0;
   std::map<std::string, uint64_t> asked_;  // For a transaction to begin.
   uint64_t begun_ = 0;
-  uint64_t asked_again_ = 0;
   uint64_t asked_operator_ = 0;
   uint64_t asked_to_drain_ = 0;
   uint64_t committed_ = 0;
@@ -175,7 +167,7 @@ class TxnWorld {
 };
 
 // A coordinator's life in one process: opens it when it may lead, begins
-// transactions, finds out what was left unknown, and lets go what was told.
+// transactions, and finds out what was left unknown.
 class CoordinatorRole {
  public:
   CoordinatorRole(TxnWorld* world, testing::SimHost* host,
@@ -197,7 +189,7 @@ class CoordinatorRole {
   void Drain();
   void Count(const Envelope& envelope);
   void Begin();
-  void Ask();
+  void PresumeAborts();
 
   TxnWorld* const world_;
   testing::SimHost* const host_;
