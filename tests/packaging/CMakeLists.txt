@@ -52,6 +52,20 @@ endif()
 
 include(pages.cmake)
 
+if(TARGET trivet_server AND TARGET trivet_elected AND TARGET trivet_sqlite
+   AND TARGET RocksDB::for_trivet)
+  set(folders $<TARGET_PROPERTY:trivet_server,INCLUDE_DIRECTORIES>)
+  add_test(NAME packaging.upgrade_command
+           COMMAND sh ${CMAKE_CURRENT_SOURCE_DIR}/upgrade_command.sh
+                   ${PROJECT_SOURCE_DIR} ${CMAKE_CXX_COMPILER}
+                   "-I$<JOIN:${folders},;-I>"
+           COMMAND_EXPAND_LISTS)
+  set_tests_properties(packaging.upgrade_command PROPERTIES LABELS "packaging;slow"
+                                                            TIMEOUT 600)
+else()
+  message(STATUS "trivet's test packaging.upgrade_command needs gRPC, SQLite and RocksDB")
+endif()
+
 if(TARGET trivet_backends)
   foreach(when before after)
     trivet_stranger_test(
