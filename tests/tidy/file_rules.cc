@@ -112,6 +112,8 @@ bool RoomMayInclude(const std::string& room, const std::string& header) {
       "trivet/txn/audit.h",
       "src/txn/repair/resource_data.h",
       "src/txn/audit/tally.h",
+      "src/txn/audit/markers.h",
+      "src/txn/outcome.h",
       "trivet/lock/lock_backend_wrapper.h"};
   const std::string target = RoomOf(header);
   if (target == room || target == "config" || room == "cli") return true;
