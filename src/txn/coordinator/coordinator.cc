@@ -407,7 +407,11 @@ void Coordinator::Impl::Drain(Callback done) {
     const internal::MutexLock lock(&calls_mu_);
     draining_ = true;
   }
-  AwaitDrained(std::move(done));
+  // A request queues its caller's callback only inside a callback of its try.
+  // `done` must run after both, so it takes the same two steps.
+  AwaitDrained([this, drained = std::move(done)]() mutable {
+    CallBack(std::move(drained));
+  });
 }
 
 // --- Effects ----------------------------------------------------------------
@@ -426,10 +430,7 @@ void Coordinator::Impl::Perform(Effects& effects) {
   }
   Report(effects);
   WriteAndSend(effects);
-  if (effects.released.empty()) return CheckDrained();
-  // A released request queues its caller's callback only in its own callback,
-  // and Drain must come after that.
-  CallBack([this] { CheckDrained(); });
+  CheckDrained();
 }
 
 void Coordinator::Impl::Report(Effects& effects) {
