@@ -517,17 +517,20 @@ void WriteFrames(const TxnMessage& message, const PeerTable& peers,
       message);
 }
 
-// Restores what AppendFrame has folded into the frames of the last message.
-void UnfoldLast(std::vector<TxnMessage>* messages) {
-  if (auto* const reply = std::get_if<VoteReply>(&messages->back())) {
-    Vote& vote = reply->vote;
-    if (vote.kind == Vote::kNo) vote.cause = TakeCause(&vote.reason);
-  }
+// Moves the cause of a no vote out of its reason, where AppendFrame has put it.
+void RestoreCause(TxnMessage* message) {
+  auto* const reply = std::get_if<VoteReply>(message);
+  if (reply != nullptr && reply->vote.kind == Vote::kNo)
+    reply->vote.cause = TakeCause(&reply->vote.reason);
+}
+
+// Merges the last two messages into an awaited commit, if they are the same
+// notice of a commit. REQUIRES: they have come from adjacent frames.
+void MergeAwaitedCommit(std::vector<TxnMessage>* messages) {
   const auto* const last = std::get_if<DecisionNotice>(&messages->back());
-  if (last == nullptr || messages->size() < 2) return;
   auto* const first = std::get_if<DecisionNotice>(&messages->end()[-2]);
-  if (first == nullptr || first->is_awaited || first->txn != last->txn ||
-      first->decision != Decision::kCommit ||
+  if (first == nullptr || last == nullptr || first->is_awaited ||
+      first->txn != last->txn || first->decision != Decision::kCommit ||
       last->decision != Decision::kCommit)
     return;
   first->is_awaited = true;
@@ -576,6 +579,7 @@ DecodedPayload DecodePayload(std::string_view payload,
   // a std::optional, because g++ 14 would give a false warning.
   TxnMessage detail;
   bool has_detail = false;
+  bool follows_message = false;  // The previous frame has ended a message.
   while (frames.remaining() > 0) {
     const auto version =
         static_cast<uint8_t>(payload[payload.size() - frames.remaining()]);
@@ -595,9 +599,12 @@ DecodedPayload DecodePayload(std::string_view payload,
     if (ok && !IsDetail(type)) {
       if (has_detail && AddDetail(&detail, &message)) --decoded.dropped;
       has_detail = false;
-      UnfoldLast(&decoded.messages);
+      RestoreCause(&message);
+      if (std::exchange(follows_message, true))
+        MergeAwaitedCommit(&decoded.messages);
       continue;
     }
+    follows_message = false;
     if (!ok && !reader.has_rejected_name())
       decoded.bad_frame = BadFrame{version, type};
     if (ok && IsSecondDetail(type) && has_detail &&
