@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A payment through RunOnce beside the same one by hand with libpq, on three
+// A payment through Commit beside the same one by hand with libpq, on three
 // servers that sync: east, west, and one for the logs or the decision. The
 // roles share this process. With N clients, latency is N times the printed
-// time.
+// time. A payment returns at its decision, unless its row names `await_apply`.
 
 #include <libpq-fe.h>
 
@@ -20,6 +20,7 @@
 #include <vector>
 
 #include "absl/status/status.h"
+#include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "bench/locks/contest.h"
@@ -33,12 +34,15 @@
 #include "trivet/host/executor.h"
 #include "trivet/host/transport.h"
 #include "trivet/txn/coordinator_client.h"
+#include "trivet/txn/transaction.h"
 
 namespace trivet {
 namespace bench {
 namespace {
 
-constexpr int kClients = 16;
+constexpr int kClients = 16;  // Also the number of each resource's connections.
+constexpr int kManyClients = 32;  // Only for trivet's own sides.
+constexpr int kAccounts = 960;
 constexpr absl::Duration kAdded = absl::Milliseconds(10);
 constexpr char kUpdate[] =
     "UPDATE account SET cents = cents + 1 WHERE id = $1 RETURNING cents";
@@ -48,6 +52,12 @@ INSERT INTO account SELECT generate_series(0, 999), 0;
 CREATE TABLE record (txn text PRIMARY KEY);
 CREATE TABLE request (key text PRIMARY KEY, work text, result text, committed timestamptz DEFAULT now());
 CREATE INDEX ON request (committed))sql";
+
+enum class Ending {
+  kDecided,
+  kApplied,
+  kRefused,  // West stores a refusal, and east rolls its branch back.
+};
 
 using Connection = std::unique_ptr<PGconn, void (*)(PGconn*)>;
 
@@ -136,9 +146,12 @@ class Rig {
     const RoleNetwork net(threads_.get(), &transport_);
     ElectedOptions where = {urls_[2], /*create=*/true};
     where.callers = {"web"};
-    const auto update = [](SqlSession& sql, const std::string& account) {
+    const auto update =
+        [](SqlSession& sql,
+           const std::string& account) -> absl::StatusOr<std::string> {
       const auto rows = sql.Run(kUpdate, {account});
-      return rows.empty() ? "" : rows[0][0].text;
+      if (rows.empty()) return absl::FailedPreconditionError("no such account");
+      return rows[0][0].text;
     };
     for (const char* const name : {"east", "west"}) {
       data_.push_back(
@@ -167,27 +180,36 @@ class Rig {
     client_ = CoordinatorClient::Create("bank", {"bank"}, carry).value();
   }
 
-  Contest::Side Ours() { return Through(bank_.get()); }
-  Contest::Side FromAFrontEnd() { return Through(client_.get()); }
+  Contest::Side Ours(Ending ending) { return Through(bank_.get(), ending); }
+  Contest::Side FromAFrontEnd() {
+    return Through(client_.get(), Ending::kDecided);
+  }
   template <typename Coordinator>
-  Contest::Side Through(Coordinator* bank) {
-    return Threads([bank](const Client&, const std::string& key,
-                          const std::string& account) {
-      const auto paid = bank->RunOnceOrError(
-          key, {{"east", account}, {"west", account}}, absl::Seconds(30));
-      if (!paid.ok()) Fail(paid.status());
+  Contest::Side Through(Coordinator* bank, Ending ending) {
+    return Threads([bank, ending](size_t /*client*/, const std::string& key,
+                                  const std::string& account) {
+      const bool is_refused = ending == Ending::kRefused;
+      CommitOptions options;
+      options.await_apply = ending != Ending::kDecided;
+      const absl::Status status =
+          bank->Commit(
+                  key,
+                  {{"east", account}, {"west", is_refused ? "-1" : account}},
+                  absl::Seconds(30), options)
+              .status();
+      if (is_refused ? RefusalOf(status).ok() : !status.ok()) Fail(status);
     });
   }
   Contest::Side ByHand(bool same_writes) {
-    return Threads([same_writes](const Client& client, const std::string& key,
-                                 const std::string& account) {
-      client.Pay(key, account, same_writes);
+    return Threads([this, same_writes](size_t client, const std::string& key,
+                                       const std::string& account) {
+      clients_.at(client).Pay(key, account, same_writes);
     });
   }
 
  private:
-  using Pay = std::function<void(const Client&, const std::string&,
-                                 const std::string&)>;
+  using Pay = std::function<void(size_t client, const std::string& key,
+                                 const std::string& account)>;
 
   std::vector<std::string> StartServers(absl::Duration round_trip,
                                         absl::Duration sync) {
@@ -217,13 +239,13 @@ class Rig {
     return [this, one = std::move(pay)](int in_flight, int times) {
       return TimeOf([&] {
         std::vector<std::thread> threads;
-        threads.reserve(kClients);
+        threads.reserve(kManyClients);
+        const int stride = std::max(in_flight, kClients);
         for (int i = 0; i < in_flight; ++i) {
           threads.emplace_back([&, i] {
             for (int n = 0; n < times / in_flight; ++n)
-              one(clients_[static_cast<size_t>(i)],
-                  absl::StrCat("key-", ++keys_),
-                  absl::StrCat(i + kClients * (n % 60)));
+              one(static_cast<size_t>(i), absl::StrCat("key-", ++keys_),
+                  absl::StrCat(i + stride * n % kAccounts));
           });
         }
         for (std::thread& thread : threads) thread.join();
@@ -245,16 +267,18 @@ class Rig {
   std::unique_ptr<CoordinatorClient> client_;
 };
 
-// Returns a lone client's latencies: by hand, with the same writes, ours, and
-// ours through a CoordinatorClient.
+// Returns a lone client's latencies: by hand, with the same writes, ours, ours
+// through a CoordinatorClient, ours with `await_apply`, and that of a refusal.
 // Without a `name`, it prints no table.
 std::vector<absl::Duration> Measure(const std::string& name,
                                     absl::Duration round_trip,
                                     absl::Duration sync) {
   Rig rig(round_trip, sync);
   const int each = std::max(round_trip, sync) == absl::ZeroDuration() ? 50 : 8;
-  const std::vector<Contest::Side> sides = {rig.ByHand(false), rig.ByHand(true),
-                                            rig.Ours(), rig.FromAFrontEnd()};
+  const std::vector<Contest::Side> sides = {
+      rig.ByHand(false),          rig.ByHand(true),
+      rig.Ours(Ending::kDecided), rig.FromAFrontEnd(),
+      rig.Ours(Ending::kApplied), rig.Ours(Ending::kRefused)};
   sides[2](kClients, 4 * kClients);  // Opens the connections.
   std::vector<Contest> contests;
   for (const int clients : {1, kClients}) {
@@ -264,6 +288,12 @@ std::vector<absl::Duration> Measure(const std::string& name,
         {name, "same writes", sides[2], sides[1], clients, each * clients});
     contests.push_back({name + ", from a front end", "same writes", sides[3],
                         sides[1], clients, each * clients});
+  }
+  for (const int clients : {1, kManyClients}) {
+    contests.push_back({name + ", `await_apply`", "without it", sides[4],
+                        sides[2], clients, each * clients});
+    contests.push_back({name + ", refusals", "commits without `await_apply`",
+                        sides[5], sides[2], clients, each * clients});
   }
   if (!name.empty()) Hold(contests);
   constexpr int kPayments = 40;
@@ -282,7 +312,7 @@ void Compare() {
   const auto slow_disk = Measure("", none, kAdded);
   std::printf(
       "\n| in a row | by hand | same writes | trivet | from a front end "
-      "|\n|---|---|---|---|---|\n");
+      "| `await_apply` | refusal |\n|---|---|---|---|---|---|---|\n");
   for (const auto* const delayed : {&far, &slow_disk}) {
     std::printf("| %s |", delayed == &far ? "round trips" : "syncs");
     for (size_t i = 0; i < near.size(); ++i)

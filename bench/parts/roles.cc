@@ -41,11 +41,11 @@ struct EmptyResource : Resource {
   }
   void Prepare(const TxnId& /*id*/, std::string /*work*/,
                absl::AnyInvocable<void(Vote) &&> done) override {
-    std::move(done)(Vote::kYes);
+    std::move(done)(Vote::Yes());
   }
-  void PrepareOnce(const TxnId& id, std::string /*key*/, std::string work,
+  void PrepareOnce(const TxnId& id, KeyedWork request,
                    absl::AnyInvocable<void(Vote) &&> done) override {
-    Prepare(id, std::move(work), std::move(done));
+    Prepare(id, std::move(request.work), std::move(done));
   }
   void Apply(const TxnId& /*id*/, Decision /*decision*/, std::string /*work*/,
              absl::AnyInvocable<void(absl::Status) &&> done) override {
@@ -63,10 +63,14 @@ class Roles {
     bank_ = Must(ElectedCoordinator::Start(net, "bank", where));
   }
 
+  // The wait for acknowledgements is left out, because service_cost measures
+  // it.
   Contest::Side Commits() {
     return Repeated([this] {
-      Must(bank_->RunOnceOrError(absl::StrCat(++keys_),
-                                 {{"east", "+5"}, {"west", "-5"}}, kWait));
+      CommitOptions options;
+      options.await_apply = false;
+      Must(bank_->Commit(absl::StrCat(++keys_),
+                         {{"east", "+5"}, {"west", "-5"}}, kWait, options));
     });
   }
 

@@ -25,7 +25,7 @@ if [ $# -eq 0 ]; then
 fi
 url=${1:-}
 
-# run CORES MODE IN_FLIGHT TRANSACTIONS
+# run CORES MODE IN_FLIGHT TRANSACTIONS [ENDING]
 run() {
   rm -rf "$to/data"
   mkdir "$to/data"
@@ -34,7 +34,7 @@ run() {
   case $2 in
     round-trips) set -- grpc_round_trip "$4" ;;
     libpq* | plain | keyed) set -- postgres_branches "$2" "$3" "$4" "$url" ;;
-    *) set -- txn_throughput "$2" "$3" "$4" "$to/data" ;;
+    *) set -- txn_throughput "$2" "$3" "$4" "$to/data" "${5:-decided}" ;;
   esac
   PATH=$to:$PATH taskset -c "$allowed" "$@"
 }
@@ -66,6 +66,20 @@ row 'no disk, 256 in flight' '2 memory 256 80000'
 row 'the same on 1 core' '1 memory 256 60000'
 row 'file logs, 32 in flight' '2 file 32 14000'
 row 'file logs, 1 in flight' '2 file 1 700' 'three bare syncs' '2 syncs 1 700'
+row "\`await_apply\`, file logs, 32 in flight" '2 file 32 14000 applied' \
+  'without it' '2 file 32 14000'
+row "\`await_apply\`, file logs, 1 in flight" '2 file 1 700 applied' \
+  'without it' '2 file 1 700'
+if run 2 sqlite 1 1 >/dev/null; then
+  for load in '32 6000' '1 400'; do
+    row "\`await_apply\`, SQLite, ${load% *} in flight" "2 sqlite $load applied" \
+      'without it' "2 sqlite $load"
+    row "refusals, SQLite, ${load% *} in flight" "2 sqlite $load refused" \
+      "commits without \`await_apply\`" "2 sqlite $load"
+  done
+else
+  echo 'SQLite is not installed, so its rows are left out' >&2
+fi
 row 'heap in kB after 200,000' '2 memory 256 200000' \
   'after 20,000' '2 memory 256 20000' 2
 if [ -x "$to/grpc_round_trip" ]; then

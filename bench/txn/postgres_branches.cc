@@ -26,6 +26,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
 #include "absl/time/time.h"
+#include "src/txn/audit/markers.h"
 #include "trivet/adapters/databases/sql_session.h"
 #include "trivet/adapters/postgres/postgres_resource.h"
 #include "trivet/txn/transaction.h"
@@ -83,16 +84,19 @@ void RunBranch(PostgresResource* resource, const TxnId& id,
                const std::string& key, const std::string& row) {
   std::promise<absl::Status> applied;
   auto result = applied.get_future();
-  resource->PrepareOnce(
-      id, key, row,
-      [&, promise = std::move(applied)](const Vote& vote) mutable {
-        Require(vote.kind == Vote::kYes, vote.reason);
-        resource->Apply(
-            id, Decision::kCommit, "",
-            [done = std::move(promise)](const absl::Status& status) mutable {
-              done.set_value(status);
-            });
-      });
+  auto commit = [&, promise = std::move(applied)](const Vote& vote) mutable {
+    Require(vote.kind == Vote::kYes, vote.reason);
+    resource->Apply(
+        id, Decision::kCommit, "",
+        [done = std::move(promise)](const absl::Status& status) mutable {
+          done.set_value(status);
+        });
+  };
+  if (key.empty()) {
+    resource->Prepare(id, row, std::move(commit));
+  } else {
+    resource->PrepareOnce(id, {key, row}, std::move(commit));
+  }
   const absl::Status status = result.get();
   Require(status.ok(), status.ToString());
 }
@@ -102,7 +106,7 @@ void Measure(const std::string& mode, size_t clients, uint64_t branches,
   Libpq(url).Run(
       absl::StrCat("SET client_min_messages = warning; DROP TABLE IF EXISTS "
                    "bench, trivet_participant, trivet_request, trivet_marker, "
-                   "trivet_tally, trivet_term;"
+                   "trivet_refusal, trivet_tally, trivet_term;"
                    "CREATE TABLE bench (id int PRIMARY KEY, n int);"
                    "INSERT INTO bench SELECT generate_series(0, ",
                    clients, "), 0"));
@@ -115,7 +119,8 @@ void Measure(const std::string& mode, size_t clients, uint64_t branches,
           .value();
   const bool is_keyed = absl::EndsWith(mode, "keyed");
   const bool is_bare = absl::StartsWith(mode, "libpq");
-  Require((is_keyed ? resource->FenceWithMarkers("bench", 1, {})
+  Require((is_keyed ? internal::ResourceAccess::FenceWithMarkers(resource.get(),
+                                                                 "bench", 1, {})
                     : resource->Fence("bench", 1))
               .ok(),
           "cannot fence");

@@ -1,10 +1,21 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-//   txn_throughput memory|file|grpc|syncs IN_FLIGHT TRANSACTIONS FOLDER
+//   txn_throughput MODE IN_FLIGHT TRANSACTIONS FOLDER [decided|applied|refused]
 //
-// Runs transactions of one coordinator and two participants whose resources do
-// nothing. Prints transactions a second and the heap in use afterwards, in kB.
-// `syncs` makes only the three forced writes: the limit for one at a time.
+// Runs transactions of one coordinator and two participants. Prints
+// transactions a second and the heap in use afterwards, in kB. MODE is one of:
+//   memory  The logs and the resources do nothing.
+//   grpc    The same, with messages over gRPC.
+//   file    The logs are files, and the resources do nothing.
+//   sqlite  The logs are files, the resources are on SQLite, and each request
+//           has an idempotency key.
+//   syncs   Only the three forced writes: the limit for one at a time.
+//
+// The last argument says how each transaction ends:
+//   decided  It commits without CommitOptions::await_apply. This is the
+//   default. applied  It commits with that option. refused  One participant
+//   stores a refusal, and the other one cancels its
+//            branch. Only for `sqlite`.
 
 #include <fcntl.h>
 #include <malloc.h>
@@ -31,6 +42,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
+#include "absl/time/time.h"
 #include "src/internal/notification.h"
 #include "trivet/adapters/file/file_log_store.h"
 #include "trivet/adapters/inprocess/inprocess_transport.h"
@@ -45,6 +57,11 @@
 
 #ifdef TRIVET_BENCH_GRPC
 #include "trivet/adapters/grpc/grpc_transport.h"
+#endif
+
+#ifdef TRIVET_BENCH_SQLITE
+#include "trivet/adapters/databases/sql_session.h"
+#include "trivet/adapters/sqlite/sqlite_resource.h"
 #endif
 
 namespace trivet {
@@ -75,7 +92,7 @@ struct NullResource : Resource {
   }
   void Prepare(const TxnId&, std::string,
                absl::AnyInvocable<void(Vote) &&> done) override {
-    std::move(done)(Vote::kYes);
+    std::move(done)(Vote::Yes());
   }
   void Apply(const TxnId&, Decision, std::string,
              absl::AnyInvocable<void(absl::Status) &&> done) override {
@@ -88,7 +105,44 @@ struct Load {
   int in_flight = 0;
   int count = 0;
   std::string folder;
+  std::string ending = "decided";
 };
+
+constexpr char kRefusedWork[] = "more than the stock";
+
+#ifdef TRIVET_BENCH_SQLITE
+std::unique_ptr<Resource> OpenStock(const std::string& path) {
+  SqliteResourceOptions options;
+  options.create = true;
+  options.schema = "CREATE TABLE stock AS SELECT 1000000000 AS free, 0 AS sold";
+  options.reserve = [](SqlSession& sql,
+                       const std::string& work) -> absl::StatusOr<std::string> {
+    const auto rows = sql.Run(
+        "UPDATE stock SET free = free - $1 WHERE free >= $1 RETURNING free",
+        {work == kRefusedWork ? 2'000'000'000 : 1});
+    if (rows.empty()) return absl::FailedPreconditionError("out of stock");
+    return rows[0][0].text;
+  };
+  options.confirm = [](SqlSession& sql, const std::string& /*work*/) {
+    sql.Run("UPDATE stock SET sold = sold + 1");
+  };
+  options.cancel = [](SqlSession& sql, const std::string& /*work*/) {
+    sql.Run("UPDATE stock SET free = free + 1");
+  };
+  return SqliteResource::Open(path, std::move(options)).value();
+}
+#endif
+
+std::unique_ptr<Resource> OpenResource(const Load& load,
+                                       [[maybe_unused]] const char* name) {
+  if (load.mode != "sqlite") return std::make_unique<NullResource>();
+#ifdef TRIVET_BENCH_SQLITE
+  return OpenStock(absl::StrCat(load.folder, name, ".db"));
+#else
+  Require(false, "this build has no such mode");
+  return nullptr;
+#endif
+}
 
 void Report(const Load& load, absl::Time begin) {
   const double seconds = absl::ToDoubleSeconds(absl::Now() - begin);
@@ -99,20 +153,32 @@ void Report(const Load& load, absl::Time begin) {
 
 void Drive(const Load& load, Coordinator* coordinator) {
   const std::string work(40, 'w');
-  Require(coordinator->Run({{"a", work}, {"b", work}}).ok(), "cannot start");
+  Require(coordinator->TryCommit({{"a", work}, {"b", work}}).ok(),
+          "cannot start");
+  const bool has_keys = load.mode == "sqlite";
+  const bool is_refused = load.ending == "refused";
+  const std::string work_of_b = is_refused ? kRefusedWork : work;
+  CommitOptions options;
+  options.await_apply = load.ending != "decided";
   std::atomic<int> unstarted{load.count};
   int unfinished = load.count;  // Callbacks run one at a time.
   internal::Notification finished;
   const std::function<void()> start = [&] {
-    if (unstarted-- <= 0) return;
-    coordinator->RunAsync(
-        {{"a", work}, {"b", work}},
-        [&](const absl::StatusOr<Outcome>& outcome) {
-          Require(outcome.ok() && outcome->decision == Decision::kCommit,
-                  "a transaction failed");
-          start();
-          if (--unfinished == 0) finished.Notify();
-        });
+    const int number = unstarted--;
+    if (number <= 0) return;
+    const auto done = [&](const CommitResult& result) {
+      Require(is_refused ? !RefusalOf(result.status()).ok() : result.ok(),
+              "a transaction has ended otherwise");
+      start();
+      if (--unfinished == 0) finished.Notify();
+    };
+    std::vector<Branch> branches = {{"a", work}, {"b", work_of_b}};
+    if (has_keys) {
+      coordinator->CommitAsync(absl::StrCat(number), std::move(branches),
+                               absl::Minutes(1), done, options);
+    } else {
+      coordinator->TryCommitAsync(std::move(branches), done, options);
+    }
   };
   const absl::Time begin = absl::Now();
   for (int i = 0; i < load.in_flight; ++i) start();
@@ -126,15 +192,18 @@ void Measure(const Load& load, Executor* executor, Net* a_net, Net* b_net,
   std::vector<std::unique_ptr<LogStore>> logs;
   const auto log = [&](const char* name) {
     logs.push_back(std::make_unique<NullLog>());
-    if (load.mode == "file")
+    if (load.mode == "file" || load.mode == "sqlite")
       logs.back() = FileLogStore::Create(load.folder + name).value();
     return logs.back().get();
   };
-  NullResource resource;
+  const std::unique_ptr<Resource> a_data = OpenResource(load, "/a");
+  const std::unique_ptr<Resource> b_data = OpenResource(load, "/b");
   const auto a =
-      Participant::Open(executor, a_net, log("/a"), &resource, "a", {}).value();
+      Participant::Open(executor, a_net, log("/a"), a_data.get(), "a", {})
+          .value();
   const auto b =
-      Participant::Open(executor, b_net, log("/b"), &resource, "b", {}).value();
+      Participant::Open(executor, b_net, log("/b"), b_data.get(), "b", {})
+          .value();
   const auto c = Coordinator::Open(executor, c_net, log("/c"), "c", {}).value();
   a_net->Register("a", [&](Envelope e) { a->Receive(std::move(e)); });
   b_net->Register("b", [&](Envelope e) { b->Receive(std::move(e)); });
@@ -200,7 +269,7 @@ void Run(const Load& load) {
                    nets["c"].get());
   }
 #endif
-  Require(load.mode == "memory" || load.mode == "file",
+  Require(load.mode == "memory" || load.mode == "file" || load.mode == "sqlite",
           "this build has no such mode");
   InProcessTransport net(executor.get());
   Measure(load, executor.get(), &net, &net, &net);
@@ -213,11 +282,17 @@ void Run(const Load& load) {
 int main(int argc, char** argv) {
   trivet::Load load;
   trivet::Require(
-      argc == 5 && absl::SimpleAtoi(argv[2], &load.in_flight) &&
+      (argc == 5 || argc == 6) && absl::SimpleAtoi(argv[2], &load.in_flight) &&
           absl::SimpleAtoi(argv[3], &load.count) && load.in_flight > 0 &&
           load.count > 0,
-      "expected: memory|file|grpc|syncs IN_FLIGHT TRANSACTIONS FOLDER");
+      "expected: memory|grpc|file|sqlite|syncs IN_FLIGHT TRANSACTIONS FOLDER "
+      "[decided|applied|refused]");
   load.mode = argv[1];
   load.folder = argv[4];
+  if (argc == 6) load.ending = argv[5];
+  trivet::Require(
+      load.ending == "decided" || load.ending == "applied" ||
+          (load.ending == "refused" && load.mode == "sqlite"),
+      "the last argument must be decided or applied, or refused for sqlite");
   trivet::Run(load);
 }
