@@ -12,8 +12,10 @@
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "gtest/gtest.h"
+#include "src/txn/audit/markers.h"
 #include "tests/conformance/failing_calls.h"
 #include "tests/conformance/ledger.h"
+#include "tests/conformance/resource_with_markers.h"
 #include "trivet/host/log_store.h"
 #include "trivet/testing/conformance/pace.h"
 #include "trivet/testing/conformance/promise.h"
@@ -27,7 +29,7 @@ namespace {
 
 using ledger::Done;
 
-class FailingResource final : public Resource {
+class FailingResource final : public ResourceWithMarkers {
  public:
   FailingResource(FailingCalls* calls, Resource* inner)
       : calls_(*calls), inner_(inner) {}
@@ -36,10 +38,6 @@ class FailingResource final : public Resource {
 
   absl::Status Fence(const std::string& participant, Epoch epoch) override {
     return calls_.Fails() ? OwnError() : inner_->Fence(participant, epoch);
-  }
-  absl::Status FenceWithMarkers(const std::string& participant, Epoch epoch,
-                                const std::vector<TxnId>&) override {
-    return Fence(participant, epoch);
   }
   absl::StatusOr<Identity> Identify(const std::string& participant) override {
     if (calls_.Fails()) return OwnError();
@@ -52,10 +50,10 @@ class FailingResource final : public Resource {
     if (calls_.Failed(done, Vote(Vote::kNo, kOwnError))) return;
     inner_->Prepare(id, std::move(work), std::move(done));
   }
-  void PrepareOnce(const TxnId& id, std::string key, std::string work,
+  void PrepareOnce(const TxnId& id, KeyedWork request,
                    Done<Vote> done) override {
     if (calls_.Failed(done, Vote(Vote::kNo, kOwnError))) return;
-    inner_->PrepareOnce(id, std::move(key), std::move(work), std::move(done));
+    inner_->PrepareOnce(id, std::move(request), std::move(done));
   }
   void Apply(const TxnId& id, Decision decision, std::string work,
              Done<absl::Status> done) override {
@@ -70,7 +68,8 @@ class FailingResource final : public Resource {
   void Audit(const std::string& coordinator, AuditRequest request,
              Done<absl::StatusOr<AuditResult>> done) override {
     if (calls_.Failed(done)) return;
-    inner_->Audit(coordinator, std::move(request), std::move(done));
+    internal::ResourceAccess::MarkersOf(inner_)->Audit(
+        coordinator, std::move(request), std::move(done));
   }
 
  private:
@@ -112,7 +111,8 @@ TEST(FailingResourceTest, TheReasonOfANoVoteIsShown) {
 TEST(FailingResourceTest, AMissingHookHidesNoFailure) {
   for (const char* const promise :
        {"AYesOutlivesARestart", "AKeyOutlivesARestart",
-        "RowLocksOutliveARestart", "EachStepOutlivesAPowerCut"}) {
+        "RowLocksOutliveARestart", "EachStepOutlivesAPowerCut",
+        "ARefusalOutlivesARestart"}) {
     ExpectBrokenWithoutHooks<FailingLedger>(promise, /*first_call=*/1);
   }
 }

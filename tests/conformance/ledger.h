@@ -18,6 +18,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
+#include "tests/conformance/resource_with_markers.h"
 #include "trivet/host/log_store.h"
 #include "trivet/testing/conformance/pace.h"
 #include "trivet/testing/conformance/resource_suite.h"
@@ -46,6 +47,30 @@ enum class Habit {
   kReturnsAborted,
 };
 
+// A mistake in how the resource keeps the refusals of keys.
+enum class RefusalFlaw {
+  kNone,
+  kVotesPlainly,  // It was ported only by its signature.
+  kForgets,
+  kFindsOnlyIfItStores,
+  kLosesTheReason,
+  kLosesTheCode,
+  kIgnoresTheWork,
+  kAlwaysStores,
+  kOnlyInMemory,
+  kNotSynced,
+  kLoadedOnlyAtOpen,
+  kNotFenced,
+  kStoredBeforeTheFence,  // Its vote is right, but the refusal stays.
+  kShownByFindKey,
+  kIgnoresAFailedWrite,
+  kPlainAfterAFailedWrite,
+};
+
+inline constexpr char kRefusedWork[] = "refused";
+
+using Refusals = std::map<std::string, std::string>;  // The work, by key.
+
 struct Branch {
   std::string work;
   std::string key;
@@ -55,6 +80,7 @@ struct Tables {
   Epoch epoch = 0;
   std::map<TxnId, Branch> prepared;
   std::map<TxnId, Branch> committed;
+  Refusals refused;
 };
 
 struct Store {
@@ -65,9 +91,12 @@ struct Store {
 template <typename T>
 using Done = absl::AnyInvocable<void(T) &&>;
 
-class Ledger final : public Resource {
+class Ledger final : public ResourceWithMarkers {
  public:
-  Ledger(Habit habit, Store* store) : habit_(habit), store_(*store) {}
+  Ledger(Habit habit, RefusalFlaw flaw, Store* store)
+      : habit_(habit), flaw_(flaw), store_(*store) {
+    if (flaw == RefusalFlaw::kLoadedOnlyAtOpen) memory_ = Read().refused;
+  }
 
   absl::Status Fence(const std::string&, Epoch epoch) override {
     Tables next = Read();
@@ -77,12 +106,8 @@ class Ledger final : public Resource {
     if (status.ok()) epoch_ = epoch;
     return status;
   }
-  absl::Status FenceWithMarkers(const std::string& participant, Epoch epoch,
-                                const std::vector<TxnId>&) override {
-    return Fence(participant, epoch);
-  }
   absl::StatusOr<Identity> Identify(const std::string&) override {
-    return Identity{"id", Read().epoch, "", /*has_markers=*/true};
+    return IdentityAt(Read().epoch);
   }
 
   void ListPrepared(Done<absl::StatusOr<std::vector<TxnId>>> done) override {
@@ -92,11 +117,12 @@ class Ledger final : public Resource {
     std::move(done)(ids);
   }
   void Prepare(const TxnId& id, std::string work, Done<Vote> done) override {
-    std::move(done)(VoteOn(id, {std::move(work), ""}));
+    std::move(done)(
+        VoteOn(id, {"", std::move(work), /*stores_refusal=*/false}));
   }
-  void PrepareOnce(const TxnId& id, std::string key, std::string work,
+  void PrepareOnce(const TxnId& id, KeyedWork request,
                    Done<Vote> done) override {
-    std::move(done)(VoteOn(id, {std::move(work), std::move(key)}));
+    std::move(done)(VoteOn(id, request));
   }
   void Apply(const TxnId& id, Decision decision, std::string,
              Done<absl::Status> done) override {
@@ -106,9 +132,11 @@ class Ledger final : public Resource {
   void FindKey(std::string key,
                Done<absl::StatusOr<std::optional<std::string>>> done) override {
     if (WithKey(Read().prepared, key) != nullptr)
-      return std::move(done)(absl::UnavailableError(kKeyInProgress));
+      return std::move(done)(absl::UnavailableError("the key is prepared"));
     std::optional<std::string> result;
     if (WithKey(Read().committed, key) != nullptr) result = "";
+    if (flaw_ == RefusalFlaw::kShownByFindKey && Read().refused.count(key) > 0)
+      result = kReason;
     std::move(done)(result);
   }
   void Audit(const std::string& coordinator, AuditRequest request,
@@ -122,13 +150,10 @@ class Ledger final : public Resource {
   }
 
  private:
-  static absl::Status Deposed() { return absl::AbortedError("a later epoch"); }
+  static constexpr char kReason[] = "as asked";
+  static constexpr absl::StatusCode kCode = absl::StatusCode::kOutOfRange;
 
-  static Vote Refusal(std::string reason) {
-    Vote vote(Vote::kNo, std::move(reason));
-    vote.is_refusal = true;
-    return vote;
-  }
+  static absl::Status Deposed() { return absl::AbortedError("a later epoch"); }
 
   static const Branch* WithKey(const std::map<TxnId, Branch>& branches,
                                const std::string& key) {
@@ -143,7 +168,7 @@ class Ledger final : public Resource {
   const Tables& Read() const { return cache_ ? *cache_ : store_.tables; }
 
   // `mistake` is the habit that ignores a failure of this write.
-  absl::Status Write(const Tables& next, Habit mistake) {
+  absl::Status Write(const Tables& next, std::optional<Habit> mistake) {
     if (habit_ == Habit::kIgnoresAndCaches ||
         habit_ == Habit::kReportsButCaches)
       cache_ = next;
@@ -160,18 +185,69 @@ class Ledger final : public Resource {
     return absl::UnavailableError("the disk is full");
   }
 
-  Vote VoteOn(const TxnId& id, const Branch& branch) {
-    if (IsDeposed()) return {Vote::kNo, "a later epoch"};
-    if (branch.work == "refused") return Refusal("as asked");
+  std::optional<Vote> FindRefusal(const KeyedWork& request) const {
+    const bool uses_memory = flaw_ == RefusalFlaw::kOnlyInMemory ||
+                             flaw_ == RefusalFlaw::kLoadedOnlyAtOpen;
+    const Refusals& refusals = uses_memory ? memory_ : Read().refused;
+    const auto found = refusals.find(request.key);
+    if (found == refusals.end() ||
+        (flaw_ == RefusalFlaw::kFindsOnlyIfItStores && !request.stores_refusal))
+      return std::nullopt;
+    if (found->second != request.work && flaw_ != RefusalFlaw::kIgnoresTheWork)
+      return Vote::OtherWork();
+    if (flaw_ == RefusalFlaw::kLosesTheCode)
+      return Vote::RepeatedRefusal(kReason);
+    return Vote::RepeatedRefusal(
+        flaw_ == RefusalFlaw::kLosesTheReason ? "" : kReason, kCode);
+  }
+
+  absl::Status StoreRefusal(const KeyedWork& request) {
+    memory_[request.key] = request.work;
+    if (flaw_ == RefusalFlaw::kForgets || flaw_ == RefusalFlaw::kOnlyInMemory)
+      return absl::OkStatus();
+    Tables next = Read();
+    next.refused[request.key] = request.work;
+    absl::Status status = Write(next, /*mistake=*/std::nullopt);
+    if (!status.ok()) memory_.erase(request.key);
+    return status;
+  }
+
+  Vote Refuse(const KeyedWork& request) {
+    if (flaw_ == RefusalFlaw::kAlwaysStores && !request.key.empty() &&
+        !request.stores_refusal)
+      StoreRefusal(request).IgnoreError();
+    if (!request.stores_refusal || flaw_ == RefusalFlaw::kVotesPlainly)
+      return Vote::Refusal(kReason, kCode);
+    const absl::Status status = StoreRefusal(request);
+    if (status.ok() || flaw_ == RefusalFlaw::kIgnoresAFailedWrite)
+      return Vote::StoredRefusal(kReason, kCode);
+    return flaw_ == RefusalFlaw::kPlainAfterAFailedWrite
+               ? Vote::Refusal(kReason, kCode)
+               : Vote::Failure(status.ToString());
+  }
+
+  Vote VoteWhileDeposed(const KeyedWork& request) {
+    if (request.work == kRefusedWork) {
+      if (flaw_ == RefusalFlaw::kNotFenced) return Refuse(request);
+      if (flaw_ == RefusalFlaw::kStoredBeforeTheFence)
+        StoreRefusal(request).IgnoreError();
+    }
+    return Vote::Failure("a later epoch");
+  }
+
+  Vote VoteOn(const TxnId& id, const KeyedWork& request) {
+    if (IsDeposed()) return VoteWhileDeposed(request);
+    const Branch branch = {request.work, request.key};
     if (const Branch* const known = WithKey(Read().committed, branch.key))
-      return known->work == branch.work ? Vote::kReadOnly : Refusal(kOtherWork);
+      return known->work == branch.work ? Vote::ReadOnly() : Vote::OtherWork();
+    if (const std::optional<Vote> refusal = FindRefusal(request))
+      return *refusal;
     if (WithKey(Read().prepared, branch.key) != nullptr)
-      return {Vote::kNo, kKeyInProgress};
+      return Vote::KeyInProgress();
+    if (branch.work == kRefusedWork) return Refuse(request);
     for (const auto& [other_id, other] : Read().prepared) {
-      if (other_id == id || other.work != branch.work) continue;
-      Vote conflict(Vote::kNo, "the row is locked");
-      conflict.obstacle = Vote::kConflict;
-      return conflict;
+      if (other_id != id && other.work == branch.work)
+        return Vote::Conflict("the row is locked");
     }
     Tables next = Read();
     next.prepared[id] = branch;
@@ -180,8 +256,8 @@ class Ledger final : public Resource {
                                        : Habit::kIgnoresInPrepareOnce);
     if (status.ok()) return Vote::kYes;
     if (habit_ == Habit::kPreparesAfterItsNo) store_.tables = next;
-    if (habit_ == Habit::kRefuses) return Refusal(status.ToString());
-    return {Vote::kNo, status.ToString()};
+    if (habit_ == Habit::kRefuses) return Vote::Refusal(status.ToString());
+    return Vote::Failure(status.ToString());
   }
 
   absl::Status End(const TxnId& id, Decision decision) {
@@ -199,22 +275,26 @@ class Ledger final : public Resource {
   }
 
   const Habit habit_;
+  const RefusalFlaw flaw_;
   Store& store_;
   std::optional<Tables> cache_;
+  Refusals memory_;
   Epoch epoch_ = 0;
   bool has_stopped_ = false;
 };
 
 class LedgerSubject : public testing::ResourceSubject {
  public:
-  explicit LedgerSubject(Habit habit = Habit::kReports) : habit_(habit) {}
+  explicit LedgerSubject(Habit habit = Habit::kReports,
+                         RefusalFlaw flaw = RefusalFlaw::kNone)
+      : habit_(habit), flaw_(flaw) {}
 
   Resource* resource() override { return primary_.get(); }
   Resource* standby_resource() override { return &standby_; }
   testing::Pace pace() const override { return pace_; }
   std::string NewWork() override { return std::to_string(++works_); }
   std::string NewWorkOfTheLargestSize() override { return NewWork(); }
-  std::string refused_work() override { return "refused"; }
+  std::string refused_work() override { return kRefusedWork; }
   std::pair<std::string, std::string> NewConflictingWorkPair() override {
     return {"row", "row"};
   }
@@ -222,10 +302,13 @@ class LedgerSubject : public testing::ResourceSubject {
     return static_cast<int>(store_.tables.committed.size());
   }
   bool Restart() override {
-    primary_ = std::make_unique<Ledger>(habit_, &store_);
+    primary_ = std::make_unique<Ledger>(habit_, flaw_, &store_);
     return true;
   }
-  bool RestartWithoutUnsyncedWrites() override { return Restart(); }
+  bool RestartWithoutUnsyncedWrites() override {
+    if (flaw_ == RefusalFlaw::kNotSynced) store_.tables.refused.clear();
+    return Restart();
+  }
   bool FailNextCommitOfStore() override {
     store_.fails_next_commit = true;
     return true;
@@ -233,11 +316,13 @@ class LedgerSubject : public testing::ResourceSubject {
 
  private:
   const Habit habit_;
+  const RefusalFlaw flaw_;
   const testing::Pace pace_{[](absl::Duration) {}};
   Store store_;
   int works_ = 0;
-  std::unique_ptr<Ledger> primary_ = std::make_unique<Ledger>(habit_, &store_);
-  Ledger standby_{habit_, &store_};
+  std::unique_ptr<Ledger> primary_ =
+      std::make_unique<Ledger>(habit_, flaw_, &store_);
+  Ledger standby_{habit_, flaw_, &store_};
 };
 
 }  // namespace trivet::ledger

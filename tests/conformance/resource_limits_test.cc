@@ -17,6 +17,7 @@
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "tests/conformance/limit_mistakes.h"
+#include "tests/conformance/resource_with_markers.h"
 #include "trivet/host/log_store.h"
 #include "trivet/testing/conformance/pace.h"
 #include "trivet/testing/conformance/promise.h"
@@ -33,7 +34,7 @@ template <typename T>
 using Done = absl::AnyInvocable<void(T) &&>;
 
 // Keeps each branch in a row, whose key is made from the transaction's id.
-class Rows final : public testing::ResourceSubject, public Resource {
+class Rows final : public testing::ResourceSubject, public ResourceWithMarkers {
  public:
   using Suite = testing::ResourceSuite;
   explicit Rows(std::string_view mistake) : mistake_(mistake), disk_(mistake) {}
@@ -64,14 +65,15 @@ class Rows final : public testing::ResourceSubject, public Resource {
       std::move(reply)(Vote::kYes);
     });
   }
-  void PrepareOnce(const TxnId& id, std::string key, std::string work,
+  void PrepareOnce(const TxnId& id, KeyedWork request,
                    Done<Vote> done) override {
+    const std::string& work = request.work;
     const auto [stored, is_new] = works_.emplace(
-        key, Has("work of 64 KiB") ? work.substr(0, size_t{64} << 10) : work);
+        request.key,
+        Has("work of 64 KiB") ? work.substr(0, size_t{64} << 10) : work);
     if (is_new) return Prepare(id, work, std::move(done));
-    Vote vote(stored->second == work ? Vote::kReadOnly : Vote::kNo);
-    vote.is_refusal = vote.kind == Vote::kNo;
-    std::move(done)(vote);
+    std::move(done)(stored->second == work ? Vote::ReadOnly()
+                                           : Vote::OtherWork());
   }
   void Apply(const TxnId& id, Decision decision, std::string,
              Done<absl::Status> done) override {
@@ -93,10 +95,6 @@ class Rows final : public testing::ResourceSubject, public Resource {
     fences_[Has("name of 511 bytes") ? participant.substr(0, 511)
                                      : participant] = epoch;
     return absl::OkStatus();
-  }
-  absl::Status FenceWithMarkers(const std::string& participant, Epoch epoch,
-                                const std::vector<TxnId>&) override {
-    return Fence(participant, epoch);
   }
   void Audit(const std::string& coordinator, AuditRequest request,
              Done<absl::StatusOr<AuditResult>> done) override {

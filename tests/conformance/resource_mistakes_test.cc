@@ -17,7 +17,9 @@
 #include "absl/time/time.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "src/txn/audit/markers.h"
 #include "tests/conformance/broken_by.h"
+#include "tests/conformance/resource_with_markers.h"
 #include "trivet/host/log_store.h"
 #include "trivet/testing/conformance/pace.h"
 #include "trivet/testing/conformance/promise.h"
@@ -72,7 +74,7 @@ struct Tables {
 };
 
 // The work is the name of a row to increment.
-class Counters final : public Resource {
+class Counters final : public ResourceWithMarkers {
  public:
   Counters(Variant variant, Tables* data, Tables* disk)
       : variant_(variant), data_(*data), disk_(*disk) {
@@ -141,13 +143,8 @@ class Counters final : public Resource {
       LoadLocks();
     return absl::OkStatus();
   }
-  absl::Status FenceWithMarkers(const std::string& name, Epoch epoch,
-                                const std::vector<TxnId>&) override {
-    return variant_ == kHidesMarkers ? absl::UnimplementedError("")
-                                     : Fence(name, epoch);
-  }
   absl::StatusOr<Identity> Identify(const std::string&) override {
-    return Identity{"id", data_.epoch, "", /*has_markers=*/true};
+    return IdentityAt(data_.epoch);
   }
   void Audit(const std::string& coordinator, AuditRequest request,
              Done<absl::StatusOr<AuditResult>> done) override {
@@ -162,6 +159,10 @@ class Counters final : public Resource {
   }
 
  private:
+  internal::Markers* markers() override {
+    return variant_ == kHidesMarkers ? nullptr : this;
+  }
+
   Vote Store(const TxnId& id, const std::string& row, int read) {
     locks_.insert(row);
     data_.branches[id] = {row, read + 1};

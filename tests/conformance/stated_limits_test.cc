@@ -21,7 +21,6 @@
 #include "tests/support/own_adapters.h"
 #include "trivet/adapters/inprocess/inprocess_transport.h"
 #include "trivet/adapters/thread/thread_executor.h"
-#include "trivet/host/completion.h"
 #include "trivet/host/log_store.h"
 #include "trivet/host/monotonic_time.h"
 #include "trivet/host/transport.h"
@@ -144,10 +143,11 @@ struct MeasuredLog : MemoryLogStore {
 
 // Its result is empty, so that the work may have the largest size.
 struct MeasuredResource : OneRow {
-  void PrepareOnce(const TxnId& id, std::string key, std::string,
+  void PrepareOnce(const TxnId& id, KeyedWork request,
                    Done<Vote> done) override {
     coordinators.Note(id.coordinator);
-    OneRow::PrepareOnce(id, std::move(key), "", std::move(done));
+    request.work.clear();
+    OneRow::PrepareOnce(id, std::move(request), std::move(done));
   }
 
   Longest coordinators;
@@ -175,15 +175,13 @@ TEST(StatedLimits, HoldForTransactions) {
   roles.Register(bank,
                  [&](Envelope got) { participant->Receive(std::move(got)); });
 
-  RunOptions options;
+  CommitOptions options;
   options.prepare_timeout = absl::Minutes(1);
-  options.key.assign(RunOptions::kKeyBytesMax, 'k');
-  options.trace.assign(RunOptions::kTraceBytesMax, 't');
+  options.trace.assign(CommitOptions::kTraceBytesMax, 't');
+  const std::string key(CommitOptions::kKeyBytesMax, 'k');
   const std::string work(CoordinatorOptions().max_work_bytes, 'w');
-  EXPECT_EQ(coordinator->RunAsync({{bank, work}}, options, kFuture)
-                .get()
-                .value()
-                .ToStatus(),
+  EXPECT_EQ(coordinator->Commit(key, {{bank, work}}, absl::Minutes(2), options)
+                .status(),
             absl::OkStatus());
   roles.Unregister(desk);
   roles.Unregister(bank);
