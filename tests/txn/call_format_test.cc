@@ -9,6 +9,7 @@
 #include "absl/time/time.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "tests/support/commit_matchers.h"
 #include "tests/support/hex.h"
 #include "trivet/txn/transaction.h"
 
@@ -45,6 +46,24 @@ TEST(CallFormatTest, TheGoldenCallWithALine) {
   EXPECT_EQ(EncodeCall(CallOf(bytes)), bytes);
 }
 
+TEST(CallFormatTest, TheGoldenCallThatReturnsAtTheDecision) {
+  const std::string bytes = Golden("call", "coordinator_call_await_v1");
+  RemoteCall call = CallOf(bytes);
+  EXPECT_FALSE(call.options.await_apply);
+  EXPECT_EQ(EncodeCall(call), bytes);
+  call.options.await_apply = true;
+  EXPECT_EQ(EncodeCall(call), Golden("call"));
+}
+
+TEST(CallFormatTest, ARepeatedRefusalKeepsItsCauseAndItsOwnWords) {
+  RemoteReply reply = ReplyOf(Golden("refusal"));
+  reply.result.value().cause = Vote::kRepeatedRefusal;
+  const absl::Status error =
+      ReplyOf(EncodeReply(reply)).result.value().ToStatus();
+  EXPECT_TRUE(IsRepeatedRefusal(error)) << error;
+  EXPECT_EQ(RefusalOf(error), absl::OutOfRangeError("sold out"));
+}
+
 TEST(CallFormatTest, TheGoldenCall) {
   const RemoteCall call = CallOf(Golden("call"));
   EXPECT_EQ(call.coordinator, "bank");
@@ -53,6 +72,7 @@ TEST(CallFormatTest, TheGoldenCall) {
   EXPECT_EQ(call.options.key, "order-1");
   EXPECT_EQ(call.options.trace, "00-4bf9-01");
   EXPECT_EQ(call.options.prepare_timeout, absl::Seconds(2));
+  EXPECT_TRUE(call.options.await_apply);
   ASSERT_EQ(call.branches.size(), 2U);
   EXPECT_EQ(call.branches[0].participant + call.branches[0].work, "east-40");
   EXPECT_EQ(EncodeCall(call), Golden("call"));
@@ -64,7 +84,7 @@ TEST(CallFormatTest, TheGoldenReplies) {
   EXPECT_EQ(commit.result.value().ToStatus(), absl::OkStatus());
   EXPECT_THAT(commit.result->results, ::testing::ElementsAre("60", ""));
   const RemoteReply refusal = ReplyOf(Golden("refusal"));
-  EXPECT_EQ(refusal.result.value().RefusalStatus(),
+  EXPECT_EQ(RefusalOf(refusal.result.value().ToStatus()),
             absl::OutOfRangeError("sold out"));
   EXPECT_EQ(refusal.result->no_voter, "east");
   const RemoteReply failure = ReplyOf(Golden("failure"));

@@ -26,6 +26,7 @@
 #include "src/txn/vote_cause.h"
 #include "tests/support/hex.h"
 #include "tests/txn/script_parser.h"
+#include "trivet/txn/transaction.h"
 #include "trivet/txn/txn_message.h"
 #include "trivet/txn/txn_record.h"
 
@@ -93,11 +94,13 @@ TEST_F(CodecTest, MessagesAreTheGoldenBytes) {
   golden.insert(golden.end(), keyed.begin(), keyed.end());
   for (const char* const file :
        {"txn_message_audit_v1.txt", "txn_message_pace_v1.txt",
-        "txn_message_trace_v1.txt", "txn_message_refusal_v1.txt"}) {
+        "txn_message_trace_v1.txt", "txn_message_refusal_v1.txt",
+        "txn_message_cause_v1.txt"}) {
     const auto more = Golden(file);
     ASSERT_EQ(more.size(), 3u);
     golden.insert(golden.end(), more.begin(), more.end());
   }
+  golden.push_back(Golden("txn_message_await_v1.txt").at(0));
   for (const auto& [text, bytes] : golden) {
     const std::optional<TxnMessage> message = Message(text);
     ASSERT_TRUE(message) << text;
@@ -112,25 +115,66 @@ TEST_F(CodecTest, MessagesAreTheGoldenBytes) {
 
 // Released peers send and expect exactly these texts.
 TEST_F(CodecTest, ReleasedReasonsKeepTheirCauses) {
-  using internal::VoteCause;
-  const std::pair<std::string, VoteCause> reasons[] = {
-      {"finished long ago", VoteCause::kPastThisId},
-      {"the key was used for other work", VoteCause::kOtherWork},
+  const std::pair<std::string, Vote::Cause> reasons[] = {
+      {"finished long ago", Vote::kPastThisId},
+      {"the key was used for other work", Vote::kOtherWork},
       {"another transaction with this key is in progress",
-       VoteCause::kKeyIsBusy},
-      {"the key has not committed", VoteCause::kKeyNotFound},
+       Vote::kKeyInProgress},
+      {"the key has not committed", Vote::kKeyNotFound},
       {"the resource does not implement PrepareOnce, which a request key needs",
-       VoteCause::kNoPrepareOnce},
-      {"the resource says: finished long ago", VoteCause::kOther},
-      {"finished long ago.", VoteCause::kOther},
-      {"", VoteCause::kOther}};
+       Vote::kNoPrepareOnce},
+      {"the resource says: finished long ago", Vote::kNoCause},
+      {"finished long ago.", Vote::kNoCause},
+      {"", Vote::kNoCause}};
   VoteReply reply =
       std::get<VoteReply>(Message("VoteReply id=bank#1/2.5 no").value());
   for (const auto& [reason, cause] : reasons) {
     reply.vote.reason = reason;
     const auto received =
         std::get<VoteReply>(Decode(Frame(reply, peers_)).messages.at(0));
-    EXPECT_EQ(internal::VoteCauseOf(received.vote.reason), cause) << reason;
+    EXPECT_EQ(received.vote.cause, cause) << reason;
+  }
+}
+
+TEST_F(CodecTest, ACauseSurvivesAReasonOfAnySize) {
+  const TxnKey txn{peers_.Intern("b#1"), {1, 7}};
+  for (const Vote::Cause cause :
+       {Vote::kRepeatedRefusal, Vote::kUnstoredRefusal, Vote::kTooLarge}) {
+    const size_t text_size = internal::ReasonWithCause(cause, "").size();
+    for (const bool is_refusal : {true, false}) {
+      const size_t room =
+          (is_refusal ? Vote::kRefusalBytesMax : Vote::kReasonBytesMax) -
+          text_size;
+      for (const size_t size : {size_t{0}, Vote::kReasonBytesMax - text_size,
+                                Vote::kReasonBytesMax, room, room + 1}) {
+        SCOPED_TRACE(absl::StrCat(cause, " ", is_refusal, " ", size));
+        Vote vote = internal::VoteBecause(cause, std::string(size, 'r'));
+        vote.is_refusal = is_refusal;
+        const std::string frames = Frame(VoteReply{txn, vote}, peers_);
+        const TxnMessage decoded = Decode(frames).messages.at(0);
+        const Vote& received = std::get<VoteReply>(decoded).vote;
+        EXPECT_EQ(received.cause, cause);
+        EXPECT_EQ(received.is_refusal, is_refusal);
+        EXPECT_EQ(received.reason, vote.reason.substr(0, room));
+        EXPECT_EQ(Frame(decoded, peers_), frames);
+      }
+    }
+  }
+}
+
+TEST_F(CodecTest, AnAwaitedCommitIsItsNoticeTwiceInARow) {
+  const std::string text = "DecisionNotice id=b#1/1.7 commit";
+  const std::string awaited = text + " awaited";
+  const std::string notice = Frame(Message(text).value(), peers_);
+  EXPECT_EQ(Frame(Message(awaited).value(), peers_), notice + notice);
+  EXPECT_THAT(Texts(Decode(notice + notice + notice)),
+              ElementsAre(awaited, text));
+  EXPECT_THAT(Texts(Decode(notice + notice + notice + notice)),
+              ElementsAre(awaited, awaited));
+  for (const char* const other : {"DecisionNotice id=b#1/1.8 commit",
+                                  "DecisionNotice id=b#1/1.7 abort"}) {
+    EXPECT_THAT(Texts(Decode(notice + Frame(Message(other).value(), peers_))),
+                ElementsAre(text, other));
   }
 }
 
@@ -213,6 +257,13 @@ TEST_F(CodecTest, AFrameOfANewerTrivetIsDroppedByItself) {
              FrameOf(0, 1, "") + good);
   EXPECT_EQ(decoded.messages.size(), 1u);
   EXPECT_EQ(decoded.dropped, 4u);
+}
+
+TEST_F(CodecTest, NoticesAroundADroppedFrameAreNoAwaitedCommit) {
+  const std::string text = "DecisionNotice id=b#1/1.7 commit";
+  const std::string notice = Frame(Message(text).value(), peers_);
+  EXPECT_THAT(Texts(Decode(notice + FrameOf(1, 99, "new") + notice)),
+              ElementsAre(text, text));
 }
 
 TEST_F(CodecTest, ABodyMustBeUsedUpAndWellFormed) {
