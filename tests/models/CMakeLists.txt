@@ -74,8 +74,8 @@ trivet_model_bugs(
 trivet_model(as_it_is request_keys)
 trivet_model_bugs(
   request_keys every_no_is_a_refusal key_not_passed_on large_result_accepted
-  mixed_key_votes_commit prepared_key_is_a_refusal repeat_has_no_result
-  result_not_logged)
+  mixed_key_votes_commit prepared_key_is_a_refusal refusal_not_stored
+  repeat_has_no_result result_not_logged)
 
 trivet_model(as_it_is standby_participant)
 trivet_model_bugs(

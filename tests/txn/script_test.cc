@@ -151,7 +151,7 @@ TEST(ScriptsTest, ShowEveryRowAndInvariantOfTheDesign) {
   const std::string design = ReadFile("src/txn/DESIGN.md");
   const std::set<std::string> designed = IdsIn(design);
   const std::vector<std::pair<std::string, int>> all = {
-      {"CO-", 37}, {"PA-", 58}, {"C", 5}, {"P", 8}};
+      {"CO-", 38}, {"PA-", 60}, {"C", 5}, {"P", 8}};
   size_t count = 0;
   for (const auto& [prefix, last] : all) {
     for (int i = 1; i <= last; ++i, ++count) {
