@@ -32,6 +32,7 @@ trivet_test(
           admission_test.cc driver_own_host_test.cc request_machine_test.cc
           driver_append_order_test.cc driver_slow_call_test.cc request_line_test.cc
           bad_message_test.cc transport_limit_test.cc driver_age_test.cc
+          driver_await_test.cc driver_contract_test.cc driver_markers_test.cc
   DEPS trivet::txn trivet::thread trivet::inprocess)
 if(TARGET trivet_file)
   target_sources(txn_driver_test PRIVATE driver_file_log_test.cc)

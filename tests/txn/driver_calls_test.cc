@@ -33,7 +33,7 @@ using ::testing::SizeIs;
 
 struct BadCall {
   std::vector<Branch> branches;
-  RunOptions options;
+  CommitOptions options;
   std::string text;
 };
 
@@ -52,17 +52,23 @@ TEST(DriverArgumentsTest, AreCheckedBeforeAnythingIsBegun) {
       {{{"a", std::string(work_max + 1, 'w')}},
        {},
        "branches[0].work has 1048577 bytes; max_work_bytes is 1048576"},
-      {{{"a", ""}}, {absl::ZeroDuration()}, "prepare_timeout is 0"},
-      {{{"a", ""}}, {-absl::Seconds(1)}, "prepare_timeout is -1s"},
-      {{{"a", ""}}, {absl::InfiniteDuration()}, "prepare_timeout is inf"},
+      {{{"a", ""}},
+       WithPrepareTimeout(absl::ZeroDuration()),
+       "prepare_timeout is 0"},
+      {{{"a", ""}},
+       WithPrepareTimeout(-absl::Seconds(1)),
+       "prepare_timeout is -1s"},
+      {{{"a", ""}},
+       WithPrepareTimeout(absl::InfiniteDuration()),
+       "prepare_timeout is inf"},
   };
   const uint64_t sent = world.bank->Counters().messages_sent;
   for (const BadCall& call : calls) {
-    const Answer answer = world.Begin(call.branches, call.options);
+    const CommitReply answer = world.TryCommit(call.branches, call.options);
     EXPECT_FALSE(answer.has_come()) << "called back inside the call";
     world.executor.RunUntilIdle();
     EXPECT_EQ(answer.status().code(), absl::StatusCode::kInvalidArgument);
-    EXPECT_THAT(answer.reason(), HasSubstr(call.text));
+    EXPECT_THAT(answer.status().ToString(), HasSubstr(call.text));
   }
   EXPECT_EQ(world.bank->Counters().messages_sent, sent);
 }
@@ -100,21 +106,10 @@ TEST(DriverArgumentsTest, RefusesMoreThanMaxInFlight) {
   EXPECT_EQ(world.Run({{"a", "4"}}).decision(), Decision::kCommit);
 }
 
-TEST(DriverArgumentsTest, OutcomeOfAnswersOnlyForItsOwnLog) {
+TEST(DriverArgumentsDeathTest, TryCommitCrashesWhereItMustNotBlock) {
   DriverWorld world({"a"});
-  TxnId id = world.Run({{"a", "debit"}}).id();
-  EXPECT_EQ(world.bank->OutcomeOf({id.coordinator, {1, 99}}).status().code(),
-            absl::StatusCode::kNotFound);
-  id.coordinator = "bank#0123";
-  const auto outcome = world.bank->OutcomeOf(id);
-  EXPECT_EQ(outcome.status().code(), absl::StatusCode::kInvalidArgument);
-  EXPECT_THAT(std::string(outcome.status().message()), HasSubstr("bank#0123"));
-  world.bank->Forget(id);  // Another's: nothing happens.
-}
-
-TEST(DriverArgumentsDeathTest, RunCrashesWhereItMustNotBlock) {
-  DriverWorld world({"a"});
-  EXPECT_DEATH((void)world.bank->Run({{"a", "debit"}}), "use the async form");
+  EXPECT_DEATH((void)world.bank->TryCommit({{"a", "debit"}}),
+               "use the async form");
 }
 
 // --- Draining ---------------------------------------------------------------

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What a caller of Coordinator::RunAsync sees, and what it costs.
+// How one transaction ends, and what it costs.
 
 #include <cstddef>
 #include <cstdint>
@@ -38,8 +38,9 @@ TEST(DriverCommitTest, CommitsWhatAllVotedFor) {
   EXPECT_THAT(answer.id().ToString(), MatchesRegex("bank#\\w*/1\\.1"));
   EXPECT_THAT(world.shards["a"].resource.committed, ElementsAre(answer.id()));
   EXPECT_THAT(world.shards["b"].resource.committed, ElementsAre(answer.id()));
-  EXPECT_THAT(world.bank->Untold(), IsEmpty());
   EXPECT_TRUE(world.bank->Health().ok());
+  world.OpenBank();
+  EXPECT_THAT(world.untold, IsEmpty());
 }
 
 TEST(DriverCommitTest, AbortsWithTheReasonOfANo) {
@@ -222,15 +223,18 @@ TEST(DriverUnknownTest, AnAppendOfUnknownFateGivesNoOutcomeAndStops) {
     const bool is_written = written == MemoryLogStore::Written::kYes;
     DriverWorld world({"a", "b"});
     world.log.FailNextAppend(absl::UnavailableError("disk gone"), written);
-    const Answer unknown = world.Run({{"a", "debit"}, {"b", "credit"}});
-    ASSERT_TRUE(unknown.status().ok()) << unknown.status();
-    EXPECT_EQ(unknown.decision(), std::nullopt);
+    const CommitReply unknown =
+        world.TryCommit({{"a", "debit"}, {"b", "credit"}});
+    world.executor.RunUntilIdle();
+    EXPECT_EQ(unknown.status().code(), absl::StatusCode::kUnknown);
+    const TxnId id = world.shards["a"].resource.prepared.begin()->first;
+    EXPECT_EQ(TxnIdOf(unknown.status()), id);
     EXPECT_THAT(world.bank->Health().ToString(), HasSubstr("disk gone"));
 
     const uint64_t sent = world.bank->Counters().messages_sent;
-    EXPECT_EQ(world.Run({{"a", "debit"}}).status().code(),
-              absl::StatusCode::kFailedPrecondition);
+    const CommitReply stopped = world.TryCommit({{"a", "debit"}});
     world.executor.AdvanceBy(absl::Seconds(20));
+    EXPECT_EQ(stopped.status().code(), absl::StatusCode::kUnavailable);
     EXPECT_EQ(world.bank->Counters().messages_sent, sent);
     EXPECT_THAT(world.shards["a"].role->InDoubt(), SizeIs(1));
 
@@ -238,23 +242,13 @@ TEST(DriverUnknownTest, AnAppendOfUnknownFateGivesNoOutcomeAndStops) {
     world.CrashBank();
     world.OpenBank();
     world.executor.AdvanceBy(absl::Minutes(2));
-    const auto outcome = world.bank->OutcomeOf(unknown.id());
     for (const char* name : {"a", "b"}) {
       const TestResource& resource = world.shards[name].resource;
       EXPECT_THAT(resource.committed, SizeIs(is_written ? 1 : 0));
       EXPECT_THAT(resource.aborted, SizeIs(is_written ? 0 : 1));
       EXPECT_THAT(world.shards[name].role->InDoubt(), IsEmpty());
     }
-    if (is_written) {
-      ASSERT_TRUE(outcome.ok()) << outcome.status();
-      EXPECT_EQ(*outcome, Decision::kCommit);
-      EXPECT_THAT(world.bank->Untold(), ElementsAre(unknown.id()));
-      world.bank->Forget(unknown.id());
-      EXPECT_THAT(world.bank->Untold(), IsEmpty());
-    } else {
-      EXPECT_EQ(outcome.status().code(), absl::StatusCode::kNotFound);
-      EXPECT_THAT(world.bank->Untold(), IsEmpty());
-    }
+    EXPECT_EQ(world.untold, std::vector<TxnId>(is_written ? 1 : 0, id));
   }
 }
 
@@ -287,7 +281,7 @@ TEST(DriverUnknownTest, WhatIsDecidedBesideTheStopIsAnsweredToo) {
   EXPECT_EQ(third.decision(), Decision::kAbort);
 }
 
-TEST(DriverUnknownTest, OutcomeOfIsOpenWhileTheRecordIsOnItsWay) {
+TEST(DriverUnknownTest, NoAnswerComesWhileTheRecordIsOnItsWay) {
   DriverWorld world({"a"});
   std::optional<TxnId> id;
   world.shards["a"].resource.on_call = [&](const std::string&) {
@@ -299,10 +293,6 @@ TEST(DriverUnknownTest, OutcomeOfIsOpenWhileTheRecordIsOnItsWay) {
   const Answer answer = world.Run({{"a", "debit"}});
   EXPECT_FALSE(answer.has_come());
   ASSERT_TRUE(id.has_value());
-  const auto undecided = world.bank->OutcomeOf(*id);
-  ASSERT_TRUE(undecided.ok()) << undecided.status();
-  EXPECT_EQ(*undecided, std::nullopt);
-  world.bank->Forget(*id);  // Does nothing.
   world.log.Release();
   world.executor.RunUntilIdle();
   EXPECT_EQ(answer.decision(), Decision::kCommit);

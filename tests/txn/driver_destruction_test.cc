@@ -32,7 +32,6 @@ namespace {
 using ::testing::ElementsAre;
 using ::testing::IsEmpty;
 using ::testing::SizeIs;
-using Done = absl::StatusOr<Outcome>;
 
 TEST(DriverDestructionTest, CallsBackWhatIsUnfinishedWithCancelled) {
   DriverWorld world({"a"});
@@ -125,9 +124,7 @@ TEST(DriverForkTest, AChildRefusesAndDoesNothingForItsParent) {
                          absl::IsFailedPrecondition(world.bank->Health()) &&
                          absl::IsFailedPrecondition(shard.Health()) && drained;
     const bool knows_nothing =
-        world.bank->Untold().empty() && shard.InDoubt().empty() &&
-        shard.Verdicts().empty() &&
-        !world.bank->OutcomeOf({"bank", {1, 1}}).ok() &&
+        shard.InDoubt().empty() && shard.Verdicts().empty() &&
         !shard.Resolve({"bank", {1, 1}}, Decision::kAbort).ok() &&
         world.bank->Counters().messages_sent == 0;
     world.executor.AdvanceBy(absl::Hours(1));
@@ -145,17 +142,17 @@ TEST(DriverForkTest, AChildRefusesAndDoesNothingForItsParent) {
 
 // --- Inside calls out -------------------------------------------------------
 
-TEST(DriverDestructionTest, OfACoordinatorMayHappenInsideItsRunDone) {
+TEST(DriverDestructionTest, OfACoordinatorMayHappenInsideItsCommitDone) {
   DriverWorld world({"a"});
   std::vector<std::string> called;
-  world.bank->RunAsync({{"a", "1"}}, [&](const Done& done) {
+  world.bank->TryCommitAsync({{"a", "1"}}, [&](const CommitResult& done) {
     EXPECT_TRUE(done.ok());
     called.push_back("destroys");
     world.net.Disconnect("bank");
     world.bank.reset();
     called.push_back("destroyed");
   });
-  world.bank->RunAsync({{"nobody", "2"}}, [&](const Done& done) {
+  world.bank->TryCommitAsync({{"nobody", "2"}}, [&](const CommitResult& done) {
     EXPECT_EQ(done.status().code(), absl::StatusCode::kCancelled);
     called.push_back("cancelled");
   });
@@ -165,12 +162,12 @@ TEST(DriverDestructionTest, OfACoordinatorMayHappenInsideItsRunDone) {
 
 TEST(DriverDestructionTest, WhatACallbackBeginsMeanwhileIsCancelledToo) {
   DriverWorld world({"a"});
-  Answer again;
+  const CommitReply again;
   bool drained = false;
   Coordinator* const bank = world.bank.get();
-  bank->RunAsync({{"nobody", "1"}}, [&, bank](const Done& done) {
+  bank->TryCommitAsync({{"nobody", "1"}}, [&, bank](const CommitResult& done) {
     EXPECT_EQ(done.status().code(), absl::StatusCode::kCancelled);
-    bank->RunAsync({{"a", "2"}}, again.Done());
+    bank->TryCommitAsync({{"a", "2"}}, again.Done());
     bank->Drain([&] { drained = true; });
   });
   world.net.Disconnect("bank");
@@ -382,12 +379,12 @@ TEST(DriverDestructionTest, InsideASendSparesTheLog) {
 
 // --- Against other threads --------------------------------------------------
 
-TEST(DriverDestructionTest, WaitsForARunDoneOnAnotherThread) {
+TEST(DriverDestructionTest, WaitsForACommitDoneOnAnotherThread) {
   DriverWorld world({"a"});
   Event inside;
   Event go_on;
   std::atomic<bool> left{false};
-  world.bank->RunAsync({{"a", "1"}}, [&](const Done&) {
+  world.bank->TryCommitAsync({{"a", "1"}}, [&](const CommitResult&) {
     inside.Notify();
     go_on.Wait();
     left = true;

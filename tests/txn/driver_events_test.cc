@@ -10,6 +10,7 @@
 #include "absl/time/time.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "src/txn/outcome.h"
 #include "src/txn/status/role_problems.h"
 #include "src/txn/status/symptoms.h"
 #include "tests/support/memory_log_store.h"
@@ -72,7 +73,7 @@ struct TxnEventsTest : ::testing::Test, TxnObserver {
 
   Answer Pay(const std::string& work_of_b = "secret",
              const std::string& trace = "t") {
-    RunOptions options;
+    internal::RunOptions options;
     options.trace = trace;
     const Answer answer =
         world.Begin({{"a", "secret"}, {"b", work_of_b}}, options);
@@ -127,7 +128,7 @@ TEST_F(TxnEventsTest, AResourceReadsTheTraceOfAResentRequest) {
     seen = TraceOfBranch(b.prepared.begin()->first);
     EXPECT_EQ(TraceOfBranch({"other", {1, 1}}), "");
   };
-  const std::string longest(RunOptions::kTraceBytesMax, 't');
+  const std::string longest(CommitOptions::kTraceBytesMax, 't');
   world.net.lose = [](const Envelope&) { return true; };
   const Answer answer = Pay("w", longest);
   world.net.lose = nullptr;
@@ -197,9 +198,9 @@ TEST_F(TxnEventsTest, FailingRequestsAreCountedAndLoggedButLookUpsAreNot) {
   for (const bool is_look_up : {true, false}) {
     EXPECT_EQ(world.bank->Counters().aborts, 0u);
     for (int key = 0; key < 10; ++key) {
-      world.bank->RunOnceAsync(
-          {std::nullopt, absl::StrCat(key), is_look_up}, {{"a", ""}},
-          absl::Seconds(1),
+      internal::RoleAccess::Request(
+          *world.bank, {std::nullopt, absl::StrCat(key), is_look_up},
+          {{"a", ""}}, absl::Seconds(1),
           [](const auto& outcome) { EXPECT_FALSE(outcome.ok()); });
     }
     Wait(60);

@@ -23,6 +23,7 @@
 #include "trivet/host/log_store.h"
 #include "trivet/host/transport.h"
 #include "trivet/txn/coordinator.h"
+#include "trivet/txn/coordinator_machine.h"
 #include "trivet/txn/participant.h"
 #include "trivet/txn/resource.h"
 #include "trivet/txn/transaction.h"
@@ -143,10 +144,12 @@ void ExpectAllIsWell(DriverWorld* world, const std::vector<Answer>& answers) {
       EXPECT_EQ(at_a, answers[i].decision() == Decision::kCommit)
           << i << ": " << answers[i].reason();
     }
-    // Whoever asks later hears the same.
-    const auto outcome = world->bank->OutcomeOf(id);
-    if (outcome.ok() && outcome->has_value()) {
-      EXPECT_EQ(at_a, **outcome == Decision::kCommit) << i;
+    // The next Open reports only commits, and settles each unknown outcome.
+    const bool is_untold =
+        std::count(world->untold.begin(), world->untold.end(), id) > 0;
+    if (is_untold ||
+        (answers[i].status().ok() && !answers[i].decision().has_value())) {
+      EXPECT_EQ(at_a, is_untold) << i;
     }
     if (at_a && i == 2) of_a.erase(at);
   }
@@ -164,15 +167,17 @@ TEST_P(DriverEveryFaultTest, OfACoordinatorHarmsNobody) {
     CrashBankUntold(&world);
     TestResource none;
     FailingHost host(nth, GetParam(), &world.net, &world.log, &none);
-    auto opened = Coordinator::Open(&world.executor, &host, &host, "bank", {});
+    std::vector<TxnId> untold;
+    CoordinatorOptions options;
+    options.on_untold = [&untold](const TxnId& id) { untold.push_back(id); };
+    auto opened =
+        Coordinator::Open(&world.executor, &host, &host, "bank", options);
     std::vector<Answer> answers;
     if (opened.ok()) {
       world.bank = *std::move(opened);
       world.net.Connect("bank",
                         [&](Envelope e) { world.bank->Receive(std::move(e)); });
-      const auto untold = world.bank->Untold();
       EXPECT_THAT(untold, SizeIs(1));
-      for (const TxnId& id : untold) world.bank->Forget(id);
       RunSome(&world, &answers);
       bool drained = false;
       world.bank->Drain([&] { drained = true; });

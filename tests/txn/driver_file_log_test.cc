@@ -107,8 +107,8 @@ TEST(DriverFileLogTest, AMaximalBranchIsPreparedAndRecovered) {
                      [&](Envelope e) { (*bank)->Receive(std::move(e)); });
 
   bank_log.Hold();  // The decision does not come yet.
-  Awaiter<absl::StatusOr<Outcome>> outcome;
-  (*bank)->RunAsync({{shard_name, work}}, outcome.Done());
+  Awaiter<CommitResult> outcome;
+  (*bank)->TryCommitAsync({{shard_name, work}}, outcome.Done());
   ASSERT_TRUE(net.role_has_sent.Wait());  // Its vote.
   EXPECT_TRUE(shard->Health().ok()) << shard->Health();
 
@@ -121,7 +121,7 @@ TEST(DriverFileLogTest, AMaximalBranchIsPreparedAndRecovered) {
   EXPECT_THAT(shard->InDoubt(), SizeIs(1));
 
   bank_log.Release();
-  EXPECT_EQ(outcome.Wait()->decision, Decision::kCommit);
+  EXPECT_EQ(outcome.Wait().status(), absl::OkStatus());
   EXPECT_EQ(resource.applied.Wait(), work);
 
   net.inner.Unregister(bank_name);

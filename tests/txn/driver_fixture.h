@@ -24,8 +24,11 @@
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "absl/time/time.h"
 #include "gtest/gtest.h"
 #include "src/internal/mutex.h"
+#include "src/txn/outcome.h"
+#include "src/txn/status/role_problems.h"
 #include "tests/support/manual_executor.h"
 #include "tests/support/memory_log_store.h"
 #include "trivet/host/executor.h"
@@ -168,11 +171,32 @@ class TestResource : public Resource {
   }
 };
 
-// What a RunDone was called with.
+// What a CommitDone was called with.
+class CommitReply {
+ public:
+  CommitDone Done() const {
+    return [state = state_](CommitResult given) {
+      EXPECT_FALSE(state->has_value()) << "called twice";
+      *state = std::move(given);
+    };
+  }
+  bool has_come() const { return state_->has_value(); }
+  CommitResult result() const {
+    return state_->value_or(absl::InternalError("no reply has come"));
+  }
+  absl::Status status() const { return result().status(); }
+
+ private:
+  using State = std::optional<CommitResult>;
+  std::shared_ptr<State> state_ = std::make_shared<State>();
+};
+
+// The outcome of one transaction, at its decision. Unlike a CommitReply, it
+// shows the details of the protocol, such as the id of a commit.
 class Answer {
  public:
-  Coordinator::RunDone Done() const {
-    return [state = state_](absl::StatusOr<Outcome> outcome) {
+  internal::RunDone Done() const {
+    return [state = state_](absl::StatusOr<internal::Outcome> outcome) {
       EXPECT_FALSE(state->has_value()) << "called twice";
       *state = std::move(outcome);
     };
@@ -192,9 +216,16 @@ class Answer {
   TxnId id() const { return status().ok() ? (**state_)->id : TxnId(); }
 
  private:
-  using State = std::optional<absl::StatusOr<Outcome>>;
+  using State = std::optional<absl::StatusOr<internal::Outcome>>;
   std::shared_ptr<State> state_ = std::make_shared<State>();
 };
+
+// Returns options under which each try waits `timeout` for its votes.
+inline CommitOptions WithPrepareTimeout(absl::Duration timeout) {
+  CommitOptions options;
+  options.prepare_timeout = timeout;
+  return options;
+}
 
 struct DriverWorld {
   struct Shard {
@@ -212,7 +243,10 @@ struct DriverWorld {
   }
 
   void OpenBank(CoordinatorOptions options = {}) {
-    auto opened = Coordinator::Open(&executor, &net, &log, "bank", options);
+    untold.clear();
+    options.on_untold = [this](const TxnId& id) { untold.push_back(id); };
+    auto opened =
+        Coordinator::Open(&executor, &net, &log, "bank", std::move(options));
     ASSERT_TRUE(opened.ok()) << opened.status();
     bank = *std::move(opened);
     net.Connect("bank", [this](Envelope e) { bank->Receive(std::move(e)); });
@@ -239,10 +273,28 @@ struct DriverWorld {
     shards[name].log.Crash();
   }
 
-  Answer Begin(std::vector<Branch> branches, RunOptions options = {}) {
+  // These two calls only begin the request. The executor must then run.
+  CommitReply Commit(std::string key, std::vector<Branch> branches,
+                     absl::Duration timeout = absl::Minutes(1),
+                     CommitOptions options = {}) const {
+    CommitReply reply;
+    bank->CommitAsync(std::move(key), std::move(branches), timeout,
+                      reply.Done(), std::move(options));
+    return reply;
+  }
+  CommitReply TryCommit(std::vector<Branch> branches,
+                        CommitOptions options = {}) const {
+    CommitReply reply;
+    bank->TryCommitAsync(std::move(branches), reply.Done(), std::move(options));
+    return reply;
+  }
+
+  Answer Begin(std::vector<Branch> branches,
+               internal::RunOptions options = {}) {
     Answer answer;
     // NOLINTNEXTLINE(clang-analyzer-cplusplus.Move): a failed Open is fatal.
-    bank->RunAsync(std::move(branches), std::move(options), answer.Done());
+    internal::RoleAccess::Try(*bank, std::move(branches), std::move(options),
+                              answer.Done());
     return answer;
   }
   Answer Run(std::vector<Branch> branches) {
@@ -256,6 +308,7 @@ struct DriverWorld {
   TestNet net;
   MemoryLogStore log;
   std::map<std::string, Shard> shards;
+  std::vector<TxnId> untold;  // What the last OpenBank has passed to on_untold.
   std::unique_ptr<Coordinator> bank;
 };
 

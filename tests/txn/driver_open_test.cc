@@ -22,6 +22,7 @@
 #include "trivet/host/transport.h"
 #include "trivet/txn/coordinator.h"
 #include "trivet/txn/participant.h"
+#include "trivet/txn/transaction.h"
 #include "trivet/txn/txn_record.h"
 
 namespace trivet {
@@ -35,8 +36,8 @@ class DriverOpenTest : public ::testing::Test {
  protected:
   absl::Status OpenCoordinator(CoordinatorOptions options = {},
                                std::string name = "bank") {
-    auto opened =
-        Coordinator::Open(&executor_, &net_, &log_, std::move(name), options);
+    auto opened = Coordinator::Open(&executor_, &net_, &log_, std::move(name),
+                                    std::move(options));
     if (opened.ok()) coordinator_ = *std::move(opened);
     executor_.RunUntilIdle();
     return opened.status();
@@ -50,14 +51,17 @@ class DriverOpenTest : public ::testing::Test {
     return opened.status();
   }
 
-  // The name by which the coordinator that is open calls itself.
-  std::string FullName() {
-    Answer answer;
-    coordinator_->RunAsync({{"nobody", ""}}, {absl::Nanoseconds(1)},
-                           answer.Done());
+  // Runs a transaction that times out, and returns its id.
+  TxnId NextId() {
+    const CommitReply reply;
+    coordinator_->TryCommitAsync({{"nobody", ""}}, reply.Done(),
+                                 WithPrepareTimeout(absl::Nanoseconds(1)));
     executor_.AdvanceBy(absl::Seconds(1));
-    return answer.id().coordinator;
+    return TxnIdOf(reply.status()).value_or(TxnId());
   }
+
+  // The name by which the coordinator that is open calls itself.
+  std::string FullName() { return NextId().coordinator; }
 
   ManualExecutor executor_;
   TestNet net_{&executor_};
@@ -156,8 +160,7 @@ TEST_F(DriverOpenTest, AnotherLogGetsAnotherIdentity) {
 TEST_F(DriverOpenTest, AsksNobodyBeforeTheIdentityIsDurable) {
   log_.Hold();
   ASSERT_TRUE(OpenCoordinator().ok());
-  Answer answer;
-  coordinator_->RunAsync({{"a", "debit"}}, answer.Done());
+  coordinator_->TryCommitAsync({{"a", "debit"}}, [](const CommitResult&) {});
   executor_.AdvanceBy(absl::Seconds(1));
   EXPECT_EQ(coordinator_->Counters().messages_sent, 0u);
   log_.Release();
@@ -440,11 +443,7 @@ TEST_F(DriverOpenTest, TheEpochOfALeaseIsClaimedOnceAndNumbersTransactions) {
   CoordinatorOptions options;
   options.epoch = 40;
   ASSERT_TRUE(OpenCoordinator(options).ok());
-  Answer answer;
-  coordinator_->RunAsync({{"nobody", ""}}, {absl::Nanoseconds(1)},
-                         answer.Done());
-  executor_.AdvanceBy(absl::Seconds(1));
-  EXPECT_EQ(answer.id().number.epoch, 40u);
+  EXPECT_EQ(NextId().number.epoch, 40u);
   coordinator_.reset();
   const absl::Status status = OpenCoordinator(options);
   EXPECT_EQ(status.code(), absl::StatusCode::kAborted);

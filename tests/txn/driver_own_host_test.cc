@@ -2,10 +2,7 @@
 //
 // The core's roles on a host's own loop, log and resource.
 
-#include <chrono>
-#include <future>
 #include <memory>
-#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -15,11 +12,12 @@
 #include "absl/time/time.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "tests/support/commit_matchers.h"
 #include "tests/support/invalid_requests.h"
 #include "tests/support/memory_log_store.h"
 #include "tests/support/own_adapters.h"
 #include "tests/txn/driver_fixture.h"
-#include "trivet/host/completion.h"
+#include "tests/txn/keyed_world.h"
 #include "trivet/host/transport.h"
 #include "trivet/txn/coordinator.h"
 #include "trivet/txn/participant.h"
@@ -52,12 +50,11 @@ struct OwnHostTest : ::testing::Test {
                       [this](Envelope e) { east->Receive(std::move(e)); });
     return status;
   }
-  Answer Request(const std::string& key, std::vector<Branch> branches) const {
-    Answer answer;
-    world.bank->RunOnceAsync({std::nullopt, key}, std::move(branches),
-                             absl::Minutes(1), answer.Done());
-    EXPECT_FALSE(answer.has_come());
-    return answer;
+  CommitReply Request(const std::string& key,
+                      std::vector<Branch> branches) const {
+    CommitReply reply = world.Commit(key, std::move(branches));
+    EXPECT_FALSE(reply.has_come());
+    return reply;
   }
 
   DriverWorld world{{"west"}};
@@ -91,26 +88,26 @@ TEST_F(OwnHostTest, RequestsWaitForABusyRowOrKeyWithoutAnAlarm) {
   ASSERT_EQ(OpenEast(), absl::OkStatus());
   world.Begin({{"east", "1"}, {"down", "1"}}, {absl::Seconds(30), "a"});
   world.executor.RunUntilIdle();
-  const Answer same_key = Request("a", {{"east", "1"}});
-  const Answer same_row = Request("b", {{"east", "2"}});
+  const CommitReply same_key = Request("a", {{"east", "1"}});
+  const CommitReply same_row = Request("b", {{"east", "2"}});
   for (const char* key : {"c", "d", "e", "f"}) Request(key, {{"east", "2"}});
   world.executor.AdvanceBy(absl::Seconds(20));
   EXPECT_GT(world.bank->Counters().aborts, 100U);
   EXPECT_EQ(east->Status().obstacle, absl::OkStatus());
   EXPECT_THAT(east->Status().warnings, IsEmpty());
   world.executor.AdvanceBy(absl::Seconds(20));
-  EXPECT_EQ(same_key.decision(), Decision::kCommit);
-  EXPECT_EQ(same_row.decision(), Decision::kCommit);
+  EXPECT_EQ(same_key.status(), absl::OkStatus());
+  EXPECT_EQ(same_row.status(), absl::OkStatus());
 }
 
 TEST_F(OwnHostTest, RQ9_AnInvalidRequestDoesNotWaitForASilentParticipant) {
-  const Answer valid = Request("a", {{"east", "1"}, {"west", "1"}});
+  const auto north = std::make_unique<KeyedShard>(&world, "north");
+  const CommitReply valid = Request("a", {{"east", "1"}, {"north", "1"}});
   world.executor.AdvanceBy(absl::Seconds(8));
   for (const InvalidRequest& request :
-       InvalidRequests("bank", {}, "b", "west", "east")) {
-    const Answer answer;
-    world.bank->RunOnceAsync(request.options, request.branches,
-                             absl::Seconds(30), answer.Done());
+       InvalidRequests("bank", {}, "b", "north", "east")) {
+    const CommitReply answer = world.Commit(request.key, request.branches,
+                                            absl::Seconds(30), request.options);
     world.executor.RunUntilIdle();
     EXPECT_TRUE(request.IsRejectedBy(answer.status()))
         << request.error << ": " << answer.status();
@@ -119,56 +116,32 @@ TEST_F(OwnHostTest, RQ9_AnInvalidRequestDoesNotWaitForASilentParticipant) {
   ASSERT_EQ(OpenEast(), absl::OkStatus());
   world.executor.AdvanceBy(absl::Minutes(1));
   EXPECT_TRUE(valid.status().ok()) << valid.status();
-}
-
-TEST_F(OwnHostTest, TheOrErrorFormsSucceedOnlyAfterACommit) {
-  using Results = absl::StatusOr<std::vector<std::string>>;
-  ASSERT_EQ(OpenEast(), absl::OkStatus());
-  const auto get = [this](std::future<Results> pending) -> Results {
-    world.executor.RunUntilIdle();
-    if (pending.wait_for(std::chrono::seconds(0)) != std::future_status::ready)
-      return absl::UnknownError("no answer");
-    return pending.get();
-  };
-  const auto run = [&](const std::string& key, const std::string& work) {
-    return get(world.bank->RunOrErrorAsync({{"east", work}},
-                                           {std::nullopt, key}, kFuture));
-  };
-  const auto run_once = [&](const std::string& key, const std::string& work) {
-    return get(world.bank->RunOnceOrErrorAsync(
-        {std::nullopt, key}, {{"east", work}}, absl::Minutes(1), kFuture));
-  };
-  EXPECT_THAT(run("a", "paid").value(), ElementsAre("paid"));
-  EXPECT_THAT(run_once("a", "again").value(), ElementsAre("paid"));
-  EXPECT_TRUE(absl::IsFailedPrecondition(run("b", "no funds").status()));
-  EXPECT_TRUE(absl::IsFailedPrecondition(run_once("b", "no funds").status()));
-  world.bank->Drain([] {});
-  EXPECT_TRUE(absl::IsUnavailable(run("c", "paid").status()));
+  EXPECT_EQ(north->data.committed.size(), 1U);
 }
 
 TEST_F(OwnHostTest, AStopIsNoRefusal) {
   ASSERT_EQ(OpenEast(), absl::OkStatus());
-  const Answer refused = Request("a", {{"east", "no funds"}});
+  const CommitReply refused = Request("a", {{"east", "no funds"}});
   world.executor.RunUntilIdle();
-  EXPECT_EQ(refused.reason(), "no funds");
+  EXPECT_THAT(refused.status(), IsRefusal("no funds"));
   world.log.FailNextAppend(absl::FailedPreconditionError("bad disk"),
                            MemoryLogStore::Written::kYes);
   for (const char* const key : {"b", "c"}) {
-    const Answer stopped = Request(key, {{"east", "1"}});
+    const CommitReply stopped = Request(key, {{"east", "1"}});
     world.executor.RunUntilIdle();
-    EXPECT_THAT(stopped.reason(),
+    EXPECT_THAT(stopped.status().ToString(),
                 AllOf(HasSubstr("UNAVAILABLE"), HasSubstr("bad disk")));
   }
 }
 
 TEST_F(OwnHostTest, ADrainOrTheDestructorEndsARequest) {
-  const Answer drained = Request("a", {{"down", "1"}});
+  const CommitReply drained = Request("a", {{"down", "1"}});
   world.bank->Drain([] {});
   world.executor.AdvanceBy(absl::Seconds(6));
   EXPECT_TRUE(absl::IsCancelled(drained.status()));
   world.CrashBank();
   world.OpenBank();
-  const Answer destroyed = Request("a", {{"down", "1"}});
+  const CommitReply destroyed = Request("a", {{"down", "1"}});
   world.CrashBank();
   EXPECT_TRUE(absl::IsCancelled(destroyed.status()));
 }

@@ -13,6 +13,8 @@
 #include "absl/time/time.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "src/txn/log_lag.h"
+#include "src/txn/status/role_problems.h"
 #include "tests/txn/driver_fixture.h"
 #include "trivet/host/transport.h"
 #include "trivet/txn/coordinator.h"
@@ -71,8 +73,7 @@ TEST_F(DriverInDoubtTest, ACoordinatorThatNeverDecidedAborts) {
   world_.executor.AdvanceBy(absl::Minutes(2));
   EXPECT_THAT(resource("a").aborted, ElementsAre(id_));
   EXPECT_THAT(resource("b").aborted, ElementsAre(id_));
-  EXPECT_EQ(world_.bank->OutcomeOf(id_).status().code(),
-            absl::StatusCode::kNotFound);
+  EXPECT_THAT(world_.untold, IsEmpty());
 }
 
 TEST_F(DriverInDoubtTest, ACoordinatorThatDecidedDeliversAfterItsCrash) {
@@ -85,17 +86,30 @@ TEST_F(DriverInDoubtTest, ACoordinatorThatDecidedDeliversAfterItsCrash) {
   EXPECT_THAT(resource("a").committed, ElementsAre(id_));
   EXPECT_THAT(resource("b").committed, ElementsAre(id_));
   // Its caller heard the outcome or kCancelled from the one before; this one
-  // cannot know, and keeps it until told to forget.
-  EXPECT_THAT(world_.bank->Untold(), ElementsAre(id_));
-  const auto outcome = world_.bank->OutcomeOf(id_);
-  ASSERT_TRUE(outcome.ok());
-  EXPECT_EQ(*outcome, Decision::kCommit);
-  world_.bank->Forget(id_);
-  world_.executor.RunUntilIdle();
-  EXPECT_THAT(world_.bank->Untold(), IsEmpty());
+  // cannot know, so it passes the id to on_untold, and then forgets it.
+  EXPECT_THAT(world_.untold, ElementsAre(id_));
   world_.OpenBank();
-  EXPECT_EQ(world_.bank->OutcomeOf(id_).status().code(),
-            absl::StatusCode::kNotFound);
+  EXPECT_THAT(world_.untold, IsEmpty());
+}
+
+TEST(DriverUntoldTest, TheLogDoesNotGrowWithoutOnUntold) {
+  const internal::ShortLogLag short_lag({/*min=*/8, /*min_riding=*/8});
+  DriverWorld world({"a"});
+  DriverWorld::Shard& shard = world.shards["a"];
+  for (size_t round = 1; round <= 100; ++round) {
+    shard.resource.apply_status = absl::UnavailableError("not yet");
+    ASSERT_EQ(world.Run({{"a", "w"}}).decision(), Decision::kCommit);
+    world.bank.reset();
+    shard.resource.apply_status = absl::OkStatus();
+    world.bank =
+        Coordinator::Open(&world.executor, &world.net, &world.log, "bank", {})
+            .value();
+    world.executor.AdvanceBy(absl::Seconds(30));
+    ASSERT_THAT(shard.resource.committed, SizeIs(round));
+  }
+  EXPECT_LT(world.log.Records().size(), 20U);
+  world.OpenBank();
+  EXPECT_THAT(world.untold, IsEmpty());
 }
 
 TEST_F(DriverInDoubtTest, AParticipantRemembersItsVoteOverACrash) {
@@ -321,7 +335,8 @@ TEST_F(DriverFailOverTest, ASuccessorEndsTheDoubtAndTheLogStopsTheDeposed) {
   EXPECT_TRUE(successor_->Health().ok());
 
   Answer next;
-  successor_->RunAsync({{"a", "1"}, {"b", "2"}}, next.Done());
+  internal::RoleAccess::Try(*successor_, {{"a", "1"}, {"b", "2"}}, {},
+                            next.Done());
   world_.executor.RunUntilIdle();
   EXPECT_EQ(next.decision(), Decision::kCommit);
   EXPECT_EQ(next.id().number.epoch, 7u);

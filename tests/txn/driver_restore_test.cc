@@ -72,7 +72,7 @@ TEST(RestoredLogTest, ADeposedCoordinatorDoesNotMarkTheLog) {
   world.OpenBank();
   ASSERT_EQ(world.Run({{"a", "w"}}).decision(), Decision::kCommit);
   world.net.Connect("bank", [&](Envelope e) { old->Receive(std::move(e)); });
-  old->RunAsync({{"a", "w"}}, [](const auto&) {});
+  old->TryCommitAsync({{"a", "w"}}, [](const CommitResult&) {});
   world.executor.RunUntilIdle();
   EXPECT_TRUE(absl::IsAborted(old->Health())) << old->Health();
   EXPECT_EQ(OpenOn(&world, &world.log).status(), absl::OkStatus());

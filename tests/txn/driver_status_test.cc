@@ -3,9 +3,9 @@
 // What a role reports about unfinished work, and how a participant drains.
 
 #include <cstdint>
+#include <memory>
 #include <string>
 #include <utility>
-#include <vector>
 
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
@@ -18,10 +18,10 @@
 #include "tests/support/fork.h"
 #include "tests/support/memory_log_store.h"
 #include "tests/txn/driver_fixture.h"
+#include "tests/txn/keyed_world.h"
 #include "trivet/host/log_store.h"
 #include "trivet/host/transport.h"
 #include "trivet/txn/participant.h"
-#include "trivet/txn/resource.h"
 #include "trivet/txn/role_status.h"
 #include "trivet/txn/transaction.h"
 #include "trivet/txn/txn_counters.h"
@@ -317,23 +317,11 @@ TEST(PrepareFrameTest, NeverExceedsTheSizeThatRoutesAreCheckedWith) {
 }
 
 TEST(SharedSyncTest, OnlyResolvedWaitsForTheNextSync) {
-  struct Log : MemoryLogStore {
-    void AppendWithNextSync(Epoch epoch, std::vector<std::string> records,
-                            AppendDone done) override {
-      ++patient;
-      LogStore::AppendWithNextSync(epoch, std::move(records), std::move(done));
-    }
-    int patient = 0;
-  } log;
   DriverWorld world({});
-  TestResource resource;
-  const auto east = Participant::Open(&world.executor, &world.net, &log,
-                                      &resource, "east", {})
-                        .value();
-  world.net.Connect("east", [&](Envelope e) { east->Receive(std::move(e)); });
+  const auto east = std::make_unique<KeyedShard>(&world, "east");
   EXPECT_EQ(world.Run({{"east", "w"}}).decision(), Decision::kCommit);
-  EXPECT_EQ(log.forced_appends(), 2U);
-  EXPECT_EQ(log.patient, 1);
+  EXPECT_EQ(east->log.forced_appends(), 2U);
+  EXPECT_EQ(east->log.patient_appends, 1);
 }
 
 TEST(RequestKeyTest, NeedsAResourceThatImplementsItAndHasALimit) {
@@ -343,7 +331,9 @@ TEST(RequestKeyTest, NeedsAResourceThatImplementsItAndHasALimit) {
   const Answer too_long =
       world.Begin({{"east", "w"}}, {{}, std::string(257, 'k')});
   world.executor.RunUntilIdle();
-  EXPECT_EQ(keyed.reason(), Resource::kNoPrepareOnce);
+  EXPECT_EQ(
+      keyed.reason(),
+      "the resource does not implement PrepareOnce, which a request key needs");
   EXPECT_TRUE(world.shards["east"].resource.committed.empty());
   EXPECT_EQ(too_long.reason(),
             "INVALID_ARGUMENT: key has 257 bytes; it must have 0 to 256");

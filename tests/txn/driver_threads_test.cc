@@ -24,6 +24,8 @@
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "src/internal/mutex.h"
+#include "src/txn/outcome.h"
+#include "src/txn/status/role_problems.h"
 #include "tests/support/memory_log_store.h"
 #include "tests/support/real_time.h"
 #include "trivet/adapters/file/file_log_store.h"
@@ -247,9 +249,9 @@ TEST_F(DriverThreadsTest, ManyClientsBlockAndMoneyIsConserved) {
   for (int client = 0; client < kClients; ++client) {
     clients.emplace_back([&, client] {
       for (int i = 0; i < kTransfers; ++i) {
-        const auto outcome = bank_->Run(Transfer(client * kTransfers + i));
-        ASSERT_TRUE(outcome.ok()) << outcome.status();
-        if (outcome->decision == Decision::kCommit) ++commits;
+        ASSERT_EQ(bank_->TryCommit(Transfer(client * kTransfers + i)).status(),
+                  absl::OkStatus());
+        ++commits;
       }
     });
   }
@@ -257,20 +259,22 @@ TEST_F(DriverThreadsTest, ManyClientsBlockAndMoneyIsConserved) {
   EXPECT_EQ(commits, kClients * kTransfers);
   Drain();
   ExpectAllOrNothing();
-  EXPECT_THAT(bank_->Untold(), IsEmpty());
 }
 
 TEST_F(DriverThreadsTest, ManyInFlightShareForcesAndEnvelopes) {
   constexpr int kTransfers = 3000;
   SharedState state;
   int commits = 0;
+  CommitOptions patient;
+  patient.prepare_timeout = absl::Minutes(1);
   for (int i = 0; i < kTransfers; ++i) {
-    bank_->RunAsync(Transfer(i), {absl::Minutes(1)},
-                    [&](absl::StatusOr<Outcome> outcome) {
-                      ASSERT_TRUE(outcome.ok()) << outcome.status();
-                      EXPECT_EQ(outcome->decision, Decision::kCommit);
-                      state.Update([&] { ++commits; });
-                    });
+    bank_->TryCommitAsync(
+        Transfer(i),
+        [&](const CommitResult& result) {
+          EXPECT_EQ(result.status(), absl::OkStatus());
+          state.Update([&] { ++commits; });
+        },
+        patient);
   }
   ASSERT_TRUE(state.WaitFor([&] { return commits == kTransfers; }));
   Drain();
@@ -286,13 +290,22 @@ TEST_F(DriverThreadsTest, ManyInFlightShareForcesAndEnvelopes) {
 // Answers are counted, and each must come once.
 struct Answers {
   SharedState state;
+  int begun = 0;
   int came = 0;
   std::set<TxnId> committed;
   std::set<TxnId> aborted;
 
-  Coordinator::RunDone Done() {
+  // Every second transaction waits for its acks.
+  void Begin(Coordinator& bank, std::vector<Branch> branches) {
+    internal::RunOptions options;
+    options.prepare_timeout = absl::Minutes(1);
+    options.await_apply = ++begun % 2 == 0;
+    internal::RoleAccess::Try(bank, std::move(branches), options, Done());
+  }
+
+  internal::RunDone Done() {
     return [this, once = std::make_shared<std::atomic<int>>(0)](
-               absl::StatusOr<Outcome> outcome) {
+               absl::StatusOr<internal::Outcome> outcome) {
       EXPECT_EQ(once->fetch_add(1), 0);
       EXPECT_TRUE(outcome.ok() || absl::IsCancelled(outcome.status()))
           << outcome.status();
@@ -312,7 +325,7 @@ TEST_F(DriverThreadsTest, ACoordinatorDestroyedAtAnyMomentIsResumed) {
   Answers answers;
   for (int round = 0; round < kRounds; ++round) {
     for (int i = 0; i < kTransfers; ++i) {
-      bank_->RunAsync(Transfer(i), {absl::Minutes(1)}, answers.Done());
+      answers.Begin(*bank_, Transfer(i));
     }
     const int so_far = round * kTransfers;
     ASSERT_TRUE(answers.state.WaitFor(
@@ -340,7 +353,7 @@ TEST_F(DriverThreadsTest, AParticipantDestroyedAtAnyMomentIsResumed) {
   Answers answers;
   for (int round = 0; round < kRounds; ++round) {
     for (int i = 0; i < kTransfers; ++i) {
-      bank_->RunAsync(Transfer(i), {absl::Minutes(1)}, answers.Done());
+      answers.Begin(*bank_, Transfer(i));
     }
     const int so_far = round * kTransfers;
     ASSERT_TRUE(answers.state.WaitFor(

@@ -219,7 +219,10 @@ std::unique_ptr<FileLogStore> OpenLog(const std::string& path) {
 // A whole host: a coordinator and two participants on file logs.
 class Host {
  public:
-  explicit Host(const std::string& directory)
+  // `tell` gets the work of each commit that the earlier host may not have
+  // reported.
+  explicit Host(const std::string& directory,
+                const std::function<void(const std::string&)>& tell = nullptr)
       : bank_log_(OpenLog(directory + "/bank")),
         a_log_(OpenLog(directory + "/a")),
         b_log_(OpenLog(directory + "/b")),
@@ -229,6 +232,9 @@ class Host {
     options.resend_min = absl::Milliseconds(2);
     options.max_work_bytes = 64;
     options.max_branches = 4;
+    if (tell != nullptr) {
+      options.on_untold = [this, tell](const TxnId& id) { tell(a.WorkOf(id)); };
+    }
     bank = *Coordinator::Open(executor_.get(), &net_, bank_log_.get(), "bank",
                               options);
     net_.Register("bank", [this](Envelope e) { bank->Receive(std::move(e)); });
@@ -242,8 +248,11 @@ class Host {
   // Nullopt: nobody knows.
   std::optional<Decision> Run(const std::string& of_a,
                               const std::string& of_b) {
-    const auto outcome = bank->Run({{"a", of_a}, {"b", of_b}});
-    return outcome.ok() ? outcome->decision : std::nullopt;
+    const absl::Status status =
+        bank->TryCommit({{"a", of_a}, {"b", of_b}}).status();
+    if (status.ok()) return Decision::kCommit;
+    if (absl::IsAborted(status)) return Decision::kAbort;
+    return std::nullopt;
   }
 
   // Returns when nothing is under way any more.
@@ -258,7 +267,10 @@ class Host {
   void CommitByHand(const std::string& work) {
     Event voted;
     net_.Register("bank", [&](const Envelope&) { voted.Notify(); });
-    bank->RunAsync({{"a", work}}, {absl::Hours(1)}, [](const auto&) {});
+    CommitOptions patient;
+    patient.prepare_timeout = absl::Hours(1);
+    bank->TryCommitAsync(
+        {{"a", work}}, [](const CommitResult&) {}, patient);
     voted.Wait();
     net_.Unregister("bank");
     const TxnId id = a_role->InDoubt().at(0).id;
@@ -304,8 +316,8 @@ constexpr int kLived = 42;        // It came to its end; was there enough?
   } catch (const std::bad_alloc&) {
     _exit(kOutOfMemory);
   }
-  // If an exception leaves a destructor after a clean-up, g++ terminates without
-  // making it the current one.
+  // If an exception leaves a destructor after a clean-up, g++ terminates
+  // without making it the current one.
   if (std::uncaught_exceptions() > 0 && allocations_left <= 0)
     _exit(kOutOfMemory);
   std::abort();
@@ -385,11 +397,7 @@ void RunTransactions(const std::string& directory) {
   const size_t life = Lines::Of(directory + "/told").size();
   Lines told(directory + "/told");
   told.Add("life");
-  Host host(directory);
-  for (const TxnId& id : host.bank->Untold()) {
-    told.Add(host.a.WorkOf(id));
-    host.bank->Forget(id);
-  }
+  Host host(directory, [&told](const std::string& work) { told.Add(work); });
   for (const std::string what : {"one", "two", "no", "three"}) {
     const std::string work = what + std::to_string(life);
     const auto decision = host.Run(work, what == "no" ? what : work);
@@ -397,7 +405,6 @@ void RunTransactions(const std::string& directory) {
     told.Add((*decision == Decision::kCommit ? "" : "abort ") + work);
   }
   host.Drain();
-  if (!host.bank->Untold().empty()) std::abort();
 }
 
 void ExpectNothingHalfDone(const std::string& directory) {

@@ -15,6 +15,7 @@
 #include "absl/time/time.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "src/txn/audit/markers.h"
 #include "tests/support/fenced_resource.h"
 #include "tests/support/memory_log_store.h"
 #include "tests/txn/driver_fixture.h"
@@ -45,19 +46,16 @@ struct OwnResource : FencedResource {
   }
   absl::StatusOr<Identity> Identify(const std::string& /*name*/) override {
     if (kind != Kind::kIdentified) return absl::UnimplementedError("no id");
-    return Identity{id, epoch};
-  }
-  absl::Status FenceWithMarkers(
-      const std::string& name, Epoch at,
-      const std::vector<TxnId>& /*waivers*/) override {
-    return markers.ok() ? Fence(name, at) : markers;
+    Identity identity = {id, epoch};
+    if (hides_markers) internal::ResourceAccess::AnnounceMarkers(&identity);
+    return identity;
   }
 
   const Kind kind;
   TestResource data;
   std::string id = "ours";
   Epoch epoch = 0;
-  absl::Status markers = absl::UnimplementedError("no markers");
+  bool hides_markers = false;
 };
 
 struct RepairTest : ::testing::Test {
@@ -261,26 +259,13 @@ TEST_F(RepairTest, AcceptsTheOutdatedLogOfACoordinatorAlone) {
   Bank();
 }
 
-TEST_F(RepairTest, AHostAcceptsTheFindingsOfItsOwnMarkers) {
-  resource.markers = absl::DataLossError("3 commits are gone");
-  StoppedRole role = East();
-  EXPECT_THAT(InspectRoles({role}).value().losses,
-              ElementsAre(HasSubstr("3 commits")));
-  EXPECT_THAT(AcceptLoss({role}).status().ToString(),
-              HasSubstr("review_findings"));
-  role.review_findings = [&](bool accept) {
-    std::string finding(resource.markers.message());
-    if (accept) resource.markers = absl::OkStatus();
-    return finding;
-  };
-  EXPECT_THAT(AcceptLoss({role}).value().losses,
-              ElementsAre(HasSubstr("3 commits")));
-  EXPECT_THAT(InspectRoles({role}).value(),
+TEST_F(RepairTest, SaysThatItCannotReadMarkersThatAWrapperHides) {
+  EXPECT_THAT(InspectRoles({East()}).value(),
               FieldsAre(IsEmpty(), IsEmpty(), IsEmpty()));
-  EXPECT_THAT(InspectRoles({East()}).value().unread,
-              ElementsAre(HasSubstr("OpenForRepair")));
-  EXPECT_THAT(RestoreCommit(role, {"bank#1", {1, 1}}, "").ToString(),
-              HasSubstr("it has markers"));
+  resource.hides_markers = true;
+  EXPECT_THAT(
+      InspectRoles({East()}).value().unread,
+      ElementsAre(HasSubstr("derive its wrapper from ResourceWrapper")));
   EXPECT_EQ(Start(), absl::OkStatus());
 }
 

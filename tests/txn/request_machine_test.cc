@@ -14,6 +14,7 @@
 #include "absl/time/time.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "src/txn/outcome.h"
 #include "trivet/host/monotonic_time.h"
 #include "trivet/txn/transaction.h"
 
@@ -22,6 +23,7 @@ namespace request_machine_test {
 namespace {
 
 using ::testing::HasSubstr;
+using ::trivet::internal::Outcome;
 
 using Machine = internal::RequestMachine;
 

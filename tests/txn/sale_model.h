@@ -14,6 +14,7 @@
 #include <utility>
 
 #include "absl/time/time.h"
+#include "src/txn/outcome.h"
 #include "src/txn/requests/request_machine.h"
 #include "trivet/host/monotonic_time.h"
 #include "trivet/txn/transaction.h"
@@ -88,7 +89,7 @@ class Sale {
     const bool is_buyer = baskets_.count(attempt.call) == 0;
     if (is_buyer) ++buyers_.tries;
     const MonotonicTime turn = std::max(now_, row_free_at_);
-    Outcome outcome = {{}, Decision::kAbort, "a row is locked"};
+    internal::Outcome outcome = {{}, Decision::kAbort, "a row is locked"};
     MonotonicTime end = now_ + std::min(attempt.timeout, options_.lock_timeout);
     if (is_buyer && turn < end &&
         turn + options_.hold <= now_ + attempt.timeout) {

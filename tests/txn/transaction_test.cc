@@ -5,6 +5,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <string>
 #include <unordered_set>
 #include <utility>
@@ -15,6 +16,7 @@
 #include "absl/time/time.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "src/txn/outcome.h"
 #include "trivet/txn/coordinator_machine.h"
 #include "trivet/txn/participant_machine.h"
 #include "trivet/txn/txn_effects.h"
@@ -166,21 +168,45 @@ TEST(OptionsTest, EveryFieldOfAParticipantIsChecked) {
 }
 
 TEST(OutcomeTest, IsOkOnlyForACommit) {
-  Outcome outcome = {{"bank#1", {2, 3}}, Decision::kCommit, "west is late"};
+  internal::Outcome outcome = {
+      {"bank#1", {2, 3}}, Decision::kCommit, "west is late"};
+  const auto text = [&outcome] {
+    return outcome.ToStatus().ToString(
+        absl::StatusToStringMode::kWithNoExtraData);
+  };
   EXPECT_EQ(outcome.ToStatus(), absl::OkStatus());
   outcome.decision = std::nullopt;
-  EXPECT_EQ(outcome.ToStatus(),
-            absl::UnknownError(
-                "transaction bank#1/2.3 may have committed: west is late"));
+  EXPECT_EQ(text(),
+            "UNKNOWN: transaction bank#1/2.3 may have committed: west is late");
   outcome.decision = Decision::kAbort;
-  EXPECT_EQ(
-      outcome.ToStatus(),
-      absl::AbortedError("rolled back, and may be run again: west is late"));
+  EXPECT_EQ(text(), "ABORTED: rolled back, and may be run again: west is late");
   outcome.is_refusal = true;
   outcome.no_voter = "east";
   outcome.reason = "no funds";
-  EXPECT_EQ(outcome.ToStatus(), absl::FailedPreconditionError(
-                                    "refused: participant \"east\": no funds"));
+  EXPECT_EQ(text(),
+            "FAILED_PRECONDITION: refused: participant \"east\": no funds");
+}
+
+TEST(OutcomeTest, RefusalOfKeepsAnyCodeAndMessage) {
+  internal::Outcome outcome = {{"bank#1", {2, 3}}, Decision::kAbort, ""};
+  outcome.is_refusal = true;
+  outcome.refusal_code = absl::StatusCode::kOutOfRange;
+  for (const std::string& message :
+       {std::string(), std::string(" 7 seats "), std::string("\0\xff", 2)}) {
+    outcome.reason = message;
+    EXPECT_EQ(RefusalOf(outcome.ToStatus()), absl::OutOfRangeError(message));
+  }
+  outcome.refusal_code = absl::StatusCode::kOk;
+  EXPECT_EQ(RefusalOf(outcome.ToStatus()).code(),
+            absl::StatusCode::kFailedPrecondition);
+}
+
+TEST(OutcomeTest, AnyOtherStatusIsNoRefusalAndHasNoId) {
+  for (const absl::Status& status :
+       {absl::OkStatus(), absl::FailedPreconditionError("refused: no funds")}) {
+    EXPECT_EQ(RefusalOf(status), absl::OkStatus());
+    EXPECT_EQ(TxnIdOf(status), std::nullopt);
+  }
 }
 
 }  // namespace

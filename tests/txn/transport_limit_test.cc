@@ -15,9 +15,11 @@
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "src/txn/mailer.h"
+#include "src/txn/outcome.h"
 #include "src/txn/peer_table.h"
 #include "src/txn/route_limits.h"
 #include "src/txn/shared_peers.h"
+#include "tests/support/commit_matchers.h"
 #include "tests/support/memory_log_store.h"
 #include "tests/support/recorded_log.h"
 #include "tests/txn/driver_fixture.h"
@@ -26,6 +28,7 @@
 #include "trivet/txn/audit.h"
 #include "trivet/txn/coordinator_machine.h"
 #include "trivet/txn/participant.h"
+#include "trivet/txn/resource.h"
 #include "trivet/txn/transaction.h"
 #include "trivet/txn/txn_message.h"
 
@@ -48,9 +51,9 @@ struct VotingResource : TestResource {
     if (next.kind == Vote::kYes) prepared[id] = work;
     std::move(done)(next);
   }
-  void PrepareOnce(const TxnId& id, std::string /*key*/, std::string work,
+  void PrepareOnce(const TxnId& id, KeyedWork request,
                    absl::AnyInvocable<void(Vote) &&> done) override {
-    Prepare(id, std::move(work), std::move(done));
+    Prepare(id, std::move(request.work), std::move(done));
   }
 
   Vote next = Vote::kYes;
@@ -78,15 +81,6 @@ struct TransportLimitTest : ::testing::Test {
     world.net.Connect("a",
                       [this](Envelope e) { shard->Receive(std::move(e)); });
     world.executor.RunUntilIdle();
-  }
-
-  Answer RunOnce(const std::string& key, const std::string& work) {
-    const Answer answer;
-    RunOptions options;
-    options.key = key;
-    world.bank->RunOnceAsync(options, {{"a", work}}, absl::Minutes(1),
-                             answer.Done());
-    return answer;
   }
 
   // No virtual time passes, so a message that is lost is not sent again.
@@ -132,21 +126,23 @@ TEST_F(TransportLimitTest, ALowerLimitIsKeptAfterASecond) {
 
 TEST_F(TransportLimitTest, WorkThatIsTooLargeFailsAtOnceWithItsSize) {
   const std::string work(2000, 'w');
-  const Answer once = RunOnce("key", work);
-  const Answer plain = world.Run({{"a", work}});
+  const CommitReply once = world.Commit("key", {{"a", work}});
+  const CommitReply plain = world.TryCommit({{"a", work}});
+  world.executor.RunUntilIdle();
   EXPECT_TRUE(absl::IsInvalidArgument(once.status())) << once.status();
   EXPECT_TRUE(absl::IsResourceExhausted(plain.status())) << plain.status();
-  for (const Answer& answer : {once, plain})
-    EXPECT_THAT(answer.reason(), ContainsRegex("2... bytes.*no datagram"));
+  for (const CommitReply& reply : {once, plain})
+    EXPECT_THAT(reply.status().ToString(),
+                ContainsRegex("2... bytes.*no datagram"));
 }
 
 TEST_F(TransportLimitTest, AResultThatIsTooLargeFailsBeforeAYesIsLogged) {
   data.next.result = std::string(2000, 'r');
   const uint64_t forced = shard->Counters().records_forced;
-  const Answer answer = RunOnce("key", "work");
+  const CommitReply reply = world.Commit("key", {{"a", "work"}});
   world.executor.RunUntilIdle();
-  EXPECT_EQ(answer.decision(), Decision::kAbort);
-  EXPECT_THAT(answer.reason(),
+  EXPECT_EQ(reply.status().code(), absl::StatusCode::kInvalidArgument);
+  EXPECT_THAT(reply.status().ToString(),
               ContainsRegex("result has 2000 bytes.*no datagram"));
   EXPECT_THAT(data.aborted, SizeIs(1));
   EXPECT_THAT(data.prepared, IsEmpty());
@@ -174,22 +170,21 @@ TEST_F(TransportLimitTest, AReadOnlyResultThatIsTooLargeAbortsAtOnce) {
 }
 
 TEST_F(TransportLimitTest, ALongRefusalIsShortenedAndStaysARefusal) {
-  data.next = Vote(Vote::kNo, "no funds" + std::string(9000, '!'));
-  data.next.is_refusal = true;
-  const Answer answer = RunOnce("key", "work");
+  data.next = Vote::StoredRefusal("no funds" + std::string(9000, '!'));
+  const CommitReply reply = world.Commit("key", {{"a", "work"}});
   world.executor.RunUntilIdle();
-  EXPECT_EQ(answer.decision(), Decision::kAbort);
-  EXPECT_THAT(answer.reason(), ContainsRegex("^no funds!.*cut from 9008 to"));
+  EXPECT_THAT(reply.status(),
+              IsRefusal(ContainsRegex("^no funds!.*cut from 9008 to")));
   EXPECT_EQ(too_large, 0);
 }
 
 TEST_F(TransportLimitTest, ARequestWaitsUntilItsListOfCommitsFits) {
   data.apply_status = absl::UnavailableError("not yet");
   ASSERT_EQ(CommitsOfABurst(800), 800U);
-  RunOptions options;
+  internal::RunOptions options;
   options.key = "single";
   const Answer single = world.Begin({{"a", "work"}}, options);
-  const Answer repeated = RunOnce("repeated", "work");
+  const CommitReply repeated = world.Commit("repeated", {{"a", "work"}});
   world.executor.RunUntilIdle();
   EXPECT_THAT(single.reason(),
               ContainsRegex("800 unacknowledged commits.* 2... bytes"));
@@ -197,7 +192,7 @@ TEST_F(TransportLimitTest, ARequestWaitsUntilItsListOfCommitsFits) {
 
   data.apply_status = absl::OkStatus();
   world.executor.AdvanceBy(absl::Seconds(10));
-  EXPECT_EQ(repeated.decision(), Decision::kCommit) << repeated.reason();
+  EXPECT_EQ(repeated.status(), absl::OkStatus());
   EXPECT_EQ(too_large, 0);
 }
 
