@@ -23,10 +23,16 @@ namespace embed {
 // failed write for ever, so one rejected key would block all writes.
 inline constexpr size_t kOwnKeySizeMax = 300;
 
-// trivet's longest key consists of the reserved prefix, a letter for the kind
-// of entry, a 4-byte id, an 8-byte time and an idempotency key.
-static_assert(KeyValueStore::kReservedPrefix.size() + 1 + 4 + 8 +
-                  CommitOptions::kKeyBytesMax <=
+// The size of the name under which a refusal is stored; see RequestKeys. The
+// size is a part of the stored format, and no idempotency key is so long.
+inline constexpr size_t kRefusalNameSize = 258;
+static_assert(CommitOptions::kKeyBytesMax + 2 <= kRefusalNameSize);
+
+// trivet's longest key lists a Host's refusal by its age in a Cluster. It
+// consists of the reserved prefix, a letter for the kind of entry, an 8-byte
+// time, an 8-byte token, a 4-byte checksum and the name of the refusal.
+static_assert(KeyValueStore::kReservedPrefix.size() + 1 + 8 + 8 + 4 +
+                  kRefusalNameSize <=
               kOwnKeySizeMax);
 
 // Returns how long a call may keep retrying (E7, and R7 of ReplicatedRows). A

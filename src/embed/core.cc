@@ -63,6 +63,7 @@ absl::StatusOr<std::shared_ptr<Core>> Core::Open(
 
 Core::Core(KeyValueStore* store, const StorageOptions& options)
     : key_retention_(options.key_retention),
+      keeps_refusals_(!options.replay_after_repair),
       journal_(store, options.event_log,
                [this] { return locks_.Advance(Now()); }) {}
 

@@ -52,6 +52,9 @@ class TRIVET_EXPORT Core {
   RowRules* rules() const { return rules_.get(); }
   size_t key_size_max() const { return key_size_max_; }
   absl::Duration key_retention() const { return key_retention_; }
+  // False during the replay after a repair, in which refusals are neither
+  // stored nor found.
+  bool keeps_refusals() const { return keeps_refusals_; }
 
   // Adds the writes of `rows` to `edit`, and returns whether there are any.
   // This call can also change state in memory, so the calling job must not fail
@@ -67,6 +70,7 @@ class TRIVET_EXPORT Core {
   // This member is destroyed last, when the journal can no longer write.
   std::unique_ptr<internal::Reservation> reservation_;
   const absl::Duration key_retention_;
+  const bool keeps_refusals_;
   size_t key_size_max_ = 0;
   std::shared_ptr<RowRules> rules_;
   RowLocks locks_;

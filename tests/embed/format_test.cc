@@ -29,6 +29,7 @@
 #include "trivet/embed/storage.h"
 #include "trivet/host/log_store.h"
 #include "trivet/host/versioned_store.h"
+#include "trivet/txn/transaction.h"
 
 namespace trivet {
 namespace embed {
@@ -98,6 +99,22 @@ TEST_F(EmbedFormatTest, TheGoldenStoreOpensWithAllOfItsData) {
   EXPECT_EQ(absl::ToInt64Hours(job.age), 1);
   storage_->NewRegisters()->Get(internal::CasRegisterKey("x"), pending.Done());
   EXPECT_EQ(pending.Wait().value().version, 12U);
+}
+
+TEST_F(EmbedFormatTest, TheGoldenRefusalsRefuseUntilTheyExpire) {
+  TestStore::Data data = GoldenPairs("entry", "embed_refusal_v1");
+  data.merge(store_.Copy());
+  store_.Restore(data);
+  ASSERT_NO_FATAL_FAILURE(Open());
+  EXPECT_EQ(Prepare(80, "x 1", "old"), "refusal: no funds");
+  EXPECT_TRUE(Finish(*resource_, 70).ok());
+  EXPECT_TRUE(PreparedOf(*resource_).ok());  // This call starts the sweep.
+  const Vote repeat = VoteOf(*resource_, 81, "x 1", "denied");
+  EXPECT_EQ(repeat.cause, Vote::kRepeatedRefusal);
+  EXPECT_EQ(repeat.refusal_code, absl::StatusCode::kOutOfRange);
+  EXPECT_EQ(repeat.reason, "no funds");
+  EXPECT_EQ(Find("denied"), "none");
+  EXPECT_EQ(Prepare(82, "x 1", "old"), "yes: 7");
 }
 
 TEST_F(EmbedFormatTest, ANewerOrDamagedStoreIsRefusedAndUnchanged) {

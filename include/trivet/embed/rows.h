@@ -61,7 +61,8 @@ class TRIVET_EXPORT Rows {
 // transaction commits. An error aborts the transaction. If the error is
 // kUnavailable, kAborted, kDeadlineExceeded, kResourceExhausted or kInternal,
 // trivet retries the caller's request in a new transaction. Any other code, or
-// an exception, refuses the request, which is then not retried.
+// an exception, refuses the request. The refusal is stored with the request's
+// idempotency key, so a repeat of the request is refused too.
 using RowWork = std::function<absl::StatusOr<std::string>(
     Rows& rows, const std::string& work)>;
 

@@ -43,13 +43,13 @@ namespace embed {
 
 class LocalTransactions;
 
-// How long a store keeps idempotency keys, and where it reports its problems.
+// How a store keeps idempotency keys, and where it reports its problems.
 struct StorageOptions {
   // The minimum time for which the store remembers the idempotency key of
-  // a request after its commit. While the key is remembered, repeating the
-  // request has no effect. Only the time for which the store is open counts, so
-  // a wrong system clock cannot make a key expire early. The value must be at
-  // least one second, and may be infinite.
+  // a request after its commit or refusal. While the key is remembered,
+  // repeating the request has no effect. Only the time for which the store is
+  // open counts, so a wrong system clock cannot make a key expire early. The
+  // value must be at least one second, and may be infinite.
   //
   // A request of a Host or Cluster times out after half of this time at the
   // latest, so that its retries cannot outlast its key. Give all nodes the same
@@ -59,6 +59,14 @@ struct StorageOptions {
   // The log to which the store's problems are reported. Not owned. Null means
   // ProcessLog().
   const EventLog* event_log = nullptr;
+
+  // Set this option only to replay lost requests after a repair, on all nodes,
+  // and while your clients are shut out. The store then neither stores nor
+  // finds refusals, so that a request which is refused in the replay can be
+  // retried under its original key. A refusal is therefore NOT final. The node
+  // shows a warning in its log and its status for as long as the option is set.
+  // See src/manual/runbooks/own-server-disk-lost.md.
+  bool replay_after_repair = false;
 };
 
 class TRIVET_EXPORT Storage {

@@ -91,7 +91,7 @@ Keeper::Keeper(const ClusterOptions& options, std::function<void()> on_table)
       work_(options.host.work),
       bytes_max_(options.host.participant.max_work_bytes),
       on_table_(std::move(on_table)),
-      refusals_(options.store_refusals) {}
+      refusals_(/*is_enabled=*/!options.host.storage.replay_after_repair) {}
 
 std::shared_ptr<const TableView> Keeper::view() const {
   const internal::MutexLock lock(&mu_);
@@ -332,12 +332,12 @@ Keeper::Result Keeper::VoteOn(const ForwardedTry& attempt, size_t size,
   return result;
 }
 
-// After the handler has rejected a request, a delayed attempt of that request
-// must not commit. So the attempts that were already forwarded lose their
-// tickets (F2). With `store_refusals`, the rejection is also stored (N11).
-void Keeper::OnRefusal(const std::string& key, const absl::Status& why,
-                       Edit* edit) {
-  tickets_->RevokeFor(key);
+// F2: after a refusal, the attempts that were already forwarded lose their
+// tickets. That stops them even if the refusal is not stored.
+void Keeper::OnRefusal(const std::string& key) { tickets_->RevokeFor(key); }
+
+// N11. A read has no entry, because no attempt of a read can commit anything.
+void Keeper::StoreRefusal(const absl::Status& why, Edit* edit) {
   core_->Commit(refusals_.EntryFor(why), edit);
 }
 

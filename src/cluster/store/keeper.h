@@ -60,8 +60,8 @@ class Keeper final : public RowRules {
   absl::Status CheckUntouched(Edit* edit) override;
   absl::Status OnOpen(Core* core, Edit* edit) override;
   void OnCommit(const TouchedRows& rows, Edit* edit) override;
-  void OnRefusal(const std::string& key, const absl::Status& why,
-                 Edit* edit) override;
+  void OnRefusal(const std::string& key) override;
+  void StoreRefusal(const absl::Status& why, Edit* edit) override;
 
   // The node runs each branch through RunBranch, and each local transaction
   // through RunLocal. REQUIRES: `rows` is a RowSession.

@@ -46,6 +46,10 @@ class FieldWriter {
   void operator()(const T&... fields) {
     (Write(fields), ...);
   }
+  template <typename... T>
+  void Appended(const T&... fields) {
+    (*this)(fields...);
+  }
 
  private:
   void Write(uint64_t number) { writer_.Varint(number); }
@@ -88,6 +92,12 @@ class FieldReader {
   template <typename... T>
   void operator()(T&... fields) {
     (Read(fields), ...);
+  }
+  // Reads the last fields of the outermost struct, which an earlier release did
+  // not write. If they are missing, they keep their defaults.
+  template <typename... T>
+  void Appended(T&... fields) {
+    if (!Finished()) (*this)(fields...);
   }
   bool ok() const { return reader_.ok(); }
   bool Finished() const { return reader_.Finished(); }

@@ -14,6 +14,7 @@
 #include <string>
 #include <string_view>
 
+#include "absl/status/status.h"
 #include "trivet/config.h"
 #include "trivet/embed/key_value_store.h"
 #include "trivet/host/log_store.h"
@@ -189,6 +190,19 @@ struct RequestEntry {
   template <typename Self, typename Visit>
   static void Fields(Self& self, Visit& visit) {
     visit(self.work, self.result);
+  }
+};
+
+// The handler has refused `work` with this code and message. RequestKeys says
+// under which key this entry is stored.
+struct RefusalEntry {
+  std::string work;
+  absl::StatusCode code = absl::StatusCode::kFailedPrecondition;
+  std::string reason;
+
+  template <typename Self, typename Visit>
+  static void Fields(Self& self, Visit& visit) {
+    visit(self.work, self.code, self.reason);
   }
 };
 

@@ -78,6 +78,13 @@ class OneWrite::Request final : public RowRequest {
   // received a rejection, which a late commit would contradict.
   bool IsLate() const { return core_.Now() >= call_.end; }
 
+  // Whether `key` is prepared, has committed, or was refused.
+  bool IsKnown(const std::string& key, NameId resource,
+               RequestKeys& keys) const {
+    return core_.branches().HasKey(resource, key) ||
+           keys.Find(key).has_value() || keys.FindRefusal(key).has_value();
+  }
+
   // Returns nullopt if the attempt must wait for a locked row.
   std::optional<absl::StatusOr<std::string>> Commit(Edit& edit) {
     const NameId resource = edit.IdOf(tries_->node_);
@@ -85,8 +92,7 @@ class OneWrite::Request final : public RowRequest {
     const std::string& key = call_.options.key;
     const std::string& work = call_.branches[0].work;
     const bool keeps_key = core_.rules() == nullptr;
-    if (IsLate() || (keeps_key && (core_.branches().HasKey(resource, key) ||
-                                   keys.Find(key).has_value())))
+    if (IsLate() || (keeps_key && IsKnown(key, resource, keys)))
       return ForTheCoordinator();
     TxnContext context = {call_.id, key, call_.options.trace};
     TakeStamp(&context.trace);

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // RequestKeys: reads and writes the idempotency keys of the requests that have
-// committed in one resource. All access goes through one Edit.
+// committed or were refused in one resource. All access goes through one Edit.
 //
 // Thread safety: only the journal's thread may use it.
 
@@ -13,8 +13,10 @@
 #include <optional>
 #include <string>
 
+#include "src/embed/assumptions.h"
 #include "src/embed/journal/edit.h"
 #include "src/embed/journal/layout.h"
+#include "src/internal/bytes.h"
 #include "trivet/config.h"
 
 namespace trivet {
@@ -30,8 +32,29 @@ class RequestKeys {
   }
 
   void Add(const std::string& key, const RequestEntry& request) {
-    edit_->Write(KeyFor(key), request);
-    edit_->Put(KeyOf(Table::kKeyByAge, resource_, edit_->time()) + key, "");
+    Store(key, request);
+  }
+
+  // A key can have both a commit and a refusal, because the replay after a
+  // repair ignores refusals. The commit then counts, so call Find first.
+  std::optional<RefusalEntry> FindRefusal(const std::string& key) {
+    return edit_->Read<RefusalEntry>(KeyFor(NameOfRefusal(key)));
+  }
+
+  void AddRefusal(const std::string& key, const RefusalEntry& refusal) {
+    Store(NameOfRefusal(key), refusal);
+  }
+
+  // A refusal is stored like a commit, but under a name that is too long to be
+  // an idempotency key: the key, padded with zero bytes, and then the key's
+  // size. So code that knows only commits never takes a refusal for a commit,
+  // but still deletes the refusal when it expires, and copies it to the other
+  // nodes of a Cluster. That includes release 0.13, after a rollback.
+  static std::string NameOfRefusal(const std::string& key) {
+    const std::string size = internal::ToBigEndian(key.size(), 2);
+    std::string padded = key;
+    padded.resize(kRefusalNameSize - size.size(), '\0');
+    return padded + size;
   }
 
   // Deletes up to `limit` idempotency keys that are older than `cutoff`.
@@ -55,6 +78,12 @@ class RequestKeys {
  private:
   std::string KeyFor(const std::string& key) const {
     return KeyOf(Table::kRequestKey, resource_) + key;
+  }
+
+  template <typename Entry>
+  void Store(const std::string& name, const Entry& entry) {
+    edit_->Write(KeyFor(name), entry);
+    edit_->Put(KeyOf(Table::kKeyByAge, resource_, edit_->time()) + name, "");
   }
 
   Edit* const edit_;

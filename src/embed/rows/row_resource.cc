@@ -34,9 +34,11 @@
 #include "src/internal/mutex.h"
 #include "src/internal/quoted.h"
 #include "src/internal/random.h"
+#include "src/internal/status.h"
 #include "src/txn/audit/markers.h"
 #include "src/txn/audit/tally.h"
 #include "src/txn/peer_table.h"
+#include "src/txn/vote_cause.h"
 #include "trivet/embed/rows.h"
 #include "trivet/host/log_store.h"
 #include "trivet/txn/audit.h"
@@ -61,6 +63,10 @@ constexpr absl::Duration kRowWaitMax = absl::Milliseconds(4500);
 // transactions have committed) are deleted in batches of this size, so that
 // other operations on the store can run in between.
 constexpr int kSweepBatch = 256;
+
+constexpr char kReplayWarning[] =
+    "replay_after_repair is set, so a refused request can still commit; keep "
+    "the clients shut out, and restart without that option after the replay";
 
 absl::Status CheckRequestKey(const std::string& key) {
   return internal::CheckSize("the request key", key, 0,
@@ -203,9 +209,11 @@ class RowResource final : public Resource,
   }
 
   std::vector<std::string> SafetyWarnings() const override {
+    std::vector<std::string> warnings;
+    if (!core_->keeps_refusals()) warnings.emplace_back(kReplayWarning);
     const internal::MutexLock lock(&mu_);
-    if (sweep_warning_.empty()) return {};
-    return {sweep_warning_};
+    if (!sweep_warning_.empty()) warnings.push_back(sweep_warning_);
+    return warnings;
   }
 
  private:
@@ -386,13 +394,14 @@ class RowResource final : public Resource,
 // A Preparation runs one call of PrepareOnce.
 class RowResource::Preparation final : public RowRequest {
  public:
-  Preparation(RowResource* resource, TxnContext context, std::string work,
+  Preparation(RowResource* resource, const TxnId& id, KeyedWork request,
               ResourceDone<Vote> done)
       : resource_(*resource),
         core_(*resource->core_),
         epoch_(resource->epoch_),
-        context_(std::move(context)),
-        work_(std::move(work)),
+        stores_refusal_(request.stores_refusal && !request.key.empty()),
+        context_{id, std::move(request.key), TraceOfBranch(id)},
+        work_(std::move(request.work)),
         done_(std::move(done)) {
     owner = static_cast<const CoreUser*>(resource);
     txn = &context_.id;
@@ -425,31 +434,74 @@ class RowResource::Preparation final : public RowRequest {
 
   std::optional<Vote> VoteWithoutWork(Edit& edit, const Term& term) const {
     const TxnId& id = context_.id;
-    absl::Status status = CheckEpoch(edit, term, epoch_);
-    status.Update(CheckRequestKey(context_.key));
-    if (!status.ok()) return internal::VoteNo(status);
+    if (const absl::Status fence = CheckEpoch(edit, term, epoch_); !fence.ok())
+      return internal::VoteRetry(fence);
+    if (const absl::Status size = CheckRequestKey(context_.key); !size.ok())
+      return internal::VoteBecause(Vote::kTooLarge,
+                                   std::string(size.message()));
     if (const BranchEntry* same = core_.branches().Find(term.resource, id))
       return Vote::Yes(same->result);
     if (resource_.HasAborted(id)) return Vote::Conflict(kAbortedMeanwhile);
     if (KeepsKey()) {
-      if (core_.branches().HasKey(term.resource, context_.key))
-        return Vote::KeyInProgress();
-      if (auto first = RequestKeys(&edit, term.resource).Find(context_.key))
-        return internal::VoteRepeated(first->work == work_,
-                                      std::move(first->result));
+      if (std::optional<Vote> repeat = VoteOnKnownKey(edit, term))
+        return repeat;
     }
     if (term.stored.has_markers &&
         internal::MayHaveCommitted(
             id.number, resource_.MarkersIn(edit, term).Of(id.coordinator)))
       return internal::VoteTooLate();
     if (resource_.work_ == nullptr) {
-      return internal::VoteNo(absl::FailedPreconditionError(
-          internal::Quoted(resource_.name_) +
-          " has no RowWork, so it runs no branches"));
+      return VoteOnError(edit, term,
+                         absl::FailedPreconditionError(
+                             internal::Quoted(resource_.name_) +
+                             " has no RowWork, so it runs no branches"));
     }
     if (!context_.key.empty() && !has_waited_ && core_.Now() > deadline)
       return internal::VoteOverloaded(kRowWaitMax);
     return std::nullopt;
+  }
+
+  // Returns nullopt if the idempotency key is new.
+  std::optional<Vote> VoteOnKnownKey(Edit& edit, const Term& term) const {
+    if (core_.branches().HasKey(term.resource, context_.key))
+      return Vote::KeyInProgress();
+    RequestKeys keys(&edit, term.resource);
+    if (auto first = keys.Find(context_.key))
+      return internal::VoteRepeated(first->work == work_,
+                                    std::move(first->result));
+    if (!core_.keeps_refusals()) return std::nullopt;
+    std::optional<RefusalEntry> refusal = keys.FindRefusal(context_.key);
+    if (!refusal.has_value()) return std::nullopt;
+    if (refusal->work != work_) return Vote::OtherWork();
+    return Vote::RepeatedRefusal(std::move(refusal->reason), refusal->code);
+  }
+
+  // Returns the vote on work that has failed with `why`. If the vote is a new
+  // refusal, adds the refusal to `edit` (E9).
+  Vote VoteOnError(Edit& edit, const Term& term,
+                   const absl::Status& why) const {
+    std::string reason(why.message());
+    if (IsPostponed(why)) return Vote::Conflict(std::move(reason));
+    if (!edit.ok() || internal::IsRetriedHandlerError(why))
+      return Vote::Failure(std::move(reason));
+    if (core_.rules() != nullptr) core_.rules()->OnRefusal(context_.key);
+    if (IsOtherWork(why)) return Vote::OtherWork();
+    if (WasRefusedBefore(why))
+      return Vote::RepeatedRefusal(std::move(reason), why.code());
+    if (!stores_refusal_) return Vote::Refusal(std::move(reason), why.code());
+    // The replay after a repair stores nothing, but its caller must still get
+    // the refusal, which the participant passes on only for this vote.
+    if (core_.keeps_refusals()) StoreRefusal(edit, term, why);
+    return Vote::StoredRefusal(std::move(reason), why.code());
+  }
+
+  void StoreRefusal(Edit& edit, const Term& term,
+                    const absl::Status& why) const {
+    if (core_.rules() != nullptr)
+      return core_.rules()->StoreRefusal(why, &edit);
+    RequestKeys(&edit, term.resource)
+        .AddRefusal(context_.key,
+                    {work_, why.code(), std::string(why.message())});
   }
 
   // Returns nullopt if the branch must wait for a row.
@@ -467,17 +519,7 @@ class RowResource::Preparation final : public RowRequest {
           " of one store; merge them");
     }
     session.LogException();
-    if (IsPostponed(result.status())) {
-      return Vote::Conflict(std::string(result.status().message()));
-    }
-    if (!result.ok()) {
-      Vote no = IsOtherWork(result.status())
-                    ? Vote::OtherWork()
-                    : internal::VoteNo(result.status());
-      if (no.is_refusal && edit.ok() && core_.rules() != nullptr)
-        core_.rules()->OnRefusal(context_.key, result.status(), &edit);
-      return no;
-    }
+    if (!result.ok()) return VoteOnError(edit, term, result.status());
     if (rows.empty() && !KeepsKey()) return Vote::ReadOnly(*std::move(result));
     core_.branches().Add(term.resource,
                          {context_.id, KeepsKey() ? context_.key : "",
@@ -512,6 +554,7 @@ class RowResource::Preparation final : public RowRequest {
   const RowResource& resource_;
   Core& core_;
   const Epoch epoch_;
+  const bool stores_refusal_;
   TxnContext context_;
   std::string work_;
   ResourceDone<Vote> done_;
@@ -524,8 +567,7 @@ void RowResource::PrepareOnce(const TxnId& id, KeyedWork keyed,
   if (is_closing_) return std::move(done)(internal::VoteRetry(Closing()));
   core_->journal().Post(
       [this, request = std::make_unique<Preparation>(
-                 this, TxnContext{id, std::move(keyed.key), TraceOfBranch(id)},
-                 std::move(keyed.work), std::move(done))]() mutable {
+                 this, id, std::move(keyed), std::move(done))]() mutable {
         core_->locks().Submit(std::move(request));
       });
 }

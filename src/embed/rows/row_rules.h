@@ -42,11 +42,14 @@ class TRIVET_EXPORT RowRules {
   // discarded.
   virtual void OnCommit(const TouchedRows& /*rows*/, Edit* /*edit*/) {}
 
-  // Runs when the user's handler has rejected a request. `key` is the request's
-  // idempotency key. The participant sends its "no" vote only after the writes
-  // that this hook adds to `edit` are durable.
-  virtual void OnRefusal(const std::string& /*key*/,
-                         const absl::Status& /*why*/, Edit* /*edit*/) {}
+  // Runs when a branch is refused for any reason. `key` is the request's
+  // idempotency key.
+  virtual void OnRefusal(const std::string& /*key*/) {}
+
+  // Stores `why` as the refusal of the branch that has just run. The
+  // participant sends its "no" vote only after the writes that this hook adds
+  // to `edit` are durable.
+  virtual void StoreRefusal(const absl::Status& /*why*/, Edit* /*edit*/) {}
 };
 
 inline constexpr char kPostponedPayload[] = "trivet/postponed";
@@ -73,6 +76,20 @@ inline absl::Status OtherWork() {
 }
 inline bool IsOtherWork(const absl::Status& error) {
   return error.GetPayload(kOtherWorkPayload).has_value();
+}
+
+inline constexpr char kRepeatedRefusalPayload[] = "trivet/repeated_refusal";
+
+// Returns the error for a request whose refusal is already stored. The resource
+// then votes Vote::RepeatedRefusal.
+inline absl::Status RepeatedRefusal(absl::StatusCode code,
+                                    const std::string& reason) {
+  absl::Status error(code, reason);
+  error.SetPayload(kRepeatedRefusalPayload, absl::Cord());
+  return error;
+}
+inline bool WasRefusedBefore(const absl::Status& error) {
+  return error.GetPayload(kRepeatedRefusalPayload).has_value();
 }
 
 }  // namespace embed
