@@ -65,15 +65,6 @@ struct ClusterOptions {
   // Placement::kEven. If several nodes already have rows, the default is
   // HashRingOptions() instead, and those rows must be placed by that ring.
   std::optional<HashRingOptions> ring;
-
-  // If true, a refusal by your handler is stored, and so is final: for
-  // key_retention, each call with the same key and parts is refused again. If
-  // the request has several groups, a repeat may get another group's reason.
-  // Set it if your clients use a new key to try again after a refusal. It costs
-  // a sync for each refusal, and a read for each group of each request.
-  //
-  // A refusal is final only if all nodes have this option.
-  bool store_refusals = false;
 };
 
 // The state of a Cluster, as one node knows it.
@@ -160,13 +151,16 @@ class TRIVET_EXPORT Cluster {
   // group in common both take effect. So derive a new group's name from the
   // key, and not from a random number or a clock.
   //
+  // A refusal is stored, and moves with its group. If the request has several
+  // groups, a repeat may get the refusal of another group.
+  //
   // `done` gets OK only if the request has committed. CommitResult lists the
   // errors and what to do after each. `options` is as for Host::CommitAsync.
   // These errors have further causes here:
   //   kFailedPrecondition  Your handler has used a row of another group, or its
   //                        results are too large.
   //   kAlreadyExists       An earlier request with this key has committed with
-  //                        too large results, or on a Host.
+  //                        too large results, or has run on a Host.
   //   kInvalidArgument     `key`, `parts` or a group is empty, or the request
   //                        is too large.
   //   kCancelled           This node is being destroyed.
@@ -177,7 +171,8 @@ class TRIVET_EXPORT Cluster {
                    CommitOptions options = {});
 
   // Like CommitAsync, for work that only reads. It stores nothing, and sees
-  // every commit that has been reported. Work that writes is refused.
+  // every commit that has been reported. Work that writes is refused. A refusal
+  // gives kFailedPrecondition and has a RefusalOf, but is not stored.
   void ReadAsync(Part part, absl::Duration timeout, Done<Result> done);
 
   // Advanced: Host::TransactAsync for the rows of one group, on its owner. The

@@ -120,7 +120,7 @@ absl::StatusOr<ByGroup> RunParts(RowSession& session, const TableView& view,
     absl::StatusOr<ByGroup> first =
         FindReceipts(session, view, self, order.work);
     if (!first.ok() || !first->empty()) return first;
-    absl::Status refused = refusals->Find(session, view, order.work);
+    absl::Status refused = refusals->Find(session, view, self, order.work);
     if (!refused.ok()) return refused;
   }
   ByGroup results;

@@ -5,13 +5,18 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "src/cluster/messages.h"
 #include "src/cluster/store/entries.h"
+#include "src/cluster/store/receipts.h"
 #include "src/cluster/table_view.h"
+#include "src/embed/journal/edit.h"
 #include "src/embed/journal/fields.h"
 #include "src/embed/journal/layout.h"
+#include "src/embed/rows/request_keys.h"
+#include "src/embed/rows/row_rules.h"
 #include "src/embed/rows/row_session.h"
 #include "src/internal/crc32c.h"
 
@@ -40,9 +45,29 @@ std::string KeyOfRefusal(const RowSession& session, const TableView& view,
          session.context().key;
 }
 
+// N8: finds a refusal from the time when the nodes were Hosts. Only the store
+// that has refused the request has its payload and reason. The other nodes get
+// just the key, with the first change of nodes.
+absl::Status FindRefusalOfHost(const RowSession& session,
+                               const std::string& self, const ByGroup& work) {
+  Edit* const edit = session.edit();
+  const std::string& request = session.context().key;
+  const std::optional<RefusalEntry> refusal =
+      RequestKeys(edit, edit->IdOf(self)).FindRefusal(request);
+  if (refusal.has_value()) {
+    if (work.size() > 1 || work.begin()->second != std::vector{refusal->work})
+      return OtherWork();
+    return RepeatedRefusal(refusal->code, refusal->reason);
+  }
+  const std::string copy =
+      Receipts::KeyForHost(RequestKeys::NameOfRefusal(request));
+  return edit->Get(copy).has_value() ? OtherWork() : absl::OkStatus();
+}
+
 }  // namespace
 
 absl::Status Refusals::Find(const RowSession& session, const TableView& view,
+                            const std::string& self,
                             const ByGroup& work) const {
   if (!is_enabled_) return absl::OkStatus();
   for (const auto& share : work) {
@@ -51,14 +76,14 @@ absl::Status Refusals::Find(const RowSession& session, const TableView& view,
     if (!entry.has_value() || !IsRefusal(*entry)) continue;
     const auto refusal = Unseal<Refusal>(entry->results.front());
     if (refusal.has_value() && refusal->work == share.second)
-      return {refusal->code, refusal->reason};
+      return RepeatedRefusal(refusal->code, refusal->reason);
   }
-  return absl::OkStatus();
+  return view.has_adopted ? FindRefusalOfHost(session, self, work)
+                          : absl::OkStatus();
 }
 
 void Refusals::BeginGroup(const RowSession& session, const TableView& view,
                           const ByGroup::value_type& share) {
-  if (!is_enabled_) return;
   running_key_ = KeyOfRefusal(session, view, share);
   running_parts_ = share.second;
 }

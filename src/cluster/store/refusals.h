@@ -29,13 +29,14 @@ namespace embed::cluster {
 
 class Refusals {
  public:
-  // If `is_enabled` is false, the object neither stores nor finds refusals.
+  // `is_enabled` is false during the replay after a repair. The object then
+  // finds no refusals.
   explicit Refusals(bool is_enabled) : is_enabled_(is_enabled) {}
 
-  // If a group in `work` has a stored refusal of this request, returns that
-  // refusal as an error. Otherwise returns OK.
+  // If the node `self` has a stored refusal of this request, returns the error
+  // with which it must vote. Otherwise returns OK.
   absl::Status Find(const RowSession& session, const TableView& view,
-                    const ByGroup& work) const;
+                    const std::string& self, const ByGroup& work) const;
 
   // A refusal cannot be stored as soon as the handler returns, because it may
   // not be final. If the handler has read a locked row, its result is discarded
