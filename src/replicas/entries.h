@@ -10,6 +10,7 @@
 #include <string>
 #include <tuple>
 
+#include "absl/status/status.h"
 #include "trivet/config.h"
 #include "trivet/embed/key_value_store.h"
 
@@ -105,10 +106,14 @@ struct Receipt {
   uint64_t work_hash = 0;
   bool is_refusal = false;
   std::string text;
+  // The code with which the handler has refused the request. It is kOk after a
+  // commit, and in the receipts of release 0.13.
+  absl::StatusCode refusal_code = absl::StatusCode::kOk;
 
   template <typename Self, typename Visit>
   static void Fields(Self& self, Visit& visit) {
     visit(self.work_hash, self.is_refusal, self.text);
+    visit.Appended(self.refusal_code);
   }
 };
 

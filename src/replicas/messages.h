@@ -90,9 +90,16 @@ struct Reply {
   std::string text;
   std::map<std::string, std::string> rows = {};
 
+  // A refusal has the `code` kFailedPrecondition, and the handler's message as
+  // its `text`. These fields give the handler's own code, and say whether the
+  // refusal comes from a receipt. Release 0.13 sends neither field.
+  absl::StatusCode refusal_code = absl::StatusCode::kOk;
+  bool is_repeated_refusal = false;
+
   template <typename Self, typename Visit>
   static void Fields(Self& self, Visit& visit) {
     visit(self.call, self.code, self.text, self.rows);
+    visit.Appended(self.refusal_code, self.is_repeated_refusal);
   }
 };
 

@@ -25,6 +25,7 @@
 #include "src/replicas/messages.h"
 #include "src/replicas/replica_node.h"
 #include "src/shards/table/key_hash.h"
+#include "src/txn/outcome.h"
 #include "trivet/cluster/groups.h"
 #include "trivet/embed/key_value_store.h"
 #include "trivet/host/executor.h"
@@ -72,6 +73,19 @@ absl::Status CheckPart(const Part& part) {
        internal::CheckSize("work", part.work, 0, replicas::kRequestBytesMax)});
 }
 
+// Returns the error of a reply whose code is not kOk.
+absl::Status ErrorOfReply(Reply reply) {
+  if (reply.code != absl::StatusCode::kFailedPrecondition)
+    return {reply.code, reply.text};
+  internal::Outcome refusal;
+  refusal.decision = Decision::kAbort;
+  refusal.is_refusal = true;
+  refusal.reason = std::move(reply.text);
+  refusal.refusal_code = reply.refusal_code;
+  if (reply.is_repeated_refusal) refusal.cause = Vote::kRepeatedRefusal;
+  return refusal.ToStatus();
+}
+
 // Adapts a user's callback to a Reply. `done` gets the reply's error, or else
 // the value that `convert` makes of the reply.
 template <typename T, typename Convert>
@@ -80,7 +94,7 @@ ReplicatedRows::Done<Reply> Converted(ReplicatedRows::Done<T> done,
   return [last = std::move(done), convert](Reply&& reply) mutable {
     if (last == nullptr) return;
     if (reply.code != absl::StatusCode::kOk)
-      return std::move(last)(absl::Status(reply.code, reply.text));
+      return std::move(last)(ErrorOfReply(std::move(reply)));
     std::move(last)(convert(std::move(reply)));
   };
 }

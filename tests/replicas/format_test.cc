@@ -17,7 +17,9 @@
 #include "tests/embed/golden_pairs.h"
 #include "tests/replicas/rows_test.h"
 #include "tests/replicas/world.h"
+#include "tests/support/commit_matchers.h"
 #include "trivet/shards/shard_options.h"
+#include "trivet/txn/transaction.h"
 
 namespace trivet::embed::replicas {
 namespace {
@@ -41,7 +43,10 @@ TEST_F(ReplicaFormatTest, TheGoldenStoreServesItsRowsReceiptsAndLog) {
   sim.RunFor(absl::Seconds(30));
   ASSERT_EQ(LeaderOf("ann"), 'b');
   EXPECT_EQ(node('b').Status().full_copies, 0U);
-  EXPECT_EQ(Do('b', "1", "ann take"), "FAILED_PRECONDITION: empty");
+  // This receipt lacks the handler's code.
+  const absl::Status refused = Call('b', "1", {"ann", "ann take"}).status();
+  EXPECT_EQ(RefusalOf(refused), absl::FailedPreconditionError("empty"));
+  EXPECT_TRUE(IsRepeatedRefusal(refused)) << refused;
   EXPECT_EQ(Do('b', "2", "ann add"), "1");
   sim.RunFor(absl::Minutes(2));
   EXPECT_EQ(Do('b', "4", "ann add"), "3");
@@ -52,7 +57,7 @@ TEST_F(ReplicaFormatTest, MessagesKeepTheirBytes) {
   const Progress progress = {{1, 2, 3}, Position{4, 5, 6}, "from"};
   const Piece piece = {
       progress, Position{7, 8, 9}, {"batch"}, {{"key", "value"}}, "to"};
-  const Data messages = {
+  Data messages = {
       {"request",
        Pack(Request{Request::Verb::kList, "key", "group", "work", 1, 2, 3})},
       {"reply",
@@ -61,7 +66,20 @@ TEST_F(ReplicaFormatTest, MessagesKeepTheirBytes) {
       {"sync", Pack(Sync{1, {2, 3, 4}, piece, progress})},
       {"synced", Pack(Synced{1, 2, "refusal", progress, piece})},
       {"bundle", Seal(Bundle{"a", "b", "cluster", 1, {Pack(Hint{2})}})}};
+  // The golden reply lacks the last two fields, which have one byte each.
+  messages["reply"].resize(messages["reply"].size() - 2);
   EXPECT_EQ(messages, GoldenPairs("message", "replicas_v1"));
+  EXPECT_EQ(Unpack<Reply>(messages["reply"]).value_or(Reply()).text, "text");
+}
+
+TEST_F(ReplicaFormatTest, ARefusalKeepsItsBytes) {
+  using Code = absl::StatusCode;
+  const Data samples = {
+      {"receipt", Seal(Receipt{7, true, "empty", Code::kNotFound}, "key")},
+      {"reply",
+       Pack(Reply{
+           1, Code::kFailedPrecondition, "empty", {}, Code::kNotFound, true})}};
+  EXPECT_EQ(samples, GoldenPairs("message", "replicas_refusal_v1"));
 }
 
 TEST_F(ReplicaFormatTest, APingKeepsItsBytes) {

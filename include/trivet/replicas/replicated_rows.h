@@ -172,16 +172,17 @@ class TRIVET_EXPORT ReplicatedRows {
   // `key_retention`.
   //
   // `key` is the idempotency key. It takes effect at most once in each group,
-  // and a retry with the same payload returns the first result or rejection.
+  // and a retry with the same payload returns the first result or refusal.
   // Start each retry within half of `key_retention` after the first call.
   //
   // These errors are final, so a retry would only return them again:
-  //   kFailedPrecondition  The request was rejected, and no row has changed.
-  //                        Either your handler rejected it, or the handler used
+  //   kFailedPrecondition  The request was refused, and no row has changed.
+  //                        Either your handler refused it, or the handler used
   //                        a row of another group or a row key of over 480
-  //                        bytes, or its writes and result exceeded 1 MiB. The
-  //                        rejection is stored, so no earlier call with this
-  //                        key can still commit. A new attempt needs a new key.
+  //                        bytes, or its writes and result exceeded 1 MiB.
+  //                        RefusalOf returns that error. The refusal is stored,
+  //                        so no earlier call with this key can still commit. A
+  //                        new attempt needs a new key.
   //   kAlreadyExists       The key was used with a different payload, and that
   //                        request may have committed.
   //   kInvalidArgument     `key` does not have 1 to 256 bytes, the group does

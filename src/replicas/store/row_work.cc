@@ -38,6 +38,19 @@ namespace {
 
 using Code = absl::StatusCode;
 
+Reply ReplyOfRefusal(Code code, std::string reason) {
+  Reply reply = {0, Code::kFailedPrecondition, std::move(reason)};
+  reply.refusal_code = code;
+  return reply;
+}
+
+Reply ReplyOfRepeat(const Receipt& first) {
+  if (!first.is_refusal) return {0, Code::kOk, first.text};
+  Reply reply = ReplyOfRefusal(first.refusal_code, first.text);
+  reply.is_repeated_refusal = true;
+  return reply;
+}
+
 }  // namespace
 
 // A Session is the Rows object for one run of the user's handler. It buffers
@@ -125,13 +138,13 @@ Reply BatchBuilder::RunOnce(const Request& request, Edit& edit) {
               "the key was used for other work in this group, which may have "
               "committed; repeat a request with exactly the same work, and use "
               "a new key only for a different request"};
-    return {0, first->is_refusal ? Code::kFailedPrecondition : Code::kOk,
-            first->text};
+    return ReplyOfRepeat(*first);
   }
   Reply reply = RunWork(request, edit);
   if (reply.code == Code::kUnavailable) return reply;
-  std::string receipt =
-      Seal(Receipt{work_hash, reply.code != Code::kOk, reply.text}, key);
+  std::string receipt = Seal(Receipt{work_hash, reply.code != Code::kOk,
+                                     reply.text, reply.refusal_code},
+                             key);
   bytes_ += 2 * key.size() + receipt.size();
   writes_[key] = std::move(receipt);
   receipts_.push_back(key);
@@ -157,17 +170,19 @@ Reply BatchBuilder::RunWork(const Request& request, Edit& edit) {
     context_.gate->Warn("work_threw",
                         "the handler threw an exception, so its request is "
                         "rejected; the caller gets the exception's text");
+    result = absl::FailedPreconditionError(result.status().message());
   }
   if (!rows.misuse.ok()) result = rows.misuse;
   if (!result.ok()) {
-    const bool is_retried =
-        has_returned && internal::IsRetriedHandlerError(result.status());
-    return {0, is_retried ? Code::kUnavailable : Code::kFailedPrecondition,
-            std::string(result.status().message().substr(0, kMessageBytesMax))};
+    std::string reason(result.status().message().substr(0, kMessageBytesMax));
+    if (internal::IsRetriedHandlerError(result.status()))
+      return {0, Code::kUnavailable, std::move(reason)};
+    return ReplyOfRefusal(result.status().code(), std::move(reason));
   }
   if (request.verb == Request::Verb::kRead && !rows.writes.empty())
-    return {0, Code::kFailedPrecondition,
-            "the work of ReadAsync writes a row; use CommitAsync"};
+    return ReplyOfRefusal(
+        Code::kInvalidArgument,
+        "the work of ReadAsync writes a row; use CommitAsync");
   size_t bytes = 0;
   for (const auto& write : rows.writes) {
     const KeyValueStore::Value& value = write.second;
@@ -175,10 +190,11 @@ Reply BatchBuilder::RunWork(const Request& request, Edit& edit) {
              (value.has_value() ? value->size() : 0);
   }
   if (bytes + result->size() > kRequestBytesMax) {
-    return {0, Code::kFailedPrecondition,
-            absl::StrCat("the writes and the result have ",
-                         bytes + result->size(), " bytes; the limit is ",
-                         kRequestBytesMax, ", so use several requests")};
+    return ReplyOfRefusal(
+        Code::kInvalidArgument,
+        absl::StrCat("the writes and the result have ", bytes + result->size(),
+                     " bytes; the limit is ", kRequestBytesMax,
+                     ", so use several requests"));
   }
   bytes_ += bytes;
   for (auto& [key, value] : rows.writes) writes_[key] = std::move(value);
