@@ -20,7 +20,6 @@ namespace {
 
 using ::testing::ContainsRegex;
 
-// [send]
 absl::Status Ship(ElectedCoordinator& shop, const std::string& order,
                   const std::string& traceparent) {
   CommitOptions options;
@@ -29,7 +28,6 @@ absl::Status Ship(ElectedCoordinator& shop, const std::string& order,
       .Commit(order, {{"depot", "3 kettles"}}, absl::Seconds(30), options)
       .status();
 }
-// [/send]
 
 // [read]
 absl::StatusOr<std::string> AddShipment(SqlSession& sql,
