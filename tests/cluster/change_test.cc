@@ -184,9 +184,9 @@ TEST_F(ClusterChangeTest, ALateBranchOfARemovedNodeLocksNothing) {
   };
   // The group on a second node keeps the request from being forwarded.
   const std::string other = Moving('b', 'b', "ab");
-  At('c').RunOnceAsync("late",
-                       {{row, "=late " + row}, {other, "=late " + other}},
-                       kLong, nullptr);
+  At('c').CommitAsync("late",
+                      {{row, "=late " + row}, {other, "=late " + other}}, kLong,
+                      nullptr);
   Change(2, "ab");
   Close("c");
   const int sent = sent_to["c"];

@@ -87,8 +87,7 @@ class ClusterTest : public testing::Test, public NodesOf<Cluster> {
 
   absl::Status Open(char node) {
     options.name = {node};
-    auto opened = Cluster::Open(&StoreOf(node),
-                                {options, groups_, ring_, store_refusals_});
+    auto opened = Cluster::Open(&StoreOf(node), {options, groups_, ring_});
     if (!opened.ok()) return opened.status();
     nodes_[{node}].host = *std::move(opened);
     return absl::OkStatus();
@@ -225,7 +224,7 @@ class ClusterTest : public testing::Test, public NodesOf<Cluster> {
   Cluster::Results Request(const std::string& key, std::vector<Part> parts,
                            char via = 'a', absl::Duration timeout = kLong) {
     Awaiter<Cluster::Results> results;
-    At(via).RunOnceAsync(key, std::move(parts), timeout, results.Done());
+    At(via).CommitAsync(key, std::move(parts), timeout, results.Done());
     return Await(results);
   }
   Cluster::Result Read(const Part& part, char via = 'a') {
@@ -322,7 +321,6 @@ class ClusterTest : public testing::Test, public NodesOf<Cluster> {
 
   GroupRule groups_ = GroupRule::HashTag();
   std::optional<HashRingOptions> ring_ = SmallRing();
-  bool store_refusals_ = false;
   // `link` is the sender's name and then the recipient's.
   std::function<bool(const std::string& link, const Frame&)> drops_;
   TestStore::Data model_;

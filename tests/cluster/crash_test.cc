@@ -97,8 +97,8 @@ class ClusterCrashTest : public ClusterTest {
         client->parts.push_back({row, "+" + row});
       }
     }
-    At(AnyNode()).RunOnceAsync(client->key, client->parts, absl::Seconds(1),
-                               client->answer.Done());
+    At(AnyNode()).CommitAsync(client->key, client->parts, absl::Seconds(1),
+                              client->answer.Done());
   }
 
   void LiveThroughChanges() {

@@ -60,7 +60,6 @@ TEST_F(ClusterFormatTest, AChangeSkipsUnknownFieldsOfEntriesAndMessages) {
 TEST_F(ClusterFormatTest, TheGoldenRefusalStillRefuses) {
   for (const std::string node : {"a", "b"})
     store(node).Restore(GoldenPairs("entry_" + node, "cluster_v1"));
-  store_refusals_ = true;
   Start("ab");
   Change(2, "b");
   for (const auto& [key, value] : GoldenPairs("entry", "cluster_forward_v1"))

@@ -24,10 +24,12 @@
 #include "trivet/cluster/cluster.h"
 #include "trivet/cluster/groups.h"
 #include "trivet/embed/host.h"
+#include "trivet/embed/rows.h"
 #include "trivet/embed/stopped_host.h"
 #include "trivet/embed/storage.h"
 #include "trivet/ring/hash_ring.h"
 #include "trivet/ring/placement.h"
+#include "trivet/txn/transaction.h"
 
 namespace trivet::embed::cluster {
 namespace {
@@ -48,7 +50,11 @@ class ClusterFoundingTest : public ClusterTest {
           hosts.Run({"abc"[i % 3]}, row, {{ring.Lookup(row).id, "+" + row}}),
           "1;");
     }
-    for (const char* node : {"a", "b", "c"}) {  // The last branch is in doubt.
+    TakeStoresOf(hosts);  // The last branch is in doubt.
+  }
+
+  void TakeStoresOf(Hosts& hosts) {
+    for (const char* node : {"a", "b", "c"}) {
       hosts.CutPower(node);
       store(node).Restore(hosts.store(node).Copy());
     }
@@ -126,6 +132,24 @@ TEST_F(ClusterFoundingTest, TheKeysOfHostsOutlastAChange) {
   SetClock('d', absl::Hours(5));
   EXPECT_TRUE(
       RunUntil([this] { return EntriesOf('d', Table::kReceipt).empty(); }));
+}
+
+TEST_F(ClusterFoundingTest, TheRefusalOfAHostOutlastsAChange) {
+  Hosts hosts;
+  hosts.options.work = [](Rows&, const std::string&) {
+    return absl::NotFoundError("closed");
+  };
+  hosts.OpenAll();
+  EXPECT_THAT(hosts.Run("a", "k", {{"a", "+row"}}),
+              testing::StartsWith("FAILED_PRECONDITION"));
+  TakeStoresOf(hosts);
+  Start("ab");
+  Change(1, "a");
+  EXPECT_EQ(RefusalOf(Request("k", {{"row", "+row"}}).status()),
+            absl::NotFoundError("closed"));
+  Change(2, "b");
+  EXPECT_THAT(Request("k", {{"row", "+row"}}, 'b').status(),
+              Says("ALREADY_EXISTS"));
 }
 
 TEST_F(ClusterFoundingTest, TheFirstListMustHaveEachHost) {

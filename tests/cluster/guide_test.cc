@@ -58,7 +58,7 @@ TEST_F(OwnServerGuideTest, ReachesAFirstCommit) {
       list, absl::InfiniteDuration(),
       [](const absl::Status& set) { std::cout << set << "\n"; });
   // [commit]
-  node->RunOnceAsync(
+  node->CommitAsync(
       "payment-17", {{"alice", "alice -30"}, {"bob", "bob 30"}},
       absl::Seconds(30),
       [](const absl::StatusOr<std::vector<std::string>>& balances) {

@@ -20,7 +20,9 @@
 #include "src/embed/network/frame.h"
 #include "tests/cluster/cluster_test.h"
 #include "tests/embed/test_store.h"
+#include "tests/support/commit_matchers.h"
 #include "trivet/cluster/cluster.h"
+#include "trivet/cluster/groups.h"
 #include "trivet/cluster/repair_cluster.h"
 #include "trivet/embed/key_value_store.h"
 #include "trivet/ring/hash_ring.h"
@@ -109,6 +111,42 @@ TEST_F(ClusterRepairTest, ABackupUnderLoadKeepsItsPreparedCommits) {
   Strike({{'c', backup}});
   EXPECT_FALSE(Repair("abc").branches.empty());
   AuditRepair("abc");
+}
+
+// Node "c" loses a deposit, and the debit of a transfer that has spent it.
+TEST_F(ClusterRepairTest,
+       TheReplayCompletesATransferWhoseDebitIsRefusedAtFirst) {
+  options.work = AddWithoutDebts;
+  Bootstrap();
+  const std::string payer = RowOn('c');
+  const std::string payee = RowOn('a');
+  const Part deposit = {payer, payer + " 5"};
+  const Part debit = {payer, payer + " -5"};
+  const Part credit = {payee, payee + " 5"};
+  const TestStore::Data backup = StoreOf('c').Copy();
+  ASSERT_THAT(Request("deposit", {deposit}), HasCommitted());
+  ASSERT_THAT(Request("transfer", {debit, credit}), HasCommitted());
+  Settle("abc");
+  Strike({{'c', backup}});
+  Repair("abc");
+
+  options.storage.replay_after_repair = true;
+  Start("abc");
+  EXPECT_THAT(At('c').Status().host.participant.warnings,
+              Contains(HasSubstr("replay_after_repair")));
+  EXPECT_THAT(Request("transfer", {debit, credit}).status(),
+              Says("ALREADY_EXISTS"));
+  EXPECT_THAT(Request("transfer", {credit}), HasCommitted());
+  EXPECT_THAT(Request("transfer", {debit}), IsRefusal("no funds"));
+  EXPECT_THAT(Request("deposit", {deposit}), HasCommitted());
+  EXPECT_THAT(Request("transfer", {debit}), HasCommitted());
+
+  options.storage.replay_after_repair = false;
+  Start("abc");
+  EXPECT_THAT(Request("transfer", {debit, credit}), HasCommitted());
+  model_ = {{payer, "0"}, {payee, "5"}};
+  Settle("abc");
+  CheckRows("abc");
 }
 
 // The restored coordinator has no record of the commit.
@@ -272,7 +310,6 @@ TEST_F(ClusterRepairTest, R2_AnAbortIsReportedIfALaterTryHasCommitted) {
 }
 
 TEST_F(ClusterRepairTest, R3_AReusedIdDoesNotCommitAnotherRequest) {
-  store_refusals_ = true;
   Bootstrap();
   PayMany();
   const TestStore::Data backup = StoreOf('c').Copy();

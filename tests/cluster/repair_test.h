@@ -69,8 +69,8 @@ class ClusterRepairTest : public ClusterTest {
 
   void Launch(const Transfer& transfer, char via) {
     ++running_;
-    At(via).RunOnceAsync(transfer.key, transfer.parts(), kLong,
-                         [this](const Cluster::Results&) { --running_; });
+    At(via).CommitAsync(transfer.key, transfer.parts(), kLong,
+                        [this](const Cluster::Results&) { --running_; });
   }
 
   // Starts a transfer for each pair of "abc", through each of these nodes.

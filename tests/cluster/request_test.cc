@@ -6,13 +6,11 @@
 #include <chrono>
 #include <cstddef>
 #include <future>
-#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "absl/status/status.h"
-#include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
@@ -20,6 +18,7 @@
 #include "src/embed/network/frame.h"
 #include "tests/cluster/cluster_test.h"
 #include "tests/embed/test_store.h"
+#include "tests/support/commit_matchers.h"
 #include "tests/support/real_time.h"
 #include "trivet/cluster/cluster.h"
 #include "trivet/cluster/groups.h"
@@ -72,7 +71,7 @@ TEST_F(ClusterRequestTest, WorkOutsideItsGroupIsRefusedOnOneNode) {
   EXPECT_THAT(Transact({"player", "-bag"}, 'a').status(), is_refused);
   EXPECT_THAT(Transact({"", "+bag"}, 'a').status(), is_refused);
   EXPECT_THAT(Read({"player", "?bag"}).status(), is_refused);
-  EXPECT_THAT(Read({"bag", "+bag"}).status(), Says("use RunOnceAsync"));
+  EXPECT_THAT(Read({"bag", "+bag"}).status(), Says("use CommitAsync"));
   EXPECT_THAT(Request("k", {{"x", "+own/x"}}).status(), Says("local rows"));
   EXPECT_EQ(TextOf(Transact({"", "+own/x"}, 'a')), "1");
   Audit("a");
@@ -85,20 +84,24 @@ TEST_F(ClusterRequestTest, AKeyCountsInEachGroupSeparately) {
               Cluster::Results({CountInModel(order)}));
 }
 
-TEST_F(ClusterRequestTest, AnOutcomeHasTheRefusalAndShowsARepeat) {
+TEST_F(ClusterRequestTest, ARefusalKeepsItsCodeAndARepeatSaysSo) {
   Found();
-  const auto run = [&](const Part& part) {
-    RunOptions with;
-    with.key = "key";
-    Awaiter<absl::StatusOr<Outcome>> outcome;
-    At('a').RunOnceWithAsync(with, {part}, kLong, outcome.Done());
-    return Await(outcome).value();
-  };
   for (const std::string& row : {Moving('a', 'a'), Moving('b', 'b')}) {
-    EXPECT_EQ(run({row, "!gone"}).RefusalStatus(), absl::NotFoundError("gone"));
-    EXPECT_FALSE(run({row, "+" + row}).key_has_committed);
-    EXPECT_TRUE(run({row, "+" + row}).key_has_committed);
+    for (const bool is_repeat : {false, true}) {
+      const absl::Status refused = Request("key", {{row, "!gone"}}).status();
+      EXPECT_EQ(RefusalOf(refused), absl::NotFoundError("gone"));
+      EXPECT_EQ(IsRepeatedRefusal(refused), is_repeat) << refused;
+    }
   }
+}
+
+TEST_F(ClusterRequestTest, ARefusedReadStoresNothing) {
+  Start("a");
+  Change(1, "a");
+  const absl::Status refused = Read({"row", "!gone"}).status();
+  EXPECT_EQ(refused.code(), absl::StatusCode::kFailedPrecondition);
+  EXPECT_EQ(RefusalOf(refused), absl::NotFoundError("gone"));
+  EXPECT_TRUE(EntriesOf('a', Table::kReceipt).empty());
 }
 
 TEST_F(ClusterRequestTest, AReadStoresNothingAndSeesACommitThatIsInDoubt) {
@@ -158,19 +161,20 @@ TEST_F(ClusterRequestTest, CallsTakeTokensAndWaitForTheFounding) {
   Cluster& node = At('a');
   EXPECT_THAT(node.Health(), Says("list it in SetNodesAsync"));
   EXPECT_EQ(node.OwnerOf("g"), "");
-  auto request = node.RunOnceAsync("k", {{"g", "+g"}}, kLong, kFuture);
+  auto request = node.CommitAsync("k", {{"g", "+g"}}, kLong, kFuture);
   auto local = node.TransactAsync("h", Locally("h 2"), kLong, kFuture);
   EXPECT_TRUE(get(node.SetNodesAsync({1, {{"a", 1}}}, kLong, kFuture)).ok());
   EXPECT_TRUE(get(std::move(request)).ok());
   EXPECT_EQ(TextOf(get(std::move(local))), "2");
   EXPECT_EQ(TextOf(get(node.ReadAsync({"g", "?g"}, kLong, kFuture))), "1");
-  EXPECT_FALSE(get(node.RunOnceWithAsync({}, {}, kLong, kFuture)).ok());
-  const auto run_or_error = [&](const std::string& work) {
-    return get(node.RunOnceWithOrErrorAsync({std::nullopt, work}, {{"g", work}},
-                                            kLong, kFuture));
+  EXPECT_FALSE(get(node.CommitAsync("", {}, kLong, kFuture)).ok());
+  const auto with_options = [&](const std::string& work) {
+    CommitOptions in_line;
+    in_line.line = "g";
+    return get(node.CommitAsync(work, {{"g", work}}, kLong, kFuture, in_line));
   };
-  EXPECT_EQ(run_or_error("+g"), Cluster::Results({"2"}));
-  EXPECT_TRUE(absl::IsFailedPrecondition(run_or_error("!gone").status()));
+  EXPECT_EQ(with_options("+g"), Cluster::Results({"2"}));
+  EXPECT_THAT(with_options("!gone"), IsRefusal("gone"));
   EXPECT_THAT(get(node.ReadmitAsync({"x"}, kLong, kFuture)),
               Says("\"x\" is not in the cluster"));
   auto change =
@@ -182,7 +186,7 @@ TEST_F(ClusterRequestTest, CallsTakeTokensAndWaitForTheFounding) {
 TEST_F(ClusterRequestTest, TheDestructorAnswersEachCall) {
   Start("a");
   auto change = At('a').SetNodesAsync({1, Weights("ax")}, kLong, kFuture);
-  auto request = At('a').RunOnceAsync("k", {{"g", "+g"}}, kLong, kFuture);
+  auto request = At('a').CommitAsync("k", {{"g", "+g"}}, kLong, kFuture);
   auto local = At('a').TransactAsync("g", Locally("g 1"), kLong, kFuture);
   EXPECT_THAT(Transact({"g", "+g"}, 'a', kShort).status(),
               Says("DEADLINE_EXCEEDED: node \"a\" is not a member"));
@@ -204,6 +208,16 @@ TEST_F(ClusterRequestTest, TooLargeResultsAreNotRetried) {
   Change(2, "a");
   EXPECT_THAT(Request("k", {{x, "?" + x}, {y, "?" + y}}).status(),
               Says("ALREADY_EXISTS"));
+}
+
+TEST_F(ClusterRequestTest, TheRefusalOfATooLargeResultIsStored) {
+  Plant("a", {{"z", std::string(1'200'000, 'x')}});
+  Start("a");
+  Change(1, "a");
+  EXPECT_THAT(Request("k", {{"z", "?z"}}),
+              IsRefusal(testing::HasSubstr("max_work_bytes")));
+  Erase("z");
+  EXPECT_TRUE(IsRepeatedRefusal(Request("k", {{"z", "?z"}}).status()));
 }
 
 TEST_F(ClusterRequestTest, StatusShowsAnUnreadableRowAndAFailingStore) {
@@ -247,12 +261,12 @@ TEST_F(ClusterRequestTest, AnOwnerConfirmsRequestsBeforeItsBacklogHasRun) {
 
   int confirmed = 0;
   for (const std::string& row : rows) {
-    At('a').RunOnceAsync("k", {{row, "=1 " + row}}, kLong,
-                         [&](const Cluster::Results& results) {
-                           EXPECT_EQ(results.status(), absl::OkStatus());
-                           one_is_confirmed.Notify();
-                           ++confirmed;
-                         });
+    At('a').CommitAsync("k", {{row, "=1 " + row}}, kLong,
+                        [&](const Cluster::Results& results) {
+                          EXPECT_EQ(results.status(), absl::OkStatus());
+                          one_is_confirmed.Notify();
+                          ++confirmed;
+                        });
   }
   RunUntil([&] { return confirmed == kBacklog; });
   nodes_.clear();  // The handler refers to local variables.

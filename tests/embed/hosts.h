@@ -39,8 +39,8 @@ class Hosts : public NodesOf<Host> {
                                std::vector<Branch> branches,
                                absl::Duration timeout = kPatience / 2) {
     Awaiter<Host::Results> results;
-    (*this)[node].RunOnceAsync(key, std::move(branches), timeout,
-                               results.Done());
+    (*this)[node].CommitAsync(key, std::move(branches), timeout,
+                              results.Done());
     return results;
   }
 

@@ -137,6 +137,14 @@ inline absl::StatusOr<std::string> AddToRows(Rows& rows,
   return sum;
 }
 
+// Like AddToRows, but refuses the work if the last sum is negative.
+inline absl::StatusOr<std::string> AddWithoutDebts(Rows& rows,
+                                                   const std::string& work) {
+  absl::StatusOr<std::string> sum = AddToRows(rows, work);
+  if (sum.ok() && std::stoi(*sum) < 0) return absl::OutOfRangeError("no funds");
+  return sum;
+}
+
 inline LocalWork Locally(std::string work) {
   return [text = std::move(work)](Rows& rows) { return AddToRows(rows, text); };
 }

@@ -18,7 +18,7 @@ set(bugs
     E7:call_outlasts_key:E7_AnEndlessCallTakesEffectOnce
     F1:forwards_transfers:ManyHistories
     F2:no_deadline:ManyHistories
-    F2:ticket_outlasts_refusal:ManyHistories
+    F2:ticket_outlasts_refusal:F2_ACopyFailsAfterTheRefusalOfARepeat
     F2:ticket_outlasts_restart:F2_ACopyFailsAfterTheOwnersRestart
     F2:ticket_outlasts_table:F2_ACopyFailsAfterARefusalOnAnotherOwner
     F2:ticket_outlasts_receipt:F2_ACopyFailsAfterItsReceiptHasExpired

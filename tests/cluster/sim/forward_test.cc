@@ -7,10 +7,10 @@
 #include <functional>
 #include <map>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "absl/status/status.h"
-#include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "gmock/gmock.h"
@@ -19,6 +19,7 @@
 #include "src/embed/journal/fields.h"
 #include "src/embed/network/frame.h"
 #include "tests/cluster/sim/sim_cluster.h"
+#include "tests/support/commit_matchers.h"
 #include "trivet/cluster/cluster.h"
 #include "trivet/cluster/groups.h"
 #include "trivet/cluster/node_list.h"
@@ -37,7 +38,6 @@ class ClusterForwardTest : public ::testing::Test {
  protected:
   struct Load {
     int commits = 0;
-    int repeats = 0;  // These requests were new, but were reported as repeats.
     std::vector<absl::Duration> times;  // The shortest is first.
   };
 
@@ -67,6 +67,11 @@ class ClusterForwardTest : public ::testing::Test {
     ASSERT_EQ(Append("first"), absl::OkStatus());
     Pass(absl::Milliseconds(100));
   }
+  // In this mode no refusal is stored, so only a ticket can stop a late copy.
+  void StartInReplay() {
+    world_.options.host.storage.replay_after_repair = true;
+    Start();
+  }
   void Pass(absl::Duration time) { world_.sim().RunFor(time); }
   void Restart(char node) {
     world_.host(node).PowerLoss();
@@ -81,12 +86,6 @@ class ClusterForwardTest : public ::testing::Test {
     auto result = world_.BeginRequest('a', key, {AppendTo(row_, key)});
     Pass(absl::Milliseconds(20));
     return result;
-  }
-  Later<absl::StatusOr<Outcome>> BeginWith(const RunOptions& options,
-                                           const Part& part) {
-    return SimCluster::Begin<absl::StatusOr<Outcome>>([&](auto done) {
-      world_['a'].RunOnceWithAsync(options, {part}, SimCluster::kTimeout, done);
-    });
   }
   absl::Status Stop(char node, absl::Duration timeout) {
     return world_.Await(SimCluster::Begin<absl::Status>(
@@ -121,19 +120,17 @@ class ClusterForwardTest : public ::testing::Test {
   Load RunLoad(int clients, int requests, bool is_hot) {
     Load load;
     const std::function<void()> next = [&] {
-      RunOptions options;
-      options.key = absl::StrCat("k", --requests);
+      const std::string key = absl::StrCat("k", --requests);
       if (requests < 0) {
         --clients;
         return;
       }
-      world_['a'].RunOnceWithAsync(
-          options, {AppendTo(is_hot ? row_ : world_.NewGroupOn('b'), "x")},
+      world_['a'].CommitAsync(
+          key, {AppendTo(is_hot ? row_ : world_.NewGroupOn('b'), "x")},
           SimCluster::kTimeout,
-          [&, began = world_.sim().Elapsed()](absl::StatusOr<Outcome> outcome) {
+          [&, began = world_.sim().Elapsed()](const CommitResult& result) {
             load.times.push_back(world_.sim().Elapsed() - began);
-            if (outcome.ok() && outcome->ToStatus().ok()) ++load.commits;
-            if (outcome.ok() && outcome->key_has_committed) ++load.repeats;
+            if (result.ok()) ++load.commits;
             next();
           });
     };
@@ -178,25 +175,27 @@ TEST_F(ClusterForwardTest, F1_RequestsForAHotRowShareTheirSyncs) {
 
 TEST_F(ClusterForwardTest, F1_TheOutcomeIsThatOfTwoPhases) {
   Start();
-  RunOptions options;
-  options.key = "k";
+  CommitOptions options;
   options.trace = "trace of the caller";
-  const auto run = [&](const std::string& word) {
-    return world_.Await(BeginWith(options, AppendTo(row_, word))).value();
+  const auto run = [&](const std::string& key, const std::string& word) {
+    return world_.Await(SimCluster::Begin<CommitResult>([&](CommitDone done) {
+      world_['a'].CommitAsync(key, {AppendTo(row_, word)}, SimCluster::kTimeout,
+                              std::move(done), options);
+    }));
   };
-  failure_ = absl::NotFoundError("no such account");
-  const Outcome refused = run("x");
-  EXPECT_EQ(refused.RefusalStatus(), failure_);
-  EXPECT_EQ(refused.no_voter, "b");
-  failure_ = absl::OkStatus();
+  const absl::Status no_account = absl::NotFoundError("no such account");
   for (const bool is_repeat : {false, true}) {
-    const Outcome outcome = run("x");
-    EXPECT_EQ(outcome.results, std::vector<std::string>{" first x"});
-    EXPECT_EQ(outcome.key_has_committed, is_repeat);
+    failure_ = is_repeat ? absl::OkStatus() : no_account;
+    const absl::Status refused = run("refused", "x").status();
+    EXPECT_EQ(RefusalOf(refused), no_account);
+    EXPECT_EQ(IsRepeatedRefusal(refused), is_repeat) << refused;
+    EXPECT_THAT(refused.ToString(), HasSubstr("participant \"b\""));
   }
-  EXPECT_EQ(run("y").ToStatus().code(), absl::StatusCode::kAlreadyExists);
+  for (int call = 0; call < 2; ++call)
+    EXPECT_EQ(run("k", "x").value(), std::vector<std::string>{" first x"});
+  EXPECT_EQ(run("k", "y").status().code(), absl::StatusCode::kAlreadyExists);
   EXPECT_EQ(trace_, options.trace);
-  EXPECT_EQ(copies_, 4);
+  EXPECT_EQ(copies_, 5);
 }
 
 TEST_F(ClusterForwardTest, F1_ForwardingLowersNoLimitOfSize) {
@@ -242,20 +241,20 @@ TEST_F(ClusterForwardTest, F2_ACopyFailsAfterItsCallHasTimedOut) {
 }
 
 TEST_F(ClusterForwardTest, F2_ACopyFailsAfterItsOwnRefusal) {
-  Start();
+  StartInReplay();
   Refuse('a');
   EXPECT_EQ(RowAfterALateCopy(), " first");
 }
 
 TEST_F(ClusterForwardTest, F2_ACopyFailsAfterTheRefusalOfARepeat) {
-  Start();
+  StartInReplay();
   Strand();
   Refuse('c');
   EXPECT_EQ(RowAfterALateCopy(), " first");
 }
 
 TEST_F(ClusterForwardTest, F2_ACopyFailsAfterTheOwnersRestart) {
-  Start();
+  StartInReplay();
   Strand();
   Refuse('c');
   Restart('b');
@@ -265,7 +264,7 @@ TEST_F(ClusterForwardTest, F2_ACopyFailsAfterTheOwnersRestart) {
 
 TEST_F(ClusterForwardTest, F2_ACopyFailsAfterARefusalOnAnotherOwner) {
   world_.options.host.coordinator.prepare_timeout = SimCluster::kTimeout;
-  Start();
+  StartInReplay();
   Strand();
   const NodeList without_rows_on_b = {2, {{"a", 1}, {"b", 0}, {"c", 1}}};
   ASSERT_EQ(world_.Await(SimCluster::Begin<absl::Status>([&](auto done) {
@@ -375,7 +374,6 @@ TEST_F(ClusterFarOwnerTest, F4_ARequestTakesOneRoundTripAndIsSentOnce) {
   Start();
   const Load load = RunLoad(8, 200, /*is_hot=*/false);
   EXPECT_EQ(load.commits, 200);
-  EXPECT_EQ(load.repeats, 0);
   EXPECT_LT(load.times.back(), absl::Milliseconds(165));
   EXPECT_GE(copies_, 190);
   EXPECT_LE(copies_, 200);
@@ -393,12 +391,11 @@ class ClusterSlowOwnerTest : public ClusterForwardTest {
   }
 };
 
-TEST_F(ClusterSlowOwnerTest, F4_ASlowSyncMakesNoRequestARepeat) {
+TEST_F(ClusterSlowOwnerTest, F4_ASlowSyncRunsNoRequestTwice) {
   Start();
   runs_ = 0;
   const Load load = RunLoad(8, 400, /*is_hot=*/false);
   EXPECT_EQ(load.commits, 400);
-  EXPECT_EQ(load.repeats, 0);
   EXPECT_EQ(runs_, 400);
   EXPECT_GT(load.times.back(), absl::Milliseconds(200));
   EXPECT_GT(copies_, 200);
@@ -502,8 +499,8 @@ TEST_F(ClusterForwardTest, ACallbackThatAlwaysRetriesLetsTheDestructorEnd) {
   int calls = 0;
   const std::function<void()> call = [&] {
     ++calls;
-    node.RunOnceAsync("k", {}, SimCluster::kTimeout,
-                      [&](const Cluster::Results&) { call(); });
+    node.CommitAsync("k", {}, SimCluster::kTimeout,
+                     [&](const Cluster::Results&) { call(); });
   };
   call();
   world_.Close('a');

@@ -5,8 +5,11 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <initializer_list>
 #include <map>
+#include <memory>
+#include <optional>
 #include <set>
 #include <string>
 #include <utility>
@@ -15,11 +18,13 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
 #include "absl/time/time.h"
 #include "src/embed/network/frame.h"
 #include "src/internal/backoff.h"
 #include "tests/cluster/sim/list_checker.h"
 #include "tests/cluster/sim/sim_cluster.h"
+#include "tests/support/refusal_checker.h"
 #include "trivet/cluster/cluster.h"
 #include "trivet/cluster/groups.h"
 #include "trivet/embed/key_value_store.h"
@@ -54,6 +59,21 @@ absl::StatusOr<std::string> RunHistoryVerb(Rows& rows,
   return "";
 }
 
+bool IsWrongError(const absl::Status& status) {
+  return absl::IsAlreadyExists(status) || absl::IsInvalidArgument(status) ||
+         absl::IsInternal(status) || absl::IsDataLoss(status) ||
+         absl::IsUnimplemented(status);
+}
+
+// Ranks the results of two calls of one request by how much they tell the
+// checker. A cancelled call may commit later than any other.
+int WeightOf(const Cluster::Results& results) {
+  const absl::Status& status = results.status();
+  if (IsWrongError(status)) return 3;
+  if (status.ok() || absl::IsFailedPrecondition(status)) return 2;
+  return absl::IsCancelled(status) ? 1 : 0;
+}
+
 class ClusterHistory {
  public:
   explicit ClusterHistory(const testing::HistoryOptions& options)
@@ -63,7 +83,6 @@ class ClusterHistory {
         return Cluster::Result(absl::UnavailableError("try again"));
       return RunHistoryVerb(rows, work);
     };
-    world_.options.store_refusals = record_.are_refusals_final = Draw(3) == 0;
     world_.drops = [this](const Frame& frame) { return Delays(frame); };
     // The extra percent allows for a node whose clock is slow.
     record_.late_commit_max =
@@ -89,6 +108,8 @@ class ClusterHistory {
   }
 
  private:
+  using Answer = std::function<void(const Cluster::Results&)>;
+
   testing::Simulation& sim() { return world_.sim(); }
   size_t Draw(size_t count) { return random_.Next() % count; }
   template <typename T>
@@ -294,7 +315,7 @@ class ClusterHistory {
     std::string note = absl::StrCat("call on ", std::string{via}, ":");
     for (const Part& part : parts) absl::StrAppend(&note, " ", part.work);
     sim().Note(note);
-    const auto done =
+    const Answer done =
         [this, key, begin = sim().Elapsed()](const Cluster::Results& results) {
           Record(key, begin, results);
           const bool is_known =
@@ -305,12 +326,53 @@ class ClusterHistory {
           idle_keys_.push_back(key);
           CallSoon("");
         };
-    if (!IsRead(key))
-      return world_[via].RunOnceAsync(key, parts, timeout, done);
+    if (MayBeRefusedForAWhile(parts) && Draw(2) == 0)
+      return CommitWithACopy(via, key, timeout, done);
+    if (!IsRead(key)) return Commit(via, key, timeout, done);
     world_[via].ReadAsync(parts[0], timeout, [done](Cluster::Result list) {
       if (!list.ok()) return done(list.status());
       done(std::vector<std::string>{*std::move(list)});
     });
+  }
+
+  static bool MayBeRefusedForAWhile(const std::vector<Part>& parts) {
+    return std::any_of(parts.begin(), parts.end(),
+                       [](const Part& part) { return part.work[0] == '%'; });
+  }
+
+  void Commit(char via, const std::string& key, absl::Duration timeout,
+              const Answer& done) {
+    if (!world_.Runs(via)) return done(absl::UnavailableError("down"));
+    world_[via].CommitAsync(
+        key, record_.requests[key].parts, timeout,
+        [this, key, done](const Cluster::Results& results) {
+          refusals_.Told(key, results.status());
+          // After a clean stop, not even a cancelled call may commit late.
+          if (is_closing_cleanly_ && absl::IsCancelled(results.status()))
+            return done(absl::UnavailableError("stopped cleanly"));
+          done(results);
+        });
+  }
+
+  // Also sends a delayed copy of the call through any member. When both calls
+  // have ended, `done` gets the result that says more.
+  void CommitWithACopy(char via, const std::string& key, absl::Duration timeout,
+                       const Answer& done) {
+    ++counters_["delayed copies"];
+    const auto first = std::make_shared<std::optional<Cluster::Results>>();
+    const Answer join = [first, done](const Cluster::Results& results) {
+      std::optional<Cluster::Results>& other = *first;
+      if (!other.has_value()) {
+        other = results;
+        return;
+      }
+      done(WeightOf(results) > WeightOf(*other) ? results : *other);
+    };
+    Commit(via, key, timeout, join);
+    world_.After(UpTo(absl::Milliseconds(Pick({3, 100, 500}))),
+                 [this, key, timeout, join] {
+                   Commit(AnyOf(members_), key, timeout, join);
+                 });
   }
 
   // No fault may make a node accept, or crash on, an invalid request.
@@ -330,7 +392,7 @@ class ClusterHistory {
         violations_.Add("result", "an invalid request: " + status.ToString());
       }
     };
-    world_[via].RunOnceAsync(key, parts, SimCluster::kTimeout, done);
+    world_[via].CommitAsync(key, parts, SimCluster::kTimeout, done);
   }
 
   void Record(const std::string& key, absl::Duration begin,
@@ -339,9 +401,7 @@ class ClusterHistory {
     const absl::Status& status = results.status();
     const std::string text = absl::StrCat(key, " ends: ", status.ToString());
     sim().Note(text);
-    if (absl::IsAlreadyExists(status) || absl::IsInvalidArgument(status) ||
-        absl::IsInternal(status) || absl::IsDataLoss(status))
-      violations_.Add("result", text);
+    if (IsWrongError(status)) violations_.Add("result", text);
     if (!status.ok()) {
       ++counters_[absl::IsFailedPrecondition(status) ? "refusals"
                                                      : "unknown results"];
@@ -354,9 +414,6 @@ class ClusterHistory {
                                            : "commits in one group"];
     }
     request.calls.push_back({begin, sim().Elapsed(), results});
-    // After a clean stop, not even a cancelled call may commit late.
-    if (is_closing_cleanly_ && absl::IsCancelled(status))
-      request.calls.back().results = absl::UnavailableError("");
   }
 
   // --- The end --------------------------------------------------------------
@@ -386,6 +443,7 @@ class ClusterHistory {
       const absl::Duration begin = sim().Elapsed();
       const Cluster::Results results =
           world_.Request(AnyOf(members_), key, record_.requests[key].parts);
+      refusals_.Told(key, results.status());
       Record(key, begin, results);
       if (!results.ok() && !absl::IsFailedPrecondition(results.status()))
         return violations_.Add("progress", results.status().ToString());
@@ -395,6 +453,9 @@ class ClusterHistory {
       if (!list.ok())
         return violations_.Add("progress", list.status().ToString());
       record_.final_lists[RowName(i)] = *list;
+      const std::vector<std::string> keys =
+          absl::StrSplit(*list, ' ', absl::SkipEmpty());
+      for (const std::string& key : keys) refusals_.Committed(key);
     }
     for (const Part& check : checks_of_large_rows_) {
       const absl::Status status =
@@ -436,6 +497,7 @@ class ClusterHistory {
   ListHistory record_;
   std::vector<Part> checks_of_large_rows_;
   testing::Violations violations_;
+  RefusalChecker refusals_{&violations_};
   std::map<std::string, uint64_t> counters_;
 
   absl::Duration handlers_fail_until_;

@@ -28,8 +28,9 @@ void CheckHistories(uint64_t count) {
   }
   for (const char* const name :
        {"commits in one group", "commits in several groups",
-        "confirmed repeats", "finished changes", "forwarded frames",
-        "invalid requests", "reads", "refusals", "unknown results"})
+        "confirmed repeats", "delayed copies", "finished changes",
+        "forwarded frames", "invalid requests", "reads", "refusals",
+        "unknown results"})
     EXPECT_GT(totals[name], 0U) << name;
 }
 

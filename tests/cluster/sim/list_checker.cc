@@ -167,16 +167,13 @@ class ListChecker {
   }
 
   void CheckRefusals(const std::string& key, const RecordedRequest& request) {
-    const bool is_final = history_.are_refusals_final;
-    bool must_repeat_commit = is_final && effects_.count(key) > 0;
+    const bool has_committed = effects_.count(key) > 0;
     for (const RecordedCall& call : request.calls) {
-      if (call.results.ok()) must_repeat_commit = true;
       if (!IsRefused(call)) continue;
-      if (must_repeat_commit)
+      if (has_committed)
         violations_.Add("refusal", key + " has committed, but was refused");
       // A stored refusal may stem from any earlier call.
-      const absl::Duration begin =
-          is_final ? request.calls[0].begin : call.begin;
+      const absl::Duration begin = request.calls[0].begin;
       if (std::none_of(request.parts.begin(), request.parts.end(),
                        [&](const Part& part) {
                          return MayRefuse(part, begin, call.end);

@@ -27,7 +27,8 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace embed {
 
-// One call of RunOnceAsync or ReadAsync. The times are those of the simulation.
+// One call of CommitAsync or ReadAsync, or several overlapping calls of one
+// request. The times are those of the simulation.
 struct RecordedCall {
   absl::Duration begin;
   absl::Duration end;
@@ -46,9 +47,6 @@ struct ListHistory {
 
   // A call that ends with kCancelled may take effect this long after its end.
   absl::Duration late_commit_max;
-
-  // If true, no call of a key may commit once any of its calls is refused.
-  bool are_refusals_final = false;
 };
 
 void CheckLists(const ListHistory& history, testing::Violations* violations);

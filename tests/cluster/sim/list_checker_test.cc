@@ -98,8 +98,6 @@ TEST_F(ListCheckerTest, ARefusalNeedsACauseAndHasNoEffect) {
   EXPECT_EQ(Broken({{"x", "a b"}}), "");
   EXPECT_EQ(Broken({{"x", "a b c"}}), "refusal");
   Add(4, "c", {"%x"}, unknown_);
-  EXPECT_EQ(Broken({{"x", "a b c"}}), "");
-  history_.are_refusals_final = true;
   EXPECT_EQ(Broken({{"x", "a b c"}}), "refusal");
 }
 

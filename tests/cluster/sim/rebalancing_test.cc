@@ -127,7 +127,7 @@ class Rebalancing {
     world_.After(pause, [this, via, pause, counts, next] {
       if (!is_running_) return;
       ++calls_;
-      world_[via].RunOnceAsync(
+      world_[via].CommitAsync(
           absl::StrCat(calls_), {next()}, kRequestTimeout,
           [this, via, pause, counts, next](const Cluster::Results& results) {
             ++(results.ok() ? counts->commits : counts->failures);

@@ -198,7 +198,7 @@ class SimCluster {
                                        const std::vector<Part>& parts,
                                        absl::Duration timeout = kTimeout) {
     return Begin<Cluster::Results>([&](Cluster::Done<Cluster::Results> done) {
-      (*this)[via].RunOnceAsync(key, parts, timeout, std::move(done));
+      (*this)[via].CommitAsync(key, parts, timeout, std::move(done));
     });
   }
   Cluster::Results Request(char via, const std::string& key,

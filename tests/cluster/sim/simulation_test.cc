@@ -59,7 +59,7 @@ uint64_t CommitAndCutThePower(uint64_t seed) {
   std::string list;
   for (const std::string name : {"a", "b"}) {
     Cluster::Results results;
-    nodes[name].lock()->RunOnceAsync(
+    nodes[name].lock()->CommitAsync(
         name, {AppendTo("x", name)}, absl::Seconds(5),
         [&](Cluster::Results given) { results = std::move(given); });
     sim.RunFor(absl::Seconds(6));
