@@ -138,7 +138,7 @@ void LoadReplicas(const std::string& url, const std::string& folder,
   ServeLines([&](const std::string& key, uint64_t number, size_t size) {
     const Part part = {key, "report " + key + " " + RandomState(number, size)};
     return node
-        ->RunOnceAsync(absl::StrCat(number), part, absl::Minutes(5), kFuture)
+        ->CommitAsync(absl::StrCat(number), part, absl::Minutes(5), kFuture)
         .get()
         .status();
   });

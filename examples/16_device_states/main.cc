@@ -55,7 +55,7 @@ ReplicatedRows::Result Serve(ReplicatedRows& node, trivet::RocksDbStore& store,
   std::istringstream(line) >> verb >> device >> state >> id;
   // [calls]
   if (verb == "report")
-    return node.RunOnceAsync(id, {device, line}, kTimeout, kFuture).get();
+    return node.CommitAsync(id, {device, line}, kTimeout, kFuture).get();
   if (verb == "get")
     return node.ReadAsync({device, line}, kTimeout, kFuture).get();
   // [/calls]

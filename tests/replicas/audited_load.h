@@ -22,9 +22,11 @@
 #include "absl/time/time.h"
 #include "gtest/gtest.h"
 #include "tests/replicas/world.h"
+#include "tests/support/refusal_checker.h"
 #include "trivet/cluster/groups.h"
 #include "trivet/embed/rows.h"
 #include "trivet/replicas/replicated_rows.h"
+#include "trivet/testing/violations.h"
 
 namespace trivet::embed::replicas {
 
@@ -48,6 +50,7 @@ class AuditedLoad {
     AwaitAnswers();
     world_.ExpectEqualCopies();
     EXPECT_FALSE(writer_of_.empty());
+    EXPECT_EQ(violations_.ToString(), "");
   }
 
   uint64_t Draw(uint64_t among) {
@@ -57,9 +60,13 @@ class AuditedLoad {
   uint64_t groups = 20;
   absl::Duration think = absl::Milliseconds(200);
   absl::Duration longest;  // Of a request.
+  // If true, each request that the handler may refuse also has a delayed copy.
+  bool sends_copies = false;
 
  private:
   struct Operation {
+    Part part() const { return {group, group + " " + verb}; }
+
     std::string key;
     std::string group;
     std::string verb;
@@ -107,8 +114,31 @@ class AuditedLoad {
   void Begin(uint64_t number, const char* verb) {
     const std::string group = absl::StrCat("g", number);
     ++open_;
-    Try({absl::StrCat("k", ++keys_), group, verb, highest_[group],
-         world_.sim.Elapsed()});
+    const Operation operation = {absl::StrCat("k", ++keys_), group, verb,
+                                 highest_[group], world_.sim.Elapsed()};
+    Try(operation);
+    if (!sends_copies || operation.verb != "picky") return;
+    world_.After(absl::Milliseconds(Draw(3000)),
+                 [this, operation] { SendCopy(operation); });
+  }
+
+  // Returns null if the chosen node is down.
+  ReplicatedRows* AnyNode() {
+    return std::next(world_.machines.begin(),
+                     static_cast<int>(Draw(world_.machines.size())))
+        ->second.rows;
+  }
+
+  void SendCopy(const Operation& operation) {
+    ReplicatedRows* const rows = AnyNode();
+    if (rows == nullptr || is_finishing_) return;
+    ++open_;
+    rows->CommitAsync(
+        operation.key, operation.part(), absl::Seconds(2),
+        [this, key = operation.key](const ReplicatedRows::Result& result) {
+          refusals_.Told(key, result.status());
+          --open_;
+        });
   }
 
   void End() {
@@ -127,16 +157,13 @@ class AuditedLoad {
       Audit(operation, result);
       End();
     };
-    ReplicatedRows* const rows =
-        std::next(world_.machines.begin(),
-                  static_cast<int>(Draw(world_.machines.size())))
-            ->second.rows;
+    ReplicatedRows* const rows = AnyNode();
     if (rows == nullptr) return done(absl::UnavailableError("down"));
-    const Part part = {operation.group, operation.group + " " + operation.verb};
+    const Part part = operation.part();
     if (++tries_ % 16 == 0) CallWithBadInput(rows, part);
     if (operation.verb == "get")
       return rows->ReadAsync(part, absl::Seconds(2), done);
-    rows->RunOnceAsync(operation.key, part, absl::Seconds(2), done);
+    rows->CommitAsync(operation.key, part, absl::Seconds(2), done);
   }
 
   // No fault may make a node accept, or crash on, an invalid request.
@@ -145,18 +172,19 @@ class AuditedLoad {
     const std::string key = mistake == 0 ? "" : "invalid";
     if (mistake == 1) part.group.clear();
     const absl::Duration timeout = absl::Seconds(mistake == 2 ? 0 : 2);
-    rows->RunOnceAsync(key, std::move(part), timeout,
-                       [](const ReplicatedRows::Result& result) {
-                         const absl::Status& status = result.status();
-                         EXPECT_TRUE(absl::IsInvalidArgument(status) ||
-                                     absl::IsCancelled(status))
-                             << status;
-                       });
+    rows->CommitAsync(key, std::move(part), timeout,
+                      [](const ReplicatedRows::Result& result) {
+                        const absl::Status& status = result.status();
+                        EXPECT_TRUE(absl::IsInvalidArgument(status) ||
+                                    absl::IsCancelled(status))
+                            << status;
+                      });
   }
 
   void Audit(const Operation& operation, const ReplicatedRows::Result& result) {
     longest = std::max(longest, world_.sim.Elapsed() - operation.began);
     if (::testing::Test::HasFailure()) return;
+    refusals_.Told(operation.key, result.status());
     if (!result.ok()) return Place(operation.group, 0, operation.key);
     int number = 0;
     std::string last;
@@ -174,6 +202,7 @@ class AuditedLoad {
   // The number 0 stands for a refusal.
   void Place(const std::string& group, int number, const std::string& key) {
     if (key == "-") return;
+    if (number > 0) refusals_.Committed(key);
     EXPECT_EQ(number_of_.emplace(key, number).first->second, number)
         << key << " has two outcomes";
     if (number == 0) return;
@@ -183,6 +212,8 @@ class AuditedLoad {
   }
 
   World& world_;
+  testing::Violations violations_;
+  RefusalChecker refusals_{&violations_};
   uint64_t draws_ = 0;
   uint64_t keys_ = 0;
   uint64_t tries_ = 0;

@@ -55,8 +55,8 @@ TEST_F(ReplicaFaultTest, WaitingRequestsShareTheNextBatch) {
   const uint64_t syncs = leader.Status().syncs;
   const auto answers = std::make_shared<int>();
   for (int i = 0; i < 200; ++i) {
-    leader.RunOnceAsync(absl::StrCat(i), {"ann", "ann add"}, timeout,
-                        [answers](const auto&) { ++*answers; });
+    leader.CommitAsync(absl::StrCat(i), {"ann", "ann add"}, timeout,
+                       [answers](const auto&) { ++*answers; });
     sim.RunFor(absl::Milliseconds(5));
   }
   EXPECT_GT(*answers, 150);
@@ -77,7 +77,7 @@ TEST_F(ReplicaFaultTest, AnOverloadedNodeServesAndKeepsItsCopies) {
   for (int i = 0; i < 1000; ++i) {
     const std::string row = absl::StrCat(i);
     node('a').ReadAsync({row, row + " get"}, timeout, count);
-    node('b').RunOnceAsync("k", {row, row + " add"}, timeout, count);
+    node('b').CommitAsync("k", {row, row + " add"}, timeout, count);
     sim.RunFor(absl::Milliseconds(10));
   }
   sim.RunFor(timeout);
@@ -95,7 +95,7 @@ TEST_F(ReplicaFaultTest, ADeposedLeaderNeitherReadsNorWrites) {
   delay = [old](char from, char, const auto&) {
     return from == old ? absl::InfiniteDuration() : absl::ZeroDuration();
   };
-  node(old).RunOnceAsync("late", {"bob", "bob add"}, timeout, nullptr);
+  node(old).CommitAsync("late", {"bob", "bob add"}, timeout, nullptr);
   sim.Partition({&old, 1}, testing::SimHost::kWorld);
   EXPECT_EQ(Do(other, "k", "ann add"), "1");
   delay = nullptr;
@@ -134,7 +134,7 @@ TEST_F(ReplicaFaultTest, AFormerLeaderGivesUpItsUnconfirmedBatch) {
   Found("abc");
   const char old = LeaderOf("ann");
   delay = [](char, char, const auto&) { return absl::InfiniteDuration(); };
-  node(old).RunOnceAsync("1", {"bob", "bob add"}, timeout, nullptr);
+  node(old).CommitAsync("1", {"bob", "bob add"}, timeout, nullptr);
   sim.RunFor(absl::Milliseconds(100));
   host(old).Crash();
   delay = nullptr;
@@ -147,7 +147,7 @@ TEST_F(ReplicaFaultTest, AValueThatWasReadOutlastsItsLeader) {
   Found("abc");
   const char leader = LeaderOf("ann");
   delay = [](char, char, const auto&) { return absl::InfiniteDuration(); };
-  node(leader).RunOnceAsync("k", {"ann", "ann add"}, timeout, nullptr);
+  node(leader).CommitAsync("k", {"ann", "ann add"}, timeout, nullptr);
   sim.RunFor(absl::Milliseconds(100));
   Restart("abc");
   delay = nullptr;

@@ -45,7 +45,7 @@ class ReplicaHandlerTest : public RowsTest {
 
   void KeepWriting(const std::string& row, absl::Duration pause) {
     if (sim.Elapsed() >= end_) return;
-    node('a').RunOnceAsync(
+    node('a').CommitAsync(
         absl::StrCat(++writes_), {row, row + " add"}, timeout,
         [this, row, pause](const ReplicatedRows::Result& result) {
           EXPECT_EQ(result.status(), absl::OkStatus());
@@ -119,7 +119,8 @@ TEST_F(ReplicaHandlerTest, FiveCodesAreRetriedAndTheOthersReject) {
         code == Code::kDeadlineExceeded || code == Code::kResourceExhausted ||
         code == Code::kInternal;
     EXPECT_THAT(Do('a', "k", absl::StrCat(number)),
-                HasSubstr(is_retried ? "DEADLINE" : "FAILED_PRECONDITION: no"));
+                HasSubstr(is_retried ? "DEADLINE"
+                                     : "FAILED_PRECONDITION: refused: no"));
   }
 }
 

@@ -44,6 +44,7 @@ void RunHistory(uint64_t seed) {
   SCOPED_TRACE(absl::StrCat("seed ", seed));
   World world(seed, FaultsOf(seed));
   AuditedLoad load(&world);
+  load.sends_copies = true;
   ShardOptions& shards = world.options.shards;
   shards = ShardOptions::Durable(
       nullptr, static_cast<uint32_t>(std::min<uint64_t>(1 + seed % 5, 3)));

@@ -95,8 +95,8 @@ TEST_F(ReplicaLoopTest, CallsFromOtherThreadsTakeEffectOnce) {
     clients.push_back(
         std::async(std::launch::async, [rows = node.second.get()] {
           for (int i = 1; i <= 30; ++i)
-            EXPECT_EQ(TextOf(rows->RunOnceAsync(absl::StrCat(i), {"x", "x 1"},
-                                                kPatience, kFuture)
+            EXPECT_EQ(TextOf(rows->CommitAsync(absl::StrCat(i), {"x", "x 1"},
+                                               kPatience, kFuture)
                                  .get()),
                       absl::StrCat(i));
         }));

@@ -41,11 +41,11 @@ class BusyShardTest : public RowsTest {
   void KeepWriting() {
     if (!is_writing_) return;
     log_bytes_max_ = std::max(log_bytes_max_, node(leader_).Status().log_bytes);
-    node(leader_).RunOnceAsync(absl::StrCat(++writes_),
-                               {"busy", absl::StrCat("busy fill ", kRowBytes)},
-                               timeout, [this](const ReplicatedRows::Result&) {
-                                 After(pause_, [this] { KeepWriting(); });
-                               });
+    node(leader_).CommitAsync(absl::StrCat(++writes_),
+                              {"busy", absl::StrCat("busy fill ", kRowBytes)},
+                              timeout, [this](const ReplicatedRows::Result&) {
+                                After(pause_, [this] { KeepWriting(); });
+                              });
   }
 
   char leader_ = 'a';

@@ -19,9 +19,11 @@
 #include "src/replicas/messages.h"
 #include "tests/replicas/rows_test.h"
 #include "tests/replicas/world.h"
+#include "tests/support/commit_matchers.h"
 #include "trivet/cluster/groups.h"
 #include "trivet/embed/key_value_store.h"
 #include "trivet/replicas/replicated_rows.h"
+#include "trivet/txn/transaction.h"
 
 namespace trivet::embed::replicas {
 namespace {
@@ -54,12 +56,32 @@ TEST_F(ReplicaRequestTest, AnEntryUnderTheLocalPrefixStaysOnItsNode) {
 TEST_F(ReplicaRequestTest, ARefusalIsStoredButARetriedErrorIsNot) {
   Found("abc");
   timeout = absl::Seconds(1);
-  EXPECT_EQ(Do('a', "1", "ann take"), "FAILED_PRECONDITION: empty");
+  EXPECT_EQ(Do('a', "1", "ann take"), "FAILED_PRECONDITION: refused: empty");
   EXPECT_THAT(Do('a', "2", "ann wait"),
               ContainsRegex("DEADLINE.*unknown verb"));
   EXPECT_EQ(Do('a', "3", "ann add"), "1");
-  EXPECT_EQ(Do('b', "1", "ann take"), "FAILED_PRECONDITION: empty");
+  EXPECT_THAT(Call('b', "1", {"ann", "ann take"}), IsRefusal("empty"));
   EXPECT_EQ(Do('b', "2", "ann wait"), "1");
+}
+
+TEST_F(ReplicaRequestTest, ARepeatedRefusalSaysSoAndKeepsTheHandlersCode) {
+  using Code = absl::StatusCode;
+  Found("abc");
+  for (const auto& [work, code] :
+       {std::pair("ann take", Code::kNotFound),
+        {"ann throw", Code::kFailedPrecondition},
+        {"ann echo 4000000", Code::kInvalidArgument}}) {
+    const absl::Status first = Call('a', work, {"ann", work}).status();
+    EXPECT_EQ(first.code(), Code::kFailedPrecondition);
+    EXPECT_EQ(RefusalOf(first).code(), code);
+    EXPECT_FALSE(IsRepeatedRefusal(first)) << first;
+    const absl::Status read = Call('b', "", {"ann", work}).status();
+    EXPECT_EQ(read, first);
+    Restart("abc");
+    const absl::Status repeat = Call('c', work, {"ann", work}).status();
+    EXPECT_EQ(RefusalOf(repeat), RefusalOf(first));
+    EXPECT_TRUE(IsRepeatedRefusal(repeat)) << repeat;
+  }
 }
 
 // The caller follows the contract, and takes a new key after the rejection.
@@ -75,7 +97,7 @@ TEST_F(ReplicaRequestTest, AnEarlierCallCannotCommitAfterItsKeyWasRejected) {
   timeout = absl::Seconds(1);
   EXPECT_THAT(Do('d', "old", "ann take"), HasSubstr("DEADLINE"));
   delay = nullptr;
-  EXPECT_EQ(Do('a', "old", "ann take"), "FAILED_PRECONDITION: empty");
+  EXPECT_THAT(Call('a', "old", {"ann", "ann take"}), IsRefusal("empty"));
   EXPECT_EQ(Do('a', "refill", "ann add"), "1");
   ASSERT_FALSE(held.empty());
   for (const auto& [to, bytes] : held) EXPECT_TRUE(node(to).Deliver(bytes));
@@ -88,11 +110,11 @@ TEST_F(ReplicaRequestTest, ACallbackThatAlwaysRetriesLetsTheDestructorEnd) {
   ReplicatedRows& rows = node('a');
   int cancelled = 0;
   const std::function<void()> call = [&] {
-    rows.RunOnceAsync("k", {"ann", "ann add"}, timeout,
-                      [&](const ReplicatedRows::Result& result) {
-                        cancelled += absl::IsCancelled(result.status()) ? 1 : 0;
-                        call();
-                      });
+    rows.CommitAsync("k", {"ann", "ann add"}, timeout,
+                     [&](const ReplicatedRows::Result& result) {
+                       cancelled += absl::IsCancelled(result.status()) ? 1 : 0;
+                       call();
+                     });
   };
   call();
   Kill("a");
@@ -156,7 +178,7 @@ TEST_F(ReplicaRequestTest, ABadRequestFailsAtOnceAndAlone) {
             {"bob add", "only one group"}})
     EXPECT_THAT(Ask('a', work.substr(0, 9), {"ann", work}),
                 ContainsRegex("FAILED_PRECONDITION.*" + error));
-  EXPECT_THAT(Do('a', "", "ann add"), HasSubstr("use RunOnceAsync"));
+  EXPECT_THAT(Do('a', "", "ann add"), HasSubstr("use CommitAsync"));
   for (const std::string& error :
        {Do('a', longest, "ann add"), Ask('a', "k", {"", "ann add"}),
         Ask('a', "k", {"ann", std::string(2 << 20, 'w')})})
@@ -202,7 +224,7 @@ TEST_F(ReplicaRequestTest, OverloadOfOneShardIsRefusedAndSparesTheOthers) {
   };
   const char via = LeaderOf("ann") == 'a' ? 'b' : 'a';
   for (int i = 0; i < 34; ++i)
-    node(via).RunOnceAsync(absl::StrCat(i), large, absl::Seconds(1), nullptr);
+    node(via).CommitAsync(absl::StrCat(i), large, absl::Seconds(1), nullptr);
   EXPECT_THAT(Do(via, "k", "ann add"), HasSubstr("RESOURCE_EXHAUSTED"));
   EXPECT_EQ(Do(via, "k", "bob add"), "1");
   sim.RunFor(absl::Seconds(2));

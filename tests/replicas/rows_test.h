@@ -44,13 +44,19 @@ inline absl::StatusOr<std::string> TestWork(Rows& rows,
 struct RowsTest : ::testing::Test, World {
   RowsTest() { options.work = TestWork; }
 
-  // Reads if `key` is empty. Returns the result or the error.
-  std::string Ask(char via, const std::string& key, const Part& part) {
-    const auto result = Await<ReplicatedRows::Result>([&](auto done) {
+  // Reads if `key` is empty.
+  ReplicatedRows::Result Call(char via, const std::string& key,
+                              const Part& part) {
+    return Await<ReplicatedRows::Result>([&](auto done) {
       if (key.empty()) return node(via).ReadAsync(part, timeout, done);
-      node(via).RunOnceAsync(key, part, timeout, done);
+      node(via).CommitAsync(key, part, timeout, done);
     });
-    return result.value_or(result.status().ToString());
+  }
+  // Returns the result or the error, without its payloads.
+  std::string Ask(char via, const std::string& key, const Part& part) {
+    const ReplicatedRows::Result result = Call(via, key, part);
+    return result.value_or(
+        result.status().ToString(absl::StatusToStringMode::kWithNoExtraData));
   }
   std::string Do(char via, const std::string& key, const std::string& work) {
     return Ask(via, key, {work.substr(0, work.find_first_of(" /")), work});

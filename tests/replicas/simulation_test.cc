@@ -67,7 +67,7 @@ uint64_t WriteThroughPowerCuts(uint64_t seed) {
   std::string cart;
   for (const char* const name : {"a", "b"}) {
     ReplicatedRows::Result result;
-    nodes[name]->RunOnceAsync(
+    nodes[name]->CommitAsync(
         name, {"cart", name}, absl::Minutes(2),
         [&](ReplicatedRows::Result given) { result = std::move(given); });
     EXPECT_EQ(sim.RunUntil([&] { return result.ok(); }, absl::Minutes(3)),

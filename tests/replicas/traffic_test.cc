@@ -119,7 +119,7 @@ class ReplicaTrafficTest : public RowsTest {
     };
     if (!is_write) return node(via).ReadAsync({row, work}, timeout, done);
     work.append(load.size, ' ');
-    node(via).RunOnceAsync(absl::StrCat(number), {row, work}, timeout, done);
+    node(via).CommitAsync(absl::StrCat(number), {row, work}, timeout, done);
   }
 
   Load writes_ = {"abc", "fill", 1, absl::Milliseconds(400)};
