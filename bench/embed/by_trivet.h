@@ -97,7 +97,7 @@ class ByTrivet {
     parts.reserve(request.rows.size());
     for (const auto& [node, row] : request.rows)
       parts.push_back({kIsCluster ? row : std::to_string(node), row});
-    nodes_[request.entry]->RunOnceAsync(
+    nodes_[request.entry]->CommitAsync(
         std::move(request.key), std::move(parts), absl::Minutes(1),
         [done = std::move(request.done)](const Host::Results& results) {
           Require(results.ok(), results.status().ToString());

@@ -24,7 +24,7 @@ inline absl::Status UsageError(const std::string& why) {
   return absl::InvalidArgumentError(
       why +
       "\nusage: bank NAME FOLDER NODES_FILE [--create] [--tls FOLDER] "
-      "[--keep-serving]"
+      "[--keep-serving] [--replay]"
       "\n       bank --verify FOLDER"
       "\n       bank --repair NAME=FOLDER... [--damaged NAME,...] [--dry-run] "
       "[--delete-copies]");
@@ -47,6 +47,8 @@ struct NodeArguments {
         args.create = true;
       } else if (words[i] == "--keep-serving") {
         args.keep_serving = true;
+      } else if (words[i] == "--replay") {
+        args.replay = true;
       } else if (words[i] == "--tls") {
         if (!HasValue(words, i)) return UsageError("--tls needs a folder");
         certificates = words[++i] + "/";
@@ -73,6 +75,7 @@ struct NodeArguments {
   std::string nodes_file;
   bool create = false;
   bool keep_serving = false;  // After the end of the input.
+  bool replay = false;        // Only for the replay after a repair.
   std::optional<trivet::TlsFiles> tls;
 };
 

@@ -61,7 +61,7 @@ Cluster::Result Move(Cluster& bank, const std::string& key,
   const std::vector<trivet::embed::Part> parts = {
       {from, absl::StrCat(from, " -", amount)},
       {to, absl::StrCat(to, " ", amount)}};
-  const auto balances = bank.RunOnceAsync(key, parts, kTimeout, kFuture).get();
+  const auto balances = bank.CommitAsync(key, parts, kTimeout, kFuture).get();
   if (!balances.ok()) return balances.status();
   return absl::StrJoin(*balances, " ");
 }
@@ -84,7 +84,7 @@ Cluster::Result BookAlone(Cluster& bank, const std::string& key,
   const std::string payload =
       absl::StrCat(account, change.front() == '-' ? " -" : " ", amount);
   const auto balance =
-      bank.RunOnceAsync(key, {{account, payload}}, kTimeout, kFuture).get();
+      bank.CommitAsync(key, {{account, payload}}, kTimeout, kFuture).get();
   if (!balance.ok()) return balance.status();
   return balance->front();
 }
@@ -127,6 +127,11 @@ Cluster::Result Serve(Cluster& bank, trivet::RocksDbStore& store,
   return health.ok() ? Cluster::Result("serving") : health;
 }
 
+// Omits the error's payloads, which are meant for RefusalOf and TxnIdOf.
+std::string TextOf(const absl::Status& error) {
+  return error.ToString(absl::StatusToStringMode::kWithNoExtraData);
+}
+
 int RunNode(const NodeArguments& args) {
   Input input(args.keep_serving);
   const NodesFile file = NodesFile::Read(args.nodes_file).value();
@@ -144,8 +149,10 @@ int RunNode(const NodeArguments& args) {
   rocks.create = args.create;
   const std::shared_ptr<trivet::RocksDbStore> store =
       trivet::RocksDbStore::Open(args.folder, rocks).value();
-  const auto bank =
-      trivet::OpenCluster(*node, store, BankOptions(args.name)).value();
+
+  trivet::embed::ClusterOptions options = BankOptions(args.name);
+  options.host.storage.replay_after_repair = args.replay;
+  const auto bank = trivet::OpenCluster(*node, store, options).value();
   // [/open]
 
   // [nodes]
@@ -157,7 +164,7 @@ int RunNode(const NodeArguments& args) {
 
   while (const auto line = input.NextLine()) {
     const Cluster::Result answer = Serve(*bank, *store, *line, args.nodes_file);
-    std::cout << (answer.ok() ? "OK " + *answer : answer.status().ToString())
+    std::cout << (answer.ok() ? "OK " + *answer : TextOf(answer.status()))
               << "\n";
   }
 

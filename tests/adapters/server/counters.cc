@@ -56,7 +56,7 @@ int main(int argc, char** argv) try {
   const auto input = std::async(std::launch::async, [&] {
     for (std::string key, counter; std::cin >> key >> counter;) {
       const auto count =
-          rows->RunOnceAsync(key, {counter, counter}, timeout, trivet::kFuture)
+          rows->CommitAsync(key, {counter, counter}, timeout, trivet::kFuture)
               .get();
       std::cout << count.value_or(count.status().ToString()) << "\n";
     }

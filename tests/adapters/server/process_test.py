@@ -219,18 +219,28 @@ def repair(bank):
     payee = next(name for name in ACCOUNTS if name not in accounts_of_c)
     for name in "abc":
         bank.start(name)
-    move = f"move half {payer} {payee} 30"
-    require(bank.call(move).startswith("OK"), move)
+    move = f"move half {payer} {payee} 1030"
+    deposit = f"book deposit {payer} 100"
+    # The earlier transfers may have left the payer with any balance.
+    for line in (f"book reserve {payer} 1000", deposit, move):
+        require(bank.call(line).startswith("OK"), line)
     bank.stop()
     shutil.rmtree(data)
     require(run_once(bank, [*command, "--damaged", "c"]).returncode == 0, move)
     for name in "abc":
-        bank.start(name)
-    for part, balance in ((f"{payer} -30", 970),
-                          (f"{payee} 30", bank.balances[payee] + 30)):
+        bank.start(name, "--replay")
+    # The debit is refused at first, because it comes before its deposit.
+    debit = f"book half {payer} -1030"
+    require(bank.call(debit).startswith("FAILED_PRECONDITION"), debit)
+    require(bank.call(deposit) == "OK 1100", deposit)
+    for part, balance in ((f"{payer} -1030", 70),
+                          (f"{payee} 1030", bank.balances[payee] + 1030)):
         answer = bank.call(f"book half {part}")
         require(answer == f"OK {balance}", f"{part}: {answer}")
-    require(bank.call(move).startswith("OK 970 "), move)
+    bank.stop()
+    for name in "abc":
+        bank.start(name)
+    require(bank.call(move).startswith("OK 70 "), move)
 
 
 def counters(bank):

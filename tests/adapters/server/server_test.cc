@@ -151,11 +151,11 @@ class ServerTest : public ::testing::Test {
                             const std::string& work) {
     if constexpr (kIsCluster) {
       const auto results =
-          server.RunOnceAsync(key, {{"x", work}}, kPatience, kFuture).get();
+          server.CommitAsync(key, {{"x", work}}, kPatience, kFuture).get();
       return results.ok() ? results->front() : results.status().ToString();
     } else {
       return TextOf(
-          server.RunOnceAsync(key, {"x", work}, kPatience, kFuture).get());
+          server.CommitAsync(key, {"x", work}, kPatience, kFuture).get());
     }
   }
 
